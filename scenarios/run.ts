@@ -3,6 +3,7 @@
  */
 
 import type { BrokenRule, CheckResult, VerdictWord } from "./check/verdict.ts";
+import type { Traits } from "./findings/traits.ts";
 import type { Skipped, Untested } from "./findings/untested.ts";
 import type { FaultCounts, Latency } from "./history/figures.ts";
 import type { HistoryEvent } from "./history/history.ts";
@@ -85,8 +86,8 @@ export interface RunResult<Kind = Plan> {
     readonly partsBefore: number;
     /** Set if the shrunk run shows the bug with another cause, such as one with fewer faults. */
     readonly cause?: { readonly before: string; readonly after: string };
-    /** Set if the shrunk run proves that its cause follows from this one, as a stale read from a lost write. */
-    readonly follows?: string;
+    /** The traits of the shrunk run's cause, or of its origin there. Absent: those of the run before shrinking. */
+    readonly traits?: Traits;
   };
   /** The event at which a member of a simulated cluster broke a rule. The history ends before it. */
   readonly lastStep?: StoryStep;
@@ -143,6 +144,8 @@ export interface RunCause {
   readonly follows?: string | undefined;
   /** A campaign tells the new causes of one mechanism together. Absent: the cause stands alone. */
   readonly mechanism?: string | undefined;
+  /** Absent: only its text and its mechanism tie it to other causes. */
+  readonly traits?: Traits | undefined;
   /** Its directory below `--excuse`. Absent: the cause is new. */
   readonly known?: string | undefined;
 }

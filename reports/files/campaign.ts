@@ -43,6 +43,6 @@ function storedRunOf({ summary, directory }: ListedRun): PicturedRun | undefined
   if (summary.verdict !== "violated" || directory === undefined || !existsSync(join(directory, "verdict.json")))
     return undefined;
   const { run, shrunk } = readRun(directory);
-  // The summary has the checks in the order of its cause.
-  return shrunk ?? { ...run, checks: summary.checks };
+  // The summary has the checks in the order of its cause. Without an explanation, the run was shrunk for another one.
+  return (summary.explanation && shrunk) ?? { ...run, checks: summary.checks };
 }

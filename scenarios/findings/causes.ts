@@ -13,11 +13,12 @@ import type { RunCause, RunResult } from "../run.ts";
 import { watchCircumstanceOf } from "./circumstances.ts";
 import { Consequences, continuesWatch } from "./consequences.ts";
 import { isOfDeviatingNode } from "./disagreements.ts";
-import { circumstancesIn } from "./fault-evidence.ts";
+import { circumstancesIn, faultClassesOf } from "./fault-evidence.ts";
 import { formerHaltEvidenceOf, haltEvidenceOf, isSameHalt } from "./halts.ts";
 import { mechanismOf } from "./mechanisms.ts";
 import { harmsSameData } from "./same-harm.ts";
 import { type CheckedRun, type Evidence, type StoreFinding, storeFindingsOf } from "./store-findings.ts";
+import { type Traits, traitsOfHalt, traitsOfText } from "./traits.ts";
 
 export interface Finding extends Evidence, Partial<Pick<StoreFinding, "recordedAs">> {
   /** For example "watch: watch-gap of a slow watcher". */
@@ -87,15 +88,26 @@ export function findingsOf(run: CheckedRun): Finding[] {
     const cause = causeTextOf(evidence);
     const follows = evidence.origin && causeTextOf(evidence.origin);
     if (findings.has(cause)) continue;
+    const mechanism = mechanismOf(evidence, ofStore);
     findings.set(cause, {
       ...evidence,
       cause,
       follows,
-      mechanism: mechanismOf(evidence, ofStore),
+      mechanism,
+      traits: evidence.traits ?? traitsOf(evidence, ofStore, mechanism),
       isVague: evidence.isVague === true || evidence.violation.isVague === true,
     });
   }
   return [...findings.values()];
+}
+
+/** The mechanism that etcd's revisions show is better evidence than the faults before a harm. */
+function traitsOf(evidence: Evidence, ofStore: readonly StoreFinding[], mechanism?: string): Traits | undefined {
+  const { check, violation, circumstance, faults } = evidence;
+  if (violation.rule === "busy-loop" && violation.isVague) return traitsOfHalt(violation.rule);
+  const own = ofStore.find((it) => it === evidence);
+  if (own === undefined ? faults === undefined : own.onset !== undefined && mechanism !== undefined) return undefined;
+  return { family: "data", kind: symptomOf(check, violation), signs: faultClassesOf(circumstance), blocked: [] };
 }
 
 /** A leaked resource follows from the leak that holds it, and each other halt follows from a lack of progress. */
@@ -134,8 +146,19 @@ export function sameBugIn(other: CheckedRun, run: CheckedRun, cause: string): st
     ?.cause;
 }
 
-/** Equal for the causes that a campaign tells as one bug. */
+/** Equal for the causes of which a campaign shrinks only one. */
 export const groupOfCause = ({ cause, mechanism }: Pick<RunCause, "cause" | "mechanism">): string => mechanism ?? cause;
+
+type Focused = Pick<RunResult, "causes"> | undefined;
+
+/** Returns what the shrunk run says about the first cause. In a large run, a later write can hide the loss behind a stale read. */
+export function shrunkEvidenceOf({ found, shrunk }: { readonly found: Focused; readonly shrunk: Focused }) {
+  const before = found?.causes?.[0]?.cause;
+  const [own, ...others] = shrunk?.causes ?? [];
+  if (before === undefined || own === undefined) return {};
+  const { cause, traits = traitsOfText(cause) } = others.find((it) => it.cause === own.follows) ?? own;
+  return { traits, ...(before !== own.cause && { cause: { before, after: own.cause } }) };
+}
 
 /** Returns the cause as the shrunk run has it, because reports show it beside the steps of that run. */
 export const shrunkCauseOf = (cause: string, { shrinking }: Pick<RunResult, "shrinking">): string =>
@@ -173,11 +196,11 @@ function circumstanceOf(run: CheckedRun, check: string, violation: Violation): O
   // Only one member lacks this write. Its fault is found in the same way as that of a lost write.
   const losses = { total: 1, isFirst: true, count: 1, lastCall };
   const ofFaults = circumstancesIn(run.history)((faults) => faults.ofLosses({ ...violation, losses })?.faults ?? []);
-  const { signs } = haltEvidenceOf(run.history, violation);
+  const { signs, traits } = haltEvidenceOf(run.history, violation);
   const former = formerHaltEvidenceOf(run.history, violation).signs;
   return {
     ...ofFaults,
-    ...(signs !== undefined && { signs, circumstance: `(${signs})`, faults: undefined }),
+    ...(signs !== undefined && { signs, traits, circumstance: `(${signs})`, faults: undefined }),
     formerCircumstance: former === undefined ? ofFaults.formerCircumstance : `(${former})`,
   };
 }
@@ -210,7 +233,7 @@ export function focusedOn<Run extends CheckedRun>(
 
 /** @param known the directory that excuses the finding */
 export function runCauseOf({ checks }: Checked, finding: Finding, known?: string): RunCause {
-  const { cause, check, violation, follows, mechanism } = finding;
+  const { cause, check, violation, follows, mechanism, traits } = finding;
   const position = checks.find(({ name }) => name === check)?.violations.indexOf(violation) ?? 0;
   return {
     cause,
@@ -218,6 +241,7 @@ export function runCauseOf({ checks }: Checked, finding: Finding, known?: string
     position: Math.max(0, position),
     ...(follows && { follows }),
     ...(mechanism && { mechanism }),
+    ...(traits && { traits }),
     ...(known !== undefined && { known }),
   };
 }

@@ -184,17 +184,14 @@ export class FaultEvidence {
   }
 }
 
-/** Equal for causes that differ only in whether their fault has ended just before the harm. */
-export const withoutTiming = (cause: string): string => cause.replaceAll(" during ", " after ");
-
-const phrasesOf = (cause: string): string[] => withoutTiming(cause).split(/(?: and)? after /);
-
-/** Returns the faults in the text of a cause, such as "a cut" and "an operation". */
-export const faultsNamedBy = (cause: string): string[] => phrasesOf(cause).slice(1);
-
-/** Whether both causes have the same symptom, and the first names at least one fault of the second, but no other. */
-export const namesFewerFaults = (cause: string, other: string): boolean =>
-  faultsNamedBy(cause).length > 0 && phrasesOf(cause).every((phrase) => phrasesOf(other).includes(phrase));
+/**
+ * Returns the classes of the faults in a circumstance. A cut, a pause and a lossy link can replace each other, and so can all
+ * ways to restart a node. Wrong data without a restart counts as a bug of replication, whichever fault it follows.
+ */
+export function faultClassesOf(circumstance: string): string[] {
+  if (!/after (?:a crash|a power loss|an outage|the damage)/.test(circumstance)) return ["replication"];
+  return /a cut|a pause|the network/.test(circumstance) ? ["recovery", "replication"] : ["recovery"];
+}
 
 const listed = (...words: readonly (string | undefined)[]): string[] =>
   [...new Set(words)].filter((it) => it !== undefined);

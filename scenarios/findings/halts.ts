@@ -11,6 +11,7 @@ import { identityOf } from "../log/identity.ts";
 import { faultTable, isFaultName } from "../plan/faults.ts";
 import { isStoreWrite, workloadMethods } from "../workload/index.ts";
 import { faultPeriodsOf } from "./fault-periods.ts";
+import { type Traits, traitsOfHalt } from "./traits.ts";
 
 export interface HaltEvidence {
   readonly circumstance: string;
@@ -18,6 +19,7 @@ export interface HaltEvidence {
   readonly signs: string | undefined;
   /** Each error among them, and each function in which any node is blocked. */
   readonly haltSigns: readonly string[];
+  readonly traits: Traits;
   /** Every halt can show this. */
   readonly isVague: boolean;
 }
@@ -47,12 +49,12 @@ export function haltEvidenceOf(history: readonly HistoryEvent[], violation: Viol
 export const formerHaltEvidenceOf = (history: readonly HistoryEvent[], violation: Violation): HaltEvidence =>
   evidenceWith(errorsSinceWrites(history, violation), history, violation);
 
-/** What the nodes still show long after the healing. Undefined: they log no error then, and none is blocked. */
-export function lastingSignsOf(history: readonly HistoryEvent[], violation: Violation): string | undefined {
+/** What the nodes still show long after the healing. */
+export function lastingEvidenceOf(history: readonly HistoryEvent[], violation: Violation): HaltEvidence {
   const healing = history.filter((it) => it.type === "phase").find(({ phase }) => phase === "liveness");
   const errors = violation.logged?.filter(({ atMs = 0 }) => atMs > (healing?.atMs ?? 0) + reactionMs) ?? [];
   // The check `restarts` kills nodes after the healing.
-  return evidenceWith(withoutReactions(errors, history), history, violation).signs;
+  return evidenceWith(withoutReactions(errors, history), history, violation);
 }
 
 function evidenceWith(
@@ -75,7 +77,17 @@ function evidenceWith(
   const ofClients = message === undefined && !isSilent ? [`writes fail with: ${error}`] : [];
   const words = [...ofClients, ...(signs === undefined ? [] : [signs])].join("; ");
   const haltSigns = [...new Set([...ofClients, ...errors, ...own, ...others])];
-  return { circumstance: words && `(${words})`, signs, haltSigns, isVague: isSilent && signs === undefined };
+  const symptom = haltSymptomOf(violation, isSilent ? undefined : error);
+  const traits = traitsOfHalt(symptom, { signs: errors, blocked: blockedIn });
+  return { circumstance: words && `(${words})`, signs, haltSigns, traits, isVague: isSilent && signs === undefined };
+}
+
+/** The role of a silent node decides which of these rules it breaks. */
+const rulesOfSilence = ["no-progress", "majority-stuck", "final-reads"];
+
+function haltSymptomOf({ rule }: Violation, error: string | undefined): string {
+  if (error !== undefined) return `${rule}: ${identityOf(error.replace(failedFunction, ""))}`;
+  return rulesOfSilence.includes(rule) ? "no answer" : rule;
 }
 
 /**

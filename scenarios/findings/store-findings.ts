@@ -13,6 +13,7 @@ import { type FailedRun, StoreOnset, type WatchCircumstance } from "./circumstan
 import { disagreementEvidenceOf, isOfDeviatingNode } from "./disagreements.ts";
 import { type Circumstances, circumstancesIn, FaultEvidence } from "./fault-evidence.ts";
 import { refusedWriteOf } from "./refused-writes.ts";
+import { type Traits, traitsOfText } from "./traits.ts";
 
 /** A violation, with what the history shows about its mechanism. */
 export interface Evidence {
@@ -30,6 +31,8 @@ export interface Evidence {
   readonly haltSigns?: readonly string[];
   /** Set if the circumstance only lists faults: the words for each. */
   readonly faults?: readonly string[] | undefined;
+  /** Absent: `findingsOf` derives them from the circumstance. */
+  readonly traits?: Traits | undefined;
   readonly watchTrigger?: WatchCircumstance["watchTrigger"];
   /** Other bugs can have the same cause, so no recorded cause excuses this one. */
   readonly isVague?: boolean;
@@ -155,6 +158,7 @@ const withoutFaults = (finding: StoreFinding, circumstance = ""): StoreFinding =
   circumstance,
   faults: undefined,
   signs: undefined,
+  traits: traitsOfText("a refused write takes effect"),
 });
 
 /** A slowdown counts here, so that its stale reads do not hide those after other faults. */

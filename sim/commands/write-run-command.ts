@@ -12,6 +12,7 @@ import { replaceTextFile } from "../../reports/files/output.ts";
 import { RunDirectory, recordedPlanOf, writeShrunk } from "../../reports/files/run-directory.ts";
 import { unlessInterrupted } from "../../reports/interruptible.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
+import { shrunkEvidenceOf } from "../../scenarios/findings/causes.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { withOverrun } from "../../scenarios/store/limits.ts";
@@ -116,10 +117,8 @@ export async function shrunkRunOf(
         `shrinking ${failed.scenario} seed ${failed.seed}: ${scope.sizeOf(smaller)} of ${partsBefore} parts left`,
       ),
   });
-  const [before, after] = [showingCauseOf(failed, failed), run].map((it) => it?.causes?.[0]?.cause);
-  const changed = before !== undefined && after !== undefined && before !== after && { cause: { before, after } };
-  const follows = run?.causes?.[0]?.follows;
-  const shrinking = { parts: scope.sizeOf(plan), partsBefore, ...changed, ...(follows && { follows }) };
+  const evidence = shrunkEvidenceOf({ found: showingCauseOf(failed, failed), shrunk: run });
+  const shrinking = { parts: scope.sizeOf(plan), partsBefore, ...evidence };
   const explained = repeated(run ?? failed, await explanationRunOf(plan, how), how);
   progress.clear();
   return {

@@ -1,10 +1,9 @@
 /*
  * Shrinks failures of simulated servers. Each ends at 20 parts, or after the CPU time of 30 runs of its search.
  *
- *     node --import tsx test/bench/shrinking-guests.ts TARGET... [--seed 1] [--failures 1] [--attempts]
+ *     node --import tsx test/bench/shrinking-guests.ts TARGET... [--seed 1] [--attempts]
  *
- * It searches each target for so many failures, in at most 40 runs for each. Several failures of one target go on shrinking
- * below 20 parts, and their causes are counted. `--attempts` prints each run of the shrinking.
+ * It searches each target for one failure, in at most 40 runs. `--attempts` prints each run of the shrinking.
  */
 
 import { parseArgs } from "node:util";
@@ -31,38 +30,35 @@ const { values, positionals: targets } = parseArgs({
   allowPositionals: true,
   options: {
     seed: { type: "string", default: "1" },
-    failures: { type: "string", default: "1" },
     attempts: { type: "boolean" },
   },
 });
 if (targets.length === 0) throw new Error("give one or more targets, as for --target");
-const failureCount = Number(values.failures);
 
 const runOf = (plan: Plan, untilMs?: number) => guestScope.run(plan, { ...defaultMode, untilMs, isAttempt: true });
 
-/** Returns the first failures, and the mean CPU time of a run. The first run warms V8 up, so its time does not count. */
+/** Returns the first failure, and the mean CPU time of a run. The first run warms V8 up, so its time does not count. */
 async function search(target: string) {
   const guest = await guestOfTarget(target);
   if (guest === undefined) throw new Error(`${target} is no simulated server`);
   const { searched: scenario, profile, complete } = subjectOf(guest);
   const randomOf = (seed: number) => new SimRandom(seed);
   const plans = new PlanSearch({ scenario, profile, firstSeed: Number(values.seed), seedStep: 1, randomOf });
-  const failures: RunResult[] = [];
-  const needsMore = (): boolean => failures.length < failureCount;
+  let failed: RunResult | undefined;
   let [runs, warmS] = [0, 0];
-  while (runs < (needsMore() ? failureCount * searchRuns.max : searchRuns.min)) {
+  while (runs < (failed === undefined ? searchRuns.max : searchRuns.min)) {
     const run = await runOf(complete(plans.next()));
-    if (run.verdict === "violated" && needsMore()) failures.push(run);
+    if (run.verdict === "violated") failed ??= run;
     if (++runs === 1) warmS = cpuS();
   }
-  if (needsMore()) console.error(`${target}: only ${failures.length} of ${runs} runs have failed`);
-  return { failures, runS: (cpuS() - warmS) / (runs - 1) };
+  if (failed === undefined) console.error(`${target}: none of ${runs} runs has failed`);
+  return { failed, runS: (cpuS() - warmS) / (runs - 1) };
 }
 
 const partsText = ({ faults, clients, watches, phases }: Plan): string =>
   `${faults.length} faults, ${clients.length} clients, ${callsOf(clients).length} calls, ${watches.length} watches, ${phases.safetyMs} ms`;
 
-/** Returns whether the failure has met the goal, and its last cause. */
+/** Returns whether the failure has met the goal. */
 async function shrink(target: string, failed: RunResult, runS: number) {
   const beganS = cpuS();
   const spentRuns = (): number => (cpuS() - beganS) / runS;
@@ -75,26 +71,20 @@ async function shrink(target: string, failed: RunResult, runS: number) {
     if (values.attempts) console.error(`  ${spentRuns().toFixed(1)}, ${run.verdict}: ${partsText(plan)}`);
     return run;
   };
-  const mayGoOn = (): boolean => (runsAtGoal === undefined || failureCount > 1) && spentRuns() < goal.runs;
+  const mayGoOn = (): boolean => runsAtGoal === undefined && spentRuns() < goal.runs;
   const { plan, run = failed } = await shrinkFailure(failed, { mayGoOn, onProgress, pool: { runOnGuests } });
   const figures = `${sizeOf(failed.plan)} to ${sizeOf(plan)} parts in the time of ${spentRuns().toFixed(1)} runs`;
   const cause = showingCauseOf(run, run)?.causes?.[0]?.cause;
   const reached = runsAtGoal === undefined ? "" : ` (${goal.parts} parts after ${runsAtGoal.toFixed(1)})`;
   console.error(`${target}: ${figures}${reached}: ${cause}`);
-  return { cause, meetsGoal: sizeOf(plan) <= goal.parts && (runsAtGoal ?? spentRuns()) <= goal.runs };
+  return sizeOf(plan) <= goal.parts && (runsAtGoal ?? spentRuns()) <= goal.runs;
 }
 
 setV8Flags(0, true);
 const results: boolean[] = [];
 for (const target of targets) {
-  const { failures, runS } = await search(target);
-  const causes = new Set<string | undefined>();
-  for (const failed of failures) {
-    const { cause, meetsGoal } = await shrink(target, failed, runS);
-    causes.add(cause);
-    results.push(meetsGoal);
-  }
-  if (failures.length > 1) console.error(`${target}: causes of ${failures.length} failures: ${causes.size}`);
+  const { failed, runS } = await search(target);
+  if (failed !== undefined) results.push(await shrink(target, failed, runS));
 }
 if (results.length === 0) throw new Error("no run has failed; give other targets or another --seed");
 printFigure({

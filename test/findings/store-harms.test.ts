@@ -22,6 +22,7 @@ import { kv, Recorder } from "../check/history-kit.ts";
 import { causeMistakesOf } from "../harness/true-lines.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { quietPlan } from "../sim/quiet-plan.ts";
+import { listedRun } from "./listed-run.ts";
 
 const members = ["n1", "n2", "n3"];
 
@@ -494,87 +495,76 @@ test("a lost write names the cut in which it was sent, although its answer follo
 });
 
 /** A run of a campaign whose first cause has shrunk to `after`. */
-function shrunkRun(history: ReturnType<typeof store>, after: string, mechanism?: string) {
-  const { checks, findings } = history.end();
-  const causes = findings.map((it) => ({ ...runCauseOf({ checks }, it), ...(mechanism && { mechanism }) }));
-  const shrinking = { parts: 5, partsBefore: 9, cause: { before: findings[0]?.cause ?? expect.unreachable(), after } };
-  const origin = {
-    scenario: "s",
-    seed: 1,
-    world: "sim",
-    target: "./s.ts",
-    wallMs: 1,
-    operations: 2,
-    tool: "1",
-  } as const;
-  return { summary: { ...origin, verdict: "violated", checks, causes, shrinking }, directory: undefined } as const;
-}
+const shrunkRun = (found: Store, shrunk = found, mechanism?: string) =>
+  listedRun(found.end(), { shrunk: shrunk.end(), mechanism });
+const lossInCut = () => store().keeps().cut().loses();
+const lossInPowerLoss = () => store().keeps().loses().killAll();
+const staleIn = (fault: "cut" | "pause" | "killOne", before = store()) =>
+  before.put("a").put("b")[fault]().get("a").finds("b");
 
 test.each([
-  ["during a cut", 1],
-  ["after a cut", 1],
-  ["during a cut and after a power loss of all members", 1],
-  ["after a pause", 2],
-  ["during a pause and after an operation", 2],
-])("losses of two mechanisms that shrink to one during a cut and one %s are %i entries", (words, entries) => {
-  const runs = [
-    shrunkRun(store().keeps().loses().killOne(), "durable: lost-write during a cut", "one"),
-    shrunkRun(store().keeps().loses().killAll(), `durable: lost-write ${words}`, "other"),
-  ];
+  ["a loss during a pause", store().keeps().pause().loses(), 1],
+  ["a loss during a cut and a power loss", lossInCut().killAll(), 1],
+  ["a loss after a power loss", lossInPowerLoss(), 2],
+  ["a stale read during a cut", staleIn("cut"), 2],
+])("two runs shrink to a loss during a cut and to %s, and the class decides their entries", (_, other, entries) => {
+  const runs = [shrunkRun(store().keeps().loses().killOne(), lossInCut()), shrunkRun(lossInPowerLoss(), other)];
   expect(causesOf(runs)).toHaveLength(entries);
 });
 
+test("a loss that names a cut and a power loss does not join the losses that need only one of them", () => {
+  const runs = [lossInCut().killAll(), lossInCut(), lossInPowerLoss()].map((it) => shrunkRun(it));
+  expect(causesOf(runs).map((it) => it.runs.length)).toEqual([2, 1]);
+});
+
+test("an entry says to which cause each of its other runs has shrunk", () => {
+  const runs = [shrunkRun(staleIn("cut")), shrunkRun(staleIn("killOne"), staleIn("pause"))];
+  expect(causesOf(runs).map(({ harms }) => harms)).toEqual([
+    [expect.stringMatching(/power loss .* \(s 1, shrunk to linearizable: stale-read during a pause\)$/)],
+  ]);
+});
+
 test("a second loss of a shrunk run stands beside its first, unless another run shows it first", () => {
-  const second = "durable: lost-write after a power loss of all members";
-  const both = shrunkRun(
-    store().keeps().cut().loses().heal().keeps().keeps().loses().killAll(),
-    "durable: lost-write during a cut",
-  );
-  expect(causesOf([both])).toMatchObject([{ harms: [`${second} (s 1)`] }]);
-  expect(causesOf([both, shrunkRun(store().keeps().loses().killAll(), second)])).toHaveLength(2);
+  const both = shrunkRun(lossInCut().heal().keeps().keeps().loses().killAll(), lossInCut());
+  expect(causesOf([both])).toMatchObject([{ harms: ["durable: lost-write after a power loss of all members (s 1)"] }]);
+  expect(causesOf([both, shrunkRun(lossInPowerLoss())])).toHaveLength(2);
 });
 
 test("an unshrunk stale read stands beside a shrunk one of another run", () => {
-  const [lost, stale] = ["durable: lost-write during a cut", "linearizable: stale-read during a cut"];
-  const runs = [
-    shrunkRun(store().keeps().cut().loses().heal().keeps().put("a").put("b").pause().get("a").finds("b"), lost),
-    shrunkRun(store().put("a").put("b").cut().get("a").finds("b"), stale),
-  ];
+  const runs = [shrunkRun(staleIn("killOne", lossInCut().heal().keeps()), lossInCut()), shrunkRun(staleIn("cut"))];
   expect(causesOf(runs)).toMatchObject([
-    { key: stale, harms: ["linearizable: stale-read during a pause (s 1)"] },
-    { key: lost, harms: [] },
+    { key: "linearizable: stale-read during a cut", harms: [expect.stringContaining("stale-read after a power loss")] },
+    { key: "durable: lost-write during a cut", harms: [] },
   ]);
 });
 
 test.each([
   ["cut", 1],
-  ["pause", 2],
-] as const)("a loss during a cut and an unshrunk stale read during a %s are %i entries", (fault, entries) => {
-  const history = store().keeps().cut().loses().heal().keeps().put("a").put("b")[fault]().get("a").finds("b");
-  expect(causesOf([shrunkRun(history, "durable: lost-write during a cut")])).toHaveLength(entries);
+  ["killOne", 2],
+] as const)("a loss during a cut and an unshrunk stale read after the fault %s are %i entries", (fault, entries) => {
+  expect(causesOf([shrunkRun(staleIn(fault, lossInCut().heal().keeps()), lossInCut())])).toHaveLength(entries);
+});
+
+test("an unshrunk loss never stands under the stale read of its run", () => {
+  const found = staleIn("cut", lossInCut().heal().keeps()).end();
+  expect(causesOf([listedRun(found, { shrunk: staleIn("cut").end(), first: "linearizable" })])).toHaveLength(2);
 });
 
 test("an unshrunk cause is one entry, although only one of its runs shows a mechanism", () => {
-  const runs = ["a wipe", undefined].map((mechanism) => {
-    const { shrinking: _, ...summary } = shrunkRun(store().keeps().loses().killAll(), "", mechanism).summary;
-    return { summary, directory: undefined };
-  });
+  const runs = ["a wipe", undefined].map((mechanism) => listedRun(lossInPowerLoss().end(), { mechanism }));
   expect(causesOf(runs)).toHaveLength(1);
 });
 
 test("a run that shrinks from the cause of one bug to that of another does not merge the two bugs", () => {
-  const causes = ["durable: lost-write after a power loss of all members", "durable: lost-write during a cut"] as const;
-  const runs = [
-    shrunkRun(store().keeps().loses().killAll(), causes[0], "a wipe"),
-    shrunkRun(store().keeps().loses().killAll(), causes[1]),
-  ];
-  expect(causesOf(runs).map(({ key }) => key)).toEqual(causes);
+  const runs = [shrunkRun(lossInPowerLoss(), lossInPowerLoss(), "a wipe"), shrunkRun(lossInPowerLoss(), lossInCut())];
+  expect(causesOf(runs).map(({ key }) => key)).toEqual([
+    "durable: lost-write after a power loss of all members",
+    "durable: lost-write during a cut",
+  ]);
 });
 
-test("a stale read joins a lost write only if its shrunk run shows that loss behind it", () => {
-  const follows = "durable: lost-write during a cut";
-  const lost = shrunkRun(store().keeps().cut().loses(), follows);
-  const stale = shrunkRun(store().put("a").put("b").cut().get("a").finds("b"), "linearizable: stale-read after a cut");
-  const explained = { ...stale, summary: { ...stale.summary, shrinking: { ...stale.summary.shrinking, follows } } };
-  expect([causesOf([lost, stale]).length, causesOf([lost, explained]).length]).toEqual([2, 1]);
+test("a stale read joins a lost write if its shrunk run shows that loss behind it", () => {
+  const shrunk = store().put("a").cut().put("b").heal().get("a").finds("a").end();
+  const stale = listedRun(staleIn("cut").end(), { shrunk, first: "linearizable" });
+  expect(causesOf([shrunkRun(lossInCut()), stale])).toHaveLength(1);
 });

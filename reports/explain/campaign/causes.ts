@@ -16,7 +16,7 @@ import { amountText, countText } from "../../html.ts";
 import { type ExplainedSummary, firstViolationOf } from "../explanation.ts";
 import { groupBy } from "../groups.ts";
 import { linesOfFinding, linesOfHarms } from "../verdict.ts";
-import { groupsAfterShrinking } from "./shrunk-groups.ts";
+import { groupsOfCauses } from "./cause-groups.ts";
 
 /** A run of a campaign. */
 export interface ListedRun {
@@ -25,13 +25,13 @@ export interface ListedRun {
   readonly directory: string | undefined;
 }
 
-/** The runs of a campaign that have the same cause, or new causes of the same mechanism. */
+/** The runs of a campaign that have the same cause, or new causes that probably show one bug. */
 export interface Cause {
   /** The cause of the example. */
   readonly key: string;
   /** Why its runs do not fail the command. */
   readonly excuse?: string | undefined;
-  /** The causes that follow from it, and the others of its mechanism with a run of each. Each has an excuse of its own. */
+  /** The causes that follow from it, and the others of its group with a run of each. Each has an excuse of its own. */
   readonly harms: readonly string[];
   /** A run without any fault has shown it. */
   readonly needsNoFault: boolean;
@@ -63,7 +63,7 @@ export function causesOf(
   excuses?: ReadonlyMap<RunSummary, string>,
   { isSeparate = false } = {},
 ): Cause[] {
-  const groupOfTold = groupsAfterShrinking(runs.map(({ summary }) => summary));
+  const groupOfTold = groupsOfCauses(runs.map(({ summary }) => summary));
   const found = runs.flatMap((run): Found | Found[] => {
     const { summary } = run;
     if (summary.verdict === "holds") return [];
@@ -72,7 +72,7 @@ export function causesOf(
     if (causes === undefined) return { run, key, group: key, excuse: excuses?.get(summary), causes };
     return toldCausesOf(causes).map((cause) => {
       const excuse = cause.known && `known cause: ${cause.cause}`;
-      const group = isSeparate ? cause.cause : groupOfTold(cause);
+      const group = isSeparate || excuse ? cause.cause : groupOfTold(cause);
       return { run: showing(run, cause), key: cause.cause, group, excuse, causes };
     });
   });
@@ -93,13 +93,17 @@ function toldTogether(group: readonly Found[]): Cause {
   const ofRuns = group.map(({ causes = [] }) => causes);
   const following = [...byCause.keys()].flatMap((cause) => harmsOf(cause, ofRuns)).filter((it) => !byCause.has(it));
   const ownNames = [key, shrunkCauseOf(key, example.summary)];
-  const others = [...byCause].flatMap(([cause, all]) =>
-    ownNames.includes(cause) ? [] : `${cause} (${seedsText([bestOf(all).run])})`,
-  );
+  const others = [...byCause].flatMap(([cause, all]) => (ownNames.includes(cause) ? [] : otherCauseText(bestOf(all))));
   // A run with several of these causes counts once.
   const runs = new Map([...group, best].map(({ causes, run }) => [causes ?? run, run]));
   const needsNoFault = group.some(({ run }) => isViolatedWithoutFaults(run.summary));
   return { key, excuse, harms: [...new Set(following), ...others], needsNoFault, example, runs: [...runs.values()] };
+}
+
+/** The shrunk cause helps the reader to see a second bug in the same entry. */
+function otherCauseText({ key, run }: Found): string {
+  const after = shrunkCauseOf(key, run.summary);
+  return `${key} (${seedsText([run])}${after === key ? "" : `, shrunk to ${after}`})`;
 }
 
 /** A summary has no counts of faults if its run has no history. */

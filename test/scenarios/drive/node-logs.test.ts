@@ -3,6 +3,7 @@
  */
 
 import { expect, test } from "vitest";
+import { causesOf as entriesOf } from "../../../reports/explain/campaign/causes.ts";
 import { resultOf } from "../../../scenarios/check/verdict.ts";
 import { exceptions } from "../../../scenarios/drive/checks/exceptions.ts";
 import type { NodeEvent } from "../../../scenarios/drive/events.ts";
@@ -14,6 +15,7 @@ import type { ExitReason } from "../../../scenarios/drive/process-exit.ts";
 import { findingsOf, sameBugIn, toldCausesOf } from "../../../scenarios/findings/causes.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { Recorder } from "../../check/history-kit.ts";
+import { listedRun } from "../../findings/listed-run.ts";
 import { judgedBy } from "./judged-events.ts";
 
 function logsOf(lines: readonly string[], hasDiskFailed = false, reason?: ExitReason) {
@@ -183,10 +185,28 @@ test("a halt is one cause, although the final reads fail too, and whichever call
   expect([ofWrite, ofAppend]).toEqual(Array(2).fill(["progress: no-progress (writes fail with: read-only)"]));
 });
 
-test("a harmless error does not join two deadlocks", () => {
-  const mechanismOf = (blocked: string) =>
-    findingsOf(haltedRun({ log: ["level=error msg=metrics"], blocked: [blocked] }))[0]?.mechanism;
-  expect(mechanismOf("main.send")).not.toBe(mechanismOf("main.reindex"));
+const log = ["level=error msg=metrics"];
+
+test.each<[string, number, Parameters<typeof haltedRun>[0][]]>([
+  [
+    "two deadlocks with a harmless error",
+    2,
+    [
+      { log, blocked: ["send"] },
+      { log, blocked: ["reindex"] },
+    ],
+  ],
+  ["a loop that is seen at several places", 1, [{ log, blocked: ["send"] }, { log }, { log, blocked: ["a", "b"] }]],
+  ["a deadlock with a further caller", 1, [{ blocked: ["a", "b", "put"], error: "busy" }, { blocked: ["a", "b"] }]],
+  [
+    "a waiting caller and two deadlocks",
+    3,
+    [{ blocked: ["put"] }, { blocked: ["a", "put"] }, { blocked: ["b", "put"] }],
+  ],
+  ["silence, a refusal, an error and a deadlock", 4, [{}, { error: "read-only" }, { log }, { blocked: ["a"] }]],
+])("the halts of %s are %i entries, in any order", (_case, entries, halts) => {
+  const runs = halts.map((halt) => listedRun(haltedRun(halt)));
+  expect([entriesOf(runs).length, entriesOf(runs.toReversed()).length]).toEqual([entries, entries]);
 });
 
 test("the errors of clients are no evidence for a node that is not ready, if they have also written", () => {

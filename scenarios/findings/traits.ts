@@ -1,0 +1,46 @@
+/*
+ * The part of a cause that mostly stays the same in all runs of one bug. A cause must be narrow, because its excuse must not
+ * cover another bug. So one bug has many causes, and reports group them by their traits.
+ */
+
+export interface Traits {
+  /** Within one run, a failure can only explain another of its family. Absent: it explains no other. */
+  readonly family?: "data" | "halt";
+  /** Failures of different kinds in different runs count as different bugs. */
+  readonly kind: string;
+  /** The logged errors of a halt, or the classes of the faults before wrong data. */
+  readonly signs: readonly string[];
+  /** The functions in which a node is blocked. */
+  readonly blocked: readonly string[];
+}
+
+type Shown = Pick<Traits, "signs" | "blocked">;
+
+/** The traits of a failure that only matches others with the same text, such as a crash. */
+export const traitsOfText = (kind: string): Traits => ({ kind, signs: [], blocked: [] });
+
+/** One halt can break any check and fail calls with any error. That symptom counts only if the nodes show nothing. */
+export const traitsOfHalt = (symptom: string, shown: Shown = { signs: [], blocked: [] }): Traits => ({
+  family: "halt",
+  kind: countOf(shown) === 0 ? symptom : "halt",
+  ...shown,
+});
+
+export const countOf = ({ signs, blocked }: Shown): number => signs.length + blocked.length;
+
+/**
+ * Whether the second failure is probably the first one with further, incidental signs. Two deadlocks each have a function of
+ * their own, so they stay apart. The callers that wait behind both must not join them, so without an error, the first
+ * failure needs more than half of the blocked functions.
+ */
+export const isCoreOf = (core: Traits, other: Traits): boolean =>
+  core.kind === other.kind &&
+  isWithin(core, other) &&
+  (core.signs.length > 0 || other.blocked.length === 0 || 2 * core.blocked.length > other.blocked.length);
+
+/** Whether a further failure of a run shows nothing that its first failure lacks. */
+export const addsNothingTo = (further: Traits, first: Traits): boolean =>
+  further.family !== undefined && further.family === first.family && isWithin(further, first);
+
+const isWithin = (part: Traits, whole: Traits): boolean =>
+  part.signs.every((it) => whole.signs.includes(it)) && part.blocked.every((it) => whole.blocked.includes(it));
