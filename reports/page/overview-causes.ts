@@ -23,7 +23,12 @@ export const picturesMax = 12;
 
 export function causeSection(causes: readonly PicturedCause[]): string {
   if (causes.length === 0) return "";
-  const title = causes.length === 1 ? "One failure signature" : `${countText(causes.length)} failure signatures`;
+  const signatures = causes.reduce((sum, cause) => sum + cause.signatures, 0);
+  const entries = causes.length === 1 ? " in one entry" : ` in ${countText(causes.length)} entries`;
+  const title =
+    signatures === 1
+      ? "One failure signature"
+      : `${countText(signatures)} failure signatures${signatures > causes.length ? entries : ""}`;
   return [`<h2 id="causes">${title}</h2>`, causes.length === 1 ? "" : listOf(causes), ...causes.map(sectionOf)].join(
     "\n",
   );
@@ -52,6 +57,9 @@ function sectionOf(
     ...(excuse === undefined
       ? (summary.causes ?? []).map(({ cause }) => warning("New failure signature", shrunkCauseOf(cause, summary)))
       : [warning("Excused", excuse)]),
+    own && shrunkCauseOf(own.cause, summary) !== own.cause
+      ? `<p class="quiet">Before shrinking: ${escapeHtml(own.cause)}</p>`
+      : "",
     ...harms.map((harm) => `<p class="quiet">With it: ${escapeHtml(harm)}</p>`),
     position === 0 ? findingNote(summary) : "",
     `<p class="quiet">${amountText(runs.length, "run")}: ${escapeHtml(seedsText(runs))}${report}</p>`,

@@ -18,7 +18,7 @@ import { formerHaltEvidenceOf, haltEvidenceOf, isSameHalt } from "./halts.ts";
 import { mechanismOf } from "./mechanisms.ts";
 import { harmsSameData } from "./same-harm.ts";
 import { type CheckedRun, type Evidence, type StoreFinding, storeFindingsOf } from "./store-findings.ts";
-import { type Traits, traitsOfHalt, traitsOfText } from "./traits.ts";
+import { type Traits, traitsOfText } from "./traits.ts";
 
 export interface Finding extends Evidence, Partial<Pick<StoreFinding, "recordedAs">> {
   /** For example "watch: watch-gap of a slow watcher". */
@@ -104,9 +104,10 @@ export function findingsOf(run: CheckedRun): Finding[] {
 /** The mechanism that etcd's revisions show is better evidence than the faults before a harm. */
 function traitsOf(evidence: Evidence, ofStore: readonly StoreFinding[], mechanism?: string): Traits | undefined {
   const { check, violation, circumstance, faults } = evidence;
-  if (violation.rule === "busy-loop" && violation.isVague) return traitsOfHalt(violation.rule);
+  if (violation.rule === "busy-loop" && violation.isVague) return { ...traitsOfText(violation.rule), family: "halt" };
   const own = ofStore.find((it) => it === evidence);
-  if (own === undefined ? faults === undefined : own.onset !== undefined && mechanism !== undefined) return undefined;
+  const isOfData = own !== undefined || faults !== undefined;
+  if (!isOfData || (own?.onset !== undefined && mechanism !== undefined)) return undefined;
   return { family: "data", kind: symptomOf(check, violation), signs: faultClassesOf(circumstance), blocked: [] };
 }
 

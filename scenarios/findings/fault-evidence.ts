@@ -187,6 +187,7 @@ export class FaultEvidence {
 /**
  * Returns the classes of the faults in a circumstance. A cut, a pause and a lossy link can replace each other, and so can all
  * ways to restart a node. Wrong data without a restart counts as a bug of replication, whichever fault it follows.
+ * During an outage, the node has not restarted yet.
  */
 export function faultClassesOf(circumstance: string): string[] {
   if (!/after (?:a crash|a power loss|an outage|the damage)/.test(circumstance)) return ["replication"];

@@ -11,7 +11,7 @@ import { identityOf } from "../log/identity.ts";
 import { faultTable, isFaultName } from "../plan/faults.ts";
 import { isStoreWrite, workloadMethods } from "../workload/index.ts";
 import { faultPeriodsOf } from "./fault-periods.ts";
-import { type Traits, traitsOfHalt } from "./traits.ts";
+import type { Traits } from "./traits.ts";
 
 export interface HaltEvidence {
   readonly circumstance: string;
@@ -77,17 +77,31 @@ function evidenceWith(
   const ofClients = message === undefined && !isSilent ? [`writes fail with: ${error}`] : [];
   const words = [...ofClients, ...(signs === undefined ? [] : [signs])].join("; ");
   const haltSigns = [...new Set([...ofClients, ...errors, ...own, ...others])];
-  const symptom = haltSymptomOf(violation, isSilent ? undefined : error);
-  const traits = traitsOfHalt(symptom, { signs: errors, blocked: blockedIn });
+  const traits = traitsOfHalt(violation, { errors, blocked: blockedIn, refusal: isSilent ? undefined : error });
   return { circumstance: words && `(${words})`, signs, haltSigns, traits, isVague: isSilent && signs === undefined };
 }
 
 /** The role of a silent node decides which of these rules it breaks. */
 const rulesOfSilence = ["no-progress", "majority-stuck", "final-reads"];
 
-function haltSymptomOf({ rule }: Violation, error: string | undefined): string {
-  if (error !== undefined) return `${rule}: ${identityOf(error.replace(failedFunction, ""))}`;
-  return rulesOfSilence.includes(rule) ? "no answer" : rule;
+/**
+ * One deadlock can break any rule and fail calls with any error, so its symptom does not count. A logged error may be
+ * harmless, so it does not join two halts that differ in another error or in their refusal.
+ */
+function traitsOfHalt(
+  { rule }: Violation,
+  { errors, blocked, refusal }: { errors: readonly string[]; blocked: readonly string[]; refusal: string | undefined },
+): Traits {
+  const of = (symptom: string): Traits => ({
+    family: "halt",
+    kind: [symptom, ...errors].join("; "),
+    signs: errors,
+    blocked,
+  });
+  if (blocked.length > 0) return of("halt");
+  if (refusal !== undefined) return of(`${rule}: ${identityOf(refusal.replace(failedFunction, ""))}`);
+  if (errors.length > 0) return of("halt");
+  return of(rulesOfSilence.includes(rule) ? "no answer" : rule);
 }
 
 /**

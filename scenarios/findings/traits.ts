@@ -14,29 +14,19 @@ export interface Traits {
   readonly blocked: readonly string[];
 }
 
-type Shown = Pick<Traits, "signs" | "blocked">;
-
 /** The traits of a failure that only matches others with the same text, such as a crash. */
 export const traitsOfText = (kind: string): Traits => ({ kind, signs: [], blocked: [] });
 
-/** One halt can break any check and fail calls with any error. That symptom counts only if the nodes show nothing. */
-export const traitsOfHalt = (symptom: string, shown: Shown = { signs: [], blocked: [] }): Traits => ({
-  family: "halt",
-  kind: countOf(shown) === 0 ? symptom : "halt",
-  ...shown,
-});
-
-export const countOf = ({ signs, blocked }: Shown): number => signs.length + blocked.length;
+export const countOf = ({ signs, blocked }: Traits): number => signs.length + blocked.length;
 
 /**
- * Whether the second failure is probably the first one with further, incidental signs. Two deadlocks each have a function of
- * their own, so they stay apart. The callers that wait behind both must not join them, so without an error, the first
- * failure needs more than half of the blocked functions.
+ * Whether the second failure is probably the first one with further, incidental signs. A caller can wait behind any deadlock,
+ * so most blocked functions must be the same. A loop blocks no function, but a run can end while the loop waits in some.
  */
 export const isCoreOf = (core: Traits, other: Traits): boolean =>
   core.kind === other.kind &&
   isWithin(core, other) &&
-  (core.signs.length > 0 || other.blocked.length === 0 || 2 * core.blocked.length > other.blocked.length);
+  (core.blocked.length === 0 || 2 * core.blocked.length > other.blocked.length);
 
 /** Whether a further failure of a run shows nothing that its first failure lacks. */
 export const addsNothingTo = (further: Traits, first: Traits): boolean =>

@@ -4,15 +4,16 @@
 
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { causesOf, linesOfCause } from "../../reports/explain/campaign/causes.ts";
+import { causesOf, linesOfCause, runsText } from "../../reports/explain/campaign/causes.ts";
 import { shortened, violationOf } from "../../reports/explain/explanation.ts";
 import { checkHistory } from "../../reports/files/history/check-history.ts";
 import { pageOfHistory } from "../../reports/files/history/history-page.ts";
 import { historyOfText } from "../../reports/files/history/read-history.ts";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
+import { causeSection } from "../../reports/page/overview-causes.ts";
 import { compareAndSet, compareAndSetAnswer, foundAnswer } from "../../scenarios/check/formats/foreign.ts";
-import { findingsOf, recordableCausesOf, runCauseOf, sameBugIn } from "../../scenarios/findings/causes.ts";
+import { findingsOf, recordableCausesOf, sameBugIn } from "../../scenarios/findings/causes.ts";
 import { judge } from "../../scenarios/findings/judgement.ts";
 import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
@@ -304,34 +305,14 @@ test("a stale read after another fault is the same bug only if it concerns the s
 
 test("causes that shrink to the same one are one entry, which has the words of the shrunk run", () => {
   const after = "durable: lost-write during a cut";
-  const runs = [store().keeps().cut().loses().killOne(), store().keeps().cut().loses().killAll()].map(
-    (history, seed) => {
-      const {
-        checks,
-        findings,
-        causes: [before = ""],
-      } = history.end();
-      const causes = findings.map((it) => runCauseOf({ checks }, it));
-      const origin = {
-        scenario: "s",
-        seed,
-        world: "sim",
-        target: "./s.ts",
-        wallMs: 1,
-        operations: 2,
-        verdict: "violated",
-      } as const;
-      const shrinking = { parts: 5, partsBefore: 9, cause: { before, after } };
-      return { summary: { ...origin, tool: "1", checks, causes, shrinking }, directory: undefined };
-    },
-  );
+  const runs = [lossInCut().killOne(), lossInCut().killAll()].map((it) => shrunkRun(it, lossInCut()));
   expect(causesOf(runs).map(({ key }) => key)).toEqual([after]);
   expect(causesOf(runs).flatMap(linesOfCause)).toContain(`  new      ${after}`);
   expect(causesOf(runs.map((run) => ({ ...run, directory: "out" }))).flatMap(linesOfCause)).toContainEqual(
     expect.stringMatching(/confirm .*another bug.*faultline replay out\/plan.json$/),
   );
   expect(causesOf(runs, undefined, { isSeparate: true }).map(({ key }) => key)).toEqual(
-    runs.map(({ summary }) => summary.shrinking.cause.before),
+    runs.map(({ summary }) => summary.shrinking?.cause?.before),
   );
 });
 
@@ -499,7 +480,7 @@ const shrunkRun = (found: Store, shrunk = found, mechanism?: string) =>
   listedRun(found.end(), { shrunk: shrunk.end(), mechanism });
 const lossInCut = () => store().keeps().cut().loses();
 const lossInPowerLoss = () => store().keeps().loses().killAll();
-const staleIn = (fault: "cut" | "pause" | "killOne", before = store()) =>
+const staleIn = (fault: "cut" | "pause" | "killOne" | "killAll", before = store()) =>
   before.put("a").put("b")[fault]().get("a").finds("b");
 
 test.each([
@@ -530,12 +511,25 @@ test("a second loss of a shrunk run stands beside its first, unless another run 
   expect(causesOf([both, shrunkRun(lossInPowerLoss())])).toHaveLength(2);
 });
 
-test("an unshrunk stale read stands beside a shrunk one of another run", () => {
-  const runs = [shrunkRun(staleIn("killOne", lossInCut().heal().keeps()), lossInCut()), shrunkRun(staleIn("cut"))];
-  expect(causesOf(runs)).toMatchObject([
-    { key: "linearizable: stale-read during a cut", harms: [expect.stringContaining("stale-read after a power loss")] },
-    { key: "durable: lost-write during a cut", harms: [] },
+test.each([
+  ["during a cut", [staleIn("cut")]],
+  ["after a power loss of all members", [staleIn("cut"), staleIn("killAll")]],
+])("an unshrunk stale read after a restart joins the closest shrunk one, which is %s", (words, others) => {
+  const runs = [
+    shrunkRun(staleIn("killOne", lossInCut().heal().keeps()), lossInCut()),
+    ...others.map((it) => shrunkRun(it)),
+  ];
+  expect(causesOf(runs).filter(({ harms }) => harms.length > 0)).toMatchObject([
+    { key: `linearizable: stale-read ${words}` },
   ]);
+});
+
+test("an overview counts and names each signature of an entry, also that from before shrinking", () => {
+  const causes = causesOf([shrunkRun(staleIn("killOne"), staleIn("cut")), shrunkRun(staleIn("pause"))]);
+  expect(causes.map(runsText)).toEqual(["2 runs, 2 signatures"]);
+  expect(causeSection(causes.map((it) => ({ ...it, pictured: undefined, link: undefined })))).toMatch(
+    /2 failure signatures in one entry.*during a cut.*Before shrinking: [^<]*power loss.*With it: [^<]*pause/s,
+  );
 });
 
 test.each([

@@ -123,12 +123,14 @@ test("a rule that breaks without faults is one entry, comes first, and is not sh
     afterPowerLoss,
   ]);
   expect(stdout.match(/^cause .*\n.*/gm)).toEqual([
-    expect.stringMatching(/linearizable: [\w-]+ \(3 runs, also without any fault\)\n.*store-trial-2/),
+    expect.stringMatching(/linearizable: [\w-]+ \(3 runs, 3 signatures, also without any fault\)\n.*store-trial-2/),
     expect.stringContaining("progress: no-progress (4 runs)"),
   ]);
   expect([stderr.match(/^found /gm)?.length, shrunk]).toEqual([2, [4]]);
   expect(overview).toMatch(/<h1>Found: [a-z ]+, [a-z ]+ \(\d+ of \d+ runs hold\)<\/h1>/);
-  expect(overview).toMatch(/2 failure signatures<\/h2>\n<ol><li>.*without any fault\)<\/li><li>.*no-progress.*<\/ol>/);
+  expect(overview).toMatch(
+    /4 failure signatures in 2 entries<\/h2>\n<ol><li>.*without any fault\)<\/li><li>.*no-progress.*<\/ol>/,
+  );
 });
 
 test("a shrunk plan that shows its bug with another cause adds no cause to the excused ones", async () => {

@@ -2,16 +2,16 @@
  * Decides which causes a campaign reports as one bug. Each cause gets the best traits that any run has for it, and then joins
  * the simplest traits that fit. The groups change no verdict, and each cause needs its own excuse.
  */
-import { groupOfCause, shrunkCauseOf, toldCausesOf } from "../../../scenarios/findings/causes.ts";
+import { shrunkCauseOf, toldCausesOf } from "../../../scenarios/findings/causes.ts";
 import { addsNothingTo, countOf, isCoreOf, type Traits, traitsOfText } from "../../../scenarios/findings/traits.ts";
 import { compareText } from "../../../scenarios/history/operations.ts";
 import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
 
-type Run = Pick<RunSummary, "causes" | "shrinking">;
+type Run = Pick<RunSummary, "seed" | "causes" | "shrinking">;
 
 /** Returns the group of each cause of these runs. */
 export function groupsOfCauses(runs: readonly Run[]): (cause: RunCause) => string {
-  const traitsOf = bestTraitsIn(runs);
+  const traitsOf = bestTraitsIn(runs.toSorted((a, b) => a.seed - b.seed));
   const distinct = new Map(runs.flatMap(newCausesOf).map((cause) => [nameOf(traitsOf(cause)), traitsOf(cause)]));
   const simplestFirst = [...distinct].sort(([a, x], [b, y]) => countOf(x) - countOf(y) || compareText(a, b));
   const groups = new Map<string, string>();
@@ -22,52 +22,52 @@ export function groupsOfCauses(runs: readonly Run[]): (cause: RunCause) => strin
   return (cause) => groups.get(nameOf(traitsOf(cause))) ?? cause.cause;
 }
 
-/**
- * A large run names the nearest fault, which its bug may not need. So a shrunk run speaks for all runs of its cause, and for
- * the further causes that no run has first, which are never shrunk.
- */
+/** A large run names the nearest fault, which its bug may not need. So all runs of a cause get the traits of its shrunk run. */
 function bestTraitsIn(runs: readonly Run[]): (cause: RunCause) => Traits {
-  const all = runs.flatMap(newCausesOf);
+  const ofRuns = runs.map(newCausesOf);
+  const shrunk = new Map(runs.flatMap(shrunkTraitsOf).map((it) => [it.cause, it]));
   // Only some runs of a cause may show its mechanism.
-  const mechanisms = new Map(all.filter((it) => it.mechanism).map((it) => [it.cause, it.mechanism]));
-  const keyOf = ({ cause, mechanism }: RunCause): string => mechanism ?? mechanisms.get(cause) ?? cause;
-  const ownOf = (cause: RunCause): Traits => cause.traits ?? traitsOfText(keyOf(cause));
+  const mechanisms = new Map(ofRuns.flat().flatMap(({ cause, mechanism }) => (mechanism ? [[cause, mechanism]] : [])));
+  const keyOf = ({ cause, mechanism }: Pick<RunCause, "cause" | "mechanism">) =>
+    mechanism ?? mechanisms.get(cause) ?? cause;
 
-  const ofShrunkRun = new Map<RunCause, Traits>();
-  const ofShrunkCause = new Map<string, Traits>();
-  for (const run of runs) {
-    const [first] = newCausesOf(run);
-    if (first === undefined || run.shrinking === undefined) continue;
-    const after = shrunkCauseOf(first.cause, run);
-    const traits = run.shrinking.traits ?? (after === first.cause ? first.traits : undefined) ?? traitsOfText(after);
-    ofShrunkRun.set(first, traits);
-    ofShrunkCause.set(groupOfCause(first), traits);
-    if (!ofShrunkCause.has(after)) ofShrunkCause.set(after, traits);
-  }
-  const shrunkOf = (cause: RunCause): Traits | undefined =>
-    ofShrunkRun.get(cause) ?? ofShrunkCause.get(groupOfCause(cause)) ?? ofShrunkCause.get(cause.cause);
-
-  /** One bug can lose a write in each round, and each loss names another fault. A loss never stands under a lesser harm. */
-  function borrowedBy(further: RunCause, first: RunCause): Traits | undefined {
-    const own = ownOf(further);
-    const candidates = own.family === "data" ? [shrunkOf(first), ...ofShrunkRun.values()] : [];
-    const isExplained = own.family === "halt" || first.check === "durable";
-    return (
-      candidates.find((it) => it?.kind === own.kind) ??
-      (isExplained && addsNothingTo(own, ownOf(first)) ? shrunkOf(first) : undefined)
-    );
-  }
-
-  const byKey = new Map<string, Traits>();
-  const offer = (cause: RunCause, traits: Traits | undefined): void => {
-    if (traits !== undefined && !byKey.has(keyOf(cause))) byKey.set(keyOf(cause), traits);
+  // The sources follow from the best to the worst, and the first traits of a key stay.
+  const best = new Map<string, Traits>();
+  const offer = (key: string, traits: Traits | undefined): void => {
+    if (traits !== undefined && !best.has(key)) best.set(key, traits);
   };
-  for (const cause of all) offer(cause, shrunkOf(cause));
-  for (const [first] of runs.map(newCausesOf)) if (first) offer(first, ownOf(first));
-  for (const [first, ...further] of runs.map(newCausesOf))
-    for (const cause of further) offer(cause, first && borrowedBy(cause, first));
-  for (const cause of all) offer(cause, ownOf(cause));
-  return (cause) => shrunkOf(cause) ?? byKey.get(keyOf(cause)) ?? ownOf(cause);
+  for (const { cause, traits } of shrunk.values()) offer(keyOf(cause), traits);
+  for (const { after, traits } of shrunk.values()) offer(keyOf({ cause: after }), traits);
+  const ofShrunkKeys = new Map(best);
+  // A campaign shrinks only the first cause of a run, which is its rarest one.
+  for (const [first] of ofRuns) if (first) offer(keyOf(first), first.traits);
+  for (const [first, ...further] of ofRuns) {
+    for (const cause of further)
+      if (first && explains(first, cause)) offer(keyOf(cause), ofShrunkKeys.get(keyOf(first)));
+  }
+  for (const cause of ofRuns.flat()) offer(keyOf(cause), closestTo(cause.traits, [...ofShrunkKeys.values()]));
+  return (cause) => shrunk.get(cause)?.traits ?? best.get(keyOf(cause)) ?? traitsOfText(keyOf(cause));
+}
+
+/** A drill keeps its cause while it shrinks, and the shards of earlier releases have no traits. */
+function shrunkTraitsOf(run: Run) {
+  const [cause] = newCausesOf(run);
+  if (cause === undefined || run.shrinking === undefined) return [];
+  const after = shrunkCauseOf(cause.cause, run);
+  return { cause, after, traits: run.shrinking.traits ?? cause.traits ?? traitsOfText(after) };
+}
+
+/** One bug can lose a write in each round, and each loss names another fault. A wrong read does not explain a loss. */
+function explains({ check, traits: first }: RunCause, { traits: further }: RunCause): boolean {
+  if (first === undefined || further === undefined) return false;
+  if (further.family !== "data") return addsNothingTo(further, first);
+  return further.kind === first.kind || (check === "durable" && addsNothingTo(further, first));
+}
+
+/** The faults that an unshrunk cause names are too weak to open a second entry for its rule. */
+function closestTo(own: Traits | undefined, shrunk: readonly Traits[]): Traits | undefined {
+  if (own?.family !== "data") return own;
+  return shrunk.find((it) => isCoreOf(it, own)) ?? shrunk.find(({ kind }) => kind === own.kind) ?? own;
 }
 
 /** An excused cause has a line of its own, so it must not join two others. */

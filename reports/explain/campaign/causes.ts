@@ -33,6 +33,8 @@ export interface Cause {
   readonly excuse?: string | undefined;
   /** The causes that follow from it, and the others of its group with a run of each. Each has an excuse of its own. */
   readonly harms: readonly string[];
+  /** How many causes it groups, without those that only follow from them. */
+  readonly signatures: number;
   /** A run without any fault has shown it. */
   readonly needsNoFault: boolean;
   /** The smallest of the runs that have an explanation. */
@@ -97,7 +99,8 @@ function toldTogether(group: readonly Found[]): Cause {
   // A run with several of these causes counts once.
   const runs = new Map([...group, best].map(({ causes, run }) => [causes ?? run, run]));
   const needsNoFault = group.some(({ run }) => isViolatedWithoutFaults(run.summary));
-  return { key, excuse, harms: [...new Set(following), ...others], needsNoFault, example, runs: [...runs.values()] };
+  const harms = [...new Set(following), ...others];
+  return { key, excuse, harms, signatures: byCause.size, needsNoFault, example, runs: [...runs.values()] };
 }
 
 /** The shrunk cause helps the reader to see a second bug in the same entry. */
@@ -138,8 +141,12 @@ function isBetterExample(run: ListedRun, other: ListedRun): boolean {
 }
 
 /** For example "3 runs, also without any fault". The signature of a failed test command says itself which fault it needs. */
-export const runsText = ({ runs, needsNoFault, example }: Cause): string =>
-  `${amountText(runs.length, "run")}${needsNoFault && example.summary.causes?.[0]?.check !== commandsCheck ? ", also without any fault" : ""}`;
+export const runsText = ({ runs, signatures, needsNoFault, example }: Cause): string =>
+  [
+    amountText(runs.length, "run"),
+    ...(signatures > 1 ? [amountText(signatures, "signature")] : []),
+    ...(needsNoFault && example.summary.causes?.[0]?.check !== commandsCheck ? ["also without any fault"] : []),
+  ].join(", ");
 
 /** `leader-killed 3, 17; steady 5; and 20 more`. */
 export function seedsText(runs: readonly ListedRun[]): string {

@@ -21,10 +21,11 @@ interface Notice {
   readonly repeat: string;
 }
 
-function noticeOf({ example: { summary }, runs }: Cause): Notice {
+function noticeOf({ example: { summary }, runs, signatures }: Cause): Notice {
   const undecided = summary.checks.find(({ verdict }) => verdict !== "holds");
   const { name = "undecided", sentence = shortened(undecided?.detail ?? "") } = explanationOf(summary) ?? {};
-  return { title: `${name} in ${amountText(runs.length, "run")}`, sentence, repeat: repeatLine(summary) };
+  const variety = signatures > 1 ? ` with ${amountText(signatures, "signature")}` : "";
+  return { title: `${name} in ${amountText(runs.length, "run")}${variety}`, sentence, repeat: repeatLine(summary) };
 }
 
 /** The summary of a job: the totals, then each cause with its sentence, its repeat command and its steps. */
@@ -42,9 +43,7 @@ export function markdownOf(campaign: JudgedCampaign): string {
     `## Faultline: ${tallyText(campaign)}`,
     ...problems.map(({ text }) => `**Not passed:** ${markdownText(text)}`),
     ...sections,
-    ...(causes.length > causesShownMax
-      ? [`The report has ${causes.length - causesShownMax} more failure signatures.`]
-      : []),
+    ...(causes.length > causesShownMax ? [`The report has ${causes.length - causesShownMax} more entries.`] : []),
     ...(untested.length === 0 ? [] : [codeBlock(linesOfUntested(untested).join("\n"))]),
   ].join("\n\n")}\n\n`;
 }

@@ -203,6 +203,15 @@ test.each<[string, number, Parameters<typeof haltedRun>[0][]]>([
     3,
     [{ blocked: ["put"] }, { blocked: ["a", "put"] }, { blocked: ["b", "put"] }],
   ],
+  [
+    "a refusal and a deadlock with a harmless error",
+    2,
+    [
+      { log, error: "read-only" },
+      { log, blocked: ["a"] },
+    ],
+  ],
+  ["a harmless error with and without another", 2, [{ log }, { log: [...log, "level=error msg=gap"] }]],
   ["silence, a refusal, an error and a deadlock", 4, [{}, { error: "read-only" }, { log }, { blocked: ["a"] }]],
 ])("the halts of %s are %i entries, in any order", (_case, entries, halts) => {
   const runs = halts.map((halt) => listedRun(haltedRun(halt)));
