@@ -57,7 +57,13 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "argument
   /** When a member broke an assertion or recovered from a panic. */
   readonly atMs?: number;
   /** The reason of a crash; for a halt, the last errors in the log of each member. */
-  readonly logged?: readonly { readonly member: string; readonly text: string; readonly atMs?: number }[];
+  readonly logged?: readonly {
+    readonly member: string;
+    readonly text: string;
+    readonly atMs?: number;
+    /** For a repeated error: when any node first logged it. It is 0 during the start of the cluster. */
+    readonly firstMs?: number;
+  }[];
   /** For a leak: the identity of a leak of goroutines that grows at the same rate, and so may hold these resources. */
   readonly heldBy?: string;
   /** For an exercise: the kind of the call that was not refused. */

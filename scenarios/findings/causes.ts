@@ -83,10 +83,13 @@ export function findingsOf(run: CheckedRun): Finding[] {
       others.push({ ...evidence, ...(origin && { origin }) });
     }
   }
+  const crash = others.find(({ violation }) => consequences.lastingCrashes.includes(violation));
   const findings = new Map<string, Finding>();
   for (const evidence of [...ofStore, ...others]) {
     const cause = causeTextOf(evidence);
-    const follows = evidence.origin && causeTextOf(evidence.origin);
+    // After a change of members, the cluster may need the crashed node, although most nodes still run.
+    const origin = evidence.origin ?? (evidence.check === "progress" ? crash : undefined);
+    const follows = origin && causeTextOf(origin);
     if (findings.has(cause)) continue;
     const mechanism = mechanismOf(evidence, ofStore);
     findings.set(cause, {
@@ -120,10 +123,9 @@ const followsFrom = ({ violation: { heldBy }, haltSigns }: Evidence, earlier: Ev
 /** A node whose state differs from that of the others often fails its final reads too. */
 function deviationBehind({ check, violation, signs }: Evidence, ofStore: readonly Evidence[], run: CheckedRun) {
   if (check !== "final-reads" || signs !== undefined) return undefined;
-  const found = ofStore.find(
+  return ofStore.find(
     (it) => it.violation.rule === "nodes-disagree" && isOfDeviatingNode(run.history, it.violation, violation),
   );
-  return found?.origin ?? found;
 }
 
 /**
@@ -157,7 +159,11 @@ export function shrunkEvidenceOf({ found, shrunk }: { readonly found: Focused; r
   const before = found?.causes?.[0]?.cause;
   const [own, ...others] = shrunk?.causes ?? [];
   if (before === undefined || own === undefined) return {};
-  const { cause, traits = traitsOfText(cause) } = others.find((it) => it.cause === own.follows) ?? own;
+  const rootOf = (harm: RunCause): RunCause => {
+    const origin = others.find((it) => it.cause === harm.follows);
+    return origin === undefined ? harm : rootOf(origin);
+  };
+  const { cause, traits = traitsOfText(cause) } = rootOf(own);
   return { traits, ...(before !== own.cause && { cause: { before, after: own.cause } }) };
 }
 
@@ -174,10 +180,15 @@ export function toldCausesOf<Cause extends ToldCause>(causes: readonly Cause[]) 
   return causes.filter((cause) => !causes.some((origin) => covers(origin, cause)));
 }
 
-/** The further harms that these runs show as a part of that cause. */
+/** The further harms that these runs show as a part of that cause, directly or through another harm. */
 export function harmsOf(origin: string, runs: readonly (readonly ToldCause[])[]): string[] {
-  const untold = runs.flatMap((causes) => causes.filter((cause) => !toldCausesOf(causes).includes(cause)));
-  return [...new Set(untold.filter(({ follows }) => follows === origin).map(({ cause }) => cause))];
+  const harms = runs.flatMap((causes) => {
+    const told = toldCausesOf(causes);
+    const behind = (cause: string): string[] =>
+      causes.flatMap((it) => (it.follows === cause && !told.includes(it) ? [it.cause, ...behind(it.cause)] : []));
+    return behind(origin);
+  });
+  return [...new Set(harms)];
 }
 
 function circumstanceOf(run: CheckedRun, check: string, violation: Violation): Omit<Evidence, "check" | "violation"> {
@@ -197,11 +208,11 @@ function circumstanceOf(run: CheckedRun, check: string, violation: Violation): O
   // Only one member lacks this write. Its fault is found in the same way as that of a lost write.
   const losses = { total: 1, isFirst: true, count: 1, lastCall };
   const ofFaults = circumstancesIn(run.history)((faults) => faults.ofLosses({ ...violation, losses })?.faults ?? []);
-  const { signs, traits } = haltEvidenceOf(run.history, violation);
-  const former = formerHaltEvidenceOf(run.history, violation).signs;
+  const { shown, signs, traits } = haltEvidenceOf(run.history, violation);
+  const former = formerHaltEvidenceOf(run.history, violation).shown;
   return {
     ...ofFaults,
-    ...(signs !== undefined && { signs, traits, circumstance: `(${signs})`, faults: undefined }),
+    ...(shown !== undefined && { signs, traits, circumstance: `(${shown})`, faults: undefined }),
     formerCircumstance: former === undefined ? ofFaults.formerCircumstance : `(${former})`,
   };
 }

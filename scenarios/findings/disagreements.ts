@@ -4,14 +4,14 @@
  * sign, a restart of the deviating node separates the bugs of recovery from those of replication.
  */
 import type { Violation } from "../check/verdict.ts";
-import type { HistoryEvent } from "../history/history.ts";
+import type { CallEvent, HistoryEvent } from "../history/history.ts";
 import { jsonText } from "../workload/json.ts";
 import { lastingEvidenceOf } from "./halts.ts";
 import type { Traits } from "./traits.ts";
 
 /** Returns the end of the cause. `faults` has the part of it that a smaller plan may lack. */
 export function disagreementEvidenceOf(history: readonly HistoryEvent[], violation: Violation) {
-  const { signs, traits: ofHalt } = lastingEvidenceOf(history, violation);
+  const { shown, signs, traits: ofHalt } = lastingEvidenceOf(history, violation);
   const endAt = history.findLastIndex((it) => it.type === "return" && violation.calls.includes(it.id));
   const deviating = deviatingMembersOf(history, violation);
   const hasRestarted = history
@@ -23,14 +23,16 @@ export function disagreementEvidenceOf(history: readonly HistoryEvent[], violati
     ofHalt.signs.length > 0
       ? ofHalt
       : { family: "halt", kind: `${violation.rule} at ${violation.place}`, signs: [circumstance], blocked: [] };
-  if (signs !== undefined) return { circumstance: `(${signs})`, signs, traits, faults: undefined };
+  if (shown !== undefined) return { circumstance: `(${shown})`, signs, traits, faults: undefined };
   return { circumstance, traits, faults: hasRestarted ? [circumstance] : [] };
 }
 
-/** Whether the wrong or failed read went to a node that breaks the condition. */
+/** Whether the wrong or failed read went to a node that breaks the condition. If two reads contradict each other, either counts. */
 export function isOfDeviatingNode(history: readonly HistoryEvent[], condition: Violation, read: Violation): boolean {
-  const call = history.filter((it) => it.type === "call").find(({ id }) => id === read.calls.at(-1));
-  return deviatingMembersOf(history, condition).some((name) => name === (read.member ?? call?.member));
+  const isSuspect = ({ id, operation }: CallEvent): boolean =>
+    id === read.calls.at(-1) || (id === read.calls.at(-2) && operation.op === "range");
+  const suspects = read.member === undefined ? history.filter((it) => it.type === "call").filter(isSuspect) : [read];
+  return deviatingMembersOf(history, condition).some((name) => suspects.some(({ member }) => member === name));
 }
 
 /** The members with a falsy answer, or else those whose answer no majority shares. */

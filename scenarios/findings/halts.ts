@@ -15,7 +15,9 @@ import type { Traits } from "./traits.ts";
 
 export interface HaltEvidence {
   readonly circumstance: string;
-  /** What the nodes show. The violations of one halt share it. */
+  /** The part of the circumstance that the nodes show. */
+  readonly shown: string | undefined;
+  /** The same without routine errors. The violations of one halt share it. */
   readonly signs: string | undefined;
   /** Each error among them, and each function in which any node is blocked. */
   readonly haltSigns: readonly string[];
@@ -57,7 +59,24 @@ export function lastingEvidenceOf(history: readonly HistoryEvent[], violation: V
   return evidenceWith(withoutReactions(errors, history), history, violation);
 }
 
+/** A cause keeps the routine errors, because its records have them. They must not join the halts of different bugs. */
 function evidenceWith(
+  logged: readonly LoggedError[],
+  history: readonly HistoryEvent[],
+  violation: Violation,
+): HaltEvidence {
+  const { signs, traits } = evidenceOfAll(withoutRoutine(logged, history), history, violation);
+  return { ...evidenceOfAll(logged, history, violation), signs, traits };
+}
+
+/** Leaves out the errors that began before the first fault, and before the last write. A healthy server logs those. */
+function withoutRoutine(errors: readonly LoggedError[], history: readonly HistoryEvent[]): LoggedError[] {
+  const faultMs = history.find((it) => it.type === "fault")?.atMs ?? Number.POSITIVE_INFINITY;
+  const wroteMs = acknowledgedWritesOf(history).at(-1)?.atMs ?? 0;
+  return errors.filter(({ firstMs }) => firstMs === undefined || firstMs > faultMs || firstMs >= wroteMs);
+}
+
+function evidenceOfAll(
   logged: readonly LoggedError[],
   history: readonly HistoryEvent[],
   violation: Violation,
@@ -78,16 +97,20 @@ function evidenceWith(
   const words = [...ofClients, ...(signs === undefined ? [] : [signs])].join("; ");
   const haltSigns = [...new Set([...ofClients, ...errors, ...own, ...others])];
   const traits = traitsOfHalt(violation, { errors, blocked: blockedIn, refusal: isSilent ? undefined : error });
-  return { circumstance: words && `(${words})`, signs, haltSigns, traits, isVague: isSilent && signs === undefined };
+  return {
+    circumstance: words && `(${words})`,
+    shown: signs,
+    signs,
+    haltSigns,
+    traits,
+    isVague: isSilent && signs === undefined,
+  };
 }
 
 /** The role of a silent node decides which of these rules it breaks. */
 const rulesOfSilence = ["no-progress", "majority-stuck", "final-reads"];
 
-/**
- * One deadlock can break any rule and fail calls with any error, so its symptom does not count. A logged error may be
- * harmless, so it does not join two halts that differ in another error or in their refusal.
- */
+/** One deadlock can break any rule and fail calls with any error, so those count only if no function is blocked. */
 function traitsOfHalt(
   { rule }: Violation,
   { errors, blocked, refusal }: { errors: readonly string[]; blocked: readonly string[]; refusal: string | undefined },

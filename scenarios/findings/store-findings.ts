@@ -149,7 +149,7 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
 function afterReads({ history }: CheckedRun, finding: StoreFinding, reads: readonly StoreFinding[]): StoreFinding {
   if (finding.violation.rule !== "nodes-disagree" || finding.signs !== undefined) return finding;
   const read = reads.find(({ violation }) => isOfDeviatingNode(history, finding.violation, violation));
-  return read === undefined ? finding : { ...finding, origin: read.origin ?? read };
+  return read === undefined ? finding : { ...finding, origin: read };
 }
 
 /** A refusal is wrong whichever fault has led to it, and the read that reveals it can come many faults later. */

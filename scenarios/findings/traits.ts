@@ -21,7 +21,8 @@ export const countOf = ({ signs, blocked }: Traits): number => signs.length + bl
 
 /**
  * Whether the second failure is probably the first one with further, incidental signs. A caller can wait behind any deadlock,
- * so most blocked functions must be the same. A loop blocks no function, but a run can end while the loop waits in some.
+ * so most blocked functions must be the same. A retry loop has only its error, and sometimes the functions that wait for
+ * its present attempt.
  */
 export const isCoreOf = (core: Traits, other: Traits): boolean =>
   core.kind === other.kind &&

@@ -7,7 +7,7 @@ import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { foundAnswer } from "../../scenarios/check/formats/foreign.ts";
 import { resultOf, type Violation } from "../../scenarios/check/verdict.ts";
-import { findingsOf, sameBugIn } from "../../scenarios/findings/causes.ts";
+import { findingsOf, harmsOf, sameBugIn, toldCausesOf } from "../../scenarios/findings/causes.ts";
 import { FaultEvidence } from "../../scenarios/findings/fault-evidence.ts";
 import { acknowledgedWritesOf } from "../../scenarios/findings/halts.ts";
 import type { CheckedRun } from "../../scenarios/findings/store-findings.ts";
@@ -108,6 +108,51 @@ test.each([
     checks: [...checks, resultOf("linearizable", [violation], 1, "")],
   });
   expect(deviation).toMatchObject({ check: "conditions", follows: follows ? read?.cause : undefined });
+});
+
+test("a deviation also follows from the earlier of two reads that contradict each other", () => {
+  const { history, checks } = disagreement("n2");
+  const reads = ["n2", "n1"].flatMap((member, position) =>
+    answered(21_000 + position, member, { op: "range", key: "k" }, foundAnswer("k", undefined)),
+  );
+  const violation = { rule: "stale-read", text: "", calls: [21_000, 21_001], watches: [] };
+  const [read, deviation] = findingsOf({
+    history: [...history, ...reads],
+    checks: [...checks, resultOf("linearizable", [violation], 1, "")],
+  });
+  expect([deviation?.check, deviation?.follows]).toEqual(["conditions", read?.cause]);
+});
+
+test("an error that began before the faults stays in the cause of a halt, but ties it to no other", () => {
+  const [routine, fresh] = [0, 8_000].map((firstMs) => firstOf(halt({ ...lasting, firstMs })));
+  expect(routine).toMatchObject({ cause: fresh?.cause, mechanism: undefined, traits: firstOf(halt()).traits });
+  expect(fresh?.mechanism).toBe("the log says: log not found");
+});
+
+test("a halt and its failed reads are reported with the crash of a node that stays down", () => {
+  const { history, checks } = halt();
+  const failed = (rule: string, member: string, message: string) =>
+    resultOf(rule, [{ rule, text: "", calls: [], watches: [], member, message }], 1, "");
+  const members = ["n1", "n2", "n3"];
+  const findings = findingsOf({
+    history: [
+      {
+        type: "meta",
+        format: 1,
+        scenario: "s",
+        seed: 1,
+        world: "sim",
+        target: "s",
+        members,
+        startRevision: unreported,
+      },
+      ...history,
+    ],
+    checks: [...checks, failed("members-stay-up", "n1", "corrupt"), failed("final-reads", "n2", "busy")],
+  });
+  expect(toldCausesOf(findings).map(({ cause }) => [cause, ...harmsOf(cause, [findings])])).toEqual([
+    ["members-stay-up: corrupt", "progress: no-progress", "final-reads: busy"],
+  ]);
 });
 
 test.each([

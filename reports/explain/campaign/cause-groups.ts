@@ -31,7 +31,7 @@ function bestTraitsIn(runs: readonly Run[]): (cause: RunCause) => Traits {
   const keyOf = ({ cause, mechanism }: Pick<RunCause, "cause" | "mechanism">) =>
     mechanism ?? mechanisms.get(cause) ?? cause;
 
-  // The sources follow from the best to the worst, and the first traits of a key stay.
+  // A key keeps the first traits that it is offered, so the more reliable offers come first.
   const best = new Map<string, Traits>();
   const offer = (key: string, traits: Traits | undefined): void => {
     if (traits !== undefined && !best.has(key)) best.set(key, traits);
@@ -64,7 +64,7 @@ function explains({ check, traits: first }: RunCause, { traits: further }: RunCa
   return further.kind === first.kind || (check === "durable" && addsNothingTo(further, first));
 }
 
-/** The faults that an unshrunk cause names are too weak to open a second entry for its rule. */
+/** An unshrunk cause may name the wrong class of fault, so it joins a shrunk cause of its rule if there is one. */
 function closestTo(own: Traits | undefined, shrunk: readonly Traits[]): Traits | undefined {
   if (own?.family !== "data") return own;
   return shrunk.find((it) => isCoreOf(it, own)) ?? shrunk.find(({ kind }) => kind === own.kind) ?? own;

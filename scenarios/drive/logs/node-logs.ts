@@ -17,6 +17,8 @@ import { shortened } from "./crash-log.ts";
 
 /** Of each process. Earlier ones are forgotten. */
 const errorsMax = 4;
+/** Of the whole run. Later errors get no time of their first line. */
+const firstErrorsMax = 64;
 
 type LoggedError = NonNullable<Violation["logged"]>[number];
 
@@ -37,6 +39,8 @@ export class NodeLogs {
   readonly #emit: (event: NodeEvent) => void;
   /** By node and identity: the last errors of its present process. */
   readonly #errors = new Map<string, Map<string, LoggedError>>();
+  /** By identity: when a node first logged that error. */
+  readonly #firstMs = new Map<string, number>();
   #keptSigns: ReadonlyMap<string, HaltSigns> | undefined;
 
   constructor(emit: (event: NodeEvent) => void) {
@@ -148,8 +152,12 @@ export class NodeLogs {
     // Without its time, a line such as "no config file found" cannot be told from the error of a halt.
     if (entry.level === undefined && atMs === undefined) return;
     const identity = identityOf(entry.message);
+    const firstMs = this.#firstMs.get(identity);
+    if (firstMs === undefined && atMs !== undefined && this.#firstMs.size < firstErrorsMax)
+      this.#firstMs.set(identity, atMs);
+    const times = { ...(atMs !== undefined && { atMs }), ...(firstMs !== undefined && { firstMs }) };
     errors.delete(identity);
-    errors.set(identity, { member, text: shortened(entry.message), ...(atMs !== undefined && { atMs }) });
+    errors.set(identity, { member, text: shortened(entry.message), ...times });
     for (const earlier of [...errors.keys()].slice(0, -errorsMax)) errors.delete(earlier);
   }
 }

@@ -289,6 +289,16 @@ test("the errors and waits of the search for leaks explain no violation before i
   ]);
 });
 
+test("a repeated error has the time of its first line, also after a restart", () => {
+  const logs = new NodeLogs(() => undefined);
+  for (const atMs of [1, 2, 3]) {
+    logs.started("n1");
+    logs.read("n1", "level=error msg=metrics", { atMs });
+  }
+  const halt = resultOf("progress", [{ rule: "no-progress", text: "", calls: [], watches: [] }], 1, "");
+  expect(logs.explainHalts([halt])[0]?.violations).toMatchObject([{ logged: [{ firstMs: 1, atMs: 3 }] }]);
+});
+
 test("a halt has the cause of its logged error, its refusal or its blocked functions", () => {
   const noise = [
     "2026/01/01 00:00:02 [ERROR] raft: dial tcp 10.0.0.2:81: connection refused",
