@@ -3,6 +3,7 @@
  */
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { causesOf } from "../../reports/explain/campaign/causes.ts";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { foundAnswer } from "../../scenarios/check/formats/foreign.ts";
@@ -16,6 +17,7 @@ import { unreported } from "../../scenarios/history/operations.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { quietPlan } from "../sim/quiet-plan.ts";
+import { listedRun } from "./listed-run.ts";
 
 /** The time of the call is also its id. */
 const answered = (atMs: number, member: string, operation: Operation, answer: OperationAnswer): HistoryEvent[] => [
@@ -110,17 +112,25 @@ test.each([
   expect(deviation).toMatchObject({ check: "conditions", follows: follows ? read?.cause : undefined });
 });
 
-test("a deviation also follows from the earlier of two reads that contradict each other", () => {
+/** n2 deviates, and a later read at n1 contradicts a read at n2. */
+function contradiction(): CheckedRun {
   const { history, checks } = disagreement("n2");
   const reads = ["n2", "n1"].flatMap((member, position) =>
     answered(21_000 + position, member, { op: "range", key: "k" }, foundAnswer("k", undefined)),
   );
   const violation = { rule: "stale-read", text: "", calls: [21_000, 21_001], watches: [] };
-  const [read, deviation] = findingsOf({
-    history: [...history, ...reads],
-    checks: [...checks, resultOf("linearizable", [violation], 1, "")],
-  });
+  return { history: [...history, ...reads], checks: [...checks, resultOf("linearizable", [violation], 1, "")] };
+}
+
+test("a deviation also follows from the earlier of two reads that contradict each other", () => {
+  const [read, deviation] = findingsOf(contradiction());
   expect([deviation?.check, deviation?.follows]).toEqual(["conditions", read?.cause]);
+});
+
+test("a disagreement joins the wrong read of another run only if that run has the same disagreement", () => {
+  const entriesWith = (node: string) =>
+    causesOf([disagreement(node), contradiction()].map((it) => listedRun(it))).length;
+  expect(["n2", "n1"].map(entriesWith)).toEqual([1, 2]);
 });
 
 test("an error that began before the faults stays in the cause of a halt, but ties it to no other", () => {

@@ -58,6 +58,7 @@ class Store {
   killAll = (): this => this.#fault("killAll", members, { powerLoss: true }).#fault("restart", members);
 
   crashAll = (): this => this.#fault("killAll", members).#fault("restart", members);
+  failFile = (): this => this.#fault("failFile", ["n1"]);
   slowDisk = (): this => this.#fault("slowDisk", ["n1"]);
 
   /** Three faults at one moment, and three restarts in turn. */
@@ -496,6 +497,19 @@ test.each([
 test("a loss that names a cut and a power loss does not join the losses that need only one of them", () => {
   const runs = [lossInCut().killAll(), lossInCut(), lossInPowerLoss()].map((it) => shrunkRun(it));
   expect(causesOf(runs).map((it) => it.runs.length)).toEqual([2, 1]);
+});
+
+test.each([
+  [100, 2],
+  [101, 1],
+])("a loss in a cut and one after a power loss that keeps %i parts are %i entries", (parts, entries) => {
+  const other = listedRun(lossInPowerLoss().end(), { shrunk: lossInPowerLoss().end(), parts });
+  expect(causesOf([other, shrunkRun(lossInCut())])).toHaveLength(entries);
+});
+
+test("a loss during a fault of a disk joins a loss of either class", () => {
+  const ofDisk = shrunkRun(store().keeps().failFile().loses());
+  expect([lossInCut(), lossInPowerLoss()].map((it) => causesOf([ofDisk, shrunkRun(it)]).length)).toEqual([1, 1]);
 });
 
 test("an entry says to which cause each of its other runs has shrunk", () => {

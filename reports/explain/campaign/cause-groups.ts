@@ -6,12 +6,18 @@ import { shrunkCauseOf, toldCausesOf } from "../../../scenarios/findings/causes.
 import { addsNothingTo, countOf, isCoreOf, type Traits, traitsOfText } from "../../../scenarios/findings/traits.ts";
 import { compareText } from "../../../scenarios/history/operations.ts";
 import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
+import { conditions } from "../../../scenarios/workload/conditions/conditions.ts";
 
 type Run = Pick<RunSummary, "seed" | "causes" | "shrinking">;
+type TraitsOf = (cause: RunCause) => Traits;
+
+/** A larger plan still has about a whole round, with faults that its bug does not need. */
+const reliablePartsMax = 100;
 
 /** Returns the group of each cause of these runs. */
 export function groupsOfCauses(runs: readonly Run[]): (cause: RunCause) => string {
-  const traitsOf = bestTraitsIn(runs.toSorted((a, b) => a.seed - b.seed));
+  const sorted = runs.toSorted((a, b) => a.seed - b.seed);
+  const traitsOf = withDisagreementsJoined(sorted, bestTraitsIn(sorted));
   const distinct = new Map(runs.flatMap(newCausesOf).map((cause) => [nameOf(traitsOf(cause)), traitsOf(cause)]));
   const simplestFirst = [...distinct].sort(([a, x], [b, y]) => countOf(x) - countOf(y) || compareText(a, b));
   const groups = new Map<string, string>();
@@ -23,9 +29,11 @@ export function groupsOfCauses(runs: readonly Run[]): (cause: RunCause) => strin
 }
 
 /** A large run names the nearest fault, which its bug may not need. So all runs of a cause get the traits of its shrunk run. */
-function bestTraitsIn(runs: readonly Run[]): (cause: RunCause) => Traits {
+function bestTraitsIn(runs: readonly Run[]): TraitsOf {
   const ofRuns = runs.map(newCausesOf);
-  const shrunk = new Map(runs.flatMap(shrunkTraitsOf).map((it) => [it.cause, it]));
+  const results = runs.flatMap(shrunkTraitsOf);
+  const reliable = results.filter(({ parts }) => parts <= reliablePartsMax).map(({ traits }) => traits);
+  const shrunk = new Map(results.map((it) => [it.cause, { ...it, traits: closestTo(it.traits, reliable) }]));
   // Only some runs of a cause may show its mechanism.
   const mechanisms = new Map(ofRuns.flat().flatMap(({ cause, mechanism }) => (mechanism ? [[cause, mechanism]] : [])));
   const keyOf = ({ cause, mechanism }: Pick<RunCause, "cause" | "mechanism">) =>
@@ -45,8 +53,21 @@ function bestTraitsIn(runs: readonly Run[]): (cause: RunCause) => Traits {
     for (const cause of further)
       if (first && explains(first, cause)) offer(keyOf(cause), ofShrunkKeys.get(keyOf(first)));
   }
-  for (const cause of ofRuns.flat()) offer(keyOf(cause), closestTo(cause.traits, [...ofShrunkKeys.values()]));
+  for (const cause of ofRuns.flat())
+    offer(keyOf(cause), cause.traits && closestTo(cause.traits, [...ofShrunkKeys.values()]));
   return (cause) => shrunk.get(cause)?.traits ?? best.get(keyOf(cause)) ?? traitsOfText(keyOf(cause));
+}
+
+/** Only some runs read the data in which nodes disagree. If one has done so, the others join the entry of its wrong read. */
+function withDisagreementsJoined(runs: readonly Run[], traitsOf: TraitsOf): TraitsOf {
+  const joined = new Map<string, Traits>();
+  for (const run of runs) {
+    for (const { check, traits, follows } of run.causes ?? []) {
+      const read = newCausesOf(run).find(({ cause }) => cause === follows);
+      if (check === conditions.name && traits && read) joined.set(nameOf(traits), traitsOf(read));
+    }
+  }
+  return (cause) => joined.get(nameOf(traitsOf(cause))) ?? traitsOf(cause);
 }
 
 /** A drill keeps its cause while it shrinks, and the shards of earlier releases have no traits. */
@@ -54,7 +75,8 @@ function shrunkTraitsOf(run: Run) {
   const [cause] = newCausesOf(run);
   if (cause === undefined || run.shrinking === undefined) return [];
   const after = shrunkCauseOf(cause.cause, run);
-  return { cause, after, traits: run.shrinking.traits ?? cause.traits ?? traitsOfText(after) };
+  const { parts, traits = cause.traits ?? traitsOfText(after) } = run.shrinking;
+  return { cause, after, parts, traits };
 }
 
 /** One bug can lose a write in each round, and each loss names another fault. A wrong read does not explain a loss. */
@@ -64,9 +86,9 @@ function explains({ check, traits: first }: RunCause, { traits: further }: RunCa
   return further.kind === first.kind || (check === "durable" && addsNothingTo(further, first));
 }
 
-/** An unshrunk cause may name the wrong class of fault, so it joins a shrunk cause of its rule if there is one. */
-function closestTo(own: Traits | undefined, shrunk: readonly Traits[]): Traits | undefined {
-  if (own?.family !== "data") return own;
+/** A large run may name the wrong class of fault, so it joins a shrunk run of its rule if there is one. */
+function closestTo(own: Traits, shrunk: readonly Traits[]): Traits {
+  if (own.family !== "data") return own;
   return shrunk.find((it) => isCoreOf(it, own)) ?? shrunk.find(({ kind }) => kind === own.kind) ?? own;
 }
 
