@@ -83,13 +83,10 @@ export function findingsOf(run: CheckedRun): Finding[] {
       others.push({ ...evidence, ...(origin && { origin }) });
     }
   }
-  const crash = others.find(({ violation }) => consequences.lastingCrashes.includes(violation));
   const findings = new Map<string, Finding>();
   for (const evidence of [...ofStore, ...others]) {
     const cause = causeTextOf(evidence);
-    // After a change of members, the cluster may need the crashed node, although most nodes still run.
-    const origin = evidence.origin ?? (evidence.check === "progress" ? crash : undefined);
-    const follows = origin && causeTextOf(origin);
+    const follows = evidence.origin && causeTextOf(evidence.origin);
     if (findings.has(cause)) continue;
     const mechanism = mechanismOf(evidence, ofStore);
     findings.set(cause, {

@@ -16,15 +16,13 @@ export const independentRules = [
 ];
 
 export class Consequences {
-  /** The crashes after which a member was down while the cluster had to serve again. */
-  readonly lastingCrashes: readonly Violation[];
   readonly #history: readonly HistoryEvent[];
   readonly #damages: readonly StoreOnset[];
   /** The members have different data at the end, so the damage never ended. */
   readonly #hasDiverged: boolean;
   /** The members have noticed the damage, and refuse calls. */
   readonly #hasAlarm: boolean;
-  /** The members of `lastingCrashes`. */
+  /** The members that had crashed, and were down while the cluster had to serve again. */
   readonly #down: ReadonlySet<string | undefined>;
   readonly #crashes: readonly Violation[];
 
@@ -36,8 +34,9 @@ export class Consequences {
     this.#hasAlarm = damages.length > 0 && history.some(showsCorruption);
     const crashes = checks.find(({ name }) => name === "members-stay-up")?.violations ?? [];
     this.#crashes = crashes;
-    this.lastingCrashes = crashes.filter((crash) => !crash.isOfChild && isDownAfterHealing(history, crash));
-    this.#down = new Set(this.lastingCrashes.map(({ member }) => member));
+    this.#down = new Set(
+      crashes.filter((crash) => !crash.isOfChild && isDownAfterHealing(history, crash)).map(({ member }) => member),
+    );
   }
 
   includes(check: string, violation: Violation): boolean {

@@ -59,7 +59,7 @@ export function lastingEvidenceOf(history: readonly HistoryEvent[], violation: V
   return evidenceWith(withoutReactions(errors, history), history, violation);
 }
 
-/** A cause keeps the routine errors, because its records have them. They must not join the halts of different bugs. */
+/** Routine errors stay in the cause, which is recorded. The signs and traits omit them, so that they join no two bugs. */
 function evidenceWith(
   logged: readonly LoggedError[],
   history: readonly HistoryEvent[],
@@ -69,11 +69,11 @@ function evidenceWith(
   return { ...evidenceOfAll(logged, history, violation), signs, traits };
 }
 
-/** Leaves out the errors that began before the first fault, and before the last write. A healthy server logs those. */
+/** Leaves out the errors of a healthy server. Those begin during its start, or before the first fault and the last write. */
 function withoutRoutine(errors: readonly LoggedError[], history: readonly HistoryEvent[]): LoggedError[] {
   const faultMs = history.find((it) => it.type === "fault")?.atMs ?? Number.POSITIVE_INFINITY;
   const wroteMs = acknowledgedWritesOf(history).at(-1)?.atMs ?? 0;
-  return errors.filter(({ firstMs }) => firstMs === undefined || firstMs > faultMs || firstMs >= wroteMs);
+  return errors.filter(({ firstMs }) => firstMs === undefined || firstMs > faultMs || firstMs > wroteMs);
 }
 
 function evidenceOfAll(

@@ -8,7 +8,7 @@ import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { foundAnswer } from "../../scenarios/check/formats/foreign.ts";
 import { resultOf, type Violation } from "../../scenarios/check/verdict.ts";
-import { findingsOf, harmsOf, sameBugIn, toldCausesOf } from "../../scenarios/findings/causes.ts";
+import { findingsOf, harmsOf, sameBugIn } from "../../scenarios/findings/causes.ts";
 import { FaultEvidence } from "../../scenarios/findings/fault-evidence.ts";
 import { acknowledgedWritesOf } from "../../scenarios/findings/halts.ts";
 import type { CheckedRun } from "../../scenarios/findings/store-findings.ts";
@@ -139,30 +139,14 @@ test("an error that began before the faults stays in the cause of a halt, but ti
   expect(fresh?.mechanism).toBe("the log says: log not found");
 });
 
-test("a halt and its failed reads are reported with the crash of a node that stays down", () => {
-  const { history, checks } = halt();
-  const failed = (rule: string, member: string, message: string) =>
-    resultOf(rule, [{ rule, text: "", calls: [], watches: [], member, message }], 1, "");
-  const members = ["n1", "n2", "n3"];
-  const findings = findingsOf({
-    history: [
-      {
-        type: "meta",
-        format: 1,
-        scenario: "s",
-        seed: 1,
-        world: "sim",
-        target: "s",
-        members,
-        startRevision: unreported,
-      },
-      ...history,
-    ],
-    checks: [...checks, failed("members-stay-up", "n1", "corrupt"), failed("final-reads", "n2", "busy")],
-  });
-  expect(toldCausesOf(findings).map(({ cause }) => [cause, ...harmsOf(cause, [findings])])).toEqual([
-    ["members-stay-up: corrupt", "progress: no-progress", "final-reads: busy"],
-  ]);
+test("an error of the start is routine even in a shrunk run without a successful write", () => {
+  const [ofStart, later] = [0, 50].map((firstMs) => firstOf({ ...halt({ ...lasting, firstMs }), history: [] }));
+  expect([ofStart?.mechanism, later?.mechanism]).toEqual([undefined, "the log says: log not found"]);
+});
+
+test("the harms of a cause include those that follow from another harm", () => {
+  const causes = [{ cause: "loss" }, { cause: "read", follows: "loss" }, { cause: "deviation", follows: "read" }];
+  expect(harmsOf("loss", [causes])).toEqual(["read", "deviation"]);
 });
 
 test.each([

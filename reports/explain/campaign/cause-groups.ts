@@ -11,7 +11,7 @@ import { conditions } from "../../../scenarios/workload/conditions/conditions.ts
 type Run = Pick<RunSummary, "seed" | "causes" | "shrinking">;
 type TraitsOf = (cause: RunCause) => Traits;
 
-/** A larger plan still has about a whole round, with faults that its bug does not need. */
+/** The class of fault counts for shrunk plans up to this size. A larger one still has faults that its bug does not need. */
 const reliablePartsMax = 100;
 
 /** Returns the group of each cause of these runs. */

@@ -17,7 +17,7 @@ import { shortened } from "./crash-log.ts";
 
 /** Of each process. Earlier ones are forgotten. */
 const errorsMax = 4;
-/** Of the whole run. Later errors get no time of their first line. */
+/** A run remembers the first time of this many different errors. */
 const firstErrorsMax = 64;
 
 type LoggedError = NonNullable<Violation["logged"]>[number];
