@@ -101,7 +101,7 @@ export function findingsOf(run: CheckedRun): Finding[] {
   return [...findings.values()];
 }
 
-/** The mechanism that etcd's revisions show is better evidence than the faults before a harm. */
+/** Returns the traits of wrong data or of a silent busy loop. Undefined if etcd's revisions show a mechanism, which is better evidence. */
 function traitsOf(evidence: Evidence, ofStore: readonly StoreFinding[], mechanism?: string): Traits | undefined {
   const { check, violation, circumstance, faults } = evidence;
   if (violation.rule === "busy-loop" && violation.isVague) return { ...traitsOfText(violation.rule), family: "halt" };
@@ -146,7 +146,7 @@ export function sameBugIn(other: CheckedRun, run: CheckedRun, cause: string): st
     ?.cause;
 }
 
-/** Equal for the causes of which a campaign shrinks only one. */
+/** Returns the group of a cause. A campaign shrinks one run of each group. */
 export const groupOfCause = ({ cause, mechanism }: Pick<RunCause, "cause" | "mechanism">): string => mechanism ?? cause;
 
 type Focused = Pick<RunResult, "causes"> | undefined;

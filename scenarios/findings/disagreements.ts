@@ -18,7 +18,7 @@ export function disagreementEvidenceOf(history: readonly HistoryEvent[], violati
     .slice(0, endAt)
     .some((it) => it.type === "life" && it.event === "ended" && deviating.includes(it.member));
   const circumstance = `${hasRestarted ? "after" : "without"} a restart of the deviating node`;
-  // Some goroutine of a working cluster is often blocked by chance, so only an error ties a disagreement to other halts.
+  // A working cluster often has a briefly blocked goroutine, so only an error ties a disagreement to other halts.
   const traits: Traits =
     ofHalt.signs.length > 0
       ? ofHalt

@@ -59,14 +59,17 @@ export function lastingEvidenceOf(history: readonly HistoryEvent[], violation: V
   return evidenceWith(withoutReactions(errors, history), history, violation);
 }
 
-/** Routine errors stay in the cause, which is recorded. The signs and traits omit them, so that they join no two bugs. */
+/** The cause keeps routine errors, so that its records still match. The signs and traits omit them, because all bugs share them. */
 function evidenceWith(
   logged: readonly LoggedError[],
   history: readonly HistoryEvent[],
   violation: Violation,
 ): HaltEvidence {
-  const { signs, traits } = evidenceOfAll(withoutRoutine(logged, history), history, violation);
-  return { ...evidenceOfAll(logged, history, violation), signs, traits };
+  const evidence = evidenceOfAll(logged, history, violation);
+  const unusual = withoutRoutine(logged, history);
+  if (unusual.length === logged.length) return evidence;
+  const { signs, traits } = evidenceOfAll(unusual, history, violation);
+  return { ...evidence, signs, traits };
 }
 
 /** Leaves out the errors of a healthy server. Those begin during its start, or before the first fault and the last write. */
@@ -110,7 +113,7 @@ function evidenceOfAll(
 /** The role of a silent node decides which of these rules it breaks. */
 const rulesOfSilence = ["no-progress", "majority-stuck", "final-reads"];
 
-/** One deadlock can break any rule and fail calls with any error, so those count only if no function is blocked. */
+/** The rule and the refusal count only if no function is blocked, because both vary between the runs of one deadlock. */
 function traitsOfHalt(
   { rule }: Violation,
   { errors, blocked, refusal }: { errors: readonly string[]; blocked: readonly string[]; refusal: string | undefined },

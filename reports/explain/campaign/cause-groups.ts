@@ -18,7 +18,12 @@ const reliablePartsMax = 100;
 export function groupsOfCauses(runs: readonly Run[]): (cause: RunCause) => string {
   const sorted = runs.toSorted((a, b) => a.seed - b.seed);
   const traitsOf = withDisagreementsJoined(sorted, bestTraitsIn(sorted));
-  const distinct = new Map(runs.flatMap(newCausesOf).map((cause) => [nameOf(traitsOf(cause)), traitsOf(cause)]));
+  const distinct = new Map(
+    runs
+      .flatMap(newCausesOf)
+      .map(traitsOf)
+      .map((it) => [nameOf(it), it]),
+  );
   const simplestFirst = [...distinct].sort(([a, x], [b, y]) => countOf(x) - countOf(y) || compareText(a, b));
   const groups = new Map<string, string>();
   for (const [name, traits] of simplestFirst) {
@@ -62,15 +67,16 @@ function bestTraitsIn(runs: readonly Run[]): TraitsOf {
 function withDisagreementsJoined(runs: readonly Run[], traitsOf: TraitsOf): TraitsOf {
   const joined = new Map<string, Traits>();
   for (const run of runs) {
+    const newCauses = newCausesOf(run);
     for (const { check, traits, follows } of run.causes ?? []) {
-      const read = newCausesOf(run).find(({ cause }) => cause === follows);
+      const read = newCauses.find(({ cause }) => cause === follows);
       if (check === conditions.name && traits && read) joined.set(nameOf(traits), traitsOf(read));
     }
   }
   return (cause) => joined.get(nameOf(traitsOf(cause))) ?? traitsOf(cause);
 }
 
-/** A drill keeps its cause while it shrinks, and the shards of earlier releases have no traits. */
+/** Returns the traits of a shrunk run. Drills and the shards of earlier releases store none, so their cause supplies them. */
 function shrunkTraitsOf(run: Run) {
   const [cause] = newCausesOf(run);
   if (cause === undefined || run.shrinking === undefined) return [];
@@ -79,7 +85,10 @@ function shrunkTraitsOf(run: Run) {
   return { cause, after, parts, traits };
 }
 
-/** One bug can lose a write in each round, and each loss names another fault. A wrong read does not explain a loss. */
+/**
+ * Whether the first cause of a run explains a further one. One bug can lose a write in each round, and each loss names
+ * another fault. A wrong read does not explain a loss.
+ */
 function explains({ check, traits: first }: RunCause, { traits: further }: RunCause): boolean {
   if (first === undefined || further === undefined) return false;
   if (further.family !== "data") return addsNothingTo(further, first);

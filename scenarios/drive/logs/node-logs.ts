@@ -17,7 +17,7 @@ import { shortened } from "./crash-log.ts";
 
 /** Of each process. Earlier ones are forgotten. */
 const errorsMax = 4;
-/** A run remembers the first time of this many different errors. */
+/** The number of different errors for which a run records when they first appeared. */
 const firstErrorsMax = 64;
 
 type LoggedError = NonNullable<Violation["logged"]>[number];
