@@ -5,7 +5,7 @@ import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
 import { judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
 import { writeCampaign } from "../../reports/files/campaign.ts";
-import { summaryOf } from "../../reports/files/run-directory.ts";
+import { explainedSummaryOf, RunDirectory, summaryOf, writeShrunk } from "../../reports/files/run-directory.ts";
 import { pageOf } from "../../reports/page/page.ts";
 import { focusedOn } from "../../scenarios/findings/causes.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
@@ -44,4 +44,22 @@ test("the link of a cause leads to its section, also through a directory with # 
   const [, href = ""] = /<a href="([^"]*)">open its report/.exec(readFileSync(page, "utf8")) ?? [];
   const link = new URL(href, pathToFileURL(page));
   expect(readFileSync(link, "utf8")).toContain(` id="${link.hash.slice(1)}"`);
+});
+
+test("the overview draws a shrunk run only for the cause that it explains", () => {
+  const out = temporaryFolder();
+  const directory = join(out, "run");
+  const found = syntheticRun({ operations: 20, keyText: "large" });
+  const shrunk = { ...syntheticRun({ operations: 20, keyText: "tiny" }), shrinking: { parts: 3, partsBefore: 20 } };
+  const files = RunDirectory.create(directory, found.plan);
+  files.writeHistory(found.history);
+  files.writeVerdict(found, { shrunk });
+  writeShrunk(directory, shrunk);
+  const [explained, further] = [explainedSummaryOf(found, shrunk), summaryOf(found)].map((summary) => {
+    const page = readFileSync(writeCampaign(out, judgeCampaign({ runs: [{ summary, directory }] })), "utf8");
+    return /<figure.*?<\/figure>/s.exec(page)?.[0];
+  });
+  expect(explained).toContain("tiny");
+  expect(further).toContain("large");
+  expect(further).not.toContain("tiny");
 });
