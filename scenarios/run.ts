@@ -142,7 +142,7 @@ export interface RunCause {
   readonly position: number;
   /** Another cause of the run, whose damage it shows. See `toldCausesOf`. */
   readonly follows?: string | undefined;
-  /** A campaign tells the new causes of one mechanism together. */
+  /** A campaign reports the new causes of one mechanism together. */
   readonly mechanism?: string | undefined;
   /** Absent: only its text and its mechanism tie it to other causes. */
   readonly traits?: Traits | undefined;

@@ -61,7 +61,7 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "argument
     readonly member: string;
     readonly text: string;
     readonly atMs?: number;
-    /** For a repeated error: when any node first logged it. It is 0 during the start of the cluster. */
+    /** For a repeated error: when any node first logged it. It is 0 during the start. A drill has an upper bound. */
     readonly firstMs?: number;
   }[];
   /** For a leak: the identity of a leak of goroutines that grows at the same rate, and so may hold these resources. */

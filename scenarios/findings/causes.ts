@@ -14,7 +14,7 @@ import { watchCircumstanceOf } from "./circumstances.ts";
 import { Consequences, continuesWatch } from "./consequences.ts";
 import { isOfDeviatingNode } from "./disagreements.ts";
 import { circumstancesIn, faultClassesOf } from "./fault-evidence.ts";
-import { formerHaltEvidenceOf, haltEvidenceOf, isSameHalt } from "./halts.ts";
+import { formerHaltEvidenceOf, haltEvidenceOf, isSameHalt, traitsOfBusyLoop } from "./halts.ts";
 import { mechanismOf } from "./mechanisms.ts";
 import { harmsSameData } from "./same-harm.ts";
 import { type CheckedRun, type Evidence, type StoreFinding, storeFindingsOf } from "./store-findings.ts";
@@ -101,10 +101,10 @@ export function findingsOf(run: CheckedRun): Finding[] {
   return [...findings.values()];
 }
 
-/** Returns the traits of wrong data or of a silent busy loop. Undefined if etcd's revisions show a mechanism, which is better evidence. */
+/** Returns the traits of wrong data or of a busy loop. Undefined if etcd's revisions show a mechanism, which is better evidence. */
 function traitsOf(evidence: Evidence, ofStore: readonly StoreFinding[], mechanism?: string): Traits | undefined {
   const { check, violation, circumstance, faults } = evidence;
-  if (violation.rule === "busy-loop" && violation.isVague) return { ...traitsOfText(violation.rule), family: "halt" };
+  if (violation.rule === "busy-loop") return traitsOfBusyLoop(violation);
   const own = ofStore.find((it) => it === evidence);
   const isOfData = own !== undefined || faults !== undefined;
   if (!isOfData || (own?.onset !== undefined && mechanism !== undefined)) return undefined;
@@ -146,7 +146,7 @@ export function sameBugIn(other: CheckedRun, run: CheckedRun, cause: string): st
     ?.cause;
 }
 
-/** Returns the group of a cause. A campaign shrinks one run of each group. */
+/** A campaign shrinks one run for each value of this key. Its report joins further causes by their traits. */
 export const groupOfCause = ({ cause, mechanism }: Pick<RunCause, "cause" | "mechanism">): string => mechanism ?? cause;
 
 type Focused = Pick<RunResult, "causes"> | undefined;
@@ -205,11 +205,11 @@ function circumstanceOf(run: CheckedRun, check: string, violation: Violation): O
   // Only one member lacks this write. Its fault is found in the same way as that of a lost write.
   const losses = { total: 1, isFirst: true, count: 1, lastCall };
   const ofFaults = circumstancesIn(run.history)((faults) => faults.ofLosses({ ...violation, losses })?.faults ?? []);
-  const { shown, signs, traits } = haltEvidenceOf(run.history, violation);
-  const former = formerHaltEvidenceOf(run.history, violation).shown;
+  const { signs, traits } = haltEvidenceOf(run.history, violation);
+  const former = formerHaltEvidenceOf(run.history, violation).signs;
   return {
     ...ofFaults,
-    ...(shown !== undefined && { signs, traits, circumstance: `(${shown})`, faults: undefined }),
+    ...(signs !== undefined && { signs, traits, circumstance: `(${signs})`, faults: undefined }),
     formerCircumstance: former === undefined ? ofFaults.formerCircumstance : `(${former})`,
   };
 }

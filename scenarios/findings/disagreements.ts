@@ -11,7 +11,7 @@ import type { Traits } from "./traits.ts";
 
 /** Returns the end of the cause. `faults` has the part of it that a smaller plan may lack. */
 export function disagreementEvidenceOf(history: readonly HistoryEvent[], violation: Violation) {
-  const { shown, signs, traits: ofHalt } = lastingEvidenceOf(history, violation);
+  const { signs, traits: ofHalt } = lastingEvidenceOf(history, violation);
   const endAt = history.findLastIndex((it) => it.type === "return" && violation.calls.includes(it.id));
   const deviating = deviatingMembersOf(history, violation);
   const hasRestarted = history
@@ -23,7 +23,7 @@ export function disagreementEvidenceOf(history: readonly HistoryEvent[], violati
     ofHalt.signs.length > 0
       ? ofHalt
       : { family: "halt", kind: `${violation.rule} at ${violation.place}`, signs: [circumstance], blocked: [] };
-  if (shown !== undefined) return { circumstance: `(${shown})`, signs, traits, faults: undefined };
+  if (signs !== undefined) return { circumstance: `(${signs})`, signs, traits, faults: undefined };
   return { circumstance, traits, faults: hasRestarted ? [circumstance] : [] };
 }
 

@@ -15,9 +15,7 @@ import type { Traits } from "./traits.ts";
 
 export interface HaltEvidence {
   readonly circumstance: string;
-  /** The part of the circumstance that the nodes show. */
-  readonly shown: string | undefined;
-  /** The same without routine errors. The violations of one halt share it. */
+  /** The part of the circumstance that the nodes show. The violations of one halt share it. */
   readonly signs: string | undefined;
   /** Each error among them, and each function in which any node is blocked. */
   readonly haltSigns: readonly string[];
@@ -42,7 +40,8 @@ const reactionMs = 1_000;
 export function haltEvidenceOf(history: readonly HistoryEvent[], violation: Violation): HaltEvidence {
   const wroteMs = violation.rule === "no-progress" ? acknowledgedWritesOf(history).at(-1)?.atMs : undefined;
   // The whole cluster has not halted because of an error that is much older than its last write.
-  const errors = errorsSinceWrites(history, violation).filter((it) => timeOf(it) > (wroteMs ?? 0) - reactionMs);
+  const recent = errorsSinceWrites(history, violation).filter((it) => timeOf(it) > (wroteMs ?? 0) - reactionMs);
+  const errors = withoutRoutine(recent, history);
   const strong = evidenceWith(withoutReactions(errors, history), history, violation);
   return strong.isVague ? { ...evidenceWith(errors, history, violation), haltSigns: strong.haltSigns } : strong;
 }
@@ -56,30 +55,20 @@ export function lastingEvidenceOf(history: readonly HistoryEvent[], violation: V
   const healing = history.filter((it) => it.type === "phase").find(({ phase }) => phase === "liveness");
   const errors = violation.logged?.filter(({ atMs = 0 }) => atMs > (healing?.atMs ?? 0) + reactionMs) ?? [];
   // The check `restarts` kills nodes after the healing.
-  return evidenceWith(withoutReactions(errors, history), history, violation);
+  return evidenceWith(withoutReactions(withoutRoutine(errors, history), history), history, violation);
 }
 
-/** The cause keeps routine errors, so that its records still match. The signs and traits omit them, because all bugs share them. */
-function evidenceWith(
-  logged: readonly LoggedError[],
-  history: readonly HistoryEvent[],
-  violation: Violation,
-): HaltEvidence {
-  const evidence = evidenceOfAll(logged, history, violation);
-  const unusual = withoutRoutine(logged, history);
-  if (unusual.length === logged.length) return evidence;
-  const { signs, traits } = evidenceOfAll(unusual, history, violation);
-  return { ...evidence, signs, traits };
-}
-
-/** Leaves out the errors of a healthy server. Those begin during its start, or before the first fault and the last write. */
+/**
+ * Leaves out the errors of a healthy server. All of its halts have them, so an accepted halt would cover any other. They
+ * begin during its start, or before both the first fault and the last write.
+ */
 function withoutRoutine(errors: readonly LoggedError[], history: readonly HistoryEvent[]): LoggedError[] {
   const faultMs = history.find((it) => it.type === "fault")?.atMs ?? Number.POSITIVE_INFINITY;
   const wroteMs = acknowledgedWritesOf(history).at(-1)?.atMs ?? 0;
   return errors.filter(({ firstMs }) => firstMs === undefined || firstMs > faultMs || firstMs > wroteMs);
 }
 
-function evidenceOfAll(
+function evidenceWith(
   logged: readonly LoggedError[],
   history: readonly HistoryEvent[],
   violation: Violation,
@@ -102,7 +91,6 @@ function evidenceOfAll(
   const traits = traitsOfHalt(violation, { errors, blocked: blockedIn, refusal: isSilent ? undefined : error });
   return {
     circumstance: words && `(${words})`,
-    shown: signs,
     signs,
     haltSigns,
     traits,
@@ -128,6 +116,12 @@ function traitsOfHalt(
   if (refusal !== undefined) return of(`${rule}: ${identityOf(refusal.replace(failedFunction, ""))}`);
   if (errors.length > 0) return of("halt");
   return of(rulesOfSilence.includes(rule) ? "no answer" : rule);
+}
+
+/** A retry loop can keep a node busy in one run and halt it in another, so both get the traits of its log line. */
+export function traitsOfBusyLoop(violation: Violation): Traits {
+  const errors = violation.isVague || violation.identity === undefined ? [] : [violation.identity];
+  return traitsOfHalt(violation, { errors, blocked: [], refusal: undefined });
 }
 
 /**
@@ -163,8 +157,8 @@ function errorsSinceWrites(history: readonly HistoryEvent[], { logged = [] }: Vi
 
 /**
  * Leaves out the errors that have ended with an outage, a fault of the network or an operation. A correct server logs
- * those too. An error of a disk stays, because many servers give up after the first one. So does an error of a node that
- * has just restarted, because it may concern the files of that node.
+ * those too. A fault of a disk removes no error, because many servers give up after the first one. The errors of a node
+ * that has just restarted stay too, because they may concern the files of that node.
  */
 function withoutReactions(errors: readonly LoggedError[], history: readonly HistoryEvent[]): LoggedError[] {
   const operations = history.filter((it) => it.type === "fault").filter(({ fault }) => fault === "operation");

@@ -20,9 +20,9 @@ export const traitsOfText = (kind: string): Traits => ({ kind, signs: [], blocke
 export const countOf = ({ signs, blocked }: Traits): number => signs.length + blocked.length;
 
 /**
- * Whether the second failure is probably the first one with further, incidental signs. A caller can wait behind any deadlock,
- * so most blocked functions must be the same. A retry loop has only its error, and sometimes the functions that wait for
- * its present attempt.
+ * Whether the second failure is probably the first one with further, incidental signs. Two different deadlocks can block
+ * the same caller, so one shared function is not enough: most must be the same. A retry loop has only its error, and
+ * sometimes the functions that wait for its present attempt.
  */
 export const isCoreOf = (core: Traits, other: Traits): boolean =>
   core.kind === other.kind &&

@@ -133,10 +133,20 @@ test("a disagreement joins the wrong read of another run only if that run has th
   expect(["n2", "n1"].map(entriesWith)).toEqual([1, 2]);
 });
 
-test("an error that began before the faults stays in the cause of a halt, but ties it to no other", () => {
+test("an error that began before the faults is no evidence, so its halt cannot be accepted", () => {
   const [routine, fresh] = [0, 8_000].map((firstMs) => firstOf(halt({ ...lasting, firstMs })));
-  expect(routine).toMatchObject({ cause: fresh?.cause, mechanism: undefined, traits: firstOf(halt()).traits });
-  expect(fresh?.mechanism).toBe("the log says: log not found");
+  expect(routine).toMatchObject({ cause: "progress: no-progress", isVague: true, haltSigns: [] });
+  expect(fresh).toMatchObject({ mechanism: "the log says: log not found", isVague: false });
+  expect(firstOf(disagreement("n2", { ...lasting, firstMs: 0 })).cause).toBe(firstOf(disagreement("n2")).cause);
+});
+
+test.each([
+  ["log not found", 1],
+  ["retrying", 2],
+])("a disagreement with an error and a busy loop that logs %j are %i entries", (identity, entries) => {
+  const checks = [resultOf("idle", [{ rule: "busy-loop", text: "", calls: [], watches: [], identity }], 1, "")];
+  const runs = [disagreement("n2", lasting), { history: outage, checks }];
+  expect(causesOf(runs.map((it) => listedRun(it)))).toHaveLength(entries);
 });
 
 test("an error of the start is routine even in a shrunk run without a successful write", () => {
@@ -152,6 +162,7 @@ test("the harms of a cause include those that follow from another harm", () => {
 test.each([
   ["progress: no-progress (the log says: heartbeat failed; log not found)", halt(reaction, lasting)],
   ["progress: no-progress (the log says: nothing to snapshot)", halt(survived)],
+  ["progress: no-progress (the log says: log not found)", halt({ ...lasting, firstMs: 0 })],
   ["conditions: nodes-disagree at state", disagreement("n2", lasting)],
 ])("the released cause %s stays accepted, and hides no silent halt", (cause, run) => {
   for (const version of [4, 5]) {

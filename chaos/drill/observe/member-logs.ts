@@ -26,7 +26,7 @@ interface LoggedRun {
 export class MemberLogs {
   readonly #files: ReadonlyMap<string, string>;
   readonly #calmFrom: ReadonlyMap<string, number>;
-  #calmUntil: ReadonlyMap<string, number> | undefined;
+  #calmUntil: { readonly atMs: number; readonly sizes: ReadonlyMap<string, number> } | undefined;
   /** By member: where the log of each later process begins. */
   readonly #starts = new Map<string, number[]>();
 
@@ -37,8 +37,8 @@ export class MemberLogs {
   }
 
   /** Call it before each fault, and before the members are stopped. Connections may break from then on. */
-  endCalm(): void {
-    this.#calmUntil ??= this.#sizes();
+  endCalm(atMs: number): void {
+    this.#calmUntil ??= { atMs, sizes: this.#sizes() };
   }
 
   /** Call it at each start of a process. */
@@ -56,6 +56,10 @@ export class MemberLogs {
       snapshots += log.match(installedSnapshot)?.length ?? 0;
       if (noSpaceLine.test(log)) withoutSpace.push(member);
       const circumstances = { hasDiskFailed: run.hasDiskFailed(member, log.split("\n")) };
+      const ofStart = bytes.toString("utf8", 0, this.#calmFrom.get(member));
+      const calm = bytes.toString("utf8", this.#calmFrom.get(member), this.#calmUntil?.sizes.get(member));
+      for (const line of ofStart.split("\n")) logs.loggedBy(0, line);
+      if (this.#calmUntil) for (const line of calm.split("\n")) logs.loggedBy(this.#calmUntil.atMs, line);
       const starts = [0, ...(this.#starts.get(member) ?? [])];
       for (const [incarnation, from] of starts.entries()) {
         logs.started(member);
@@ -65,7 +69,6 @@ export class MemberLogs {
           if (alarm !== undefined) logs.note(alarm);
         }
       }
-      const calm = bytes.toString("latin1", this.#calmFrom.get(member), this.#calmUntil?.get(member));
       const lost = run.isEtcd ? (calm.match(lostConnection)?.length ?? 0) : 0;
       const text = `${member} logged ${lost} lost connections to peers before any fault`;
       if (lost > lostConnectionsMax) logs.note({ rule: "connections-break", text, calls: [], watches: [], member });

@@ -240,7 +240,7 @@ class DrillWorld {
   async close(): Promise<void> {
     this.#closing.abort();
     this.run.close();
-    this.#logs?.endCalm();
+    this.#logs?.endCalm(this.#nowMs());
     this.#roles?.close();
     this.#timers.close();
     const unended = this.run.outcome === undefined ? this.#beside : undefined;
@@ -332,7 +332,7 @@ class DrillWorld {
   *#aroundFault({ fault }: Fault, making: Work): Work {
     if (this.#closing.signal.aborted) return;
     const { cluster, processes, pids } = this.#target;
-    this.#logs?.endCalm();
+    this.#logs?.endCalm(this.#nowMs());
     const isLast = (event: HistoryEvent): boolean => event.type === "phase" && event.phase === "liveness";
     const isHealing = (fault === "healAll" || fault === "healCore") && this.run.recorder.history.some(isLast);
     if (isHealing && pids !== undefined) this.#observed.lostTime.observe(pids);

@@ -74,6 +74,12 @@ export class NodeLogs {
     }
   }
 
+  /** Records that a node had logged this line by `atMs`. A drill calls it before `read`, because its lines have no times. */
+  loggedBy(atMs: number, line: string): void {
+    const entry = errorIn(line);
+    if (entry !== undefined) this.#noteFirst(identityOf(entry.message), atMs);
+  }
+
   /** Emits an alarm that only one kind of server knows. */
   note(violation: Violation): void {
     this.#emit({ type: "alarm", violation });
@@ -146,18 +152,28 @@ export class NodeLogs {
   #readOwn(member: string, line: string, circumstances: Circumstances): void {
     this.onLine?.(member, line);
     const errors = this.#errors.get(member);
-    if (errors === undefined || !mayReportError(line) || isStackLine(line)) return;
-    const [entry, { atMs }] = [logLineOf(line), circumstances];
-    if (!reportsError(entry) || isOfNetwork(entry) || saysNothing(entry)) return;
+    const [entry, { atMs }] = [errorIn(line), circumstances];
+    if (errors === undefined || entry === undefined) return;
     // Without its time, a line such as "no config file found" cannot be told from the error of a halt.
     if (entry.level === undefined && atMs === undefined) return;
     const identity = identityOf(entry.message);
     const firstMs = this.#firstMs.get(identity);
-    if (firstMs === undefined && atMs !== undefined && this.#firstMs.size < firstErrorsMax)
-      this.#firstMs.set(identity, atMs);
+    if (atMs !== undefined) this.#noteFirst(identity, atMs);
     const times = { ...(atMs !== undefined && { atMs }), ...(firstMs !== undefined && { firstMs }) };
     errors.delete(identity);
     errors.set(identity, { member, text: shortened(entry.message), ...times });
     for (const earlier of [...errors.keys()].slice(0, -errorsMax)) errors.delete(earlier);
   }
+
+  #noteFirst(identity: string, atMs: number): void {
+    const firstMs = this.#firstMs.get(identity);
+    if (firstMs === undefined ? this.#firstMs.size < firstErrorsMax : atMs < firstMs) this.#firstMs.set(identity, atMs);
+  }
+}
+
+/** Returns the parsed line if it reports an error that can explain a halt. */
+function errorIn(line: string) {
+  if (!mayReportError(line) || isStackLine(line)) return undefined;
+  const entry = logLineOf(line);
+  return reportsError(entry) && !isOfNetwork(entry) && !saysNothing(entry) ? entry : undefined;
 }

@@ -10,6 +10,7 @@ import { MemberLogs } from "../../../chaos/drill/observe/member-logs.ts";
 import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
 import { reduce } from "../../../chaos/drill/search/reduce.ts";
 import { searchScenarios } from "../../../scenarios/catalog/search/index.ts";
+import { resultOf } from "../../../scenarios/check/verdict.ts";
 import { exceptions } from "../../../scenarios/drive/checks/exceptions.ts";
 import type { NodeEvent } from "../../../scenarios/drive/events.ts";
 import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
@@ -18,6 +19,7 @@ import type { HistoryEvent, Operation } from "../../../scenarios/history/history
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { checkPlan, parsePlan, serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { judgedBy } from "../../scenarios/drive/judged-events.ts";
 import { drillPlanOf } from "./drill-plan.ts";
 
@@ -67,7 +69,7 @@ describe("logs of members", () => {
     appendFileSync(file, atStart);
     const logs = new MemberLogs(new Map([["n1", file]]));
     appendFileSync(file, inCalm);
-    logs.endCalm();
+    logs.endCalm(500);
     appendFileSync(file, afterFault);
     const events: NodeEvent[] = [];
     const lines = new NodeLogs((event) => events.push(event));
@@ -77,6 +79,22 @@ describe("logs of members", () => {
       rules,
     );
   });
+});
+
+test("a drill knows whether an error began during the start, or before the first fault", () => {
+  const file = join(temporaryFolder({ "n1.log": "ERROR no metrics\n" }), "n1.log");
+  const logs = new MemberLogs(new Map([["n1", file]]));
+  appendFileSync(file, "ERROR no metrics\nERROR no backup\n");
+  logs.endCalm(500);
+  appendFileSync(file, "ERROR log not found\n");
+  const lines = new NodeLogs(() => undefined);
+  logs.readInto(lines, { isEtcd: false, mayLoseState: false, hasDiskFailed: () => false });
+  const halt = resultOf("progress", [{ rule: "no-progress", text: "", calls: [], watches: [] }], 1, "");
+  expect(lines.explainHalts([halt])[0]?.violations[0]?.logged).toEqual([
+    { member: "n1", text: "no metrics", firstMs: 0 },
+    { member: "n1", text: "no backup", firstMs: 500 },
+    { member: "n1", text: "log not found" },
+  ]);
 });
 
 describe("reduction", () => {
