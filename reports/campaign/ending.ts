@@ -64,9 +64,13 @@ export function linesOfVerdict(campaign: JudgedCampaign, extent: Extent = {}): s
   ];
 }
 
-/** A run with several causes is explained once. The verdict counts the runs that others have replaced. */
-function needsDetails({ example: { summary, directory }, excuse }: Cause, failing: readonly Cause[]): boolean {
+/**
+ * A run with several causes is explained once, unless an entry has further signatures, which only its details name. The
+ * verdict counts the runs that others have replaced.
+ */
+function needsDetails({ example: { summary, directory }, excuse, harms }: Cause, failing: readonly Cause[]): boolean {
   if (excuse !== undefined) return !testedTooLittle(summary);
+  if (harms.length > 0) return true;
   const explainsRun = ({ example }: Cause): boolean =>
     example.directory === directory && example.summary.explanation !== undefined;
   return summary.explanation !== undefined || directory === undefined || !failing.some(explainsRun);

@@ -18,7 +18,8 @@ import { readBlob } from "../../reports/files/blob.ts";
 import { printFigure } from "./cost/figure.ts";
 
 const entriesMax = 2;
-const limits = ["--search-runs", "40", "--shrink-runs", "40", "--drills", "0"];
+const runsTotal = 40;
+const limits = ["--search-runs", `${runsTotal}`, "--shrink-runs", "40", "--drills", "0"];
 
 const { values, positionals: targets } = parseArgs({
   allowPositionals: true,
@@ -43,7 +44,7 @@ function measure(target: string) {
   if (!existsSync(blob)) search(target, blob);
   const failed = readBlob(blob).runs.filter(({ verdict }) => verdict === "violated");
   const runs = failed.map((summary): ListedRun => ({ summary, directory }));
-  const entries = causesOf(runs).length;
+  const entries = causesOf(runs, undefined, { runsTotal }).length;
   const signatures = causesOf(runs, undefined, { isSeparate: true }).length;
   console.error(`${target}: ${runs.length} failed runs, ${signatures} signatures, ${entries} entries`);
   return { server: target.split(":")[0], runs, entries };
@@ -55,7 +56,9 @@ if (bugs.length === 0) throw new Error("too few runs have failed; give other tar
 const pairs = bugs.flatMap((bug, position) =>
   bugs.slice(0, position).flatMap((other) => (other.server === bug.server ? [[...bug.runs, ...other.runs]] : [])),
 );
-const hiding = pairs.filter((runs) => new Set(causesOf(runs).map(({ example }) => example.directory)).size === 1);
+const hiding = pairs
+  .map((runs) => causesOf(runs, undefined, { runsTotal: 2 * runsTotal }))
+  .filter((entries) => new Set(entries.map(({ example }) => example.directory)).size === 1);
 console.error(`one bug hides the other in ${hiding.length} of ${pairs.length} pairs`);
 printFigure({
   what: `of ${bugs.length} bugs, those with at most ${entriesMax} entries`,

@@ -23,7 +23,8 @@ export function judgeCampaign(campaign: CampaignRuns): JudgedCampaign {
   return { ...campaign, judgement: judge({ ...campaign, runs, untested, missedPoints: missed }) };
 }
 
-export const causesOfCampaign = ({ runs, judgement }: JudgedCampaign): Cause[] => causesOf(runs, judgement.excuses);
+export const causesOfCampaign = ({ runs, judgement }: JudgedCampaign): Cause[] =>
+  causesOf(runs, judgement.excuses, { runsTotal: judgement.total });
 
 /** The causes that fail the command. */
 export const failingCausesOf = (campaign: JudgedCampaign): Cause[] =>

@@ -2,7 +2,7 @@
  * Decides which causes a campaign reports as one bug. Each cause gets the best traits that any run has for it, and then joins
  * the simplest traits that fit. The groups change no verdict, and each cause needs its own excuse.
  */
-import { shrunkCauseOf, toldCausesOf } from "../../../scenarios/findings/causes.ts";
+import { harmsOf, shrunkCauseOf, toldCausesOf } from "../../../scenarios/findings/causes.ts";
 import { addsNothingTo, countOf, isCoreOf, type Traits, traitsOfText } from "../../../scenarios/findings/traits.ts";
 import { compareText } from "../../../scenarios/history/operations.ts";
 import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
@@ -11,7 +11,7 @@ import { conditions } from "../../../scenarios/workload/conditions/conditions.ts
 type Run = Pick<RunSummary, "seed" | "causes" | "shrinking">;
 type TraitsOf = (cause: RunCause) => Traits;
 
-/** The class of fault counts for shrunk plans up to this size. A larger one still has faults that its bug does not need. */
+/** A larger shrunk plan still has faults that its bug does not need, so its class of fault may be wrong. */
 const reliablePartsMax = 100;
 
 /** Returns the group of each cause of these runs. */
@@ -67,10 +67,10 @@ function bestTraitsIn(runs: readonly Run[]): TraitsOf {
 function withDisagreementsJoined(runs: readonly Run[], traitsOf: TraitsOf): TraitsOf {
   const joined = new Map<string, Traits>();
   for (const run of runs) {
-    const newCauses = newCausesOf(run);
-    for (const { check, traits, follows } of run.causes ?? []) {
-      const read = newCauses.find(({ cause }) => cause === follows);
-      if (check === conditions.name && traits && read) joined.set(nameOf(traits), traitsOf(read));
+    const { causes = [] } = run;
+    for (const { cause, traits } of causes.filter(({ check }) => check === conditions.name)) {
+      const origin = newCausesOf(run).find((it) => harmsOf(it.cause, [causes]).includes(cause));
+      if (traits && origin) joined.set(nameOf(traits), traitsOf(origin));
     }
   }
   return (cause) => joined.get(nameOf(traitsOf(cause))) ?? traitsOf(cause);
@@ -101,7 +101,7 @@ function closestTo(own: Traits, shrunk: readonly Traits[]): Traits {
   return shrunk.find((it) => isCoreOf(it, own)) ?? shrunk.find(({ kind }) => kind === own.kind) ?? own;
 }
 
-/** An excused cause has a line of its own, so it must not join two others. */
+/** Leaves out the excused causes, so that their traits have no effect on the groups of the new ones. */
 const newCausesOf = ({ causes = [] }: Run): RunCause[] =>
   toldCausesOf(causes).filter(({ known }) => known === undefined);
 

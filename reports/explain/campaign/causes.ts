@@ -17,6 +17,7 @@ import { type ExplainedSummary, firstViolationOf } from "../explanation.ts";
 import { groupBy } from "../groups.ts";
 import { linesOfFinding, linesOfHarms } from "../verdict.ts";
 import { groupsOfCauses } from "./cause-groups.ts";
+import { type Occurrence, withSideEffects } from "./side-effects.ts";
 
 /** A run of a campaign. */
 export interface ListedRun {
@@ -43,11 +44,11 @@ export interface Cause {
   readonly runs: readonly ListedRun[];
 }
 
-type Found = Pick<Cause, "key" | "excuse"> & {
+interface Found extends Occurrence, Pick<Cause, "key" | "excuse"> {
   readonly group: string;
   readonly run: ListedRun;
   readonly causes: RunSummary["causes"];
-};
+}
 
 const seedsShownMax = 12;
 
@@ -59,28 +60,32 @@ export const groupOf = (run: Pick<RunSummary, "checks" | "scope">): string => `$
  * most runs.
  *
  * @param how.isSeparate each cause stands alone, and as its run had it before shrinking
+ * @param how.runsTotal includes the passed runs that are not listed
  */
 export function causesOf(
   runs: readonly ListedRun[],
   excuses?: ReadonlyMap<RunSummary, string>,
-  { isSeparate = false } = {},
+  { isSeparate = false, runsTotal = runs.length } = {},
 ): Cause[] {
   const groupOfTold = groupsOfCauses(runs.map(({ summary }) => summary));
-  const found = runs.flatMap((run): Found | Found[] => {
+  const found = runs.flatMap((run, position): Found | Found[] => {
     const { summary } = run;
     if (summary.verdict === "holds") return [];
     const { causes } = summary;
     const key = groupOf(summary);
-    if (causes === undefined) return { run, key, group: key, excuse: excuses?.get(summary), causes };
+    if (causes === undefined) return { run, position, key, group: key, excuse: excuses?.get(summary), causes };
     return toldCausesOf(causes).map((cause) => {
       const excuse = cause.known && `known cause: ${cause.cause}`;
       const group = isSeparate || excuse ? cause.cause : groupOfTold(cause);
-      return { run: showing(run, cause), key: cause.cause, group, excuse, causes };
+      return { run: showing(run, cause), position, cause, key: cause.cause, group, excuse, causes };
     });
   });
-  const causes = groupBy(found, ({ group, excuse }) => `${group} ${excuse}`)
-    .map(([, group]) => toldTogether(group))
-    .map((it) => (isSeparate ? it : { ...it, key: shrunkCauseOf(it.key, it.example.summary) }));
+  const groups = groupBy(found, ({ group, excuse }) => `${group} ${excuse}`).map(([, group]) => group);
+  const causes = isSeparate
+    ? groups.map((group) => toldTogether(group))
+    : withSideEffects(groups, runsTotal)
+        .map(({ own, sideEffects }) => toldTogether(own, sideEffects))
+        .map((it) => ({ ...it, key: shrunkCauseOf(it.key, it.example.summary) }));
   const rank = ({ example, excuse }: Cause): number =>
     (excuse ? 2 : 0) + (example.summary.verdict === "violated" ? 0 : 1);
   return causes.sort(
@@ -88,8 +93,9 @@ export function causesOf(
   );
 }
 
-function toldTogether(group: readonly Found[]): Cause {
-  const best = bestOf(group);
+function toldTogether(own: readonly Found[], sideEffects: readonly Found[] = []): Cause {
+  const group = [...own, ...sideEffects];
+  const best = bestOf(own);
   const { key, excuse, run: example } = best;
   const byCause = new Map(groupBy(group, (found) => found.key));
   const ofRuns = group.map(({ causes = [] }) => causes);
@@ -97,7 +103,7 @@ function toldTogether(group: readonly Found[]): Cause {
   const ownNames = [key, shrunkCauseOf(key, example.summary)];
   const others = [...byCause].flatMap(([cause, all]) => (ownNames.includes(cause) ? [] : otherCauseText(bestOf(all))));
   // A run with several of these causes counts once.
-  const runs = new Map([...group, best].map(({ causes, run }) => [causes ?? run, run]));
+  const runs = new Map([...own, best].map(({ position, run }) => [position, run]));
   const needsNoFault = group.some(({ run }) => isViolatedWithoutFaults(run.summary));
   const harms = [...new Set(following), ...others];
   return { key, excuse, harms, signatures: byCause.size, needsNoFault, example, runs: [...runs.values()] };
