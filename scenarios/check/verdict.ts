@@ -61,7 +61,7 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "argument
     readonly member: string;
     readonly text: string;
     readonly atMs?: number;
-    /** For a repeated error: when any node first logged it. It is 0 during the start. A drill has an upper bound. */
+    /** For a repeated error: when any node first logged it, or 0 for the start. A drill knows only the latest possible time. */
     readonly firstMs?: number;
   }[];
   /** For a leak: the identity of a leak of goroutines that grows at the same rate, and so may hold these resources. */

@@ -14,7 +14,7 @@ import { watchCircumstanceOf } from "./circumstances.ts";
 import { Consequences, continuesWatch } from "./consequences.ts";
 import { isOfDeviatingNode } from "./disagreements.ts";
 import { circumstancesIn, faultClassesOf } from "./fault-evidence.ts";
-import { formerHaltEvidenceOf, haltEvidenceOf, isSameHalt, traitsOfBusyLoop } from "./halts.ts";
+import { formerHaltEvidenceOf, haltEvidenceOf, isSameHalt, traitsOfBusyLoop, wordsWith } from "./halts.ts";
 import { mechanismOf } from "./mechanisms.ts";
 import { harmsSameData } from "./same-harm.ts";
 import { type CheckedRun, type Evidence, type StoreFinding, storeFindingsOf } from "./store-findings.ts";
@@ -205,11 +205,12 @@ function circumstanceOf(run: CheckedRun, check: string, violation: Violation): O
   // Only one member lacks this write. Its fault is found in the same way as that of a lost write.
   const losses = { total: 1, isFirst: true, count: 1, lastCall };
   const ofFaults = circumstancesIn(run.history)((faults) => faults.ofLosses({ ...violation, losses })?.faults ?? []);
-  const { signs, traits } = haltEvidenceOf(run.history, violation);
+  const halt = haltEvidenceOf(run.history, violation);
   const former = formerHaltEvidenceOf(run.history, violation).signs;
   return {
     ...ofFaults,
-    ...(signs !== undefined && { signs, traits, circumstance: `(${signs})`, faults: undefined }),
+    ...(halt.signs !== undefined && { signs: halt.signs, traits: halt.traits, faults: undefined }),
+    circumstance: wordsWith(halt, ofFaults.circumstance),
     formerCircumstance: former === undefined ? ofFaults.formerCircumstance : `(${former})`,
   };
 }

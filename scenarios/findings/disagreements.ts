@@ -6,25 +6,26 @@
 import type { Violation } from "../check/verdict.ts";
 import type { CallEvent, HistoryEvent } from "../history/history.ts";
 import { jsonText } from "../workload/json.ts";
-import { lastingEvidenceOf } from "./halts.ts";
+import { lastingEvidenceOf, wordsWith } from "./halts.ts";
 import type { Traits } from "./traits.ts";
 
 /** Returns the end of the cause. `faults` has the part of it that a smaller plan may lack. */
 export function disagreementEvidenceOf(history: readonly HistoryEvent[], violation: Violation) {
-  const { signs, traits: ofHalt } = lastingEvidenceOf(history, violation);
+  const halt = lastingEvidenceOf(history, violation);
   const endAt = history.findLastIndex((it) => it.type === "return" && violation.calls.includes(it.id));
   const deviating = deviatingMembersOf(history, violation);
   const hasRestarted = history
     .slice(0, endAt)
     .some((it) => it.type === "life" && it.event === "ended" && deviating.includes(it.member));
-  const circumstance = `${hasRestarted ? "after" : "without"} a restart of the deviating node`;
+  const ofRestart = `${hasRestarted ? "after" : "without"} a restart of the deviating node`;
   // A working cluster often has a briefly blocked goroutine, so only an error ties a disagreement to other halts.
   const traits: Traits =
-    ofHalt.signs.length > 0
-      ? ofHalt
-      : { family: "halt", kind: `${violation.rule} at ${violation.place}`, signs: [circumstance], blocked: [] };
-  if (signs !== undefined) return { circumstance: `(${signs})`, signs, traits, faults: undefined };
-  return { circumstance, traits, faults: hasRestarted ? [circumstance] : [] };
+    halt.traits.signs.length > 0
+      ? halt.traits
+      : { family: "halt", kind: `${violation.rule} at ${violation.place}`, signs: [ofRestart], blocked: [] };
+  const circumstance = wordsWith(halt, ofRestart);
+  if (halt.signs !== undefined) return { circumstance, signs: halt.signs, traits, faults: undefined };
+  return { circumstance, traits, faults: hasRestarted ? [ofRestart] : [] };
 }
 
 /** Whether the wrong or failed read went to a node that breaks the condition. If two reads contradict each other, either counts. */

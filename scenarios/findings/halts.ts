@@ -15,7 +15,9 @@ import type { Traits } from "./traits.ts";
 
 export interface HaltEvidence {
   readonly circumstance: string;
-  /** The part of the circumstance that the nodes show. The violations of one halt share it. */
+  /** The part of the circumstance that the nodes show. */
+  readonly shown: string | undefined;
+  /** The same without routine errors. The violations of one halt share it. */
   readonly signs: string | undefined;
   /** Each error among them, and each function in which any node is blocked. */
   readonly haltSigns: readonly string[];
@@ -40,35 +42,50 @@ const reactionMs = 1_000;
 export function haltEvidenceOf(history: readonly HistoryEvent[], violation: Violation): HaltEvidence {
   const wroteMs = violation.rule === "no-progress" ? acknowledgedWritesOf(history).at(-1)?.atMs : undefined;
   // The whole cluster has not halted because of an error that is much older than its last write.
-  const recent = errorsSinceWrites(history, violation).filter((it) => timeOf(it) > (wroteMs ?? 0) - reactionMs);
-  const errors = withoutRoutine(recent, history);
+  const errors = errorsSinceWrites(history, violation).filter((it) => timeOf(it) > (wroteMs ?? 0) - reactionMs);
   const strong = evidenceWith(withoutReactions(errors, history), history, violation);
   return strong.isVague ? { ...evidenceWith(errors, history, violation), haltSigns: strong.haltSigns } : strong;
 }
 
 /** The evidence that earlier releases have recorded. It has every error since the last write at its node. */
 export const formerHaltEvidenceOf = (history: readonly HistoryEvent[], violation: Violation): HaltEvidence =>
-  evidenceWith(errorsSinceWrites(history, violation), history, violation);
+  evidenceOfAll(errorsSinceWrites(history, violation), history, violation);
+
+/** Returns the end of a cause that otherwise names faults. Signs replace those words, but routine errors only add to them. */
+export function wordsWith({ shown, signs }: HaltEvidence, ofFaults: string): string {
+  if (shown === undefined) return ofFaults;
+  return signs === undefined ? `${ofFaults} (${shown})`.trim() : `(${shown})`;
+}
 
 /** What the nodes still show long after the healing. */
 export function lastingEvidenceOf(history: readonly HistoryEvent[], violation: Violation): HaltEvidence {
   const healing = history.filter((it) => it.type === "phase").find(({ phase }) => phase === "liveness");
   const errors = violation.logged?.filter(({ atMs = 0 }) => atMs > (healing?.atMs ?? 0) + reactionMs) ?? [];
   // The check `restarts` kills nodes after the healing.
-  return evidenceWith(withoutReactions(withoutRoutine(errors, history), history), history, violation);
+  return evidenceWith(withoutReactions(errors, history), history, violation);
 }
 
 /**
- * Leaves out the errors of a healthy server. All of its halts have them, so an accepted halt would cover any other. They
- * begin during its start, or before both the first fault and the last write.
+ * All halts of a server can share a routine error, so it is no evidence. It still stays in the words of the cause. A bug
+ * can log its error long before it halts, and the excuse of one such bug must not cover another.
  */
+function evidenceWith(
+  logged: readonly LoggedError[],
+  history: readonly HistoryEvent[],
+  violation: Violation,
+): HaltEvidence {
+  const { circumstance, shown } = evidenceOfAll(logged, history, violation);
+  return { ...evidenceOfAll(withoutRoutine(logged, history), history, violation), circumstance, shown };
+}
+
+/** Routine errors begin during the start of the cluster, or before both the first fault and the last write. */
 function withoutRoutine(errors: readonly LoggedError[], history: readonly HistoryEvent[]): LoggedError[] {
   const faultMs = history.find((it) => it.type === "fault")?.atMs ?? Number.POSITIVE_INFINITY;
   const wroteMs = acknowledgedWritesOf(history).at(-1)?.atMs ?? 0;
   return errors.filter(({ firstMs }) => firstMs === undefined || firstMs > faultMs || firstMs > wroteMs);
 }
 
-function evidenceWith(
+function evidenceOfAll(
   logged: readonly LoggedError[],
   history: readonly HistoryEvent[],
   violation: Violation,
@@ -91,6 +108,7 @@ function evidenceWith(
   const traits = traitsOfHalt(violation, { errors, blocked: blockedIn, refusal: isSilent ? undefined : error });
   return {
     circumstance: words && `(${words})`,
+    shown: signs,
     signs,
     haltSigns,
     traits,

@@ -133,11 +133,13 @@ test("a disagreement joins the wrong read of another run only if that run has th
   expect(["n2", "n1"].map(entriesWith)).toEqual([1, 2]);
 });
 
-test("an error that began before the faults is no evidence, so its halt cannot be accepted", () => {
+test("an error that began before the faults narrows a cause, but does not make it acceptable", () => {
   const [routine, fresh] = [0, 8_000].map((firstMs) => firstOf(halt({ ...lasting, firstMs })));
-  expect(routine).toMatchObject({ cause: "progress: no-progress", isVague: true, haltSigns: [] });
+  expect(routine).toMatchObject({ cause: fresh?.cause, isVague: true, haltSigns: [], traits: firstOf(halt()).traits });
   expect(fresh).toMatchObject({ mechanism: "the log says: log not found", isVague: false });
-  expect(firstOf(disagreement("n2", { ...lasting, firstMs: 0 })).cause).toBe(firstOf(disagreement("n2")).cause);
+  expect(firstOf(disagreement("n2", { ...lasting, firstMs: 0 })).cause).toBe(
+    "conditions: nodes-disagree at state after a restart of the deviating node (the log says: log not found)",
+  );
 });
 
 test.each([

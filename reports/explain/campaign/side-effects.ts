@@ -12,7 +12,7 @@ export interface Occurrence {
   readonly position: number;
 }
 
-/** An unrelated failure is mistaken for a side effect of a given group with at most this probability. */
+/** A failure with an independent trigger is mistaken for a side effect of a given group with at most this probability. */
 const coincidenceMax = 0.25;
 
 /**
@@ -30,13 +30,14 @@ export function withSideEffects<Item extends Occurrence>(groups: readonly (reado
   }));
   const remaining: typeof entries = [];
   for (const entry of entries.toSorted((a, b) => b.runs.size - a.runs.size || Number(a.isWeak) - Number(b.isWeak))) {
-    const origin = remaining.find(
+    const candidates = entry.isNew && entry.isWeak ? remaining : [];
+    const origin = candidates.find(
       ({ isNew, runs }) =>
         isNew &&
         entry.own.every(({ position }) => runs.has(position)) &&
         (runs.size / runsTotal) ** entry.runs.size <= coincidenceMax,
     );
-    if (origin !== undefined && entry.isNew && entry.isWeak) origin.sideEffects = origin.sideEffects.concat(entry.own);
+    if (origin !== undefined) origin.sideEffects = origin.sideEffects.concat(entry.own);
     else remaining.push(entry);
   }
   return entries.filter((it) => remaining.includes(it));
