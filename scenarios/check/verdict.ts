@@ -61,7 +61,10 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "argument
     readonly member: string;
     readonly text: string;
     readonly atMs?: number;
-    /** For a repeated error: when any node first logged it, or 0 for the start. A drill knows only the latest possible time. */
+    /**
+     * When any node first logged the error, or 0 for the start. The simulator sets it for a repeated error. A drill sets it
+     * for an error before the first fault, and knows only the latest possible time.
+     */
     readonly firstMs?: number;
   }[];
   /** For a leak: the identity of a leak of goroutines that grows at the same rate, and so may hold these resources. */

@@ -19,10 +19,10 @@ export interface HaltEvidence {
   readonly shown: string | undefined;
   /** The same without routine errors. The violations of one halt share it. */
   readonly signs: string | undefined;
-  /** Each error among them, and each function in which any node is blocked. */
+  /** Each error that is not routine, and each function in which any node is blocked. */
   readonly haltSigns: readonly string[];
   readonly traits: Traits;
-  /** Every halt can show this. */
+  /** Nothing distinguishes this halt from others, so it cannot be accepted. */
   readonly isVague: boolean;
 }
 
@@ -74,8 +74,10 @@ function evidenceWith(
   history: readonly HistoryEvent[],
   violation: Violation,
 ): HaltEvidence {
-  const { circumstance, shown } = evidenceOfAll(logged, history, violation);
-  return { ...evidenceOfAll(withoutRoutine(logged, history), history, violation), circumstance, shown };
+  const evidence = evidenceOfAll(withoutRoutine(logged, history), history, violation);
+  // The words must name all the evidence, which can include the blocked functions of other nodes.
+  const { circumstance, shown } = evidenceOfAll(logged, history, { ...violation, blockedIn: evidence.traits.blocked });
+  return { ...evidence, circumstance, shown };
 }
 
 /** Routine errors begin during the start of the cluster, or before both the first fault and the last write. */

@@ -27,7 +27,7 @@ export interface Evidence {
   readonly formerCircumstance?: string | undefined;
   /** What the run shows about a halt or a loss of all data. Findings with the same signs are reported together. */
   readonly signs?: string | undefined;
-  /** Set for a halt: each error in its circumstance, and each function in which a node is blocked. */
+  /** Set for a halt: each error that is not routine, and each function in which a node is blocked. */
   readonly haltSigns?: readonly string[];
   /** Set if the circumstance only lists faults: the words for each. */
   readonly faults?: readonly string[] | undefined;

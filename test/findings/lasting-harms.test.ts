@@ -151,6 +151,14 @@ test.each([
   expect(causesOf(runs.map((it) => listedRun(it)))).toHaveLength(entries);
 });
 
+test("a silent node with a routine error gets the blocked functions of the others into its cause", () => {
+  const signs = { logged: [{ ...lasting, firstMs: 0 }], othersBlockedIn: ["main.lease"] };
+  const violation = { rule: "final-reads", text: "", calls: [], watches: [], message: "timeout", ...signs };
+  expect(firstOf({ history: outage, checks: [resultOf("final-reads", [violation], 1, "")] }).cause).toBe(
+    "final-reads: timeout (the log says: log not found; blocked in main.lease)",
+  );
+});
+
 test("an error of the start is routine even in a shrunk run without a successful write", () => {
   const [ofStart, later] = [0, 50].map((firstMs) => firstOf({ ...halt({ ...lasting, firstMs }), history: [] }));
   expect([ofStart?.mechanism, later?.mechanism]).toEqual([undefined, "the log says: log not found"]);
