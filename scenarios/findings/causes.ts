@@ -13,7 +13,7 @@ import type { RunCause, RunResult } from "../run.ts";
 import { watchCircumstanceOf } from "./circumstances.ts";
 import { Consequences, continuesWatch } from "./consequences.ts";
 import { isOfDeviatingNode } from "./disagreements.ts";
-import { circumstancesIn, faultClassesOf } from "./fault-evidence.ts";
+import { circumstancesIn } from "./fault-evidence.ts";
 import { formerHaltEvidenceOf, haltEvidenceOf, isSameHalt, traitsOfBusyLoop, wordsWith } from "./halts.ts";
 import { mechanismOf } from "./mechanisms.ts";
 import { harmsSameData } from "./same-harm.ts";
@@ -103,12 +103,13 @@ export function findingsOf(run: CheckedRun): Finding[] {
 
 /** Returns the traits of wrong data or of a busy loop. Undefined if etcd's revisions show a mechanism, which is better evidence. */
 function traitsOf(evidence: Evidence, ofStore: readonly StoreFinding[], mechanism?: string): Traits | undefined {
-  const { check, violation, circumstance, faults } = evidence;
+  const { check, violation, faults } = evidence;
   if (violation.rule === "busy-loop") return traitsOfBusyLoop(violation);
   const own = ofStore.find((it) => it === evidence);
   const isOfData = own !== undefined || faults !== undefined;
   if (!isOfData || (own?.onset !== undefined && mechanism !== undefined)) return undefined;
-  return { family: "data", kind: symptomOf(check, violation), signs: faultClassesOf(circumstance), blocked: [] };
+  // Many kinds of fault can trigger one bug, so only the rule counts.
+  return { ...traitsOfText(symptomOf(check, violation)), family: "data" };
 }
 
 /** A leaked resource follows from the leak that holds it, and each other halt follows from a lack of progress. */

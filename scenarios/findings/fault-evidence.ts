@@ -184,19 +184,6 @@ export class FaultEvidence {
   }
 }
 
-/**
- * Returns the classes of bugs that the faults in a circumstance can reach. A cut, a pause and a lossy link can replace each
- * other, and so can all ways to restart a node. During an outage, the node has not restarted yet.
- */
-export function faultClassesOf(circumstance: string): string[] {
-  const restarts = /after (?:a crash|a power loss|an outage|the damage)/.test(circumstance);
-  const separates = /a cut|a pause|the network/.test(circumstance);
-  // After an error of its disk, a node may exit and restart, or may only fall behind.
-  const isEither = restarts ? separates : !separates && circumstance.includes(kindsByRepair.mendDisk);
-  if (isEither) return ["recovery", "replication"];
-  return [restarts ? "recovery" : "replication"];
-}
-
 const listed = (...words: readonly (string | undefined)[]): string[] =>
   [...new Set(words)].filter((it) => it !== undefined);
 

@@ -31,7 +31,7 @@ export interface Evidence {
   readonly haltSigns?: readonly string[];
   /** Set if the circumstance only lists faults: the words for each. */
   readonly faults?: readonly string[] | undefined;
-  /** Absent: `findingsOf` derives them from the circumstance. */
+  /** Absent: `findingsOf` derives them from the rule. */
   readonly traits?: Traits | undefined;
   readonly watchTrigger?: WatchCircumstance["watchTrigger"];
   /** Other bugs can have the same cause, so no recorded cause excuses this one. */

@@ -8,7 +8,7 @@ export interface Traits {
   readonly family?: "data" | "halt";
   /** Failures of different kinds in different runs count as different bugs. */
   readonly kind: string;
-  /** The logged errors of a halt, or the classes of the faults before wrong data. */
+  /** The logged errors of a halt, or whether the deviating node of a disagreement has restarted. */
   readonly signs: readonly string[];
   /** The functions in which a node is blocked. */
   readonly blocked: readonly string[];

@@ -8,8 +8,6 @@ import type { CheckedRun } from "../../scenarios/findings/store-findings.ts";
 
 interface Listing {
   readonly shrunk?: CheckedRun;
-  /** The size of the shrunk plan. */
-  readonly parts?: number;
   /** The check whose cause comes first. */
   readonly first?: string;
   /** Replaces the mechanism of each cause. */
@@ -18,11 +16,11 @@ interface Listing {
 
 const origin = { scenario: "s", seed: 1, world: "sim", target: "./s.ts", wallMs: 1, operations: 2, tool: "1" } as const;
 
-export function listedRun(run: CheckedRun, { shrunk, parts = 5, first = "", mechanism }: Listing = {}): ListedRun {
+export function listedRun(run: CheckedRun, { shrunk, first = "", mechanism }: Listing = {}): ListedRun {
   const focused = (it: CheckedRun) => focusedOn(it, (cause) => (cause.startsWith(first) ? 0 : 1));
   const found = focused(run) ?? expect.unreachable();
   const causes = found.causes.map((it) => ({ ...it, ...(mechanism && { mechanism }) }));
-  const shrinking = shrunk && { parts, partsBefore: 900, ...shrunkEvidenceOf({ found, shrunk: focused(shrunk) }) };
+  const shrinking = shrunk && { parts: 5, partsBefore: 900, ...shrunkEvidenceOf({ found, shrunk: focused(shrunk) }) };
   return {
     summary: { ...origin, verdict: "violated", checks: found.checks, causes, ...(shrinking && { shrinking }) },
     directory: undefined,

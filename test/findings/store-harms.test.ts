@@ -4,7 +4,7 @@
 
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { causesOf, linesOfCause, runsText } from "../../reports/explain/campaign/causes.ts";
+import { causesOf, type ListedRun, linesOfCause, runsText } from "../../reports/explain/campaign/causes.ts";
 import { shortened, violationOf } from "../../reports/explain/explanation.ts";
 import { checkHistory } from "../../reports/files/history/check-history.ts";
 import { pageOfHistory } from "../../reports/files/history/history-page.ts";
@@ -487,29 +487,12 @@ const staleIn = (fault: "cut" | "pause" | "killOne" | "killAll", before = store(
 test.each([
   ["a loss during a pause", store().keeps().pause().loses(), 1],
   ["a loss during a cut and a power loss", lossInCut().killAll(), 1],
-  ["a loss after a power loss", lossInPowerLoss(), 2],
+  ["a loss after a power loss", lossInPowerLoss(), 1],
+  ["a loss during a fault of a disk", store().keeps().failFile().loses(), 1],
   ["a stale read during a cut", staleIn("cut"), 2],
-])("two runs shrink to a loss during a cut and to %s, and the class decides their entries", (_, other, entries) => {
+])("two runs shrink to a loss during a cut and to %s, and the rule decides their entries", (_, other, entries) => {
   const runs = [shrunkRun(store().keeps().loses().killOne(), lossInCut()), shrunkRun(lossInPowerLoss(), other)];
   expect(causesOf(runs)).toHaveLength(entries);
-});
-
-test("a loss that names a cut and a power loss does not join the losses that need only one of them", () => {
-  const runs = [lossInCut().killAll(), lossInCut(), lossInPowerLoss()].map((it) => shrunkRun(it));
-  expect(causesOf(runs).map((it) => it.runs.length)).toEqual([2, 1]);
-});
-
-test.each([
-  [100, 2],
-  [101, 1],
-])("a loss in a cut and one after a power loss that keeps %i parts are %i entries", (parts, entries) => {
-  const other = listedRun(lossInPowerLoss().end(), { shrunk: lossInPowerLoss().end(), parts });
-  expect(causesOf([other, shrunkRun(lossInCut())])).toHaveLength(entries);
-});
-
-test("a loss during a fault of a disk joins a loss of either class", () => {
-  const ofDisk = shrunkRun(store().keeps().failFile().loses());
-  expect([lossInCut(), lossInPowerLoss()].map((it) => causesOf([ofDisk, shrunkRun(it)]).length)).toEqual([1, 1]);
 });
 
 test("an entry says to which cause each of its other runs has shrunk", () => {
@@ -519,23 +502,9 @@ test("an entry says to which cause each of its other runs has shrunk", () => {
   ]);
 });
 
-test("a second loss of a shrunk run stands beside its first, unless another run shows it first", () => {
+test("a second loss of a shrunk run stands beside its first", () => {
   const both = shrunkRun(lossInCut().heal().keeps().keeps().loses().killAll(), lossInCut());
   expect(causesOf([both])).toMatchObject([{ harms: ["durable: lost-write after a power loss of all members (s 1)"] }]);
-  expect(causesOf([both, shrunkRun(lossInPowerLoss())])).toHaveLength(2);
-});
-
-test.each([
-  ["during a cut", [staleIn("cut")]],
-  ["after a power loss of all members", [staleIn("cut"), staleIn("killAll")]],
-])("an unshrunk stale read after a restart joins the closest shrunk one, which is %s", (words, others) => {
-  const runs = [
-    shrunkRun(staleIn("killOne", lossInCut().heal().keeps()), lossInCut()),
-    ...others.map((it) => shrunkRun(it)),
-  ];
-  expect(causesOf(runs).filter(({ harms }) => harms.length > 0)).toMatchObject([
-    { key: `linearizable: stale-read ${words}` },
-  ]);
 });
 
 test("an overview counts and names each signature of an entry, also that from before shrinking", () => {
@@ -546,11 +515,10 @@ test("an overview counts and names each signature of an entry, also that from be
   );
 });
 
-test.each([
-  ["cut", 1],
-  ["killOne", 2],
-] as const)("a loss during a cut and an unshrunk stale read after the fault %s are %i entries", (fault, entries) => {
-  expect(causesOf([shrunkRun(staleIn(fault, lossInCut().heal().keeps()), lossInCut())])).toHaveLength(entries);
+test("an unshrunk stale read joins the shrunk loss of its run, unless another run shows it first", () => {
+  const both = shrunkRun(staleIn("cut", lossInCut().heal().keeps()), lossInCut());
+  const signaturesOf = (...runs: ListedRun[]) => causesOf(runs).map(({ signatures }) => signatures);
+  expect([signaturesOf(both), signaturesOf(both, shrunkRun(staleIn("cut")))]).toEqual([[2], [1, 1]]);
 });
 
 test("an unshrunk loss never stands under the stale read of its run", () => {
@@ -564,10 +532,13 @@ test("an unshrunk cause is one entry, although only one of its runs shows a mech
 });
 
 test("a run that shrinks from the cause of one bug to that of another does not merge the two bugs", () => {
-  const runs = [shrunkRun(lossInPowerLoss(), lossInPowerLoss(), "a wipe"), shrunkRun(lossInPowerLoss(), lossInCut())];
+  const runs = [
+    shrunkRun(lossInPowerLoss(), lossInPowerLoss(), "a wipe"),
+    shrunkRun(lossInPowerLoss(), staleIn("cut")),
+  ];
   expect(causesOf(runs).map(({ key }) => key)).toEqual([
     "durable: lost-write after a power loss of all members",
-    "durable: lost-write during a cut",
+    "linearizable: stale-read during a cut",
   ]);
 });
 

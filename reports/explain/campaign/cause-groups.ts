@@ -11,9 +11,6 @@ import { conditions } from "../../../scenarios/workload/conditions/conditions.ts
 type Run = Pick<RunSummary, "seed" | "causes" | "shrinking">;
 type TraitsOf = (cause: RunCause) => Traits;
 
-/** A larger shrunk plan still has faults that its bug does not need, so its class of fault may be wrong. */
-const reliablePartsMax = 100;
-
 /** Returns the group of each cause of these runs. */
 export function groupsOfCauses(runs: readonly Run[]): (cause: RunCause) => string {
   const sorted = runs.toSorted((a, b) => a.seed - b.seed);
@@ -33,12 +30,10 @@ export function groupsOfCauses(runs: readonly Run[]): (cause: RunCause) => strin
   return (cause) => groups.get(nameOf(traitsOf(cause))) ?? cause.cause;
 }
 
-/** A large run names the nearest fault, which its bug may not need. So all runs of a cause get the traits of its shrunk run. */
+/** A large run has incidental signs, and can hide the loss behind a stale read. So a cause gets the traits of its shrunk run. */
 function bestTraitsIn(runs: readonly Run[]): TraitsOf {
   const ofRuns = runs.map(newCausesOf);
-  const results = runs.flatMap(shrunkTraitsOf);
-  const reliable = results.filter(({ parts }) => parts <= reliablePartsMax).map(({ traits }) => traits);
-  const shrunk = new Map(results.map((it) => [it.cause, { ...it, traits: closestTo(it.traits, reliable) }]));
+  const shrunk = new Map(runs.flatMap(shrunkTraitsOf).map((it) => [it.cause, it]));
   // Only some runs of a cause may show its mechanism.
   const mechanisms = new Map(ofRuns.flat().flatMap(({ cause, mechanism }) => (mechanism ? [[cause, mechanism]] : [])));
   const keyOf = ({ cause, mechanism }: Pick<RunCause, "cause" | "mechanism">) =>
@@ -58,8 +53,7 @@ function bestTraitsIn(runs: readonly Run[]): TraitsOf {
     for (const cause of further)
       if (first && explains(first, cause)) offer(keyOf(cause), ofShrunkKeys.get(keyOf(first)));
   }
-  for (const cause of ofRuns.flat())
-    offer(keyOf(cause), cause.traits && closestTo(cause.traits, [...ofShrunkKeys.values()]));
+  for (const cause of ofRuns.flat()) offer(keyOf(cause), cause.traits);
   return (cause) => shrunk.get(cause)?.traits ?? best.get(keyOf(cause)) ?? traitsOfText(keyOf(cause));
 }
 
@@ -81,24 +75,14 @@ function shrunkTraitsOf(run: Run) {
   const [cause] = newCausesOf(run);
   if (cause === undefined || run.shrinking === undefined) return [];
   const after = shrunkCauseOf(cause.cause, run);
-  const { parts, traits = cause.traits ?? traitsOfText(after) } = run.shrinking;
-  return { cause, after, parts, traits };
+  const { traits = cause.traits ?? traitsOfText(after) } = run.shrinking;
+  return { cause, after, traits };
 }
 
-/**
- * Whether the first cause of a run explains a further one. One bug can lose a write in each round, and each loss names
- * another fault. A wrong read does not explain a loss.
- */
+/** Whether the first cause of a run explains a further one. A loss explains a wrong read, but not the reverse. */
 function explains({ check, traits: first }: RunCause, { traits: further }: RunCause): boolean {
-  if (first === undefined || further === undefined) return false;
-  if (further.family !== "data") return addsNothingTo(further, first);
-  return further.kind === first.kind || (check === "durable" && addsNothingTo(further, first));
-}
-
-/** A large run may name the wrong class of fault, so it joins a shrunk run of its rule if there is one. */
-function closestTo(own: Traits, shrunk: readonly Traits[]): Traits {
-  if (own.family !== "data") return own;
-  return shrunk.find((it) => isCoreOf(it, own)) ?? shrunk.find(({ kind }) => kind === own.kind) ?? own;
+  if (first === undefined || further === undefined || !addsNothingTo(further, first)) return false;
+  return further.family !== "data" || further.kind === first.kind || check === "durable";
 }
 
 /** Leaves out the excused causes, so that their traits have no effect on the groups of the new ones. */
