@@ -62,7 +62,7 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "argument
     readonly text: string;
     readonly atMs?: number;
     /**
-     * When any node first logged the error, or 0 for the start. The simulator sets it for a repeated error. A drill sets it
+     * The time of its first line at any node, or 0 for the start. The simulator sets it for a repeated error. A drill sets it
      * for an error before the first fault, and knows only the latest possible time.
      */
     readonly firstMs?: number;

@@ -14,7 +14,7 @@ export interface Traits {
   readonly blocked: readonly string[];
 }
 
-/** The traits of a failure that only matches others with the same text, such as a crash. */
+/** The traits of a failure that one text identifies, such as the signature of a crash or the rule of a wrong read. */
 export const traitsOfText = (kind: string): Traits => ({ kind, signs: [], blocked: [] });
 
 export const countOf = ({ signs, blocked }: Traits): number => signs.length + blocked.length;

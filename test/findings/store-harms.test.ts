@@ -481,7 +481,7 @@ const shrunkRun = (found: Store, shrunk = found, mechanism?: string) =>
   listedRun(found.end(), { shrunk: shrunk.end(), mechanism });
 const lossInCut = () => store().keeps().cut().loses();
 const lossInPowerLoss = () => store().keeps().loses().killAll();
-const staleIn = (fault: "cut" | "pause" | "killOne" | "killAll", before = store()) =>
+const staleIn = (fault: "cut" | "pause" | "killOne", before = store()) =>
   before.put("a").put("b")[fault]().get("a").finds("b");
 
 test.each([
@@ -495,10 +495,18 @@ test.each([
   expect(causesOf(runs)).toHaveLength(entries);
 });
 
-test("an entry says to which cause each of its other runs has shrunk", () => {
-  const runs = [shrunkRun(staleIn("cut")), shrunkRun(staleIn("killOne"), staleIn("pause"))];
+test("an entry gives the number of runs and the shrunk result of each further cause", () => {
+  const runs = [
+    shrunkRun(staleIn("cut")),
+    shrunkRun(staleIn("killOne"), staleIn("pause")),
+    listedRun(staleIn("killOne").end()),
+  ];
   expect(causesOf(runs).map(({ harms }) => harms)).toEqual([
-    [expect.stringMatching(/power loss .* \(s 1, shrunk to linearizable: stale-read during a pause\)$/)],
+    [
+      expect.stringMatching(
+        /power loss .* \(2 runs, such as s 1, shrunk to 5 parts with linearizable: stale-read during a pause\)$/,
+      ),
+    ],
   ]);
 });
 

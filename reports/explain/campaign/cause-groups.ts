@@ -30,7 +30,7 @@ export function groupsOfCauses(runs: readonly Run[]): (cause: RunCause) => strin
   return (cause) => groups.get(nameOf(traitsOf(cause))) ?? cause.cause;
 }
 
-/** A large run has incidental signs, and can hide the loss behind a stale read. So a cause gets the traits of its shrunk run. */
+/** A large run has incidental signs, and may show a loss only as a stale read. So a cause gets the traits of its shrunk run. */
 function bestTraitsIn(runs: readonly Run[]): TraitsOf {
   const ofRuns = runs.map(newCausesOf);
   const shrunk = new Map(runs.flatMap(shrunkTraitsOf).map((it) => [it.cause, it]));

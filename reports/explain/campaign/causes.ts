@@ -101,7 +101,7 @@ function toldTogether(own: readonly Found[], sideEffects: readonly Found[] = [])
   const ofRuns = group.map(({ causes = [] }) => causes);
   const following = [...byCause.keys()].flatMap((cause) => harmsOf(cause, ofRuns)).filter((it) => !byCause.has(it));
   const ownNames = [key, shrunkCauseOf(key, example.summary)];
-  const others = [...byCause].flatMap(([cause, all]) => (ownNames.includes(cause) ? [] : otherCauseText(bestOf(all))));
+  const others = [...byCause].flatMap(([cause, all]) => (ownNames.includes(cause) ? [] : otherCauseText(all)));
   // A run with several of these causes counts once.
   const runs = new Map([...own, best].map(({ position, run }) => [position, run]));
   const needsNoFault = group.some(({ run }) => isViolatedWithoutFaults(run.summary));
@@ -109,10 +109,14 @@ function toldTogether(own: readonly Found[], sideEffects: readonly Found[] = [])
   return { key, excuse, harms, signatures: byCause.size, needsNoFault, example, runs: [...runs.values()] };
 }
 
-/** The shrunk cause helps the reader to see a second bug in the same entry. */
-function otherCauseText({ key, run }: Found): string {
+/** A frequent cause that keeps other faults in a small plan may be a second bug in the same entry. */
+function otherCauseText(all: readonly Found[]): string {
+  const { key, run } = bestOf(all);
+  const { shrinking } = run.summary;
   const after = shrunkCauseOf(key, run.summary);
-  return `${key} (${seedsText([run])}${after === key ? "" : `, shrunk to ${after}`})`;
+  const count = all.length === 1 ? "" : `${amountText(all.length, "run")}, such as `;
+  const size = shrinking === undefined ? "" : `, shrunk to ${amountText(shrinking.parts, "part")}`;
+  return `${key} (${count}${seedsText([run])}${size}${after === key ? "" : ` with ${after}`})`;
 }
 
 /** A summary has no counts of faults if its run has no history. */
