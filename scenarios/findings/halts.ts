@@ -74,7 +74,9 @@ function evidenceWith(
   history: readonly HistoryEvent[],
   violation: Violation,
 ): HaltEvidence {
-  const evidence = evidenceOfAll(withoutRoutine(logged, history), history, violation);
+  const unusual = withoutRoutine(logged, history);
+  const evidence = evidenceOfAll(unusual, history, violation);
+  if (unusual.length === logged.length) return evidence;
   // The words must name all the evidence, which can include the blocked functions of other nodes.
   const { circumstance, shown } = evidenceOfAll(logged, history, { ...violation, blockedIn: evidence.traits.blocked });
   return { ...evidence, circumstance, shown };
@@ -177,8 +179,8 @@ function errorsSinceWrites(history: readonly HistoryEvent[], { logged = [] }: Vi
 
 /**
  * Leaves out the errors that have ended with an outage, a fault of the network or an operation. A correct server logs
- * those too. A fault of a disk removes no error, because many servers give up after the first one. The errors of a node
- * that has just restarted stay too, because they may concern the files of that node.
+ * those too. Disk faults are not among these, because many servers give up after the first disk error. The errors of a
+ * node that has just restarted stay, because they may concern the files of that node.
  */
 function withoutReactions(errors: readonly LoggedError[], history: readonly HistoryEvent[]): LoggedError[] {
   const operations = history.filter((it) => it.type === "fault").filter(({ fault }) => fault === "operation");

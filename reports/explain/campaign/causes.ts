@@ -104,12 +104,12 @@ function toldTogether(own: readonly Found[], sideEffects: readonly Found[] = [])
   const others = [...byCause].flatMap(([cause, all]) => (ownNames.includes(cause) ? [] : otherCauseText(all)));
   // A run with several of these causes counts once.
   const runs = new Map([...own, best].map(({ position, run }) => [position, run]));
-  const needsNoFault = group.some(({ run }) => isViolatedWithoutFaults(run.summary));
+  const needsNoFault = own.some(({ run }) => isViolatedWithoutFaults(run.summary));
   const harms = [...new Set(following), ...others];
   return { key, excuse, harms, signatures: byCause.size, needsNoFault, example, runs: [...runs.values()] };
 }
 
-/** A frequent cause that keeps other faults in a small plan may be a second bug in the same entry. */
+/** Describes a further cause of an entry. Its number of runs and its shrunk result help the reader to see a second bug. */
 function otherCauseText(all: readonly Found[]): string {
   const { key, run } = bestOf(all);
   const { shrinking } = run.summary;
