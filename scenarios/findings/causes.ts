@@ -16,6 +16,7 @@ import { isOfDeviatingNode } from "./disagreements.ts";
 import { circumstancesIn } from "./fault-evidence.ts";
 import { formerHaltEvidenceOf, haltEvidenceOf, isSameHalt, traitsOfBusyLoop, wordsWith } from "./halts.ts";
 import { mechanismOf } from "./mechanisms.ts";
+import { refusedWriteOf, refusedWriteTraits } from "./refused-writes.ts";
 import { harmsSameData } from "./same-harm.ts";
 import { type CheckedRun, type Evidence, type StoreFinding, storeFindingsOf } from "./store-findings.ts";
 import { type Traits, traitsOfText } from "./traits.ts";
@@ -191,6 +192,8 @@ export function harmsOf(origin: string, runs: readonly (readonly ToldCause[])[])
 
 function circumstanceOf(run: CheckedRun, check: string, violation: Violation): Omit<Evidence, "check" | "violation"> {
   if (check === "watch") return watchCircumstanceOf(run, violation);
+  if (violation.rule === "unwritten-value" && refusedWriteOf(run.history, violation))
+    return { circumstance: "", traits: refusedWriteTraits };
   // The kill that ends a hanging shutdown leaves no sign of where it hung.
   if (violation.rule === "shutdown-late") return { circumstance: "", isVague: true };
   const [lastCall] = violation.calls;

@@ -7,7 +7,7 @@ import type { Violation } from "../check/verdict.ts";
 import type { CallEvent, HistoryEvent } from "../history/history.ts";
 import { jsonText } from "../workload/json.ts";
 import { lastingEvidenceOf, wordsWith } from "./halts.ts";
-import type { Traits } from "./traits.ts";
+import { type Traits, traitsOfText } from "./traits.ts";
 
 /** Returns the end of the cause. `faults` has the part of it that a smaller plan may lack. */
 export function disagreementEvidenceOf(history: readonly HistoryEvent[], violation: Violation) {
@@ -22,7 +22,7 @@ export function disagreementEvidenceOf(history: readonly HistoryEvent[], violati
   const traits: Traits =
     halt.traits.signs.length > 0
       ? halt.traits
-      : { family: "halt", kind: `${violation.rule} at ${violation.place}`, signs: [ofRestart], blocked: [] };
+      : { ...traitsOfText(`${violation.rule} at ${violation.place}`), family: "halt" };
   const circumstance = wordsWith(halt, ofRestart);
   if (halt.signs !== undefined) return { circumstance, signs: halt.signs, traits, faults: undefined };
   return { circumstance, traits, faults: hasRestarted ? [ofRestart] : [] };

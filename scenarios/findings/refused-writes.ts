@@ -4,6 +4,10 @@
 import type { Violation } from "../check/verdict.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import { refusedWriterOf } from "../workload/registers/refusals.ts";
+import { traitsOfText } from "./traits.ts";
+
+/** Several checks can reveal such a write. */
+export const refusedWriteTraits = traitsOfText("a refused write takes effect");
 
 /** The ids of a read of the violation, and of the refused write whose value it shows. No other call has written that value. */
 export function refusedWriteOf(

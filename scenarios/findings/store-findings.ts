@@ -12,8 +12,8 @@ import { storeWorkloads } from "../workload/index.ts";
 import { type FailedRun, StoreOnset, type WatchCircumstance } from "./circumstances.ts";
 import { disagreementEvidenceOf, isOfDeviatingNode } from "./disagreements.ts";
 import { type Circumstances, circumstancesIn, FaultEvidence } from "./fault-evidence.ts";
-import { refusedWriteOf } from "./refused-writes.ts";
-import { type Traits, traitsOfText } from "./traits.ts";
+import { refusedWriteOf, refusedWriteTraits } from "./refused-writes.ts";
+import type { Traits } from "./traits.ts";
 
 /** A violation, with what the history shows about its mechanism. */
 export interface Evidence {
@@ -158,7 +158,7 @@ const withoutFaults = (finding: StoreFinding, circumstance = ""): StoreFinding =
   circumstance,
   faults: undefined,
   signs: undefined,
-  traits: traitsOfText("a refused write takes effect"),
+  traits: refusedWriteTraits,
 });
 
 /** A slowdown counts here, so that its stale reads do not hide those after other faults. */

@@ -4,11 +4,11 @@
  */
 
 export interface Traits {
-  /** Within one run, a failure can only explain another of its family. Absent: it explains no other. */
+  /** Failures of one family often accompany each other. Absent: the failure is never the side effect of another. */
   readonly family?: "data" | "halt";
   /** Failures of different kinds in different runs count as different bugs. */
   readonly kind: string;
-  /** The logged errors of a halt, or whether the deviating node of a disagreement has restarted. */
+  /** The logged errors of a halt. */
   readonly signs: readonly string[];
   /** The functions in which a node is blocked. */
   readonly blocked: readonly string[];
@@ -28,10 +28,6 @@ export const isCoreOf = (core: Traits, other: Traits): boolean =>
   core.kind === other.kind &&
   isWithin(core, other) &&
   (core.blocked.length === 0 || 2 * core.blocked.length > other.blocked.length);
-
-/** Whether a further failure of a run shows nothing that its first failure lacks. */
-export const addsNothingTo = (further: Traits, first: Traits): boolean =>
-  further.family !== undefined && further.family === first.family && isWithin(further, first);
 
 const isWithin = (part: Traits, whole: Traits): boolean =>
   part.signs.every((it) => whole.signs.includes(it)) && part.blocked.every((it) => whole.blocked.includes(it));

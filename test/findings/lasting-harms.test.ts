@@ -127,10 +127,9 @@ test("a deviation also follows from the earlier of two reads that contradict eac
   expect([deviation?.check, deviation?.follows]).toEqual(["conditions", read?.cause]);
 });
 
-test("a disagreement joins the wrong read of another run only if that run has the same disagreement", () => {
-  const entriesWith = (node: string) =>
-    causesOf([disagreement(node), contradiction()].map((it) => listedRun(it))).length;
-  expect(["n2", "n1"].map(entriesWith)).toEqual([1, 2]);
+test.each(["n1", "n2"])("a deviation of %s joins the wrong read that another run has beside a deviation", (node) => {
+  const runs = [disagreement(node), contradiction()].map((it) => listedRun(it));
+  expect(causesOf(runs, undefined, { runsTotal: 40 })).toHaveLength(1);
 });
 
 test("an error that began before the faults narrows a cause, but does not make it acceptable", () => {

@@ -459,6 +459,7 @@ test.each(["refuses", "failsToSwap"] as const)(
       ["serializable: unwritten-value", "durable: unwritten-value"],
     ]);
     for (const { told } of runs) expect(told?.name).toBe("a refused write took effect");
+    expect(causesOf(runs.map((it) => listedRun(it)))).toMatchObject([{ signatures: 3 }]);
   },
 );
 
@@ -531,7 +532,9 @@ test("an unshrunk stale read joins the shrunk loss of its run, unless another ru
 
 test("an unshrunk loss never stands under the stale read of its run", () => {
   const found = staleIn("cut", lossInCut().heal().keeps()).end();
-  expect(causesOf([listedRun(found, { shrunk: staleIn("cut").end(), first: "linearizable" })])).toHaveLength(2);
+  expect(causesOf([listedRun(found, { shrunk: staleIn("cut").end(), first: "linearizable" })])).toMatchObject([
+    { key: "durable: lost-write during a cut", signatures: 2 },
+  ]);
 });
 
 test("an unshrunk cause is one entry, although only one of its runs shows a mechanism", () => {

@@ -2,19 +2,17 @@
  * Decides which causes a campaign reports as one bug. Each cause gets the best traits that any run has for it, and then joins
  * the simplest traits that fit. The groups change no verdict, and each cause needs its own excuse.
  */
-import { harmsOf, shrunkCauseOf, toldCausesOf } from "../../../scenarios/findings/causes.ts";
-import { addsNothingTo, countOf, isCoreOf, type Traits, traitsOfText } from "../../../scenarios/findings/traits.ts";
+import { shrunkCauseOf, toldCausesOf } from "../../../scenarios/findings/causes.ts";
+import { countOf, isCoreOf, type Traits, traitsOfText } from "../../../scenarios/findings/traits.ts";
 import { compareText } from "../../../scenarios/history/operations.ts";
 import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
-import { conditions } from "../../../scenarios/workload/conditions/conditions.ts";
 
 type Run = Pick<RunSummary, "seed" | "causes" | "shrinking">;
 type TraitsOf = (cause: RunCause) => Traits;
 
 /** Returns the group of each cause of these runs. */
 export function groupsOfCauses(runs: readonly Run[]): (cause: RunCause) => string {
-  const sorted = runs.toSorted((a, b) => a.seed - b.seed);
-  const traitsOf = withDisagreementsJoined(sorted, bestTraitsIn(sorted));
+  const traitsOf = bestTraitsIn(runs.toSorted((a, b) => a.seed - b.seed));
   const distinct = new Map(
     runs
       .flatMap(newCausesOf)
@@ -46,28 +44,10 @@ function bestTraitsIn(runs: readonly Run[]): TraitsOf {
   };
   for (const { cause, traits } of shrunk.values()) offer(keyOf(cause), traits);
   for (const { after, traits } of shrunk.values()) offer(keyOf({ cause: after }), traits);
-  const ofShrunkKeys = new Map(best);
   // A campaign shrinks only the first cause of a run, which is its rarest one.
   for (const [first] of ofRuns) if (first) offer(keyOf(first), first.traits);
-  for (const [first, ...further] of ofRuns) {
-    for (const cause of further)
-      if (first && explains(first, cause)) offer(keyOf(cause), ofShrunkKeys.get(keyOf(first)));
-  }
   for (const cause of ofRuns.flat()) offer(keyOf(cause), cause.traits);
-  return (cause) => shrunk.get(cause)?.traits ?? best.get(keyOf(cause)) ?? traitsOfText(keyOf(cause));
-}
-
-/** Only some runs read the data in which nodes disagree. If one has done so, the others join the entry of its wrong read. */
-function withDisagreementsJoined(runs: readonly Run[], traitsOf: TraitsOf): TraitsOf {
-  const joined = new Map<string, Traits>();
-  for (const run of runs) {
-    const { causes = [] } = run;
-    for (const { cause, traits } of causes.filter(({ check }) => check === conditions.name)) {
-      const origin = newCausesOf(run).find((it) => harmsOf(it.cause, [causes]).includes(cause));
-      if (traits && origin) joined.set(nameOf(traits), traitsOf(origin));
-    }
-  }
-  return (cause) => joined.get(nameOf(traitsOf(cause))) ?? traitsOf(cause);
+  return (cause) => shrunk.get(cause)?.traits ?? best.get(keyOf(cause)) ?? cause.traits ?? traitsOfText(keyOf(cause));
 }
 
 /** Returns the traits of a shrunk run. Drills and the shards of earlier releases store none, so their cause supplies them. */
@@ -77,12 +57,6 @@ function shrunkTraitsOf(run: Run) {
   const after = shrunkCauseOf(cause.cause, run);
   const { traits = cause.traits ?? traitsOfText(after) } = run.shrinking;
   return { cause, after, traits };
-}
-
-/** Whether the first cause of a run explains a further one. A loss explains a wrong read, but not the reverse. */
-function explains({ check, traits: first }: RunCause, { traits: further }: RunCause): boolean {
-  if (first === undefined || further === undefined || !addsNothingTo(further, first)) return false;
-  return further.family !== "data" || further.kind === first.kind || check === "durable";
 }
 
 /** Leaves out the excused causes, so that their traits have no effect on the groups of the new ones. */

@@ -17,7 +17,7 @@ import { type ExplainedSummary, firstViolationOf } from "../explanation.ts";
 import { groupBy } from "../groups.ts";
 import { linesOfFinding, linesOfHarms } from "../verdict.ts";
 import { groupsOfCauses } from "./cause-groups.ts";
-import { type Occurrence, withSideEffects } from "./side-effects.ts";
+import { originsOfSideEffects } from "./side-effects.ts";
 
 /** A run of a campaign. */
 export interface ListedRun {
@@ -44,7 +44,12 @@ export interface Cause {
   readonly runs: readonly ListedRun[];
 }
 
-interface Found extends Occurrence, Pick<Cause, "key" | "excuse"> {
+/** One cause in one run. */
+interface Found extends Pick<Cause, "key" | "excuse"> {
+  /** Undefined if the run is undecided, or has no list of causes. */
+  readonly cause?: RunCause;
+  /** The position of the run in its campaign. */
+  readonly position: number;
   readonly group: string;
   readonly run: ListedRun;
   readonly causes: RunSummary["causes"];
@@ -83,14 +88,44 @@ export function causesOf(
   const groups = groupBy(found, ({ group, excuse }) => `${group} ${excuse}`).map(([, group]) => group);
   const causes = isSeparate
     ? groups.map((group) => toldTogether(group))
-    : withSideEffects(groups, runsTotal)
-        .map(({ own, sideEffects }) => toldTogether(own, sideEffects))
-        .map((it) => ({ ...it, key: shrunkCauseOf(it.key, it.example.summary) }));
+    : entriesOf(groups, runsByGroup(runs, groupOfTold), runsTotal);
   const rank = ({ example, excuse }: Cause): number =>
     (excuse ? 2 : 0) + (example.summary.verdict === "violated" ? 0 : 1);
   return causes.sort(
     (a, b) => rank(a) - rank(b) || Number(b.needsNoFault) - Number(a.needsNoFault) || b.runs.length - a.runs.length,
   );
+}
+
+/** Includes the causes that follow from another, because those runs are the best evidence for a link between two groups. */
+function runsByGroup(runs: readonly ListedRun[], groupOfCause: (cause: RunCause) => string): Map<string, Set<number>> {
+  const positions = new Map<string, Set<number>>();
+  for (const [position, { summary }] of runs.entries()) {
+    for (const group of summary.causes?.filter(({ known }) => known === undefined).map(groupOfCause) ?? [])
+      positions.set(group, (positions.get(group) ?? new Set<number>()).add(position));
+  }
+  return positions;
+}
+
+/** Gives each group an entry, unless it is the side effect of another. */
+function entriesOf(
+  found: readonly (readonly Found[])[],
+  runsOf: ReadonlyMap<string, ReadonlySet<number>>,
+  runsTotal: number,
+): Cause[] {
+  const groups = found.map((own) => ({
+    own,
+    causes: own.flatMap(({ cause, excuse }) => (cause === undefined || excuse ? [] : cause)),
+    runs: runsOf.get(bestOf(own).group) ?? new Set<number>(),
+    runsWithoutFaults: own.flatMap(({ run, position }) => (isViolatedWithoutFaults(run.summary) ? position : [])),
+  }));
+  const origins = originsOfSideEffects(groups, runsTotal);
+  return groups
+    .filter((group) => !origins.has(group))
+    .map((group) => {
+      const sideEffects = groups.flatMap((it) => (origins.get(it) === group ? it.own : []));
+      const entry = toldTogether(group.own, sideEffects);
+      return { ...entry, key: shrunkCauseOf(entry.key, entry.example.summary) };
+    });
 }
 
 function toldTogether(own: readonly Found[], sideEffects: readonly Found[] = []): Cause {
@@ -102,8 +137,8 @@ function toldTogether(own: readonly Found[], sideEffects: readonly Found[] = [])
   const following = [...byCause.keys()].flatMap((cause) => harmsOf(cause, ofRuns)).filter((it) => !byCause.has(it));
   const ownNames = [key, shrunkCauseOf(key, example.summary)];
   const others = [...byCause].flatMap(([cause, all]) => (ownNames.includes(cause) ? [] : otherCauseText(all)));
-  // A run with several of these causes counts once.
-  const runs = new Map([...own, best].map(({ position, run }) => [position, run]));
+  // A run with several of these causes counts once, and shows a side effect only if it has no other cause.
+  const runs = new Map([...group, ...own, best].map(({ position, run }) => [position, run]));
   const needsNoFault = own.some(({ run }) => isViolatedWithoutFaults(run.summary));
   const harms = [...new Set(following), ...others];
   return { key, excuse, harms, signatures: byCause.size, needsNoFault, example, runs: [...runs.values()] };
