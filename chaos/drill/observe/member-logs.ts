@@ -50,16 +50,17 @@ export class MemberLogs {
   readInto(logs: NodeLogs, run: LoggedRun): { readonly snapshots: number; readonly withoutSpace: readonly string[] } {
     let snapshots = 0;
     const withoutSpace: string[] = [];
-    for (const [member, file] of this.#files) {
-      const bytes = sizeOf(file) === 0 ? Buffer.alloc(0) : readFileSync(file);
+    const members = [...this.#files].map(([member, file]) => this.#logOf(member, file));
+    // An early error of one member is routine at all of them, so the early lines of all members come first.
+    for (const { ofStart, calm } of members) {
+      for (const line of ofStart.split("\n")) logs.loggedBy(0, line);
+      if (this.#calmUntil) for (const line of calm.split("\n")) logs.loggedBy(this.#calmUntil.atMs, line);
+    }
+    for (const { member, bytes, calm } of members) {
       const log = bytes.toString();
       snapshots += log.match(installedSnapshot)?.length ?? 0;
       if (noSpaceLine.test(log)) withoutSpace.push(member);
       const circumstances = { hasDiskFailed: run.hasDiskFailed(member, log.split("\n")) };
-      const ofStart = bytes.toString("utf8", 0, this.#calmFrom.get(member));
-      const calm = bytes.toString("utf8", this.#calmFrom.get(member), this.#calmUntil?.sizes.get(member));
-      for (const line of ofStart.split("\n")) logs.loggedBy(0, line);
-      if (this.#calmUntil) for (const line of calm.split("\n")) logs.loggedBy(this.#calmUntil.atMs, line);
       const starts = [0, ...(this.#starts.get(member) ?? [])];
       for (const [incarnation, from] of starts.entries()) {
         logs.started(member);
@@ -74,6 +75,13 @@ export class MemberLogs {
       if (lost > lostConnectionsMax) logs.note({ rule: "connections-break", text, calls: [], watches: [], member });
     }
     return { snapshots, withoutSpace };
+  }
+
+  #logOf(member: string, file: string) {
+    const bytes = sizeOf(file) === 0 ? Buffer.alloc(0) : readFileSync(file);
+    const ofStart = bytes.toString("utf8", 0, this.#calmFrom.get(member));
+    const calm = bytes.toString("utf8", this.#calmFrom.get(member), this.#calmUntil?.sizes.get(member));
+    return { member, bytes, ofStart, calm };
   }
 
   #sizes(): ReadonlyMap<string, number> {

@@ -97,6 +97,17 @@ test("a drill knows whether an error began during the start, or before the first
   ]);
 });
 
+test("a drill knows that another member has logged an error during the start", () => {
+  const folder = temporaryFolder({ "n1.log": "", "n2.log": "ERROR no metrics\n" });
+  const logs = new MemberLogs(new Map(["n1", "n2"].map((member) => [member, join(folder, `${member}.log`)])));
+  logs.endCalm(500);
+  appendFileSync(join(folder, "n1.log"), "ERROR no metrics\n");
+  const lines = new NodeLogs(() => undefined);
+  logs.readInto(lines, { isEtcd: false, mayLoseState: false, hasDiskFailed: () => false });
+  const halt = resultOf("progress", [{ rule: "no-progress", text: "", calls: [], watches: [] }], 1, "");
+  expect(lines.explainHalts([halt])[0]?.violations[0]?.logged?.map(({ firstMs }) => firstMs)).toEqual([0, 0]);
+});
+
 describe("reduction", () => {
   const found = { ...plan, faults: [at(100).kill("n1"), at(200).pause("n2"), at(300).restart("all")] };
   const hasKill = ({ faults }: Plan): boolean => faults.some((it) => it.fault.fault === "kill");
