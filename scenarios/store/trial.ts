@@ -88,7 +88,7 @@ export function trialOf(
           ({ verdict }) => verdict === "holds",
         );
       if (broken !== undefined && !isOfReads) {
-        const problem = `${name} breaks the check ${broken.name} without any fault; correct its calls or its promises`;
+        const problem = `${name} breaks the check ${broken.name} without any fault; if its calls and its promises are right, this is a bug of the server`;
         const details = [broken.detail, ...others.map((other) => `also ${other.name}: ${other.detail}`)];
         return { problem: [problem, ...details].join("\n  ") };
       }
