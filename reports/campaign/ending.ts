@@ -11,7 +11,7 @@ import { linesOfCoverage } from "../explain/campaign/coverage.ts";
 import { explanationOf, shortened } from "../explain/explanation.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { linesOfUntestedCount, linesOfUntestedReasons } from "../explain/untested-text.ts";
-import { linesOfProblems, linesOfRun, linesOfTested } from "../explain/verdict.ts";
+import { linesOfHarms, linesOfProblems, linesOfRun, linesOfTested } from "../explain/verdict.ts";
 import { amountText, countText, durationText } from "../html.ts";
 import { causeAnchor } from "../page/cause-sections.ts";
 
@@ -109,5 +109,6 @@ function linesOfEntry(entry: Cause): string[] {
     directory === undefined
       ? `  repeat   ${repeatLine(summary)}`
       : `  page     ${join(directory, "report.html")}${anchor}`,
+    ...linesOfHarms(entry.sideEffects),
   ];
 }

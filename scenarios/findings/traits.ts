@@ -6,7 +6,7 @@
 export interface Traits {
   /** Failures of one family often accompany each other. Absent: the failure is never the side effect of another. */
   readonly family?: "data" | "halt";
-  /** Failures of different kinds in different runs count as different bugs. */
+  /** Failures of different kinds share an entry only if one is a side effect of the other. */
   readonly kind: string;
   /** The logged errors of a halt. */
   readonly signs: readonly string[];

@@ -129,7 +129,7 @@ test("a deviation also follows from the earlier of two reads that contradict eac
 
 test.each(["n1", "n2"])("a deviation of %s joins the wrong read that another run has beside a deviation", (node) => {
   const runs = [disagreement(node), contradiction()].map((it) => listedRun(it));
-  expect(causesOf(runs, undefined, { runsTotal: 40 })).toHaveLength(1);
+  expect(causesOf(runs)).toHaveLength(1);
 });
 
 test("an error that began before the faults narrows a cause, but does not make it acceptable", () => {

@@ -2,9 +2,10 @@
  * Failures that often occur together with another, and what the end of a campaign prints about them.
  */
 import { expect, test } from "vitest";
-import { linesOfEnding } from "../../reports/campaign/ending.ts";
+import { linesOfEnding, linesOfVerdict } from "../../reports/campaign/ending.ts";
 import { causesOfCampaign, judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
 import { causesOf, type ListedRun } from "../../reports/explain/campaign/causes.ts";
+import { githubAnnotationsOf } from "../../reports/explain/campaign/ci-texts.ts";
 import { explainedSummaryOf } from "../../reports/files/run-directory.ts";
 import { resultOf } from "../../scenarios/check/verdict.ts";
 import { traitsOfText } from "../../scenarios/findings/traits.ts";
@@ -38,26 +39,35 @@ const times = (count: number, ...causes: RunCause[]): RunCause[][] => Array(coun
 test.each<[string, RunCause[][], number, string[]]>([
   ["a stall joins a rare loss", [[stall, loss], [loss]], 8, ["loss"]],
   ["a stall joins a crash with the same runs", [[stall, crash]], 4, ["crash"]],
-  ["a frequent loss can meet a stall by chance", [[stall, loss], [loss]], 4, ["loss", "stall"]],
-  ["two shared runs are better evidence than one", times(2, stall, loss), 4, ["loss"]],
-  ["a stall joins a loss in a quarter of its runs", [[stall, loss], ...times(3, stall)], 99, ["loss"]],
-  ["a stall that mostly occurs alone stays", [[stall, loss], ...times(4, stall)], 99, ["loss", "stall"]],
+  ["a frequent loss can meet a stall by chance", [[stall, loss], [loss], [loss]], 4, ["loss", "stall"]],
+  ["three shared runs are better evidence than one", times(3, stall, loss), 4, ["loss"]],
+  ["a stall joins a loss in a third of its runs", [[stall, loss], ...times(2, stall)], 99, ["loss"]],
+  ["a stall that mostly occurs alone stays", [[stall, loss], ...times(3, stall)], 99, ["loss", "stall"]],
   [
-    "independent failures stay apart in a long campaign",
-    [...times(100, stall, loss), ...times(100, stall), ...times(100, loss)],
+    "a slight link is not enough in a long campaign",
+    [...times(120, stall, loss), ...times(80, stall), ...times(80, loss)],
     400,
     ["loss", "stall"],
   ],
   ["a disagreement joins a stall that fails every run", [[stall, disagreement], [stall]], 2, ["stall"]],
-  ["a wrong read does not join a crash that fails every run", [[crash, read], [crash]], 2, ["crash", "read"]],
+  ["a disagreement in every run does not hide a stall", [[stall, disagreement], [disagreement]], 2, ["stall"]],
+  ["a frequent disagreement joins a rare loss", [[loss, disagreement], ...times(9, disagreement)], 16, ["loss"]],
+  [
+    "a frequent disagreement stays beside a rare crash",
+    [[crash, disagreement], ...times(9, disagreement)],
+    16,
+    ["crash", "disagreement"],
+  ],
+  ["a wrong read never joins a crash", times(3, crash, read), 99, ["crash", "read"]],
+  ["a busy loop stays", times(3, loss, causeOf("loop", "idle", "halt")), 99, ["loop", "loss"]],
   [
     "a side effect takes no further one",
     [
-      [loss, stall],
-      [stall, read],
+      [loss, read],
+      [read, stall],
     ],
     99,
-    ["loss", "read"],
+    ["loss", "stall"],
   ],
   ["a halt with signs stays", [[{ ...stall, mechanism: "blocked in put" }, loss]], 99, ["loss", "stall"]],
   ["a crash and a loss stay", [[stall, crash, loss], [stall]], 99, ["crash", "loss"]],
@@ -80,20 +90,52 @@ test("a side effect keeps its signature and its seed, and counts as no further r
   expect(causesOf(runs, undefined, { runsTotal: 40, isSeparate: true })).toHaveLength(2);
 });
 
-test("an entry counts the runs that have only its side effect", () => {
-  const runs = [[stall, loss], [stall]].map(runWith);
-  expect(causesOf(runs, undefined, { runsTotal: 40 })).toMatchObject([{ key: "loss", runs: { length: 2 } }]);
+test("an entry counts only its own runs, and the short reports name its side effect", () => {
+  const runs = [[crash, stall], [stall], ...times(20)].map(runWith);
+  const campaign = judgeCampaign({ runs });
+  const text = `stall (2 runs, such as ${template.scenario} 1)`;
+  expect(linesOfVerdict(campaign)).toEqual(
+    expect.arrayContaining(["cause    crash (1 run, 2 signatures)", `  with     ${text}`]),
+  );
+  expect(githubAnnotationsOf(campaign)[0]).toContain(`with: ${text}`);
 });
 
-test("a wrong read that occurs alone and without any fault keeps its entry", () => {
-  const alone = runWith([read], 1);
-  const runs = [runWith([loss, read], 0), { ...alone, summary: { ...alone.summary, faultCounts: {} } }];
-  expect(causesOf(runs, undefined, { runsTotal: 40 }).map(({ key }) => key)).toEqual(["read", "loss"]);
+test("a side effect joins the entry with which it shares the most runs", () => {
+  const runs = [[stall, crash, loss], [stall, loss], ...times(3, crash)].map(runWith);
+  expect(causesOf(runs, undefined, { runsTotal: 99 })).toMatchObject([
+    { key: "crash", signatures: 1 },
+    { key: "loss", signatures: 2 },
+  ]);
+});
+
+test("the order of the runs does not decide which of two equal failures leads", () => {
+  const other = causeOf("other", "progress", "halt");
+  const runs = [[stall], [stall, other], [other]].map(runWith);
+  for (const order of [runs, runs.toReversed()])
+    expect(causesOf(order, undefined, { runsTotal: 40 })).toMatchObject([{ key: "other" }]);
+});
+
+test.each([
+  ["alone", [read], ["read", "loss"]],
+  ["beside a loss", [read, loss], ["loss"]],
+])("a run without faults has a wrong read %s, which decides the entries", (_how, causes, keys) => {
+  const { summary, directory } = runWith(causes, 1);
+  const runs = [runWith([loss, read], 0), { directory, summary: { ...summary, faultCounts: {} } }];
+  expect(causesOf(runs, undefined, { runsTotal: 40 }).map(({ key }) => key)).toEqual(keys);
+});
+
+test("a crash during a failed operation does not count as a failure without any fault", () => {
+  const { summary, directory } = runWith([crash], 1);
+  const failed = { kind: "fault", name: "operation", reason: "snapshot has failed" } as const;
+  const entries = [[], [failed]].flatMap((untested) =>
+    causesOf([{ directory, summary: { ...summary, faultCounts: {}, untested } }]),
+  );
+  expect(entries.map(({ needsNoFault }) => needsNoFault)).toEqual([true, false]);
 });
 
 test("a disagreement joins the loss behind the wrong read of another run", () => {
   const chain = [loss, { ...read, follows: "loss" }, { ...disagreement, follows: "read" }];
-  expect(causesOf([chain, [disagreement]].map(runWith), undefined, { runsTotal: 40 })).toHaveLength(1);
+  expect(causesOf([chain, [disagreement]].map(runWith))).toHaveLength(1);
 });
 
 test("the end of a campaign names each signature of an entry whose run explains another entry", () => {

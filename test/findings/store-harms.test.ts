@@ -524,7 +524,7 @@ test("an overview counts and names each signature of an entry, also that from be
   );
 });
 
-test("an unshrunk stale read joins the shrunk loss of its run, unless another run shows it first", () => {
+test("a stale read joins the loss of its only run, but not if it occurs in every run and the loss does not", () => {
   const both = shrunkRun(staleIn("cut", lossInCut().heal().keeps()), lossInCut());
   const signaturesOf = (...runs: ListedRun[]) => causesOf(runs).map(({ signatures }) => signatures);
   expect([signaturesOf(both), signaturesOf(both, shrunkRun(staleIn("cut")))]).toEqual([[2], [1, 1]]);

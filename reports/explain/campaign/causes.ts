@@ -34,13 +34,15 @@ export interface Cause {
   readonly excuse?: string | undefined;
   /** The causes that follow from it, and the others of its group with a run of each. Each has an excuse of its own. */
   readonly harms: readonly string[];
+  /** One text for each group that has joined it as a side effect. Even short reports name these, because each can be a second bug. */
+  readonly sideEffects: readonly string[];
   /** How many causes it groups, without those that only follow from them. */
   readonly signatures: number;
   /** A run without any fault has shown it. */
   readonly needsNoFault: boolean;
   /** The smallest of the runs that have an explanation. */
   readonly example: ListedRun;
-  /** All runs of the cause, with the example. */
+  /** All runs of the cause, with the example. Runs that have only a side effect do not count. */
   readonly runs: readonly ListedRun[];
 }
 
@@ -112,24 +114,29 @@ function entriesOf(
   runsOf: ReadonlyMap<string, ReadonlySet<number>>,
   runsTotal: number,
 ): Cause[] {
-  const groups = found.map((own) => ({
-    own,
-    causes: own.flatMap(({ cause, excuse }) => (cause === undefined || excuse ? [] : cause)),
-    runs: runsOf.get(bestOf(own).group) ?? new Set<number>(),
-    runsWithoutFaults: own.flatMap(({ run, position }) => (isViolatedWithoutFaults(run.summary) ? position : [])),
-  }));
-  const origins = originsOfSideEffects(groups, runsTotal);
-  return groups
-    .filter((group) => !origins.has(group))
-    .map((group) => {
-      const sideEffects = groups.flatMap((it) => (origins.get(it) === group ? it.own : []));
-      const entry = toldTogether(group.own, sideEffects);
-      return { ...entry, key: shrunkCauseOf(entry.key, entry.example.summary) };
-    });
+  const newGroups = found.flatMap((own) => {
+    const { group: name, excuse } = bestOf(own);
+    const runs = runsOf.get(name);
+    if (runs === undefined || excuse !== undefined) return [];
+    const runsWithoutFaults = own.flatMap(({ run, position }) =>
+      isViolatedWithoutFaults(run.summary) ? position : [],
+    );
+    return { own, name, runs, runsWithoutFaults, causes: own.flatMap(({ cause }) => cause ?? []) };
+  });
+  const origins = originsOfSideEffects(newGroups, runsTotal);
+  return found.flatMap((own) => {
+    const { group } = bestOf(own);
+    if (origins.has(group)) return [];
+    const entry = toldTogether(
+      own,
+      newGroups.filter(({ name }) => origins.get(name) === group).map((it) => it.own),
+    );
+    return { ...entry, key: shrunkCauseOf(entry.key, entry.example.summary) };
+  });
 }
 
-function toldTogether(own: readonly Found[], sideEffects: readonly Found[] = []): Cause {
-  const group = [...own, ...sideEffects];
+function toldTogether(own: readonly Found[], joined: readonly (readonly Found[])[] = []): Cause {
+  const group = [...own, ...joined.flat()];
   const best = bestOf(own);
   const { key, excuse, run: example } = best;
   const byCause = new Map(groupBy(group, (found) => found.key));
@@ -137,11 +144,12 @@ function toldTogether(own: readonly Found[], sideEffects: readonly Found[] = [])
   const following = [...byCause.keys()].flatMap((cause) => harmsOf(cause, ofRuns)).filter((it) => !byCause.has(it));
   const ownNames = [key, shrunkCauseOf(key, example.summary)];
   const others = [...byCause].flatMap(([cause, all]) => (ownNames.includes(cause) ? [] : otherCauseText(all)));
-  // A run with several of these causes counts once, and shows a side effect only if it has no other cause.
-  const runs = new Map([...group, ...own, best].map(({ position, run }) => [position, run]));
+  // A run with several of these causes counts once.
+  const runs = new Map([...own, best].map(({ position, run }) => [position, run]));
   const needsNoFault = own.some(({ run }) => isViolatedWithoutFaults(run.summary));
   const harms = [...new Set(following), ...others];
-  return { key, excuse, harms, signatures: byCause.size, needsNoFault, example, runs: [...runs.values()] };
+  const sideEffects = joined.map(otherCauseText);
+  return { key, excuse, harms, sideEffects, signatures: byCause.size, needsNoFault, example, runs: [...runs.values()] };
 }
 
 /** Describes a further cause of an entry. Its number of runs and its shrunk result help the reader to see a second bug. */
@@ -149,15 +157,17 @@ function otherCauseText(all: readonly Found[]): string {
   const { key, run } = bestOf(all);
   const { shrinking } = run.summary;
   const after = shrunkCauseOf(key, run.summary);
-  const count = all.length === 1 ? "" : `${amountText(all.length, "run")}, such as `;
+  const runs = new Set(all.map(({ position }) => position)).size;
+  const count = runs === 1 ? "" : `${amountText(runs, "run")}, such as `;
   const size = shrinking === undefined ? "" : `, shrunk to ${amountText(shrinking.parts, "part")}`;
   return `${key} (${count}${seedsText([run])}${size}${after === key ? "" : ` with ${after}`})`;
 }
 
-/** A summary has no counts of faults if its run has no history. */
-const isViolatedWithoutFaults = ({ verdict, faultCounts }: ExplainedSummary): boolean =>
+/** A summary has no counts of faults if its run has no history. A failed operation counts as skipped, but can cause a crash. */
+const isViolatedWithoutFaults = ({ verdict, faultCounts, untested = [] }: ExplainedSummary): boolean =>
   verdict === "violated" &&
   faultCounts !== undefined &&
+  !untested.some(({ kind, name }) => kind === "fault" && name === "operation") &&
   Object.keys(faultCounts).every((fault) => !countsAsFault(fault, false));
 
 const bestOf = (group: readonly Found[]): Found =>

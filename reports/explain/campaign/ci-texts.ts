@@ -53,11 +53,13 @@ export function githubAnnotationsOf(campaign: JudgedCampaign): string[] {
   const escaped = (text: string, special: RegExp): string => text.replace(special, encodeURIComponent);
   const line = (title: string, message: string): string =>
     `::error title=${escaped(title, /[%\r\n:,]/g)}::${escaped(message, /[%\r\n]/g)}`;
-  const notices = failingCausesOf(campaign).slice(0, causesShownMax).map(noticeOf);
-  return [
-    ...notices.map(({ title, sentence, repeat }) => line(title, `${sentence}\nrepeat: ${repeat}`)),
-    ...campaign.judgement.problems.map(({ text }) => line("campaign not passed", text)),
-  ];
+  const errors = failingCausesOf(campaign)
+    .slice(0, causesShownMax)
+    .map((cause) => {
+      const { title, sentence, repeat } = noticeOf(cause);
+      return line(title, [sentence, `repeat: ${repeat}`, ...cause.sideEffects.map((it) => `with: ${it}`)].join("\n"));
+    });
+  return [...errors, ...campaign.judgement.problems.map(({ text }) => line("campaign not passed", text))];
 }
 
 /**
