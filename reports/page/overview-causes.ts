@@ -37,7 +37,8 @@ export function causeSection(causes: readonly PicturedCause[]): string {
 function listOf(causes: readonly Cause[]): string {
   const items = causes.map((cause, position) => {
     const excused = cause.excuse === undefined ? "" : ", excused";
-    return `<li><a href="#entry-${position + 1}">${escapeHtml(cause.key)}</a> (${runsText(cause)}${excused})</li>`;
+    const sideEffects = cause.sideEffects.map((it) => `<br>with ${escapeHtml(it)}`).join("");
+    return `<li><a href="#entry-${position + 1}">${escapeHtml(cause.key)}</a> (${runsText(cause)}${excused})${sideEffects}</li>`;
   });
   return `<ol>${items.join("")}</ol>`;
 }

@@ -7,6 +7,7 @@ import { causesOfCampaign, judgeCampaign } from "../../reports/explain/campaign/
 import { causesOf, type ListedRun } from "../../reports/explain/campaign/causes.ts";
 import { githubAnnotationsOf } from "../../reports/explain/campaign/ci-texts.ts";
 import { explainedSummaryOf } from "../../reports/files/run-directory.ts";
+import { causeSection } from "../../reports/page/overview-causes.ts";
 import { resultOf } from "../../scenarios/check/verdict.ts";
 import { traitsOfText } from "../../scenarios/findings/traits.ts";
 import type { RunCause } from "../../scenarios/run.ts";
@@ -98,6 +99,13 @@ test("an entry counts only its own runs, and the short reports name its side eff
     expect.arrayContaining(["cause    crash (1 run, 2 signatures)", `  with     ${text}`]),
   );
   expect(githubAnnotationsOf(campaign)[0]).toContain(`with: ${text}`);
+});
+
+test("the overview's list of entries names each side effect", () => {
+  const entries = causesOf([[loss, read], [crash]].map(runWith));
+  expect(causeSection(entries.map((it) => ({ ...it, pictured: undefined, link: undefined })))).toMatch(
+    /<ol>.*with read .*<\/ol>/,
+  );
 });
 
 test("a side effect joins the entry with which it shares the most runs", () => {
