@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { linesOfEnding, linesOfVerdict } from "../../reports/campaign/ending.ts";
 import { causesOfCampaign, judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
 import { causesOf, type ListedRun } from "../../reports/explain/campaign/causes.ts";
-import { githubAnnotationsOf } from "../../reports/explain/campaign/ci-texts.ts";
+import { githubAnnotationsOf, markdownOf } from "../../reports/explain/campaign/ci-texts.ts";
 import { explainedSummaryOf } from "../../reports/files/run-directory.ts";
 import { causeSection } from "../../reports/page/overview-causes.ts";
 import { resultOf } from "../../scenarios/check/verdict.ts";
@@ -38,12 +38,13 @@ function runWith(causes: readonly RunCause[], seed: number): ListedRun {
 const times = (count: number, ...causes: RunCause[]): RunCause[][] => Array(count).fill(causes);
 
 test.each<[string, RunCause[][], number, string[]]>([
-  ["a stall joins a rare loss", [[stall, loss], [loss]], 8, ["loss"]],
-  ["a stall joins a crash with the same runs", [[stall, crash]], 4, ["crash"]],
-  ["a frequent loss can meet a stall by chance", [[stall, loss], [loss], [loss]], 4, ["loss", "stall"]],
-  ["three shared runs are better evidence than one", times(3, stall, loss), 4, ["loss"]],
-  ["a stall joins a loss in a third of its runs", [[stall, loss], ...times(2, stall)], 99, ["loss"]],
-  ["a stall that mostly occurs alone stays", [[stall, loss], ...times(3, stall)], 99, ["loss", "stall"]],
+  ["a stall joins a rare loss", [[stall, loss], [loss]], 16, ["loss"]],
+  ["a stall joins a crash with the same runs", [[stall, crash]], 8, ["crash"]],
+  ["a frequent loss can meet a stall by chance", [[stall, loss], [loss]], 8, ["loss", "stall"]],
+  ["two shared runs are better evidence than one", times(2, stall, loss), 8, ["loss"]],
+  ["one shared run does not put further stalls under a crash", [[stall, crash], [stall]], 99, ["crash", "stall"]],
+  ["a wrong read joins a loss in a third of its runs", [[read, loss], ...times(2, read)], 99, ["loss"]],
+  ["a wrong read that mostly occurs alone stays", [[read, loss], ...times(3, read)], 99, ["loss", "read"]],
   [
     "a slight link is not enough in a long campaign",
     [...times(120, stall, loss), ...times(80, stall), ...times(80, loss)],
@@ -71,7 +72,7 @@ test.each<[string, RunCause[][], number, string[]]>([
     ["loss", "stall"],
   ],
   ["a halt with signs stays", [[{ ...stall, mechanism: "blocked in put" }, loss]], 99, ["loss", "stall"]],
-  ["a crash and a loss stay", [[stall, crash, loss], [stall]], 99, ["crash", "loss"]],
+  ["a crash and a loss stay", [[stall, crash, loss]], 99, ["crash", "loss"]],
   ["an accepted loss takes no new stall", [[stall, { ...loss, known: "a" }]], 99, ["loss", "stall"]],
   ["an accepted stall stays", [[loss, { ...stall, known: "a" }]], 99, ["loss", "stall"]],
 ])("%s", (_rule, failed, total, keys) => {
@@ -92,12 +93,13 @@ test("a side effect keeps its signature and its seed, and counts as no further r
 });
 
 test("an entry counts only its own runs, and the short reports name its side effect", () => {
-  const runs = [[crash, stall], [stall], ...times(20)].map(runWith);
+  const runs = [...times(2, crash, stall), [{ ...stall, cause: "late stall" }], ...times(20)].map(runWith);
   const campaign = judgeCampaign({ runs });
-  const text = `stall (2 runs, such as ${template.scenario} 1)`;
+  const text = `late stall (3 runs with 2 signatures, such as ${template.scenario} 2)`;
   expect(linesOfVerdict(campaign)).toEqual(
-    expect.arrayContaining(["cause    crash (1 run, 2 signatures)", `  with     ${text}`]),
+    expect.arrayContaining(["cause    crash (2 runs, 3 signatures)", `  with     ${text}`]),
   );
+  expect(markdownOf(campaign)).toMatch(/late stall.*<details>/s);
   expect(githubAnnotationsOf(campaign)[0]).toContain(`with: ${text}`);
 });
 
@@ -109,7 +111,7 @@ test("the overview's list of entries names each side effect", () => {
 });
 
 test("a side effect joins the entry with which it shares the most runs", () => {
-  const runs = [[stall, crash, loss], [stall, loss], ...times(3, crash)].map(runWith);
+  const runs = [...times(2, stall, crash, loss), [stall, loss], ...times(3, crash)].map(runWith);
   expect(causesOf(runs, undefined, { runsTotal: 99 })).toMatchObject([
     { key: "crash", signatures: 1 },
     { key: "loss", signatures: 2 },

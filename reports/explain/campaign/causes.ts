@@ -152,13 +152,15 @@ function toldTogether(own: readonly Found[], joined: readonly (readonly Found[])
   return { key, excuse, harms, sideEffects, signatures: byCause.size, needsNoFault, example, runs: [...runs.values()] };
 }
 
-/** Describes a further cause of an entry. Its number of runs and its shrunk result help the reader to see a second bug. */
+/** Describes a further cause or group of an entry. Its number of runs and its shrunk result help the reader to see a second bug. */
 function otherCauseText(all: readonly Found[]): string {
   const { key, run } = bestOf(all);
   const { shrinking } = run.summary;
   const after = shrunkCauseOf(key, run.summary);
   const runs = new Set(all.map(({ position }) => position)).size;
-  const count = runs === 1 ? "" : `${amountText(runs, "run")}, such as `;
+  const signatures = new Set(all.map((found) => found.key)).size;
+  const variety = signatures === 1 ? "" : ` with ${amountText(signatures, "signature")}`;
+  const count = runs === 1 ? "" : `${amountText(runs, "run")}${variety}, such as `;
   const size = shrinking === undefined ? "" : `, shrunk to ${amountText(shrinking.parts, "part")}`;
   return `${key} (${count}${seedsText([run])}${size}${after === key ? "" : ` with ${after}`})`;
 }

@@ -37,7 +37,15 @@ export function markdownOf(campaign: JudgedCampaign): string {
     const { excuse } = cause;
     const steps = `<details><summary>Steps and seeds</summary>\n\n${codeBlock(linesOfCause(cause).join("\n"))}\n\n</details>`;
     const note = excuse === undefined ? [] : [`**Excused:** ${markdownText(excuse)}`];
-    return [`### ${markdownText(title)}`, ...note, markdownText(sentence), codeBlock(repeat), steps].join("\n\n");
+    const sideEffects = cause.sideEffects.map((it) => `**Possible side effect:** ${markdownText(it)}`);
+    return [
+      `### ${markdownText(title)}`,
+      ...note,
+      markdownText(sentence),
+      codeBlock(repeat),
+      ...sideEffects,
+      steps,
+    ].join("\n\n");
   });
   return `${[
     `## Faultline: ${tallyText(campaign)}`,

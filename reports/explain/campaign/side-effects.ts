@@ -17,7 +17,7 @@ export interface Group {
   readonly runsWithoutFaults: readonly number[];
 }
 
-/** Ordered by how much a failure says about its bug. A group never joins one that says less. */
+/** Ordered by the evidence that a failure gives about its bug. A group never joins one with less evidence. */
 const grades = ["specific", "wrongRead", "plainHalt", "disagreement"] as const;
 type Grade = (typeof grades)[number];
 
@@ -26,8 +26,8 @@ interface GradedGroup extends Group {
 }
 
 /**
- * The required overlap of two groups, on a scale from independence (0) to the largest possible overlap (1). Runs with many
- * faults trigger several bugs, so a long campaign shows a slight link between any two failures.
+ * The origin must occur in this share of those runs of a side effect that chance does not explain. Runs with many faults
+ * trigger several bugs, so a long campaign shows a slight link between any two failures.
  */
 const overlapMin = 0.25;
 
@@ -75,7 +75,7 @@ const isUsualEffect = (grade: Grade, { causes }: Group): boolean =>
 
 const isOfData = ({ traits, check }: RunCause): boolean => traits?.family === "data" || storeChecks.includes(check);
 
-/** Whether the groups share clearly more runs than independent failures would. */
+/** Whether the groups share more runs than independent failures would. */
 function accompanies(effect: GradedGroup, origin: Group, runsTotal: number): boolean {
   const [own, others, shared] = [effect.runs.size, origin.runs.size, sharedRunsOf(effect, origin)];
   const isUsual = isUsualEffect(effect.grade, origin);
@@ -85,7 +85,9 @@ function accompanies(effect: GradedGroup, origin: Group, runsTotal: number): boo
   if (isUsual && shared === sharedMax) return true;
   const expected = (own * others) / runsTotal;
   const deviation = Math.sqrt(expected * (1 - own / runsTotal) * (1 - others / runsTotal));
-  return shared - expected > Math.max(deviation, overlapMin * (sharedMax - expected));
+  // A hang beside a crash is often a second bug, so it needs more evidence.
+  if (!isUsual && shared < 2 && own > 1) return false;
+  return shared - expected > Math.max(isUsual ? deviation : 2 * deviation, overlapMin * (sharedMax - expected));
 }
 
 const sharedRunsOf = (a: Group, b: Group): number => [...a.runs].filter((run) => b.runs.has(run)).length;
