@@ -98,7 +98,10 @@ export function causesOf(
   );
 }
 
-/** Includes the causes that follow from another, because those runs are the best evidence for a link between two groups. */
+/**
+ * Returns the positions of the runs that show each group. A cause counts even if it follows from another, because such a run
+ * is the best evidence for a link between two groups.
+ */
 function runsByGroup(runs: readonly ListedRun[], groupOfCause: (cause: RunCause) => string): Map<string, Set<number>> {
   const positions = new Map<string, Set<number>>();
   for (const [position, { summary }] of runs.entries()) {
@@ -159,11 +162,14 @@ function otherCauseText(all: readonly Found[]): string {
   const after = shrunkCauseOf(key, run.summary);
   const runs = new Set(all.map(({ position }) => position)).size;
   const signatures = new Set(all.map((found) => found.key)).size;
-  const variety = signatures === 1 ? "" : ` with ${amountText(signatures, "signature")}`;
-  const count = runs === 1 ? "" : `${amountText(runs, "run")}${variety}, such as `;
+  const count = runs === 1 ? "" : `${runsAndSignaturesText({ runs, signatures })}, such as `;
   const size = shrinking === undefined ? "" : `, shrunk to ${amountText(shrinking.parts, "part")}`;
   return `${key} (${count}${seedsText([run])}${size}${after === key ? "" : ` with ${after}`})`;
 }
+
+/** For example "3 runs with 2 signatures". */
+export const runsAndSignaturesText = ({ runs, signatures }: { runs: number; signatures: number }): string =>
+  `${amountText(runs, "run")}${signatures > 1 ? ` with ${amountText(signatures, "signature")}` : ""}`;
 
 /** A summary has no counts of faults if its run has no history. A failed operation counts as skipped, but can cause a crash. */
 const isViolatedWithoutFaults = ({ verdict, faultCounts, untested = [] }: ExplainedSummary): boolean =>

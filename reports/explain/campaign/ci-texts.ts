@@ -4,13 +4,12 @@
  */
 
 import { createHash } from "node:crypto";
-import { amountText } from "../../html.ts";
 import { codeBlock, markdownText } from "../../markdown.ts";
 import { explanationOf, shortened } from "../explanation.ts";
 import { repeatLine } from "../repeat-line.ts";
 import { linesOfUntested } from "../untested-text.ts";
 import { causesOfCampaign, failingCausesOf, type JudgedCampaign, tallyText } from "./campaign.ts";
-import { type Cause, causesOf, linesOfCause } from "./causes.ts";
+import { type Cause, causesOf, linesOfCause, runsAndSignaturesText } from "./causes.ts";
 
 /** GitHub shows ten errors of a step, and a summary of at most 1 MiB. */
 const causesShownMax = 10;
@@ -24,8 +23,8 @@ interface Notice {
 function noticeOf({ example: { summary }, runs, signatures }: Cause): Notice {
   const undecided = summary.checks.find(({ verdict }) => verdict !== "holds");
   const { name = "undecided", sentence = shortened(undecided?.detail ?? "") } = explanationOf(summary) ?? {};
-  const variety = signatures > 1 ? ` with ${amountText(signatures, "signature")}` : "";
-  return { title: `${name} in ${amountText(runs.length, "run")}${variety}`, sentence, repeat: repeatLine(summary) };
+  const title = `${name} in ${runsAndSignaturesText({ runs: runs.length, signatures })}`;
+  return { title, sentence, repeat: repeatLine(summary) };
 }
 
 /** The summary of a job: the totals, then each cause with its sentence, its repeat command and its steps. */

@@ -26,8 +26,8 @@ interface GradedGroup extends Group {
 }
 
 /**
- * The origin must occur in this share of those runs of a side effect that chance does not explain. Runs with many faults
- * trigger several bugs, so a long campaign shows a slight link between any two failures.
+ * Runs with many faults trigger several bugs, so a long campaign shows a slight link between any two failures. This bound
+ * excludes such links. If a hang has 10 runs and would share 2 by chance, it must also share over a quarter of the other 8.
  */
 const overlapMin = 0.25;
 
