@@ -10,11 +10,12 @@
  * 3. Disks write pages back in any order, TCP has timeouts, a boot resets the monotonic clock, and the project has a
  *    fixed path. A guest also gets the variables of Antithesis' SDKs, and seeded values from the processor's generator.
  *    Links, disks and schedulers start a new random stream every 100 ms.
+ * 4. A run goes on after the exit of a node, and its last checks make more calls.
  */
-export type MachineVersion = 1 | 2 | 3;
+export type MachineVersion = 1 | 2 | 3 | 4;
 
 /** The version of new plans, of drills, and of runs without a plan. */
-export const newestMachine = 3 satisfies MachineVersion;
+export const newestMachine = 4 satisfies MachineVersion;
 
 /** The fields of a plan that decide its version. */
 export interface VersionedPlan {
