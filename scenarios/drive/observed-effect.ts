@@ -2,10 +2,11 @@
  * Finds the faults of a finished run that were made, but tested nothing: no call met the broken disk, the cut stopped
  * no data, or the clients got their answers although no member ran. It reads the history and a few signs of the world.
  */
+import { unreachable } from "../../core/index.ts";
 import type { DiskUse } from "../disk/disk-use.ts";
 import type { CallEvent, FaultEvent, HistoryEvent, ReturnEvent } from "../history/history.ts";
 import { answerWrote } from "../history/operations.ts";
-import { type Fault, type FaultName, faultTable } from "../plan/faults.ts";
+import { type Fault, type FaultName, faultNames, faultsWith, faultTable } from "../plan/faults.ts";
 
 /** What a world has seen of the members up to some moment. */
 export interface Signs {
@@ -43,14 +44,10 @@ export interface Lack {
   readonly isIgnored?: boolean;
 }
 
-const cuts: readonly FaultName[] = ["isolate", "cutOneWay", "partition", "lagConnections"];
+const cuts = faultsWith(({ effect }) => effect === "cut" || effect === "lag");
 const heals: readonly FaultName[] = ["healAll", "healCore"];
-const stops: readonly FaultName[] = ["kill", "killAll", "terminate", "shutDown", "pause"];
-/** These may start or resume a process. A paused member is resumed for its shutdown. */
-const starts: readonly FaultName[] = [
-  ...heals,
-  ...(["restart", "resume", "terminate", "shutDown", "changeRelease", "addMember", "changeMembers"] as const),
-];
+const stops = faultsWith(({ effect }) => effect === "stop");
+const starts = faultsWith((traits) => traits.starts);
 
 export const losesPower = (fault: Fault): boolean => "powerLoss" in fault && fault.powerLoss;
 
@@ -82,7 +79,7 @@ export function faultsWithoutEffect(made: readonly MadeFault[], run: ObservedRun
   return lacks;
 }
 
-const linkFaults: readonly string[] = [...cuts, "linkLaw", "clogLinks"];
+const linkFaults: readonly string[] = faultNames.filter((name) => faultTable[name].repair === "healNetwork");
 
 /**
  * For a world without signs: withdraws the faults of links if there is only one member, and the pauses that end in the
@@ -118,29 +115,28 @@ function unmet({ fault, members, signs: before }: MadeFault, after: Signs | unde
     );
     return isMet ? undefined : { reason };
   };
-  switch (fault.fault) {
-    case "isolate":
-    case "cutOneWay":
-    case "partition":
+  const { effect } = faultTable[fault.fault].traits;
+  switch (effect) {
+    case "cut":
       return after.stoppedData > before.stoppedData ? undefined : { reason: "no data was sent over the cut links" };
-    case "lagConnections":
+    case "lag":
       return after.stoppedData > before.stoppedData
         ? undefined
         : { reason: "no data was sent over a lagging connection" };
-    case "slowDisk":
-    case "slowFile":
-      return fault.byMs === 0
+    case "slowCall":
+      return "byMs" in fault && fault.byMs === 0
         ? undefined
         : unless("the member made no such call while its disk was slow", "delayedAtMs");
-    case "failSync":
-    case "failFile":
+    case "failedCall":
       return unless("the member made no such call while its disk was failing", "failedAtMs");
-    case "fillDisk":
+    case "write":
       // A member that writes into space which it has reserved has survived the full disk.
       return unless("the member wrote nothing while its disk was full", "failedAtMs", "changedAtMs");
-    default:
-      // The world has seen the effect of each other fault when it made it.
+    case "made":
+    case "stop":
       return undefined;
+    default:
+      return unreachable(effect);
   }
 }
 

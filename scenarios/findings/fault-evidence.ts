@@ -6,7 +6,7 @@
 import type { Violation } from "../check/verdict.ts";
 import type { HistoryEvent, Operation } from "../history/history.ts";
 import { answerWrote, compareText } from "../history/operations.ts";
-import { faultTable, isFaultName } from "../plan/faults.ts";
+import { faultTable, isFaultName, traitsOfFault } from "../plan/faults.ts";
 import { operationsIn } from "./circumstances.ts";
 import { asRecorded, type Crash, crashesIn, crashTextOf } from "./crashes.ts";
 import { type FaultPeriod, faultPeriodsOf } from "./fault-periods.ts";
@@ -32,13 +32,10 @@ const lagMs = 1_000;
 const recoveryMs = 10_000;
 
 /** These faults have no end, and can change stored data. */
-const wordsOfSteps: { readonly [fault: string]: string } = {
+const wordsOfSteps: { readonly [blame: string]: string } = {
   operation: "after an operation",
-  damageDisk: "after the damage of a disk",
+  damage: "after the damage of a disk",
 };
-
-/** These faults only widen the moments that others must hit. Many rounds have them, so they would split most causes. */
-const slowdowns = ["slowDisk", "slowFile", "slowLinks", "delayLink"];
 
 /** The end of a cause, and the ends that its records can have, as in `Evidence`. */
 export interface Circumstances {
@@ -91,12 +88,12 @@ export class FaultEvidence {
     this.#crashes = this.isOfRecords ? asRecorded(crashesIn(history)) : crashesIn(history);
     this.#wipingCrashes = rules === "earlier" ? [] : wipingCrashesOf(history, this.#crashes);
     const periods = faultPeriodsOf(history).filter(
-      ({ name }) => isFaultName(name) && !(rules === "present" && slowdowns.includes(name)),
+      ({ name }) => isFaultName(name) && !(rules === "present" && traitsOfFault(name)?.blame === "none"),
     );
     this.#periods = rules === "earlier" ? periods : withoutConditions(history, periods);
     this.#steps = history.flatMap((event) => {
       if (event.type !== "fault" || event.result !== "done") return [];
-      const words = wordsOfSteps[event.fault];
+      const words = wordsOfSteps[traitsOfFault(event.fault)?.blame ?? "none"];
       return words === undefined ? [] : { atMs: event.atMs, words };
     });
   }
@@ -242,6 +239,4 @@ const kindsByRepair = {
 } as const;
 
 const kindOf = (period: FaultPeriod): string =>
-  ["isolate", "partition", "cutOneWay"].includes(period.name)
-    ? "a cut"
-    : kindsByRepair[repairOf(period) ?? "healNetwork"];
+  traitsOfFault(period.name)?.blame === "cut" ? "a cut" : kindsByRepair[repairOf(period) ?? "healNetwork"];

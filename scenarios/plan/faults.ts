@@ -31,6 +31,7 @@ import {
   site,
   version,
 } from "./fault-fields.ts";
+import type { CountedKind, FaultTraits } from "./fault-traits.ts";
 import { abilitiesAt, momentNames } from "./moments.ts";
 
 export type { FaultTarget, LinkParameters } from "./fault-fields.ts";
@@ -67,6 +68,9 @@ interface FaultRow<Own extends FaultFields = FaultFields, Optional = FaultFields
   readonly isRepair?: true;
   /** It may end a process. Faults that make a member lose state do not count. */
   readonly mayStop?: true;
+  readonly traits: FaultTraits;
+  /** With some values of its fields, the fault tests something else, and counts as this kind. */
+  readonly variant?: { readonly kind: CountedKind; when(fault: Partial<ValuesOf<Own>>): boolean };
 }
 
 const row = <Own extends FaultFields, Optional extends FaultFields = Record<never, never>>(
@@ -98,6 +102,8 @@ const rows = {
     alsoNeeds: ({ powerLoss }) => (powerLoss ? ["powerLoss"] : []),
     repair: "restart",
     mayStop: true,
+    traits: { kind: "kill", stores: "kill", effect: "stop", blame: "period", isDelay: false, starts: false },
+    variant: { kind: "powerLoss", when: ({ powerLoss }) => powerLoss === true },
   }),
   killAll: row({
     meaning: "All nodes are killed, or lose power, at the same time.",
@@ -107,6 +113,8 @@ const rows = {
     alsoNeeds: ({ powerLoss }) => (powerLoss ? ["powerLoss"] : []),
     repair: "restart",
     mayStop: true,
+    traits: { kind: "kill", stores: "kill", effect: "stop", blame: "period", isDelay: false, starts: false },
+    variant: { kind: "powerLoss", when: ({ powerLoss }) => powerLoss === true },
   }),
   restart: row({
     meaning: "Nodes that are down restart from their disks.",
@@ -114,6 +122,7 @@ const rows = {
     phrase: ({ members, are }) => `${members} ${are} started again`,
     needs: "processes",
     isRepair: true,
+    traits: { kind: "none", stores: "always", effect: "made", blame: "none", isDelay: false, starts: true },
   }),
   pause: row({
     meaning: "A node stops running until it is resumed (SIGSTOP).",
@@ -121,6 +130,7 @@ const rows = {
     phrase: ({ members }) => `${members} is paused`,
     needs: "processes",
     repair: "resume",
+    traits: { kind: "pause", stores: "pause", effect: "stop", blame: "period", isDelay: false, starts: false },
   }),
   resume: row({
     meaning: "A paused node continues (SIGCONT).",
@@ -128,6 +138,7 @@ const rows = {
     phrase: ({ members }) => `the pause of ${members} ends`,
     needs: "processes",
     isRepair: true,
+    traits: { kind: "none", stores: "always", effect: "made", blame: "none", isDelay: false, starts: true },
   }),
   /** Clients still reach the member. */
   isolate: row({
@@ -136,6 +147,7 @@ const rows = {
     phrase: ({ members }) => `${members} is cut off from the other members`,
     needs: "cut",
     repair: "healNetwork",
+    traits: { kind: "partition", stores: "partition", effect: "cut", blame: "cut", isDelay: false, starts: false },
   }),
   cutOneWay: row({
     meaning: "Messages from one node to another are lost. The opposite direction still works.",
@@ -143,6 +155,7 @@ const rows = {
     phrase: ({ names }) => `messages from ${names.join(" to ")} are lost`,
     needs: "cut",
     repair: "healNetwork",
+    traits: { kind: "cutOneWay", stores: "partition", effect: "cut", blame: "cut", isDelay: false, starts: false },
   }),
   partition: row({
     meaning: "The nodes are split into groups that cannot reach each other.",
@@ -150,6 +163,7 @@ const rows = {
     phrase: ({ detail }) => `the members are partitioned${detail && ` into ${detail}`}`,
     needs: "cut",
     repair: "healNetwork",
+    traits: { kind: "partition", stores: "partition", effect: "cut", blame: "cut", isDelay: false, starts: false },
   }),
   healNetwork: row({
     meaning: "All links work again.",
@@ -157,6 +171,7 @@ const rows = {
     phrase: () => "all links work again",
     needs: "processes",
     isRepair: true,
+    traits: { kind: "none", stores: "always", effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   linkLaw: row({
     meaning: "Links delay, lose, repeat and reorder messages.",
@@ -168,12 +183,14 @@ const rows = {
     needs: "processes",
     alsoNeeds: ({ law }) => (law.lossPpm > 0 ? ["loss"] : law.maxDelayMs > 0 ? ["delay"] : []),
     repair: "healNetwork",
+    traits: { kind: "slowLinks", stores: "slowLinks", effect: "made", blame: "period", isDelay: false, starts: false },
   }),
   copyDisk: row({
     meaning: "A member's disk is copied, so that a later fault can restore it.",
     fields: { target, label: name },
     phrase: ({ members }) => `the disk of ${members} is copied`,
     needs: "oldDisk",
+    traits: { kind: "none", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** Kills the member and restores the labelled copy of its own disk. The member stays down. */
   restoreDisk: row({
@@ -181,6 +198,7 @@ const rows = {
     fields: { label: name },
     phrase: ({ members }) => `${members} is killed and gets the old copy of its disk`,
     needs: "oldDisk",
+    traits: { kind: "lostDisk", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** As `restoreDisk`, but the files keep their identities, as after the rollback of a virtual machine. */
   rollBackDisk: row({
@@ -188,6 +206,7 @@ const rows = {
     fields: { label: name },
     phrase: ({ members }) => `${members} is killed and its whole disk is rolled back`,
     needs: "oldDisk",
+    traits: { kind: "lostDisk", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** Kills the member and empties its disk. The member stays down. */
   wipeDisk: row({
@@ -195,6 +214,7 @@ const rows = {
     fields: { target },
     phrase: ({ members }) => `${members} is killed and its disk is emptied`,
     needs: "oldDisk",
+    traits: { kind: "lostDisk", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   clockJump: row({
     meaning: "A node's clock jumps ahead or back.",
@@ -202,6 +222,8 @@ const rows = {
     phrase: ({ members, byMs }) =>
       `the clock of ${members} jumps${byMs ? ` ${byMs < 0 ? "back" : "ahead"} by ${Math.abs(byMs)} ms` : ""}`,
     needs: "clockJump",
+    traits: { kind: "clockAhead", stores: "clockJump", effect: "made", blame: "none", isDelay: false, starts: false },
+    variant: { kind: "clockBack", when: ({ byMs = 0 }) => byMs < 0 },
   }),
   /** From now on the member's clock runs at (1 + ppm/10^6) times its normal speed. */
   clockDrift: row({
@@ -210,6 +232,7 @@ const rows = {
     phrase: ({ members, ppm }) =>
       `the clock of ${members} ${ppm ? `runs ${percent(Math.abs(ppm))} ${ppm < 0 ? "slower" : "faster"}` : "changes its speed"}`,
     needs: "clockDrift",
+    traits: { kind: "clockDrift", stores: "clockJump", effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** Each sync takes that much longer. */
   slowDisk: row({
@@ -221,6 +244,7 @@ const rows = {
         : `each sync of ${members} ${byMs === 0 ? "is fast again" : `takes ${byMs} ms longer`}`,
     needs: "slowSync",
     repair: "mendDisk",
+    traits: { kind: "slowDisk", stores: "slowDisk", effect: "slowCall", blame: "none", isDelay: true, starts: false },
   }),
   /** Only the space reserved for the log is left, so the backend cannot commit. */
   fillDisk: row({
@@ -230,6 +254,14 @@ const rows = {
     needs: "fullDisk",
     repair: "mendDisk",
     mayStop: true,
+    traits: {
+      kind: "fullDisk",
+      stores: "failingDisk",
+      effect: "write",
+      blame: "period",
+      isDelay: false,
+      starts: false,
+    },
   }),
   /** The file shrinks to its contents. */
   defragment: row({
@@ -240,6 +272,7 @@ const rows = {
         ? `a defragmentation of ${members}, which began earlier, does not finish`
         : `${members} is defragmented`,
     needs: "processes",
+    traits: { kind: "defragment", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** Disarms all NOSPACE alarms, and those raised within the next seconds. Members with an alarm get free space. */
   disarmAlarms: row({
@@ -248,6 +281,7 @@ const rows = {
     phrase: () => "an operator disarms the alarms",
     needs: "processes",
     isRepair: true,
+    traits: { kind: "none", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** The next sync fails. With persistent, every sync does until the disk is repaired. */
   failSync: row({
@@ -260,6 +294,14 @@ const rows = {
     needs: "failingSync",
     repair: "mendDisk",
     mayStop: true,
+    traits: {
+      kind: "failedSync",
+      stores: "failingDisk",
+      effect: "failedCall",
+      blame: "period",
+      isDelay: false,
+      starts: false,
+    },
   }),
   /** Kills the member and flips one bit anywhere in its log. The member stays down. */
   damageLog: row({
@@ -267,6 +309,7 @@ const rows = {
     fields: { target },
     phrase: ({ members }) => `${members} is killed and a bit of its log flips`,
     needs: "logDamage",
+    traits: { kind: "damageDisk", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** The member keeps running. */
   flipValue: row({
@@ -274,6 +317,7 @@ const rows = {
     fields: { target },
     phrase: ({ members }) => `a bit of a stored value of ${members} flips`,
     needs: "valueFlip",
+    traits: { kind: "damageDisk", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** There is free space again, and syncs succeed at full speed. The process is not restarted. */
   mendDisk: row({
@@ -282,6 +326,7 @@ const rows = {
     phrase: ({ members }) => `the disk of ${members} is repaired`,
     needs: "processes",
     isRepair: true,
+    traits: { kind: "none", stores: "always", effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** Links from and to the member hold all messages, up to a bound, until they are healed. */
   clogLinks: row({
@@ -290,6 +335,7 @@ const rows = {
     phrase: ({ members }) => `the links of ${members} hold all messages`,
     needs: "clog",
     repair: "healNetwork",
+    traits: { kind: "clogLinks", stores: "slowLinks", effect: "made", blame: "period", isDelay: false, starts: false },
   }),
   /** The member's process starts once it is added. */
   addMember: row({
@@ -297,6 +343,7 @@ const rows = {
     fields: { target: joiner, learner: trueOrFalse },
     phrase: ({ members, learner }) => `an operator adds ${members}${learner ? " as a learner" : ""}`,
     needs: "processes",
+    traits: { kind: "membership", stores: "never", effect: "made", blame: "none", isDelay: false, starts: true },
   }),
   /** The member's process ends by itself. */
   removeMember: row({
@@ -305,6 +352,7 @@ const rows = {
     phrase: ({ members }) => `an operator removes ${members}`,
     needs: "processes",
     mayStop: true,
+    traits: { kind: "membership", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** The operator waits until the learner has caught up. */
   promoteMember: row({
@@ -312,6 +360,7 @@ const rows = {
     fields: { target: member },
     phrase: ({ members }) => `an operator promotes ${members}`,
     needs: "processes",
+    traits: { kind: "membership", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   changeMembers: row({
     meaning: "An operator adds, removes, promotes and demotes several members in one step.",
@@ -325,12 +374,14 @@ const rows = {
     phrase: ({ members }) => `an operator changes the membership of ${members}`,
     needs: "manyChanges",
     mayStop: true,
+    traits: { kind: "membership", stores: "never", effect: "made", blame: "none", isDelay: false, starts: true },
   }),
   transferLeader: row({
     meaning: "An operator asks the leader to transfer leadership to another member.",
     fields: { target },
     phrase: ({ members }) => `an operator transfers leadership to ${members}`,
     needs: "processes",
+    traits: { kind: "transferLeader", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** It waits at all members and repairs itself. `healAll` and `healCore` cancel it. */
   interrupt: row({
@@ -355,6 +406,7 @@ const rows = {
       members === "" ? `a fault ${detail}` : `${members} triggers a fault as ${detail}`,
     needs: "processes",
     alsoNeeds: ({ after }) => abilitiesAt(after),
+    traits: { kind: "none", stores: "byName", effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /**
    * Restarts a running member with another release, such as 3.6.0. A lower release is skipped unless the member's log
@@ -367,6 +419,7 @@ const rows = {
       `${members} restarts with ${version === undefined ? "another release" : `release ${version}`}`,
     needs: "otherRelease",
     mayStop: true,
+    traits: { kind: "changeRelease", stores: "never", effect: "made", blame: "none", isDelay: false, starts: true },
   }),
   /** The operator asks the leader once. */
   enableDowngrade: row({
@@ -374,6 +427,7 @@ const rows = {
     fields: { version },
     phrase: ({ version }) => `an operator enables a downgrade${version === undefined ? "" : ` to ${version}`}`,
     needs: "otherRelease",
+    traits: { kind: "changeRelease", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** A drill kills a member that takes longer than two seconds. The simulator kills it at once. */
   terminate: row({
@@ -383,6 +437,7 @@ const rows = {
     needs: "processes",
     repair: "restart",
     mayStop: true,
+    traits: { kind: "shutDown", stores: "kill", effect: "stop", blame: "period", isDelay: false, starts: true },
   }),
   /** A drill fails if the member reports an error, or is late; etcd gets more time. The simulator kills it at once. */
   shutDown: row({
@@ -392,6 +447,7 @@ const rows = {
     needs: "processes",
     repair: "restart",
     mayStop: true,
+    traits: { kind: "shutDown", stores: "kill", effect: "stop", blame: "period", isDelay: false, starts: true },
   }),
   /** A delayed call has no effect before its delay ends. The simulator delays syncs instead. */
   slowFile: row({
@@ -403,6 +459,7 @@ const rows = {
         : `each ${fileCallText(members, call, file)} takes ${byMs} ms longer`,
     needs: "fileCalls",
     repair: "mendDisk",
+    traits: { kind: "slowDisk", stores: "slowDisk", effect: "slowCall", blame: "none", isDelay: false, starts: false },
   }),
   /** The next such call fails, or with persistent each one. The simulator makes a sync fail instead. */
   failFile: row({
@@ -415,6 +472,15 @@ const rows = {
     needs: "fileCalls",
     repair: "mendDisk",
     mayStop: true,
+    traits: {
+      kind: "failedWrite",
+      stores: "failingDisk",
+      effect: "failedCall",
+      blame: "period",
+      isDelay: false,
+      starts: false,
+    },
+    variant: { kind: "failedSync", when: ({ call }) => call === "sync" },
   }),
   /** The delay and the limit apply to each link from and to the member. The simulator skips it. */
   slowLinks: row({
@@ -423,6 +489,7 @@ const rows = {
     phrase: ({ members }) => `the links of ${members} become slow`,
     needs: "slowLinks",
     repair: "healNetwork",
+    traits: { kind: "slowLinks", stores: "slowLinks", effect: "made", blame: "none", isDelay: true, starts: false },
   }),
   /** A firewall that loses its state does this. No repair ends it, so the members must reconnect. Only drills have it. */
   silenceConnections: row({
@@ -430,6 +497,14 @@ const rows = {
     fields: { target },
     phrase: ({ members }) => `the open connections of ${members} fall silent`,
     needs: "silence",
+    traits: {
+      kind: "silenceConnections",
+      stores: "never",
+      effect: "made",
+      blame: "none",
+      isDelay: false,
+      starts: false,
+    },
   }),
   /** Only simulated etcd members have it. */
   delayLink: row({
@@ -439,6 +514,7 @@ const rows = {
       `messages from ${names.join(" to ")} are delayed${delayMs === undefined ? "" : ` by ${delayMs} ms`}`,
     needs: "oneWayDelay",
     repair: "healNetwork",
+    traits: { kind: "slowLinks", stores: "slowLinks", effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** Only simulated stores and stock etcd have it. Each direction of a connection lags with the probability `percent`. */
   lagConnections: row({
@@ -449,6 +525,14 @@ const rows = {
       `${percent < 100 ? "some" : "all"} open connections of ${members} hold their data back, while new ones work`,
     needs: "oneWayDelay",
     repair: "healNetwork",
+    traits: {
+      kind: "lagConnections",
+      stores: "slowLinks",
+      effect: "lag",
+      blame: "period",
+      isDelay: true,
+      starts: false,
+    },
   }),
   /** Only simulated stores and stock etcd have it. A history has one event for each site at which a goroutine has stalled. */
   stall: row({
@@ -478,6 +562,7 @@ const rows = {
     phrase: ({ members, detail, isOfThread }) =>
       `a ${isOfThread ? "thread" : "goroutine"} of ${members} stalls for ${detail}`,
     needs: "goroutines",
+    traits: { kind: "stall", stores: "pause", effect: "made", blame: "none", isDelay: true, starts: false },
   }),
   /** It acts once, and a member that panics restarts after `forMs`. The simulator skips it. */
   failpoint: row({
@@ -487,6 +572,7 @@ const rows = {
     phrase: ({ members, detail }) => `${members} gets a failpoint (${detail})`,
     needs: "failpoints",
     mayStop: true,
+    traits: { kind: "failpoint", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /**
    * Kills the member, which stays down. It is skipped if the damaged members of the run would be no minority. `seed`
@@ -497,6 +583,7 @@ const rows = {
     fields: { target, how: damageKind, seed },
     phrase: ({ members, detail }) => `${members} is killed, and ${detail || "its files are damaged"}`,
     needs: "diskDamage",
+    traits: { kind: "damageDisk", stores: "byName", effect: "made", blame: "damage", isDelay: false, starts: false },
   }),
   /** Operations wait for each other. Other faults do not wait for them. */
   operation: row({
@@ -504,6 +591,7 @@ const rows = {
     fields: { target, name },
     phrase: ({ members, name }) => `an operator runs ${name ?? "an operation"} at ${members}`,
     needs: "operations",
+    traits: { kind: "operation", stores: "byName", effect: "made", blame: "operation", isDelay: false, starts: false },
   }),
   /**
    * The named members run and work again, and so do the links among them. All other members stay down, paused, isolated
@@ -516,6 +604,7 @@ const rows = {
     phrase: ({ members }) => `the faults of ${members} end`,
     needs: "processes",
     isRepair: true,
+    traits: { kind: "none", stores: "never", effect: "made", blame: "none", isDelay: false, starts: true },
   }),
   healAll: row({
     meaning: "All nodes, links and disks are repaired.",
@@ -524,6 +613,7 @@ const rows = {
       started === undefined ? "all faults end" : `all faults end, which starts ${started.join(", ")} again`,
     needs: "processes",
     isRepair: true,
+    traits: { kind: "none", stores: "always", effect: "made", blame: "none", isDelay: false, starts: true },
   }),
 };
 
@@ -549,6 +639,14 @@ export const faultNames = Object.keys(rows) as readonly FaultName[];
 
 /** Histories also name faults that have no row, such as those of clients. */
 export const isFaultName = (text: string): text is FaultName => Object.hasOwn(rows, text);
+
+/** Returns undefined for the name of a fault that has no row. */
+export const traitsOfFault = (name: string): FaultTraits | undefined =>
+  isFaultName(name) ? rows[name].traits : undefined;
+
+/** The names of the faults whose traits pass the test. */
+export const faultsWith = (test: (traits: FaultTraits) => boolean): readonly FaultName[] =>
+  faultNames.filter((fault) => test(rows[fault].traits));
 
 /** By the name of the fault. */
 export const faultShapes: Fields = Object.fromEntries(

@@ -7,7 +7,7 @@ import type { Violation } from "../../check/verdict.ts";
 import { pageBytes } from "../../disk/pages.ts";
 import { type CallEvent, type FaultEvent, type HistoryEvent, isKv } from "../../history/history.ts";
 import { isRole } from "../../plan/fault-fields.ts";
-import { type Fault, isRepair, type PlannedFault, repairOf } from "../../plan/faults.ts";
+import { type Fault, faultTable, isRepair, type PlannedFault, repairOf } from "../../plan/faults.ts";
 import type { Plan, PlannedCall, PlannedOperation } from "../../plan/plan.ts";
 import type { Snapshot } from "../../run.ts";
 import { isOfStore, isStoreWrite, storeWorkloadOf } from "../../workload/index.ts";
@@ -92,8 +92,7 @@ function faultParts(plan: Plan, failure: Failure): Part[] {
   });
 }
 
-/** These faults mostly only widen the moments that others must hit. */
-const isDelay = ({ fault }: Fault): boolean => ["stall", "slowDisk", "slowLinks", "lagConnections"].includes(fault);
+const isDelay = ({ fault }: Fault): boolean => faultTable[fault].traits.isDelay;
 
 /** The key or the list that the operation uses first. */
 export const keyOf = (operation: PlannedOperation | CallEvent["operation"]): string | undefined => {

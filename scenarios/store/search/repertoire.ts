@@ -12,14 +12,13 @@ import {
 import { bridges, type Outage, powerLossesAfterErrors } from "../../generate/outages.ts";
 import type { FaultClass } from "../../generate/sequence.ts";
 import type { DamageKind } from "../../plan/fault-fields.ts";
-import type { Fault } from "../../plan/faults.ts";
+import { type Fault, faultTable } from "../../plan/faults.ts";
 import { allAbilitiesOf, faultsOfInterrupt } from "../../plan/interrupt-faults.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
 import { at } from "../../plan/timeline.ts";
 import { upTo } from "../../random-values.ts";
 import { excepts, survives } from "../contract.ts";
 import type { StoreFacts } from "../facts.ts";
-import { faultKinds } from "../fault-kinds.ts";
 import type { StoreFault } from "../store.ts";
 
 /** A sole node has no links. */
@@ -81,8 +80,8 @@ export function isPromised(fault: Fault, store: StoreFacts): boolean {
   if (fault.fault === "interrupt") return isPromised(faultsOfInterrupt(fault, fault.target).fault, store);
   if (fault.fault === "damageDisk") return store.survivesDamage?.includes(fault.how) === true;
   if (fault.fault === "operation") return store.operations?.includes(fault.name) === true;
-  const kind = faultKinds[fault.fault];
-  return kind === "repair" || (kind !== undefined && canHave(store, kind));
+  const { stores } = faultTable[fault.fault].traits;
+  return stores === "always" || stores === "byName" || (stores !== "never" && canHave(store, stores));
 }
 
 const damages = (how: DamageKind, victim: string): FaultClass => ({

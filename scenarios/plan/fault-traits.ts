@@ -1,0 +1,68 @@
+/*
+ * The properties that each row of the table of faults must state, and the kinds by which results count faults. Code that
+ * treats faults differently reads these properties, so that it cannot miss a new fault.
+ */
+import type { PromisedFault } from "./fault-fields.ts";
+
+/** What each kind means, in the order of reports. Faults that a node cannot distinguish have the same kind. */
+export const kindMeanings = {
+  kill: "a node is killed",
+  powerLoss: "a node is killed and can lose unsynced data",
+  shutDown: "a node gets SIGTERM",
+  pause: "a node is paused",
+  stall: "a thread or goroutine sleeps at one place",
+  partition: "nodes cannot reach each other",
+  cutOneWay: "a link works in only one direction",
+  clogLinks: "the links of a node hold all messages back",
+  slowLinks: "links delay or lose messages",
+  lagConnections: "open connections hold their data back",
+  silenceConnections: "open connections drop their data",
+  slowDisk: "calls to a disk take longer",
+  failedWrite: "a change of a file fails",
+  failedSync: "a sync fails",
+  fullDisk: "a disk is full",
+  lostDisk: "a disk is emptied or replaced with an old copy",
+  damageDisk: "stored data is damaged",
+  clockAhead: "a clock jumps ahead",
+  clockBack: "a clock jumps back",
+  clockDrift: "a clock runs fast or slow",
+  membership: "an operator adds, removes or promotes members",
+  transferLeader: "an operator transfers leadership",
+  defragment: "an operator defragments a member",
+  changeRelease: "an operator upgrades or downgrades members",
+  failpoint: "a member panics or sleeps at a failpoint",
+  operation: "an operator runs an operation of the store file",
+} as const;
+
+/** The name under which a result counts a fault. */
+export type CountedKind = keyof typeof kindMeanings;
+
+/** All of them are required, so that the author of a fault decides each one. */
+export interface FaultTraits {
+  /** "none": it repairs or prepares other faults, or only triggers one. */
+  readonly kind: CountedKind | "none";
+  /**
+   * The promise under which a store gets the fault. "byName": only the fault's own name in `except` excludes it.
+   * "always": it is a repair. "never": it needs etcd's API, its files or its log.
+   */
+  readonly stores: PromisedFault | "byName" | "always" | "never";
+  /**
+   * The evidence that the fault had an effect; see ../drive/observed-effect.ts.
+   * - "made": the world sees the effect when it makes the fault.
+   * - "stop": the node stops, so no write may succeed while all nodes have such a fault.
+   * - "cut", "lag": data was sent over the cut link, or over a lagging connection.
+   * - "slowCall", "failedCall", "write": the node's disk has delayed a call, has failed one, or was asked for a write.
+   */
+  readonly effect: "made" | "stop" | "cut" | "lag" | "slowCall" | "failedCall" | "write";
+  /**
+   * How a failure signature names the fault. Accepted signatures depend on it, so never change it for a released fault.
+   * - "period": by the time until its repair, as in "during a pause". "cut" does the same with the words "a cut".
+   * - "operation", "damage": as a step without an end that can change stored data.
+   * - "none": not at all. For example, most rounds have a slow disk, so it would split most signatures.
+   */
+  readonly blame: "period" | "cut" | "operation" | "damage" | "none";
+  /** It mostly widens the moments that other faults must hit, so the shrinker tries early to remove it. */
+  readonly isDelay: boolean;
+  /** It may start or resume a process. A paused node is resumed for its shutdown. */
+  readonly starts: boolean;
+}
