@@ -64,6 +64,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
     sole-voter-interferes snapshot-of-follower snapshot-without-leadership`,
   "a connected majority takes no write": "majority-stuck",
   "a node is not ready after a restart": "not-ready",
+  "a write no longer works after the faults": "write-refused",
   "a node is in a loop": "busy-loop",
   "no progress after healing": "no-progress messages-never-end run-ended endless-loop",
   "a node does not serve after healing": `final-read-missing final-reads replica-behind learner-behind hello-unanswered

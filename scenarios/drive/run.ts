@@ -13,6 +13,7 @@ import { checkSituations, situationsOf } from "../findings/situations.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { HistoryEvent, HistoryMeta } from "../history/history.ts";
 import { type Fault, isRepair } from "../plan/faults.ts";
+import { machineVersionOf } from "../plan/machine-version.ts";
 import type { LeftOut, Plan } from "../plan/plan.ts";
 import type { RunResult } from "../run.ts";
 import { Recorder } from "../session/recorder.ts";
@@ -203,7 +204,9 @@ export class Run {
     const beforeRestarts = this.#unlessFailed(isHealthy ? this.#checks.enter("beforeRestarts") : undefined);
     if (beside !== undefined) yield* beside.end({ isHealthy, beforeRestarts });
     this.outcome = outcome;
+    const wasInterrupted = this.#interruption.isAborted;
     yield* this.#unlessFailed(isHealthy ? inspect?.(this.#checks.afterPlan(this.#end)) : undefined);
+    if (this.#interruption.isAborted && !wasInterrupted) this.outcome = { ...outcome, interrupted: true };
     yield* this.#unlessFailed(isHealthy ? this.#machines && this.#server.study?.(plan, this.#machines) : undefined);
   }
 
@@ -347,10 +350,14 @@ export class Run {
     const { nowMs, later, launch, logs, missed = () => atOnce() } = this.#world;
     const { names, audited, exceptions = [] } = this.#server;
     const { audits = [], phases } = this.plan;
+    const isEarlier = this.plan.store !== undefined && machineVersionOf(this.plan) < 4;
     const offers: Offers = {
       machines: this.#machines ?? { lack: "Faultline has not started these nodes, so it cannot see their processes" },
       logs: logs ?? { lack: "Faultline cannot read the logs of these nodes" },
       server: audited ?? { lack: "Faultline cannot ask this server for its leader and for a write of its own" },
+      writer: isEarlier
+        ? { lack: "the plan was recorded by a release without this check" }
+        : (this.#server.writer ?? { lack: "it needs the calls of a store file" }),
       ...this.#world.offers,
     };
     const run = {
@@ -361,6 +368,7 @@ export class Run {
       launch,
       missed,
       makeFault: this.makeFault,
+      isInterrupted: () => this.#interruption.isAborted,
       outcomes: () => this.log.outcomes,
       isDamaged: (name: string) => this.table?.isDamaged(name) === true,
     };

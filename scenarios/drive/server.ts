@@ -8,7 +8,7 @@ import type { HistoryEvent } from "../history/history.ts";
 import type { Fault, PlannedFault } from "../plan/faults.ts";
 import type { Baseline, Plan, PlannedOperation } from "../plan/plan.ts";
 import type { FinalReads } from "../session/final.ts";
-import type { AuditedServer } from "./checks/audited.ts";
+import type { AuditedServer, FinalWriter } from "./checks/audited.ts";
 import type { MemberClient } from "./clients/member-client.ts";
 import type { FaultLog } from "./fault-log.ts";
 import type { Machines } from "./machines.ts";
@@ -33,6 +33,8 @@ export interface Server {
   readonly exceptions?: readonly Untested[] | undefined;
   /** Absent: a plan's audits leave it alone. */
   readonly audited?: AuditedServer | undefined;
+  /** Absent: its writes cannot be repeated after a run. */
+  readonly writer?: FinalWriter | undefined;
   /** Takes the place of the plan's clients, its healing and the final reads. */
   readonly ownLoad?: OwnLoad;
   /** One for each called node, in their order. */

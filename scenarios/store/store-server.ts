@@ -20,6 +20,7 @@ import { exceptionsOf, excepts, survives } from "./contract.ts";
 import { dataGapsOf } from "./data-limits.ts";
 import { studyData } from "./data-study.ts";
 import { positionsByGroup, probeKey, probeReadOf, probesOf, type StoreFacts, takesCalls } from "./facts.ts";
+import { StoreWriter } from "./final-writer.ts";
 import { progressWritesOf } from "./fit-load.ts";
 import { progressMsOf, remedyFor } from "./limits.ts";
 import { storeOperations } from "./operations.ts";
@@ -54,6 +55,7 @@ export class StoreServer implements Server {
   readonly operations: Operations | undefined;
   readonly progressWrite: (callId: number) => PlannedOperation;
   readonly audited: AuditedServer;
+  readonly writer: StoreWriter;
   readonly exceptions: readonly Untested[];
   readonly store: StoreFacts;
   baseline: Baseline | undefined;
@@ -72,6 +74,7 @@ export class StoreServer implements Server {
     const likelyLeader = (): number => Math.max(0, this.calledNames.indexOf(this.#lastLeader ?? ""));
     this.finalReads = { keyByKey: store, readsAt: store.readsAt, callMs: store.limits?.callMs, likelyLeader };
     this.operations = storeOperations(store, world);
+    this.writer = new StoreWriter(store, world);
     this.progressWrite = progressWritesOf(store, world.random.fork("progress"));
     this.exceptions = [
       ...exceptionsOf(store),
@@ -165,7 +168,7 @@ export class StoreServer implements Server {
       (it) => it.type === "call" && it.operation.op === "deleteRange" && violation.calls.includes(it.id),
     );
     const [name, legalIf] =
-      hasDelete && check !== "progress"
+      hasDelete && check !== "progress" && check !== "final-writes"
         ? ["deletes", "remove promises less than a write"]
         : [check, checkNamed(check)?.legalIf];
     const remedy = legalIf && `if ${legalIf}, write except: { "${name}": "the reason" } in ${file}`;

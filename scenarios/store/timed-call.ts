@@ -27,7 +27,7 @@ export const ask = (
     const cancel = call(method, node, args, (result) => {
       isOver = true;
       const isRefused = refusal !== undefined && "value" in result && result.value === refusal;
-      done(isRefused ? { error: plainError(method, `it returned "${refusal}"`) } : result);
+      done(isRefused ? { error: plainError(method, `it returned ${JSON.stringify(refusal)}`) } : result);
     });
     later(timeoutMs, () => {
       if (isOver) return;

@@ -136,8 +136,28 @@ export interface Invocation<Method extends string = string> {
   readonly method: Method;
   readonly args: readonly unknown[];
   /** For a probe: the result that counts as an error. */
-  readonly refusal?: string;
+  readonly refusal?: string | false;
+  /** Names the call in a report. Absent: its method does. */
+  readonly name?: string;
 }
+
+/** Calls that must all succeed at one node. Each `yield` returns the validated result. */
+export type RewriteCalls<Method extends string> = Generator<Invocation<Method>, void, unknown>;
+
+/** One kind of write that a correct store takes in every state of the key, if no other call runs. */
+export interface Rewrite<Method extends string> {
+  readonly name: string;
+  /** Absent: each attempt gets a new key. */
+  readonly key?: string;
+  /** One of them must succeed. Each gets the store's name for the key, and a short value that no other call has. */
+  readonly ways: readonly ((key: string, mark: string) => RewriteCalls<Method>)[];
+}
+
+/** Returns a way of a `Rewrite` whose calls do not depend on each other's results. */
+export const wayOf = <Method extends string>(callsOf: (key: string, mark: string) => readonly Invocation<Method>[]) =>
+  function* (key: string, mark: string): RewriteCalls<Method> {
+    for (const call of callsOf(key, mark)) yield call;
+  };
 
 /** Calls that must all work before a run begins. No plan uses their key. */
 export interface Probes<Method extends string> {
@@ -172,6 +192,8 @@ export interface Workload<Request extends Tagged, Answer extends Tagged, Method 
   /** Those of missing functions are left out later. `mark` ends each written value, so that a repeated write is new. */
   probesOf(key: string, store: Offer, mark: string): Probes<Method>;
   finalReadsOf(history: Calls<Request, Answer>, store: Offer): readonly FinalRead<Request, Answer>[];
+  /** The writes that show after a run whether such a request still works. The final reads do that for reads. */
+  rewritesOf(request: Request, store: Offer): readonly Rewrite<Method>[];
   /** The calls that follow all final reads. They need no node. */
   closingOf?(history: Calls<Request, Answer>): readonly Request[];
   /** Absent: the promise "durable" does not apply to it. */

@@ -2,6 +2,7 @@
  * What the audits of a run ask of a server and of the run. An audit looks for harm that the plan's clients do not meet,
  * because they mostly reach the leader, and because a later fault often cures a stuck cluster.
  */
+import type { HistoryEvent } from "../../history/history.ts";
 import { patience } from "../run-on.ts";
 import { all, type Work } from "../work.ts";
 
@@ -34,6 +35,32 @@ export interface AuditedServer {
   leader(): Work<number | undefined>;
   /** Whether that node believes that it leads, or undefined if it does not answer. Absent: its log shows elections. */
   readonly leads?: (node: number) => Work<boolean | undefined>;
+}
+
+/** Makes the calls of the check `final-writes`. */
+export interface FinalWriter {
+  /** Returns none if the run had no fault, or no write has succeeded after its healing. */
+  writesAfter(history: readonly HistoryEvent[]): readonly FinalWrite[];
+  /** Whether all nodes run. A node that is down may be the only one for some keys. */
+  isWhole(): boolean;
+}
+
+/** One kind of write on one key. */
+export interface FinalWrite {
+  readonly name: string;
+  /** Undefined: a new one. */
+  readonly key: string | undefined;
+  /** The ids of its last success in the history, and of its first two failures since then. */
+  readonly calls: readonly number[];
+  /** Asks the nodes in turn, and returns no error if one succeeds. The node that has last taken a write comes first. */
+  attempt(): Work<readonly WriteError[]>;
+}
+
+/** A call of that name has failed at that node. */
+export interface WriteError {
+  readonly name: string;
+  readonly node: string;
+  readonly message: string;
 }
 
 /** The work of a node that others can see. */

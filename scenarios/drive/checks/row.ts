@@ -11,7 +11,7 @@ import type { Machines } from "../machines.ts";
 import type { PlanOutcome } from "../plan-runner.ts";
 import type { OnMissedLimit } from "../run-on.ts";
 import type { Work } from "../work.ts";
-import type { ActivityMeter, AuditedServer } from "./audited.ts";
+import type { ActivityMeter, AuditedServer, FinalWriter } from "./audited.ts";
 import type { Conclusion } from "./conclusion.ts";
 
 /** What commands, store files and the manual know about a check. */
@@ -44,6 +44,7 @@ export interface Means {
   /** The world emits the events of the nodes' logs. */
   readonly logs: object;
   readonly server: AuditedServer;
+  readonly writer: FinalWriter;
   readonly activity: ActivityMeter;
   /** Only a world can look into its processes, so it brings this observer. */
   readonly holdings: Observer;
@@ -75,6 +76,8 @@ export interface CheckedRun {
   /** What came of the faults so far. */
   readonly outcomes: () => readonly Outcome[];
   readonly isDamaged: (name: string) => boolean;
+  /** Whether the run must end early. Absent: it never must. */
+  readonly isInterrupted?: () => boolean;
   readonly missed: OnMissedLimit;
 }
 
@@ -104,7 +107,7 @@ export interface Observer {
   /** Runs before the work beside the load restarts the nodes. */
   beforeRestarts?(): Work;
   /** The history is complete, all nodes serve, and none has failed. */
-  afterPlan?(): Work;
+  afterPlan?(end: RunEnd): Work;
   /** It may be called several times. */
   conclude(end: RunEnd): Conclusion;
 }

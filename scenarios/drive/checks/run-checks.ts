@@ -79,7 +79,7 @@ export class RunChecks {
     if (yield* this.#isStuck()) return;
     for (const observer of this.#observers.values()) {
       if (observer.afterPlan === undefined) continue;
-      yield* observer.afterPlan();
+      yield* observer.afterPlan(end);
       if (observer.conclude(end).type === "violated") return;
     }
   }

@@ -10,6 +10,7 @@ import { assertions } from "./assertions.ts";
 import { crashes } from "./crashes.ts";
 import { exceptions } from "./exceptions.ts";
 import { finalReads } from "./final-reads.ts";
+import { finalWrites } from "./final-writes.ts";
 import { idle } from "./idle.ts";
 import { majority } from "./majority.ts";
 import { restarts } from "./restarts.ts";
@@ -27,7 +28,8 @@ export const leaks: NodeCheck<"holdings"> = {
 
 /**
  * In each phase, the rows act in this order. A restart could cure a follower, so `majority` stands before `restarts`. A
- * busy loop would make the search for leaks slow, so `idle` stands before `leaks`.
+ * busy loop would make the search for leaks slow, so `idle` stands before `leaks`. A write could end such a loop, and
+ * `leaks` lets locks expire, so `final-writes` stands between them.
  */
 export const nodeChecks: readonly NodeCheck[] = [
   crashes,
@@ -38,6 +40,7 @@ export const nodeChecks: readonly NodeCheck[] = [
   finalReads,
   shutdowns,
   idle,
+  finalWrites,
   leaks,
 ];
 

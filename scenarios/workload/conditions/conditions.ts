@@ -66,6 +66,7 @@ export const conditions = {
     args: [condition],
     answerOf: (value) => ({ op: "observe", value }),
   }),
+  rewritesOf: () => [],
   probesOf: (_key, store: ConditionOffer) => ({
     ...{ keys: [], writes: [], rewrites: [] },
     reads: (store.conditions ?? []).map((condition) => ({ method: "afterHealing", args: [condition] })),

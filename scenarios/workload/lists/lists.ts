@@ -5,7 +5,7 @@
 import { listOf, name, objectOf, oneOfTexts, text, trueOrFalse, wholeNumber } from "../../shape.ts";
 import { namedValue, wholeValue } from "../large-values.ts";
 import { itemsText } from "../texts.ts";
-import { type Awaitable, notFalse, type Offer, type StoreWorkload } from "../workload.ts";
+import { type Awaitable, notFalse, type Offer, type StoreWorkload, wayOf } from "../workload.ts";
 import {
   acknowledgedWithout,
   itemsOf,
@@ -80,6 +80,8 @@ export const lists = {
           answerOf: (items: string[]) => ({ op: "readAll", items: items.map(namedValue) }),
         };
   },
+  rewritesOf: ({ op, list: key }) =>
+    op === "append" ? [{ name: op, key, ways: [wayOf((...args) => [{ method: op, args }])] }] : [],
   itemProbeOf: (list, item) => ({
     write: { method: "append", args: [list, item] },
     read: { method: "readAll", args: [list] },

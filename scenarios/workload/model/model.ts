@@ -5,11 +5,13 @@
  * The model is code, which only the file's process has. So a run ends with one call of `checkModel` for each key. Its
  * answer is part of the history, and the check then needs no file.
  */
+
 import { counted } from "../../../core/text.ts";
 import { aFunction, byTag, listOf, name, namedOf, objectOf, text, trueOrFalse, wholeNumber } from "../../shape.ts";
 import { anyJson, jsonOf, shownJson } from "../json.ts";
 import { quoteBytes } from "../texts.ts";
 import type { Anomaly, Awaitable, Call, Calls, Judgement, Offer, StoreWorkload } from "../workload.ts";
+import { wayOf } from "../workload.ts";
 import { type CallFacts, callPlanner } from "./planner.ts";
 import { keepsOrder, type ModelCall, type ModelVerdict, type Rule, searchOrder } from "./search.ts";
 
@@ -148,6 +150,24 @@ export const model = {
     return { keys: [key], reads: probes(false), writes, rewrites: writes };
   },
 
+  /**
+   * A call may fail in some states, such as a withdrawal from an empty account. So an old key must take only one of the
+   * writes. A new key must take all of them in turn, as the key of the probes did before the run.
+   */
+  rewritesOf(request, { modelCalls = [], hasSingleModel }: ModelOffer) {
+    if (request.op !== "invoke" || !request.writes || hasSingleModel) return [];
+    const writes = modelCalls.filter((call) => call.writes);
+    const callOf = (call: string, key: string, input: unknown) =>
+      ({ method: "model", name: call, args: [call, key, input] }) as const;
+    const all = wayOf((key) => writes.map(({ name: call, inputs = [0] }) => callOf(call, key, inputs[0])));
+    const any = writes.flatMap(({ name: call, inputs = [0] }) =>
+      inputs.map((input) => wayOf((key) => [callOf(call, key, input)])),
+    );
+    return [
+      { name: "each call of the model", ways: [all] },
+      { name: "a call of the model on old keys", key: request.key, ways: any },
+    ];
+  },
   finalReadsOf: (history, { modelCalls = [] }: ModelOffer) =>
     [...byKey(history).keys()].flatMap((key) =>
       modelCalls

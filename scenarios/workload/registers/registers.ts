@@ -14,6 +14,7 @@ import {
   unreported,
 } from "./calls.ts";
 import { missingEffectOf } from "./effects.ts";
+import { rewritesOf } from "./rewrites.ts";
 import { finalValuesOf, RegisterWrites } from "./writes.ts";
 
 export interface RegisterFile<Client> {
@@ -119,6 +120,7 @@ export const registers = {
       },
     }));
   },
+  rewritesOf,
   finalWritesOf: finalValuesOf,
   missingEffectOf,
 } as const satisfies Workload<RegisterRequest, RegisterAnswer, keyof typeof registerFunctions>;

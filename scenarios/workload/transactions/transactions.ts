@@ -8,7 +8,15 @@ import { byTag, describeValue, either, listOf, name, objectOf, oneOfTexts, text,
 import { namedValue, sizeOfValue, wholeValue } from "../large-values.ts";
 import { itemsOf } from "../lists/calls.ts";
 import { quoteBytes } from "../texts.ts";
-import { type Awaitable, type FinalWrites, notFalse, type Offer, type StoreWorkload, type Wait } from "../workload.ts";
+import {
+  type Awaitable,
+  type FinalWrites,
+  notFalse,
+  type Offer,
+  type StoreWorkload,
+  type Wait,
+  wayOf,
+} from "../workload.ts";
 import {
   listText,
   stepText,
@@ -38,6 +46,10 @@ export interface TransactionFile<Client> {
 }
 
 export const transactionFunctions = { transact: { checked: readsOf, argumentsOf: withPauses } };
+
+const soleAppend = wayOf((key, item) => [
+  { method: "transact", args: [[{ op: "append", key, item }]], refusal: "aborted" },
+]);
 
 const keysPerFinalRead = 16;
 const pause = { waitMs: wholeNumber({ min: 1, max: 60_000 }) };
@@ -107,6 +119,8 @@ export const transactions = {
       return { op: "transact", results, ...(levels[level].order === "session" && { session }) };
     },
   }),
+  // A transaction that was cut off may also have locked the keys that it has only read.
+  rewritesOf: ({ steps }) => steps.map(({ key }) => ({ name: "transact", key, ways: [soleAppend] })),
   itemProbeOf: (key, item) => ({
     write: { method: "transact", args: [[{ op: "append", key, item }]], refusal: "aborted" },
     read: { method: "transact", args: [[{ op: "read", key }]], refusal: "aborted" },

@@ -33,6 +33,7 @@ export const subjects: { readonly [check: string]: Subjects | typeof ofEtcd } = 
   majority: { flaw: "read-only", audits: ["majority"] },
   restarts: { flaw: "not-ready", audits: ["restarts"] },
   "final-reads": { flaw: "write-only" },
+  "final-writes": { flaw: "keeps-locks" },
   shutdowns: { flaw: "crashes-at-stop", faults: shutdown },
   idle: { flaw: "loops", audits: ["idle"], untestedIn: { drill: /a drill cannot count/ } },
   leaks: { flaw: "leaks", untestedIn: { native: /native program/, drill: /a drill cannot look/ } },

@@ -282,7 +282,7 @@ test.each([
   [[], "no leader", true],
 ])("with the further audits %j and the write error %s, the run restarts nodes: %s", (further, error, restarts) => {
   const { world, clock, made } = clusterOf({ writeAt: () => ready(error) });
-  const offers = { ...world, ...lacksInRealTime, logs: {} };
+  const offers = { ...world, ...lacksInRealTime, writer: { lack: "it is no store" }, logs: {} };
   const checks = new RunChecks(world, { offers, audits: ["majority", "restarts", ...further], exceptions: [] });
   launch(checks.afterFinalReads());
   clock.run();

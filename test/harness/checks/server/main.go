@@ -34,6 +34,7 @@ var (
 	mutex           sync.Mutex
 	log             *os.File
 	values          = map[string]string{}
+	locked          string
 	absent          *int
 )
 
@@ -57,6 +58,9 @@ func main() {
 	for _, line := range strings.Split(string(must(os.ReadFile(log.Name()))), "\n") {
 		if key, value, _ := strings.Cut(line, " "); key == "members" || flaw != "forgets" {
 			values[key] = value
+			if locked == "" && strings.HasPrefix(key, "k") {
+				locked = key
+			}
 			starts += strings.Count(key, "members")
 		}
 	}
@@ -132,6 +136,8 @@ func answer(request call) (any, error) {
 		return flaw != "never-helps" && !has("stops-helping"), nil
 	case strings.HasSuffix(flaw, "helps") || flaw == "stops-helping":
 		return nil, errors.New("not the leader")
+	case request.Value != nil && request.Key == locked && lasts("keeps-locks"):
+		return nil, errors.New("refused")
 	case request.Value != nil && (lasts("read-only") || !hasQuorum()), request.Value == nil && lasts("write-only"):
 		return nil, errors.New("refused")
 	}

@@ -1,0 +1,81 @@
+/*
+ * The check `final-writes`. `progress` needs only one write, mostly of a new key, so it misses a lock that a crash has left
+ * on an old key. This check repeats the kinds of writes of a run on its keys. It makes one call at a time, so no conflict
+ * explains an error. The history is complete by then, so these writes hide no loss.
+ */
+import type { Violation } from "../../check/verdict.ts";
+import { identityOf } from "../../log/identity.ts";
+import { shortened } from "../logs/crash-log.ts";
+import { sleep, type Work } from "../work.ts";
+import { askAgainMs, type FinalWrite, type WriteError } from "./audited.ts";
+import { type Conclusion, conclusionOf, notTested } from "./conclusion.ts";
+import type { CheckedRun, Means, NodeCheck, Observer, RunEnd } from "./row.ts";
+
+/** It ends with the first write that stays refused, because each one costs the whole time limit. */
+export const finalWrites: NodeCheck<"writer"> = {
+  name: "final-writes",
+  meaning: "After all faults have ended, each kind of write works again, also on the keys that the run has used.",
+  needs: ["writer"],
+  legalIf: "the server may refuse that call for ever",
+  begin: (world) => new FinalWrites(world),
+};
+
+/** The lock of a client that has gone may outlast the recovery time by this much. */
+const lockExpiryMs = 60_000;
+const pauseMsMax = 2_000;
+const lack = "the run had no write beside a fault, or did not end with a cluster whose nodes all serve";
+
+type World = CheckedRun & Pick<Means, "writer">;
+
+class FinalWrites implements Observer {
+  readonly #world: World;
+  #conclusion = notTested(lack);
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  conclude(): Conclusion {
+    return this.#conclusion;
+  }
+
+  *afterPlan({ history }: RunEnd): Work {
+    const { writer, boundMs, nowMs } = this.#world;
+    const [writes, limitMs] = [writer.writesAfter(history), boundMs + lockExpiryMs];
+    for (const [position, write] of writes.entries()) {
+      const [error] = yield* this.#lastErrorsOf(write, limitMs);
+      if (!this.#canJudge()) return;
+      if (error === undefined) continue;
+      const violation = { ...violationOf(write, error, limitMs), atMs: nowMs() };
+      this.#conclusion = { type: "violated", judged: position + 1, violations: [violation] };
+      return;
+    }
+    const evidence = `these writes worked after the faults: ${[...new Set(writes.map(({ name }) => name))].join(", ")}`;
+    this.#conclusion = conclusionOf({ violations: [], judged: writes.length, evidence, lack });
+  }
+
+  #canJudge(): boolean {
+    return this.#world.writer.isWhole() && this.#world.isInterrupted?.() !== true;
+  }
+
+  *#lastErrorsOf(write: FinalWrite, limitMs: number): Work<readonly WriteError[]> {
+    const { nowMs, later } = this.#world;
+    for (const sinceMs = nowMs(); ; yield* sleep(later, Math.min(pauseMsMax, askAgainMs + nowMs() - sinceMs))) {
+      const isLast = nowMs() >= sinceMs + limitMs;
+      const errors = yield* write.attempt();
+      if (errors.length === 0 || isLast || !this.#canJudge()) return errors;
+    }
+  }
+}
+
+function violationOf({ key, calls }: FinalWrite, { name, node, message }: WriteError, limitMs: number): Violation {
+  const call = `${name} of ${key === undefined ? "a new key" : `"${key}"`}`;
+  return {
+    rule: "write-refused",
+    text: `after the faults, ${call} failed at each node for ${limitMs} ms, although no other call ran; the error at ${node}: ${shortened(message)}`,
+    calls,
+    watches: [],
+    identity: identityOf(message.replace(/[\w-]+/g, (word) => (word === key ? "KEY" : word))),
+    isLate: true,
+  };
+}
