@@ -31,6 +31,8 @@ export interface RunResult<Kind = Plan> {
   readonly verdict: VerdictWord;
   /** All that the run did not test. Absent in old files. */
   readonly untested?: readonly Untested[];
+  /** The number of errors that were no violations, by their excuse. */
+  readonly excused?: { readonly [what: string]: number };
   /** Hash of all events of a simulated run: 16 hex digits, or 8 in a small scope. */
   readonly digest?: string;
   /** For the plan file. See `RecordedRun`. */

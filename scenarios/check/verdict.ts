@@ -87,6 +87,8 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "argument
   readonly followsDiskError?: true;
   /** For a crash: a panic, a runtime error or a signal such as SIGSEGV has caused it, and not a wrong command. */
   readonly showsBug?: true;
+  /** For a crash: the node has chosen to exit, which its store file can allow. */
+  readonly hasGivenUp?: true;
   /** For a crash: only a child process has ended, and its member has gone on. */
   readonly isOfChild?: true;
   /** The last writes of the same key whose outcome is unknown. No result of theirs would explain the evidence. */

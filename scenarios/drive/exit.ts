@@ -1,7 +1,9 @@
 /*
  * What a world knows about the end of one process. WebAssembly, native guests and drills all use these names.
  */
+
 import { unreachable } from "../../core/index.ts";
+import type { Calls } from "./excuses/evidence.ts";
 
 /** The origin of a signal. "kernel" stands for a wrong instruction or address, and for a timer. */
 export type SignalSender = "kernel" | "itself" | "otherProcess" | "faultline";
@@ -51,6 +53,8 @@ export interface Exit {
   readonly lastCalls?: readonly string[] | undefined;
   /** How long before the end it has written each of its last lines. Only the simulator knows that. */
   readonly logAgesMs?: readonly number[] | undefined;
+  /** What its calls had met. Only the simulator knows that. */
+  readonly calls?: Calls | undefined;
 }
 
 /** The signals that a shell reports as 128 plus their number, and that no usual program has as its own exit code. */

@@ -4,6 +4,7 @@
  */
 
 import { type Fault, isRepair, repairOf } from "../../plan/faults.ts";
+import { diskErrors } from "../excuses/evidence.ts";
 import type { Outcome } from "../fault-effect.ts";
 import type { AuditedServer } from "./audited.ts";
 import type { AuditWorld } from "./row.ts";
@@ -39,7 +40,6 @@ export function calmNodesOf(outcomes: readonly Outcome[], world: AuditWorld): re
   return running.sort((a, b) => b.length - a.length)[0] ?? [];
 }
 
-const diskErrors: readonly Fault["fault"][] = ["failSync", "failFile", "fillDisk"];
 const endsOfPause: readonly Fault["fault"][] = ["resume", "healAll", "kill", "killAll"];
 
 function pausedAfter({ fault: { fault }, result: { members } }: Outcome, paused: readonly string[]): readonly string[] {

@@ -1,7 +1,9 @@
 /*
  * The open files and sockets of one process.
  */
+
 import type { FileHandle, TreeNode } from "../../../scenarios/disk/file-tree.ts";
+import { CallMarks } from "./call-marks.ts";
 import type { Channel, Listener } from "./net/socket.ts";
 
 export interface OpenFile {
@@ -39,6 +41,7 @@ export const rootDescriptor = 3;
 export class Descriptors {
   /** The sum of all reads. */
   readBytes = 0;
+  readonly marks = new CallMarks();
   readonly #open = new Map<number, Descriptor>();
   /** Numbers are not used again, so a late call cannot reach another file. */
   #next = 0;

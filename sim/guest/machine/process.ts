@@ -1,8 +1,10 @@
 /*
  * What a world needs of a program that runs on a machine, whatever kind of guest it is.
  */
+
 import type { Random } from "../../../core/index.ts";
 import type { Assertion } from "../../../scenarios/drive/assertions.ts";
+import type { Calls } from "../../../scenarios/drive/excuses/evidence.ts";
 import type { Exit } from "../../../scenarios/drive/exit.ts";
 import type { Descriptor } from "./descriptors.ts";
 import type { Machine } from "./machine.ts";
@@ -71,6 +73,8 @@ export interface GuestProcess {
    * @param onSample gets a stack, with the innermost function first, and an estimate of its bytes
    */
   readonly sampleHeap?: ((onSample: (functions: readonly string[], bytes: number) => void) => void) | undefined;
+  /** What the calls of the thread that writes a line of that process have met. */
+  callsOf?(processId: number | undefined): Calls | undefined;
   pause(): void;
   /** Also lets a process that is not paused look at its clock again. */
   resume(): void;

@@ -25,6 +25,12 @@ export function bsdCalls({ descriptors, machine, memory, beforeEffect }: Guest):
     };
   const store = (at: number, { family }: GuestSocket, { ip, port }: Address): number =>
     memory.set32(at, family) || memory.set32(at + 4, ip) || memory.set32(at + 8, port);
+  /** Keeps the evidence of a failed connect, and returns its error number. */
+  const marked = (error: number): number => {
+    descriptors.marks.usesSockets = true;
+    if (error !== 0 && error !== errno.EINPROGRESS) descriptors.marks.atMs.failure = machine.timeline.nowMs;
+    return error;
+  };
   return {
     socket: (family: number, isDatagram: number) =>
       descriptors.add(isDatagram ? new DatagramSocket(machine, family) : new StreamSocket(machine, family)),
@@ -34,7 +40,7 @@ export function bsdCalls({ descriptors, machine, memory, beforeEffect }: Guest):
       }
     },
     bind: on(GuestSocket, (socket, ip, port) => -socket.bind(addressOf(ip, port))),
-    connect: on(GuestSocket, (socket, ip, port) => -socket.connect(addressOf(ip, port))),
+    connect: on(GuestSocket, (socket, ip, port) => -marked(socket.connect(addressOf(ip, port)))),
     listen: on(StreamSocket, (socket) => -socket.listen()),
     accept: on(StreamSocket, (socket) => {
       const accepted = socket.accept();
@@ -61,7 +67,7 @@ export function bsdCalls({ descriptors, machine, memory, beforeEffect }: Guest):
     }),
     get_option: on(GuestSocket, (socket, level, option) => {
       const name = `${level}/${option}`;
-      return name === options.error ? socket.takeError() : Math.max(0, socket.getOption(name));
+      return name === options.error ? marked(socket.takeError()) : Math.max(0, socket.getOption(name));
     }),
     unix_number: (at: number, length: number) => machine.network.localNames.numberOf(memory.text(at, length)),
     unix_name: (number: number, at: number, size: number) =>

@@ -116,7 +116,20 @@ export class FileCalls {
   #read(open: Descriptor, target: Uint8Array): number {
     const count = this.#readFrom(open, target);
     this.#guest.descriptors.readBytes += Math.max(0, count);
-    return count;
+    const { descriptors, machine } = this.#guest;
+    const { atMs } = descriptors.marks;
+    if (open.type === "file" && count === 0) atMs.fileEnd = machine.timeline.nowMs;
+    if (open.type === "socket" && count >= 0) atMs[count > 0 ? "answer" : "socketEnd"] = machine.timeline.nowMs;
+    return this.#marked(open, count);
+  }
+
+  /** Keeps the evidence of a broken connection, and returns the result of the transfer. */
+  #marked(open: Descriptor, result: number): number {
+    const { descriptors, machine } = this.#guest;
+    if (open.type !== "socket") return result;
+    descriptors.marks.usesSockets = true;
+    if (result < 0 && result !== -errno.EAGAIN) descriptors.marks.atMs.failure = machine.timeline.nowMs;
+    return result;
   }
 
   #readFrom(open: Descriptor, target: Uint8Array): number {
@@ -133,7 +146,7 @@ export class FileCalls {
     const { memory, machine } = this.#guest;
     if (open.type === "socket") this.#guest.beforeEffect();
     if (open.type === "listener") return errno.EINVAL;
-    if (open.type !== "file") return memory.setCount(countAt, open.write(view));
+    if (open.type !== "file") return memory.setCount(countAt, this.#marked(open, open.write(view)));
     const { node, handle } = open;
     if (node.type !== "file" || !open.isWritable) return errno.EBADF;
     if (open.position < 0) return errno.EINVAL;

@@ -47,6 +47,8 @@ export interface ExecutionOptions {
   readonly spinsSlowly: boolean;
   /** Runs before the call. Its path and its result are filled in later. */
   onCall(call: MadeCall): void;
+  /** Runs when that call has its result. */
+  onResult?(call: MadeCall, result: number): void;
   /** Runs before a fault starts its handler or ends the process. */
   onFault(fault: Fault): void;
   /** Runs when the thread has been in one loop without a call for about a virtual second. */
@@ -197,6 +199,7 @@ export class Execution {
     assert(this.#made !== undefined, "a result belongs to a call");
     if (result < 0) caller.kernel.refusals.noteFailure(this.#made.number, result, caller);
     Object.assign(this.#made, { result, path: caller.lastPath });
+    this.#options.onResult?.(this.#made, result);
     this.#restFor(this.#patience?.afterCall(this.#made, result, supervisor().readings >= clockReadingsMax));
   }
 
