@@ -35,6 +35,11 @@ export class FileContent {
     return this.#cached.blocks;
   }
 
+  /** The size of the pages that were written. */
+  get storedBytes(): number {
+    return this.#cached.storedBytes;
+  }
+
   /** The number of syncs that have failed and dropped pages. */
   get failures(): number {
     return this.#writeBack.failures;

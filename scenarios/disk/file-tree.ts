@@ -108,6 +108,9 @@ export interface SyncScope {
   readonly range?: Range | undefined;
 }
 
+const nodeBytes = 4_096;
+const heldBytesOf = (node: TreeNode): number => nodeBytes + (node.type === "file" ? node.content.storedBytes : 0);
+
 export class FileTree {
   readonly root: DirectoryNode;
   readonly #options: TreeOptions;
@@ -124,6 +127,8 @@ export class FileTree {
   readonly #space: SpaceRules;
   /** Infinite unless the disk was filled. */
   freeBytes = Number.POSITIVE_INFINITY;
+  /** About the memory that its nodes take. Holes and reserved blocks take none. */
+  heldBytes = 0;
 
   constructor(options: TreeOptions) {
     this.#options = options;
@@ -174,6 +179,7 @@ export class FileTree {
       if (this.#space.directoryBytes > this.freeBytes) return "ENOSPC";
       this.freeBytes -= this.#space.directoryBytes;
     }
+    if (node.links === 0) this.heldBytes += nodeBytes;
     this.#changeNames({ names: [{ ...place, node }] });
     return undefined;
   }
@@ -276,6 +282,7 @@ export class FileTree {
   #freeIfUnused(node: TreeNode): void {
     if (node.links > 0 || (node.type === "file" && node.handles > 0)) return;
     this.freeBytes += this.spaceOf(node);
+    this.heldBytes -= heldBytesOf(node);
     if (node.type === "file") this.#options.onUnused?.(node);
   }
 
@@ -341,8 +348,9 @@ export class FileTree {
 
   /** Takes or frees the space for a change of the content. */
   #change(file: FileNode, change: () => void): void {
-    const [{ size }, takenBytes] = [file.content, this.spaceOf(file)];
+    const [{ size, storedBytes }, takenBytes] = [file.content, this.spaceOf(file)];
     change();
+    this.heldBytes += file.content.storedBytes - storedBytes;
     this.freeBytes = Math.max(0, this.freeBytes + takenBytes - this.spaceOf(file));
     if (size !== file.content.size) this.#journaled.set(file, ++this.#journal.now);
     this.#touch(file);
@@ -448,6 +456,7 @@ export class FileTree {
       if (loss.lostBytes > 0 || loss.losesLayout) files.set(pathOf(node), loss);
     }
     this.#journal.committed = this.#journal.now;
+    this.heldBytes = [...found].reduce((sum, node) => sum + heldBytesOf(node), 0);
     if (!this.#isOrdered) this.freeBytes = Math.max(0, capacityBytes - this.#spaceOfAll(found));
     return { kind, files, undone, lostNames: [...new Set(undone.flatMap(({ paths }) => paths))] };
   }

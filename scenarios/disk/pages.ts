@@ -45,6 +45,11 @@ export class Pages {
     return this.#size;
   }
 
+  /** Without holes and reserved pages. */
+  get storedBytes(): number {
+    return this.#pages.size * pageBytes;
+  }
+
   /** Returns the number of bytes read, which is smaller at the end. */
   readInto(target: Uint8Array, offset: number): number {
     const length = Math.max(0, Math.min(target.length, this.#size - offset));

@@ -2,6 +2,7 @@
  * The settings of a folder. A name that begins with a capital letter is a variable of its commands and services.
  */
 
+import { budgetRanges, type StatedBudgets } from "../budget/limits.ts";
 import { pointFaultKinds } from "../plan/folder-plan.ts";
 import { didYouMean } from "../similar-names.ts";
 
@@ -14,9 +15,10 @@ export interface FolderSettings {
   readonly commandMs: number;
   /** The time that the services get for a start. */
   readonly startMs: number;
+  readonly budgets?: StatedBudgets;
 }
 
-const ownNames = ["except", "commandMs", "startMs"];
+const ownNames = ["except", "commandMs", "startMs", ...Object.keys(budgetRanges)];
 const limitMsMax = 86_400_000;
 
 /** @param services their names */
@@ -24,7 +26,8 @@ export function readSettings(
   given: { readonly [name: string]: string },
   services: readonly string[],
 ): FolderSettings | { readonly problem: string } {
-  const { except: list, commandMs = "600000", startMs = "5000", ...variables } = given;
+  const { except: list, commandMs = "600000", startMs = "5000", ...others } = given;
+  const variables = Object.fromEntries(Object.entries(others).filter(([name]) => !ownNames.includes(name)));
   const unknown = Object.keys(variables).find((name) => !/^[A-Z_]\w*$/.test(name));
   if (unknown !== undefined) {
     const remedy = `use ${ownNames.join(", ")}, or a variable in capital letters`;
@@ -34,10 +37,21 @@ export function readSettings(
     if (!/^[1-9]\d*$/.test(text) || Number(text) > limitMsMax)
       return { problem: `${name}=${text} is no time; give milliseconds from 1 to ${limitMsMax}` };
   }
+  const budgets: Record<string, number> = {};
+  for (const [name, { min, max }] of Object.entries(budgetRanges)) {
+    const text = given[name];
+    if (text === undefined) continue;
+    if (!/^\d+$/.test(text) || Number(text) < min || Number(text) > max)
+      return { problem: `${name}=${text} is no budget; give an integer from ${min} to ${max}` };
+    budgets[name] = Number(text);
+  }
+  // The hash of a folder without budgets must stay the same.
+  const stated = Object.keys(budgets).length > 0 && { budgets };
   const except = list ? list.split("+") : [];
   const choices = [...pointFaultKinds, "recovery", ...services];
   const wrong = except.find((name) => !choices.includes(name));
-  if (wrong === undefined) return { variables, except, commandMs: Number(commandMs), startMs: Number(startMs) };
+  if (wrong === undefined)
+    return { variables, except, ...stated, commandMs: Number(commandMs), startMs: Number(startMs) };
   const remedy = didYouMean(wrong, choices, `join some of ${choices.join(", ")} with +`);
   return { problem: `except: "${wrong}" is no fault and no service; ${remedy}` };
 }

@@ -2,6 +2,8 @@
  * Reads what a store file excludes and which limits it states. Only this file knows the switches of released versions:
  * all other code sees `except` and `limits`. A check needs no switch, because `except` takes each name of the table.
  */
+import { budgetsCheck } from "../budget/excess.ts";
+import { budgetRanges } from "../budget/limits.ts";
 import { checkTable } from "../drive/checks/table.ts";
 import type { Untested } from "../findings/untested.ts";
 import { promisedFaults } from "../plan/fault-fields.ts";
@@ -36,6 +38,10 @@ const exceptShape: Shape = (value, place) => {
     };
   }
   for (const [name, reason] of Object.entries(value)) {
+    if (name === budgetsCheck) {
+      const remedy = `raise one of ${Object.keys(budgetRanges).join(", ")} in limits`;
+      return { place: `${place}.${name}`, problem: "cannot be excluded, because a run could then be endless", remedy };
+    }
     if (!checkNames.includes(name) && !faultNamesOfStores.includes(name)) {
       const choices = `use one of the checks ${checkNames.join(", ")}, or one of the faults ${faultNamesOfStores.join(", ")}`;
       const remedy = didYouMean(name, [...checkNames, ...faultNamesOfStores], choices);
@@ -65,7 +71,8 @@ const valueBytesMax: Shape = (value, place) => {
     }
   );
 };
-const limitsShape = objectOf({}, { ...times, ...growths, valueBytesMax });
+const budgets = Object.fromEntries(Object.entries(budgetRanges).map(([name, range]) => [name, wholeNumber(range)]));
+const limitsShape = objectOf({}, { ...times, ...growths, ...budgets, valueBytesMax });
 
 /** The fields of a store file that `contractOf` reads. */
 export const contractFields: Fields = {

@@ -3,6 +3,7 @@
  * (entry/manual/store-files.md).
  */
 
+import type { StatedBudgets } from "../budget/limits.ts";
 import type { DamageKind, PromisedFault } from "../plan/fault-fields.ts";
 import type { WorkloadFile, WorkloadPromise } from "../workload/index.ts";
 import type { Awaitable } from "../workload/workload.ts";
@@ -36,7 +37,7 @@ type Operation<Port extends string, Client> = {
 }["run"];
 
 /** What a correct store may need. The simulator measures `startMs` and `callMs` if their defaults are too short. */
-export interface StoreLimits {
+export interface StoreLimits extends StatedBudgets {
   /** Time limit for a new cluster to become ready on an idle machine; default: 8,000. A restart gets it on top of 20 s. */
   readonly startMs?: number | undefined;
   /** How long a call may take without faults. Default: 2,000. */

@@ -8,6 +8,7 @@ import { runTrial, type TriedRun, type WarnedTrial } from "../../reports/campaig
 import { ownBuildFiles } from "../../reports/cli/bundles.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { amountText, durationText } from "../../reports/html.ts";
+import { hasExceededBudget } from "../../scenarios/budget/excess.ts";
 import { runCompleteCheck } from "../../scenarios/check/verdict.ts";
 import type { Baseline, Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
@@ -89,7 +90,8 @@ async function tryWithLimits(
     const result = await means.pool.runOnGuests(plan, { isExplained: true });
     last = result && { ...result, plan };
     if (last === undefined || trial.measuredIn(last) !== undefined) return undefined;
-    const incomplete = last.checks.find(({ name }) => name === runCompleteCheck);
+    const hasExceeded = hasExceededBudget(last);
+    const incomplete = last.checks.find(({ name }) => name === runCompleteCheck && !hasExceeded);
     const found = incomplete === undefined || hasCrashed(last) ? trial.judge(last) : { problem: incomplete.detail };
     return { ...means.world.finished(last), run: last, found };
   };

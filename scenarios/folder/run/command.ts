@@ -7,7 +7,7 @@ import { sleep, type Work, waitFor } from "../../drive/work.ts";
 import { plainLineOf } from "../../log/lines.ts";
 import type { FolderWorld, RunningCommand } from "./port.ts";
 
-/** A command that prints more is ended. Each write counts as at least one line. */
+/** In a world without budgets, a command that prints more is ended. Each write counts as at least one line. */
 export const outputMax = { characters: 16_000_000, lines: 200_000 };
 const keptCharacters = 100_000;
 
@@ -36,6 +36,7 @@ export function* runCommand(name: string, limitMs: number, world: FolderWorld): 
       onOutput(text) {
         output.text =
           (output.text.length > 2 * keptCharacters ? output.text.slice(-keptCharacters) : output.text) + text;
+        if (!world.lacksBudgets) return;
         output.characters += text.length;
         output.lines += Math.max(1, text.split("\n").length - 1);
         if (output.characters > outputMax.characters || output.lines > outputMax.lines) done({ type: "floods" });

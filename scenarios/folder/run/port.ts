@@ -29,6 +29,8 @@ export interface FolderWorld {
   readonly nowMs: () => number;
   readonly later: Later;
   readonly launch: (work: Work<unknown>) => void;
+  /** Such a world relies on the limit for the output of each command. */
+  readonly lacksBudgets?: boolean;
   /** Starts that command of the folder on the machine "test", which is up. */
   start(name: string, observer: CommandObserver): RunningCommand;
   /** A service has written `antithesis_setup`, so further plans should wait for that. */

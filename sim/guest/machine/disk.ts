@@ -3,6 +3,7 @@
  */
 
 import type { Random } from "../../../core/index.ts";
+import type { Meter } from "../../../scenarios/budget/meter.ts";
 import type { Allocation } from "../../../scenarios/disk/allocation.ts";
 import {
   type CallFaults,
@@ -119,6 +120,7 @@ export class Disk {
   onChange: ((change: ComingChange) => AfterChange) | undefined;
   readonly #options: DiskOptions;
   readonly #syncRandom: Random;
+  #meter: Meter | undefined;
   #inodes = 0;
   /** Counts the ends of processes. */
   #generation = 0;
@@ -150,6 +152,14 @@ export class Disk {
   restore(image: TreeImage): void {
     restoreImage(this.tree, image);
     for (const { inode } of image) this.#inodes = Math.max(this.#inodes, inode);
+  }
+
+  /** Lets its growth from now on count against a budget. It replaces an earlier disk with that name. */
+  countIn(meter: Meter | undefined, name: string): void {
+    if (meter === this.#meter) return;
+    const { heldBytes } = this.tree;
+    this.#meter = meter;
+    meter?.volumes.set(name, () => this.tree.heldBytes - heldBytes);
   }
 
   attach(): void {
@@ -213,6 +223,7 @@ export class Disk {
     const { timeline, faults, name } = this.#options;
     timeline.note(`store ${name} ${pathOf(file)} at ${offset}`, bytes);
     faults.noteChange(name);
+    this.#meter?.noteFile(pathOf(file));
     this.tree.store(file, offset, bytes);
   }
 
@@ -259,6 +270,7 @@ export class Disk {
     const { timeline, faults, name, syncMs } = this.#options;
     const generation = this.#generation;
     const afterChange = this.onChange?.(change);
+    if (call === "write" || call === "create") this.#meter?.noteFile(path);
     // If the new name of a rename does not show the kind of the file, the old name may.
     const kind = fileKindOf(path);
     const file = kind === "other" && change.from !== undefined ? fileKindOf(change.from) : kind;
@@ -295,6 +307,7 @@ export class Disk {
     const afterChange = this.onChange?.(change);
     const { timeline, faults, name } = this.#options;
     timeline.note(`${call} ${name} ${path}`);
+    if (call === "write" || call === "create") this.#meter?.noteFile(path);
     const error = faults.passAtOnce({ member: name, call, file: fileKindOf(path) }, { change: apply });
     afterChange?.(error);
     return this.#resultOf(error);

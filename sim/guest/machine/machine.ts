@@ -1,6 +1,7 @@
 /*
  * A simulated machine. Its parts outlive its processes, and all kinds of guests share them.
  */
+import type { Meter } from "../../../scenarios/budget/meter.ts";
 import type { MachineVersion } from "../../../scenarios/plan/machine-version.ts";
 import type { Clock } from "./clock.ts";
 import type { Disk } from "./disk.ts";
@@ -17,4 +18,6 @@ export interface Machine {
   readonly clock: Clock;
   readonly disk: Disk;
   readonly stalls: Stalls;
+  /** Absent: it has no budgets. Its guests end as soon as a budget is exceeded. */
+  readonly meter?: Meter | undefined;
 }

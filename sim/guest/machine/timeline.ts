@@ -17,6 +17,10 @@ export class Timeline {
   events = 0;
   /** Receives each effect that enters the digest. The bytes change afterwards. */
   onNote: ((effect: string, bytes?: Uint8Array, route?: Route) => void) | undefined;
+  /** Receives the size of each message between two machines. */
+  onMessage: ((route: Route, sizeBytes: number) => void) | undefined;
+  /** The size of all that was sent, written or printed. */
+  notedBytes = 0;
   /** The processes of users' programs that have started. */
   processes = 0;
 
@@ -59,7 +63,10 @@ export class Timeline {
   note(effect: string, bytes?: Uint8Array, route?: Route): void {
     this.onNote?.(effect, bytes, route);
     this.#hash.update(`${this.nowNs} ${effect}\n`);
-    if (bytes !== undefined) this.#hash.update(bytes);
+    if (bytes === undefined) return;
+    this.#hash.update(bytes);
+    this.notedBytes += bytes.length;
+    if (route !== undefined) this.onMessage?.(route, bytes.length);
   }
 
   /** 16 hex digits. */

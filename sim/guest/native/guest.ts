@@ -23,6 +23,7 @@ import { ended, Obstacle } from "./linux/errors.ts";
 import { supervisor } from "./linux/supervisor.ts";
 import { ProcessLogs } from "./logs.ts";
 import { placeTextOf } from "./stack/stack.ts";
+import { NativeUsage } from "./usage.ts";
 
 /** What each start of a node gets. */
 export interface Start extends Launch {
@@ -69,6 +70,7 @@ export class NativeGuest implements GuestProcess {
   readonly #executions = new WeakMap<Thread, Execution>();
   readonly #logs: ProcessLogs;
   readonly #notes: ExitNotes;
+  readonly #usage: NativeUsage | undefined;
   readonly #unpin = supervisor().pin();
   /** Those that still run. */
   readonly #commands = new Set<Process>();
@@ -100,6 +102,8 @@ export class NativeGuest implements GuestProcess {
       },
     });
     mountSystemFiles(this.kernel);
+    this.#usage = machine.meter && new NativeUsage(machine.meter, this.kernel);
+    this.kernel.files.memory.disk.countIn(machine.meter, "memory");
     machine.disk.attach();
     if (options.onStep !== undefined) machine.disk.onChange = this.#beforeDiskChange;
     this.kernel.files.memory.disk.onChange = options.onStep && this.#beforeMemoryChange;
@@ -174,9 +178,17 @@ export class NativeGuest implements GuestProcess {
   readonly #step = (thread: Thread, process: Process): void => {
     const execution = this.#executions.get(thread) ?? this.#executionOf(thread, process);
     this.isRunning = true;
+    this.#usage?.beforeStep();
     this.#guarded(() => execution.step(), process);
     this.isRunning = false;
+    this.#usage?.afterStep(process);
+    this.#endAtExcess();
   };
+
+  /** The rest of its slice of time could take gigabytes. */
+  #endAtExcess(): void {
+    if (this.kernel.machine.meter?.budgets.isExceeded) this.kill(true);
+  }
 
   #executionOf(thread: Thread, process: Process): Execution {
     const { onCall, computeMsMax = 10_000, spinsSlowly = false } = this.#options;
@@ -186,6 +198,7 @@ export class NativeGuest implements GuestProcess {
       spinsSlowly,
       onCall: (call) => {
         this.#notes.noteCall(process, call);
+        this.#usage?.noteCall(call);
         onCall?.(call);
       },
       onFault: (fault) => this.#notes.noteFault(process, thread, fault),
@@ -196,6 +209,10 @@ export class NativeGuest implements GuestProcess {
         );
       },
     });
+    thread.tracee.onTick = () => {
+      this.#usage?.whileComputing(process);
+      this.#endAtExcess();
+    };
     this.#executions.set(thread, execution);
     return execution;
   }

@@ -26,7 +26,7 @@ interface Writer {
   hasPrintedHead?: boolean;
 }
 
-type Reader = Pick<Launch, "onLine" | "onAssertion" | "onSdkLine" | "isLogFile">;
+type Reader = Pick<Launch, "machine" | "onLine" | "onAssertion" | "onSdkLine" | "isLogFile">;
 
 const standardError = 2;
 const sdkPath = `${sdkDirectory}/${sdkFileName}`;
@@ -56,7 +56,9 @@ export class ProcessLogs {
         if (line.startsWith("#") && !writer.hasPrintedHead) this.#log(process, line);
     } else if (file instanceof Output || descriptor === standardError || this.#isLogFile(process, file)) {
       const isPiped = !(file instanceof Output || file instanceof NamedFile);
-      for (const line of log.add(descriptor, bytes)) this.#log(process, line, isPiped);
+      const added = log.add(descriptor, bytes);
+      for (const line of this.#reader.machine.meter?.noteOutput(bytes.length, added) ?? added)
+        this.#log(process, line, isPiped);
     }
   }
 

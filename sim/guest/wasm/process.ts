@@ -23,6 +23,7 @@ import type { Image, Instance, Layout } from "./instance.ts";
 import { type Invocation, invocationCalls } from "./invocation.ts";
 import { mappingsOf } from "./mappings.ts";
 import type { Memory } from "./memory.ts";
+import { eventsOf, metered } from "./metered-calls.ts";
 import { SocketCalls } from "./socket-calls.ts";
 import { countedSite, SpinWatch } from "./spin-watch.ts";
 import type { HostCalls, Imports } from "./wasm.ts";
@@ -98,7 +99,7 @@ export class WasmProcess implements GuestProcess {
   constructor(options: ProcessOptions) {
     const { machine, image, instance, heapVariables } = options;
     this.#options = options;
-    this.#spin = options.onSpin && new SpinWatch();
+    this.#spin = (options.onSpin ?? machine.meter) && new SpinWatch();
     this.#memory = instance.memory;
     this.#layout = image;
     this.heap = heapVariables && new Heap(instance.memory, heapVariables, () => this.#wakeAt(machine.timeline.nowNs));
@@ -172,6 +173,7 @@ export class WasmProcess implements GuestProcess {
   }
 
   stacks(): readonly string[] {
+    if (this.#state === "ended") return [];
     const { timeline } = this.#options.machine;
     const { nowNs } = timeline;
     const pieces: Buffer[] = [];
@@ -239,6 +241,14 @@ export class WasmProcess implements GuestProcess {
     if (this.#state === "ended") throw ended;
   }
 
+  /** False while the host asks for stacks. After an excess it ends the process, whose slice could take gigabytes. */
+  readonly #mayCount = (): boolean => {
+    if (this.#stackText !== undefined) return false;
+    if (this.#options.machine.meter?.budgets.isExceeded !== true) return true;
+    this.kill(true);
+    throw ended;
+  };
+
   #openStreams(): void {
     const { machine, input = "", onOutput } = this.#options;
     let unread = Buffer.from(input);
@@ -263,7 +273,9 @@ export class WasmProcess implements GuestProcess {
   }
 
   #log(fd: number, bytes: Uint8Array): void {
-    for (const line of this.#lines.add(fd, bytes)) this.#options.onLine(line);
+    const lines = this.#lines.add(fd, bytes);
+    for (const line of this.#options.machine.meter?.noteOutput(bytes.length, lines) ?? lines)
+      this.#options.onLine(line);
     this.#unwindIfEnded();
   }
 
@@ -286,9 +298,14 @@ export class WasmProcess implements GuestProcess {
     const [files, sockets] = [new FileCalls(guest, random.fork("devices")), new SocketCalls(guest)];
     const invoked = invocation && { ...invocationCalls(invocation, guest), ...bsdCalls(guest) };
     const streamOf = (name: string): Random => windowed(random.fork(name), machine);
+    const counted = (calls: HostCalls): HostCalls =>
+      machine.meter ? metered(calls, machine.meter, machine.timeline, this.#mayCount) : calls;
     return {
-      sim: { ...this.#schedulingCalls(streamOf("switches")), ...files.sim, ...sockets.sim, ...invoked },
-      wasi_snapshot_preview1: { ...this.#systemCalls(streamOf("bytes")), ...files.wasi, ...sockets.wasi },
+      sim: { ...this.#schedulingCalls(streamOf("switches")), ...counted({ ...files.sim, ...sockets.sim, ...invoked }) },
+      wasi_snapshot_preview1: {
+        ...this.#systemCalls(streamOf("bytes")),
+        ...counted({ ...files.wasi, ...sockets.wasi }),
+      },
     };
   }
 
@@ -330,13 +347,14 @@ export class WasmProcess implements GuestProcess {
 
   /** See `overlay/std/runtime`. */
   #schedulingCalls(random: Random): HostCalls {
-    const { timeline, clock, stalls } = this.#options.machine;
+    const { timeline, clock, stalls, meter } = this.#options.machine;
     return {
       initialized: (controlAt: number, heapEndAt: number, firstWritable: number) => {
         this.#layout = { controlAt, heapEndAt, firstWritable };
       },
       monotonic_ns: () => {
         timeline.nowNs += clockReadingNs;
+        if (this.#mayCount()) meter?.noteWork(eventsOf.clockReading);
         return clock.monotonicNs;
       },
       wall_us: () => clock.wallUs,
@@ -351,6 +369,7 @@ export class WasmProcess implements GuestProcess {
         this.#onHeapFrame?.(this.#memory.text(at, length), bytes),
       switch: (queued: number) => {
         timeline.nowNs += switchNs;
+        if (this.#mayCount()) meter?.noteCall("a switch of goroutines", eventsOf.switch);
         if (timeline.nowNs < this.#sliceEndNs) {
           return queued > 0 && random.below(shuffleEvery) === 0 ? 1 + random.below(queued) : 0;
         }
@@ -360,9 +379,10 @@ export class WasmProcess implements GuestProcess {
       },
       site: (nameAt: number, nameLength: number, goroutineAt: number, goroutineLength: number) =>
         stalls.siteOf(this.#memory.text(nameAt, nameLength), this.#memory.text(goroutineAt, goroutineLength)) ||
-        (this.#spin === undefined ? 0 : countedSite),
+        (this.#options.onSpin === undefined ? 0 : countedSite),
       stall: (site: number) => {
-        this.#spin?.noteStep();
+        const steps = this.#spin?.noteStep() ?? 0;
+        if (steps > 0) meter?.noteCall("a lock or a select", steps * eventsOf.lockOrSelect);
         const durationNs = stalls.passRules(site, timeline.nowNs) || stalls.pass(site, timeline.nowNs);
         this.#unwindIfEnded();
         return durationNs;

@@ -29,8 +29,11 @@ export class SpinWatch {
     return this.#steps > busyStepsMax;
   }
 
-  noteStep(): void {
-    if (this.counts) this.#steps += countEvery;
+  /** Returns the number of steps for which this one stands. */
+  noteStep(): number {
+    const steps = this.counts ? countEvery : 0;
+    this.#steps += steps;
+    return steps;
   }
 
   noteWrite(): void {

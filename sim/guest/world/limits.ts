@@ -1,15 +1,44 @@
 /*
- * Tells a process that has met a limit of the simulation from one that has crashed.
+ * Connects a world to its budgets, and tells a process that has met a limit of the simulation from one that has crashed.
  */
+
+import type { Budgets } from "../../../scenarios/budget/budgets.ts";
+import { excessOf } from "../../../scenarios/budget/excess.ts";
+import { bytesPerMb } from "../../../scenarios/budget/meter.ts";
+import type { Violation } from "../../../scenarios/check/verdict.ts";
 import { crashReasonIn } from "../../../scenarios/drive/logs/crash-log.ts";
+import type { Timeline } from "../machine/timeline.ts";
 import { heapBytesMax, mappingBytes } from "../wasm/instance.ts";
+import type { GuestServer } from "./server.ts";
 
 const stackLinesMax = 40;
+const outOfMemory = /^fatal error: (?:runtime: )?out of memory/;
+
+/** Each message that no node has sent is load. */
+export function connectBudgets(budgets: Budgets, { nodes, budgetTerms }: GuestServer, timeline: Timeline): void {
+  const meters = new Map(nodes.map(({ machine }) => [machine.ip, machine.meter]));
+  budgets.terms = budgetTerms;
+  timeline.onMessage = ({ from }, sizeBytes) => {
+    const sender = meters.get(from);
+    if (sender === undefined) budgets.noteLoad(sizeBytes);
+    else sender.noteMessage();
+  };
+}
+
+/** The heap of a WebAssembly guest has a fixed size, which is its budget of memory. */
+export function heapExcessOf(node: string, lines: readonly string[]): Violation | undefined {
+  if (!outOfMemory.test(crashReasonIn(lines) ?? "")) return undefined;
+  const culprit = { text: "its heap is full, and its log has the stack of the last allocation", identity: "heap" };
+  return {
+    ...excessOf(node, "residentMb", Math.floor(heapBytesMax / bytesPerMb), culprit),
+    remedy: "if it needs that much, give --guest native, and raise limits.residentMb",
+  };
+}
 
 /** The limit of the simulation that has ended the process, if there is one. */
 export function limitOf(node: string, lines: readonly string[]): string | undefined {
   const text = crashReasonIn(lines) ?? "";
-  if (/^fatal error: (?:runtime: )?out of memory/.test(text)) {
+  if (outOfMemory.test(text)) {
     const stack = lines.slice(lines.indexOf(text)).slice(1, stackLinesMax).join("\n");
     return `${node} needs more than ${heapBytesMax >> 20} MiB of memory, or more than this machine has:${stack}`;
   }

@@ -90,7 +90,8 @@ export abstract class GuestNode {
       hazards: plan.hazards,
       fileSystem: plan.fileSystem,
     });
-    this.machine = { version, name, ip, timeline, network, clock, disk, stalls: new Stalls(isOwn) };
+    const meter = stage.budgets?.meterOf(name);
+    this.machine = { version, name, ip, timeline, network, clock, disk, meter, stalls: new Stalls(isOwn) };
     this.resetDrift();
   }
 
@@ -139,6 +140,8 @@ export abstract class GuestNode {
     });
     this.#files = this.files;
     this.times.started();
+    this.machine.disk.countIn(this.machine.meter, "disk");
+    this.machine.meter?.noteStart();
     stage.network.setPower(this.machine.ip, true);
     this.#lines = [];
     stage.started(name);

@@ -2,17 +2,20 @@
  * Checks a world whose run has ended.
  */
 
+import { resultsOfExcess } from "../../../scenarios/budget/excess.ts";
 import { checkRun, prefixBudget } from "../../../scenarios/check/check-run.ts";
-import { type CheckResult, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
+import { type CheckResult, findsHangs, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import type { GuestWorld } from "./world.ts";
 
 export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
   const { run, server, ending, obstacle = "the run ended early" } = world;
   const { target, tested } = server.origin;
+  const excess = world.budgets?.excess;
+  const incomplete = run.isComplete ? [] : [unknownResult(runCompleteCheck, 0, obstacle)];
   const result = run.result({
     ofHistory: checksOfHistory(world),
-    ofWorld: run.isComplete ? [] : [unknownResult(runCompleteCheck, 0, obstacle)],
+    ofWorld: excess === undefined ? incomplete : resultsOfExcess(excess),
     blockedIn: world.blockedIn,
     installedSnapshots: world.installedSnapshots,
   });
@@ -34,11 +37,14 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
 
 /**
  * The history of an incomplete run lacks answers that could not arrive any more, so it is not checked. A run that was only
- * stopped at `untilMs` keeps the violations that it has shown so far.
+ * stopped at `untilMs` or by a budget keeps the violations that it has shown so far.
  */
-function checksOfHistory({ plan, run, isStopped, obstacle }: GuestWorld): readonly CheckResult[] {
+function checksOfHistory({ plan, run, isStopped, obstacle, budgets }: GuestWorld): readonly CheckResult[] {
   const { history } = run.recorder;
   if (run.isComplete) return checkRun(history, plan);
+  // The time limits of the nodes have not passed yet.
+  if (budgets?.isExceeded && run.hasBegun)
+    return checkRun(history, plan).filter((it) => it.verdict === "violated" && !findsHangs(it));
   const soFar = isStopped && obstacle === undefined ? checkRun(history, plan, prefixBudget) : [];
   return soFar.filter(({ verdict }) => verdict === "violated");
 }

@@ -2,6 +2,7 @@
  * What the simulator needs of a server beyond what a run needs: its nodes, their start, and how a trace reads them.
  */
 
+import type { BudgetTerms } from "../../../scenarios/budget/limits.ts";
 import type { DirectoryNode } from "../../../scenarios/disk/file-tree.ts";
 import type { Operations, Operator } from "../../../scenarios/drive/machines.ts";
 import type { Origin } from "../../../scenarios/drive/run.ts";
@@ -36,6 +37,7 @@ export interface GuestServer extends Server {
   readonly isOwnMember?: boolean;
   /** Absent: it has no store file. */
   readonly store?: StoreFacts;
+  readonly budgetTerms: BudgetTerms;
   /** Starts the initial nodes, and ends when all of them serve. Otherwise it returns the problem. */
   start(): Work<string | undefined>;
   /** The history has begun. */

@@ -3,6 +3,7 @@
  */
 
 import type { Random } from "../../../core/index.ts";
+import type { Budgets } from "../../../scenarios/budget/budgets.ts";
 import type { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import type { DiskUses } from "../../../scenarios/disk/disk-use.ts";
 import type { NodeEvent } from "../../../scenarios/drive/events.ts";
@@ -23,6 +24,8 @@ export interface Stage {
   /** Its times are those of the timeline. */
   readonly diskUses: DiskUses;
   readonly logs: NodeLogs;
+  /** Undefined before version 4 of the machine. */
+  readonly budgets: Budgets | undefined;
   readonly emit: (event: NodeEvent) => void;
   /** The time of the history, which begins when all initial nodes serve. */
   readonly nowMs: () => number;

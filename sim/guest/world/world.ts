@@ -2,6 +2,9 @@
  * The world of the simulator: it gives a run virtual time and simulated machines. A `GuestServer` says what runs on them.
  */
 
+import { Budgets } from "../../../scenarios/budget/budgets.ts";
+import { simulatedBudgets } from "../../../scenarios/budget/limits.ts";
+import type { Violation } from "../../../scenarios/check/verdict.ts";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import { DiskUses } from "../../../scenarios/disk/disk-use.ts";
 import { Assertions } from "../../../scenarios/drive/assertions.ts";
@@ -28,7 +31,7 @@ import { type Route, Timeline } from "../machine/timeline.ts";
 import { blockedFunctionsOf, type StuckProcess } from "./goroutines.ts";
 import { activityMeterOf } from "./inspection/activity.ts";
 import { LeakSearch, type LeakWorld } from "./inspection/leaks.ts";
-import { limitOf } from "./limits.ts";
+import { connectBudgets, heapExcessOf, limitOf } from "./limits.ts";
 import { settingsOf } from "./links.ts";
 import { GuestMachines } from "./machines.ts";
 import type { GuestNode } from "./node.ts";
@@ -86,6 +89,8 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   readonly trace: TraceRecorder | undefined;
   readonly logs = new NodeLogs((event) => this.#emit(event));
   readonly runLog = new RunLog();
+  /** Undefined before version 4 of the machine. */
+  readonly budgets: Budgets | undefined;
   /** A search counts those that its runs meet. */
   readonly assertions = new Assertions();
   /** The goroutines of each node before the first call. */
@@ -139,8 +144,13 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
         return () => this.server.nodes.find(({ name }) => name === member)?.times.waitedForDisk(fromMs);
       },
     );
+    const onExcess = ({ text }: Violation): void => stage.giveUp(text);
+    this.budgets =
+      machineVersionOf(plan) >= 4
+        ? new Budgets({ defaults: simulatedBudgets, nowMs: () => timeline.nowMs, onExcess })
+        : undefined;
     const stage: Stage = {
-      ...{ plan, random, timeline, network, diskFaults, diskUses, nowMs, logs: this.logs },
+      ...{ plan, random, timeline, network, diskFaults, diskUses, nowMs, logs: this.logs, budgets: this.budgets },
       ...{ log: this.#log, notice: this.#notice, ended: this.#noteEnd },
       emit: (event) => this.#emit(event),
       record: (event) => this.run.record(event),
@@ -151,6 +161,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     };
     this.#stage = stage;
     this.server = kind.create(stage);
+    if (this.budgets !== undefined) connectBudgets(this.budgets, this.server, timeline);
     const { nodes, store } = this.server;
     const leakWorld: LeakWorld = {
       ...stage,
@@ -262,6 +273,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
 
   *#inspect(work: Work): Work {
     this.#ending = this.ending;
+    this.budgets?.endPlan();
     this.logs.keepSigns(this.blockedIn);
     yield* work;
     this.#stage.network.admitClients();
@@ -299,6 +311,8 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     const { plan, run, server } = this;
     const initial = server.nodes.filter(({ membership }) => membership === "now");
     this.#zeroMs = this.timeline.nowMs;
+    // Programs that make their own load begin their history before they have started.
+    if (server.ownLoad === undefined) this.budgets?.endFirstStart();
     run.begin(
       { world: "sim", ...server.origin },
       initial.flatMap(({ name, process }) => (process ? name : [])),
@@ -313,6 +327,8 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
 
   readonly #noteEnd = (name: string, end: End): void => {
     const limit = limitOf(name, end.log);
+    const excess = this.server.store && heapExcessOf(name, end.log);
+    if (excess !== undefined) this.budgets?.exceed(excess);
     if (limit !== undefined) this.obstacle = limit;
     else if (!this.run.hasBegun) {
       const remedy = isSuccess(end.status) ? "; if it has become a daemon, keep it in the foreground" : "";

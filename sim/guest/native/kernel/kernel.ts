@@ -62,7 +62,7 @@ interface KernelOptions {
   readonly observer: ProcessObserver;
 }
 
-/** All are real threads of this computer, so a guest that forks without end must not get far. */
+/** All are real threads of this computer, so a guest that forks without end must not get far, even without budgets. */
 const threadsMax = 2_000;
 /** For the name of a thread. */
 export const nameBytesMax = 15;
@@ -158,7 +158,7 @@ export class Kernel {
     process.threads.push(thread);
     this.scheduler.add(thread);
     const count = [...this.processes.values()].reduce((sum, { threads }) => sum + threads.length, 0);
-    if (count > threadsMax) lack(`more than ${threadsMax} threads`);
+    if (count > threadsMax && this.machine.meter === undefined) lack(`more than ${threadsMax} threads`);
     return thread;
   }
 

@@ -63,6 +63,8 @@ const traceOptions = 0x1 | 0x2 | 0x4 | 0x8 | 0x80 | 0x10_0000;
 const [earlyCallStatus, getSeccomp] = [0x85, 21];
 const [callEvent, allChildren, stepCode] = [7, 0x4000_0000, 2];
 const [sigtrap, sigkill, sigstop, alarmSignal, virtualTimer] = [5, 9, 19, 26, 1];
+/** Unlike the alarm, this timer also counts the time in which the kernel provides new pages. */
+const tick = { timer: 2, signal: 27, everyUs: 20_000 };
 /** SIGILL, SIGTRAP, SIGBUS, SIGFPE and SIGSEGV. */
 const faultSignals = [4, sigtrap, 7, 8, 11];
 const cloneFlags = { thread: 0x1_0f00, sharesMemory: 0x8511, copy: 0x8011 } as const;
@@ -93,6 +95,8 @@ function settingOf(addresses: Addresses): Setting {
 export class Tracee {
   readonly registers = new Registers();
   readonly realId: number;
+  /** Runs periodically while the thread computes. It may end the process. */
+  onTick: (() => void) | undefined;
   readonly #supervisor = supervisor();
   readonly #setting: Setting;
   readonly #memory: Memory;
@@ -132,6 +136,7 @@ export class Tracee {
     for (;;) {
       this.#ptrace(requests[mode], 0, 0);
       const status = this.#nextStop();
+      if (status === tick.signal) this.onTick?.();
       const stop = this.#describe(status, mode);
       if (stop === undefined) continue;
       this.#load(this.registers);
@@ -198,7 +203,7 @@ export class Tracee {
       must(thread.call("prctl", deathSignal, sigkill), "prctl");
       // Yama would allow only an ancestor to attach. A kernel without Yama refuses this call.
       thread.call("prctl", allowedTracer, anyTracer);
-      thread.call("setitimer", virtualTimer, thread.share(longs(0, 0, 0, 0)));
+      for (const timer of [virtualTimer, tick.timer]) thread.call("setitimer", timer, thread.share(longs(0, 0, 0, 0)));
       thread.breakAt(noBreakpoints);
       thread.#store(thread.registers);
     }
@@ -316,6 +321,7 @@ export class Tracee {
   #startAlarms(): void {
     const alarmUs = 1_000 * alarmMs;
     must(this.call("setitimer", virtualTimer, this.share(longs(0, alarmUs, 0, alarmUs))), "setitimer");
+    must(this.call("setitimer", tick.timer, this.share(longs(0, tick.everyUs, 0, tick.everyUs))), "setitimer");
   }
 
   #ptrace(what: number, address: number, data: number | bigint): void {

@@ -31,6 +31,8 @@ export const etcd: ServerKind<EtcdServer> = { name: "etcd", create: (stage) => n
 const startsWithinMs = 120_000;
 
 export class EtcdServer implements GuestServer {
+  /** A search gives etcd far more load than a store, and a user cannot raise its budgets. */
+  readonly budgetTerms = { stated: { events: 1_000_000, outputMb: 64, diskMb: 2_000, residentMb: 2_000 } };
   readonly nodes: readonly EtcdMember[];
   readonly names: readonly string[];
   readonly operator: EtcdOperator;

@@ -97,6 +97,7 @@ export class FolderNode extends GuestNode {
   startCommand(path: string, observer: CommandObserver): RunningCommand {
     const decoder = new StringDecoder();
     this.#commands.add(observer);
+    this.machine.meter?.noteStart();
     let hasOnlyRead = true;
     const { kill } = this.guest.spawn(
       { ...this.#parts.shell, words: [path] },

@@ -5,6 +5,7 @@
 import { join } from "node:path";
 import { assert } from "../../../../core/index.ts";
 import { isBelow } from "../../../../reports/paths.ts";
+import { type BudgetTerms, termsOfFolder } from "../../../../scenarios/budget/limits.ts";
 import { wholeFile } from "../../../../scenarios/disk/extents.ts";
 import type { DirectoryNode, FileTree } from "../../../../scenarios/disk/file-tree.ts";
 import { imageOf, pathsBelow } from "../../../../scenarios/disk/tree-image.ts";
@@ -39,7 +40,9 @@ export interface FolderParts extends Inquiry {
   readonly setUp?: { readonly value: MachineState | undefined; readonly sources: readonly Source[] } | undefined;
 }
 
-/** It ends a driver that writes for ever. */
+/** Keeping a point costs as much as this many system calls. */
+const eventsOfPoint = 2;
+/** The search keeps all points of a run in memory. */
 const pointsMax = 200_000;
 
 /** Whether the memory has this directory from the start. */
@@ -51,6 +54,7 @@ export class GuestFolder implements GuestServer {
   readonly nodes: readonly FolderNode[];
   readonly origin: GuestServer["origin"];
   readonly untested: readonly Untested[];
+  readonly budgetTerms: BudgetTerms;
   readonly ownLoad: FolderRun;
   readonly survey: { readonly points: Point[]; readonly states: (MachineState | undefined)[]; reportsSetup: boolean } =
     {
@@ -70,6 +74,7 @@ export class GuestFolder implements GuestServer {
     const { folder, shell, shortCut } = parts;
     this.#stage = stage;
     this.#parts = parts;
+    this.budgetTerms = termsOfFolder(folder.budgets);
     this.#notes = new Notes(stage);
     this.names = machinesOf(folder);
     const reason = "the start of a service has no points, so only the rounds can hit it";
@@ -84,6 +89,7 @@ export class GuestFolder implements GuestServer {
       nowMs: stage.nowMs,
       later: stage.timeline.later,
       launch,
+      lacksBudgets: stage.budgets === undefined,
       start: (name, observer) => this.tester.startCommand(join(folder.path, name), observer),
       onSetupReport: () => {
         this.survey.reportsSetup = true;
@@ -103,6 +109,7 @@ export class GuestFolder implements GuestServer {
       const isVictim = victimsOf(folder).includes(planned.name);
       return new FolderNode(stage, planned, { service, isVictim, shell, notes: this.#notes, run: this.ownLoad });
     });
+    this.#notes.disk.countIn(this.tester.machine.meter, "notes");
     this.#notes.disk.onChange = (change) => {
       this.#hasNewNote = true;
       return (error) => this.tester.noteStep(stepOf(change), error);
@@ -198,6 +205,7 @@ export class GuestFolder implements GuestServer {
   #notePoint(point: Point): void {
     const { points, states } = this.survey;
     points.push(this.#hasNewNote ? { ...point, followsNote: true } : point);
+    this.#stage.budgets?.meterOf(point.node).noteWork(eventsOfPoint);
     // A point in memory gets no power loss, so the next point stands in for it.
     if (!point.isInMemory) this.#hasNewNote = false;
     if (points.length > pointsMax)

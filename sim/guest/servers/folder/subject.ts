@@ -114,6 +114,7 @@ function setUpOf(
     [...(shell.variables ?? [])],
     shell.project?.root,
     folder.commandMs,
+    folder.budgets,
     seed,
     machine,
     hazards,

@@ -3,6 +3,7 @@
  */
 
 import { assert } from "../../../../core/index.ts";
+import { type BudgetTerms, termsOfStore } from "../../../../scenarios/budget/limits.ts";
 import { launch, type Work } from "../../../../scenarios/drive/work.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
@@ -40,6 +41,7 @@ export class GuestStore extends StoreServer implements GuestServer {
   readonly nodes: readonly StoreNode[];
   readonly origin: GuestServer["origin"];
   readonly untested: StoreParts["untested"];
+  readonly budgetTerms: BudgetTerms;
   readonly snapshots: readonly Snapshot[];
   readonly #stage: Stage;
   readonly #project: Project | undefined;
@@ -73,6 +75,7 @@ export class GuestStore extends StoreServer implements GuestServer {
       isRunning: (position) => nodes[position]?.isRunning === true,
     });
     this.#stage = stage;
+    this.budgetTerms = termsOfStore(facts.limits, file.name);
     this.#project = parts.nodes[0]?.programs.project;
     this.#slowCallsMs = slowCallsMs;
     this.nodes = nodes;

@@ -1,0 +1,117 @@
+/*
+ * The budgets of one run. A world reports the use of each node to its meter, and ends the run at the first excess.
+ *
+ * Events and output are leaky buckets: time and the messages of clients drain them. So a run may be as long and have as
+ * much load as it likes, and only a burst that neither explains exceeds them. The other budgets limit what is held at once.
+ */
+import type { Violation } from "../check/verdict.ts";
+import { excessOf } from "./excess.ts";
+import { type BudgetLimits, type BudgetName, type BudgetTerms, budgetRanges } from "./limits.ts";
+import { bytesPerEvent, bytesPerMb, eventsRefillMs, Meter } from "./meter.ts";
+
+/** What the budgets need of their world. */
+export interface BudgetWorld {
+  readonly defaults: BudgetLimits;
+  readonly nowMs: () => number;
+  /** Runs once, possibly inside a call of the node. */
+  readonly onExcess: (excess: Violation) => void;
+}
+
+/** Each node regains its whole budget after that time, or after so many messages of clients. */
+const refills = [
+  { name: "events", ms: eventsRefillMs, messages: 2_000 },
+  { name: "outputMb", ms: 120_000, messages: 8_000 },
+] as const;
+/** The more specific budgets come first. */
+const names: readonly BudgetName[] = ["threads", "residentMb", "diskMb", "outputMb", "events"];
+/** A message of a client counts once more for each such size, because the nodes copy its bytes many times. */
+const messageBytes = 4 * bytesPerEvent;
+
+/** Has one meter for each node. */
+export class Budgets {
+  /** Set it before the first node starts. */
+  terms: BudgetTerms = { stated: {} };
+  excess: Violation | undefined;
+  readonly #world: BudgetWorld;
+  readonly #meters = new Map<string, Meter>();
+  /** The budgets that all nodes use together. A first start may be costly, so each node has its own events until then. */
+  readonly #shared = new Set<BudgetName>(["diskMb", "outputMb"]);
+  #reviewedMs: number;
+  #messages = 0;
+
+  constructor(world: BudgetWorld) {
+    this.#world = world;
+    this.#reviewedMs = world.nowMs();
+  }
+
+  get isExceeded(): boolean {
+    return this.excess !== undefined;
+  }
+
+  limitOf(name: BudgetName): number {
+    return this.terms.stated[name] ?? this.#world.defaults[name];
+  }
+
+  meterOf(node: string): Meter {
+    const meter = this.#meters.get(node) ?? new Meter(node, this);
+    this.#meters.set(node, meter);
+    return meter;
+  }
+
+  /** All nodes serve. From now on, a storm among five nodes ends as soon as a loop in one. */
+  endFirstStart(): void {
+    this.#shared.add("events");
+    for (const meter of this.#meters.values()) meter.endFirstStart();
+  }
+
+  /** The checks after the plan watch busy nodes on purpose, and have better words for them. */
+  endPlan(): void {
+    for (const { used } of this.#meters.values()) used.events = -this.limitOf("events");
+  }
+
+  /** A client has sent a message of that size. */
+  noteLoad(bytes: number): void {
+    this.#messages += 1 + bytes / messageBytes;
+  }
+
+  /** Compares the use with the budgets. */
+  review(): void {
+    if (this.isExceeded) return;
+    const meters = [...this.#meters.values()];
+    this.#refill(meters);
+    for (const { used, volumes } of meters)
+      used.diskMb = [...volumes.values()].reduce((sum, bytesOf) => sum + bytesOf(), 0) / bytesPerMb;
+    for (const name of names) {
+      const most = meters.reduce((one, other) => (other.used[name] > one.used[name] ? other : one));
+      const counted = this.#shared.has(name) ? meters : [most];
+      const used = counted.reduce((sum, meter) => sum + Math.max(0, meter.used[name]), 0);
+      if (used > this.limitOf(name)) this.exceed(this.#excessOf(most, name));
+    }
+  }
+
+  /** Only the first excess counts. A world calls this for a limit that it enforces itself. */
+  exceed(excess: Violation): void {
+    if (this.isExceeded) return;
+    this.excess = excess;
+    this.#world.onExcess(excess);
+  }
+
+  #refill(meters: readonly Meter[]): void {
+    const nowMs = this.#world.nowMs();
+    for (const { name, ms, messages } of refills) {
+      const regained = this.limitOf(name) * ((nowMs - this.#reviewedMs) / ms + this.#messages / messages);
+      for (const { used } of meters) if (used[name] > 0) used[name] = Math.max(0, used[name] - regained);
+    }
+    this.#reviewedMs = nowMs;
+    this.#messages = 0;
+  }
+
+  #excessOf(meter: Meter, name: BudgetName): Violation {
+    const limit = this.limitOf(name);
+    const how = this.terms.howToState?.(name, Math.min(4 * limit, budgetRanges[name].max));
+    return {
+      ...excessOf(meter.node, name, limit, meter.culpritOf(name)),
+      ...(how && { remedy: `if it needs that much, ${how}` }),
+    };
+  }
+}

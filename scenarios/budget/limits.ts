@@ -1,0 +1,62 @@
+/*
+ * The budgets that a user can state, and their defaults.
+ */
+
+/** A store file has these fields in `limits`, and a folder has them as settings. */
+export interface BudgetLimits {
+  /** The system calls of a burst in the simulator. Default: 300,000. */
+  readonly events: number;
+  /** The log lines of a burst, each counted as at least 80 bytes. Default: 16, and 32 in a drill. */
+  readonly outputMb: number;
+  /** The files of all nodes. Default: 400, and 2,000 in a drill. */
+  readonly diskMb: number;
+  /** The resident memory of each native node. Default: 600, and 2,000 in a drill. */
+  readonly residentMb: number;
+  /** The threads of all processes of each native node. Default: 2,000. */
+  readonly threads: number;
+}
+
+/** The name of a budget is that of its limit. */
+export type BudgetName = keyof BudgetLimits;
+/** The limits that replace defaults. */
+export type StatedBudgets = { readonly [Name in keyof BudgetLimits]?: number | undefined };
+
+/** Each ends a runaway node within seconds, and before the command has a gigabyte. */
+export const simulatedBudgets: BudgetLimits = {
+  events: 300_000,
+  outputMb: 16,
+  diskMb: 400,
+  residentMb: 600,
+  threads: 2_000,
+};
+
+/** A real node gets more calls, sizes its heap by the real machine, and needs real blocks to preallocate a file. */
+export const drillBudgets: BudgetLimits = { ...simulatedBudgets, outputMb: 32, diskMb: 2_000, residentMb: 2_000 };
+
+/** The values that a user may state. */
+export const budgetRanges: { readonly [Name in BudgetName]: { readonly min: number; readonly max: number } } = {
+  events: { min: 1_000, max: 1_000_000_000 },
+  outputMb: { min: 1, max: 10_000 },
+  diskMb: { min: 1, max: 1_000_000 },
+  residentMb: { min: 1, max: 1_000_000 },
+  threads: { min: 1, max: 100_000 },
+};
+
+/** What a target says about its budgets. */
+export interface BudgetTerms {
+  readonly stated: StatedBudgets;
+  /** Tells the user how to state that limit. Absent: the target has no settings. */
+  readonly howToState?: (name: BudgetName, value: number) => string;
+}
+
+/** @param file the name of the store file */
+export const termsOfStore = (limits: StatedBudgets | undefined, file: string): BudgetTerms => ({
+  stated: limits ?? {},
+  howToState: (name, value) => `write limits: { ${name}: ${value} } in ${file}`,
+});
+
+/** @param stated from the settings of the folder */
+export const termsOfFolder = (stated: StatedBudgets = {}): BudgetTerms => ({
+  stated,
+  howToState: (name, value) => `write ${name}=${value} in the folder's file .env`,
+});

@@ -1,0 +1,169 @@
+/*
+ * Counts what one node uses, and remembers its last calls, lines and files. It only listens, so the run stays the same.
+ */
+import { unreachable } from "../../core/index.ts";
+import { type Culprit, growingFile, largestProgram, repeatedCalls, repeatedLine } from "./excess.ts";
+import type { BudgetName } from "./limits.ts";
+
+/** The unit of the limits. */
+export const bytesPerMb = 1_000_000;
+/** Sending or writing so many bytes costs the simulator as much as a system call. */
+export const bytesPerEvent = 4_096;
+/** A node that waits regains all its events in this time. */
+export const eventsRefillMs = 30_000;
+/** Keeping and checking a shorter line costs no less. */
+const lineBytesMin = 80;
+/** The budgets are compared with the use after each such amount. */
+const reviewEvery = { events: 256, outputBytes: 65_536 };
+const recentMax = 512;
+
+/** The last items of a long series, in any order. */
+class Recent {
+  readonly items: string[] = [];
+  #count = 0;
+
+  add(item: string): void {
+    this.items[this.#count++ % recentMax] = item;
+  }
+}
+
+/** What a meter needs of the budgets of its run. */
+interface Reviewer {
+  review(): void;
+  limitOf(name: BudgetName): number;
+  readonly isExceeded: boolean;
+}
+
+/** The use of one process. */
+export interface ProcessUse {
+  readonly program: string;
+  readonly amount: number;
+}
+
+/** Get it from `Budgets.meterOf`. */
+export class Meter {
+  /** In the units of the limits. `Budgets` subtracts what time and load allow. */
+  readonly used: Record<BudgetName, number> = { events: 0, outputMb: 0, diskMb: 0, residentMb: 0, threads: 0 };
+  /** By the name of each file system of the node: returns the bytes in its files. */
+  readonly volumes = new Map<string, () => number>();
+  readonly node: string;
+  readonly budgets: Reviewer;
+  readonly #recent = { calls: new Recent(), lines: new Recent(), files: new Recent() };
+  readonly #processes: Record<"residentMb" | "threads", readonly ProcessUse[]> = { residentMb: [], threads: [] };
+  readonly #unreviewed = { events: 0, outputBytes: 0 };
+  /** All events so far, and their number at the last effects of each kind. */
+  #events = 0;
+  readonly #effects: Record<"line" | "file" | "message", number[]> = { line: [], file: [], message: [] };
+  #unendedBytes = 0;
+  #startEvents = 0;
+
+  constructor(node: string, budgets: Reviewer) {
+    this.node = node;
+    this.budgets = budgets;
+  }
+
+  /** @param events its cost, where 1 is that of a usual system call */
+  noteCall(name: string, events = 1): void {
+    this.#recent.calls.add(name);
+    this.noteWork(events);
+  }
+
+  /** Adds a cost that is no call of its own. */
+  noteWork(events: number): void {
+    this.#events += events;
+    this.used.events += events;
+    this.#add("events", events);
+  }
+
+  /** The node has computed for that time. Only the time in which it waits gives events back. */
+  noteBusy(durationMs: number): void {
+    this.used.events += (this.budgets.limitOf("events") * durationMs) / eventsRefillMs;
+  }
+
+  /** Takes one write, and the lines that it completes. Returns those to keep, which are few after an excess. */
+  noteOutput(bytes: number, lines: readonly string[]): readonly string[] {
+    for (const line of lines.slice(-recentMax)) {
+      this.#recent.lines.add(line);
+      this.#noteEffect("line");
+    }
+    this.#unendedBytes = lines.length > 0 ? 0 : this.#unendedBytes + bytes;
+    const countedBytes = Math.max(bytes, lineBytesMin * lines.length);
+    this.used.outputMb += countedBytes / bytesPerMb;
+    this.#add("outputBytes", countedBytes);
+    return this.budgets.isExceeded ? lines.slice(0, recentMax) : lines;
+  }
+
+  /** The node has written or created that file. */
+  noteFile(path: string): void {
+    this.#recent.files.add(path);
+    this.#noteEffect("file");
+  }
+
+  noteMessage(): void {
+    this.#noteEffect("message");
+  }
+
+  /** Replaces the earlier measurement of all processes. */
+  noteProcesses(name: "residentMb" | "threads", processes: readonly ProcessUse[]): void {
+    this.#processes[name] = processes;
+    this.used[name] = processes.reduce((sum, { amount }) => sum + amount, 0);
+    if (this.used[name] > this.budgets.limitOf(name)) this.budgets.review();
+  }
+
+  /** The cluster serves. Each later start of the node may take as many events for free as the first one. */
+  endFirstStart(): void {
+    this.#startEvents = this.#events;
+    this.used.events = 0;
+  }
+
+  /** The node starts, for the first time or again. */
+  noteStart(): void {
+    this.used.events = -this.#startEvents;
+  }
+
+  /** Says what the node has used that budget for. */
+  culpritOf(name: BudgetName): Culprit {
+    switch (name) {
+      case "events":
+        return this.#loop();
+      case "outputMb":
+        return repeatedLine(2 * this.#unendedBytes > this.used.outputMb * bytesPerMb ? [] : this.#recent.lines.items);
+      case "diskMb":
+        return growingFile(this.#recent.files.items);
+      case "residentMb":
+      case "threads": {
+        const sums = new Map<string, number>();
+        for (const { program, amount } of this.#processes[name]) sums.set(program, amount + (sums.get(program) ?? 0));
+        return largestProgram([...sums].reduce((most, next) => (next[1] > most[1] ? next : most))[0]);
+      }
+      default:
+        return unreachable(name);
+    }
+  }
+
+  /** The shares of the calls differ from run to run, so a frequent effect is the better signature. */
+  #loop(): Culprit {
+    const calls = repeatedCalls(this.#recent.calls.items);
+    const effects = [
+      ["line", repeatedLine(this.#recent.lines.items)],
+      ["message", { text: "it keeps sending messages", identity: "messages" }],
+      ["file", growingFile(this.#recent.files.items)],
+    ] as const;
+    const since = this.#events - this.used.events / 10;
+    const counts = effects.map(([kind]) => this.#effects[kind].filter((events) => events > since).length);
+    const needed = Math.max(recentMax / 8, ...counts);
+    const [, effect] = effects[counts.indexOf(needed)] ?? [];
+    return effect === undefined ? calls : { ...effect, text: `${effect.text}, and ${calls.text}` };
+  }
+
+  #noteEffect(kind: "line" | "file" | "message"): void {
+    if (this.#effects[kind].push(this.#events) > recentMax) this.#effects[kind].shift();
+  }
+
+  #add(kind: keyof typeof reviewEvery, amount: number): void {
+    this.#unreviewed[kind] += amount;
+    if (this.#unreviewed[kind] < reviewEvery[kind]) return;
+    this.#unreviewed[kind] = 0;
+    this.budgets.review();
+  }
+}

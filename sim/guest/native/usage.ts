@@ -1,0 +1,104 @@
+/*
+ * Reports the calls, threads and memory of a native node to its meter.
+ *
+ * Only the real kernel knows which pages a process has touched. It is asked at points that are the same in each run, so
+ * a replay ends at the same point, unless the memory there is within a few pages of the budget.
+ */
+
+import { proportionalMbOf, residentMbOf } from "../../../reports/process-memory.ts";
+import { bytesPerEvent, type Meter } from "../../../scenarios/budget/meter.ts";
+import { nsPerMs } from "../machine/timeline.ts";
+import type { MadeCall } from "./kernel/execution.ts";
+import type { Kernel } from "./kernel/kernel.ts";
+import type { Process } from "./kernel/process.ts";
+import { callName } from "./linux/x86-64.ts";
+
+/** The real cost of these calls, in usual ones. */
+const eventsOfCall = new Map(Object.entries({ mmap: 2, brk: 2, clone: 15, fork: 15, vfork: 15, execve: 50 }));
+const creatingCalls = new Set(["clone", "fork", "vfork"]);
+/** The memory is measured after so many steps, or when the node has mapped so much. */
+const measureEvery = { steps: 2_048, mappedBytes: 32 << 20 };
+/** The usual growth of the heap in one call of brk(2). */
+const heapStepBytes = 132 << 10;
+/** A measurement in real time leaves this margin, so that a repeatable one mostly comes first. */
+const realTimeMargin = 1.15;
+
+/** One for each start of a node. */
+export class NativeUsage {
+  readonly #meter: Meter;
+  readonly #kernel: Kernel;
+  /** The last measurement of each process that has not run since. */
+  readonly #sizesMb = new WeakMap<Process, number>();
+  #unmeasured = { steps: 0, mappedBytes: 0 };
+  #notedBytes = 0;
+  #beganNs = 0;
+  #hasNewThread = false;
+
+  constructor(meter: Meter, kernel: Kernel) {
+    this.#meter = meter;
+    this.#kernel = kernel;
+  }
+
+  beforeStep(): void {
+    this.#notedBytes = this.#kernel.machine.timeline.notedBytes;
+    this.#beganNs = this.#kernel.machine.timeline.nowNs;
+  }
+
+  noteCall({ number, firstArguments: [, sizeBytes = 0, newBytes = 0] }: MadeCall): void {
+    const name = callName(number);
+    this.#meter.noteCall(name, eventsOfCall.get(name));
+    this.#hasNewThread ||= creatingCalls.has(name);
+    if (name === "mmap") this.#unmeasured.mappedBytes += Math.max(0, sizeBytes);
+    if (name === "mremap") this.#unmeasured.mappedBytes += Math.max(0, newBytes - sizeBytes);
+    if (name === "brk") this.#unmeasured.mappedBytes += heapStepBytes;
+  }
+
+  afterStep(process: Process): void {
+    const { notedBytes, nowNs } = this.#kernel.machine.timeline;
+    this.#meter.noteBusy((nowNs - this.#beganNs) / nsPerMs);
+    this.#meter.noteWork((notedBytes - this.#notedBytes) / bytesPerEvent);
+    this.#sizesMb.delete(process);
+    if (this.#hasNewThread) this.#countThreads();
+    if (++this.#unmeasured.steps < measureEvery.steps && this.#unmeasured.mappedBytes < measureEvery.mappedBytes)
+      return;
+    this.#unmeasured = { steps: 0, mappedBytes: 0 };
+    this.#measure(1);
+  }
+
+  /** Call it periodically while a process computes, because it can fill a large mapping without a call. */
+  whileComputing(process: Process): void {
+    this.#sizesMb.delete(process);
+    this.#measure(realTimeMargin);
+  }
+
+  /** An ended process counts until its parent has waited for it. */
+  #countThreads(): void {
+    this.#hasNewThread = false;
+    this.#meter.noteProcesses(
+      "threads",
+      Array.from(this.#kernel.processes.values(), ({ name, threads }) => ({
+        program: name,
+        amount: threads.length || 1,
+      })),
+    );
+  }
+
+  #measure(margin: number): void {
+    const limitMb = margin * this.#meter.budgets.limitOf("residentMb");
+    const live = [...this.#kernel.processes.values()].flatMap((process) =>
+      process.liveThreads.slice(0, 1).map(({ tracee }) => ({ process, pid: tracee.realId })),
+    );
+    // A child of vfork(2) has the memory of its parent.
+    const owners = [...new Map(live.map((it) => [it.process.space, it])).values()];
+    let boundMb = 0;
+    for (const { process, pid } of owners) {
+      const sizeMb = this.#sizesMb.get(process) ?? residentMbOf(pid);
+      this.#sizesMb.set(process, sizeMb);
+      boundMb += sizeMb;
+    }
+    if (boundMb <= limitMb) return;
+    const uses = owners.map(({ process, pid }) => ({ program: process.name, amount: proportionalMbOf(pid) }));
+    for (const [position, { process }] of owners.entries()) this.#sizesMb.set(process, uses[position]?.amount ?? 0);
+    if (uses.reduce((sum, { amount }) => sum + amount, 0) > limitMb) this.#meter.noteProcesses("residentMb", uses);
+  }
+}
