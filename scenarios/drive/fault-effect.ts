@@ -6,7 +6,8 @@
 import { type CheckResult, lackingResult, unknownResult } from "../check/verdict.ts";
 import { allSkippedText, countsAsFault } from "../findings/fault-tally.ts";
 import type { FaultEvent } from "../history/history.ts";
-import { type Fault, isRepair } from "../plan/faults.ts";
+import { breaksNothing } from "../plan/counted-faults.ts";
+import type { Fault } from "../plan/faults.ts";
 import { faultsWithoutEffect, losesPower, type MadeFault, type ObservedRun } from "./observed-effect.ts";
 import type { End } from "./process-ends.ts";
 
@@ -115,21 +116,4 @@ export function checkEffect(outcomes: readonly Tried[]): readonly CheckResult[] 
   const [first] = faults;
   if (first === undefined || faults.some(({ result }) => result.skipped !== true)) return [];
   return [lackingResult("faults", allSkippedText(faults.length, first.result.detail))];
-}
-
-function breaksNothing(fault: Fault): boolean {
-  switch (fault.fault) {
-    case "linkLaw":
-      return fault.law.maxDelayMs + fault.law.lossPpm + fault.law.duplicatePpm + fault.law.reorderPpm === 0;
-    case "slowLinks":
-      return fault.delayMs === 0 && fault.bytesPerSecond === 0;
-    case "clockJump":
-    case "slowFile":
-      return fault.byMs === 0;
-    case "clockDrift":
-      return fault.ppm === 0;
-    default:
-      // The table knows the other repairs.
-      return isRepair(fault);
-  }
 }

@@ -2,7 +2,7 @@
  * Records what came of each fault, with the signs that later show whether it had an effect.
  */
 import type { CheckResult } from "../check/verdict.ts";
-import type { HistoryEvent } from "../history/history.ts";
+import type { FaultEvent, HistoryEvent } from "../history/history.ts";
 import { isRole } from "../plan/fault-fields.ts";
 import { type Fault, isRepair, type PlannedFault } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -24,6 +24,8 @@ export const skippedFault = (fault: Fault, reason: string): FaultResult =>
   skipped(reason, "target" in fault && !isRole(fault.target) ? [fault.target] : []);
 
 export class FaultLog {
+  /** The fault behind each event that it has recorded. */
+  readonly sources = new Map<FaultEvent, Fault>();
   readonly #world: LogWorld;
   readonly #outcomes: Recorded[] = [];
   /** The position of each fault in its plan. */
@@ -106,10 +108,9 @@ export class FaultLog {
   #record(fault: Fault, result: FaultResult, beganMs = this.#world.nowMs()): Recorded {
     const outcome = { fault, result, beganMs, atMs: this.#world.nowMs() };
     const planned = this.#add(outcome);
-    this.#world.record({
-      ...faultEventOf(fault.fault, result, outcome.atMs),
-      ...(planned !== undefined && { planned }),
-    });
+    const event = { ...faultEventOf(fault.fault, result, outcome.atMs), ...(planned !== undefined && { planned }) };
+    this.sources.set(event, fault);
+    this.#world.record(event);
     return outcome;
   }
 

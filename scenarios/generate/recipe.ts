@@ -3,8 +3,10 @@
  * of all features. A recipe is cheap, so a search can compare many seeds before it runs one.
  * Source: Groce et al., Swarm Testing (ISSTA 2012).
  */
+
 import type { Random } from "../../core/index.ts";
 import type { Ability } from "../plan/abilities.ts";
+import { type Possibilities, possibilitiesOfEtcd } from "../plan/counted-faults.ts";
 import type { PlannedFault } from "../plan/faults.ts";
 import type { Facility, Pace, WorldProfile } from "../plan/profile.ts";
 import type { GenerationContext, Scenario, Variant } from "../plan/scenario.ts";
@@ -80,7 +82,13 @@ export interface Menu<Main> {
 export interface GuidedScenario extends Scenario {
   /** @param variant the stream that the scenario's `variant` gets */
   readonly outlineOf: (variant: Random, profile: WorldProfile) => Outline;
+  /** What its target can have in that world. Absent: as for etcd. */
+  readonly possibilitiesIn?: (profile: WorldProfile) => Possibilities;
 }
+
+/** What the target that is searched with this scenario can have. */
+export const possibilitiesOf = ({ possibilitiesIn = possibilitiesOfEtcd }: GuidedScenario, profile: WorldProfile) =>
+  possibilitiesIn(profile);
 
 /** The functions of the scenario whose seeds select recipes from this menu. */
 export const fromMenu = <Main extends MainTopic>(menu: Menu<Main>) => ({

@@ -1,14 +1,18 @@
 /*
  * Which faults a program can have noticed. The others were made, but have tested nothing.
  */
+
 import { countsAsFault } from "../findings/fault-tally.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { FaultEvent, HistoryEvent } from "../history/history.ts";
+import { countedKindOf } from "../plan/counted-faults.ts";
+import { type Fault, isFaultName } from "../plan/faults.ts";
 import type { MadeFault } from "./fault-driver.ts";
 import type { FaultTargets } from "./fault-targets.ts";
 
 export interface FaultsMet {
-  readonly count: number;
+  /** The kind of each fault that the program can have noticed. */
+  readonly kinds: readonly string[];
   /** Skipped faults are in neither field. */
   readonly unnoticed: readonly Untested[];
 }
@@ -30,7 +34,7 @@ export function faultsMetBy(made: readonly MadeFault[], history: readonly Histor
     events.set(event.fault, ofName);
   }
   const unnoticed: Untested[] = [];
-  let count = 0;
+  const kinds: string[] = [];
   for (const { fault, atMs } of made) {
     const name = fault.fault;
     // Faults of one name are recorded in the order in which they began.
@@ -41,7 +45,15 @@ export function faultsMetBy(made: readonly MadeFault[], history: readonly Histor
       unnoticed.push({ kind: "fault", name, reason: "it began after the program's last call" });
     } else if (network !== undefined && atMs > network.lastDisturbedMs) {
       unnoticed.push({ kind: "fault", name, reason: "its client made no call meanwhile" });
-    } else count += 1;
+    } else kinds.push(kindOf(fault));
   }
-  return { count, unnoticed };
+  return { kinds, unnoticed };
+}
+
+const isOfMembers = (fault: MadeFault["fault"]): fault is Fault => isFaultName(fault.fault);
+
+/** The faults of clients and processes have no row in the table, and count under their names. */
+function kindOf(fault: MadeFault["fault"]): string {
+  if (fault.fault === "moveClock") return fault.byMs < 0 ? "clockBack" : "clockAhead";
+  return (isOfMembers(fault) && countedKindOf(fault)) || fault.fault;
 }

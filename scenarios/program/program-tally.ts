@@ -63,7 +63,7 @@ export class ProgramTally {
   ): void {
     for (const { kind, name } of (counts && run.untested) || []) if (kind === "situation") this.#listed.add(name);
     for (const rule of judged) this.#judged.add(rule);
-    if (counts) this.faultsMet += faultsMet.count;
+    if (counts) this.faultsMet += faultsMet.kinds.length;
     if (situation !== undefined) (isPairName(situation.situation) ? this.#pairs : this.situations).push(situation);
   }
 

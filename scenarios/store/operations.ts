@@ -1,9 +1,11 @@
 /*
  * Runs the operations that a store file defines, such as a snapshot or a change of members, in any world.
  */
+
 import { skipped } from "../drive/fault-effect.ts";
 import type { Operations } from "../drive/machines.ts";
 import { sleep, type Work } from "../drive/work.ts";
+import { outcomeTexts } from "../findings/run-tally.ts";
 import { callMsOf } from "../session/final.ts";
 import type { StoreFacts } from "./facts.ts";
 import { progressMsOf } from "./limits.ts";
@@ -42,8 +44,8 @@ export function storeOperations(store: StoreFacts, world: OperationsWorld): Oper
       const error = yield* errorOf("operation", name, [operation]);
       if (error === undefined) return { members: [name], detail: `${operation} has succeeded` };
       // A fault counts only with an observed effect, and an error shows none.
-      const doubt = error.isNotDone ? "" : ", and may have had an effect";
-      return skipped(`${operation} has failed${doubt}: ${error.message}`, [name]);
+      const { failed, unknown } = outcomeTexts.operation;
+      return skipped(`${operation} ${error.isNotDone ? failed : unknown}: ${error.message}`, [name]);
     },
     *afterHealing(onFailure) {
       const untilMs = nowMs() + progressMsOf(store);

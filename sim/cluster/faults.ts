@@ -9,7 +9,8 @@ import { type FaultResult, faultEventOf, skipped } from "../../scenarios/drive/f
 import { leaderAmong, memberOfTarget, withoutMember } from "../../scenarios/drive/fault-targets.ts";
 import { Interrupts } from "../../scenarios/drive/interrupts.ts";
 import { losesPower } from "../../scenarios/drive/observed-effect.ts";
-import type { Fault, FaultName, FaultTarget } from "../../scenarios/plan/faults.ts";
+import { type FaultEvent, type HistoryEvent } from "../../scenarios/history/history.ts";
+import type { Fault, FaultTarget } from "../../scenarios/plan/faults.ts";
 import { criticalMoments } from "../../scenarios/plan/moments.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import {
@@ -65,7 +66,14 @@ export const unsimulatedFaults = {
 /** Half of all kills happen within a step, after 0 to 5 of its outputs. */
 const outputsMax = 6;
 
+const askedFor = "asked for";
+
+/** Whether the event is only the request of an operator. If that has a result, a later event records it. */
+export const isRequest = (event: HistoryEvent): boolean => event.type === "fault" && event.detail === askedFor;
+
 export class Faults {
+  /** The fault behind each event that it has recorded. */
+  readonly sources = new Map<FaultEvent, Fault>();
   readonly #interrupts: Interrupts;
   readonly #world: FaultWorld;
   readonly #copies = new Map<string, { readonly host: MemberHost; readonly copy: DiskCopy }>();
@@ -81,7 +89,7 @@ export class Faults {
         done();
       },
       nameOf: (target, answer) => answer(this.#resolve(target)?.name),
-      record: ({ fault }, { member, detail }) => this.#record(fault, { members: [member], detail }),
+      record: (fault, { member, detail }) => this.#record(fault, { members: [member], detail }),
     });
   }
 
@@ -92,7 +100,7 @@ export class Faults {
     const makeAtOnce = (fault: Fault): boolean => {
       if (fault.fault !== "kill") return false;
       host.killWithinStep({ afterOutputs: due.afterOutputs, powerLoss: fault.powerLoss });
-      this.#record("kill", withPowerLoss(made([host]), fault));
+      this.#record(fault, withPowerLoss(made([host]), fault));
       return true;
     };
     this.#interrupts.begin(due.interrupt, { member: host.name, makeAtOnce });
@@ -102,11 +110,13 @@ export class Faults {
   make(fault: Fault, salt = this.#salt + 1): void {
     this.#salt = salt;
     for (const host of this.#world.hosts) host.settleCrash();
-    this.#record(fault.fault, withPowerLoss(this.#make(fault), fault));
+    this.#record(fault, withPowerLoss(this.#make(fault), fault));
   }
 
-  #record(fault: FaultName, result: FaultResult): void {
-    this.#world.recorder.record(faultEventOf(fault, result, Math.floor(this.#world.timeUs / 1_000)));
+  #record(fault: Fault, result: FaultResult): void {
+    const event = faultEventOf(fault.fault, result, Math.floor(this.#world.timeUs / 1_000));
+    this.sources.set(event, fault);
+    this.#world.recorder.record(event);
   }
 
   #make(fault: Fault): FaultResult {
@@ -205,7 +215,7 @@ export class Faults {
         return this.#on(fault.target, (host) => host.disk.backend.defragment());
       case "disarmAlarms":
         this.#world.operator.disarm();
-        return made(hosts, "asked for");
+        return made(hosts, askedFor);
       case "failSync":
       case "failFile":
         return this.#on(fault.target, (host) => host.disk.failSyncs(fault));
@@ -249,7 +259,7 @@ export class Faults {
       return skipped(`it ${objection.text}`, [objection.member]);
     }
     operator.begin(change);
-    return made(named, "asked for");
+    return made(named, askedFor);
   }
 
   #heal(healed: readonly MemberHost[], what: "core" | "all"): FaultResult {

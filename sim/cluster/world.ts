@@ -24,6 +24,7 @@ import {
 } from "../../core/index.ts";
 import type { BrokenRule, Violation } from "../../scenarios/check/verdict.ts";
 import { PlannedSessions, type SessionsWorld } from "../../scenarios/drive/clients/sessions.ts";
+import { type FaultSources } from "../../scenarios/findings/run-tally.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan, PlannedClient } from "../../scenarios/plan/plan.ts";
@@ -154,6 +155,10 @@ export class World implements HostWorld<MemberHost> {
   /** Ends the fault phase now instead of at its planned time: the cluster is healed and must accept writes again. */
   endFaults(): void {
     this.#carryOut(this.#phases.endFaults(this.#nowMs()));
+  }
+
+  get faultSources(): FaultSources {
+    return this.#faults.sources;
   }
 
   /** Makes a fault now; it need not be part of the plan. @param salt see {@link Faults.make} */

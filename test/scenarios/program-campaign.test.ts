@@ -44,7 +44,7 @@ function resultFor(
     judged: ["watch-lost"],
     hasAwaitedRecovery: true,
     hasCalled: true,
-    faultsMet: { count: faults.length, unnoticed: [] },
+    faultsMet: { kinds: faults.map(({ fault }) => fault.fault), unnoticed: [] },
     uses: ["watches"],
     ...(purpose.type === "calm" && { lessons }),
     ...(purpose.type === "situation" && { situation: { situation: nameOfAim(purpose), miss: undefined } }),

@@ -26,7 +26,8 @@ export function checkRegisters(
   stepsMax: number,
 ): CheckResult {
   const registers = new Registers(calls, isText);
-  const result = registers.check(initial ?? nil, stepsMax);
+  const checked = registers.check(initial ?? nil, stepsMax);
+  const result = isText ? checked : withNilRemark(checked, registers, initial ?? nil, stepsMax);
   const guess = result.verdict === "violated" && initial === undefined ? registers.guessInitial() : undefined;
   if (guess === undefined) return result;
   const other = registers.check(guess.value, stepsMax);
@@ -42,6 +43,15 @@ export function checkRegisters(
   if (guess.rival !== undefined) return { ...result, detail: `${result.detail}; ${remark}` };
   const read = `the ${calls.name(guess.index)} in ${calls.place(guess.index)} finds a value that no client had written by then`;
   return { ...unknownResult(result.name, result.judged, `${read}; ${remark}, and otherwise nil`), method: "search" };
+}
+
+/** Knossos ignores each read of nil, so it can pass a history that has lost a write. */
+function withNilRemark(result: CheckResult, registers: Registers, initial: EdnValue, stepsMax: number): CheckResult {
+  if (result.verdict !== "violated" || registers.calls.find(registers.readsNil) === undefined) return result;
+  if (registers.check(initial, stepsMax, registers.readsNil).verdict !== "holds") return result;
+  const remark =
+    "a read of nil means that the register is empty, whereas Jepsen's Knossos lets nil match any value and passes this history; if nil stands for a read without a result, record that read as :fail";
+  return { ...result, detail: `${result.detail}; ${remark}` };
 }
 
 interface Guess {
@@ -67,10 +77,13 @@ class Registers {
     this.#append = calls.values.atom(":append");
   }
 
-  check(initial: EdnValue, stepsMax: number): CheckResult {
+  readonly readsNil = (index: number): boolean =>
+    this.#isRead(index) && this.calls.outcome(index) === "ok" && this.calls.answer(index) === nil;
+
+  check(initial: EdnValue, stepsMax: number, ignores?: (index: number) => boolean): CheckResult {
     const { calls } = this;
     const matters = (index: number): boolean =>
-      calls.outcome(index) === "ok" || (calls.outcome(index) !== "fail" && !this.#isRead(index));
+      calls.outcome(index) === "ok" ? !ignores?.(index) : calls.outcome(index) !== "fail" && !this.#isRead(index);
     const keys = Array.from(
       calls.byKey,
       ([key, group]): RecordedKey => ({

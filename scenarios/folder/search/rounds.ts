@@ -4,12 +4,14 @@
 
 import { assert, type Random } from "../../../core/index.ts";
 import { generatePlan } from "../../generate/generate-plan.ts";
+import { type Possibilities } from "../../plan/counted-faults.ts";
 import { type Fault, isRepair } from "../../plan/faults.ts";
 import type { PointFaultKind } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
 import { someOf } from "../../random-values.ts";
 import type { StoreFacts } from "../../store/facts.ts";
+import { possibilitiesOfStore } from "../../store/search/repertoire.ts";
 import { storeScenario } from "../../store/search/store-scenario.ts";
 import { planOnStore } from "../../store/store-plan.ts";
 import { kindOf, machinesOf, type TestFolder, victimsOf } from "../folder.ts";
@@ -30,7 +32,27 @@ const namesInStores: { readonly [Kind in PointFaultKind]: readonly string[] } = 
 };
 
 /** The scenario of the rounds, under the name that commands show. */
-export const roundsScenarioOf = (folder: TestFolder) => ({ ...storeScenario(factsOf(folder)), name: folderScenario });
+export const roundsScenarioOf = (folder: TestFolder) => ({
+  ...storeScenario(factsOf(folder)),
+  name: folderScenario,
+  possibilitiesIn: (profile: WorldProfile) => possibilitiesOfFolder(folder, profile),
+});
+
+/** Without services, a folder gets no rounds, and only these faults at its points. */
+const kindsWithoutServices: readonly string[] = [
+  "kill",
+  "powerLoss",
+  "failedWrite",
+  "failedSync",
+  "fullDisk",
+] satisfies PointFaultKind[];
+
+function possibilitiesOfFolder(folder: TestFolder, profile: WorldProfile): Possibilities {
+  const kindsOf = (of: TestFolder) => possibilitiesOfStore(factsOf(of), profile).faults;
+  const atPoints = kindsOf({ ...folder, except: [] }).filter((kind) => kindsWithoutServices.includes(kind));
+  const all = new Set([...atPoints, ...(folder.services.length === 0 ? [] : kindsOf(folder))]);
+  return { faults: [...all].filter((kind) => !folder.except.includes(kind)) };
+}
 
 function factsOf(folder: TestFolder): StoreFacts {
   const excluded = Object.entries(namesInStores).flatMap(([kind, names]) =>

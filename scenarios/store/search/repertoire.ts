@@ -2,6 +2,7 @@
  * The faults that the search of a store can use: those that its file promises to survive, and that its world can make.
  */
 
+import { operationKind } from "../../findings/run-tally.ts";
 import {
   type ClassRow,
   type ClassRows,
@@ -11,8 +12,9 @@ import {
 } from "../../generate/fault-classes.ts";
 import { bridges, type Outage, powerLossesAfterErrors } from "../../generate/outages.ts";
 import type { FaultClass } from "../../generate/sequence.ts";
+import { type Possibilities, possibleKinds } from "../../plan/counted-faults.ts";
 import type { DamageKind } from "../../plan/fault-fields.ts";
-import { type Fault, faultTable } from "../../plan/faults.ts";
+import { type Fault, type FaultName, faultTable } from "../../plan/faults.ts";
 import { allAbilitiesOf, faultsOfInterrupt } from "../../plan/interrupt-faults.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
 import { at } from "../../plan/timeline.ts";
@@ -80,7 +82,22 @@ export function isPromised(fault: Fault, store: StoreFacts): boolean {
   if (fault.fault === "interrupt") return isPromised(faultsOfInterrupt(fault, fault.target).fault, store);
   if (fault.fault === "damageDisk") return store.survivesDamage?.includes(fault.how) === true;
   if (fault.fault === "operation") return store.operations?.includes(fault.name) === true;
-  const { stores } = faultTable[fault.fault].traits;
+  return isKindPromised(fault.fault, store);
+}
+
+/** The faults that the file allows and the world can make, and the file's operations. */
+export function possibilitiesOfStore(store: StoreFacts, profile: WorldProfile): Possibilities {
+  const { survivesDamage = [], operations = [] } = store;
+  const faults = possibleKinds(profile, (name, kind) => {
+    if (excepts(store, name) || !isKindPromised(name, store)) return false;
+    if (kind === "damageDisk") return survivesDamage.length > 0;
+    return kind === "operation" ? operations.length > 0 : kind !== "powerLoss" || survives(store, kind);
+  });
+  return { faults, calls: faults.includes("operation") ? operations.map(operationKind) : [] };
+}
+
+function isKindPromised(name: FaultName, store: StoreFacts): boolean {
+  const { stores } = faultTable[name].traits;
   return stores === "always" || stores === "byName" || (stores !== "never" && canHave(store, stores));
 }
 

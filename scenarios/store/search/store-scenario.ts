@@ -15,7 +15,7 @@ import { largestValueBytesOf } from "../data-limits.ts";
 import type { StoreFacts } from "../facts.ts";
 import { contention } from "./contention.ts";
 import type { Choice } from "./parts.ts";
-import { isCrash, type Repertoire, repertoireOf } from "./repertoire.ts";
+import { isCrash, possibilitiesOfStore, type Repertoire, repertoireOf } from "./repertoire.ts";
 import { anyChoice, failovers, inRounds, restarts } from "./rounds.ts";
 import { type Stage, several } from "./scene.ts";
 import {
@@ -63,6 +63,7 @@ export function storeScenario(store: StoreFacts, Refusal: new (problem: string) 
     workload: storeLoad(callsPerSecond),
     faults: [],
     outlineOf: (random) => outlineOf(random, store),
+    possibilitiesIn: (profile) => possibilitiesOfStore(store, profile),
     variant(random, profile) {
       const repertoire = repertoireOf(store, profile, `n${1 + random.fork("damaged").below(store.nodes)}`);
       if (repertoire.classes.length + repertoire.operations.length === 0)

@@ -1,0 +1,124 @@
+/*
+ * Counts what one run has tried. The events of a history lack the values of faults, such as the direction of a clock's
+ * jump, and further fields would change the digests of old plans. So each world counts its run while it still has them.
+ */
+import type { FaultEvent, HistoryEvent, Operation } from "../history/history.ts";
+import { madeFaults } from "../history/made-faults.ts";
+import { unreported } from "../history/operations.ts";
+import { countedKindOf } from "../plan/counted-faults.ts";
+import type { CountedKind } from "../plan/fault-traits.ts";
+import { type Fault, faultTable, isFaultName, traitsOfFault } from "../plan/faults.ts";
+import { faultPeriodsOf } from "./fault-periods.ts";
+import { countsAsFault } from "./fault-tally.ts";
+import { countsOf, emptyTally, OutcomeCounter, skipText, type Tally } from "./tally.ts";
+
+/** The fault behind each event, as far as the world knows it. */
+export type FaultSources = ReadonlyMap<FaultEvent, Fault>;
+
+/** Without `sources`, a fault whose kind depends on its values counts under its own name. */
+export function tallyOfHistory(history: readonly HistoryEvent[], sources: FaultSources = new Map()): Tally {
+  if (history.length === 0) return emptyTally;
+  const events = history.filter((event) => event.type === "fault");
+  const made = madeFaults(events);
+  // A failed `restore` is the only operation that no plan has. It stays a gap, whatever the other operations did.
+  const skipped = events.filter(
+    ({ result, fault, planned }) =>
+      result === "skipped" && fault !== "setting" && (fault !== "operation" || planned !== undefined),
+  );
+  const kinds = made.flatMap((event) => kindOfEvent(event, sources.get(event)) ?? []);
+  // A power loss that found no data was only a kill.
+  let emptyLosses = skipped.filter(({ fault, withdraws }) => fault === "powerLoss" && withdraws === undefined).length;
+  return {
+    ...emptyTally,
+    runs: 1,
+    faults: countsOf(kinds.map((kind) => (kind === "powerLoss" && emptyLosses-- > 0 ? "kill" : kind))),
+    triggers: made.filter(({ fault }) => fault === "interrupt").length,
+    skipped: countsOf(skipped.map(({ fault, detail }) => skipText({ name: fault, reason: detail }))),
+    longestOutageMs: longestOutageMsOf(history, made),
+    ...outcomesIn(history, sources),
+  };
+}
+
+function kindOfEvent({ fault: name, powerLoss }: FaultEvent, source: Fault | undefined): string | undefined {
+  if (source !== undefined) return countedKindOf(source);
+  if (!countsAsFault(name, false)) return undefined;
+  if (!isFaultName(name)) return name;
+  const { traits, variant } = faultTable[name];
+  if (variant?.kind === "powerLoss") return powerLoss ? variant.kind : traits.kind;
+  return variant === undefined ? traits.kind : name;
+}
+
+const outages: readonly unknown[] = ["partition", "clogLinks"] satisfies CountedKind[];
+
+/** The start of a process ends a kill or a pause before its repair, for example if a supervisor has started it. */
+function longestOutageMsOf(history: readonly HistoryEvent[], made: readonly FaultEvent[]): number {
+  const endMs = history.findLast((event) => event.type !== "meta")?.atMs ?? 0;
+  const starts = history.filter((event) => event.type === "life").filter(({ event }) => event === "started");
+  const lengthsMs = faultPeriodsOf(made).flatMap(({ name, members, fromMs, toMs }) => {
+    const [traits, untilMs] = [traitsOfFault(name), Math.min(toMs, endMs)];
+    if (traits?.effect !== "stop") return outages.includes(traits?.kind) ? untilMs - fromMs : [];
+    const startMsOf = (node: string) => starts.find(({ member, atMs }) => member === node && atMs > fromMs)?.atMs;
+    return members.map((node) => Math.min(untilMs, startMsOf(node) ?? untilMs) - fromMs);
+  });
+  return Math.round(lengthsMs.reduce((most, ms) => Math.max(most, ms), 0));
+}
+
+/** The name under which the runs of a store's operation count as calls. */
+export const operationKind = (name: string): string => `operation ${name}`;
+
+/** The texts of events from which the outcomes of operations and commands follow. Their writers use them too. */
+export const outcomeTexts = {
+  operation: { failed: "has failed", unknown: "has failed, and may have had an effect" },
+  command: { ok: "exit code 0", unknown: "killed" },
+} as const;
+
+function outcomesIn(history: readonly HistoryEvent[], sources: FaultSources): Pick<Tally, "calls" | "commands"> {
+  const meta = history.find((event) => event.type === "meta");
+  const [isStore, isFolder] = [meta?.startRevision === unreported, meta?.tested?.commands !== undefined];
+  const [calls, commands] = [new OutcomeCounter(), new OutcomeCounter()];
+  const open = new Map<number, string | undefined>();
+  const watches = new Set<number>();
+  for (const event of history) {
+    if (event.type === "call") open.set(event.id, kindOfCall(event.operation, isStore));
+    else if (event.type === "return") {
+      const kind = open.get(event.id);
+      if (kind !== undefined) calls.add(kind, event.outcome);
+      open.delete(event.id);
+    } else if (event.type === "watchOpen") watches.add(event.watch);
+    else if (event.type === "watchReply" && watches.delete(event.watch))
+      calls.add("watch", event.canceled ? "failed" : "ok");
+    else if (event.type === "fault") countOperation(event, sources.get(event), calls);
+    else if (isFolder && event.type === "program" && event.kind === "exited") {
+      const { ok, unknown } = outcomeTexts.command;
+      commands.add(event.caller, event.text === ok ? "ok" : event.text === unknown ? "unknown" : "failed");
+    }
+  }
+  for (const kind of [...open.values(), ...Array.from(watches, () => "watch")])
+    if (kind !== undefined) calls.add(kind, "unknown");
+  return { calls: calls.byKind, commands: commands.byKind };
+}
+
+/** An operation whose node was down has not been called. */
+function countOperation({ result, detail }: FaultEvent, source: Fault | undefined, calls: OutcomeCounter): void {
+  if (source?.fault !== "operation") return;
+  const says = (outcome: "failed" | "unknown") =>
+    detail.startsWith(`${source.name} ${outcomeTexts.operation[outcome]}`);
+  const outcome = result === "done" ? "ok" : (["unknown", "failed"] as const).find(says);
+  if (outcome !== undefined) calls.add(operationKind(source.name), outcome);
+}
+
+/** A history records the calls of a store's registers as those of etcd. */
+const functionsOfStores: { readonly [Op in Operation["op"]]?: string } = {
+  range: "read",
+  put: "write",
+  deleteRange: "remove",
+  txn: "compareAndSet",
+};
+
+/** The name that the user knows. Undefined for the check of a model, which calls no node. */
+function kindOfCall(operation: Operation, isStore: boolean): string | undefined {
+  if (operation.op === "checkModel") return undefined;
+  if (operation.op === "invoke") return operation.name;
+  if (operation.op === "observe") return `condition ${operation.condition}`;
+  return (isStore && functionsOfStores[operation.op]) || operation.op;
+}
