@@ -6,6 +6,8 @@
  */
 import { setImmediate } from "node:timers/promises";
 import { createContext, type RunningScriptOptions, Script } from "node:vm";
+import { isTimeUp } from "../scenarios/drive/time-up.ts";
+import { timeLimitOf } from "./time-limit.ts";
 
 let caller: { readonly script: Script; readonly context: { work?: () => unknown } } | undefined;
 
@@ -26,15 +28,28 @@ const shortMsMax = 2_000;
 /**
  * Returns `unlessInterrupted` for a series of similar computations. Node changes its handlers around each stoppable one, and
  * a signal at that moment is lost or ends the process. So a computation after a short one runs to its end.
+ *
+ * @param signal its time limit stops any computation
  */
-export function interruptibleSeries() {
+export function interruptibleSeries(signal?: AbortSignal) {
   let wasShort = false;
   return async <Result>(work: () => Result): Promise<Result | undefined> => {
     const beganMs = performance.now();
-    const result = await (wasShort ? untilSignalsAreRead().then(work) : unlessInterrupted(work));
+    const limited = () => unlessTimeIsUp(work, signal);
+    const result = await (wasShort ? untilSignalsAreRead().then(limited) : unlessInterrupted(limited));
     wasShort = performance.now() - beganMs < shortMsMax;
     return result;
   };
+}
+
+/** Returns the result of `work`, or undefined if the time limit of the signal has stopped it. */
+export function unlessTimeIsUp<Result>(work: () => Result, signal: AbortSignal | undefined): Result | undefined {
+  const limit = timeLimitOf(signal);
+  if (limit === undefined) return work();
+  const { leftMs } = limit;
+  const done = leftMs > 0 && !isTimeUp(signal) ? withinMs(leftMs, work) : undefined;
+  if (done === undefined) limit.reach();
+  return done?.result;
 }
 
 /** The first immediate may run in this turn of the event loop. Before the second one, Node has read the waiting signals. */

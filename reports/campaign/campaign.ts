@@ -1,8 +1,10 @@
 /*
  * The campaign of `faultline sim`, `drill` and `all`: it runs its stages, shrinks one run of each cause, and writes the
- * results. After Ctrl-C or an error, it still reports the runs so far.
+ * results. After Ctrl-C, at its time limit or after an error, it still reports the runs so far.
  */
 import { basename } from "node:path";
+import { isTimeUp } from "../../scenarios/drive/time-up.ts";
+import type { Untested } from "../../scenarios/findings/untested.ts";
 import { Progress } from "../cli/command.ts";
 import { commitOf } from "../cli/commit.ts";
 import { defaultOut } from "../cli/flags.ts";
@@ -19,7 +21,9 @@ import { KnownCauses } from "../files/known-causes.ts";
 import { type KnownFailures, lineOfFailure } from "../files/known-failures.ts";
 import { toolVersion } from "../files/run-directory.ts";
 import { amountText, countText, durationText } from "../html.ts";
+import { timeLimitOf } from "../time-limit.ts";
 import type { Budget } from "./budget.ts";
+import { entryOfCutRun, searchWithoutRun, shortenedSearch } from "./cut-off.ts";
 import { linesOfEnding } from "./ending.ts";
 import { JsonLines } from "./json-lines.ts";
 import { isFailure, RunList } from "./run-list.ts";
@@ -43,6 +47,7 @@ export interface CampaignOrder {
   readonly json: boolean;
   /** The stream for the results in words. Findings and progress always go to standard error. */
   readonly text: "stdout" | "stderr";
+  /** If it has a time limit, the stages and the shrinking share that time. */
   readonly signal: AbortSignal;
   /** Says where a slow run is, for the progress line. */
   activity?(): string | undefined;
@@ -75,6 +80,9 @@ class Campaign {
   readonly #beganMs = performance.now();
   readonly #counts = { done: 0, failed: 0 };
   readonly #json = new JsonLines();
+  readonly #cutOff: Untested[] = [];
+  #longestRunMs: number | undefined;
+  #hasSearched = false;
   #error: { readonly thrown: unknown } | undefined;
 
   constructor(order: CampaignOrder) {
@@ -92,10 +100,14 @@ class Campaign {
     for (const stage of stages) await this.#unlessBroken(() => this.#runStage(stage));
     if (this.#error !== undefined && this.#counts.done + this.#list.runs.length === 0) throw this.#error.thrown;
     const runsMs = performance.now() - this.#beganMs;
-    const wasInterrupted = signal.aborted;
+    const wasInterrupted = signal.aborted && !isTimeUp(signal);
+    for (const run of timeLimitOf(signal)?.cutRuns ?? []) this.#cutOff.push(entryOfCutRun(run, this.#longestRunMs));
+    if (isTimeUp(signal) && !this.#hasSearched) this.#cutOff.push(searchWithoutRun);
     // A job that is killed while it shrinks must not count as a missing shard.
     if (!wasInterrupted && this.#counts.failed > 0) await this.#unlessBroken(() => this.#writeShard());
-    await this.#unlessBroken(() => shrinkCauses(this.#list, { ...this.#order, progress: this.#progress }));
+    await this.#unlessBroken(async () => {
+      this.#cutOff.push(...(await shrinkCauses(this.#list, { ...this.#order, progress: this.#progress })));
+    });
     const campaign = this.#judge(wasInterrupted);
     const notes: string[] = [];
     let page: string | undefined;
@@ -106,7 +118,7 @@ class Campaign {
     }
     // A shard without any seed has done all that it was asked to do.
     const isIdle = shard !== undefined && campaign.planned === 0 && !campaign.isSearch && !wasInterrupted;
-    const hasEndedEarly = this.#error !== undefined || this.#counts.done < this.#askedRuns;
+    const hasEndedEarly = this.#error !== undefined || (this.#counts.done < this.#askedRuns && !isTimeUp(signal));
     if (this.#order.json) this.#json.end(isIdle || hasEndedEarly ? undefined : campaign.judgement, page);
     if (isIdle) this.#progress.print([...notes, "no seed belongs to this shard"]);
     else process[text].write(`${linesOfEnding(campaign, { notes, runsMs }).join("\n")}\n`);
@@ -129,7 +141,7 @@ class Campaign {
     if (signal.aborted) return;
     const { extent } = stage;
     const search = typeof extent === "number" ? undefined : extent;
-    const budget = typeof extent === "number" ? { ms: Infinity, runs: extent } : extent.budget;
+    const budget = typeof extent === "number" ? { ms: Infinity, runs: extent } : this.#withinLimit(extent.budget);
     const before = { ms: performance.now(), runs: this.#counts.done };
     const spent = (): Budget => ({ ms: performance.now() - before.ms, runs: this.#counts.done - before.runs });
     let hasFound = false;
@@ -149,6 +161,14 @@ class Campaign {
     } finally {
       clearInterval(timer);
     }
+    if (search === undefined) return;
+    this.#hasSearched = spent().runs > 0;
+    const lostMs = search.budget.ms - spent().ms;
+    if (spent().ms >= budget.ms && lostMs >= 1_000) this.#cutOff.push(shortenedSearch(lostMs));
+  }
+
+  #withinLimit(budget: Budget): Budget {
+    return { ...budget, ms: Math.min(budget.ms, timeLimitOf(this.#order.signal)?.searchMsMax ?? Infinity) };
   }
 
   async #add(finished: FinishedRun, stage: Stage): Promise<boolean> {
@@ -156,6 +176,7 @@ class Campaign {
     if (!stage.world.repeatsExactly && stage.extent !== 1) this.#progress.print([headlineOf(finished.run)]);
     const added = await this.#list.add(finished, stage);
     this.#counts.done += 1;
+    this.#longestRunMs = Math.max(this.#longestRunMs ?? 0, finished.run.wallMs);
     if (added === undefined) return false;
     const { run, directory } = added;
     if (isFailure(run)) this.#counts.failed += 1;
@@ -179,6 +200,7 @@ class Campaign {
       planned,
       isSearch,
       wasInterrupted,
+      untested: this.#cutOff,
       ...(coverage && { coverage: coverage() }),
     });
   }
@@ -223,6 +245,7 @@ class Campaign {
       unlisted,
       ...(coverage && { coverage }),
       ...(isSearch && { isSearch }),
+      ...(this.#cutOff.length > 0 && { untested: this.#cutOff }),
     });
   }
 }

@@ -4,6 +4,7 @@
  */
 import { join } from "node:path";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
+import { isCutOff } from "../../scenarios/findings/untested.ts";
 import type { RunCause } from "../../scenarios/run.ts";
 import { causesOfCampaign, failingCausesOf, type JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { type Cause, type ListedRun, linesOfCause, runsText } from "../explain/campaign/causes.ts";
@@ -47,7 +48,9 @@ export function linesOfEnding(
     ...causes.filter((cause) => needsDetails(cause, failing)).flatMap(linesOfCause),
     ...linesOfTested(runs.map(({ summary }) => summary)).map((line) => line.trimStart()),
     ...(coverage === undefined ? [] : linesOfCoverage(coverage)),
-    ...linesOfUntestedReasons(judgement, isSearch),
+    ...linesOfUntestedReasons({ ...judgement, untested: judgement.untested.filter((it) => !isCutOff(it)) }, isSearch),
+    // The required entries follow the verdict.
+    ...judgement.untested.filter((it) => isCutOff(it) && !it.isRequired).map(({ reason }) => `limit    ${reason}`),
     ...ending.notes,
     ...linesOfVerdict(campaign, ending),
   ];

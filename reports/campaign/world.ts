@@ -27,6 +27,9 @@ export interface Failure<Kind extends AnyPlan = AnyPlan> {
   readonly listed: ListedRun;
 }
 
+/** What a campaign does with a failed run after its search. */
+export type FailureWork = "explanation" | "shrinking" | "drill";
+
 /** `Kind` is the type of the plans that the world can run. */
 export interface World<Kind extends AnyPlan = AnyPlan> {
   /** True if a plan determines its run. Then a run without a directory can be made again from its seed. */
@@ -41,6 +44,8 @@ export interface World<Kind extends AnyPlan = AnyPlan> {
   afterShrinking?(leftMs: number, progress: Progress): Promise<void>;
   /** Tries a shrunk failure in another world. This comes last, because real processes need a quiet machine. */
   confirm?(shrunk: ListedRun, progress: Progress): Promise<ListedRun>;
+  /** The command that does this work on the failure in a directory. Undefined if there is no such command or work. */
+  commandFor?(work: FailureWork, directory: string): string | undefined;
 }
 
 /** The limit of a search. */

@@ -6,6 +6,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Option } from "commander";
 import { UsageError } from "../exit-code.ts";
+import { marginText } from "../time-limit.ts";
 import { repeated, wholeNumber } from "./command.ts";
 import { parseSeeds, type SeedRange } from "./seeds.ts";
 
@@ -46,7 +47,7 @@ const rows = {
   },
   "--search-s": {
     value: "n",
-    meaning: "search for failures for this many seconds, starting at --seed",
+    meaning: `search for failures for n seconds, starting at --seed; the whole command, without compiling, takes at most ${marginText} longer, plus --shrink-s if you give it`,
     parse: wholeNumber({ min: 1, max: 1_000_000 }),
   },
   "--search-runs": {

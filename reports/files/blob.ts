@@ -6,6 +6,7 @@
 import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Work } from "../../scenarios/findings/judgement.ts";
+import { sumUntested, type Untested } from "../../scenarios/findings/untested.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 import { upgradedRun } from "../../scenarios/upgrade-run.ts";
 import { withRunDirectory } from "../command-line.ts";
@@ -40,6 +41,8 @@ export interface ShardBlob {
   readonly coverage?: Coverage;
   /** The runs are those of a search. Version 1 left out its unknown runs and its known causes. */
   readonly isSearch?: true;
+  /** What the time limit has cut off. */
+  readonly untested?: readonly Untested[];
 }
 
 export interface MergedShards {
@@ -49,6 +52,7 @@ export interface MergedShards {
   readonly coverage: Coverage;
   readonly missingShards: NonNullable<Work["missingShards"]>;
   readonly isSearch: boolean;
+  readonly untested: readonly Untested[];
 }
 
 /** Replaces the file atomically, so that a merge never reads half of it. */
@@ -162,6 +166,7 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
     unlisted,
     missingShards: { numbers: missing, count },
     isSearch: first.blob.isSearch === true,
+    untested: sumUntested(blobs.flatMap(({ blob }) => blob.untested ?? [])),
   };
 }
 

@@ -8,7 +8,7 @@ import { counted } from "../../core/text.ts";
 import { missingViolations } from "../check/expected-violation.ts";
 import { type CheckResult, testedNamesOf, type VerdictWord, worstVerdict } from "../check/verdict.ts";
 import type { RunResult } from "../run.ts";
-import { sumUntested, type Untested } from "./untested.ts";
+import { isCutOff, sumUntested, type Untested } from "./untested.ts";
 
 export type JudgedRun = Pick<
   RunResult,
@@ -68,9 +68,9 @@ export interface Judgement<Run extends JudgedRun = JudgedRun> {
   /** All that the command did not test. A check is listed only if no run had evidence for it. */
   readonly untested: readonly Untested[];
   /**
-   * Only if the verdict is unknown. "signal": the command was interrupted. "machine": a search on real processes or a
-   * busy machine left runs undecided, which is no result about the members. "shards": all runs pass, but shards are
-   * missing. "runs": any other reason.
+   * Only if the verdict is unknown. "signal": the command was interrupted. "machine": a search on real processes, a
+   * busy machine or the time limit left runs undecided, which is no result about the members. "shards": all runs pass, but
+   * shards are missing. "runs": any other reason.
    */
   readonly unknownBy?: "signal" | "machine" | "shards" | "runs";
 }
@@ -160,7 +160,11 @@ function gapsOf({ planned = 0, wasInterrupted, missingShards, faultsMade, untest
   });
   const gaps = untested
     .filter(({ isRequired }) => isRequired)
-    .map((entry) => gapOf("untested", entry, `the ${entry.kind} ${entry.name} was not tested: ${entry.reason}`));
+    .map((entry) =>
+      isCutOff(entry)
+        ? gapOf("complete", entry)
+        : gapOf("untested", entry, `the ${entry.kind} ${entry.name} was not tested: ${entry.reason}`),
+    );
   const missingRuns = missingRunsText(total, planned, wasInterrupted === true);
   if (missingRuns !== undefined)
     gaps.push(gapOf("complete", { kind: "interruption", name: "runs", reason: missingRuns }));
@@ -203,11 +207,12 @@ function untestedOf({ runs, unlisted = [], untested = [] }: Work, verdict: Verdi
 }
 
 function unknownByOf(
-  { runs, isSearch, wasInterrupted }: Work,
+  { runs, isSearch, wasInterrupted, untested = [] }: Work,
   { failed, problems }: Pick<Judgement, "failed" | "problems">,
 ): NonNullable<Judgement["unknownBy"]> {
   if (wasInterrupted) return "signal";
   if (failed.length === 0 && problems.some(({ name }) => name === "all shards")) return "shards";
+  if (failed.length === 0 && untested.some((it) => isCutOff(it) && it.isRequired)) return "machine";
   const isRealSearch = isSearch === true && runs.some(({ world }) => world === "real");
   return isRealSearch || failed.some(({ tooBusy }) => tooBusy !== undefined) ? "machine" : "runs";
 }

@@ -19,6 +19,12 @@ export interface Untested {
   readonly isLasting?: true;
 }
 
+/** The name of the entries for work that `--search-s` has cut off. */
+export const timeLimitName = "time limit";
+
+/** The reason of such an entry is a whole sentence. */
+export const isCutOff = ({ kind, name }: Untested): boolean => kind === "interruption" && name === timeLimitName;
+
 /** The checks that judged nothing, or reached no verdict, and the untested parts of all checks. */
 export const untestedChecks = (checks: readonly CheckResult[]): Untested[] =>
   checks

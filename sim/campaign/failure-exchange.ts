@@ -12,17 +12,29 @@ import type { Progress } from "../../reports/cli/command.ts";
 import type { KnownCauses } from "../../reports/files/known-causes.ts";
 import type { KnownFailures } from "../../reports/files/known-failures.ts";
 import { fileNameOf } from "../../reports/files/run-directory.ts";
-import { unlessInterrupted } from "../../reports/interruptible.ts";
+import { unlessInterrupted, unlessTimeIsUp } from "../../reports/interruptible.ts";
 import { firstRuleOf } from "../../scenarios/check/verdict.ts";
+import { isTimeUp } from "../../scenarios/drive/time-up.ts";
 import { findingsOf } from "../../scenarios/findings/causes.ts";
 import { simulatesOwnCore } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import { isGuestPlan } from "../guest/world/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { withPresentBuilds } from "./guest-targets.ts";
+import type { Pool } from "./pool.ts";
 import { readPlan } from "./read-plan.ts";
 import { shrinkFailure } from "./shrink-failure.ts";
+
+/** What the runs of stored plans need. */
+export interface ExchangeMeans {
+  readonly signal: AbortSignal;
+  /** Returns the threads for the plans of servers. An abort could not end such a run on this thread. */
+  pool(): Pick<Pool, "runOnGuests">;
+  /** Receives the file of the plan that was running at the time limit. */
+  onCutOff?(file: string, ranMs: number): void;
+}
 
 export class FailureExchange {
   readonly #known: KnownFailures;
@@ -46,20 +58,21 @@ export class FailureExchange {
    * user has been offered the causes of the former, and the latter may show another bug. Call it before `add`.
    */
   async *runKnown(
-    signal: AbortSignal,
+    means: ExchangeMeans,
     excused: KnownCauses | undefined,
   ): AsyncGenerator<RunResult<AnyPlan> & { readonly known: string }> {
     for (const name of this.knownNames) {
-      if (signal.aborted) return;
-      const result = await this.#run(this.#known.smallest(name));
+      if (means.signal.aborted) return;
+      const result = await this.#run(this.#known.smallest(name), means);
       if (result === undefined) return;
       const signature = signatureOf(result);
       // A plan that now breaks another rule must not be replaced by plans of that rule.
       if (signature !== undefined && name.startsWith(signature)) this.#names.set(signature, name);
       const failed: RunResult<AnyPlan>[] = [];
       for (const file of this.#known.originals(name)) {
-        const original = await this.#run(file);
-        if (original === undefined) return;
+        const original = await this.#run(file, means);
+        if (original === undefined && failed.length === 0) return;
+        if (original === undefined) break;
         if (isFailure(original)) failed.push(original);
       }
       const unexcused = failed.find(
@@ -80,17 +93,19 @@ export class FailureExchange {
   }
 
   /** Shrinks the failures that occurred here. Each gets the runs of the budget, and an equal share of the time that is left. */
-  async shrink({ ms, runs }: Budget, signal: AbortSignal, progress: Progress): Promise<void> {
+  async shrink({ ms, runs }: Budget, means: ExchangeMeans, progress: Progress): Promise<void> {
+    const { signal } = means;
     const endMs = performance.now() + ms;
     let left = this.#names.size;
     for (const [signature, name] of this.#names) {
       const mayGoOn = spending({ ms: (endMs - performance.now()) / left--, runs }, signal);
       if (!mayGoOn(0)) return;
       progress.show(`shrinking ${name}`);
-      const failed = await this.#run(this.#known.smallest(name));
+      const failed = await this.#run(this.#known.smallest(name), means);
       if (failed === undefined || signatureOf(failed) !== signature) continue;
       if (this.#known.originals(name).length === 0) this.#keepOriginal(name, failed);
-      this.#known.offer(name, (await shrinkFailure(failed, { mode: this.#mode, mayGoOn, signal })).plan);
+      const pool = isGuestPlan(failed.plan) ? means.pool() : undefined;
+      this.#known.offer(name, (await shrinkFailure(failed, { mode: this.#mode, mayGoOn, signal, pool })).plan);
     }
   }
 
@@ -107,10 +122,20 @@ export class FailureExchange {
     return name;
   }
 
-  /** Returns undefined after Ctrl-C. */
-  async #run(file: string): Promise<RunResult<AnyPlan> | undefined> {
+  /** Returns undefined after an abort. */
+  async #run(file: string, { signal, pool, onCutOff }: ExchangeMeans): Promise<RunResult<AnyPlan> | undefined> {
     const plan = await withPresentBuilds(readPlan(file), this.#target);
-    return unlessInterrupted(() => scopeOf(plan).run(plan, this.#mode));
+    const beganMs = performance.now();
+    const result = await (isGuestPlan(plan)
+      ? pool().runOnGuests(plan, { keep: true })
+      : unlessInterrupted(() => unlessTimeIsUp(() => scopeOf(plan).run(plan, this.#mode), signal)));
+    if (result === undefined) {
+      if (isTimeUp(signal)) onCutOff?.(file, performance.now() - beganMs);
+      return undefined;
+    }
+    // A pool takes each plan for that of its seed.
+    const { repeat: _repeat, varied: _varied, ...ofFile } = result;
+    return ofFile;
   }
 }
 

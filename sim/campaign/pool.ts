@@ -6,6 +6,7 @@
 import type { Piscina } from "piscina";
 import { UsageError } from "../../reports/exit-code.ts";
 import { interruptibleSeries } from "../../reports/interruptible.ts";
+import { isTimeUp } from "../../scenarios/drive/time-up.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult, Trace } from "../../scenarios/run.ts";
 import type { GuestPlan } from "../guest/world/target.ts";
@@ -34,6 +35,8 @@ export interface PoolOptions {
   readonly areRunsLong?: boolean;
   /** When it is aborted, no batch starts, and running batches are abandoned. */
   readonly signal: AbortSignal;
+  /** Receives each batch that was running at the time limit, and for how long the pool had waited for it. */
+  onCutOff?(tasks: readonly [RunTask, ...RunTask[]], waitedMs: number): void;
 }
 
 /** A task with its result and the coverage points that it reached. */
@@ -44,8 +47,8 @@ export interface FinishedTask extends TaskOutcome {
 interface SubmittedBatch {
   readonly tasks: readonly RunTask[];
   isFinished(): boolean;
-  /** An error is thrown here, so abandoned batches report none. */
-  outcome(): Promise<BatchOutcome>;
+  /** An error is thrown here, so abandoned batches report none. Undefined if an abort has ended the batch. */
+  outcome(): Promise<BatchOutcome | undefined>;
 }
 
 /** Length of the queue. It starts short, so that a search can use its first results, and grows to keep all threads busy. */
@@ -55,44 +58,61 @@ const batchesAhead = (finished: number): number => Math.min(8 + (finished >> 2),
 export class Pool {
   readonly slowRuns = new SlowRuns();
   readonly #options: PoolOptions;
-  readonly #unlessInterrupted = interruptibleSeries();
+  readonly #unlessInterrupted: ReturnType<typeof interruptibleSeries>;
   #starting: Promise<Piscina<Batch, BatchOutcome>> | undefined;
   #threads: Piscina<Batch, BatchOutcome> | undefined;
 
   constructor(options: PoolOptions) {
     this.#options = options;
+    this.#unlessInterrupted = interruptibleSeries(options.signal);
     setV8Flags(options.plannedRuns, options.areRunsLong);
   }
 
   /**
    * Yields the runs in the order of the batches. A batch of a small scope ends at its first failed run.
    *
-   * @param isOver when it returns true, only the batches that have finished by then follow
+   * @param isOver when it returns true, only the finished batches and the long runs in progress follow. With this
+   * parameter, the finished batches also follow at the time limit, so the results can have gaps
    */
-  async *run(batches: Iterable<readonly RunTask[]>, isOver = (): boolean => false): AsyncGenerator<FinishedTask> {
+  async *run(batches: Iterable<readonly RunTask[]>, isOver?: () => boolean): AsyncGenerator<FinishedTask> {
     const { jobs, mode, signal, areRunsLong } = this.#options;
+    if (signal.aborted) return;
     if (jobs > 1 || areRunsLong) this.#starting ??= startThreads(this.#options, this.slowRuns);
     this.#threads = await this.#starting;
     const source = batches[Symbol.iterator]();
     let queue: SubmittedBatch[] = [];
+    let [takesMore, waitedMs] = [true, 0];
     for (let finished = 0; !signal.aborted; finished++) {
-      const takesMore = finished === 0 || !isOver();
-      if (!takesMore) queue = queue.filter((batch) => batch.isFinished());
+      if (takesMore && finished > 0 && isOver?.()) {
+        takesMore = false;
+        // One thread has only just taken its batch.
+        const running = unfinishedOf(queue).slice(0, areRunsLong ? jobs - 1 : 0);
+        queue = queue.filter((batch) => batch.isFinished() || running.includes(batch));
+      }
       while (takesMore && queue.length < batchesAhead(finished)) {
         const next = source.next();
         if (next.done === true) break;
         const tasks = next.value;
         queue.push(this.#submit({ tasks, mode, cpuMsMax: cpuMsMaxOf(tasks, jobs) }));
       }
-      const first = queue.shift();
+      const [first] = queue;
       if (first === undefined) return;
+      const beganMs = performance.now();
       const outcomes = await first.outcome();
-      if ("usageError" in outcomes) throw new UsageError(outcomes.usageError);
-      for (const [position, task] of first.tasks.entries()) {
-        const outcome = outcomes[position];
-        if (outcome !== undefined) yield { task, ...outcome };
+      if (outcomes === undefined) {
+        waitedMs = performance.now() - beganMs;
+        break;
       }
+      queue.shift();
+      yield* finishedTasksOf(first, outcomes);
     }
+    if (!isTimeUp(signal)) return;
+    for (const [position, { tasks }] of unfinishedOf(queue).slice(0, jobs).entries()) {
+      const [task, ...others] = tasks;
+      if (task !== undefined) this.#options.onCutOff?.([task, ...others], position === 0 ? waitedMs : 0);
+    }
+    if (isOver === undefined) return;
+    for (const batch of queue) if (batch.isFinished()) yield* finishedTasksOf(batch, (await batch.outcome()) ?? []);
   }
 
   /** Runs one plan for a Go server, beside those of other callers. Returns undefined after an abort. */
@@ -115,21 +135,32 @@ export class Pool {
   #submit(batch: Batch): SubmittedBatch {
     const [{ signal }, { tasks }] = [this.#options, batch];
     if (this.#threads === undefined) {
-      const outcome = async () => (await this.#unlessInterrupted(() => (signal.aborted ? [] : runBatch(batch)))) ?? [];
+      const outcome = async () => this.#unlessInterrupted(() => (signal.aborted ? undefined : runBatch(batch)));
       return { tasks, outcome, isFinished: () => false };
     }
     let isFinished = false;
     const settled = Promise.allSettled([this.#threads.run(batch)]).finally(() => {
-      isFinished = true;
+      isFinished = !signal.aborted;
     });
-    const outcome = async (): Promise<BatchOutcome> => {
+    const outcome = async (): Promise<BatchOutcome | undefined> => {
       const [result] = await settled;
       if (result.status === "fulfilled") return result.value;
-      if (signal.aborted) return [];
+      if (signal.aborted) return undefined;
       throw result.reason;
     };
     return { tasks, outcome, isFinished: () => isFinished };
   }
+}
+
+const unfinishedOf = (queue: readonly SubmittedBatch[]): SubmittedBatch[] => queue.filter((it) => !it.isFinished());
+
+/** @throws UsageError */
+function finishedTasksOf({ tasks }: SubmittedBatch, outcomes: BatchOutcome): FinishedTask[] {
+  if ("usageError" in outcomes) throw new UsageError(outcomes.usageError);
+  return tasks.flatMap((task, position) => {
+    const outcome = outcomes[position];
+    return outcome === undefined ? [] : { task, ...outcome };
+  });
 }
 
 /** Makes a trace on a thread, so that this one can show progress. Returns undefined after an abort. @throws UsageError */

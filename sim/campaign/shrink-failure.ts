@@ -45,7 +45,7 @@ export async function shrinkFailure(
   { mode = defaultMode, mayGoOn, onProgress, pool, signal }: FailureShrinking,
 ): Promise<Shrunk<AnyPlan>> {
   const scope = scopeOf(failed.plan);
-  const unlessInterrupted = interruptibleSeries();
+  const unlessInterrupted = interruptibleSeries(signal);
   const run = (plan: AnyPlan, untilMs?: number) =>
     pool !== undefined && isGuestPlan(plan)
       ? pool.runOnGuests(plan, { untilMs })

@@ -3,6 +3,7 @@
  * Ctrl-C ends a thread at once, so the reports also carry the logs.
  */
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { parentPort, threadId } from "node:worker_threads";
 import { assert } from "../../core/index.ts";
 import { fileNameOf, RunDirectory } from "../../reports/files/run-directory.ts";
@@ -76,6 +77,11 @@ export class SlowRuns {
   /** The log lines so far. */
   get lines(): readonly TraceEvent[] {
     return [...this.#runs.values()].flatMap(({ lines }) => lines.flat());
+  }
+
+  /** The log lines of that plan's run so far. */
+  linesOf(plan: Plan): readonly TraceEvent[] {
+    return [...this.#runs.values()].find((run) => isDeepStrictEqual(run.plan, plan))?.lines.flat() ?? [];
   }
 
   /** Writes the plan and the logs of each run below `out`. @returns a line for each directory */

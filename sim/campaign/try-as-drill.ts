@@ -12,11 +12,13 @@ import type { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { commandFile } from "../../reports/cli/bundles.ts";
 import type { Progress } from "../../reports/cli/command.ts";
+import { faultlineLine } from "../../reports/command-line.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import type { DrillTrial, SkipNotice } from "../../reports/explain/drill-trial.ts";
 import { readRun } from "../../reports/files/read-run.ts";
 import { readShrunk } from "../../reports/files/run-directory.ts";
 import { isInspection } from "../../scenarios/drive/checks/table.ts";
+import { isTimeUp } from "../../scenarios/drive/time-up.ts";
 import { causeOf, symptomsOf } from "../../scenarios/findings/causes.ts";
 import type { PlannedBuild } from "../../scenarios/plan/plan.ts";
 import { isCommandOf } from "../guest/compile/build-command.ts";
@@ -24,6 +26,7 @@ import { isSourceOf } from "../guest/compile/build-etcd.ts";
 import { BuildError } from "../guest/compile/go/build-error.ts";
 import { type EtcdSource, etcdSourceOf } from "../guest/compile/sources/etcd-source.ts";
 import { areOwn } from "../guest/servers/etcd/builds.ts";
+import { subjectOf } from "../guest/subject-of.ts";
 import { type GuestPlan, isGuestPlan, nativeOf } from "../guest/world/target.ts";
 import { buildObservers } from "./compiling.ts";
 import { buildNativeEtcds } from "./etcd-builds.ts";
@@ -51,12 +54,21 @@ export async function tryAsDrill(order: DrillOrder): Promise<DrillTrial | undefi
   try {
     return await drill(causeOf(failed), await binariesOf(plan, order), order);
   } catch (error) {
+    if (isTimeUp(order.signal)) return { problem: "the time limit of --search-s ended it" };
     if (order.signal.aborted) return { problem: "the command was interrupted" };
     if (error instanceof BuildError || error instanceof UsageError) return { problem: error.message };
     throw error;
   } finally {
     order.progress.clear();
   }
+}
+
+/** The command that drills the shrunk plan in a directory. Undefined unless that is the plan of a server. */
+export function drillLineOf(path: string): string | undefined {
+  const plan = readShrunk(path)?.plan;
+  if (plan === undefined || !isGuestPlan(plan) || plan.folder !== undefined) return undefined;
+  const target = plan.store !== undefined || areOwn(plan.builds) ? [] : ["--target", subjectOf(plan).name];
+  return faultlineLine(["drill", "--plan", join(path, "shrunk.json"), ...target]);
 }
 
 /** The binaries of etcd for the drill. Empty for a store and for Faultline's member. @throws BuildError */
@@ -120,6 +132,7 @@ export async function runDrill(
     "--needs-fault",
   ];
   const releases = others.flatMap((binary) => ["--release", binary]);
+  signal.throwIfAborted();
   const child = spawn(process.execPath, [commandFile, "drill", ...flags, ...releases], {
     // The summary of a CI job must not show a drill that holds as its result.
     env: { ...process.env, FAULTLINE_ETCD: first, GITHUB_STEP_SUMMARY: undefined },

@@ -200,7 +200,8 @@ function planOfTask(task: RunTask, { verify }: RunMode): object {
   return task.variations.reduce((draft, variation) => scope.vary(draft, variation), scope.generate(task));
 }
 
-function originOf(task: RunTask, mode: RunMode): Pick<RunResult, "repeat" | "varied"> {
+/** Says how to repeat the run of a task, unless its scenario and seed are enough. */
+export function originOf(task: RunTask, mode: RunMode): Pick<RunResult, "repeat" | "varied"> {
   const { scope, scenario, file, seed, variations, guest } = task;
   if (variations.length > 0) return { varied: true };
   const builtIn = scopes[scope].isSmall ? ["--scope", scope] : guest?.folder ? [] : [scenario];

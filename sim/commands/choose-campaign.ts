@@ -89,6 +89,8 @@ export interface Campaign {
   readonly firstSeed: number;
   readonly lastSeed: number;
   readonly search: ChosenSearch | undefined;
+  /** The flags that limit the time of the whole command. */
+  readonly time: { readonly searchS: number; readonly shrinkS: number | undefined } | undefined;
   readonly mode: RunMode;
   readonly jobs: number;
   /** `config` is equal for all shards of one campaign. `blob` is the path of the result file. */
@@ -164,6 +166,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
     firstSeed: "seed" in range ? range.seed : range.from,
     lastSeed: "seed" in range ? range.seed : range.to,
     search,
+    time: flags.searchS === undefined ? undefined : { searchS: flags.searchS, shrinkS: flags.shrinkS },
     mode: { verify: flags.verify === true, invariants: flags.withoutInvariants !== true },
     jobs,
     shard: shard && {

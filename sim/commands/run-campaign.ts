@@ -12,6 +12,7 @@ import { rarestFirst } from "../../reports/explain/campaign/coverage.ts";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { type KnownFailures, openKnownFailures } from "../../reports/files/known-failures.ts";
 import { countText } from "../../reports/html.ts";
+import { type CutRun, TimeLimit, timeLimitOf } from "../../reports/time-limit.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { CoverageCounter } from "../campaign/coverage-counter.ts";
@@ -24,13 +25,16 @@ import type { GuestTarget } from "../guest/world/target.ts";
 import { scopes } from "../scopes.ts";
 import { searchOf } from "./campaign-search.ts";
 import type { Campaign, ChosenSearch } from "./choose-campaign.ts";
+import { keepCutBatch } from "./cut-runs.ts";
 import { tryTarget } from "./simulated-trial.ts";
 import { SimulatedWorld } from "./simulated-world.ts";
 import { replayLine, worldLine } from "./write-run-command.ts";
 
 /** @returns the exit code */
 export const simulate = (campaign: Campaign): Promise<number> =>
-  withAbortSignal((signal) => new Simulation(campaign, signal).run());
+  withAbortSignal((signal) =>
+    new Simulation(campaign, campaign.time ? new TimeLimit(campaign.time, signal).signal : signal).run(),
+  );
 
 class Simulation {
   /** Its target gets what the trial has learned. */
@@ -51,7 +55,11 @@ class Simulation {
     const exchange = this.#known && new FailureExchange(this.#known, mode, guest && subjectOf(guest).name);
     this.#exchange = exchange;
     this.#counter = new CoverageCounter(scenarios, guest === undefined);
-    this.#pool = new Pool({ jobs, mode, signal, plannedRuns: seeds.count, areRunsLong: guest !== undefined });
+    this.#pool = new Pool({
+      ...{ jobs, mode, signal, plannedRuns: seeds.count, areRunsLong: guest !== undefined },
+      onCutOff: (tasks, ranMs) =>
+        this.#noteCut({ ...keepCutBatch(tasks, { out, mode, slowRuns: this.#pool.slowRuns }), ranMs }),
+    });
     this.#world = new SimulatedWorld({
       ...{ out, mode, signal, drills: shrinking.drills },
       shrinkJobs: guest === undefined ? 1 : jobs,
@@ -88,7 +96,12 @@ class Simulation {
       });
     } finally {
       await this.#pool.close();
+      await world.close();
     }
+  }
+
+  #noteCut(run: CutRun): void {
+    timeLimitOf(this.#signal)?.cutRuns.push(run);
   }
 
   async #runTrial(): Promise<WarnedTrial | undefined> {
@@ -102,10 +115,14 @@ class Simulation {
   async #runKnown(sink: RunSink, causes: KnownFailures | undefined): Promise<void> {
     const { known = "", mode, guest, out = defaultOut } = this.#campaign;
     const target = guest && subjectOf(guest).name;
-    for await (const result of this.#exchange?.runKnown(this.#signal, causes && new KnownCauses(causes, out)) ?? []) {
+    const onCutOff = (file: string, ranMs: number): void =>
+      this.#noteCut({ name: "the run of a known failure", ranMs, repeat: replayLine(file, mode, target) });
+    const means = { signal: this.#signal, pool: this.#world.pool, onCutOff };
+    for await (const result of this.#exchange?.runKnown(means, causes && new KnownCauses(causes, out)) ?? []) {
       const passed = { plan: undefined, history: [], repeat: replayLine(join(known, result.known), mode, target) };
       await sink.add(this.#world.finished(result.verdict === "holds" ? { ...result, ...passed } : result));
     }
+    await this.#world.close();
   }
 
   /** A small scope ends at its first failure, because one bug often fails thousands of its seeds. */
@@ -119,7 +136,7 @@ class Simulation {
         yield guest === undefined ? batch : batch.map((task) => ({ ...task, guest }));
       }
     }
-    for await (const finished of this.#pool.run(remaining())) {
+    for await (const finished of this.#pool.run(remaining(), sink.isOver)) {
       const { task, result } = finished;
       if (ended.has(task.scope)) continue;
       // Runs of other scopes are results only if they fail, so that `--seeds N` gives N results.

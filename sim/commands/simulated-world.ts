@@ -4,8 +4,9 @@
 
 import { join } from "node:path";
 import type { Budget } from "../../reports/campaign/budget.ts";
-import type { Failure, FinishedRun, World } from "../../reports/campaign/world.ts";
+import type { Failure, FailureWork, FinishedRun, World } from "../../reports/campaign/world.ts";
 import type { Progress } from "../../reports/cli/command.ts";
+import { faultlineLine, flagsOfMode } from "../../reports/command-line.ts";
 import type { ListedRun } from "../../reports/explain/campaign/causes.ts";
 import { rewriteReport } from "../../reports/files/rewrite-report.ts";
 import { readShrunk, summaryOf } from "../../reports/files/run-directory.ts";
@@ -16,7 +17,7 @@ import type { RunResult } from "../../scenarios/run.ts";
 import { isTrial } from "../../scenarios/store/trial.ts";
 import type { FailureExchange } from "../campaign/failure-exchange.ts";
 import { Pool } from "../campaign/pool.ts";
-import { tryAsDrill } from "../campaign/try-as-drill.ts";
+import { drillLineOf, tryAsDrill } from "../campaign/try-as-drill.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
@@ -67,9 +68,8 @@ export class SimulatedWorld implements World {
   async shrink({ run: failed }: Failure, budget: Budget, progress: Progress): Promise<ListedRun> {
     const { mode, signal, known } = this.#options;
     const { directory, run } = this.#placed(failed);
-    const jobs = this.shrinkJobs;
-    if (isGuestPlan(run.plan)) this.#pool ??= new Pool({ jobs, mode, signal, plannedRuns: 0, areRunsLong: true });
-    const summary = await explainRun(directory, run, { mode, budget, progress, signal, pool: this.#pool });
+    const pool = isGuestPlan(run.plan) ? this.pool() : undefined;
+    const summary = await explainRun(directory, run, { mode, budget, progress, signal, pool });
     const shrunk = known && readShrunk(directory);
     if (shrunk !== undefined) known?.exchange.add(shrunk, run);
     return { summary, directory };
@@ -77,8 +77,27 @@ export class SimulatedWorld implements World {
 
   async afterShrinking(leftMs: number, progress: Progress): Promise<void> {
     const { known, signal } = this.#options;
+    await known?.exchange.shrink({ ms: leftMs, runs: known.runs }, { signal, pool: this.pool }, progress);
+    await this.close();
+  }
+
+  /** Returns the threads for single plans of servers. They live until `close`. */
+  readonly pool = (): Pool => {
+    const { mode, signal } = this.#options;
+    this.#pool ??= new Pool({ jobs: this.shrinkJobs, mode, signal, plannedRuns: 0, areRunsLong: true });
+    return this.#pool;
+  };
+
+  async close(): Promise<void> {
     await this.#pool?.close();
-    await known?.exchange.shrink({ ms: leftMs, runs: known.runs }, signal, progress);
+    this.#pool = undefined;
+  }
+
+  commandFor(work: FailureWork, directory: string): string | undefined {
+    const { mode, drills = 0 } = this.#options;
+    if (work === "drill") return drills > 0 ? drillLineOf(directory) : undefined;
+    if (work === "explanation") return replayLine(directory, mode);
+    return faultlineLine(["shrink", directory, ...flagsOfMode({ ...mode, verify: false })]);
   }
 
   async confirm(shrunk: ListedRun, progress: Progress): Promise<ListedRun> {

@@ -10,7 +10,7 @@ import { faultlineLine, flagsOfMode } from "../../reports/command-line.ts";
 import type { ExplainedSummary } from "../../reports/explain/explanation.ts";
 import { replaceTextFile } from "../../reports/files/output.ts";
 import { RunDirectory, recordedPlanOf, writeShrunk } from "../../reports/files/run-directory.ts";
-import { unlessInterrupted } from "../../reports/interruptible.ts";
+import { unlessInterrupted, unlessTimeIsUp } from "../../reports/interruptible.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import { shrunkEvidenceOf } from "../../scenarios/findings/causes.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
@@ -147,7 +147,7 @@ async function explanationRunOf(
   { mode, signal, pool }: Shrinking,
 ): Promise<RunResult<AnyPlan> | undefined> {
   const explain = () => scopeOf(plan).explain(plan, mode);
-  if (!isGuestPlan(plan)) return explain();
+  if (!isGuestPlan(plan)) return unlessTimeIsUp(explain, signal);
   if (signal?.aborted) return undefined;
   return pool === undefined ? unlessInterrupted(explain) : pool.runOnGuests(plan, { isExplained: true });
 }

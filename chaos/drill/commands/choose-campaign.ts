@@ -28,7 +28,7 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { fitPlan } from "../../../scenarios/server/fit-plan.ts";
 import { programNamed } from "../../cluster/programs.ts";
 import { isPromised } from "../faults/unpromised.ts";
-import { type DrillOptions, drillLine, generateDrill } from "../record/drill-plans.ts";
+import { type DrillOptions, drillLine, generateDrill, unlessCutOff } from "../record/drill-plans.ts";
 import { type ChosenScenarios, chooseScenarios, profileOf, whyNotDrilled } from "../search/choose-scenarios.ts";
 import { planSourceOf } from "../search/plan-source.ts";
 import { plannedDrills, searchedDrills } from "../search/stages.ts";
@@ -104,7 +104,7 @@ export async function chooseCampaign(request: Request): Promise<DrillCampaign> {
   const causes = openKnownFailures(flags);
   const stagesOf = searchS === undefined ? choosePlans(choice) : chooseSearch(choice, searchS * 1_000);
   const surveyed = async (options: DrillOptions): Promise<ReturnType<StagesOf>> => {
-    const found = plan === undefined ? await surveyTarget(options) : undefined;
+    const found = plan === undefined ? await unlessCutOff(options.signal, () => surveyTarget(options)) : undefined;
     return found !== undefined && "stage" in found ? { stages: [found.stage] } : stagesOf(options, found?.planner);
   };
   return async (options) => ({

@@ -28,13 +28,22 @@ import { readPlanFile } from "../../../reports/files/plan-file.ts";
 import { refuseOwnCommand } from "../../../reports/files/scenario-file/built-in.ts";
 import { compileStore, presentTargetOf, storePathOf } from "../../../reports/files/scenario-file/compile-store.ts";
 import { readTestFolder } from "../../../reports/files/test-folder.ts";
+import { TimeLimit } from "../../../reports/time-limit.ts";
+import { isTimeUp, TimeIsUp } from "../../../scenarios/drive/time-up.ts";
 import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { hasCrashed } from "../../../scenarios/store/trial.ts";
 import { Interruption } from "../../cluster/process/interruption.ts";
-import { type Ability, capabilityLines, capabilitySummary, type NetworkKind, whyNot } from "../machine/abilities.ts";
+import {
+  type Ability,
+  capabilitiesFrom,
+  capabilityLines,
+  capabilitySummary,
+  type NetworkKind,
+  whyNot,
+} from "../machine/abilities.ts";
 import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "../machine/enter-namespaces.ts";
-import { exitCodeOfDrillError } from "../record/drill-plans.ts";
+import { exitCodeOfDrillError, unlessCutOff } from "../record/drill-plans.ts";
 import { drilledWorld } from "../search/reduce.ts";
 import { loadTarget, type TargetOptions } from "../targets/parse-target.ts";
 import { probeMachine, type Target } from "../targets/target.ts";
@@ -70,7 +79,7 @@ export function run(argv: readonly string[], compiler?: TargetOptions["compiler"
     .addOption(
       flag(
         "--shrink-s",
-        `only a search shrinks, and all its new failures share this time (default: ${shrinkSDefault})`,
+        `only a search shrinks, and all its new failures share this time (default: up to ${shrinkSDefault}, within the margin of --search-s)`,
       ),
     )
     .addOption(flag("--no-shrink"))
@@ -242,6 +251,16 @@ async function chooseNetwork(
 /** On a store, each of them needs the drill's file system. */
 const diskAbilities: readonly Ability[] = ["powerLoss", "fullDisk", "failingSync", "slowSync"];
 
+/** Adds the time limit of a search to the interruption. */
+function signalOf({ searchS, shrinkS, probe, needsFault }: DrillFlags, interruption: AbortSignal): AbortSignal {
+  if (searchS !== undefined && probe !== true) return new TimeLimit({ searchS, shrinkS }, interruption).signal;
+  if (!needsFault) return interruption;
+  // `faultline sim` interrupts its drill at its own time limit.
+  const urgent = new AbortController();
+  interruption.addEventListener("abort", () => urgent.abort(new TimeIsUp()));
+  return urgent.signal;
+}
+
 /** Probes the machine, and runs the campaign unless the probe is all that was asked for. */
 async function runDrills(
   campaign: DrillCampaign,
@@ -252,19 +271,25 @@ async function runDrills(
   const interruption = new Interruption();
   whenOuterEnds(interruption.interrupt);
   try {
-    const { signal } = interruption;
+    const signal = signalOf(flags, interruption.signal);
     const logFile = join(flags.out, "server-probe.log");
     if (flags.probe !== true || (given.examine ?? given.trial) !== undefined)
       requireWritableDirectory("--out", flags.out);
     const firstSeed = flags.plan === undefined && flags.probe !== true ? `, from seed ${flags.seed}` : "";
     process.stderr.write(`world    real processes, ${given.selection?.target ?? given.name}${firstSeed}\n`);
     if (given.examine !== undefined) replaceTextFile(logFile, "");
-    const { target = given, api, lines = [] } = (await given.examine?.({ signal, logFileOf: () => logFile })) ?? {};
+    const {
+      target = given,
+      api,
+      lines = [],
+    } = (await unlessCutOff(signal, () => given.examine?.({ signal, logFileOf: () => logFile }))) ?? {};
     // A probe leaves running members alone.
     const trial = flags.probe === true && !target.startsMembers ? undefined : target.trial;
     const trying = { target, network, out: flags.out, signal };
-    let warned = trial && (await drillTrial(trial, trying));
-    const machine = await probeMachine(target, network);
+    let warned = trial && (await unlessCutOff(signal, () => drillTrial(trial, trying)));
+    const machine = isTimeUp(signal)
+      ? { network, capabilities: capabilitiesFrom(() => ({ whyNot: "the time is up" })) }
+      : await probeMachine(target, network);
     const { capabilities } = machine;
     const title = `faults supported with --target ${shellWord(target.name)} --network ${network}:`;
     if (flags.probe === true) {
@@ -284,7 +309,7 @@ async function runDrills(
       return warned !== undefined && hasCrashed(warned.run) ? exitCodes.failed : exitCodes.passed;
     }
     const summary = `${title} ${capabilitySummary(capabilities, target.possibleAbilities)}`;
-    process.stderr.write(`${[summary, ...lines].join("\n")}\n`);
+    if (!isTimeUp(signal)) process.stderr.write(`${[summary, ...lines].join("\n")}\n`);
     const options = { target, machine, out: flags.out, signal };
     const order = await campaign(options);
     return await runCampaign({ ...order, stages: [...trialStages(warned, drilledWorld(options)), ...order.stages] });

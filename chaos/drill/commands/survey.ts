@@ -7,7 +7,7 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { fitPlan } from "../../../scenarios/server/fit-plan.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
-import { type DrilledRun, type DrillOptions, drillOne } from "../record/drill-plans.ts";
+import { type DrilledRun, type DrillOptions, drillOne, noteIfCutOff } from "../record/drill-plans.ts";
 import { profileOf } from "../search/choose-scenarios.ts";
 import { drilledWorld } from "../search/reduce.ts";
 import type { Planner } from "../targets/target.ts";
@@ -28,7 +28,7 @@ export async function surveyTarget(options: DrillOptions): Promise<Surveyed | un
     const drilled = await drillOne(fitted, options);
     latest.push(drilled);
     if (drilled.failure === undefined && !signal.aborted) return drilled.run;
-    await drilled.keep(drilled.run);
+    if (!noteIfCutOff(drilled, options)) await drilled.keep(drilled.run);
     throw drilled.failure ?? new ClusterError("interrupted before the first drill");
   };
   const planner = await target.survey(drill, profileOf(options));

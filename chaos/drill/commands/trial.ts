@@ -8,7 +8,7 @@ import { hasCrashed, type Trial } from "../../../scenarios/store/trial.ts";
 import { ClusterError, RecurringError } from "../../cluster/cluster-error.ts";
 import { lastLogLines } from "../../cluster/process/crash-reason.ts";
 import { type Ability, capabilitiesFrom, type NetworkKind } from "../machine/abilities.ts";
-import { type DrillOptions, drillOne } from "../record/drill-plans.ts";
+import { type DrillOptions, drillOne, noteIfCutOff } from "../record/drill-plans.ts";
 import type { Target } from "../targets/target.ts";
 
 interface TrialOptions extends Pick<DrillOptions, "target" | "out" | "signal"> {
@@ -74,7 +74,7 @@ async function tryPlan(
   const drilled = await drillOne(plan, { ...options, target, signal, machine: { network, capabilities } });
   const { run, failure } = drilled;
   if (failure !== undefined || options.signal.aborted) {
-    await drilled.keep(run);
+    if (!noteIfCutOff(drilled, { ...options, target, machine: { network, capabilities } })) await drilled.keep(run);
     if (failure instanceof RecurringError) throw new UsageError(failure.message);
     throw failure ?? new ClusterError("interrupted before the first drill");
   }

@@ -2,7 +2,24 @@
  * Real time for the pure code that drives a plan or a program.
  */
 import { setTimeout as pause } from "node:timers/promises";
+import { isTimeUp } from "../../../scenarios/drive/time-up.ts";
 import type { Later } from "../../../scenarios/later.ts";
+
+/** Calls `work` this long after the command's time limit, unless `closing` aborts first. */
+export function afterTimeLimit(
+  { signal, closing }: { readonly signal: AbortSignal; readonly closing: AbortSignal },
+  ms: number,
+  work: () => void,
+): void {
+  const wait = (): void => {
+    if (isTimeUp(signal)) void hasWaited(ms, closing).then((isDue) => isDue && work());
+  };
+  signal.addEventListener("abort", wait, { signal: closing });
+  wait();
+}
+
+/** After the time limit, a run has this time to end in order. */
+export const orderlyEndMs = 3_000;
 
 /** A set of timers that can be cancelled together. */
 export class Timers {

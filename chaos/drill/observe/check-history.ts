@@ -4,9 +4,13 @@
  */
 import type { checkRun } from "../../../scenarios/check/check-run.ts";
 import { type CheckResult, unknownResult } from "../../../scenarios/check/verdict.ts";
+import { isTimeUp } from "../../../scenarios/drive/time-up.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { callWithHistory } from "./history-thread.ts";
+
+/** The time for the check of a run that the time limit has ended. */
+const lastCheckMs = 4_000;
 
 /** @param signal if it aborts during the check, every verdict is unknown. A run that it ended earlier is still checked */
 export async function checkHistory(
@@ -14,10 +18,11 @@ export async function checkHistory(
   plan: Plan,
   signal: AbortSignal,
 ): Promise<readonly CheckResult[]> {
-  const wasAborted = signal.aborted;
-  return callWithHistory<typeof checkRun>("check-worker", [history, plan], signal).catch((error: unknown) => {
-    if (signal.aborted === wasAborted) throw error;
-    const detail = "Ctrl-C stopped the check; faultline check repeats it from the directory of the run";
+  const stop = isTimeUp(signal) ? AbortSignal.timeout(lastCheckMs) : signal;
+  const wasAborted = stop.aborted;
+  return callWithHistory<typeof checkRun>("check-worker", [history, plan], stop).catch((error: unknown) => {
+    if (stop.aborted === wasAborted) throw error;
+    const detail = `${isTimeUp(signal) ? "the time limit" : "Ctrl-C"} stopped the check; faultline check repeats it from the directory of the run`;
     return plan.checks.map((name) => unknownResult(name, 0, detail));
   });
 }

@@ -12,11 +12,13 @@ import type { ExplainedSummary } from "../../../reports/explain/explanation.ts";
 import { longestWriteGap } from "../../../reports/explain/history/summary.ts";
 import { fileNameOf, RunDirectory, summaryOf } from "../../../reports/files/run-directory.ts";
 import { pathBesideFailures } from "../../../reports/files/run-path.ts";
+import { timeLimitOf } from "../../../reports/time-limit.ts";
 import { scenarioNamed } from "../../../scenarios/catalog/index.ts";
 import { lackingResult, resultOf, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
 import { violationOfCrash } from "../../../scenarios/drive/checks/crashes.ts";
 import { statusText } from "../../../scenarios/drive/exit.ts";
 import { stayUpCheck } from "../../../scenarios/drive/process-ends.ts";
+import { isTimeUp } from "../../../scenarios/drive/time-up.ts";
 import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
@@ -153,6 +155,27 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
   } finally {
     clearInterval(flush);
     record(() => history.close());
+  }
+}
+
+/** If the time limit has ended the run, this notes it for the report and returns true. Its directory must then stay. */
+export function noteIfCutOff({ run, directory }: DrilledRun, options: DrillOptions): boolean {
+  if (!isTimeUp(options.signal)) return false;
+  const repeat = repeatCommandOf(join(directory, "plan.json"), options);
+  timeLimitOf(options.signal)?.cutRuns.push({ name: `${run.scenario} seed ${run.seed}`, ranMs: run.wallMs, repeat });
+  return true;
+}
+
+/** Returns undefined if the work fails because the time limit has ended its nodes. The campaign then reports the limit. */
+export async function unlessCutOff<Result>(
+  signal: AbortSignal,
+  work: () => Promise<Result> | undefined,
+): Promise<Result | undefined> {
+  try {
+    return isTimeUp(signal) ? undefined : await work();
+  } catch (error) {
+    if (isTimeUp(signal) && error instanceof ClusterError) return undefined;
+    throw error;
   }
 }
 

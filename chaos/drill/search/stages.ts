@@ -5,7 +5,7 @@ import { availableParallelism } from "node:os";
 import type { Search, Stage } from "../../../reports/campaign/world.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { OptionError, RecurringError } from "../../cluster/cluster-error.ts";
-import { type DrillOptions, drillOne } from "../record/drill-plans.ts";
+import { type DrillOptions, drillOne, noteIfCutOff } from "../record/drill-plans.ts";
 import type { PlanSource } from "./plan-source.ts";
 import { drilledWorld } from "./reduce.ts";
 import type { SearchLoad } from "./summary.ts";
@@ -72,6 +72,7 @@ export const searchedDrills = (search: DrillSearch, options: DrillOptions): Stag
     const runOne = async (plan: Plan, onFinalReads?: () => void): Promise<void> => {
       const finished = await drillOne(plan, { ...options, signal }, onFinalReads);
       const { run, failure } = finished;
+      if (run.verdict !== "violated" && noteIfCutOff(finished, options)) return;
       if (signal.aborted && run.verdict !== "violated") return void (await finished.discard(run));
       failedStarts = failure === undefined ? 0 : failedStarts + 1;
       const wouldRecur = failure instanceof RecurringError || failure instanceof OptionError;

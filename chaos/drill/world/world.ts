@@ -30,7 +30,7 @@ import { Background } from "../faults/background.ts";
 import { localMachines } from "../faults/local-machines.ts";
 import { withoutUnpromised } from "../faults/unpromised.ts";
 import { promiseOf, workOf } from "../load/promises.ts";
-import { Timers } from "../load/timers.ts";
+import { afterTimeLimit, orderlyEndMs, Timers } from "../load/timers.ts";
 import { type Ability, type Machine, whyNot } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
 import type { SettingNote } from "../members/cluster-options.ts";
@@ -195,6 +195,9 @@ class DrillWorld {
     const members = cluster.names.filter(cluster.isMember);
     // Reading the waits of members costs time, so it begins with the first limit that needs them.
     if (pids && plan.faults.some(({ fault }) => fault.fault === "shutDown")) this.#observed.lostTime.observe(pids);
+    // An interrupted run still ends its current step, such as the wait for a restart, which can take minutes.
+    const giveUp = (): void => this.#broken(new ClusterError("the time limit ended the run"));
+    afterTimeLimit({ signal, closing: this.#closing.signal }, orderlyEndMs, giveUp);
     await this.#background.settled(run.beforePlan());
     run.begin(origin, members);
     this.#recordSettings();

@@ -8,7 +8,7 @@ import { isExecutable } from "../../../../reports/paths.ts";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
 import { programOf, versionIn } from "../../../../scenarios/store/command.ts";
 import { startMsOf } from "../../../../scenarios/store/limits.ts";
-import { OptionError } from "../../../cluster/cluster-error.ts";
+import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
 import { logExcerpt } from "../../../cluster/process/crash-reason.ts";
 import { runProgram } from "../../../cluster/process/run-program.ts";
 import { type Environment, programNamed } from "../../../cluster/programs.ts";
@@ -87,14 +87,15 @@ export class StorePrograms {
   }
 
   /** Runs the commands of the file's `initialize`. @throws OptionError if one fails */
-  async initialize(commands: readonly (readonly string[])[]): Promise<void> {
+  async initialize(commands: readonly (readonly string[])[], interruption: AbortSignal): Promise<void> {
     for (const words of commands) {
       this.note(words);
       const [program = "", ...args] = words;
       const signal = AbortSignal.timeout(onThisMachine(Math.max(initializeMs, startMsOf(this.#store))));
       const { exitCode, stdout, stderr } = await runProgram([this.#builtPathOf(program) ?? program, ...args], {
-        signal,
+        signal: AbortSignal.any([signal, interruption]),
       });
+      if (interruption.aborted) throw new ClusterError("interrupted before the cluster was ready");
       if (exitCode === 0) continue;
       const problem = signal.aborted ? "did not end in time; raise startMs" : "failed; correct the command";
       const output = logExcerpt(`${stdout}\n${stderr}`.split("\n"));

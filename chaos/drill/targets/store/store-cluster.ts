@@ -17,6 +17,7 @@ import { ClusterError, OptionError, RecurringError } from "../../../cluster/clus
 import { lastLogLines } from "../../../cluster/process/crash-reason.ts";
 import { runsAt } from "../../faults/port-probe.ts";
 import { promiseOf, workOf } from "../../load/promises.ts";
+import { afterTimeLimit, orderlyEndMs } from "../../load/timers.ts";
 import { Cluster, type KnownMembers, type MemberStatus } from "../../members/cluster.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
 import { loadMs, onThisMachine, type StoreFile, StoreProcess } from "./store-process.ts";
@@ -63,6 +64,8 @@ export class StoreCluster extends Cluster {
     this.#beforeCalls = place.beforeCalls;
     this.#clientLog = options.logFileOf("client");
     this.host = new StoreProcess(store.file, this.#clientLog);
+    // `prepare` and `setUp` can take minutes. A run gives up first, so that no check sees the calls that fail here.
+    afterTimeLimit({ signal: options.signal, closing: this.closing }, orderlyEndMs + 500, () => void this.host.close());
     this.#server = new StoreServer(store, {
       ...{ file: store.file, names: this.names, call: this.#call, random: options.random },
       ...{ nowMs: () => performance.now(), later: this.later, stretch: onThisMachine },

@@ -192,7 +192,7 @@ async function open(
     const beforeCalls =
       known.hasFiles !== undefined ? undefined : (check: () => void) => refuseOtherServer(early, store, check);
     const created = new StoreCluster(store, { members: processes, nodes, beforeCalls }, options);
-    await prepare(created, store, processes, known).catch((error: unknown) =>
+    await prepare(created, store, processes, known, options.signal).catch((error: unknown) =>
       created.close().then(() => Promise.reject(error)),
     );
     cluster = created;
@@ -250,13 +250,14 @@ async function prepare(
   store: LoadedStore,
   processes: MemberProcesses,
   known: Known,
+  signal: AbortSignal,
 ): Promise<void> {
   await cluster.load();
   for (const [position, name] of cluster.names.entries()) {
     await processes.changeFiles(name, { kills: false }, async (directory) => {
       mkdirSync(directory, { recursive: true, mode: 0o700 });
       await cluster.host.require(Math.max(loadMs, startMsOf(store)), "prepare", position);
-      await known.programs.initialize(await cluster.host.require(loadMs, "initialize", position));
+      await known.programs.initialize(await cluster.host.require(loadMs, "initialize", position), signal);
     });
   }
   if (known.programs.built.length === 0 || known.hasFiles !== undefined) return;
