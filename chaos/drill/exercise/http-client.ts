@@ -6,7 +6,10 @@ import { readFileSync } from "node:fs";
 import { Agent, type IncomingMessage, request } from "node:http";
 import { connect } from "node:http2";
 import { Agent as SecureAgent } from "node:https";
-import type { Readable } from "node:stream";
+import { createConnection, type Socket } from "node:net";
+import { Duplex, type Readable } from "node:stream";
+import { FrameReader } from "../../../core/wire/http2/frame-reader.ts";
+import { flagBits, frameTypes } from "../../../core/wire/http2/frames.ts";
 import type { HttpRequest, Piece } from "../../../scenarios/server/etcd/exercise/story/exercised-cluster.ts";
 import type { Certificates } from "../../cluster/certificates.ts";
 
@@ -53,8 +56,16 @@ export class HttpClient {
 
   async *#overHttp2({ windowBytes, verb, path, headers, body, signal }: Request): AsyncGenerator<Piece, undefined> {
     const [first, later] = windowBytes;
+    const { hostname, port } = new URL(this.#url);
+    const socket = createConnection({ host: hostname.replace(/[[\]]/g, ""), port: Number(port), noDelay: true });
+    const hasEnded = watchForEnd(socket);
+    const session = connect(this.#url, {
+      settings: { initialWindowSize: first },
+      // Node would read a plain socket in native code, where no listener sees the bytes.
+      createConnection: () => Duplex.from({ readable: socket, writable: socket }),
+    });
     // The stream reports the errors of its session too.
-    const session = connect(this.#url, { settings: { initialWindowSize: first } }).on("error", () => undefined);
+    session.on("error", () => undefined);
     try {
       const stream = session.request({ ":method": verb, ":path": path, ...headers }, { signal, endStream: false });
       const response = new Promise<number>((resolve, reject) => {
@@ -65,10 +76,10 @@ export class HttpClient {
       const status = await response;
       if (!session.destroyed) session.settings({ initialWindowSize: later });
       yield* piecesOf(status, stream);
-      // Node ends a stream without an error when its connection closes.
-      if (stream.rstCode) throw new Error("the connection ended");
+      if (!hasEnded()) throw new Error("the connection ended");
     } finally {
       session.destroy();
+      socket.destroy();
     }
   }
 
@@ -89,6 +100,36 @@ export class HttpClient {
       socket.terminate();
     }
   }
+}
+
+/**
+ * Returns a function that says whether the server has sent END_STREAM. Node does not report that: after GOAWAY, it ends
+ * a stream without an error when the connection breaks.
+ */
+function watchForEnd(socket: Socket): () => boolean {
+  let hasEnded = false;
+  const reader = new FrameReader(
+    {
+      frame(type, flags) {
+        hasEnded ||= type === frameTypes.data && (flags & flagBits.endStream) !== 0;
+      },
+      block(_streamId, endsStream) {
+        hasEnded ||= endsStream;
+      },
+      incompleteBlock: () => undefined,
+      blockBytesMax: Number.POSITIVE_INFINITY,
+      isOpen: true,
+    },
+    { hasPreface: false },
+  );
+  socket.on("data", (bytes) => {
+    try {
+      reader.read(bytes);
+    } catch (cause) {
+      socket.destroy(new Error("the response is no valid HTTP/2", { cause }));
+    }
+  });
+  return () => hasEnded;
 }
 
 async function* piecesOf(status: number, body: Readable): AsyncGenerator<Piece, undefined> {
