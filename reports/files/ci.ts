@@ -5,6 +5,7 @@
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../core/text.ts";
+import { writeRunnerCommand } from "../cli/terminal.ts";
 import type { JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { codeQualityOf, githubAnnotationsOf, markdownOf } from "../explain/campaign/ci-texts.ts";
 import { replaceTextFile, requireWritableDirectory } from "./output.ts";
@@ -13,7 +14,8 @@ import { replaceTextFile, requireWritableDirectory } from "./output.ts";
 export function tellCi(out: string, result: JudgedCampaign, variables = process.env): void {
   const { GITHUB_ACTIONS, GITHUB_STEP_SUMMARY, GITLAB_CI, CI_CONFIG_PATH = ".gitlab-ci.yml" } = variables;
   // The runner reads commands from both streams, and standard output may be JSON.
-  if (GITHUB_ACTIONS === "true") for (const line of githubAnnotationsOf(result)) process.stderr.write(`${line}\n`);
+  if (GITHUB_ACTIONS === "true")
+    for (const line of githubAnnotationsOf(result)) writeRunnerCommand(process.stderr, line);
   try {
     if (GITHUB_STEP_SUMMARY) appendFileSync(GITHUB_STEP_SUMMARY, markdownOf(result));
     if (GITLAB_CI !== "true") return;

@@ -20,7 +20,7 @@ function tell(variables: (folder: string) => NodeJS.ProcessEnv) {
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   tellCi(folder, judgeCampaign({ runs, unlisted, missingShards: { numbers: [2], count: 2 } }), variables(folder));
-  const printed = write.mock.calls.map(([line]) => line);
+  const printed = write.mock.calls.map(([line]) => String(line));
   write.mockRestore();
   return { printed, files: readdirSync(folder), read: (name: string) => readFileSync(join(folder, name), "utf8") };
 }

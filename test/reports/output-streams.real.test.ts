@@ -55,3 +55,12 @@ test("control characters of an input are printed as escapes, and JSON keeps its 
   expect(check("missing\x1b").stderr).toContain("missing\\x1b");
   expect(JSON.parse(check(name, "--json").stdout).history).toBe(name);
 });
+
+test("a quoted command to a CI runner is printed with an escape, and JSON keeps its values", () => {
+  const name = "a##[error]b##vso[task.complete]\n ::stop-commands::c [::1].txt";
+  const cwd = temporaryFolder({ [name]: "0 :invoke :write 1\n0 :ok :write 1\n" });
+  const check = (...args: string[]) =>
+    spawnSync(process.execPath, [builtProgram, "check", name, ...args], { cwd, encoding: "utf8" }).stdout;
+  expect(check()).toContain("a##\\u005berror]b##vso\\u005btask.complete]\n \\u003a:stop-commands::c [::1].txt");
+  expect(JSON.parse(check("--json")).history).toBe(name);
+});
