@@ -4,7 +4,6 @@
 
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
-import { parseEnv } from "node:util";
 import { shellWord } from "../../core/text.ts";
 import {
   kindOf,
@@ -17,6 +16,7 @@ import {
 import { readSettings } from "../../scenarios/folder/settings.ts";
 import { UsageError } from "../exit-code.ts";
 import { isExecutable, isReadable } from "../paths.ts";
+import { readEnvFile } from "./env-file.ts";
 import { hashOfTexts } from "./hash.ts";
 import { readTextFile } from "./text-file.ts";
 
@@ -25,6 +25,8 @@ const composeRemedy =
   'Faultline runs no containers; give a folder with a Procfile, which has a line "name: command" for each service';
 const backupFile = /(?:~|\.(?:bak|orig|swp))$/;
 const sourceFile = /\.(?:c|cc|cpp|go|rs|java)$/;
+/** A larger file is data, and reading it would delay each command. */
+const programBytesMax = 500_000_000;
 
 /** @param target a path, and optionally `:name=value,name=value` @throws UsageError */
 export function readTestFolder(target: string): TestFolder {
@@ -37,19 +39,28 @@ export function readTestFolder(target: string): TestFolder {
   const names = readdirSync(path).sort();
   const services = servicesIn(path, names);
   const commands = names.filter((name) => isCommand(path, name));
-  const settings = readSettings(
-    givenSettings(path, list),
-    services.map(({ name }) => name),
-  );
+  const serviceNames = services.map(({ name }) => name);
+  const settings = readSettings(givenSettings(path, list, serviceNames), serviceNames);
   if ("problem" in settings) throw new UsageError(`${target}: ${settings.problem}`);
   requireExecutable(commands.map((name) => join(path, name)));
   const texts = commands.map((name) => readCommand(join(path, name), searchPathOf(settings)));
-  const hash = hashOfTexts([JSON.stringify([commands, services, settings]), ...texts]);
+  const scripts = [...texts.filter((text) => text.startsWith("#!")), ...services.map(({ line }) => line)];
+  const helpers = helpersOf(path, names, scripts).map((file) => readFileSync(file));
+  const hash = hashOfTexts([JSON.stringify([commands, services, settings]), ...texts, ...helpers]);
   const folder = { ...settings, target, path: realpathSync(path), hash, commands, services };
   const lack = lackOf(folder);
   if (lack !== undefined) throw new UsageError(`${path} ${lack}`);
-  tellOfShellVariables(folder, [...texts.filter((text) => text.startsWith("#!")), ...services.map(({ line }) => line)]);
+  tellOfShellVariables(folder, scripts);
   return folder;
+}
+
+/** The helpers of the folder, and the other files that a script names as `$TEST_DIR/PATH`. */
+function helpersOf(path: string, names: readonly string[], scripts: readonly string[]): readonly string[] {
+  const helpers = names.filter((name) => name.startsWith("helper_") && !backupFile.test(name));
+  const named = scripts.flatMap((text) => text.match(/(?<=\$\{?TEST_DIR\}?"?\/)[\w./+-]+/g) ?? []);
+  return [...new Set([...helpers, ...named])]
+    .map((name) => join(path, name))
+    .filter((file) => isReadable(file) && statSync(file).size <= programBytesMax);
 }
 
 const searchPathOf = ({ variables }: Pick<TestFolder, "variables">): string[] =>
@@ -114,18 +125,27 @@ function problemOfScript(text: string, searchPath: readonly string[]): string | 
 }
 
 /** The command line overrides the file .env. A comma belongs to a value unless another setting follows it. */
-function givenSettings(path: string, list: string | undefined): { [name: string]: string } {
-  const file = join(path, ".env");
-  const ofFile = statSync(file, { throwIfNoEntry: false })?.isFile()
-    ? Object.entries(parseEnv(readTextFile(file)))
-    : [];
+function givenSettings(
+  path: string,
+  list: string | undefined,
+  services: readonly string[],
+): { [name: string]: string } {
   const given = (list?.split(/,(?=[\w-]+=)/) ?? []).map((pair) => {
     const [, name, value] = /^([\w-]+)=(.*)$/s.exec(pair) ?? [];
     if (name === undefined)
       throw new UsageError(`${path}: "${pair}" is no setting; write ${path}:NAME=value,NAME=value`);
     return [name, value];
   });
-  return Object.fromEntries([...ofFile, ...given]);
+  const file = join(path, ".env");
+  const lines = statSync(file, { throwIfNoEntry: false })?.isFile() ? readEnvFile(file) : [];
+  // The order of the variables moves a program's memory, so recorded digests need this one.
+  const ofFile = lines.toSorted((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
+  const all = Object.fromEntries([...ofFile.map(({ name, value }) => [name, value]), ...given]);
+  for (const { name, value, place } of lines.filter((line) => all[line.name] === line.value)) {
+    const alone = readSettings({ [name]: value }, services);
+    if ("problem" in alone) throw new UsageError(`${place}: ${alone.problem}`);
+  }
+  return all;
 }
 
 const providedVariable = /^(?:PATH|HOME|PWD|OLDPWD|USER|HOSTNAME|LANG|TZ|TEST_DIR|VIRTUAL_ENV|ANTITHESIS_\w+)$/;

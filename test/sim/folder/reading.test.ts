@@ -32,7 +32,11 @@ test.each<[{ [name: string]: string }, RegExp]>([
   [{ Procfile: "a: x &\n" }, /Procfile:1: a must stay in the foreground/],
   [{ "docker-compose.yaml": "" }, /docker-compose.yaml: .*Procfile/],
   [{ ".env": "except=powerloss" }, /"powerloss" is no fault and no service; .*powerLoss/],
-  [{ ".env": "commandMs=5s" }, /commandMs=5s is no time/],
+  [{ ".env": "commandMs=5s" }, /\.env:1: commandMs=5s is no time/],
+  [{ ".env": "A='1\n2'\n\nSYNC off" }, /\.env:4: this line is no setting/],
+  [{ ".env": "SYNC: off\nB=2\n" }, /\.env:1: this line is no setting/],
+  [{ ".env": 'B=2\nA="{\\"x\\":1}"\n' }, /\.env:2: the value of A goes on after its closing quote/],
+  [{ ".env": 'A="1\nB=2\n' }, /\.env:1: the value of A has no closing quote/],
 ])("a folder with %j is refused", (files, message) => {
   expect(() => readTestFolder(folderWith({ ...good, ...files }))).toThrow(message);
 });
@@ -45,6 +49,24 @@ test("a folder needs a driver, a check and run bits", () => {
   expect(() => readTestFolder(folder)).toThrow(/eventually_b is not executable: run chmod/);
   chmodSync(join(folder, "singleton_driver_a"), 0o644);
   expect(() => readTestFolder(folder)).toThrow(/chmod \+rx \S+eventually_b \S+singleton_driver_a$/);
+});
+
+test.for<[string, { [name: string]: string }]>([
+  ["A=1\n   \nTITLE=x\n", { A: "1", TITLE: "x" }],
+  ["A=1\n  # a comment\n\tB = x y # another\n# C=2", { A: "1", B: "x y" }],
+  ["\ufeffexport B=\r\nA=1\r\nA=2\r\n", { A: "2", B: "" }],
+  [`A='{"x":1}' # JSON\nB="a#b\\nc"\nC='a\nb'\nD=a=b`, { A: '{"x":1}', B: "a#b\nc", C: "a\nb", D: "a=b" }],
+])("the file .env %j gives its variables in the order of their names", ([text, variables]) => {
+  const folder = readTestFolder(folderWith({ ...good, ".env": text }));
+  expect(Object.entries(folder.variables)).toEqual(Object.entries(variables));
+});
+
+test("the hash of a folder changes with its helpers and the programs that it names, but not with its notes", () => {
+  const files = { ...good, first_a: '"$TEST_DIR"/build/app', helper_app: "true", "build/app": "1", NOTES: "1" };
+  const hashWith = (changed: { [name: string]: string }) => readTestFolder(folderWith({ ...files, ...changed })).hash;
+  expect(hashWith({ NOTES: "2" })).toBe(hashWith({}));
+  expect(hashWith({ helper_app: "false" })).not.toBe(hashWith({}));
+  expect(hashWith({ "build/app": "2" })).not.toBe(hashWith({}));
 });
 
 test("the command line overrides .env, and a Procfile may come from Windows", () => {

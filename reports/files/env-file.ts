@@ -1,0 +1,50 @@
+/*
+ * Reads a file .env. Node's `parseEnv` drops a wrong line in silence, and the test would then run with another setting
+ * than its author believes.
+ */
+
+import { UsageError } from "../exit-code.ts";
+import { readTextFile } from "./text-file.ts";
+
+/** One line `NAME=value`. */
+export interface Assignment {
+  readonly name: string;
+  readonly value: string;
+  /** The file and the line. */
+  readonly place: string;
+}
+
+/** Matches each line. Only a value in quotes can have several. */
+const statement =
+  /[^\S\n]*(?:(?:export[^\S\n]+)?([\w.-]+)[^\S\n]*=[^\S\n]*("[^"]*"|'[^']*'|`[^`]*`|[^#\n]*))?([^\n]*)(?:\n|$)/g;
+
+/** Returns the assignments in the order of the file. @throws UsageError with the file and the line */
+export function readEnvFile(path: string): readonly Assignment[] {
+  const text = readTextFile(path).replace(/\r\n?/g, "\n");
+  return [...text.matchAll(statement)].flatMap(({ 1: name, 2: written = "", 3: rest = "", index }) => {
+    const place = `${path}:${text.slice(0, index).split("\n").length}`;
+    const problem = problemOf(name, written, rest);
+    if (problem !== undefined) throw new UsageError(`${place}: ${problem}`);
+    if (name === undefined) return [];
+    if (/^["'`]/.test(written)) {
+      const inner = written.slice(1, -1);
+      return { name, place, value: written.startsWith('"') ? inner.replaceAll("\\n", "\n") : inner };
+    }
+    // A shell would keep the rest of `A=b#c`.
+    if (/^#\S/.test(rest) && !/\s$/.test(written))
+      process.stderr.write(
+        `faultline: ${place}: the value of ${name} ends before #; put it in quotes to keep the rest\n`,
+      );
+    return { name, place, value: written.trim() };
+  });
+}
+
+/** @param rest the part of the line after the value */
+function problemOf(name: string | undefined, written: string, rest: string): string | undefined {
+  const hasRest = /^\s*[^#\s]/.test(rest);
+  if (name === undefined)
+    return hasRest ? "this line is no setting; write NAME=value, or begin a comment with #" : undefined;
+  if (hasRest)
+    return `the value of ${name} goes on after its closing quote; a backslash escapes no quote, so put the whole value in quotes of another kind, as in ${name}='{"a":1}'`;
+  return /^(["'`])(?!.*\1$)/s.test(written) ? `the value of ${name} has no closing quote; add it` : undefined;
+}
