@@ -15,6 +15,7 @@ export class CoverageCounter {
   readonly #scenarios: readonly { readonly name: string; runs: number; missed: readonly string[] }[];
   /** The runs that have met each assertion of a Go server. */
   readonly #assertions = new Map<string, number>();
+  readonly #files = new Map<string, string>();
   readonly #hasPoints: boolean;
   #lossUndoneRuns = 0;
 
@@ -27,7 +28,8 @@ export class CoverageCounter {
   get coverage(): Coverage {
     const scopes = this.#scopes.filter(({ runs }) => runs > 0);
     const limits = [...this.#limits].map(([name, runs]) => ({ name, runs }));
-    const counts = { scopes, limits, lossUndoneRuns: this.#lossUndoneRuns };
+    const files = this.#files.size > 0 && { files: Object.fromEntries(this.#files) };
+    const counts = { ...files, scopes, limits, lossUndoneRuns: this.#lossUndoneRuns };
     const asserted = [...this.#assertions].map(([name, runs]) => ({
       name,
       meaning: assertionMeaning,
@@ -37,8 +39,14 @@ export class CoverageCounter {
     return { ...counts, points: this.#points, scenarios: this.#scenarios.filter(({ runs }) => runs > 0) };
   }
 
+  /** Takes only the files of a run that does not count. */
+  addFiles({ projectFiles = [] }: FinishedTask["result"]): void {
+    for (const { name, hash } of projectFiles) this.#files.set(name, hash);
+  }
+
   add({ task, result, reached: { points }, feedback }: FinishedTask): void {
     for (const name of feedback?.points ?? []) this.#assertions.set(name, (this.#assertions.get(name) ?? 0) + 1);
+    this.addFiles(result);
     const scope = this.#scopes.find(({ name }) => name === task.scope);
     if (scope !== undefined) {
       scope.runs += 1;

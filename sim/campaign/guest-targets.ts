@@ -13,10 +13,7 @@ import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { machineVersionOf, newestMachine } from "../../scenarios/plan/machine-version.ts";
 import type { Plan, PlannedStore } from "../../scenarios/plan/plan.ts";
 import { namesStore } from "../../scenarios/store/store-name.ts";
-import { cachedPathOf } from "../guest/compile/cache.ts";
-import { BuildError, RemovedFromCache } from "../guest/compile/go/build-error.ts";
 import { whyNoNativeGuests } from "../guest/native/support.ts";
-import { programOf } from "../guest/servers/etcd/etcd-program.ts";
 import { targetOfFolder } from "../guest/servers/folder/subject.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { afterTrial, type GuestPlan, type GuestTarget, isGuestPlan, nativeOf } from "../guest/world/target.ts";
@@ -29,6 +26,12 @@ import { storeTargetOf } from "./store-target.ts";
 /** False for Faultline's own core. @throws UsageError */
 export const namesGuest = (target = "faultline"): boolean =>
   namesFolder(target) || namesStore(target) || nativeMembers.has(target) || etcdSourcesOf(target).length > 0;
+
+/** Call it for a target other than Faultline's core. @throws UsageError */
+export function refuseWithoutInvariants(flags: { readonly withoutInvariants?: true }): void {
+  if (flags.withoutInvariants)
+    throw new UsageError("--without-invariants applies only to Faultline's own core: leave it out");
+}
 
 /** Returns undefined for Faultline's own core. @throws UsageError */
 export async function guestOfTarget(target = "faultline", kind?: GuestKind): Promise<GuestTarget | undefined> {
@@ -94,23 +97,6 @@ function asItRan<Changed extends Plan>(original: Plan, changed: Changed): Change
     return { ...changed, machine };
   const { classArchives: _unused, ...native } = store.native;
   return { ...changed, machine, store: { ...store, native } };
-}
-
-/** Returns the plan as it is, if the cache still has its builds and its store file. @throws UsageError */
-export function withRecordedBuilds(plan: AnyPlan): AnyPlan {
-  if (!isGuestPlan(plan)) throw new UsageError("--build applies only to the plan of a Go server: leave it out");
-  try {
-    for (const build of plan.builds) {
-      if (build.native === undefined) cachedPathOf(build.hash);
-      else programOf(build);
-    }
-    subjectOf(plan);
-    return plan;
-  } catch (error) {
-    if (!(error instanceof BuildError)) throw error;
-    const loss = error instanceof RemovedFromCache ? error.loss : error.message;
-    throw new UsageError(`--build recorded: ${loss}; restore the code of that run, and leave --build out`);
-  }
 }
 
 /** Tells if a build differs, because the run then differs too. @throws UsageError */

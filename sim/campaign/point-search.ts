@@ -37,6 +37,8 @@ export interface PointSearchOptions {
   /** True: rounds, or all similar recoveries, follow the other points until the caller ends the search. */
   readonly hasBudget: boolean;
   readonly takesShortCuts: boolean;
+  /** Receives each run without faults. With short cuts, no other run may start the drivers. */
+  onBaseline?(finished: FinishedTask): void;
 }
 
 /** One fault. It has no task if an earlier run has checked the state that it leaves. */
@@ -132,6 +134,7 @@ export class PointSearch {
   async *#trial(plan: Plan): Runs<Origin[]> {
     const baseline = await this.#run(plan, {});
     if (baseline === undefined) return [];
+    this.#options.onBaseline?.(baseline);
     const all = pointsOf(baseline, "drivers");
     const obstacle = this.#obstacleOf(baseline, all);
     if (obstacle !== undefined) {

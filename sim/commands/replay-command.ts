@@ -17,10 +17,11 @@ import type { DirectoryNode } from "../../scenarios/disk/file-tree.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
-import { withPresentBuilds, withRecordedBuilds } from "../campaign/guest-targets.ts";
+import { refuseWithoutInvariants, withPresentBuilds } from "../campaign/guest-targets.ts";
 import { differencesOf, runFurtherSchedules } from "../campaign/other-system.ts";
 import { traceOnThread } from "../campaign/pool.ts";
 import { noteOnDigest, noteOnDrill, noteOnShrunk, readPlan, withRecordedCause } from "../campaign/read-plan.ts";
+import { readWithRecordedBuilds } from "../campaign/recorded-builds.ts";
 import { SlowRuns } from "../campaign/slow-runs.ts";
 import type { TraceTask } from "../campaign/worker.ts";
 import { traceLineOf } from "../guest/scope.ts";
@@ -97,7 +98,8 @@ export function run(argv: readonly string[]): Promise<number> {
 async function replay(path: string, flags: Flags): Promise<number> {
   const given = readPlan(path);
   const isRecorded = flags.build === "recorded";
-  const plan = isRecorded ? withRecordedBuilds(given) : await withPresentBuilds(given, flags.target);
+  const plan = isRecorded ? readWithRecordedBuilds(path) : await withPresentBuilds(given, flags.target);
+  if (isGuestPlan(plan)) refuseWithoutInvariants(flags);
   const scope = scopeOf(plan);
   const mode = { verify: flags.verify === true, invariants: flags.withoutInvariants !== true };
   const { untilMs, trace, goroutines: stacksOf, files } = flags;
@@ -160,6 +162,8 @@ function requireGoroutines(plan: AnyPlan, member: string, untilMs: number | unde
   const names = isGuestPlan(plan) ? plan.members.map(({ name }) => name) : [];
   if (names.length === 0)
     throw new UsageError("--goroutines needs a Go server: add --target with etcd@RELEASE or the file of a Go store");
+  if (isGuestPlan(plan) && nativeOf(plan))
+    throw new UsageError("--goroutines needs a server that runs as WebAssembly; for native guests, use --debug");
   if (!names.includes(member)) throw new UsageError(`--goroutines ${member}: give one of ${names.join(", ")}`);
   if (untilMs === undefined) throw new UsageError("--goroutines needs a time: add --until-ms");
 }

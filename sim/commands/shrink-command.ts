@@ -21,8 +21,9 @@ import { firstRuleOf } from "../../scenarios/check/verdict.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
-import { withPresentBuilds, withRecordedBuilds } from "../campaign/guest-targets.ts";
+import { refuseWithoutInvariants, withPresentBuilds } from "../campaign/guest-targets.ts";
 import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
+import { readWithRecordedBuilds } from "../campaign/recorded-builds.ts";
 import { showingCauseOf } from "../campaign/shrink-failure.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import { scopeOf } from "../scope-of-plan.ts";
@@ -66,7 +67,7 @@ export function run(argv: readonly string[]): Promise<number> {
 const sizeOf = (plan: AnyPlan): number => scopeOf(plan).sizeOf(plan);
 
 const planAt = async (path: string, { build, target }: Flags): Promise<AnyPlan> =>
-  build === "recorded" ? withRecordedBuilds(readPlan(path)) : withPresentBuilds(readPlan(path), target);
+  build === "recorded" ? readWithRecordedBuilds(path) : withPresentBuilds(readPlan(path), target);
 
 /** Returns the size of the plan that an earlier shrinking has left. Undefined if the file is absent or damaged. */
 function sizeOfEarlier(file: string): number | undefined {
@@ -86,6 +87,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const empty = flags.shrinkS === 0 ? "--shrink-s" : flags.shrinkRuns === 0 ? "--shrink-runs" : undefined;
   if (empty !== undefined) throw new UsageError(`${empty} 0 shrinks nothing: give more, or use faultline replay`);
   const plan = await planAt(path, flags);
+  if (isGuestPlan(plan)) refuseWithoutInvariants(flags);
   process.stderr.write(`${worldLineOf(plan)}\n`);
   const mode = { verify: false, invariants: flags.withoutInvariants !== true };
   const progress = new Progress();

@@ -15,6 +15,8 @@ export interface TriedPoints {
 export interface Coverage {
   /** Only the search of a folder has them. */
   readonly tried?: readonly TriedPoints[];
+  /** The hash of each file of the tested program that a native run has read. Shards must agree on them. */
+  readonly files?: { readonly [name: string]: string };
   readonly scopes: readonly { readonly name: string; readonly runs: number; readonly wallMs: number }[];
   /** Runs that ended early at a documented limit of core, for each limit. */
   readonly limits: readonly { readonly name: string; readonly runs: number }[];

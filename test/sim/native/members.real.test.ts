@@ -4,7 +4,8 @@
 import { chmodSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, assert, beforeEach, expect, test, vi } from "vitest";
-import { guestOfTarget, withPresentBuilds, withRecordedBuilds } from "../../../sim/campaign/guest-targets.ts";
+import { guestOfTarget, withPresentBuilds } from "../../../sim/campaign/guest-targets.ts";
+import { withRecordedBuilds } from "../../../sim/campaign/recorded-builds.ts";
 import { programOf } from "../../../sim/guest/servers/etcd/etcd-program.ts";
 import { subjectOf } from "../../../sim/guest/subject-of.ts";
 import { whyNotSimulated } from "../../../sim/guest/world/profile.ts";

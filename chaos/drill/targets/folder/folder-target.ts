@@ -50,7 +50,6 @@ export function folderTarget(folder: TestFolder, fileSystem: Plan["fileSystem"])
     prefersNamespaces: true,
     searchScenario: roundsScenarioOf(folder),
     possibleAbilities: possibleAbilitiesOf(folder),
-    programFiles: () => folder.commands.map((command) => `${path}/${command}`),
     abilities: (network) => abilitiesOf(folder, network),
     fit: (plan) => adopt({ ...plan, ...(fileSystem && { fileSystem }) }, folder),
     tested: async () => ({ program: name, commands: hash, flags: [] }),

@@ -14,17 +14,28 @@ import { isCached, stampOf } from "./remembered.ts";
 /** By path and stamp. Each run of a search reads the same files. */
 const hashes = new Map<string, string>();
 
-/** Leaves installed packages out, which have thousands of files. */
-export function projectFilesOf(project: Project, sources: readonly Source[]): readonly HashedFile[] {
+/** Python reads only the bytecode of a module, which has the time of its source and so differs between checkouts. */
+const sourceOf = (path: string): string => path.replace(/__pycache__\/([^/.]+)\.[^/]+\.pyc$/, "$1.py");
+
+/**
+ * Leaves installed packages out, which have thousands of files.
+ *
+ * @param isTested selects files outside the project, whose names are their whole paths
+ */
+export function projectFilesOf(
+  project: Project,
+  sources: readonly Source[],
+  isTested: (path: string) => boolean = () => false,
+): readonly HashedFile[] {
   const isOwn = (path: string): boolean =>
-    isBelow(path, project.root) && !isCached(path) && !isInstalled(path) && existsSync(path);
-  return [...new Set(sources.flatMap(({ path, use }) => (use === "read" ? path : [])))]
+    !isInstalled(path) && (isBelow(path, project.root) ? existsSync(path) : isTested(path)) && !isCached(path);
+  return [...new Set(sources.flatMap(({ path, use }) => (use === "read" ? sourceOf(path) : [])))]
     .filter(isOwn)
     .sort()
     .map((path) => {
       const key = `${path} ${stampOf({ path, use: "read" })}`;
       const hash = hashes.get(key) ?? hashOf(readFileSync(path));
       hashes.set(key, hash);
-      return { name: relative(project.folder, path), hash };
+      return { name: isBelow(path, project.root) ? relative(project.folder, path) : path, hash };
     });
 }
