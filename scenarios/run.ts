@@ -2,6 +2,7 @@
  * The result of a run, as both worlds return it and reports read it.
  */
 
+import { type Tally } from "./findings/tally.ts";
 import type { BrokenRule, CheckResult, VerdictWord } from "./check/verdict.ts";
 import type { Traits } from "./findings/traits.ts";
 import type { Skipped, Untested } from "./findings/untested.ts";
@@ -33,6 +34,8 @@ export interface RunResult<Kind = Plan> {
   readonly untested?: readonly Untested[];
   /** The number of errors that were no violations, by their excuse. */
   readonly excused?: { readonly [what: string]: number };
+  /** What it has tried. Absent in old files. Read it with `tallyOfRun`. */
+  readonly tally?: Tally | undefined;
   /** Hash of all events of a simulated run: 16 hex digits, or 8 in a small scope. */
   readonly digest?: string;
   /** For the plan file. See `RecordedRun`. */

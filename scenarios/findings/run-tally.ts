@@ -2,10 +2,11 @@
  * Counts what one run has tried. The events of a history lack the values of faults, such as the direction of a clock's
  * jump, and further fields would change the digests of old plans. So each world counts its run while it still has them.
  */
+import { type RunResult } from "../run.ts";
 import type { FaultEvent, HistoryEvent, Operation } from "../history/history.ts";
 import { madeFaults } from "../history/made-faults.ts";
 import { unreported } from "../history/operations.ts";
-import { countedKindOf } from "../plan/counted-faults.ts";
+import { countedKindOf, type Possibilities } from "../plan/counted-faults.ts";
 import type { CountedKind } from "../plan/fault-traits.ts";
 import { type Fault, faultTable, isFaultName, traitsOfFault } from "../plan/faults.ts";
 import { faultPeriodsOf } from "./fault-periods.ts";
@@ -14,6 +15,20 @@ import { countsOf, emptyTally, OutcomeCounter, skipText, type Tally } from "./ta
 
 /** The fault behind each event, as far as the world knows it. */
 export type FaultSources = ReadonlyMap<FaultEvent, Fault>;
+
+/** A run, or its summary. */
+export type TalliedRun = Pick<RunResult, "tally" | "scope" | "excused"> & Partial<Pick<RunResult, "history">>;
+
+/** Returns undefined for the summary of an earlier release. The run of a small scope has no history, and counts nothing. */
+export function tallyOfRun({ tally, scope, history, excused = {} }: TalliedRun): Tally | undefined {
+  if (scope !== undefined) return emptyTally;
+  const counted = tally ?? (history && tallyOfHistory(history));
+  return counted && { ...counted, excused };
+}
+
+/** Adds what the target of the run can have. */
+export const withPossibilities = <Run extends Pick<RunResult, "tally">>(run: Run, possible: Possibilities): Run =>
+  run.tally === undefined ? run : { ...run, tally: { ...run.tally, possible } };
 
 /** Without `sources`, a fault whose kind depends on its values counts under its own name. */
 export function tallyOfHistory(history: readonly HistoryEvent[], sources: FaultSources = new Map()): Tally {

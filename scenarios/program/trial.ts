@@ -1,10 +1,13 @@
 /*
  * One run of a program: its request, its result, and the decision whether and how it has failed.
  */
+
 import { assert } from "../../core/index.ts";
 import { type CheckResult, lackingResult, runCompleteCheck, unknownResult, type Violation } from "../check/verdict.ts";
 import { causeOf } from "../findings/causes.ts";
+import { tallyOfHistory } from "../findings/run-tally.ts";
 import { faultsCheck, verdictOfRun } from "../findings/run-verdict.ts";
+import { countsOf, skipText, sumCounts, type Tally } from "../findings/tally.ts";
 import { sumUntested, type Untested } from "../findings/untested.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { RunResult } from "../run.ts";
@@ -102,8 +105,10 @@ export function judgeTrial(
   if (stopped !== undefined && counted.every(({ verdict }) => verdict === "holds"))
     counted.push(unknownResult(runCompleteCheck, 0, stopped.message));
   const untested = sumUntested([...leftOutOf(whole, ignored), ...observation.faultsMet.unnoticed]);
+  const tally = tallyOfProgram(whole, observation);
   const withChecks = (checks: readonly CheckResult[]): RunResult => ({
     ...whole,
+    tally,
     ...verdictOfRun({ checks, history: whole.history, untested }),
   });
   const ofProgram = (described: ErrorDescription, cause: unknown, concern: Concern | undefined): Failure => {
@@ -155,3 +160,9 @@ const leftOutOf = ({ untested = [] }: RunResult, ignored: readonly string[]): Un
 
 /** A lease that only waits for its next renewal explains nothing. */
 const isTelling = ({ rule, expiry }: Concern): boolean => rule !== "leased-key-lost" || expiry !== undefined;
+
+/** A fault counts only if the program can have noticed it. The command knows which kinds are possible. */
+function tallyOfProgram({ history }: RunResult, { faultsMet: { kinds, unnoticed } }: Observation): Tally {
+  const tally = tallyOfHistory(history);
+  return { ...tally, faults: countsOf(kinds), skipped: sumCounts([tally.skipped, countsOf(unnoticed.map(skipText))]) };
+}

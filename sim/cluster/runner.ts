@@ -7,12 +7,16 @@ import { withFields } from "../../core/index.ts";
 import { checkRun } from "../../scenarios/check/check-run.ts";
 import { type CheckResult, resultOfRule } from "../../scenarios/check/verdict.ts";
 import { withdrawalsOfVoidFaults } from "../../scenarios/drive/observed-effect.ts";
+import { tallyOfHistory } from "../../scenarios/findings/run-tally.ts";
 import { verdictOfRun, withoutChecks } from "../../scenarios/findings/run-verdict.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
+import { possibilitiesOfEtcd } from "../../scenarios/plan/counted-faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
+import { profiles } from "../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { SimRandom } from "../random.ts";
+import { isRequest } from "./faults.ts";
 import type { Verification } from "./replay.ts";
 import { World, type WorldOptions } from "./world.ts";
 
@@ -39,6 +43,8 @@ export interface EndedRun {
 export const resultOf = (world: World, how: { readonly startedMs: number }): RunResult =>
   checkHistory(endedRunOf(world, how));
 
+const possible = possibilitiesOfEtcd(profiles.sim);
+
 /** Takes the history and the verdicts about the members' state from a world that has ended. */
 export function endedRunOf(world: World, how: { readonly startedMs: number }): EndedRun {
   const { plan } = world;
@@ -49,6 +55,7 @@ export function endedRunOf(world: World, how: { readonly startedMs: number }): E
   // could not arrive any more.
   const needsChecks = world.broken === undefined;
   const checks = needsChecks ? [invariantsOf(world), finalOf(world)] : [invariantsOf(world)];
+  const counted = history.filter((event) => !isRequest(event)).concat(withdrawals);
   const result: RunResult = {
     scenario: plan.scenario,
     seed: plan.seed,
@@ -62,6 +69,7 @@ export function endedRunOf(world: World, how: { readonly startedMs: number }): E
     simulatedMs: Math.floor(world.timeUs / 1_000),
     wallMs: Math.round(performance.now() - how.startedMs),
     operations: world.operations,
+    tally: { ...tallyOfHistory(counted, world.faultSources), possible },
   };
   return { result, needsChecks };
 }

@@ -5,12 +5,15 @@
 import { resultsOf } from "../../scenarios/drive/checks/conclusion.ts";
 import { leaks } from "../../scenarios/drive/checks/table.ts";
 import { focusedOn } from "../../scenarios/findings/causes.ts";
+import { withPossibilities } from "../../scenarios/findings/run-tally.ts";
 import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { sizeOf } from "../../scenarios/findings/shrink/shrink-plan.ts";
 import { shrinkFolderPlan, sizeOfFolderPlan } from "../../scenarios/folder/search/plans.ts";
 import type { Inquiry } from "../../scenarios/folder/search/points.ts";
+import { possibilitiesOf } from "../../scenarios/generate/recipe.ts";
 import { beliefsText, roleText } from "../../scenarios/history/beliefs.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
+import { type Possibilities } from "../../scenarios/plan/counted-faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { Overrun, RunResult, Trace } from "../../scenarios/run.ts";
 import { withOverrun } from "../../scenarios/store/limits.ts";
@@ -110,7 +113,10 @@ async function checkedRunOf<Seen>(
     printed = lines;
   };
   const first = await withWorld(plan, { ...options, inspects, onPrinted }, (world) => {
-    const result = { ...resultOfWorld(world), ...(printed && { printed }) };
+    const result = {
+      ...withPossibilities(resultOfWorld(world), possibilitiesOfPlan(plan)),
+      ...(printed && { printed }),
+    };
     const broken = result.checks.flatMap(({ violations }) => violations.map(({ rule }) => rule));
     const missedRule = world.missedRules.find((rule) => broken.includes(rule));
     return { result, missedRule, seen: look(world, result), isUndecided: inspects && world.leaks?.isUndecided };
@@ -138,6 +144,17 @@ async function withLeaksDecided(plan: Plan, result: Omit<RunResult, "wallMs">): 
     [...others, ...decided.untested],
   ];
   return { ...result, ...verdictOfRun({ ...result, plan, checks, untested }) };
+}
+
+/** Members can change their release only if the target has several. */
+function possibilitiesOfPlan(plan: Plan): Possibilities {
+  const target = { builds: [], ...plan };
+  const { searched, profile } = subjectOf(target);
+  const possible = possibilitiesOf(searched, profile);
+  return {
+    ...possible,
+    faults: possible.faults.filter((kind) => kind !== "changeRelease" || target.builds.length > 1),
+  };
 }
 
 const withWorld = <Result>(plan: Plan, options: WorldOptions, look: (world: GuestWorld) => Result) =>
