@@ -138,6 +138,7 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
       `${other.path} and ${tested[0]?.path} tested different versions (${other.version} and ${tested[0]?.version}); only shards of one campaign can be merged`,
     );
   }
+  requireSameFiles(blobs);
   const pathOfIndex = new Map<number, string>();
   for (const { path, blob } of blobs) {
     const known = pathOfIndex.get(blob.shard.index);
@@ -168,6 +169,21 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
     isSearch: first.blob.isSearch === true,
     untested: sumUntested(blobs.flatMap(({ blob }) => blob.untested ?? [])),
   };
+}
+
+/** @throws UsageError if two shards have read different versions of a file of the tested program */
+function requireSameFiles(blobs: readonly { readonly path: string; readonly blob: ShardBlob }[]): void {
+  const seen = new Map<string, { readonly path: string; readonly hash: string }>();
+  for (const { path, blob } of blobs) {
+    for (const [name, hash] of Object.entries(blob.coverage?.files ?? {})) {
+      const first = seen.get(name) ?? { path, hash };
+      seen.set(name, first);
+      if (first.hash === hash) continue;
+      throw new UsageError(
+        `${path} and ${first.path} tested different versions of ${name}; run all shards with the same one`,
+      );
+    }
+  }
 }
 
 /** Finds the directory of a failed run beside the result file of its shard. */

@@ -166,6 +166,7 @@ class Simulation {
       shard,
       hasBudget: Number.isFinite(Math.min(budget.ms, budget.runs)),
       takesShortCuts: !mode.verify,
+      onBaseline: ({ result }) => this.#counter.addFiles(result),
     });
     let runs = 0;
     for await (const finished of this.#points.runs()) {

@@ -195,11 +195,13 @@ async function configOf({ flags, seeds, target, scenarios: chosen, files, storeF
   const { searchS, tls, installed, memberFlag = [], release = [], fileSystem, network } = flags;
   const seedsText = "seed" in seeds ? `--seed ${seeds.seed}` : `--seeds ${rangeText(seeds)}`;
   const programs = [...(target.programFiles?.() ?? (await programFilesOf(target))), ...release].filter(isFile);
+  const { commands } = await target.tested([], []);
   return [
     `drill ${chosen.map(({ name }) => name).join(",")} on ${target.name}`,
     searchS === undefined ? seedsText : `for ${searchS * 1_000} ms`,
     ...files.map(({ compiled }) => `--from ${hashOfTexts([compiled.code])}`),
     ...(storeFiles.length === 0 ? [] : [`(store file ${hashOfFiles(storeFiles)})`]),
+    ...(commands === undefined ? [] : [`(folder ${commands})`]),
     ...(programs.length === 0 ? [] : [`(programs ${hashOfFiles(programs)})`]),
     ...memberFlag.map((flag) => `--member-flag=${flag}`),
     ...release.map((binary) => `--release ${basename(binary)}`),

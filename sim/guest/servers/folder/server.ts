@@ -4,7 +4,7 @@
 
 import { join } from "node:path";
 import { assert } from "../../../../core/index.ts";
-import { isBelow } from "../../../../reports/paths.ts";
+import { isBelow, isExecutable } from "../../../../reports/paths.ts";
 import { type BudgetTerms, termsOfFolder } from "../../../../scenarios/budget/limits.ts";
 import { wholeFile } from "../../../../scenarios/disk/extents.ts";
 import type { DirectoryNode, FileTree } from "../../../../scenarios/disk/file-tree.ts";
@@ -159,12 +159,9 @@ export class GuestFolder implements GuestServer {
   filesRead(): Pick<RunResult, "projectFiles"> {
     const { shell, setUp, shortCut } = this.#parts;
     if (shell.project === undefined || shortCut !== undefined) return {};
-    return {
-      projectFiles: projectFilesOf(shell.project, [
-        ...(setUp?.sources ?? []),
-        ...this.nodes.flatMap((node) => node.sources),
-      ]),
-    };
+    const sources = [...(setUp?.sources ?? []), ...this.nodes.flatMap((node) => node.sources)];
+    // A folder often tests an installed program, such as sqlite3.
+    return { projectFiles: projectFilesOf(shell.project, sources, isExecutable) };
   }
 
   storyOf(history: readonly HistoryEvent[]): readonly StoryStep[] {
