@@ -41,10 +41,6 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
     meaning: "With --verify, two runs of a plan agree in every event.",
     addedBy: ["simulator", "server simulator"],
   },
-  commands: {
-    meaning: "Each of your test commands ends with exit code 0, unless a fault explains its failure.",
-    addedBy: ["server simulator", "drill"],
-  },
   faults: {
     meaning: "At least one planned fault had an observed effect, and nothing shows that the faults missed the server.",
     addedBy: ["simulator", "server simulator", "drill"],

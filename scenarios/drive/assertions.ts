@@ -3,9 +3,13 @@
  * place of the SDK for Go (sim/guest/compile/package-overlay), and sdk-output.ts reads the output of all others. As in the
  * SDKs, the message is the identity of an assertion.
  */
+
 import { type CheckResult, resultOf, type Violation } from "../check/verdict.ts";
 import type { Untested } from "../findings/untested.ts";
 import { exactIdentityOf, identityOf, printable } from "../log/identity.ts";
+import { type Circumstances, evidenceOf, type MadeFault } from "./excuses/evidence.ts";
+import { claimOfFailure, rulingOn } from "./excuses/excuse.ts";
+import { type Excused, Ledger } from "./excuses/ledger.ts";
 
 export const assertionsCheck = "assertions";
 
@@ -22,15 +26,6 @@ export interface Assertion {
   readonly details: string;
 }
 
-/** What a world knows about the moment at which a node reports something. */
-export interface Circumstances {
-  /** The time of the history. */
-  readonly atMs?: number | undefined;
-  /** A fault has made a call to the disk of the node fail. */
-  readonly hasDiskFailed?: boolean | undefined;
-}
-
-export const diskError = /input\/output error|I\/O error|no space left on device|read-only file system/i;
 const rules = { Always: "always", AlwaysOrUnreachable: "always", Unreachable: "unreachable" } as const;
 /** More messages from one line that differ only in their numbers contain a value. */
 const variantsMax = 10;
@@ -59,15 +54,21 @@ export class Assertions {
   readonly #broken = new Map<string, Violation>();
   readonly #variants = new Map<string, Set<string>>();
   readonly #setAside = new Set<string>();
+  readonly #ledger = new Ledger();
   readonly #met = new Set<string>();
   /** The assertions that some run must meet, with the reason why this run may not have. */
   readonly #expected = new Map<string, string>();
 
   /** @param assertion undefined: a process that has assertions starts */
-  note(node: string, assertion: Assertion | undefined, circumstances: Circumstances = {}): void {
+  note(
+    node: string,
+    assertion: Assertion | undefined,
+    circumstances: Circumstances = {},
+    faults: readonly MadeFault[] = [],
+  ): void {
     this.#isInUse = true;
     if (assertion === undefined) return;
-    const { kind, message, condition, details } = assertion;
+    const { kind, message, condition } = assertion;
     const name = `${kind}: ${exactIdentityOf(message)}`;
     const isPoint = kind === "Sometimes" || kind === "Reachable";
     if (isPoint || kind === "Always") {
@@ -76,10 +77,7 @@ export class Assertions {
     if (condition === null) return;
     if (isPoint) {
       if (condition) this.#met.add(name);
-    } else if (kind === "Unreachable" && circumstances.hasDiskFailed && diskError.test(`${message} ${details}`)) {
-      // Some servers assert that their code for disk errors is unreachable. A disk fault is meant to reach that code.
-      this.#setAside.add(exactIdentityOf(message));
-    } else {
+    } else if (kind !== "Unreachable" || !this.#admits(assertion, { ...circumstances, node }, faults)) {
       this.#evaluated.add(name);
       if (!condition) this.#noteBroken(node, { ...assertion, kind }, circumstances);
     }
@@ -98,7 +96,11 @@ export class Assertions {
     const unmet = [...this.#expected]
       .filter(([name]) => !this.#met.has(name) && !this.#evaluated.has(name))
       .map(([name, reason]) => ({ name, reason }));
-    return [...setAside, ...unmet].map((entry) => ({ kind: "check", ...entry }));
+    return [...[...setAside, ...unmet].map((entry): Untested => ({ kind: "check", ...entry })), ...this.#ledger.gaps];
+  }
+
+  get excused(): Excused {
+    return this.#ledger.excused;
   }
 
   /** Empty if no process has assertions. `judged` counts the different assertions that could have been broken. */
@@ -111,6 +113,19 @@ export class Assertions {
         : `the program broke none of its own assertions; it evaluated ${judged} of them`;
     const parts = [...this.#met, ...this.#evaluated].filter((name) => this.#expected.has(name));
     return [{ ...resultOf(assertionsCheck, [...this.#broken.values()], judged, holds), parts }];
+  }
+
+  /** Some servers assert that their code for disk errors is unreachable. A disk fault is meant to reach that code. */
+  #admits(
+    { message, details }: Assertion,
+    at: Circumstances & { node: string },
+    faults: readonly MadeFault[],
+  ): boolean {
+    const failure = { source: at.node, message: `${message} ${details}` };
+    if (claimOfFailure(failure)?.cause !== "disk") return false;
+    const ruling = rulingOn(failure, evidenceOf(at, faults));
+    if (ruling.type === "excused") this.#setAside.add(exactIdentityOf(message));
+    return this.#ledger.admits(ruling, failure);
   }
 
   #noteBroken(node: string, assertion: Assertion & { kind: keyof typeof rules }, { atMs }: Circumstances): void {

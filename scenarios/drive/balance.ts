@@ -7,7 +7,7 @@ import type { CheckResult } from "../check/verdict.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { PlannedFault } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
-import { nodeChecksOf } from "./checks/table.ts";
+import { commandsRow, nodeChecksOf } from "./checks/table.ts";
 
 /** What a run has done with its plan. */
 export interface Accounts {
@@ -26,6 +26,7 @@ export function assertBalance({ plan, checks, untested, openFaults, running }: A
   const wanted = [
     ...plan.checks,
     ...nodeChecksOf(plan).map(({ name }) => name),
+    ...(plan.commands === undefined ? [] : [commandsRow.name]),
     ...(plan.requires ?? []),
     ...(plan.meant === undefined ? [] : [plan.meant.violated]),
     ...(plan.meets === undefined ? [] : ["situations"]),

@@ -18,6 +18,7 @@ export interface CheckpointWorld {
   readonly later: Later;
   /** False for a node that need not answer, for example because its files are damaged. */
   readonly isAsked: (node: number) => boolean;
+  /** Whether a crash ends the rounds, because its node will not serve again. */
   readonly hasCrashes: () => boolean;
   /** Makes some of the final reads. Returns whether all answers have caught up. */
   readonly read: () => Work<boolean>;

@@ -2,9 +2,11 @@
  * What the nodes of a run do that no client sees. Each world and the reader of logs emit these events, and the rows of
  * checks/table.ts judge them. An event has facts; a check makes the text.
  */
+
 import type { Violation } from "../check/verdict.ts";
 import type { ExceptionEntry } from "../log/entries.ts";
-import type { Assertion, Circumstances } from "./assertions.ts";
+import type { Assertion } from "./assertions.ts";
+import type { Circumstances } from "./excuses/evidence.ts";
 import type { End } from "./process-ends.ts";
 
 /** One observation of a node. */

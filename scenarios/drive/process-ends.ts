@@ -22,7 +22,7 @@ export interface End extends Exit {
 /** Applies the rule of process-exit.ts to a process that has ended without a kill. */
 export function endOf(exit: Exit, circumstances: Omit<EndedProcess, keyof Exit>): End {
   const { log, wasAsked = false } = circumstances;
-  const reason = reasonOfExit({ ...circumstances, status: exit.status, isChild: exit.isChild, isTool: exit.isTool });
+  const reason = reasonOfExit({ ...exit, ...circumstances });
   return { ...exit, reason, wasAsked, log };
 }
 
@@ -42,16 +42,26 @@ export class ProcessEnds {
   /** The nodes that have a process, according to the starts and ends so far. */
   readonly running = new Set<string>();
   readonly #crashed = new Set<string>();
+  readonly #downByCrash = new Set<string>();
 
   started(name: string): void {
     this.running.add(name);
+    this.#downByCrash.delete(name);
   }
 
   ended(name: string, { reason, wasAsked }: End): void {
     this.running.delete(name);
-    if (isCrash(reason) && !wasAsked) this.#crashed.add(name);
+    if (!isCrash(reason) || wasAsked) return;
+    this.#crashed.add(name);
+    this.#downByCrash.add(name);
   }
 
+  /** The nodes that have not been started since their crash. */
+  get downByCrash(): readonly string[] {
+    return [...this.#downByCrash];
+  }
+
+  /** Whether a node has crashed in this run, also if it runs again. */
   get hasCrashes(): boolean {
     return this.#crashed.size > 0;
   }

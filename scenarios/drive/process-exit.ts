@@ -3,10 +3,13 @@
  * mechanism, and ends with its fault. Every other end is a crash.
  */
 
-import { isBrokenConnection } from "../log/runtimes/expected.ts";
+import { isInterruption } from "../log/runtimes/expected.ts";
+import type { Exception } from "../log/runtimes/runtime.ts";
+import { evidenceOf } from "./excuses/evidence.ts";
+import { isBug, rulingOn } from "./excuses/excuse.ts";
 import { type Exit, isCrashSignal, isFault, isOrderly, isSuccess } from "./exit.ts";
 import { prematureJoin } from "./join-rules.ts";
-import { crashReasonIn, endingEntryIn, isRuntimeError, isUncaught } from "./logs/crash-log.ts";
+import { crashReasonIn, endingEntryIn, isRuntimeError } from "./logs/crash-log.ts";
 
 export interface Pause {
   readonly fromMs: number;
@@ -14,7 +17,7 @@ export interface Pause {
 }
 
 /** What a world knows about one process. All times are on one clock. */
-export interface EndedProcess extends Pick<Exit, "status" | "isChild" | "isTool"> {
+export interface EndedProcess extends Pick<Exit, "status" | "isChild" | "isTool" | "calls"> {
   readonly startedAtMs: number;
   readonly endedAtMs: number;
   /** They include the stalls of its threads, and may overlap. */
@@ -60,7 +63,7 @@ type Excuse =
   /** An operator has removed it from its cluster, or has wiped its disk. */
   | "removal"
   | "failpoint"
-  /** A service has given up, for example after it lost a connection, and is started again. */
+  /** A service, or a node whose store file allows that, has given up. It is started again. */
   | "supervised"
   | "disk"
   | "damage"
@@ -84,16 +87,38 @@ export const exitTakesMsMax = 1_000;
 /** An orderly exit syncs a few files. A process that makes more slow calls than this has gone on with its work. */
 const exitCallsMax = 8;
 
+/** What a process has left behind. */
+type Remains = Pick<EndedProcess, "status" | "log" | "calls">;
+
+/** Whether a process has ended by a runtime error such as SIGSEGV. No fault excuses that, and no store file allows it. */
+export const hasEndedByBug = ({ status, log }: Remains): boolean =>
+  isBug({ status, exception: endingEntryIn(log)?.exception });
+
 /** Whether a process has ended by a signal such as SIGABRT, a runtime error, a panic or an uncaught exception. */
-export const showsBug = (status: EndedProcess["status"], log: readonly string[]): boolean =>
-  isCrashSignal(status) || (mayFollowFromLog(status) && (isRuntimeError(log) || isUncaught(log) || endsWithPanic(log)));
+export function showsBug(ended: Remains): boolean {
+  const { status, log } = ended;
+  if (isCrashSignal(status)) return true;
+  return mayFollowFromLog(status) && (isRuntimeError(log) || isUncaught(ended) || endsWithPanic(log));
+}
+
+/** Whether a panic, or an exception that nothing has caught, has ended the process. A broken connection does not count. */
+function isUncaught(ended: Remains): boolean {
+  const exception = endingEntryIn(ended.log)?.exception;
+  if (exception === undefined || exception.ends === "unknown") return false;
+  if (exception.kind === "panic" && exception.ends === "process") return true;
+  return !mayBeOfConnection(exception, ended) && !isInterruption(exception);
+}
+
+/** Its calls decide that. The check of crashes adds the faults, to tell an excused end from an unproven one. */
+const mayBeOfConnection = (exception: Exception, { calls }: Remains): boolean =>
+  rulingOn({ exception }, evidenceOf({ calls }, [])).type !== "bug";
 
 /** With GOTRACEBACK=none, a panic of Go has no stack. */
 const endsWithPanic = (log: readonly string[]): boolean => endingEntryIn(log)?.lines[0].startsWith("panic: ") === true;
 
 /** As `showsBug`, before a cluster serves. Many servers then report a wrong flag or a missing module by an exception. */
 export const showsBugAtStart = ({ status, log }: Pick<EndedProcess, "status" | "log">): boolean =>
-  (showsBug(status, log) && endingEntryIn(log)?.exception?.kind !== "error") || isFault(status);
+  (showsBug({ status, log }) && endingEntryIn(log)?.exception?.kind !== "error") || isFault(status);
 
 /** An error in the log explains neither a success nor a signal such as SIGKILL. */
 const mayFollowFromLog = (status: Exit["status"]): boolean => status.type !== "signal" && !isSuccess(status);
@@ -102,22 +127,21 @@ const isSentByOthers = (status: Exit["status"]): boolean =>
   status.type === "signal" && status.sender === "otherProcess";
 
 /** A tool may report its failure by an exception. In Go and Rust, it may also panic about a refused connection. */
-function isFailedTool({ isTool, status, log }: EndedProcess): boolean {
+function isFailedTool(ended: Remains & Pick<Exit, "isTool">): boolean {
+  const { isTool, status, log } = ended;
   const exception = isTool === true && status.type === "code" ? endingEntryIn(log)?.exception : undefined;
-  return exception !== undefined && (exception.kind === "error" || isBrokenConnection(exception));
+  return exception !== undefined && (exception.kind === "error" || mayBeOfConnection(exception, ended));
 }
 
 /** An exit code or an uncaught error, but no abort, and no panic that is not about a connection. */
-const hasGivenUp = (ended: EndedProcess): boolean =>
-  !showsBug(ended.status, ended.log) || isFailedTool({ ...ended, isTool: true });
+export const hasGivenUp = (ended: Remains): boolean => !showsBug(ended) || isFailedTool({ ...ended, isTool: true });
 
 export function reasonOfExit(ended: EndedProcess): ExitReason {
   const { status, log, wasAsked = false, stopMs } = ended;
-  if (ended.isChild === true && (isSentByOthers(status) || !showsBug(status, log) || isFailedTool(ended)))
-    return "childEnd";
+  if (ended.isChild === true && (isSentByOthers(status) || !showsBug(ended) || isFailedTool(ended))) return "childEnd";
   if (wasAsked && isOrderly(status)) return "stopped";
   // A program may decide to stop after an error. A nil pointer or a wrong index is no such decision.
-  if (isFault(status) || isRuntimeError(log)) return "crash";
+  if (hasEndedByBug(ended)) return "crash";
   if (ended.wasKilled === true) return "killed";
   if (ended.isRemoved === true) return "removal";
   if (ended.hasFailpoints === true && hasFailpointPanic(log)) return "failpoint";
@@ -128,7 +152,7 @@ export function reasonOfExit(ended: EndedProcess): ExitReason {
   if (ended.isSupervised === true && hasGivenUp(ended)) return "supervised";
   if (ended.hasSkippedTime === true) return "skippedTime";
   if (ended.hasJoined === true && prematureJoin.test(crashReasonIn(log) ?? "")) return "prematureJoin";
-  if (wasAsked) return ended.reportsBug === true || showsBug(status, log) ? "crash" : "errorAtStop";
+  if (wasAsked) return ended.reportsBug === true || showsBug(ended) ? "crash" : "errorAtStop";
   if (ranMs === Number.POSITIVE_INFINITY) return "crash";
   return ranMs <= (stopMs ?? 0) + stopsWithinMs ? "slowExit" : "lateExit";
 }

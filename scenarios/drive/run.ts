@@ -20,10 +20,12 @@ import { Recorder } from "../session/recorder.ts";
 import { assertBalance, partsLeftOut } from "./balance.ts";
 import { type CheckpointWorld, problemAtCheckpoint } from "./checkpoint.ts";
 import { takesWrite } from "./checks/audited.ts";
+import { isAllowedExit } from "./checks/crashes.ts";
 import type { Offers, RunEnd } from "./checks/row.ts";
 import { RunChecks } from "./checks/run-checks.ts";
 import { nodeChecksOf } from "./checks/table.ts";
 import type { NodeEvent } from "./events.ts";
+import { sumExcused } from "./excuses/ledger.ts";
 import { statusText } from "./exit.ts";
 import { type FaultResult, faultEventOf, skipped } from "./fault-effect.ts";
 import { FaultLog, type LogWorld } from "./fault-log.ts";
@@ -35,6 +37,7 @@ import { type PlanOutcome, PlanRunner, type PlanWorld } from "./plan-runner.ts";
 import { type End, ProcessEnds } from "./process-ends.ts";
 import { isCrash } from "./process-exit.ts";
 import type { BesideLoad, MakeFault, Server } from "./server.ts";
+import { Supervisor } from "./supervisor.ts";
 import { atOnce, Signal, type Work, waitFor } from "./work.ts";
 
 export interface RunWorld
@@ -90,6 +93,9 @@ export class Run {
   readonly #machines: Machines | undefined;
   readonly #make: (fault: Fault) => Work<FaultResult | undefined>;
   readonly #checks: RunChecks;
+  readonly #supervisor: Supervisor;
+  /** False for a simulated plan of an earlier release, whose first crash has ended its faults. */
+  #outlastsCrashes = false;
   readonly #interruption = new Signal();
   /** The history has the events of the second phase only, and the crashes of the third. */
   #phase: "start" | "plan" | "afterPlan" = "start";
@@ -106,10 +112,11 @@ export class Run {
     this.#world = world;
     this.recorder = new Recorder({ plan, sink: world.sink });
     this.log = new FaultLog({ ...world, record: this.record });
+    const makeFault: MakeFault = (fault) => world.track?.(this.makeFault(fault)) ?? this.makeFault(fault);
+    this.#supervisor = new Supervisor(world.later, (target) => world.launch(makeFault({ fault: "restart", target })));
     const faults = world.faultsOf(this);
     if (typeof faults === "function") this.#make = (fault) => this.log.observe(fault, faults(fault));
     else {
-      const makeFault: MakeFault = (fault) => world.track?.(this.makeFault(fault)) ?? this.makeFault(fault);
       const table = new Faults(faults, this.log, { ...world, makeFault, server: server.audited });
       this.table = table;
       this.#machines = faults;
@@ -146,6 +153,7 @@ export class Run {
   begin(origin: Origin, running: readonly string[]): void {
     const { scenario, seed } = this.plan;
     this.#phase = "plan";
+    this.#outlastsCrashes = origin.world === "real" || machineVersionOf(this.plan) >= 4;
     const { names: members, groups } = this.#server;
     this.record({ type: "meta", format: 1, scenario, seed, ...origin, members, ...(groups && { groups }) });
     for (const name of running) this.started(name, "serves clients");
@@ -153,6 +161,7 @@ export class Run {
 
   started(member: string, detail = "process started"): void {
     this.ends.started(member);
+    this.#supervisor.started(member);
     this.#world.logs?.started(member);
     this.record({ type: "life", atMs: this.#world.nowMs(), member, event: "started", detail });
   }
@@ -160,7 +169,7 @@ export class Run {
   ended(member: string, given: End): void {
     const atMs = this.#world.nowMs();
     const isStranded = given.reason === "prematureJoin" && this.#machines?.operator?.repeatJoin(member) !== true;
-    const end: End = isStranded ? { ...given, reason: "crash" } : given;
+    const end: End = isStranded ? { ...given, reason: "crash" } : this.#supervise(member, given);
     const byItself = end.reason !== "killed" && !end.wasAsked;
     const event = {
       type: "life",
@@ -207,7 +216,8 @@ export class Run {
     const wasInterrupted = this.#interruption.isAborted;
     yield* this.#unlessFailed(isHealthy ? inspect?.(this.#checks.afterPlan(this.#end)) : undefined);
     if (this.#interruption.isAborted && !wasInterrupted) this.outcome = { ...outcome, interrupted: true };
-    yield* this.#unlessFailed(isHealthy ? this.#machines && this.#server.study?.(plan, this.#machines) : undefined);
+    const mayStudy = isHealthy && !this.ends.hasCrashes;
+    yield* this.#unlessFailed(mayStudy ? this.#machines && this.#server.study?.(plan, this.#machines) : undefined);
   }
 
   /** Runs a plan on the nodes as they are, without a history. Repetitions count from 1. */
@@ -257,12 +267,36 @@ export class Run {
     const [counted, machines] = [[...this.ends.running], this.#machines];
     const running = { counted, seen: machines?.names.filter((name) => machines.stateOf(name) !== "down") ?? counted };
     if (isComplete) assertBalance({ plan, ...verdict, openFaults: this.log.open, running });
+    const excused = sumExcused([ofNodes.excused, this.#server.ownLoad?.excused()]);
     return {
       ...{ scenario: plan.scenario, seed: plan.seed, plan, history, ...verdict, situations },
+      ...(excused && { excused }),
       ...(this.#server.baseline && { baseline: this.#server.baseline }),
       operations: history.filter(({ type }) => type === "call").length,
     };
   }
+
+  /** Whether the node has crashed, and only a fault of the plan would start it again. */
+  staysDown(name: string): boolean {
+    return this.ends.hasCrashed(name) && !this.#supervisor.isRestarting(name);
+  }
+
+  /**
+   * Lets the node of a store restart after a crash or an allowed exit, and returns its end with that excuse. A folder starts
+   * its services itself. A member of etcd waits for the next healing, because its operator may be replacing it.
+   */
+  #supervise(name: string, given: End): End {
+    const { audited } = this.#server;
+    const isOfStore = audited !== undefined && this.#machines !== undefined && this.#machines.operator === undefined;
+    if (!isOfStore || !this.#outlastsCrashes || given.wasAsked || !isCrash(given.reason)) return given;
+    const isAllowed = isAllowedExit(given, this.#excepts);
+    const end: End = isAllowed ? { ...given, reason: "supervised" } : given;
+    if (isAllowed || (audited.survivesKills && this.#phase === "plan")) this.#supervisor.ended(name, end.reason);
+    return end;
+  }
+
+  readonly #excepts = (name: string): boolean =>
+    this.#server.exceptions?.some((entry) => entry.kind === "check" && entry.name === name) === true;
 
   #driveOwn(load: Work): Work<PlanOutcome> {
     return waitFor((ended) => {
@@ -310,10 +344,14 @@ export class Run {
       limitMs: this.plan.phases.progressBoundMs,
       server: this.#server,
       isAsked: (node) => this.isAsked(node),
-      hasCrashes: () => this.ends.hasCrashes,
+      hasCrashes: () =>
+        this.#outlastsCrashes ? this.ends.downByCrash.some((name) => this.staysDown(name)) : this.ends.hasCrashes,
       audit: () => this.#checks.atCheckpoint(),
     });
-    if (problem === undefined) return true;
+    if (problem === undefined) {
+      this.#supervisor.beginRound();
+      return true;
+    }
     this.#droppedRounds = { kind: "situation", name: "later rounds", reason: `${problem} after an earlier round` };
     return false;
   }
@@ -332,7 +370,7 @@ export class Run {
   /** Whether the final reads include that node. Those of a crashed node would only delay the verdict. */
   isAsked(position: number): boolean {
     const name = this.#server.names[position] ?? "";
-    const isGone = this.ends.hasCrashed(name) || this.table?.refusesDamage(name) === true;
+    const isGone = this.staysDown(name) || this.table?.refusesDamage(name) === true;
     return this.#server.servesClients?.(position) !== false && !isGone;
   }
 
@@ -370,6 +408,8 @@ export class Run {
       makeFault: this.makeFault,
       isInterrupted: () => this.#interruption.isAborted,
       outcomes: () => this.log.outcomes,
+      isRestarting: this.#supervisor.isRestarting,
+      excepts: this.#excepts,
       isDamaged: (name: string) => this.table?.isDamaged(name) === true,
     };
     return new RunChecks(run, { offers, audits, exceptions, rows: nodeChecksOf(this.plan) });
@@ -400,7 +440,8 @@ export class Run {
 
   /** The calls of a node that does not serve pile up, which is no leak. A failed exercise may leave it in any state. */
   *#unlessFailed(work: Work | undefined): Work {
-    const hasFailed = this.ends.hasCrashes || this.#beside?.checks().some(({ verdict }) => verdict === "violated");
+    const hasCrashes = this.#outlastsCrashes ? this.ends.downByCrash.length > 0 : this.ends.hasCrashes;
+    const hasFailed = hasCrashes || this.#beside?.checks().some(({ verdict }) => verdict === "violated");
     if (work !== undefined && !hasFailed) yield* work;
   }
 

@@ -10,6 +10,7 @@ import type { Baseline, Plan, PlannedOperation } from "../plan/plan.ts";
 import type { FinalReads } from "../session/final.ts";
 import type { AuditedServer, FinalWriter } from "./checks/audited.ts";
 import type { MemberClient } from "./clients/member-client.ts";
+import type { Excused } from "./excuses/ledger.ts";
 import type { FaultLog } from "./fault-log.ts";
 import type { Machines } from "./machines.ts";
 import type { Work } from "./work.ts";
@@ -59,11 +60,12 @@ export interface Server {
 export interface DrivenRun {
   readonly makeFault: MakeFault;
   readonly record: (event: HistoryEvent) => void;
-  readonly log: Pick<FaultLog, "skip" | "drop">;
+  readonly log: Pick<FaultLog, "skip" | "drop" | "outcomes">;
 }
 
 /** Programs that make their own calls, and check the results themselves. */
 export interface OwnLoad extends Pick<BesideLoad, "checks" | "untested"> {
+  excused(): Excused;
   /** It must make, skip or drop each of the faults. */
   drive(run: DrivenRun, faults: readonly PlannedFault[]): Work;
 }

@@ -6,7 +6,7 @@ import { type CheckResult, hasEvidence, runCompleteCheck } from "../check/verdic
 import type { HistoryEvent } from "../history/history.ts";
 
 export interface Untested {
-  readonly kind: "interruption" | "check" | "fault" | "situation" | "setting" | "flag" | "test" | "file";
+  readonly kind: "interruption" | "check" | "fault" | "situation" | "setting" | "flag" | "test" | "file" | "error";
   /** For example the name of the check, the fault or the file. */
   readonly name: string;
   /** Why it was not tested, and the remedy if there is one. It begins in lower case. */

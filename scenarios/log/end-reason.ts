@@ -3,7 +3,7 @@
  * then "server stopped". Errors about the network do not either, because each fault causes some.
  */
 import type { LogEntry } from "./entries.ts";
-import { isBug } from "./runtimes/expected.ts";
+import { isBugKind } from "./runtimes/expected.ts";
 
 export interface EndReason {
   readonly reason: LogEntry;
@@ -25,7 +25,7 @@ export function endReasonOf(log: readonly LogEntry[]): EndReason | undefined {
   const entries = log.slice(0, final < 0 ? undefined : final + 1).filter((entry) => !saysNothing(entry));
   const last = entries.at(-1);
   if (last === undefined) return undefined;
-  if (last.exception !== undefined && isBug(last.exception) && last.level !== "routine")
+  if (last.exception !== undefined && isBugKind(last.exception) && last.level !== "routine")
     return { reason: last, others: [] };
   const isFailure = (entry: LogEntry): boolean =>
     reportsError(entry) && (entry === last || entry.level === "fatal" || !isOfNetwork(entry));

@@ -3,7 +3,7 @@
  */
 
 import { printable } from "./identity.ts";
-import { isBug } from "./runtimes/expected.ts";
+import { isBugKind } from "./runtimes/expected.ts";
 import type { CodeFrame, Exception } from "./runtimes/runtime.ts";
 
 /** The frame that has failed, followed by the helpers that it has called, or by the other access of a data race. */
@@ -36,7 +36,7 @@ export function placeOf({ kind, frames, racesWith }: Pick<Exception, "kind" | "f
 export const isVagueAt = (place: Place, exception: Exception): boolean =>
   exception.isOfLibrary
     ? place.every(({ line, offset }) => line === undefined && offset === undefined)
-    : place.length === 0 && isBug(exception);
+    : place.length === 0 && isBugKind(exception);
 
 /** For example "main.load (main.go:9) and main.must (main.go:3)". */
 export const placeText = (place: Place): string => [...new Set(place.map(codeFrameText))].join(" and ");

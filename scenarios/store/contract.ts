@@ -4,7 +4,7 @@
  */
 import { budgetsCheck } from "../budget/excess.ts";
 import { budgetRanges } from "../budget/limits.ts";
-import { checkTable } from "../drive/checks/table.ts";
+import { checkTable, commandsRow } from "../drive/checks/table.ts";
 import type { Untested } from "../findings/untested.ts";
 import { promisedFaults } from "../plan/fault-fields.ts";
 import {
@@ -27,7 +27,8 @@ export type Contract = Pick<Store, "except" | "limits">;
 
 /** Several checks judge these parts of a load. See data-limits.ts. */
 const dataNames = ["deletes", "large-items"];
-const checkNames = [...checkTable.flatMap(({ name, parts = {} }) => [name, ...Object.keys(parts)]), ...dataNames];
+const storeChecks = checkTable.filter((row) => row !== commandsRow);
+const checkNames = [...storeChecks.flatMap(({ name, parts = {} }) => [name, ...Object.keys(parts)]), ...dataNames];
 
 const exceptShape: Shape = (value, place) => {
   if (!isRecord(value)) {

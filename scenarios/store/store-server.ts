@@ -5,6 +5,7 @@
 import { assert, type Random } from "../../core/index.ts";
 import type { Violation } from "../check/verdict.ts";
 import type { AuditedServer } from "../drive/checks/audited.ts";
+import { exitsPart } from "../drive/checks/crashes.ts";
 import { checkNamed } from "../drive/checks/table.ts";
 import type { MemberClient } from "../drive/clients/member-client.ts";
 import type { Machines, Operations } from "../drive/machines.ts";
@@ -170,7 +171,9 @@ export class StoreServer implements Server {
     const [name, legalIf] =
       hasDelete && check !== "progress" && check !== "final-writes"
         ? ["deletes", "remove promises less than a write"]
-        : [check, checkNamed(check)?.legalIf];
+        : violation.hasGivenUp
+          ? [exitsPart, "the node exits on purpose and expects a supervisor"]
+          : [check, checkNamed(check)?.legalIf];
     const remedy = legalIf && `if ${legalIf}, write except: { "${name}": "the reason" } in ${file}`;
     return { ...violation, ...(limitRemedy && { limitRemedy }), ...(remedy && { remedy }) };
   }

@@ -13,8 +13,8 @@ import { searchScenarios } from "../../scenarios/catalog/search/index.ts";
 import { smallScenarios } from "../../scenarios/catalog/small/index.ts";
 import { allChecks } from "../../scenarios/check/all.ts";
 import { type Checker, furtherChecks, otherCheckers } from "../../scenarios/check/further-checks.ts";
-import type { NodeCheck } from "../../scenarios/drive/checks/row.ts";
-import { isInspection, nodeChecks } from "../../scenarios/drive/checks/table.ts";
+import type { CheckFacts } from "../../scenarios/drive/checks/row.ts";
+import { commandsRow, isInspection, nodeChecks } from "../../scenarios/drive/checks/table.ts";
 import { drilledOn, type FaultName, faultNames, faultTable } from "../../scenarios/plan/faults.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { situations } from "../../scenarios/program/aim/situations.ts";
@@ -61,18 +61,20 @@ const kinds: { readonly [kind: string]: () => readonly Row[] } = {
   ],
   checks: () => [
     ...allChecks().map(({ name, meaning }) => ({ name, meaning, more: { of: "plans" } })),
-    ...[...nodeChecks.map(entryOfCheck), ...Object.entries(furtherChecks)].map(([name, { meaning, addedBy }]) => ({
-      name,
-      meaning,
-      note: addedBy.join(", "),
-      more: { of: "worlds", addedBy },
-    })),
+    ...[...[...nodeChecks, commandsRow].map(entryOfCheck), ...Object.entries(furtherChecks)].map(
+      ([name, { meaning, addedBy }]) => ({
+        name,
+        meaning,
+        note: addedBy.join(", "),
+        more: { of: "worlds", addedBy },
+      }),
+    ),
     ...rowsOf(programRules, "programs", "programs: a rule"),
   ],
   bugs: () => plantedModule<{ bugRows(): Row[] }>("bug-rows")?.bugRows() ?? [],
 };
 
-const entryOfCheck = ({ name, meaning }: NodeCheck) => [name, { meaning, addedBy: checkersOf(name) }] as const;
+const entryOfCheck = ({ name, meaning }: CheckFacts) => [name, { meaning, addedBy: checkersOf(name) }] as const;
 
 /** The kinds of runs that make this check of nodes. */
 export function checkersOf(name: string): readonly Checker[] {

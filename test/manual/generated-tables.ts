@@ -5,7 +5,7 @@
 import assert from "node:assert";
 import { allChecks } from "../../scenarios/check/all.ts";
 import { type Checker, furtherChecks } from "../../scenarios/check/further-checks.ts";
-import { checkTable, nodeChecks } from "../../scenarios/drive/checks/table.ts";
+import { checkTable, commandsRow, nodeChecks } from "../../scenarios/drive/checks/table.ts";
 import { exercises, procedures } from "../../scenarios/plan/exercises.ts";
 import { type FaultName, faultNames, faultTable, isRepairName } from "../../scenarios/plan/faults.ts";
 import {
@@ -55,7 +55,7 @@ const checks: Tables = {
   ),
   nodes: table(
     ["check", "guarantee", "applies to"],
-    nodeChecks.map(({ name, meaning }) => [name, meaning, checkersText(checkersOf(name))]),
+    [...nodeChecks, commandsRow].map(({ name, meaning }) => [name, meaning, checkersText(checkersOf(name))]),
   ),
   parts: table(
     ["part", "of the check", "guarantee"],

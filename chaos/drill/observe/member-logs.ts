@@ -7,6 +7,7 @@ import { readFileSync, statSync } from "node:fs";
 import { noSpaceLine } from "../../../scenarios/drive/logs/crash-log.ts";
 import type { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
+import type { Later } from "../../../scenarios/later.ts";
 import { alarmIn, rolesIn } from "../../../scenarios/server/etcd/member-log.ts";
 import { tailOf } from "../../cluster/process/crash-reason.ts";
 
@@ -14,6 +15,9 @@ const installedSnapshot = /"msg":"applied snapshot"/g;
 const lostConnection = /"msg":"lost TCP streaming connection with remote peer"/g;
 /** etcd logs one broken connection up to four times. */
 const lostConnectionsMax = 8;
+
+/** The precision with which a drill knows when a line was written. */
+const markEveryMs = 1_000;
 
 interface LoggedRun {
   /** The members log as etcd does. */
@@ -29,6 +33,7 @@ export class MemberLogs {
   #calmUntil: { readonly atMs: number; readonly sizes: ReadonlyMap<string, number> } | undefined;
   /** By member: where the log of each later process begins. */
   readonly #starts = new Map<string, number[]>();
+  readonly #marks: { readonly atMs: number; readonly sizes: ReadonlyMap<string, number> }[] = [];
 
   /** Create it when the cluster serves. @param files the log file of each member */
   constructor(files: ReadonlyMap<string, string>) {
@@ -39,6 +44,12 @@ export class MemberLogs {
   /** Call it before each fault, and before the members are stopped. Connections may break from then on. */
   endCalm(atMs: number): void {
     this.#calmUntil ??= { atMs, sizes: this.#sizes() };
+  }
+
+  /** Notes the sizes of the logs periodically, so that each error can be compared with the periods of the faults. */
+  followTime(nowMs: () => number, later: Later): void {
+    this.#marks.push({ atMs: nowMs(), sizes: this.#sizes() });
+    later(markEveryMs, () => this.followTime(nowMs, later));
   }
 
   /** Call it at each start of a process. */
@@ -60,12 +71,12 @@ export class MemberLogs {
       const log = bytes.toString();
       snapshots += log.match(installedSnapshot)?.length ?? 0;
       if (noSpaceLine.test(log)) withoutSpace.push(member);
-      const circumstances = { hasDiskFailed: run.hasDiskFailed(member, log.split("\n")) };
+      const hasDiskFailed = run.hasDiskFailed(member, log.split("\n"));
       const starts = [0, ...(this.#starts.get(member) ?? [])];
       for (const [incarnation, from] of starts.entries()) {
         logs.started(member);
-        for (const line of bytes.toString("utf8", from, starts[incarnation + 1]).split("\n")) {
-          logs.read(member, line, circumstances);
+        for (const { line, during } of this.#linesOf(member, bytes.subarray(0, starts[incarnation + 1]), from)) {
+          logs.read(member, line, { hasDiskFailed, during });
           const alarm = run.isEtcd ? alarmIn(member, line, run.mayLoseState) : undefined;
           if (alarm !== undefined) logs.note(alarm);
         }
@@ -75,6 +86,19 @@ export class MemberLogs {
       if (lost > lostConnectionsMax) logs.note({ rule: "connections-break", text, calls: [], watches: [], member });
     }
     return { snapshots, withoutSpace };
+  }
+
+  /** Yields the lines from that offset on, each with the period in which it was written. */
+  *#linesOf(member: string, bytes: Buffer, from: number) {
+    const marks = this.#marks;
+    for (let [start, next] = [from, 0]; start <= bytes.length; ) {
+      const found = bytes.indexOf("\n", start);
+      const end = found < 0 ? bytes.length : found;
+      while ((marks[next]?.sizes.get(member) ?? Infinity) < end) next += 1;
+      const during = { fromMs: marks[next - 1]?.atMs ?? 0, toMs: marks[next]?.atMs ?? Infinity };
+      yield { line: bytes.toString("utf8", start, end), during };
+      start = end + 1;
+    }
   }
 
   #logOf(member: string, file: string) {

@@ -200,6 +200,7 @@ class DrillWorld {
     afterTimeLimit({ signal, closing: this.#closing.signal }, orderlyEndMs, giveUp);
     await this.#background.settled(run.beforePlan());
     run.begin(origin, members);
+    this.#logs?.followTime(this.#nowMs, this.#timers.later);
     this.#recordSettings();
     const observed = { cluster, nowMs: this.#nowMs, record: run.record };
     // The machines of a folder have no roles.
@@ -232,7 +233,7 @@ class DrillWorld {
     run.ended(name, isExcused ? { ...end, reason: "ownFailure" } : end);
     this.#roles?.note(name, "down");
     const voters = cluster.names.filter((_name, member) => cluster.servesClients(member));
-    const crashed = voters.filter((voter) => run.ends.hasCrashed(voter));
+    const crashed = voters.filter((voter) => run.staysDown(voter));
     // The audit of restarts may kill a member that had crashed earlier, and starts it again.
     if (this.#healedMs === undefined || end.reason === "killed" || 2 * crashed.length < voters.length) return;
     this.#isQuorumLost = true;

@@ -11,17 +11,22 @@ export const assertions: NodeCheck<"logs"> = {
   meaning: "A program breaks none of its own assertions, which it makes with an SDK of Antithesis.",
   needs: ["logs"],
   isOfServer: true,
-  begin() {
+  begin({ outcomes }) {
     const all = new Assertions();
     return {
       note(event) {
-        if (event.type === "assertion") all.note(event.node, event.assertion, event);
+        if (event.type === "assertion") all.note(event.node, event.assertion, event, outcomes());
       },
       conclude() {
         const [result] = all.checks;
         if (result === undefined) return notTested("no process reported an assertion of an SDK of Antithesis");
         const { violations, judged, detail, parts = [] } = result;
-        return { ...conclusionOf({ violations, judged, evidence: detail, lack: detail }), parts, gaps: all.untested };
+        return {
+          ...conclusionOf({ violations, judged, evidence: detail, lack: detail }),
+          parts,
+          gaps: all.untested,
+          excused: all.excused,
+        };
       },
     };
   },

@@ -1,9 +1,11 @@
 /*
  * The three answers of a check. None of them is empty, so a check that has not run cannot pass for one that holds.
  */
+
 import { assert, unreachable } from "../../../core/index.ts";
 import { type CheckResult, resultOf, untestedResult, type Violation } from "../../check/verdict.ts";
 import type { Untested } from "../../findings/untested.ts";
+import type { Excused } from "../excuses/ledger.ts";
 
 /** What a check says about one run. `judged` counts the things that could have broken it. */
 export type Conclusion = (
@@ -15,6 +17,7 @@ export type Conclusion = (
   readonly parts?: readonly string[];
   /** The parts that it could not judge. */
   readonly gaps?: readonly Untested[];
+  readonly excused?: Excused | undefined;
 };
 
 /** @param reason begins in lower case, and ends with the remedy if there is one */
@@ -39,10 +42,16 @@ export function conclusionOf({ violations: [first, ...others], judged, evidence,
 export interface Results {
   readonly checks: readonly CheckResult[];
   readonly untested: readonly Untested[];
+  readonly excused?: Excused | undefined;
 }
 
 /** Returns at least one entry with that name. */
-export function resultsOf(name: string, conclusion: Conclusion): Results {
+export const resultsOf = (name: string, conclusion: Conclusion): Results => ({
+  ...entriesOf(name, conclusion),
+  excused: conclusion.excused,
+});
+
+function entriesOf(name: string, conclusion: Conclusion): Results {
   const { parts, gaps = [] } = conclusion;
   const only = (result: CheckResult): Results => ({ checks: [{ ...result, ...(parts && { parts }) }], untested: gaps });
   switch (conclusion.type) {

@@ -1,32 +1,57 @@
 /*
  * The check `members-stay-up`. Each end of a process is a violation, or has one of the excuses in ../process-exit.ts.
  */
+
 import type { Violation } from "../../check/verdict.ts";
 import type { Untested } from "../../findings/untested.ts";
 import type { NodeEvent } from "../events.ts";
-import { crashViolation } from "../logs/crash-log.ts";
-import { stayUpCheck } from "../process-ends.ts";
-import { type ExitReason, isCrash, showsBug } from "../process-exit.ts";
-import { conclusionOf } from "./conclusion.ts";
-import type { NodeCheck } from "./row.ts";
+import { evidenceOf } from "../excuses/evidence.ts";
+import { byDisk, type Ruling, rulingOn } from "../excuses/excuse.ts";
+import { Ledger } from "../excuses/ledger.ts";
+import { isSuccess, statusText } from "../exit.ts";
+import { crashViolation, endingEntryIn } from "../logs/crash-log.ts";
+import { type End, stayUpCheck } from "../process-ends.ts";
+import { type ExitReason, hasEndedByBug, hasGivenUp, isCrash, showsBug } from "../process-exit.ts";
+import { type Conclusion, conclusionOf } from "./conclusion.ts";
+import type { CheckedRun, NodeCheck } from "./row.ts";
+
+/** The part of the check that a store file excepts if its nodes expect a supervisor. */
+export const exitsPart = "exits";
 
 /** The check `shutdowns` judges the ends after SIGTERM. */
 export const crashes: NodeCheck<"machines"> = {
   name: stayUpCheck,
   meaning: "No process of a node crashes, and no node ends unless a fault gives it a reason.",
   needs: ["machines"],
-  begin({ names }) {
-    const crashed = new CrashedProcesses();
+  parts: {
+    [exitsPart]: "No node gives up with an exit code or an ordinary exception, and so none needs a supervisor.",
+  },
+  alwaysFindsBugs: true,
+  begin({ names, outcomes, excepts }) {
+    const crashed = new CrashedProcesses(outcomes, (end) => isAllowedExit(end, excepts));
     const evidence = "no member's process ended by itself";
     return {
       note(event) {
         if (event.type === "ended" && !event.end.wasAsked) crashed.note(event);
       },
-      conclude: () =>
-        conclusionOf({ violations: crashed.violations, judged: names.length, evidence, lack: "the run has no node" }),
+      conclude: () => ({
+        ...conclusionOf({
+          violations: crashed.violations,
+          judged: names.length,
+          evidence,
+          lack: "the run has no node",
+        }),
+        ...crashed.others,
+      }),
     };
   },
 };
+
+/** Whether the store file allows this end without SIGTERM. Excepting the whole check also allows panics and aborts. */
+export function isAllowedExit(end: End, excepts: CheckedRun["excepts"]): boolean {
+  if (excepts(stayUpCheck)) return !hasEndedByBug(end);
+  return excepts(exitsPart) && !end.isChild && end.status.type !== "signal" && !hasEndedByBug(end) && hasGivenUp(end);
+}
 
 /** What a drill cannot see of the processes of a store's node. */
 export const gapsInRealTime: readonly Untested[] = [
@@ -50,10 +75,23 @@ type Ended = Omit<Extract<NodeEvent, { type: "ended" }>, "type">;
 /** Keeps one violation for each process that has crashed, also if wrappers pass its end on. */
 export class CrashedProcesses {
   readonly #crashes: { readonly processId: number | undefined; readonly violation: Violation }[] = [];
+  readonly #ledger = new Ledger();
+  /** By node: its last end, if that was of a child. A wrapper may pass it on. */
+  readonly #lastChildren = new Map<string, End | undefined>();
+  readonly #outcomes: CheckedRun["outcomes"];
+  readonly #isAllowed: (end: End) => boolean;
+
+  constructor(outcomes: CheckedRun["outcomes"], isAllowed: (end: End) => boolean) {
+    this.#outcomes = outcomes;
+    this.#isAllowed = isAllowed;
+  }
 
   note(event: Ended): void {
     const { reason, processId } = event.end;
-    if (!isCrash(reason)) return;
+    if (!isCrash(reason) || this.#isAllowed(event.end)) {
+      this.#noteOther(event);
+      return;
+    }
     const earlier = this.#crashes.findIndex((it) => it.violation.member === event.node && it.processId === processId);
     if (processId !== undefined && earlier >= 0) this.#crashes.splice(earlier, 1);
     this.#crashes.push({ processId, violation: violationOfCrash(event) });
@@ -62,13 +100,45 @@ export class CrashedProcesses {
   get violations(): readonly Violation[] {
     return this.#crashes.map(({ violation }) => violation);
   }
+
+  /** The errors that are no violations. */
+  get others(): Pick<Conclusion, "gaps" | "excused"> {
+    const { gaps, excused } = this.#ledger;
+    return { gaps, excused };
+  }
+
+  #noteOther({ node, end, atMs }: Ended): void {
+    const { reason, processId, isChild, isTool, calls, log, status } = end;
+    const last = this.#lastChildren.get(node);
+    this.#lastChildren.set(node, isChild ? end : undefined);
+    if (last?.reason === reason && last.processId === processId) return;
+    const ruling = rulings[isCrash(reason) ? "supervised" : reason];
+    if (ruling !== undefined) this.#ledger.admits(ruling, { source: node, message: statusText(status) });
+    if (reason !== "errorAtStop" && (reason !== "childEnd" || isTool || isSuccess(status))) return;
+    const exception = endingEntryIn(log)?.exception;
+    // The check `member-logs` gets the other exceptions of a child.
+    if (exception === undefined || exception.ends === "unknown" || (isChild && exception.ends !== "processOrNothing"))
+      return;
+    const evidence = evidenceOf({ node, atMs, calls }, this.#outcomes());
+    this.#ledger.admits(rulingOn({ exception }, evidence), { source: node, message: exception.message });
+  }
 }
+
+const rulings: { readonly [Reason in ExitReason]?: Ruling } = {
+  disk: byDisk,
+  damage: { type: "excused", by: "damaged files" },
+  supervised: { type: "excused", by: "allowed exit" },
+  failpoint: { type: "excused", by: "failpoint" },
+  skippedTime: { type: "excused", by: "skipped time" },
+  prematureJoin: { type: "excused", by: "early join" },
+};
 
 /** The violation of an end without an excuse. */
 export const violationOfCrash = ({ node, end, atMs: endedAtMs }: Ended): Violation => ({
   ...crashViolation(node, { ...end, endedAtMs }, end.log),
   ...lateness[end.reason],
-  ...(showsBug(end.status, end.log) && { showsBug: true }),
+  ...(showsBug(end) && { showsBug: true }),
+  ...(!end.wasAsked && isAllowedExit(end, (name) => name === exitsPart) && { hasGivenUp: true }),
   ...(end.isChild && { isOfChild: true }),
 });
 
@@ -76,3 +146,13 @@ const lateness: { readonly [Reason in ExitReason]?: Pick<Violation, "isLate" | "
   slowExit: { followsDiskError: true, isLate: true },
   lateExit: { followsDiskError: true },
 };
+
+declare module "./row.ts" {
+  interface CheckFacts {
+    readonly alwaysFindsBugs?: true;
+  }
+  interface CheckedRun {
+    readonly isRestarting: (name: string) => boolean;
+    readonly excepts: (name: string) => boolean;
+  }
+}

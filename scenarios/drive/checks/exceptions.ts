@@ -1,6 +1,7 @@
 /*
  * The check `member-logs`: the errors that a node logs while it goes on.
  */
+
 import type { Violation } from "../../check/verdict.ts";
 import type { Untested } from "../../findings/untested.ts";
 import { announces } from "../../log/end-reason.ts";
@@ -8,14 +9,17 @@ import type { ExceptionEntry, LogEntry } from "../../log/entries.ts";
 import { identityOf } from "../../log/identity.ts";
 import { isVagueAt, placeOf, placeText } from "../../log/places.ts";
 import { withoutPrefixes } from "../../log/prefixes.ts";
-import { followsPanic, isBrokenConnection, isBug, isDiskError, isInterruption } from "../../log/runtimes/expected.ts";
+import { followsPanic, isInterruption } from "../../log/runtimes/expected.ts";
 import type { Exception } from "../../log/runtimes/runtime.ts";
 import { earlierSignatureOf, signatureText, wordsOfEntries } from "../../log/signature.ts";
 import type { NodeEvent } from "../events.ts";
+import { type Evidence, evidenceOf } from "../excuses/evidence.ts";
+import { byDisk, isBug, rulingOn } from "../excuses/excuse.ts";
+import { Ledger } from "../excuses/ledger.ts";
 import { isSignal, isSuccess } from "../exit.ts";
 import { logMessageOf, reasonsOfEnd, shortened, stackOf } from "../logs/crash-log.ts";
 import type { End } from "../process-ends.ts";
-import { isCrash } from "../process-exit.ts";
+import { isCrash, stopsWithinMs } from "../process-exit.ts";
 import { conclusionOf } from "./conclusion.ts";
 import type { NodeCheck } from "./row.ts";
 
@@ -31,6 +35,8 @@ interface LastWords {
   readonly reason: LogEntry | undefined;
   /** A fault excuses the end, and so the run can hold. */
   readonly isExcused: boolean;
+  /** Set if an error of the disk is that excuse. */
+  readonly diskEndMs: number | undefined;
 }
 
 /** Each node keeps its first violation of a kind. */
@@ -39,7 +45,7 @@ export const exceptions: NodeCheck<"logs"> = {
   meaning: "No node logs a serious error while it keeps running, such as a recovered panic or the death of a thread.",
   needs: ["logs"],
   isOfServer: true,
-  begin({ names }) {
+  begin({ names, outcomes }) {
     const alarms: Violation[] = [];
     const logged: Logged[] = [];
     const children: ChildCrash[] = [];
@@ -51,15 +57,15 @@ export const exceptions: NodeCheck<"logs"> = {
         if (event.type === "exception" && isUnexpected(event.entry.exception)) logged.push(event);
         if (event.type === "childCrash") children.push(event);
         if (event.type === "unreadReport" && !unread.has(event.node)) unread.set(event.node, event.message);
-        if (event.type === "ended" && hasFailed(event.end)) ends.push(lastWordsOf(event.node, event.end));
+        if (event.type === "ended" && hasFailed(event.end)) ends.push(lastWordsOf(event));
       },
       conclude() {
         const survived = withoutRepeats(logged).filter(
           ({ node, entry }) => !ends.some((end) => end.node === node && explains(entry, end)),
         );
         const crashes = children.filter((it) => !isReported(it, ends, logged)).map(violationOfChild);
-        const violations = [...alarms, ...survived.filter((it) => !isOfBrokenDisk(it)).map(violationOf), ...crashes];
-        const setAside = survived.filter(isOfBrokenDisk).map(({ entry }) => identityOf(entry.message));
+        const { bugs, gaps, excused } = sortOut(survived, ends, (it) => evidenceOf(it, outcomes()));
+        const violations = [...alarms, ...bugs.map(violationOf), ...crashes];
         return {
           ...conclusionOf({
             violations: firstOfEachKind(violations),
@@ -67,7 +73,8 @@ export const exceptions: NodeCheck<"logs"> = {
             evidence: "no member logged a panic or another error that clients cannot see",
             lack: "the run has no node",
           }),
-          gaps: [...[...new Set(setAside)].map(gapOf), ...[...unread].map(gapOfUnread)],
+          gaps: [...gaps, ...[...unread].map(gapOfUnread)],
+          excused,
         };
       },
     };
@@ -76,10 +83,10 @@ export const exceptions: NodeCheck<"logs"> = {
 
 /** A bug counts even if the server has caught it. Another exception counts if it has ended something. */
 function isUnexpected(exception: Exception): boolean {
-  if (isBug(exception)) return true;
+  if (isBug({ exception })) return true;
   if (isOfProbe(exception)) return false;
   const isUncaught = exception.ends === "thread" || exception.ends === "process";
-  return isUncaught && !isBrokenConnection(exception) && !isInterruption(exception) && !followsPanic(exception);
+  return isUncaught && !isInterruption(exception) && !followsPanic(exception);
 }
 
 /** A drill cannot tell a tool from a worker, except by a missing module or by the frames of `node -e`. */
@@ -111,7 +118,7 @@ function isReported(
   const isItsEnd = ({ status, reason, isExcused }: LastWords): boolean =>
     !isExcused && (isSignal(status, signal) || reason?.lines.includes(line) === true);
   const isItsReport = ({ entry: { exception }, atMs: loggedAtMs = 0 }: Logged): boolean =>
-    exception.ends === "process" && isBug(exception) && Math.abs(atMs - loggedAtMs) <= reportsWithinMs;
+    exception.ends === "process" && isBug({ exception }) && Math.abs(atMs - loggedAtMs) <= reportsWithinMs;
   return (
     ends.some((it) => it.node === node && isItsEnd(it)) || logged.some((it) => it.node === node && isItsReport(it))
   );
@@ -128,17 +135,18 @@ function violationOfChild({ node, signal, line, atMs }: ChildCrash): Violation {
   });
 }
 
-const lastWordsOf = (node: string, end: End): LastWords => ({
+const lastWordsOf = ({ node, end, atMs }: Extract<NodeEvent, { type: "ended" }>): LastWords => ({
   node,
   lines: new Map(withoutPrefixes(end.log).map((line, position) => [line, position])),
   status: end.status,
   reason: reasonsOfEnd(end, end.log)[0],
   isExcused: !isCrash(end.reason) && end.reason !== "ownFailure",
+  diskEndMs: end.reason === "disk" ? atMs : undefined,
 });
 
 /** Whether the exception is the reason of that end. */
 function explains(entry: ExceptionEntry, { lines, reason, isExcused }: LastWords): boolean {
-  if (isExcused && isBug(entry.exception)) return false;
+  if (isExcused && isBug(entry)) return false;
   const written = entry.lines.filter((line) => line !== "");
   const position = lines.get(entry.lines[0]);
   // An end has only the last lines of the log, and a dump of all goroutines can be longer.
@@ -150,15 +158,35 @@ function explains(entry: ExceptionEntry, { lines, reason, isExcused }: LastWords
     );
   if (reason?.exception === undefined) return false;
   // The line of another thread can fall into the report, and then seems to have the rest of its stack.
-  const isInReport = position > reason.position && !isBug(entry.exception);
+  const isInReport = position > reason.position && !isBug(entry);
   if (reason.exception.ends === "process" && (isInReport || announces(entry, reason))) return true;
   // Several threads can fail in one place before the process has ended.
   const isAtSamePlace = placeText(placeOf(entry.exception)) === placeText(placeOf(reason.exception));
   return isAtSamePlace && wordsOfEntries([entry]) === wordsOfEntries([reason]);
 }
 
-const isOfBrokenDisk = ({ entry: { exception }, hasDiskFailed }: Logged): boolean =>
-  hasDiskFailed === true && (isDiskError(exception) || (exception.ends === "process" && !isBug(exception)));
+/** Separates the bugs from the exceptions that are counted or listed. */
+function sortOut(all: readonly Logged[], ends: readonly LastWords[], evidenceFor: (logged: Logged) => Evidence) {
+  const ledger = new Ledger();
+  const bugs: Logged[] = [];
+  const ofDisk = new Set<string>();
+  for (const logged of all) {
+    const { exception, message } = logged.entry;
+    const mayGiveUp = exception.ends === "process";
+    const ruling = rulingOn({ exception, mayGiveUp }, evidenceFor(logged));
+    // The check of crashes counts that end.
+    if (ruling.type !== "bug" && ends.some((end) => leadsToDiskEnd(logged, end))) continue;
+    if (!ledger.admits(ruling, { source: logged.node, message })) bugs.push(logged);
+    else if (ruling === byDisk && !mayGiveUp) ofDisk.add(identityOf(message).replace(/^panic: /, ""));
+  }
+  return { bugs, gaps: [...[...ofDisk].map(gapOf), ...ledger.gaps], excused: ledger.excused };
+}
+
+/** Several threads can meet the error of a disk before one of them ends their process. */
+function leadsToDiskEnd({ node, entry, atMs, during }: Logged, end: LastWords): boolean {
+  if (end.node !== node || end.diskEndMs === undefined || !end.lines.has(entry.lines[0])) return false;
+  return Math.abs(end.diskEndMs - (atMs ?? during?.fromMs ?? end.diskEndMs)) <= stopsWithinMs;
+}
 
 const gapOf = (words: string): Untested => ({
   kind: "check",

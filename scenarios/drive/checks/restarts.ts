@@ -77,15 +77,16 @@ export class RestartAudit implements Observer {
 
   /** Returns whether the node is ready again. */
   *#restart(node: number, leads: boolean): Work<boolean> {
-    const { machines, server, makeFault, nowMs, later, boundMs, missed } = this.#world;
+    const { machines, server, makeFault, nowMs, later, boundMs, missed, isRestarting } = this.#world;
     const member = machines.names[node] ?? "";
     this.#restarted.add(node);
     yield* makeFault({ fault: "kill", target: member, powerLoss: false });
     const electedMs = leads && server.needsOnlyMajority ? nowMs() + electionFactor * server.failoverMs : 0;
     while (nowMs() < electedMs && (yield* server.leader()) === undefined) yield* sleep(later, server.failoverMs >> 1);
     yield* makeFault({ fault: "restart", target: member });
-    // The check `members-stay-up` reports a node that ends.
-    for (const untilMs = nowMs() + boundMs; machines.stateOf(member) === "running"; yield* sleep(later, askAgainMs)) {
+    // The check `members-stay-up` reports a node that stays down.
+    const mayServe = (): boolean => machines.stateOf(member) === "running" || isRestarting(member);
+    for (const untilMs = nowMs() + boundMs; mayServe(); yield* sleep(later, askAgainMs)) {
       const reason = yield* server.whyNotReady(node);
       if (reason === undefined) return true;
       if (nowMs() < untilMs) continue;

@@ -1,9 +1,11 @@
 /*
  * Takes the rows of the table through the phases of one run, and collects one conclusion from each.
  */
+
 import { assert } from "../../../core/index.ts";
 import type { Untested } from "../../findings/untested.ts";
 import type { NodeEvent } from "../events.ts";
+import { sumExcused } from "../excuses/ledger.ts";
 import type { Work } from "../work.ts";
 import { notTested, type Results, resultsOf } from "./conclusion.ts";
 import type { CheckedRun, Means, NodeCheck, Observer, Offers, RunEnd } from "./row.ts";
@@ -30,7 +32,9 @@ export class RunChecks {
     this.#hasRounds = conditions.audits.includes("checkpoints");
     this.#exceptions = conditions.exceptions;
     this.#observers = new Map(
-      (conditions.rows ?? nodeChecks).filter(this.isWanted).map((row) => [row, observerOf(row, run, conditions)]),
+      (conditions.rows ?? nodeChecks)
+        .filter((row) => row.alwaysFindsBugs || this.isWanted(row))
+        .map((row) => [row, observerOf(row, run, conditions)]),
     );
   }
 
@@ -95,11 +99,15 @@ export class RunChecks {
   /** Returns a result for each check of nodes, or the reason why it was not tested. */
   results(end: RunEnd): Results {
     const all = [...this.#observers].map(([{ name, findsHangs }, observer]) => {
-      const { checks, untested } = resultsOf(name, observer.conclude(end));
-      return { untested, checks: findsHangs ? checks.map((check) => ({ ...check, findsHangs })) : checks };
+      const conclusion = observer.conclude(end);
+      const { checks, untested, excused } = resultsOf(name, conclusion);
+      if (!this.isWanted({ name }) && conclusion.type !== "violated")
+        return { checks: [], untested: conclusion.gaps ?? [], excused };
+      return { untested, excused, checks: findsHangs ? checks.map((check) => ({ ...check, findsHangs })) : checks };
     });
     return {
       checks: all.flatMap(({ checks }) => checks),
+      excused: sumExcused(all.map(({ excused }) => excused)),
       untested: [...this.#exceptions, ...all.flatMap(({ untested }) => untested)],
     };
   }

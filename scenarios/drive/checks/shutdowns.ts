@@ -2,9 +2,11 @@
  * The check `shutdowns`. No process may crash after SIGTERM. Only the fault `shutDown` also demands a timely end without
  * an error.
  */
+
 import type { Violation } from "../../check/verdict.ts";
 import type { Outcome } from "../fault-effect.ts";
 import { shutdownError } from "../process-ends.ts";
+import { hasEndedByBug } from "../process-exit.ts";
 import { conclusionOf, notTested } from "./conclusion.ts";
 import { CrashedProcesses } from "./crashes.ts";
 import type { NodeCheck } from "./row.ts";
@@ -19,8 +21,10 @@ export const shutdowns: NodeCheck<"machines"> = {
     "No node crashes after SIGTERM. If the fault has a time limit, the node also ends in time and without an error.",
   needs: ["machines"],
   isOfServer: true,
-  begin({ outcomes }) {
-    const crashed = new CrashedProcesses();
+  alwaysFindsBugs: true,
+  begin({ outcomes, excepts }) {
+    const isExcepted = excepts("shutdowns");
+    const crashed = new CrashedProcesses(outcomes, (end) => isExcepted && !hasEndedByBug(end));
     let ends = 0;
     let wrapped: string | undefined;
     return {
@@ -32,9 +36,10 @@ export const shutdowns: NodeCheck<"machines"> = {
       },
       conclude() {
         const orderly = outcomes().filter(({ fault, result }) => fault.fault === "shutDown" && result.skipped !== true);
-        const violations = [...crashed.violations, ...orderly.flatMap(disordersOf)];
-        if (violations.length === 0 && wrapped !== undefined) return notTested(hiddenEnd(wrapped));
-        return conclusionOf({
+        const violations = [...crashed.violations, ...(isExcepted ? [] : orderly.flatMap(disordersOf))];
+        if (violations.length === 0 && wrapped !== undefined)
+          return { ...notTested(hiddenEnd(wrapped)), ...crashed.others };
+        const conclusion = conclusionOf({
           violations,
           judged: Math.max(ends, orderly.length),
           evidence:
@@ -43,6 +48,7 @@ export const shutdowns: NodeCheck<"machines"> = {
               : "no member crashed after SIGTERM",
           lack: "no node ended after SIGTERM",
         });
+        return { ...conclusion, ...crashed.others };
       },
     };
   },

@@ -62,8 +62,14 @@ const historyChecks: readonly CheckFacts[] = allChecks().map(({ name, meaning })
   parts: partsOfHistoryChecks.get(name) ?? {},
 }));
 
+/** Only a folder has this check. Its work is in scenarios/folder/run/command-check.ts. */
+export const commandsRow: CheckFacts = {
+  name: "commands",
+  meaning: "Each of your test commands ends with exit code 0, unless a fault explains its failure.",
+};
+
 /** All rows. The checks of the history come first. */
-export const checkTable: readonly CheckFacts[] = [...historyChecks, ...nodeChecks];
+export const checkTable: readonly CheckFacts[] = [...historyChecks, ...nodeChecks, commandsRow];
 
 /** Returns undefined for a result that is about the run itself, such as `run-complete`. */
 export const checkNamed = (name: string): CheckFacts | undefined => checkTable.find((row) => row.name === name);

@@ -9,10 +9,11 @@ import { printable } from "../../log/identity.ts";
 import { jsonFieldsOf, logLineOf } from "../../log/lines.ts";
 import { codeFrameText, isHelper, isVagueAt, type Place, placeOf, placeText } from "../../log/places.ts";
 import { withoutPrefixes } from "../../log/prefixes.ts";
-import { followsPanic, isBrokenConnection, isBug, isInterruption } from "../../log/runtimes/expected.ts";
+import { followsPanic } from "../../log/runtimes/expected.ts";
 import type { CodeFrame } from "../../log/runtimes/runtime.ts";
 import { type EarlierSignature, earlierSignatureOf, signatureText, wordsOfEntries } from "../../log/signature.ts";
 import { isAssertionLine } from "../assertions.ts";
+import { isBug } from "../excuses/excuse.ts";
 import { type Exit, isSignal, type StackFrame, statusText } from "../exit.ts";
 
 export const noSpaceLine = /no space left on device|disk quota exceeded|disk is full/i;
@@ -39,20 +40,7 @@ export const endingEntryIn = (log: readonly string[]): LogEntry | undefined =>
   endReasonOf(withoutLaterPanics(ownEntriesOf(log)))?.reason;
 
 /** Whether the process has ended because of a bug, such as a nil pointer or a broken assertion. */
-export function isRuntimeError(log: readonly string[]): boolean {
-  const exception = endingEntryIn(log)?.exception;
-  return exception !== undefined && isBug(exception);
-}
-
-/** Whether a panic, or an exception that nothing has caught, has ended the process. A broken connection does not count. */
-export function isUncaught(log: readonly string[]): boolean {
-  const exception = endingEntryIn(log)?.exception;
-  if (exception === undefined || exception.ends === "unknown") return false;
-  return (
-    (exception.kind === "panic" && exception.ends === "process") ||
-    !(isBrokenConnection(exception) || isInterruption(exception))
-  );
-}
+export const isRuntimeError = (log: readonly string[]): boolean => isBug({ exception: endingEntryIn(log)?.exception });
 
 /**
  * The violation of a member that ended by itself.

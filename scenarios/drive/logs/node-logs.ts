@@ -11,8 +11,9 @@ import { ExceptionReader } from "../../log/exception-reader.ts";
 import { identityOf } from "../../log/identity.ts";
 import { isStackLine, logLineOf, plainLineOf } from "../../log/lines.ts";
 import { conditions } from "../../workload/conditions/conditions.ts";
-import { assertionIn, type Circumstances, isAssertionLine } from "../assertions.ts";
+import { assertionIn, isAssertionLine } from "../assertions.ts";
 import type { NodeEvent } from "../events.ts";
+import type { Circumstances } from "../excuses/evidence.ts";
 import { shortened } from "./crash-log.ts";
 
 /** Of each process. Earlier ones are forgotten. */

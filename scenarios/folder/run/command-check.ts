@@ -11,11 +11,13 @@ import {
   unknownResult,
   type Violation,
 } from "../../check/verdict.ts";
-import { diskError } from "../../drive/assertions.ts";
-import { type ExitStatus, isCrashSignal, isFault, statusText } from "../../drive/exit.ts";
+import { commandsRow } from "../../drive/checks/table.ts";
+import { type Evidence, evidenceOf, type MadeFault } from "../../drive/excuses/evidence.ts";
+import { type Failure, faultReachMs, isBug, rulingOn } from "../../drive/excuses/excuse.ts";
+import { Ledger } from "../../drive/excuses/ledger.ts";
+import { type ExitStatus, isCrashSignal, statusText } from "../../drive/exit.ts";
 import { endingEntryIn } from "../../drive/logs/crash-log.ts";
 import type { Untested } from "../../findings/untested.ts";
-import { isOfNetwork } from "../../log/end-reason.ts";
 import { printable } from "../../log/identity.ts";
 import type { Fault } from "../../plan/faults.ts";
 import type { Destruction } from "../../plan/folder-plan.ts";
@@ -25,28 +27,30 @@ import { type EndedCommand, outputMax } from "./command.ts";
 import { complaintsIn } from "./complaints.ts";
 
 /** The name of the check. */
-export const commandsCheck = "commands";
-
-/** What can have disturbed a command: a fault of its own disk, or one of a service. */
-export type Disturbance = "disk" | "service" | undefined;
-
-const lostConnection =
-  /Connect(?:ion)?\w*(?:Error|Exception)|Timeout(?:Error|Exception)|ECONN|EPIPE|ETIMEDOUT|(?:could not|couldn't|cannot) connect|closed (?:the )?connection|empty reply|socket hang up|fetch failed|\bEOF$/i;
+export const commandsCheck = commandsRow.name;
 
 /** Judges the commands of one run. */
 export class CommandCheck {
-  readonly untested: Untested[] = [];
+  readonly ledger = new Ledger();
   /** "repetition": the checks run for the second time, after a fault in the recovery. */
   phase: "drivers" | "recovery" | "repetition" = "drivers";
   readonly #folder: TestFolder;
   readonly #hasRounds: boolean;
   readonly #violations: Violation[] = [];
   readonly #faults: Fault[] = [];
+  /** The commands whose later steps a fault has kept from running. */
+  readonly #unfinished = new Set<string>();
   #evidence = 0;
 
   constructor(folder: TestFolder, { faults }: Pick<Plan, "faults">) {
     this.#hasRounds = folder.services.length > 0 && faults.length > 0;
     this.#folder = folder;
+  }
+
+  get untested(): readonly Untested[] {
+    const reason = "it gave up after a fault; let it try again, so that its later steps run too";
+    const tests = [...this.#unfinished].map((name): Untested => ({ kind: "test", name, reason, isLasting: true }));
+    return [...tests, ...this.ledger.gaps];
   }
 
   get isViolated(): boolean {
@@ -63,10 +67,12 @@ export class CommandCheck {
     if (this.#faults.length > 0) this.#evidence += 1;
   }
 
-  noteEnd(command: EndedCommand, disturbance: Disturbance): void {
+  /** @param faults those that can have disturbed it. The checks after a phase must pass, so they get none */
+  noteEnd(command: EndedCommand, faults: readonly MadeFault[]): void {
     const { name, ending } = command;
     if (ending.type === "passed" && !isDriver(name)) this.noteEvidence();
-    if (ending.type === "failed" && !ending.isReported) this.#noteFailure(command, ending.status, disturbance);
+    if (ending.type === "failed" && !ending.isReported)
+      this.#noteFailure(command, ending.status, evidenceOf(faults.length > 0 ? command.circumstances : {}, faults));
     if (ending.type === "hangs") {
       const text = `${name} does not end within ${this.#folder.commandMs} ms`;
       this.#add({
@@ -121,46 +127,40 @@ export class CommandCheck {
     return lackingResult(commandsCheck, lack);
   }
 
-  #noteFailure({ name, lines, hasOnlyRead }: EndedCommand, status: ExitStatus, disturbance: Disturbance): void {
-    const kind = endingEntryIn(lines)?.exception?.kind;
-    const isBug = isFault(status) || kind === "runtimeError" || kind === "sanitizer";
-    // A program may exit with any message when its disk fails. The checks then judge what it has left.
+  #noteFailure({ name, lines, hasOnlyRead }: EndedCommand, status: ExitStatus, evidence: Evidence): void {
+    // A program may give up when its own disk fails. The checks then judge what it has left.
     // A check beside the drivers that only reads has met no error of the disk, unless a daemon has passed it on.
     const isOnlooker = kindOf(name) === "anytime" && hasOnlyRead === true && this.phase === "drivers";
-    if (disturbance === "disk" && !isBug && !isOnlooker) return;
-    const common = {
-      rule: "command-failed",
-      ...(this.phase === "repetition" && {
-        remedy:
-          "the checks ran twice; if they fail only on their own leftovers, let them clean up first, or set except=recovery",
-      }),
-      ...(disturbance !== undefined &&
-        !isBug && {
-          remedy: "if a fault may cause this error, let the command try again or exit with 0",
-        }),
-    };
-    const failure = `${name} fails with ${statusText(status)}`;
+    const isAlone = this.#folder.services.length === 0;
+    const mayGiveUp = isAlone && !isOnlooker;
+    const exception = endingEntryIn(lines)?.exception;
     const complaints = complaintsIn(lines);
-    if (complaints.length === 0)
+    const how = statusText(status);
+    for (const complaint of complaints.length > 0 ? complaints : [undefined]) {
+      const message = complaint?.message ?? how;
+      const failure: Failure = { status, exception, message, mayGiveUp, isAlone, isOfCommand: true };
+      const mayBeExcused = mayGiveUp || !isCrashSignal(status);
+      if (mayBeExcused && this.ledger.admits(rulingOn(failure, evidence), { source: name, message })) {
+        if (!mayGiveUp) this.#unfinished.add(name);
+        continue;
+      }
+      const remedy = this.#remedyFor(failure, evidence);
       this.#add({
-        ...common,
-        identity: `${name}: ${statusText(status)}`,
-        text: `${failure}, and prints nothing`,
-        isVague: true,
+        rule: "command-failed",
+        identity: `${name}: ${complaint?.identity ?? how}`,
+        text: `${name} fails with ${how}${complaint ? `: ${printable(message)}` : ", and prints nothing"}`,
+        ...(complaint ? { message } : { isVague: true }),
+        ...(remedy && { remedy }),
       });
-    for (const { message, identity } of complaints) {
-      // Without a service, an early end of the input comes from a torn file, and not from a connection.
-      const isTorn = disturbance === "disk" && /\bEOF\b/.test(message);
-      const isOfFault =
-        (isOfNetwork({ message }) || lostConnection.test(message) || diskError.test(message)) &&
-        !isTorn &&
-        !/assert/i.test(message);
-      if (disturbance !== undefined && isOfFault && !isBug && !isCrashSignal(status)) {
-        const reason = "it gave up after a fault; let it try again, so that its later steps run too";
-        this.untested.push({ kind: "test", name, reason, isLasting: true });
-      } else
-        this.#add({ ...common, identity: `${name}: ${identity}`, text: `${failure}: ${printable(message)}`, message });
     }
+  }
+
+  #remedyFor(failure: Failure, { faultAgeMs }: Evidence): string | undefined {
+    if (faultAgeMs <= faultReachMs && !isBug(failure))
+      return "if a fault may cause this error, let the command try again or exit with 0";
+    return this.phase === "repetition"
+      ? "the checks ran twice; if they fail only on their own leftovers, let them clean up first, or set except=recovery"
+      : undefined;
   }
 
   #add({ text, identity, ...rest }: Omit<Violation, "calls" | "watches"> & { readonly identity: string }): void {

@@ -2,6 +2,7 @@
  * Runs one command within its limits.
  */
 
+import type { Circumstances } from "../../drive/excuses/evidence.ts";
 import { type ExitStatus, isSuccess } from "../../drive/exit.ts";
 import { sleep, type Work, waitFor } from "../../drive/work.ts";
 import { plainLineOf } from "../../log/lines.ts";
@@ -22,6 +23,7 @@ export interface EndedCommand {
   readonly ending: Ending;
   /** Absent: it may have changed files. */
   readonly hasOnlyRead?: boolean;
+  readonly circumstances: Circumstances;
   /** The end of its output. */
   readonly lines: readonly string[];
 }
@@ -53,6 +55,8 @@ export function* runCommand(name: string, limitMs: number, world: FolderWorld): 
   return {
     name,
     ending,
+    // Without a view of the calls, each disk fault counts as one that has made a call fail.
+    circumstances: { atMs: world.nowMs(), hasDiskFailed: true, ...command?.circumstances?.() },
     hasOnlyRead: command?.hasOnlyRead?.() === true,
     lines: output.text.slice(-keptCharacters).split(/\r?\n/).map(plainLineOf),
   };

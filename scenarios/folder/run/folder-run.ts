@@ -5,6 +5,7 @@
 
 import { assert } from "../../../core/index.ts";
 import { type CheckResult, unknownResult } from "../../check/verdict.ts";
+import type { Excused } from "../../drive/excuses/ledger.ts";
 import { statusText } from "../../drive/exit.ts";
 import { shortened } from "../../drive/logs/crash-log.ts";
 import { sdkAssertionsIn } from "../../drive/sdk-output.ts";
@@ -17,7 +18,7 @@ import type { PlannedCommands, PointFault } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { commandsOf, isDriver, kindOf, type TestFolder, testMachine, victimsOf } from "../folder.ts";
 import { runCommand } from "./command.ts";
-import { CommandCheck, type Disturbance } from "./command-check.ts";
+import { CommandCheck } from "./command-check.ts";
 import { excerptOf } from "./complaints.ts";
 import { PointFaults, restartMs } from "./point-faults.ts";
 import type { FolderWorld, Step } from "./port.ts";
@@ -49,7 +50,7 @@ export class FolderRun implements OwnLoad {
   /** Undefined between the phases with faults. */
   #points: PointFaults | undefined;
   /** What the faults of the present phase have done. */
-  #disturbance: Disturbance | "crash";
+  #disturbance: "errors" | "crash" | undefined;
   #haveAllPassed = true;
   #quietUntilMs = 0;
 
@@ -67,6 +68,10 @@ export class FolderRun implements OwnLoad {
     const reason = "the setting except names it";
     const excluded = this.#folder.except.map((name): Untested => ({ kind: "fault", name, reason, isLasting: true }));
     return [...excluded, ...this.#check.untested];
+  }
+
+  excused(): Excused {
+    return this.#check.ledger.excused;
   }
 
   checks(): readonly CheckResult[] {
@@ -214,8 +219,8 @@ export class FolderRun implements OwnLoad {
     if (!isRepair(fault)) {
       const { repair } = faultTable[fault.fault];
       this.#check.noteFault(fault);
-      if (this.#folder.services.length > 0) this.#disturbance = "service";
-      else if (repair === "mendDisk") this.#disturbance ??= "disk";
+      if (this.#folder.services.length > 0) this.#disturbance = "errors";
+      else if (repair === "mendDisk") this.#disturbance ??= "errors";
       else if (repair === "restart") {
         this.#disturbance = "crash";
         this.#haveAllPassed = false;
@@ -240,6 +245,6 @@ export class FolderRun implements OwnLoad {
     for (const line of shown) record("output", shortened(line));
     record("exited", ending.type === "failed" ? statusText(ending.status) : endings[ending.type]);
     this.#haveAllPassed &&= ending.type === "passed";
-    this.#check.noteEnd(ended, this.#disturbance === "crash" ? undefined : this.#disturbance);
+    this.#check.noteEnd(ended, this.#disturbance === "errors" ? this.#run.log.outcomes : []);
   }
 }

@@ -3,6 +3,7 @@
  */
 
 import type { FileCall, InstantCall } from "../../disk/call-faults.ts";
+import type { Circumstances } from "../../drive/excuses/evidence.ts";
 import type { ExitStatus } from "../../drive/exit.ts";
 import type { Work } from "../../drive/work.ts";
 import type { Later } from "../../later.ts";
@@ -14,6 +15,8 @@ export interface RunningCommand {
   kill(): void;
   /** Whether neither it nor a descendant has tried to change the disk. Absent: the world cannot tell. */
   hasOnlyRead?(): boolean;
+  /** What it had met at its end. Absent: the world knows only the periods of the faults. */
+  circumstances?(): Circumstances;
 }
 
 /** Learns what one command does. */

@@ -1,7 +1,7 @@
 /*
  * The last words of programs in C and C++. They have no stack, so only an assertion names its place.
  */
-import { isDiskError } from "./expected.ts";
+import { namesDisk } from "./expected.ts";
 import { type Exception, frameOf, type Runtime } from "./runtime.ts";
 
 /** Of glibc and libstdc++, musl, Redis and PostgreSQL. */
@@ -35,7 +35,7 @@ export const c: Runtime = {
     const check = failedCheck.exec(head);
     if (check !== null) {
       const exception: Exception = { kind: "panic", ends: "process", message: logged, frames: [frameOf(check)] };
-      return isDiskError(exception) ? exception : { ...exception, kind: "assertion" };
+      return namesDisk(exception) ? exception : { ...exception, kind: "assertion" };
     }
     const panic = redisPanic.exec(head);
     if (panic?.[1])

@@ -1,7 +1,7 @@
 /*
  * The errors that Node prints: those that end it, and those that a program logs.
  */
-import { isBrokenConnection } from "./expected.ts";
+import { namesConnection } from "./expected.ts";
 import { type Exception, framesOf, type Runtime, reportLinesMax } from "./runtime.ts";
 
 /** An error that ends the process stands between an excerpt of the source and the version. */
@@ -54,7 +54,7 @@ export const javaScript: Runtime = {
     };
     if (/\bAssertionError\b/.test(message)) return { ...exception, kind: "assertion" };
     // `fetch` reports each failure of the network as a TypeError.
-    const isOfFetch = /: (?:fetch failed|terminated)\b/.test(message) && isBrokenConnection(exception);
+    const isOfFetch = /: (?:fetch failed|terminated)\b/.test(message) && namesConnection(exception);
     return runtimeErrors.test(message) && !isOfFetch ? { ...exception, kind: "runtimeError" } : exception;
   },
 };

@@ -2,7 +2,7 @@
  * The tracebacks of Python, with their chains and groups.
  */
 import { logLineOf } from "../lines.ts";
-import { isBrokenConnection } from "./expected.ts";
+import { namesConnection } from "./expected.ts";
 import { type CodeFrame, type Exception, framesOf, type Runtime, reportLinesMax } from "./runtime.ts";
 
 const traceback = /Traceback \(most recent call last\):$/;
@@ -46,7 +46,7 @@ export const python: Runtime = {
     const all = exceptionsIn(lines);
     // A chain ends with the exception that counts. The members of a group, or of mixed tracebacks, are independent.
     const isChain = lines.some((line) => chained.test(line)) && !lines.some((line) => group.test(line));
-    const chosen = (isChain ? undefined : all.find((it) => !isBrokenConnection(it))) ?? all.at(-1);
+    const chosen = (isChain ? undefined : all.find((it) => !namesConnection(it))) ?? all.at(-1);
     if (chosen === undefined) return undefined;
     const isUncaught = uncaught.test(message) || lines.some((line) => outermostFrame.test(line));
     const isOfMain = lines.some((line, at) => traceback.test(line) && lines[at + 1]?.match(mainFrame));

@@ -12,6 +12,7 @@ import {
 } from "../../../scenarios/drive/exit.ts";
 import { isRuntimeError } from "../../../scenarios/drive/logs/crash-log.ts";
 import type { GuestExit } from "../machine/process.ts";
+import type { CallEvidence } from "./call-evidence.ts";
 import type { MadeCall } from "./kernel/execution.ts";
 import type { Process } from "./kernel/process.ts";
 import { origin, type SignalInfo, signalName } from "./kernel/signals.ts";
@@ -59,8 +60,10 @@ interface Notes {
 export class ExitNotes {
   readonly #notes = new WeakMap<Process, Notes>();
   readonly #logs: ProcessLogs;
+  readonly #evidence: CallEvidence;
 
-  constructor(logs: ProcessLogs) {
+  constructor(logs: ProcessLogs, evidence: CallEvidence) {
+    this.#evidence = evidence;
     this.#logs = logs;
   }
 
@@ -116,7 +119,7 @@ export class ExitNotes {
     const status = exact.type === "code" && !isChild ? statusOfCommand(code) : exact;
     // A command may end because of an error that only its child has logged.
     const log = isChild || isCrashSignal(exact) ? this.#logs.linesOf(process) : this.#logs.familyLinesOf(process);
-    const exit = { status, code, program, processId, log: [...log] };
+    const exit = { status, code, program, processId, log: [...log], calls: this.#evidence.callsOf(process) };
     if (!isCrashSignal(exact)) return { ...exit, isTool: !hasServed && runsTool(process) };
     return { ...exit, stack, fault: origins.get(hiddenSignal ?? signal)?.fault, lastCalls: calls.map(callText) };
   }

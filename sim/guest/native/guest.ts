@@ -3,10 +3,12 @@
  * their time, sockets, files, signals and threads are those of a simulated machine.
  */
 
+import type { Calls } from "../../../scenarios/drive/excuses/evidence.ts";
 import { isOrderly } from "../../../scenarios/drive/exit.ts";
 import type { AfterChange, ComingChange } from "../machine/disk.ts";
 import type { GuestExit, GuestProcess, Launch } from "../machine/process.ts";
 import { sigterm } from "../machine/process.ts";
+import { CallEvidence } from "./call-evidence.ts";
 import { callTable } from "./calls/table.ts";
 import { type NativeCommand, startCommand } from "./command.ts";
 import { ExitNotes, initId } from "./exits.ts";
@@ -70,6 +72,7 @@ export class NativeGuest implements GuestProcess {
   readonly #executions = new WeakMap<Thread, Execution>();
   readonly #logs: ProcessLogs;
   readonly #notes: ExitNotes;
+  readonly #evidence: CallEvidence;
   readonly #usage: NativeUsage | undefined;
   readonly #unpin = supervisor().pin();
   /** Those that still run. */
@@ -88,7 +91,8 @@ export class NativeGuest implements GuestProcess {
       // A line may make the world kill the node.
       onLine: (line, processId) => this.#hasEnded || options.onLine(line, processId),
     });
-    this.#notes = new ExitNotes(this.#logs);
+    this.#evidence = new CallEvidence(machine.timeline);
+    this.#notes = new ExitNotes(this.#logs, this.#evidence);
     this.kernel = new Kernel({
       machine,
       random,
@@ -135,6 +139,14 @@ export class NativeGuest implements GuestProcess {
           if (this.#spawned.get(process.command) === observer) this.kernel.end(process, signals.kill);
       },
     };
+  }
+
+  callsOf(processId: number | undefined): Calls | undefined {
+    const { current } = this.kernel;
+    // The last line of a process that another one has killed comes without its thread.
+    return current !== undefined && current.process.id === processId
+      ? this.#evidence.callsOf(current.process, current.thread)
+      : undefined;
   }
 
   pause(): void {
@@ -192,15 +204,18 @@ export class NativeGuest implements GuestProcess {
 
   #executionOf(thread: Thread, process: Process): Execution {
     const { onCall, computeMsMax = 10_000, spinsSlowly = false } = this.#options;
+    const calls = this.#evidence.follow(process, thread);
     const execution = new Execution(new Caller(thread, process, this.kernel), {
       calls: callTable(this.kernel.machine.version),
       computeMsMax,
       spinsSlowly,
       onCall: (call) => {
         this.#notes.noteCall(process, call);
+        calls.before(call);
         this.#usage?.noteCall(call);
         onCall?.(call);
       },
+      onResult: calls.after,
       onFault: (fault) => this.#notes.noteFault(process, thread, fault),
       placeText: () => placeTextOf(thread, process),
       onLongSpin: () => {
@@ -271,6 +286,7 @@ export class NativeGuest implements GuestProcess {
     const { machine, onExit, onProcessExit } = this.#options;
     this.#logs.flush(process);
     if (this.#hasEnded) return;
+    this.#evidence.ended(process);
     const isChild = !this.#commands.delete(process);
     const exit = this.#notes.exitOf(process, { isChild, atMs: machine.timeline.nowMs });
     if (!isChild && !isOrderly(exit.status)) this.#failure ??= exit;

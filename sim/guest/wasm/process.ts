@@ -5,6 +5,7 @@
 
 import { StringDecoder } from "node:string_decoder";
 import type { Random } from "../../../core/index.ts";
+import type { Calls } from "../../../scenarios/drive/excuses/evidence.ts";
 import { statusOfCommand } from "../../../scenarios/drive/exit.ts";
 import { LineStreams } from "../../../scenarios/drive/line-streams.ts";
 import { framesIn } from "../../../scenarios/log/go-stacks.ts";
@@ -131,6 +132,12 @@ export class WasmProcess implements GuestProcess {
 
   get descriptors(): Iterable<Descriptor> {
     return this.#descriptors.all;
+  }
+
+  /** All goroutines share one thread. */
+  callsOf(): Calls {
+    const own = this.#descriptors.marks.agesAt(this.#options.machine.timeline.nowMs);
+    return { own, family: own };
   }
 
   get readBytes(): number {

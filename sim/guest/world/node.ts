@@ -5,6 +5,7 @@
 import { describeLoss, type LossRandom, type PowerLoss } from "../../../scenarios/disk/power-loss.ts";
 import type { Activity } from "../../../scenarios/drive/checks/audited.ts";
 import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
+import type { Circumstances } from "../../../scenarios/drive/excuses/evidence.ts";
 import { keepLine } from "../../../scenarios/drive/line-streams.ts";
 import { LineTimes } from "../../../scenarios/drive/logs/line-times.ts";
 import { type End, endOf, killedBy } from "../../../scenarios/drive/process-ends.ts";
@@ -29,6 +30,13 @@ interface Place {
   readonly isOwn: (name: string) => boolean;
   /** The time that the server may need for an orderly stop, if its file says so. */
   readonly stopMs?: number | undefined;
+}
+
+/** Describes the present moment for an error that the disks of these nodes can explain. */
+export function circumstancesOf(stage: Stage, names: readonly string[], calls?: Circumstances["calls"]): Circumstances {
+  const failedAtMs = Math.max(...names.map((name) => stage.diskUses.of(name).failedAtMs ?? -Infinity));
+  const diskErrorAgeMs = stage.timeline.nowMs - failedAtMs;
+  return { atMs: stage.nowMs(), hasDiskFailed: diskErrorAgeMs < Infinity, diskErrorAgeMs, calls };
 }
 
 export abstract class GuestNode {
@@ -134,10 +142,6 @@ export abstract class GuestNode {
   /** It must be down. */
   start(): void {
     const { name, stage } = this;
-    const circumstances = () => ({
-      atMs: stage.nowMs(),
-      hasDiskFailed: stage.diskUses.of(name).failedAtMs !== undefined,
-    });
     this.#files = this.files;
     this.times.started();
     this.machine.disk.countIn(this.machine.meter, "disk");
@@ -156,7 +160,7 @@ export abstract class GuestNode {
         keepLine(this.#lines, line);
         this.#lineTimes.note(line, this.machine.timeline.nowMs);
         this.activity.lines += 1;
-        stage.logs.read(name, line, circumstances(), processId);
+        stage.logs.read(name, line, circumstancesOf(stage, [name], this.process?.callsOf?.(processId)), processId);
         this.read(line);
       },
       onEffect: () => {
@@ -164,7 +168,7 @@ export abstract class GuestNode {
         stage.notice(name, "hostCalled");
       },
       onAssertion: (assertion) => {
-        stage.emit({ type: "assertion", node: name, assertion, ...circumstances() });
+        stage.emit({ type: "assertion", node: name, assertion, ...circumstancesOf(stage, [name]) });
       },
       onRemark: (text) => this.#remark(text),
       onProcessExit: (exit) => {

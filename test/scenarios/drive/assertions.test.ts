@@ -69,7 +69,7 @@ test.for([
   ["Unreachable", '{"index":3}', true, "violated"],
 ] as const)("%s with the details %s and a failed disk: %s gives %s", ([kind, details, hasDiskFailed, verdict]) => {
   const assertions = new Assertions();
-  assertions.note("n1", { ...broken, kind, details }, { hasDiskFailed });
+  assertions.note("n1", { ...broken, kind, details }, { hasDiskFailed, diskErrorAgeMs: 0 });
   expect(assertions.untested).toHaveLength(verdict === "holds" ? 1 : 0);
   expect(assertions.checks).toMatchObject([{ verdict }]);
 });

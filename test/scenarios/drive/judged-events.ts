@@ -7,8 +7,12 @@ import type { NodeEvent } from "../../../scenarios/drive/events.ts";
 import { atOnce, launch } from "../../../scenarios/drive/work.ts";
 import { virtualClock } from "./virtual-clock.ts";
 
-/** The run has the sole node n1, and no fault. */
-export function judgedBy(row: NodeCheck<"logs" | "machines">, events: readonly NodeEvent[]): Results {
+/** The run has the sole node n1, and by default no fault. */
+export function judgedBy(
+  row: NodeCheck<"logs" | "machines">,
+  events: readonly NodeEvent[],
+  more: Partial<CheckedRun> = {},
+): Results {
   const names = ["n1"];
   const run: CheckedRun & Pick<Means, "logs" | "machines"> = {
     ...virtualClock(),
@@ -19,6 +23,9 @@ export function judgedBy(row: NodeCheck<"logs" | "machines">, events: readonly N
     missed: () => atOnce(),
     outcomes: () => [],
     isDamaged: () => false,
+    isRestarting: () => false,
+    excepts: () => false,
+    ...more,
     logs: {},
     machines: { names, stateOf: () => "running", pause: () => false, resume: () => false },
   };

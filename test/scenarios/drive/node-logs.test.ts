@@ -22,7 +22,7 @@ function logsOf(lines: readonly string[], hasDiskFailed = false, reason?: ExitRe
   const events: NodeEvent[] = [];
   const logs = new NodeLogs((event) => events.push(event));
   logs.started("n1");
-  for (const line of lines) logs.read("n1", line, { atMs: 7, hasDiskFailed });
+  for (const line of lines) logs.read("n1", line, { atMs: 7, hasDiskFailed, diskErrorAgeMs: 0 });
   logs.close();
   const end = reason && { status: statusOfCommand(2), reason, wasAsked: false, log: lines };
   if (end !== undefined) events.push({ type: "ended", node: "n1", atMs: 7, end });

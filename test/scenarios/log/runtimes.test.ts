@@ -12,7 +12,7 @@ import { recorded, recordedLog } from "./recorded.ts";
 function placesIn(lines: readonly string[], hasDiskFailed = false): string[] {
   const events: NodeEvent[] = [];
   const logs = new NodeLogs((event) => events.push(event));
-  for (const line of lines) logs.read("n1", line, { hasDiskFailed });
+  for (const line of lines) logs.read("n1", line, { hasDiskFailed, diskErrorAgeMs: 0 });
   logs.close();
   const violations = judgedBy(exceptions, events).checks.flatMap((check) => check.violations);
   return violations.map(({ signature = expect.unreachable() }) => placeText(signature.place));

@@ -6,7 +6,6 @@ import { chmodSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { readTestFolder } from "../../../reports/files/test-folder.ts";
-import { CommandCheck } from "../../../scenarios/folder/run/command-check.ts";
 import { complaintsIn } from "../../../scenarios/folder/run/complaints.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { differentFirst } from "../../../scenarios/folder/search/points.ts";
@@ -164,24 +163,3 @@ test.each(["a: x\nspared: x", "a: x\nb: x\nc: x\nspared: x"])(
     expect(faults.map(({ fault }) => fault)).toEqual(expect.arrayContaining(["kill", "pause", "isolate", "failFile"]));
   },
 );
-
-test.each([
-  ["ConnectionRefusedError: [Errno 111] Connection refused", "service", "unknown"],
-  ["ConnectionRefusedError: [Errno 111] Connection refused", undefined, "violated"],
-  ["AssertionError: the write was applied twice after it timed out", "service", "violated"],
-  ["the sum is wrong", "service", "violated"],
-] as const)("a driver that fails with %j, disturbed by %s, and without any check: %s", (line, disturbance, verdict) => {
-  const check = new CommandCheck(readTestFolder(folderWith({ ...good, Procfile: "db: x" })), { faults: [] });
-  check.noteFault({ fault: "pause", target: "db" });
-  const ending = { type: "failed", status: { type: "code", code: 1 }, isReported: false } as const;
-  check.noteEnd({ name: "singleton_driver_a", ending, lines: [line] }, disturbance);
-  expect([check.result(undefined).verdict, check.untested.length]).toEqual([verdict, verdict === "unknown" ? 1 : 0]);
-});
-
-test("a disk error does not excuse a reader that meets a torn file", () => {
-  const check = new CommandCheck(readTestFolder(folderWith(good)), { faults: [] });
-  check.noteFault({ fault: "fillDisk", target: "test" });
-  const ending = { type: "failed", status: { type: "code", code: 1 }, isReported: false } as const;
-  check.noteEnd({ name: "anytime_a", ending, hasOnlyRead: true, lines: ["reader: unexpected EOF"] }, "disk");
-  expect(check.result(undefined).verdict).toBe("violated");
-});

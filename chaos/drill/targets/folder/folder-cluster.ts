@@ -129,6 +129,7 @@ export class FolderCluster extends Cluster {
       ownLoad: {
         drive: (run, faults) => this.#drive(load, run, faults),
         checks: () => load.checks(),
+        excused: () => load.excused(),
         get untested() {
           return load.untested;
         },

@@ -19,10 +19,10 @@ import type { PointFault } from "../../../../scenarios/plan/folder-plan.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import type { Source } from "../../../../scenarios/run.ts";
 import type { AfterChange, Disk } from "../../machine/disk.ts";
-import type { GuestProcess, Launch } from "../../machine/process.ts";
+import type { GuestExit, GuestProcess, Launch } from "../../machine/process.ts";
 import type { HostFiles } from "../../native/files/host-files.ts";
 import { type GuestStep, NativeGuest } from "../../native/guest.ts";
-import { GuestNode } from "../../world/node.ts";
+import { circumstancesOf, GuestNode } from "../../world/node.ts";
 import { bytesText } from "../../world/repetition.ts";
 import type { Stage } from "../../world/stage.ts";
 import { setUpMachine } from "../store/first-start.ts";
@@ -99,6 +99,7 @@ export class FolderNode extends GuestNode {
     this.#commands.add(observer);
     this.machine.meter?.noteStart();
     let hasOnlyRead = true;
+    let lastCalls: GuestExit["calls"];
     const { kill } = this.guest.spawn(
       { ...this.#parts.shell, words: [path] },
       {
@@ -106,14 +107,17 @@ export class FolderNode extends GuestNode {
           hasOnlyRead = false;
         },
         onOutput: (bytes) => observer.onOutput(decoder.write(bytes)),
-        onExit: ({ status }) => {
+        onExit: ({ status, calls }) => {
+          lastCalls = calls;
           this.#commands.delete(observer);
           if (!isSuccess(status)) this.reportRefusals();
           observer.onEnd(status, isOwnFault(status));
         },
       },
     );
-    return { kill, hasOnlyRead: () => hasOnlyRead };
+    // A service passes the errors of its disk on.
+    const names = this.stage.plan.members.map(({ name }) => name);
+    return { kill, hasOnlyRead: () => hasOnlyRead, circumstances: () => circumstancesOf(this.stage, names, lastCalls) };
   }
 
   /** Takes a step that has ended. */

@@ -1,0 +1,143 @@
+/*
+ * Decides whether a fault explains an error, for processes, threads, commands and assertions. The words of the error say
+ * which evidence it needs. It is excused with that evidence, unproven if the evidence only makes the claim possible, and
+ * otherwise a bug.
+ */
+import { unreachable } from "../../../core/index.ts";
+import { isBugKind, textsOf } from "../../log/runtimes/expected.ts";
+import type { Exception } from "../../log/runtimes/runtime.ts";
+import { type ExitStatus, isFault } from "../exit.ts";
+import type { CallAges, Calls, Evidence } from "./evidence.ts";
+import { type Claim, claimOf } from "./words.ts";
+
+/** An error with all that its place knows about it. */
+export interface Failure {
+  /** Only if a process has ended with it. */
+  readonly status?: ExitStatus;
+  readonly exception?: Exception | undefined;
+  /** The text of an error that need not be an exception. */
+  readonly message?: string | undefined;
+  /** It is that of a test command, whose connections only a fault can break. The clients of a node may leave at any time. */
+  readonly isOfCommand?: true;
+  /** It has ended a program that changes files. Such a program may give up with any words after a disk error. */
+  readonly mayGiveUp?: boolean;
+  /** Its run has only one machine, so without a view of the calls, the end of an input counts as that of a file. */
+  readonly isAlone?: boolean;
+}
+
+/** `by` is a few words under which results count the error. `doubt` says which evidence is missing. */
+export type Ruling =
+  | { readonly type: "bug" }
+  | { readonly type: "excused"; readonly by: string }
+  | { readonly type: "unproven"; readonly doubt: string };
+
+/** A program reports an error within this time after its cause. */
+const promptMs = 5_000;
+/** An older fault explains no error. */
+export const faultReachMs = 60_000;
+/** The ends of a file and of a connection within this time can both be the cause. */
+const togetherMs = 100;
+
+const bug: Ruling = { type: "bug" };
+/** The ruling on an error that a failed call to the disk explains. */
+export const byDisk: Ruling = { type: "excused", by: "disk error" };
+const byConnection: Ruling = { type: "excused", by: "broken connection" };
+const unproven = (doubt: string): Ruling => ({ type: "unproven", doubt });
+
+/** Test runners and scripts print their assertions in many forms. A file such as assert.log is none. */
+const brokenAssertion = /(?<![\w./-])assert(?:ion)?(?![\w./-])|Assertion(?:Failed)?Error/i;
+
+/** Whether it is a runtime error, a broken assertion or a sanitizer's report. Nothing excuses or allows those. */
+export const isBug = ({ status, exception, message = "", isOfCommand }: Failure): boolean =>
+  (status !== undefined && isFault(status)) ||
+  (exception !== undefined && isBugKind(exception)) ||
+  (isOfCommand === true && brokenAssertion.test(message));
+
+/** Returns what the evidence makes of the error. */
+export function rulingOn(failure: Failure, evidence: Evidence): Ruling {
+  if (isBug(failure)) return bug;
+  const claim = claimOfFailure(failure);
+  const ruling = claim === undefined ? bug : rulingOnClaim(claim, failure, evidence);
+  if (ruling.type !== "bug" || !failure.mayGiveUp || evidence.diskAgeMs > faultReachMs) return ruling;
+  return unproven("it follows an error of the disk, but does not name that error");
+}
+
+/** The cause that the error names, if it names one that faults have. */
+export function claimOfFailure({ exception, message }: Failure): Claim | undefined {
+  return claimOf(message === undefined ? (exception ? textsOf(exception) : []) : [message]);
+}
+
+function rulingOnClaim({ cause, isLoose }: Claim, failure: Failure, evidence: Evidence): Ruling {
+  const { calls, diskAgeMs, faultAgeMs } = evidence;
+  if (cause === "disk") {
+    if (diskAgeMs > faultReachMs) return bug;
+    return diskAgeMs <= promptMs ? byDisk : unproven("the disk had been working again for several seconds");
+  }
+  const { isOfCommand = false, exception } = failure;
+  if (isOfCommand && faultAgeMs === Infinity) return bug;
+  if (failure.isAlone && cause === "end" && calls === undefined) return bug;
+  const question = { cause, isLoose, isOfCommand, faultAgeMs };
+  // A goroutine changes its thread, and a script makes its calls in its children.
+  const isShared = isOfCommand || exception?.frames.some(({ file }) => file?.endsWith(".go"));
+  const ruling =
+    calls === undefined
+      ? rulingByFaults(question)
+      : rulingByCalls(question, isShared ? { ...calls, own: calls.family } : calls);
+  if (!isLoose || isOfCommand) return ruling;
+  // A server that panics with "not the leader" has a bug. Go's bare "EOF" counts only with the call that has met it.
+  return cause === "end" && ruling.type === "excused" ? ruling : bug;
+}
+
+/** An error that may be about a connection. */
+interface Question extends Claim, Pick<Evidence, "faultAgeMs"> {
+  readonly cause: Exclude<Claim["cause"], "disk">;
+  readonly isOfCommand: boolean;
+}
+
+function rulingByFaults({ cause, isLoose, isOfCommand, faultAgeMs }: Question): Ruling {
+  if (cause === "connection" && faultAgeMs <= promptMs) return byConnection;
+  // A connection in a pool can report its loss long after the fault.
+  const needsFault = isOfCommand && (isLoose || cause === "timeout");
+  if (needsFault && faultAgeMs > faultReachMs) return bug;
+  return unproven("a drill cannot see whether a connection has caused it; faultline sim can");
+}
+
+function rulingByCalls(question: Question, { own, family }: Calls): Ruling {
+  const { cause, isOfCommand, faultAgeMs } = question;
+  const followsFault = faultAgeMs <= faultReachMs;
+  if (cause === "end" && own.fileEndAgeMs <= Math.min(promptMs, own.socketEndAgeMs, own.answerAgeMs)) {
+    const isAmbiguous = Math.min(own.socketEndAgeMs, own.failureAgeMs) <= own.fileEndAgeMs + togetherMs;
+    return isAmbiguous ? unproven("it follows both the end of a file and that of a connection") : bug;
+  }
+  if (hasMet(cause, own))
+    return cause !== "timeout" || followsFault
+      ? byConnection
+      : unproven("a peer did not answer, without a recent fault");
+  if (isOfCommand) {
+    // A service can pass the error of its own connection on. If it keeps answering, a timeout means that its work is lost.
+    const isPossible = cause === "timeout" ? faultAgeMs <= promptMs : followsFault && own.usesSockets;
+    return isPossible ? unproven("it follows a fault, but none of the command's own calls had failed") : bug;
+  }
+  if (cause === "connection" && own.socketEndAgeMs <= promptMs) return byConnection;
+  if (own.usesSockets) return unproven("none of its calls on a socket had just failed");
+  const isPassedOn = family.failureAgeMs <= promptMs || (cause !== "end" && family.isCaller && followsFault);
+  return isPassedOn ? unproven("it has used no socket, but another thread may have passed the error on") : bug;
+}
+
+/** Whether a call has just had a result that leads to such an error. */
+function hasMet(cause: Question["cause"], calls: CallAges): boolean {
+  const { failureAgeMs, silenceAgeMs, socketEndAgeMs, answerAgeMs } = calls;
+  // A retry loop may sleep once more before it gives up.
+  const isLast = (ageMs: number): boolean => ageMs <= Math.min(answerAgeMs, faultReachMs);
+  const isSilent = silenceAgeMs <= promptMs || isLast(silenceAgeMs);
+  switch (cause) {
+    case "timeout":
+      return isSilent || isLast(failureAgeMs);
+    case "end":
+      return Math.min(socketEndAgeMs, failureAgeMs) <= promptMs;
+    case "connection":
+      return isSilent || isLast(failureAgeMs) || failureAgeMs <= promptMs;
+    default:
+      return unreachable(cause);
+  }
+}

@@ -1,0 +1,279 @@
+/*
+ * Crosses each place of an error with its words and with the evidence. The places must agree, apart from stated differences.
+ */
+import { describe, expect, test } from "vitest";
+import { readTestFolder } from "../../../reports/files/test-folder.ts";
+import { assertions } from "../../../scenarios/drive/checks/assertions.ts";
+import type { Results } from "../../../scenarios/drive/checks/conclusion.ts";
+import { crashes } from "../../../scenarios/drive/checks/crashes.ts";
+import { exceptions } from "../../../scenarios/drive/checks/exceptions.ts";
+import { shutdowns } from "../../../scenarios/drive/checks/shutdowns.ts";
+import type { NodeEvent } from "../../../scenarios/drive/events.ts";
+import type { CallAges, Circumstances } from "../../../scenarios/drive/excuses/evidence.ts";
+import { statusOfCommand } from "../../../scenarios/drive/exit.ts";
+import type { Outcome } from "../../../scenarios/drive/fault-effect.ts";
+import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
+import { endOf } from "../../../scenarios/drive/process-ends.ts";
+import { CommandCheck } from "../../../scenarios/folder/run/command-check.ts";
+import { type Fault, repairOf } from "../../../scenarios/plan/faults.ts";
+import { folderWith } from "../../sim/folder/scripts.ts";
+import { recordedLog } from "../log/recorded.ts";
+import { judgedBy } from "./judged-events.ts";
+
+const [node, atMs] = ["n1", 200_000];
+const times = { startedAtMs: 0, endedAtMs: atMs, pauses: [], isDiskRepaired: false, failedAtMs: undefined };
+
+interface Scene extends Circumstances {
+  readonly faults: readonly Outcome[];
+}
+
+const outcomeOf = (fault: Fault, ms: number): Outcome => ({
+  fault,
+  result: { members: [node], detail: "" },
+  beganMs: ms,
+  atMs: ms,
+});
+const repaired = (fault: Fault, ageMs: number): Outcome[] => [
+  outcomeOf(fault, 0),
+  outcomeOf(repairOf(fault) ?? expect.unreachable(), atMs - ageMs),
+];
+const pause = (ageMs: number) => repaired({ fault: "pause", target: node }, ageMs);
+const none: CallAges = {
+  usesSockets: false,
+  isCaller: false,
+  failureAgeMs: Infinity,
+  silenceAgeMs: Infinity,
+  answerAgeMs: Infinity,
+  socketEndAgeMs: Infinity,
+  fileEndAgeMs: Infinity,
+};
+const met = (ages: Partial<CallAges>) => ({ own: { ...none, ...ages }, family: { ...none, ...ages } });
+const onSocket = (ages: Partial<CallAges>) => met({ usesSockets: true, ...ages });
+const fullDisk = (ageMs: number): Scene => ({
+  faults: repaired({ fault: "fillDisk", target: node }, ageMs),
+  hasDiskFailed: true,
+  diskErrorAgeMs: ageMs,
+  calls: met({}),
+});
+
+const errors = {
+  connection: "ConnectionResetError: [Errno 104] Connection reset by peer",
+  end: "EOFError: Ran out of input",
+  timeout: "TimeoutError: timed out",
+  disk: "sqlite3.OperationalError: database or disk is full",
+  other: "RuntimeError: the sum is wrong",
+  assertion: "AssertionError: No space left on device, or the connection reset",
+  runtime: "KeyError: 'connection reset'",
+};
+
+function resultOf({ checks, untested, excused = {} }: Results): string {
+  const found = [
+    checks.some(({ verdict }) => verdict === "violated") && "bug",
+    untested.some(({ kind }) => kind === "error") && "unproven",
+    ...Object.values(excused).map((count) => (count === 1 ? "excused" : `excused ${count} times`)),
+  ];
+  return found.filter(Boolean).join(" and ");
+}
+
+const traceback = (error: string) => [
+  "Traceback (most recent call last):",
+  '  File "kv.py", line 3, in <module>',
+  error,
+];
+const ofThread = (error: string) => ["Exception in thread Thread-1:", ...traceback(error)];
+
+function logged(lines: readonly string[], scene: Scene, ...others: NodeEvent[]): Results {
+  const events = [...others];
+  const logs = new NodeLogs((event) => events.push(event));
+  for (const line of lines) logs.read(node, line, { atMs, ...scene });
+  logs.close();
+  return judgedBy(exceptions, events, { outcomes: () => scene.faults });
+}
+
+function failed(
+  lines: readonly string[],
+  scene: Scene,
+  { hasService = true, name = "singleton_driver_a" } = {},
+): Results {
+  const files = { singleton_driver_a: "", eventually_a: "", ...(hasService && { Procfile: "db: x" }) };
+  const check = new CommandCheck(readTestFolder(folderWith(files)), { faults: [] });
+  const ending = { type: "failed", status: statusOfCommand(1), isReported: false } as const;
+  check.noteEnd({ name, ending, lines, hasOnlyRead: true, circumstances: { atMs, ...scene } }, scene.faults);
+  return { checks: [check.result(undefined)], untested: check.untested, excused: check.ledger.excused };
+}
+
+const places = {
+  thread: (error, scene) => logged(ofThread(error), scene),
+  process(error, { calls, faults, diskErrorAgeMs }) {
+    const failedAtMs = diskErrorAgeMs === undefined ? undefined : atMs - diskErrorAgeMs;
+    const end = endOf(
+      { status: statusOfCommand(1), isChild: true, calls },
+      { ...times, failedAtMs, log: traceback(error) },
+    );
+    return judgedBy(crashes, [{ type: "ended", node, atMs, end }], { outcomes: () => faults });
+  },
+  driver: (error, scene) => failed(traceback(error), scene),
+  assertion(details, scene) {
+    const assertion = {
+      kind: "Unreachable",
+      message: "no",
+      condition: false,
+      file: "kv.go",
+      line: 1,
+      details,
+    } as const;
+    return judgedBy(assertions, [{ type: "assertion", node, atMs, assertion, ...scene }], {
+      outcomes: () => scene.faults,
+    });
+  },
+} satisfies { [place: string]: (error: string, scene: Scene) => Results };
+
+/** Each error that it does not name is a bug. */
+type Expected = { readonly [error: string]: "excused" | "unproven" | "bug" };
+const excused = { connection: "excused", end: "excused", timeout: "excused" } as const;
+const unproven = { connection: "unproven", end: "unproven", timeout: "unproven" } as const;
+
+describe.each<[string, Scene, Expected, { readonly [place: string]: Expected }?]>([
+  ["no call and no fault", { faults: [], calls: met({}) }, {}],
+  ["a fault, but no socket", { faults: pause(10_000), calls: met({}) }, {}],
+  ["the end of a file", { faults: pause(10_000), calls: met({ fileEndAgeMs: 0 }) }, {}],
+  ["a failed call on a socket", { faults: pause(0), calls: onSocket({ failureAgeMs: 1 }) }, excused],
+  [
+    "a failed call without a fault",
+    { faults: [], calls: onSocket({ failureAgeMs: 1 }) },
+    { ...excused, timeout: "unproven" },
+    { driver: {} },
+  ],
+  [
+    "a failed call minutes after a fault",
+    { faults: pause(120_000), calls: onSocket({ failureAgeMs: 1 }) },
+    { ...excused, timeout: "unproven" },
+  ],
+  ["a silent peer", { faults: pause(0), calls: onSocket({ silenceAgeMs: 0 }) }, { ...excused, end: "unproven" }],
+  ["answers during a fault", { faults: pause(0), calls: onSocket({ answerAgeMs: 1 }) }, unproven],
+  [
+    "an answer, and then the end of a file",
+    { faults: pause(0), calls: onSocket({ answerAgeMs: 2, fileEndAgeMs: 1 }) },
+    { ...unproven, end: "bug" },
+  ],
+  [
+    "answers since a recent fault",
+    { faults: pause(10_000), calls: onSocket({ failureAgeMs: 10_000, answerAgeMs: 1 }) },
+    unproven,
+    { driver: { ...unproven, timeout: "bug" } },
+  ],
+  [
+    "answers for minutes",
+    { faults: pause(120_000), calls: onSocket({ failureAgeMs: 120_000, answerAgeMs: 1 }) },
+    unproven,
+    { driver: {} },
+  ],
+  [
+    "a failed call of a relative",
+    { faults: pause(0), calls: { ...onSocket({ failureAgeMs: 1 }), own: none } },
+    unproven,
+    { driver: excused },
+  ],
+  [
+    "a failed call to the disk",
+    fullDisk(1),
+    { disk: "excused" },
+    { process: { ...excused, disk: "excused", other: "excused" }, driver: { disk: "excused", timeout: "unproven" } },
+  ],
+  ["a disk that has worked for seconds", fullDisk(20_000), { disk: "unproven" }, { process: {} }],
+  ["a disk that has worked for minutes", fullDisk(120_000), {}],
+  ["a fault in a drill", { faults: pause(0) }, { ...unproven, connection: "excused" }],
+  ["an old fault in a drill", { faults: pause(120_000) }, unproven, { driver: { ...unproven, timeout: "bug" } }],
+])("after %s", (_name, scene, usual, differences = {}) => {
+  test.each(Object.entries(places))("each error of a %s gets its ruling", (place, judge) => {
+    // Only a disk excuses an assertion Unreachable. Its details are plain text, in which a class means nothing.
+    const disk = usual["disk"] ?? "bug";
+    const expected: Expected = differences[place] ?? (place === "assertion" ? { disk, assertion: disk } : usual);
+    expect(Object.entries(errors).map(([kind, error]) => `${kind}: ${resultOf(judge(error, scene))}`)).toEqual(
+      Object.keys(errors).map((kind) => `${kind}: ${expected[kind] ?? "bug"}`),
+    );
+  });
+});
+
+const ofGo = (value: string) => [
+  `http: panic serving 10.0.0.9:80: ${value}`,
+  "goroutine 9 [running]:",
+  "panic({0x1, 0x2})",
+  "\truntime/panic.go:7 +0x1",
+  "main.load(0x1)",
+  "\t/a/main.go:20 +0x1",
+];
+
+test.for([
+  ['Exception in thread "a" java.io.EOFException', "\tat Kv.load(Kv.java:5)"],
+  ["thread 'a' panicked at kv.rs:2:15:", "called `Result::unwrap()` on an `Err` value: Error { kind: UnexpectedEof }"],
+  ofGo("unexpected EOF"),
+])("the calls decide between a torn file and a closed connection: %s", (lines) => {
+  const after = (ages: Partial<CallAges>) => resultOf(logged(lines, { faults: [], calls: onSocket(ages) }));
+  expect([after({ fileEndAgeMs: 0 }), after({ socketEndAgeMs: 0 })]).toEqual(["bug", "excused"]);
+});
+
+test("only a command may fail with a server's refusal", () => {
+  const scene = { faults: pause(0), calls: onSocket({ failureAgeMs: 1 }) };
+  expect([logged(ofGo("not the leader"), scene), failed(["not the leader"], scene)].map(resultOf)).toEqual([
+    "bug",
+    "excused",
+  ]);
+});
+
+test.for([
+  ...["c-assert", "cpp-assert", "node-assert", "rust-thread", "java-main"].map(
+    (name) => [recordedLog(name), "bug"] as const,
+  ),
+  [traceback("AssertionError: the cache differs"), "bug"],
+  [["FAILED test_kv.py::test_cache - assert 'new' == 'old'"], "bug"],
+  [["cannot write assert.log: No space left on device"], "excused"],
+  [["the cache differs"], "unproven"],
+  [[], "unproven"],
+] as const)("a driver whose own disk has failed, and that prints %j: %s", ([lines, expected]) => {
+  const after = (ageMs: number) => resultOf(failed(lines, fullDisk(ageMs), { hasService: false }));
+  expect([after(1), after(120_000)]).toEqual([expected, "bug"]);
+});
+
+test("a disk error does not excuse a reader that meets a torn file, in either world", () => {
+  for (const calls of [met({ fileEndAgeMs: 0 }), undefined]) {
+    const results = failed(
+      ["reader: unexpected EOF"],
+      { ...fullDisk(1), calls },
+      { hasService: false, name: "anytime_a" },
+    );
+    expect(resultOf(results)).toBe("bug");
+  }
+});
+
+test("an unproven error is listed with its message", () => {
+  expect(logged(ofThread(errors.end), { faults: [] }).untested).toMatchObject([{ name: `of n1 "${errors.end}"` }]);
+});
+
+test("a disk error is listed only if its node has survived it", () => {
+  const log = [...ofThread(errors.disk), "FATAL: a worker has failed"];
+  const end = endOf({ status: statusOfCommand(1) }, { ...times, failedAtMs: atMs, log });
+  const listed = (...ends: NodeEvent[]) => logged(log, fullDisk(0), ...ends).untested.length;
+  expect([listed(), listed({ type: "ended", node, atMs, end })]).toEqual([1, 0]);
+});
+
+test.for([
+  [1, ["fatal: no quorum"], ["exits", "members-stay-up"]],
+  [1, traceback(errors.other), ["exits", "members-stay-up", "shutdowns"]],
+  [2, ["panic: no quorum"], ["members-stay-up", "shutdowns"]],
+  [134, [], ["members-stay-up", "shutdowns"]],
+  [139, [], []],
+  [134, recordedLog("c-assert"), []],
+  [1, traceback(errors.runtime), []],
+  [2, ["panic: runtime error: index out of range"], []],
+] as const)("an end with the code %i and the log %j is allowed by excepting %j", ([code, log, expected]) => {
+  const allows = (name: string): boolean => {
+    const wasAsked = name === "shutdowns";
+    const end = endOf({ status: statusOfCommand(code) }, { ...times, wasAsked, log });
+    const results = judgedBy(wasAsked ? shutdowns : crashes, [{ type: "ended", node, atMs, end }], {
+      excepts: (it) => it === name,
+    });
+    return resultOf(results) === "excused";
+  };
+  expect(["exits", "members-stay-up", "shutdowns", "idle"].filter(allows)).toEqual(expected);
+});
