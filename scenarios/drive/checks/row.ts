@@ -61,7 +61,7 @@ export type Offers = { readonly [Name in keyof Means]: Means[Name] | Lack };
 /** The means that no drill has. */
 export const lacksInRealTime = {
   activity: { lack: "a drill cannot count the writes of a node; faultline sim does" },
-  holdings: { lack: "a drill cannot look into a process; faultline sim does that for a Go package" },
+  holdings: { lack: "a drill cannot look into a process; faultline sim can" },
 } as const satisfies Partial<Offers>;
 
 /** What each check gets of its run. */
