@@ -67,7 +67,8 @@ export async function detoursOf({
   return hasArrived ? [] : [...(ofCall.isEmpty ? ofConnect : ofCall).detours];
 }
 
-const listensAt = ({ name, host, ports }: StoreNode, endpoint: Endpoint): boolean =>
+/** Whether one of the ports of that node is the endpoint. */
+export const listensAt = ({ name, host, ports }: StoreNode, endpoint: Endpoint): boolean =>
   [name, host, "localhost"].some((each) => each === endpoint.host) &&
   Object.values(ports).some((port) => port === endpoint.port);
 

@@ -7,6 +7,7 @@ import { type Moment, at as uncheckedAt } from "../plan/timeline.ts";
 /** The `length` of a function does not count its optional parameters. */
 const argumentsMax: { readonly [method: string]: number } = {
   partition: Number.POSITIVE_INFINITY,
+  dropClient: 2,
   failFile: 2,
   failpoint: 2,
   lagConnections: 2,

@@ -33,7 +33,7 @@ import { atOnce, computed, ready, Turns, type Work } from "./work.ts";
 /** What the table needs for the faults that it begins itself. */
 export interface TableWorld extends Pick<InterruptWorld, "nowMs" | "later"> {
   /** With `leads`, the table sees the elections itself. */
-  readonly server?: Pick<AuditedServer, "leads" | "failoverMs"> | undefined;
+  readonly server?: Pick<AuditedServer, "leads" | "failoverMs" | "dropClient"> | undefined;
   /** It must lead to `Faults.make`. */
   readonly makeFault: (fault: Fault) => Work<unknown>;
   /** Absent: the run goes on at once after a missed time limit. */
@@ -352,6 +352,14 @@ const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
     computed(() => {
       machines.operator?.disarm({ isHealing: false });
       return { members: machines.names, detail: "NOSPACE alarms are disarmed for some seconds" };
+    }),
+  dropClient: (fault, { machines, world: { server } }) =>
+    withMembers(fault.target, machines, function* (names) {
+      if (server?.dropClient === undefined) return skipped("only the client of a store file has this fault");
+      const name = yield* server.dropClient(names, fault);
+      return name === undefined
+        ? skipped("the clients sent too few requests over TCP meanwhile", names)
+        : { members: [name], detail: "a client has closed its connection after a request" };
     }),
   operation: (fault, run) => {
     const { machines } = run;

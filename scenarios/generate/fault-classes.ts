@@ -80,6 +80,7 @@ const ofFaults: { readonly [Name in FaultName]?: Partial<ClassRow> | string } = 
   damageLog: ofStateLoss,
   damageDisk: "a store file names the kinds of damage; see disk-damage.ts",
   lagConnections: "only the search of stores has it; see fault-parts.ts",
+  dropClient: "only the search of stores has it; see each-fault.ts",
   operation: "a store file names its operations",
   changeRelease: ofReleases,
   enableDowngrade: ofReleases,

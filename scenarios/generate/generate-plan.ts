@@ -27,7 +27,8 @@ export function generatePlan(
   const { world, pace } = profile;
   const root = rootStreamOf(definition, options.random);
   const short = pace.hasManyRuns ? definition.shortRun?.(root.fork("short")) : undefined;
-  const variant: Variant = short ?? definition.variant?.(variantStreamOf(definition, options.random), profile) ?? {};
+  const variant: Variant =
+    short ?? definition.variant?.(variantStreamOf(definition, options.random), profile, options.seed) ?? {};
   const scenario = withFields<Scenario>(definition, variant);
   const voters = countOf(scenario.cluster.voters, root.fork("voters"), pace);
   const names = memberNames(voters + countOf(scenario.cluster.spares ?? 0, root.fork("spares"), pace));

@@ -60,8 +60,8 @@ export interface Outline {
   readonly isTuned?: boolean;
   /** The topic of the load, that of the faults, and then the features. The plan has those that fit in `features`. */
   readonly names: readonly string[];
-  /** The topic for which the run counts, its runs in each round of a search, and whether a search begins with it. */
-  readonly turn: { readonly name: string; readonly share: number; readonly isFirst?: boolean };
+  /** The topic for which the run counts, its runs in each round of a search, and the run of a search from which it is overdue. */
+  readonly turn: { readonly name: string; readonly share: number; readonly dueAtRun?: number };
 }
 
 /** The main topics of a seed. */
@@ -81,7 +81,7 @@ export interface Menu<Main> {
 /** A scenario among whose seeds `PlanSearch` can choose. */
 export interface GuidedScenario extends Scenario {
   /** @param variant the stream that the scenario's `variant` gets */
-  readonly outlineOf: (variant: Random, profile: WorldProfile) => Outline;
+  readonly outlineOf: (variant: Random, profile: WorldProfile, seed: number) => Outline;
   /** What its target can have in that world. Absent: as for etcd. */
   readonly possibilitiesIn?: (profile: WorldProfile) => Possibilities;
 }

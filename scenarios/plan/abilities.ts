@@ -54,6 +54,7 @@ const rows = {
   failpoints: { title: "failpoints", on: "etcd", because: "only etcd can be built with failpoints" },
   diskDamage: { title: "disk damage", on: "store", because: "only a store file can promise to survive damaged files" },
   operations: { title: "operations", on: "store", because: "only a store file defines operations" },
+  clients: { title: "drop clients", on: "store", because: "only the client of a store file can leave during a call" },
   innerMoments: {
     title: "at a message",
     on: "none",

@@ -17,6 +17,7 @@ export const kindMeanings = {
   slowLinks: "links delay or lose messages",
   lagConnections: "open connections hold their data back",
   silenceConnections: "open connections drop their data",
+  dropClient: "a client leaves during a call",
   slowDisk: "calls to a disk take longer",
   failedWrite: "a change of a file fails",
   failedSync: "a sync fails",

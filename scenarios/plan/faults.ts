@@ -585,6 +585,14 @@ const rows = {
     needs: "diskDamage",
     traits: { kind: "damageDisk", stores: "byName", effect: "made", blame: "damage", isDelay: false, starts: false },
   }),
+  /** It waits up to `forMs` for the send with the number `count` to the target. The next fault waits meanwhile. */
+  dropClient: row({
+    meaning: "A client closes its connection just after it has sent a request, and does not read the answer.",
+    fields: { target: naming("target or all"), count: wholeNumber({ min: 1, max: 1_000 }), forMs: milliseconds },
+    phrase: ({ members }) => `a client of ${members} leaves during its call`,
+    needs: "clients",
+    traits: { kind: "dropClient", stores: "byName", effect: "made", blame: "none", isDelay: false, starts: false },
+  }),
   /** Operations wait for each other. Other faults do not wait for them. */
   operation: row({
     meaning: "An operator runs an operation that the store file defines, such as a snapshot.",

@@ -11,6 +11,8 @@
  *    fixed path. A guest also gets the variables of Antithesis' SDKs, and seeded values from the processor's generator.
  *    Links, disks and schedulers start a new random stream every 100 ms.
  * 4. A run goes on after the exit of a node, and its last checks make more calls.
+ *    A thread that repeats a failed call sleeps as one that polls. A client that has closed its connection resets it at
+ *    the first write. Stores get the check `final-writes`, and native ones also `leaks`.
  */
 export type MachineVersion = 1 | 2 | 3 | 4;
 

@@ -79,6 +79,7 @@ const beyondSimulatedCore: readonly Ability[] = [
   "goroutines",
   "diskDamage",
   "operations",
+  "clients",
 ];
 
 /** The simulator, and a drill with what every program offers. A search replaces the latter by what its target offers. */

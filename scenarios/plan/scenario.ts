@@ -102,7 +102,7 @@ export interface Scenario {
    * Replaces parts of the scenario for one seed, in both worlds. It lets settings, workload and faults depend on the same
    * random choices.
    */
-  readonly variant?: (random: Random, profile: WorldProfile) => Variant;
+  readonly variant?: (random: Random, profile: WorldProfile, seed: number) => Variant;
   /** Time without calls before the final reads. Absent: some seconds. */
   readonly settleMs?: number;
   /** As `phases.awaitsRestarts` of a plan: a slow machine then gets fewer faults, instead of members that never serve. */

@@ -94,6 +94,9 @@ function methodsAt(atMs: number) {
     damageDisk: (target: FaultTarget, how: Options<"damageDisk", "how">) =>
       planned({ fault: "damageDisk", target, seed: 0, ...how }),
     operation: (target: FaultTarget, name: string) => planned({ fault: "operation", target, name }),
+    /** By default at the next send within one second. */
+    dropClient: (target: FaultTarget | "all", how: Options<"dropClient"> = {}) =>
+      planned({ fault: "dropClient", target, count: 1, forMs: 1_000, ...how }),
     healAll: () => planned({ fault: "healAll" }),
   };
 }

@@ -33,6 +33,7 @@ export class PlanSearch {
   /** Numbers of runs. */
   readonly #ofTopic = new Map<string, number>();
   #seeds = 0;
+  #runs = 0;
 
   constructor(options: PlanSearchOptions) {
     this.#options = options;
@@ -41,9 +42,10 @@ export class PlanSearch {
   /** The plan of the next run. It depends only on the options. */
   next(): Plan {
     const { scenario, profile, firstSeed, seedStep, randomOf } = this.#options;
+    this.#runs += 1;
     const candidates = Array.from({ length: candidatesPerRun }, () => {
       const seed = firstSeed + this.#seeds++ * seedStep;
-      const outline = scenario.outlineOf(variantStreamOf(scenario, randomOf(seed)), profile);
+      const outline = scenario.outlineOf(variantStreamOf(scenario, randomOf(seed)), profile, seed);
       return { seed, outline, score: this.#scoreOf(outline) };
     });
     const best = bestOf(candidates, ({ score }) => score);
@@ -59,9 +61,9 @@ export class PlanSearch {
     return plan;
   }
 
-  #scoreOf({ turn: { name, share, isFirst } }: Outline): number {
+  #scoreOf({ turn: { name, share, dueAtRun = Number.POSITIVE_INFINITY } }: Outline): number {
     const runs = this.#ofTopic.get(name) ?? 0;
-    return isFirst && runs === 0 ? Number.POSITIVE_INFINITY : share / (0.5 + runs);
+    return this.#runs >= dueAtRun && runs === 0 ? Number.POSITIVE_INFINITY : share / (0.5 + runs);
   }
 
   #newPairsOf(outline: Outline): number {

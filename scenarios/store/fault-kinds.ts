@@ -10,4 +10,5 @@ export const appliesToStores = (name: FaultName): boolean => faultTable[name].tr
 /** The kinds come first. A name that is both, such as `kill`, stands for the kind. */
 export const faultNamesOfStores: readonly string[] = [
   ...new Set([...promisedFaults, ...faultsWith(({ stores }) => stores !== "always" && stores !== "never")]),
+  "longOutage",
 ];

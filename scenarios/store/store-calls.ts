@@ -9,7 +9,14 @@ import type { Wait } from "../workload/workload.ts";
 import { type Connection, Connections } from "./connections.ts";
 import type { Store, StoreNodes } from "./store.ts";
 import { errorOf, type StoreError } from "./store-error.ts";
-import { type ArgsOf, type StoreMethod, storeFunctions, type TracedCall, type ValueOf } from "./store-functions.ts";
+import {
+  type ArgsOf,
+  type ClientDrop,
+  type StoreMethod,
+  storeFunctions,
+  type TracedCall,
+  type ValueOf,
+} from "./store-functions.ts";
 
 export type Outcome<Value = unknown> = { readonly value: Value } | { readonly thrown: unknown };
 export type StoreResult<Value = unknown> = { readonly value: Value } | { readonly error: StoreError };
@@ -32,6 +39,8 @@ export interface CallWorld {
   readonly wait?: Wait;
   /** Absent: the client has no sockets, and so makes no detours. */
   readonly detoursOf?: (call: TracedCall) => unknown;
+  /** Returns the name of the node that has lost a client. Absent: the client has no sockets. */
+  readonly dropClient?: (drop: ClientDrop) => unknown;
   /** Receives each failure of the file, before the result of its call. */
   readonly failed: (mistake: StoreError) => void;
   /** Receives each error of `close`. A broken connection may fail to close. */
@@ -53,7 +62,7 @@ export class StoreCalls {
   }
 
   readonly call: StoreCall = (method, position, args, done) => {
-    const [store, nodes, { settle, wait, detoursOf }] = [this.#store, this.#nodes, this.#world];
+    const [store, nodes, { settle, wait, detoursOf, dropClient }] = [this.#store, this.#nodes, this.#world];
     const [node, connections] = [nodes[position], this.#connections[position]];
     assert(node !== undefined && connections !== undefined, "the store has a node at each position", position);
     const { needsClient, allowsMistakes, invoke, checked } = storeFunctions[method];
@@ -67,7 +76,7 @@ export class StoreCalls {
     const run = (connection: Connection | undefined): void => {
       busy = connection;
       settle(
-        () => invoke({ store, node, nodes, client: connection?.client, wait, detoursOf }, ...args),
+        () => invoke({ store, node, nodes, client: connection?.client, wait, detoursOf, dropClient }, ...args),
         (returned) => {
           const outcome = checkedOutcome(returned, (result) => checked(result, connection?.number ?? 0, args));
           if (busy !== undefined) connections["value" in outcome ? "keep" : "closeFailed"](busy);

@@ -16,6 +16,14 @@ interface Context {
   readonly client: unknown;
   readonly wait: Wait | undefined;
   readonly detoursOf?: ((call: TracedCall) => unknown) | undefined;
+  readonly dropClient?: ((drop: ClientDrop) => unknown) | undefined;
+}
+
+/** The fault `dropClient`, with the nodes of its target. */
+export interface ClientDrop {
+  readonly nodes: readonly StoreNode[];
+  readonly count: number;
+  readonly forMs: number;
 }
 
 /** A call that a world makes with a new client, to see which nodes that client contacts. */
@@ -97,6 +105,14 @@ const rows = {
           ...given,
           invoke: (client) => ofWorkloads[method].invoke({ ...context, client }, ...args),
         }),
+      (result) => result,
+    ),
+    needsClient: false,
+  },
+  dropClient: {
+    ...withClient(
+      ({ dropClient, nodes }, names: readonly string[], how: Omit<ClientDrop, "nodes">) =>
+        dropClient?.({ ...how, nodes: nodes.filter(({ name }) => names.includes(name)) }),
       (result) => result,
     ),
     needsClient: false,

@@ -15,6 +15,7 @@ import { survives } from "./contract.ts";
 import type { StoreFacts } from "./facts.ts";
 import { loadOnStore } from "./fit-load.ts";
 import { progressMsOf } from "./limits.ts";
+import { backoffMsOf } from "./search/long-outages.ts";
 import { isPromised } from "./search/repertoire.ts";
 import { storeFaults } from "./search/store-scenario.ts";
 
@@ -75,7 +76,7 @@ export function planOnStore(
     clients: load.clients.map((it) => ({ ...it, timeoutMs: Math.max(it.timeoutMs, store.limits?.callMs ?? 0) })),
     phases: {
       safetyMs,
-      progressBoundMs: progressMsOf(store),
+      progressBoundMs: progressMsOf(store) + backoffMsOf(plan),
       settleMs: 100,
       ...(awaitsRestarts && { awaitsRestarts }),
       ...(faultsMs !== undefined && { faultsMs }),

@@ -94,6 +94,11 @@ export class StoreServer implements Server {
       writeAt: (node, timeFactor = 1) => this.#writeAt(node, timeFactor),
       whyNoWrite: probesOf(store).rewrites.length === 0 ? withoutProbe : undefined,
       detoursOf: (node) => this.#detoursOf(node),
+      *dropClient(targets, { count, forMs }) {
+        const drop = { method: "dropClient", args: [targets, { count, forMs }] } as const;
+        const result = yield* ask(world, forMs + callMsOf(store.limits), 0, drop);
+        return names.find((name) => "value" in result && result.value === name);
+      },
       whyNotReady: (node) => this.#whyNotReady(node),
       leader: () => this.#leader(),
       leads: (node) => (world.isRunning(node) ? this.leads(node, callMsOf(store.limits)) : ready(undefined)),

@@ -60,6 +60,7 @@ export const unsimulatedFaults = {
   lagConnections: "only simulated stores and stock etcd have this fault",
   stall: "only simulated etcd members have this fault",
   damageDisk: "only the nodes of a store file have this fault",
+  dropClient: "only the client of a store file has this fault",
   operation: "only a store file defines operations",
 } as const;
 
@@ -141,6 +142,7 @@ export class Faults {
       case "lagConnections":
       case "stall":
       case "damageDisk":
+      case "dropClient":
       case "operation":
         return skipped(unsimulatedFaults[fault.fault]);
       case "killAll":

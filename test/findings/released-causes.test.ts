@@ -51,7 +51,14 @@ test("a released leak stays accepted with the sockets that it holds, and hides n
   const leak = (kind: Holding["kind"], place: string, count: number) => {
     const goroutine = { state: "select", frames: [], creator: { function: place, file: "a.go", line: 1 } };
     const holding = { kind, place, count, goroutines: Array.from({ length: count }, () => goroutine) };
-    return { node, before: { ...holding, count: 0, goroutines: [] }, holding, counts: [0, 0], remedy: undefined };
+    return {
+      node,
+      before: { ...holding, count: 0, goroutines: [] },
+      holding,
+      counts: [0, 0],
+      lasts: "a month",
+      remedy: undefined,
+    };
   };
   const leaks = [
     leak("goroutine", "main.leakOnCall", 312),

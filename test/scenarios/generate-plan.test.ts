@@ -109,7 +109,15 @@ describe("over some seeds mixed-everything", () => {
     const made = new Set(plans.flatMap(({ faults }) => faults.map(({ fault }) => fault.fault as string)));
     // Healing only a quorum belongs to the end of a run and is not a planned fault.
     const never = ["flipValue", "terminate", "shutDown", "slowFile", "failFile", "slowLinks", "failpoint", "healCore"];
-    const ofOtherWorlds = ["silenceConnections", "delayLink", "lagConnections", "stall", "damageDisk", "operation"];
+    const ofOtherWorlds = [
+      "silenceConnections",
+      "delayLink",
+      "lagConnections",
+      "stall",
+      "damageDisk",
+      "dropClient",
+      "operation",
+    ];
     expect(new Set(faultNames.filter((name) => !made.has(name)))).toEqual(new Set([...never, ...ofOtherWorlds]));
   });
 

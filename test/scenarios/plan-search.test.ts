@@ -113,6 +113,7 @@ test("combined runs make every fault of the table, except those that are listed 
     "changeRelease",
     "enableDowngrade",
     "lagConnections",
+    "dropClient",
     "damageDisk",
     "operation",
   ]);
@@ -127,7 +128,7 @@ test("leases are checked, except on an etcd whose members may have unequal elect
 });
 
 test("no run with automatic compactions checks watches, because its history lacks those compactions", () => {
-  const plans = Array.from({ length: 600 }, (_, seed) => combined.variant?.(randomOf(seed), frugal) ?? {});
+  const plans = Array.from({ length: 600 }, (_, seed) => combined.variant?.(randomOf(seed), frugal, seed) ?? {});
   const compacting = plans.filter(({ cluster }) => "autoCompactionPeriodMs" in (cluster?.config ?? {}));
   expect(compacting).not.toEqual([]);
   expect(compacting.filter(({ checks }) => checks?.includes("watch"))).toEqual([]);

@@ -172,6 +172,7 @@ class DrillWorld {
         whyNoPowerLoss: whyNot(options.capabilities.powerLoss),
       },
       offers: lacksInRealTime,
+      inspect: (work) => work,
       signs: () => workOf(async () => target.processes?.signs()),
       faultsOf: (run) => this.#faultsOf(run),
       aroundFault: (fault, making) => this.#aroundFault(fault, making),

@@ -3,6 +3,7 @@
  * because they mostly reach the leader, and because a later fault often cures a stuck cluster.
  */
 import type { HistoryEvent } from "../../history/history.ts";
+import type { FaultOf } from "../../plan/faults.ts";
 import { patience } from "../run-on.ts";
 import { all, type Work } from "../work.ts";
 
@@ -29,6 +30,8 @@ export interface AuditedServer {
   readonly whyNoWrite?: string | undefined;
   /** Writes again, and returns the other nodes that the client calls before this one has answered. Absent: it calls none. */
   detoursOf?(node: number): Work<readonly string[]>;
+  /** Makes that fault, and returns the one of these nodes that has lost a client. Absent: it has no such clients. */
+  dropClient?(targets: readonly string[], fault: FaultOf<"dropClient">): Work<string | undefined>;
   /** Returns the reason, or undefined if the node is ready. */
   whyNotReady(node: number): Work<string | undefined>;
   /** Returns the position of a running node that believes that it leads. */
@@ -63,11 +66,13 @@ export interface WriteError {
   readonly message: string;
 }
 
-/** The work of a node that others can see. */
+/** The work that a node does. */
 export interface Activity {
   /** Calls that send bytes or change a file. */
   writes: number;
   lines: number;
+  /** The time for which its threads have computed or polled. */
+  busyMs: number;
 }
 
 /** Counts the work of the nodes. */
@@ -76,6 +81,8 @@ export interface ActivityMeter {
   of(node: string): Readonly<Activity>;
   /** The end of its log. */
   linesOf(node: string): readonly string[];
+  /** Names its busiest thread or goroutine with its functions, if the world can. */
+  busyPlaceOf(node: string): string | undefined;
   /** No client reaches a node during that work. */
   withoutClients<Result>(work: Work<Result>): Work<Result>;
 }

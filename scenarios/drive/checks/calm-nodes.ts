@@ -53,6 +53,7 @@ function lasts(fault: Fault, { failoverMs, hasLastingOperations }: AuditedServer
   switch (fault.fault) {
     case "isolate":
     case "clockJump":
+    case "dropClient":
     case "interrupt":
     // These actions of an operator end by themselves.
     case "defragment":

@@ -1,7 +1,8 @@
 /*
  * The check `idle`. Without clients and after the healing, each node must become as quiet as the cluster was before the
  * plan. Otherwise it is in a loop, for example because it sends the same snapshot again and again. The check counts calls
- * and lines instead of bytes, because periodic work may grow with the data.
+ * and lines instead of bytes, because periodic work may grow with the data. A thread that polls does neither, so the
+ * check also compares the time for which a node uses its processor.
  */
 
 import type { Violation } from "../../check/verdict.ts";
@@ -17,7 +18,7 @@ import type { AuditWorld, Means, NodeCheck, Observer } from "./row.ts";
 /** It judges a run that ends with all nodes running. */
 export const idle: NodeCheck<"activity" | "machines" | "server"> = {
   name: "idle",
-  meaning: "After the clients have left, no node keeps writing or logging far more than before the faults.",
+  meaning: "After the clients have left, no node keeps writing, logging or polling far more than before the faults.",
   needs: ["activity", "machines", "server"],
   isAudit: true,
   legalIf: "that is periodic work",
@@ -34,18 +35,22 @@ interface Sample extends Activity {
 /** A node is busy if it exceeds this many times the busiest node of the calm cluster, and the slack. */
 const factor = 3;
 /** For each second. */
-const slack: Activity = { writes: 30, lines: 1.5 };
+const slack: Activity = { writes: 30, lines: 1.5, busyMs: 5 };
 /** After the plan, a node must be quiet for so many periods at once. A loop with longer pauses stays unseen. */
 const quietPeriods = 2;
 /** Work that a fault has left, such as a catch-up or a retry with a limit, ends within this time. */
 const quietWithinMs = 60_000;
+/** Such work needs far less of the processor. A whole minute of a tight loop would be costly to simulate. */
+const busyMsMax = 10_000;
+const kinds = ["writes", "lines", "busyMs"] as const;
 
 class IdleAudit implements Observer {
   readonly #world: IdleWorld;
   readonly #periodMs: number;
-  #calm: Activity = { writes: 0, lines: 0 };
+  #calm: Activity = { writes: 0, lines: 0, busyMs: 0 };
   #violations: readonly Violation[] = [];
   #judged = 0;
+  #watchedMs = 0;
 
   constructor(world: IdleWorld) {
     this.#world = world;
@@ -57,6 +62,7 @@ class IdleAudit implements Observer {
     this.#calm = {
       writes: Math.max(...all.map(({ writes }) => writes)),
       lines: Math.max(...all.map(({ lines }) => lines)),
+      busyMs: Math.max(...all.map(({ busyMs }) => busyMs)),
     };
   }
 
@@ -80,14 +86,19 @@ class IdleAudit implements Observer {
 
   /** Returns the nodes that are still busy at the time limit. */
   *#untilQuiet(): Work<readonly Sample[]> {
-    const { names, nowMs } = this.#world;
+    const { names } = this.#world;
+    const usedMs = new Map<string, number>();
     let busy: readonly Sample[] = names.map((name) => ({ name, ...this.#calm }));
-    for (const untilMs = nowMs() + quietWithinMs; this.#isWhole() && busy.length > 0 && nowMs() < untilMs; ) {
+    while (this.#isWhole() && busy.length > 0 && this.#watchedMs < quietWithinMs) {
       const samples = yield* this.#measure(
         busy.map(({ name }) => name),
         quietPeriods,
       );
-      busy = samples.filter((sample) => this.#exceeds(sample, "writes") || this.#exceeds(sample, "lines"));
+      busy = samples.filter((sample) => kinds.some((kind) => this.#exceeds(sample, kind)));
+      this.#watchedMs += quietPeriods * this.#periodMs;
+      for (const { name, busyMs } of busy) usedMs.set(name, (usedMs.get(name) ?? 0) + busyMs);
+      const spinning = busy.filter((it) => this.#exceeds(it, "busyMs") && (usedMs.get(it.name) ?? 0) > busyMsMax);
+      if (spinning.length > 0) return spinning;
     }
     return busy;
   }
@@ -106,11 +117,19 @@ class IdleAudit implements Observer {
     const { activity, later } = this.#world;
     const before = names.map((name) => ({ name, ...activity.of(name) }));
     yield* sleep(later, periods * this.#periodMs);
-    return before.map(({ name, writes, lines }) => ({
+    return before.map(({ name, writes, lines, busyMs }) => ({
       name,
       writes: activity.of(name).writes - writes,
       lines: activity.of(name).lines - lines,
+      busyMs: activity.of(name).busyMs - busyMs,
     }));
+  }
+
+  #pollingTextOf({ name, busyMs }: Sample): string {
+    const percentOf = (ms: number): string => `${Math.min(100, (100 * ms) / this.#periodMs).toFixed(1)} %`;
+    const place = this.#world.activity.busyPlaceOf(name);
+    const calm = `before the faults, no node needed more than ${percentOf(this.#calm.busyMs)}`;
+    return `and polls or computes ${percentOf(busyMs / quietPeriods)} of the time${place ? `, in ${place}` : ""}; ${calm}`;
   }
 
   #violationOf(activity: Sample): Violation {
@@ -120,9 +139,11 @@ class IdleAudit implements Observer {
     const counts = `${writes} writes to sockets and files and ${lines} log lines in ${quietPeriods * this.#periodMs} ms`;
     const calm = `before the faults, no node had more than ${this.#calm.writes} and ${this.#calm.lines} in ${this.#periodMs} ms`;
     const repeats = repeated === undefined ? "" : `; it repeats: ${shortened(repeated)}`;
+    const onlyPolls = !this.#exceeds(activity, "writes") && !this.#exceeds(activity, "lines");
+    const evidence = onlyPolls ? this.#pollingTextOf(activity) : `with ${counts}; ${calm}${repeats}`;
     return {
       rule: "busy-loop",
-      text: `${name} stays busy for ${quietWithinMs} ms without any client, with ${counts}; ${calm}${repeats}`,
+      text: `${name} stays busy for ${this.#watchedMs} ms without any client, ${evidence}`,
       calls: [],
       watches: [],
       member: name,

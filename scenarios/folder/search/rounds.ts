@@ -20,6 +20,9 @@ import { baselinesOf, commandsIn, folderScenario, withCommands } from "./plans.t
 /** A run with rounds makes each start of a baseline this many times, except that of a singleton driver. */
 const repetitions = 4;
 
+/** A driver with a shorter time limit could use it up while it waits for the end of long outages. */
+const patientCommandMs = 300_000;
+
 /** The names under which a store file excludes the same faults. */
 const namesInStores: { readonly [Kind in PointFaultKind]: readonly string[] } = {
   kill: ["kill"],
@@ -58,6 +61,7 @@ function factsOf(folder: TestFolder): StoreFacts {
   const excluded = Object.entries(namesInStores).flatMap(([kind, names]) =>
     folder.except.includes(kind) ? names : [],
   );
+  if (folder.commandMs < patientCommandMs) excluded.push("longOutage");
   // An interrupt waits at all machines, so it could hit the commands. The faults at points take its place.
   const except = Object.fromEntries([...excluded, "interrupt", "clockJump"].map((name) => [name, "a folder lacks it"]));
   // A sole service has links too: those to the commands.

@@ -37,6 +37,8 @@ const ofPowerLosses: ClassRows = {
 export interface Repertoire {
   readonly outages: readonly Outage[];
   readonly classes: readonly FaultClass[];
+  /** The classes that damage files. */
+  readonly damages: readonly FaultClass[];
   /** Those of the store file. */
   readonly operations: readonly string[];
   readonly allows: (fault: Fault) => boolean;
@@ -70,6 +72,7 @@ export function repertoireOf(store: StoreFacts, profile: WorldProfile, damaged: 
   return {
     outages: outageShares.filter((by) => rows.some(({ outage }) => outage === by)),
     classes: classesOf(rows, profile),
+    damages: rows.flatMap(({ needs, faults }) => (needs === "diskDamage" ? faults : [])),
     operations: profile.abilities.has("operations") ? operations : [],
     allows: (fault) => isPromised(fault, store) && allAbilitiesOf(fault).every((need) => profile.abilities.has(need)),
   };

@@ -53,6 +53,15 @@ export const newKeys = (weight: number): OperationSource => ({
   begin: () => (call) => ({ op: "put", key: `w${call.callId}`, value: uniqueValue(call) }),
 });
 
+/** Writes one new key again and again. No other client hides the loss of the last write. */
+export const overwrites = (weight: number): OperationSource => ({
+  name: "overwrites",
+  weight,
+  begin:
+    ({ client }) =>
+    (call) => ({ op: "put", key: `o${client}`, value: uniqueValue(call) }),
+});
+
 /** Writes a new key, and then deletes it. No later write hides the return of such a key. */
 export const passingKeys = (weight: number): OperationSource => ({
   name: "passingKeys",

@@ -14,6 +14,8 @@ import { excepts } from "../contract.ts";
 import { largestValueBytesOf } from "../data-limits.ts";
 import type { StoreFacts } from "../facts.ts";
 import { contention } from "./contention.ts";
+import { eachFault } from "./each-fault.ts";
+import { longOutages } from "./long-outages.ts";
 import type { Choice } from "./parts.ts";
 import { isCrash, possibilitiesOfStore, type Repertoire, repertoireOf } from "./repertoire.ts";
 import { anyChoice, failovers, inRounds, restarts } from "./rounds.ts";
@@ -43,12 +45,20 @@ export const recoveryMsOf = (store: StoreFacts): number => Math.max(20_000, 15 *
 
 const anyChoices = (stage: Stage) => several(stage.pace.rounds, () => anyChoice(stage));
 
-/** The kinds of runs. A search begins with those whose rounds are fixed, so that plain bugs do not depend on the seed. */
+/** The kinds of runs. The first twelve of a search include those whose rounds are fixed, so that plain bugs do not depend on the seed. */
 const kinds = {
-  failovers: { name: "failovers", share: 1, isFirst: true, choicesOf: failovers },
-  restarts: { name: "restarts", share: 1, isFirst: true, choicesOf: restarts },
+  failovers: { name: "failovers", share: 1, dueAtRun: 1, choicesOf: failovers },
+  restarts: { name: "restarts", share: 1, dueAtRun: 1, choicesOf: restarts },
+  eachFault: { name: "eachFault", share: 0.5, dueAtRun: 11, choicesOf: eachFault },
+  longOutages: { name: "longOutages", share: 0.25, dueAtRun: 12, choicesOf: longOutages },
   mixed: { name: "mixed", share: 25, choicesOf: anyChoices },
 } as const;
+
+/** Any eleven seeds in a row have both of these kinds. The number is prime, so that shards get them too. */
+function kindOfSeed(seed: number, store: StoreFacts) {
+  if (seed % 11 === 8) return kinds.eachFault;
+  return seed % 11 === 10 && !excepts(store, "longOutage") ? kinds.longOutages : undefined;
+}
 
 const electionTicks = 10;
 
@@ -62,13 +72,13 @@ export function storeScenario(store: StoreFacts, Refusal: new (problem: string) 
     cluster: { voters: store.nodes, swarm: false, config: configOf(store) },
     workload: storeLoad(callsPerSecond),
     faults: [],
-    outlineOf: (random) => outlineOf(random, store),
+    outlineOf: (random, _profile, seed) => outlineOf(random, seed, store),
     possibilitiesIn: (profile) => possibilitiesOfStore(store, profile),
-    variant(random, profile) {
+    variant(random, profile, seed) {
       const repertoire = repertoireOf(store, profile, `n${1 + random.fork("damaged").below(store.nodes)}`);
       if (repertoire.classes.length + repertoire.operations.length === 0)
         throw new Refusal("the store file excludes each fault that this machine supports; remove one from except");
-      return variantOf(random, profile, store, repertoire);
+      return variantOf(random, seed, profile, store, repertoire);
     },
     durationMs: { sim: 0, real: 0 },
     healAllAtOnce: true,
@@ -76,15 +86,23 @@ export function storeScenario(store: StoreFacts, Refusal: new (problem: string) 
   };
 }
 
-function outlineOf(variant: Random, { varied = {} }: StoreFacts) {
+function outlineOf(variant: Random, seed: number, store: StoreFacts) {
+  const { varied = {} } = store;
   const random = variant.fork("outline");
-  const turn = kinds[withProbability(random, 16) ? oneOf(random, ["failovers", "restarts"]) : "mixed"];
+  const turn =
+    kindOfSeed(seed, store) ?? kinds[withProbability(random, 16) ? oneOf(random, ["failovers", "restarts"]) : "mixed"];
   const settings = Object.entries(varied).map(([name, values]) => [name, oneOf(random, values)] as const);
   return { turn, settings, names: settings.map((it) => it.join("=")) };
 }
 
-function variantOf(random: Random, profile: WorldProfile, store: StoreFacts, repertoire: Repertoire): Variant {
-  const { turn, settings } = outlineOf(random, store);
+function variantOf(
+  random: Random,
+  seed: number,
+  profile: WorldProfile,
+  store: StoreFacts,
+  repertoire: Repertoire,
+): Variant {
+  const { turn, settings } = outlineOf(random, seed, store);
   const valueBytes = turn === kinds.restarts ? 1_000 : oneOf(random, [0, 0, 1_000]);
   const shape = { ...oneOf(random, loadShapes), valueBytes };
   // A restart cures what is wrong in a process, and costs time. Therefore a quarter of the runs have no crash as an outage.
@@ -117,9 +135,7 @@ function variantOf(random: Random, profile: WorldProfile, store: StoreFacts, rep
     faults,
     workload: workloadOf(volleys, shape, store),
     features: [`rounds/${turn.name}`, ...new Set(choices.flatMap(featuresOf))],
-    audits: auditsOf(random.fork("audits"), profile, store, turn === kinds.failovers).filter(
-      (name) => !excepts(store, name),
-    ),
+    audits: auditsOf(random.fork("audits"), profile, store, turn.name).filter((name) => !excepts(store, name)),
     durationMs: { sim: untilMs, real: untilMs },
   };
 }
@@ -129,18 +145,21 @@ const featuresOf = ({ pattern, parts }: Choice): string[] => [
   ...parts.map((name) => `part/${name}`),
 ];
 
+/** These runs look for what their last faults have left in a process. */
+const isThorough = (kind: keyof typeof kinds): boolean => kind === "eachFault" || kind === "longOutages";
+
 /** Restarts and idle time cost as much as some rounds, so few runs have them. Only the simulator has "idle". */
 const auditsOf = (
   random: Random,
   { pace }: WorldProfile,
   store: StoreFacts,
-  hasRestarts: boolean,
+  kind: keyof typeof kinds,
 ): NonNullable<Plan["audits"]> => [
   "checkpoints",
   "majority",
   ...(store.promises.includes("linearizable-writes") ? (["agreement"] as const) : []),
-  ...(withProbability(random, 10) || hasRestarts ? (["restarts"] as const) : []),
-  ...(withProbability(random, 25) && !pace.awaitsRestarts ? (["idle"] as const) : []),
+  ...((withProbability(random, 10) && !isThorough(kind)) || kind === "failovers" ? (["restarts"] as const) : []),
+  ...((withProbability(random, 25) || isThorough(kind)) && !pace.awaitsRestarts ? (["idle"] as const) : []),
 ];
 
 /** The writes after the healing end with the first one that succeeds. They overwrite no key in which the nodes may differ. */

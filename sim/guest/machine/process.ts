@@ -39,6 +39,8 @@ export interface Launch {
   onSdkLine?(line: string): void;
   /** Runs before each call that sends bytes or changes a file. It may kill the process. */
   onEffect?(): void;
+  /** A thread has computed or polled for this time. */
+  onBusy?(durationNs: number): void;
 }
 
 /** The heap of a process with a garbage collector. */
@@ -51,12 +53,18 @@ export interface GuestHeap {
   collect(): void;
 }
 
+/** Something that a process keeps open. A native guest gives only the path of a file, or a name for its kind. */
+export type HeldDescriptor =
+  | Descriptor
+  | { readonly type: "path"; readonly path: string }
+  | { readonly type: "other"; readonly name: string };
+
 /** A running program. The optional members are abilities that only some kinds of guests have. */
 export interface GuestProcess {
   readonly isPaused: boolean;
   /** True inside its calls to the host, and after a watchdog or a trap has interrupted it. */
   readonly isRunning: boolean;
-  readonly descriptors: Iterable<Descriptor>;
+  readonly descriptors: Iterable<HeldDescriptor>;
   /** From its sockets and files, since its start. */
   readonly readBytes: number;
   /** Lines that list what the simulator has refused it, although Linux may offer it. */
@@ -75,6 +83,8 @@ export interface GuestProcess {
   readonly sampleHeap?: ((onSample: (functions: readonly string[], bytes: number) => void) => void) | undefined;
   /** What the calls of the thread that writes a line of that process have met. */
   callsOf?(processId: number | undefined): Calls | undefined;
+  /** Names the thread that has computed or polled the longest, and its functions. Asking does not change the run. */
+  busyPlace?(): string | undefined;
   pause(): void;
   /** Also lets a process that is not paused look at its clock again. */
   resume(): void;

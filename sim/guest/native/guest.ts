@@ -24,6 +24,7 @@ import type { Thread } from "./kernel/thread.ts";
 import { ended, Obstacle } from "./linux/errors.ts";
 import { supervisor } from "./linux/supervisor.ts";
 import { ProcessLogs } from "./logs.ts";
+import { openDescriptorsOf } from "./open-descriptors.ts";
 import { placeTextOf } from "./stack/stack.ts";
 import { NativeUsage } from "./usage.ts";
 
@@ -63,8 +64,6 @@ const ignoreEnd: AfterChange = () => undefined;
 
 /** Starts its commands at once. The caller must end it with `kill`, unless it exits. */
 export class NativeGuest implements GuestProcess {
-  /** The check of leaks sees none of its descriptors. */
-  readonly descriptors = [];
   readonly readBytes = 0;
   isRunning = false;
   readonly kernel: Kernel;
@@ -119,6 +118,20 @@ export class NativeGuest implements GuestProcess {
 
   get isPaused(): boolean {
     return this.kernel.scheduler.isPaused;
+  }
+
+  get descriptors(): GuestProcess["descriptors"] {
+    return openDescriptorsOf(this.kernel.processes.values());
+  }
+
+  busyPlace(): string | undefined {
+    const [busiest] = [...this.kernel.processes.values()]
+      .flatMap((process) => process.threads.map((thread) => ({ thread, process })))
+      .filter(({ thread }) => thread.state !== "ended")
+      .sort((a, b) => b.thread.busyNs - a.thread.busyNs);
+    if (busiest === undefined) return undefined;
+    const { thread, process } = busiest;
+    return `${placeTextOf(thread, process)} (thread ${thread.id} of ${process.name})`;
   }
 
   get refusals(): readonly string[] {
@@ -216,6 +229,10 @@ export class NativeGuest implements GuestProcess {
         onCall?.(call);
       },
       onResult: calls.after,
+      onBusy: (durationNs) => {
+        thread.busyNs += durationNs;
+        this.#options.onBusy?.(durationNs);
+      },
       onFault: (fault) => this.#notes.noteFault(process, thread, fault),
       placeText: () => placeTextOf(thread, process),
       onLongSpin: () => {

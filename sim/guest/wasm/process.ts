@@ -227,6 +227,7 @@ export class WasmProcess implements GuestProcess {
     if (this.isRunning) this.#state = "suspended";
     else this.#options.onRelease();
     this.#ownNs = timeline.nowNs;
+    this.#options.onBusy?.(this.#ownNs - (this.#sliceEndNs - sliceNs));
     this.#spin?.endSlice(this.#isBusy);
     if (this.#spin?.spins && this.#isBusy) this.#options.onSpin?.();
   }

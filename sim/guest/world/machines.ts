@@ -74,8 +74,8 @@ export class GuestMachines implements Machines {
   }
 
   whyNot(fault: Fault): string | undefined {
-    // The table skips an operation that the server lacks.
-    if (fault.fault === "operation") return undefined;
+    // The table skips these faults if the server lacks them.
+    if (fault.fault === "operation" || fault.fault === "dropClient") return undefined;
     if (fault.fault !== "damageDisk") return whyNotSimulated(fault, this.#server.isOwnMember);
     return this.#server.store?.survivesDamage?.includes(fault.how)
       ? undefined

@@ -21,6 +21,7 @@ import { Disk } from "../machine/disk.ts";
 import type { Machine } from "../machine/machine.ts";
 import { type GuestExit, type GuestProcess, type Launch, sigterm } from "../machine/process.ts";
 import { Stalls } from "../machine/stalls.ts";
+import { nsPerMs } from "../machine/timeline.ts";
 import { nodeFilesOf } from "./node-files.ts";
 import type { Stage } from "./stage.ts";
 
@@ -45,7 +46,7 @@ export abstract class GuestNode {
   readonly times: ProcessTimes;
   readonly isOwn: Place["isOwn"];
   /** Of all its processes together. */
-  readonly activity: Activity = { writes: 0, lines: 0 };
+  readonly activity: Activity = { writes: 0, lines: 0, busyMs: 0 };
   membership: "later" | "now" | "nevermore";
   isLearner = false;
   /** A node has applied its removal. It may end then, although the operator learns the outcome later, or never. */
@@ -166,6 +167,9 @@ export abstract class GuestNode {
       onEffect: () => {
         this.activity.writes += 1;
         stage.notice(name, "hostCalled");
+      },
+      onBusy: (durationNs) => {
+        this.activity.busyMs += durationNs / nsPerMs;
       },
       onAssertion: (assertion) => {
         stage.emit({ type: "assertion", node: name, assertion, ...circumstancesOf(stage, [name]) });

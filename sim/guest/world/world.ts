@@ -83,7 +83,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   readonly timeline = new Timeline();
   readonly run: Run;
   readonly server: Described;
-  /** Undefined for native guests. */
+  /** Undefined for the native guests that no store file describes. */
   readonly leaks: LeakSearch | undefined;
   /** Only if the run is recorded. */
   readonly trace: TraceRecorder | undefined;
@@ -170,14 +170,15 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
       calm: this.calm,
       run: (again, repetition) => this.run.repeat(again, repetition),
     };
-    this.leaks = nativeOf(plan) === undefined ? new LeakSearch(leakWorld) : undefined;
+    const isCounted = nativeOf(plan) === undefined || (plan.store !== undefined && machineVersionOf(plan) >= 4);
+    this.leaks = isCounted ? new LeakSearch(leakWorld) : undefined;
     this.run = new Run(plan, this.server, {
       ...{ nowMs, later: timeline.later, launch, logs: this.logs },
       signs: () => ready(this.#machines?.signs()),
       faultsOf: (run) => (this.#machines = new GuestMachines(stage, this.server, run)),
       offers: {
         activity: activityMeterOf(nodes, network),
-        holdings: this.leaks ?? { lack: "the simulator cannot count the goroutines or the memory of a native program" },
+        holdings: this.leaks ?? { lack: "a native program has this check only with a store file and a new plan" },
       },
       missed: (limit) => this.#missed(limit, options.runsOnAfter),
       inspect: inspects ? (work) => this.#inspect(work) : undefined,

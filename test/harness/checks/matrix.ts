@@ -36,7 +36,7 @@ export const subjects: { readonly [check: string]: Subjects | typeof ofEtcd } = 
   "final-writes": { flaw: "keeps-locks" },
   shutdowns: { flaw: "crashes-at-stop", faults: shutdown },
   idle: { flaw: "loops", audits: ["idle"], untestedIn: { drill: /a drill cannot count/ } },
-  leaks: { flaw: "leaks", untestedIn: { native: /native program/, drill: /a drill cannot look/ } },
+  leaks: { flaw: "leaks", untestedIn: { drill: /a drill cannot look/ } },
   watch: ofEtcd,
   leases: ofEtcd,
   replicas: ofEtcd,

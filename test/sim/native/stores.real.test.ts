@@ -34,14 +34,13 @@ const logOf = async (plan: Plan): Promise<readonly string[]> =>
   ((await guestScope.explain(plan)).trace ?? []).flatMap(({ lane, text }) => (lane === "n1" ? text : []));
 
 describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
-  test("only a server that syncs survives a power loss, the run repeats, and leaks are not tested", async () => {
+  test("only a server that syncs survives a power loss, the run repeats, and it has no leak", async () => {
     const faults = [at(300).powerLoss("n1"), at(350).restart("n1")];
     const plan = await shortPlan("redis", faults);
     const [first, again] = [await guestScope.run(plan), await guestScope.run(plan)];
     expect([first.verdict, first.digest]).toEqual(["holds", again.digest]);
     expect(plan.store?.native?.version).toMatch(/^\d+\.\d+\.\d+$/);
-    expect(first.checks.map(({ name }) => name)).not.toContain("leaks");
-    expect(first.untested).toContainEqual(expect.objectContaining({ kind: "check", name: "leaks" }));
+    expect(first.checks).toContainEqual(expect.objectContaining({ name: "leaks", verdict: "holds", judged: 1 }));
     expect((await guestScope.run(await shortPlan("redis:appendfsync=no", faults))).verdict).toBe("violated");
   });
 

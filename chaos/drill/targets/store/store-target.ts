@@ -109,7 +109,7 @@ const needsFiles = (store: LoadedStore): boolean => store.promises.includes("dur
 
 const possibleAbilities: readonly Ability[] = [
   ...(["processes", "cut", "loss", "delay", "slowLinks", "clog", "clockJump"] as const),
-  ...(["powerLoss", "fullDisk", "failingSync", "slowSync", "diskDamage", "operations"] as const),
+  ...(["powerLoss", "fullDisk", "failingSync", "slowSync", "diskDamage", "operations", "clients"] as const),
 ];
 
 const excluded = { whyNot: "the store file excludes it" };
@@ -149,6 +149,7 @@ async function abilitiesOf(
       ? { how: "the drill changes the files of a node while it is down" }
       : { whyNot: "the file has no survivesDamage" },
     operations: store.operations ? { how: "the functions of the file" } : { whyNot: "the file has no operations" },
+    clients: { how: "the drill closes a socket of the client" },
     oldDisk: ofEtcd,
     valueFlip: ofEtcd,
     manyChanges: ofEtcd,

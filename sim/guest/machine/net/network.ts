@@ -4,7 +4,7 @@
 
 import type { Random } from "../../../../core/index.ts";
 import type { Hazard } from "../../../../scenarios/plan/hazards.ts";
-import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
+import { type MachineVersion, newestMachine } from "../../../../scenarios/plan/machine-version.ts";
 import { errno } from "../errno.ts";
 import type { Timeline } from "../timeline.ts";
 import { windowed } from "../windowed-random.ts";
@@ -161,7 +161,13 @@ export class Network {
     const isClient = !this.#hosts.has(machine);
     const isAdmitted = !isClient || this.#ofClients !== undefined;
     const listener = () => (isAdmitted ? this.listeners.find(target, server)?.owner : undefined);
-    const near = Socket.connect(endOf(client, request, target), endOf(server, response, machine), {
+    // Otherwise two writes in a row could never raise SIGPIPE.
+    const isNear =
+      isClient &&
+      this.#hosts.has(target) &&
+      !this.#options.sharesLoopback &&
+      (this.#options.version ?? newestMachine) >= 4;
+    const near = Socket.connect({ ...endOf(client, request, target), isNear }, endOf(server, response, machine), {
       isFull: () => isFull(listener()),
       accept: (socket) => offer(socket, listener()),
     });

@@ -68,6 +68,8 @@ export interface End {
   readonly splits?: Random | undefined;
   /** After a power loss it only answers packets. Absent: it resets its connection by itself. */
   readonly awaitsProbes?: boolean;
+  /** Its reset arrives before the peer's next call, as that of a process on the same machine does. */
+  readonly isNear?: boolean;
   /** Absent: it is no end of TCP. */
   readonly path?: Path;
 }
@@ -197,6 +199,10 @@ export class Socket implements Channel {
     else {
       this.#send(copy.subarray(0, splitAt), false);
       this.#send(copy.subarray(splitAt), true);
+    }
+    if (peer.#end.isNear && peer.#isClosed && peer.#rests === "sent" && !peer.hasBytesInFlight) {
+      this.#hasEnd = true;
+      this.#setStatus(errno.ECONNRESET);
     }
     return copy.length;
   }

@@ -53,6 +53,8 @@ export interface ExecutionOptions {
   onFault(fault: Fault): void;
   /** Runs when the thread has been in one loop without a call for about a virtual second. */
   onLongSpin(): void;
+  /** The thread has computed for this time, or would have polled during it. */
+  onBusy(durationNs: number): void;
   /** Names the functions in which the thread stands. */
   placeText(): string;
 }
@@ -97,7 +99,7 @@ export class Execution {
     const isFair = caller.machine.version >= 3;
     this.#loops = new LoopWatch(caller.thread.tracee, isFair);
     this.#spinSleepNsMax = isFair && !options.spinsSlowly ? spinSleepNsMax : Number.POSITIVE_INFINITY;
-    this.#patience = isFair ? new Patience() : undefined;
+    this.#patience = isFair ? new Patience(caller.machine.version) : undefined;
   }
 
   /** Goes on with the call that has waited. When that has ended, runs up to the next call, and begins it. */
@@ -123,6 +125,7 @@ export class Execution {
     const costNs = kernel.scheduler.callNs + supervisor().readings * clockReadingNs;
     timeline.nowNs += clock.trueNsOf(costNs);
     thread.cpuNs += costNs;
+    this.#options.onBusy(costNs);
     if (stop === "loop") this.#restFor(Math.min(this.#spinSleeps * spinSleepNs, this.#spinSleepNsMax));
     else if (stop !== "call") this.#handleFault(stop);
     if (this.#spinSleeps === longSpinSleeps) this.#options.onLongSpin();
@@ -165,6 +168,7 @@ export class Execution {
 
   *#rest(durationNs: number): Waiting<undefined> {
     this.#isResting = true;
+    this.#options.onBusy(durationNs);
     yield* this.#caller.sleep({ deadline: after(this.#caller.machine, durationNs) });
     this.#isResting = false;
     return undefined;

@@ -2,6 +2,7 @@
  * Lets a thread that polls sleep for longer and longer. A poll takes a microsecond of virtual time and far more real time,
  * so a second of polling would otherwise take minutes. Linux too may take the processor from such a thread at any moment.
  */
+import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import { nsPerMs, nsPerUs } from "../../machine/timeline.ts";
 import { E } from "../linux/errors.ts";
 import { callNumber } from "../linux/x86-64.ts";
@@ -18,8 +19,13 @@ const clockCalls = numbersOf("clock_gettime gettimeofday time times getrusage ge
 const askingCalls = numbersOf(
   "poll ppoll select pselect6 epoll_wait epoll_pwait epoll_pwait2 wait4 io_getevents nanosleep clock_nanosleep",
 );
+/** These return 0 at the end of a stream. */
+const readingCalls = numbersOf("read readv recvfrom recvmsg");
+/** These only say what is ready. A thread that works goes on with a call that succeeds. */
+const readinessCalls = numbersOf("poll ppoll select pselect6 epoll_wait epoll_pwait epoll_pwait2");
 
 interface Asked {
+  readonly path?: string | undefined;
   readonly number: number;
   readonly firstArguments: readonly number[];
 }
@@ -31,12 +37,21 @@ export class Patience {
   /** Each kind counts by itself, so that a long wait does not slow down the readings of the work after it. */
   #counts: Record<keyof typeof growthNs, number> | undefined;
 
+  /** From version 4 on, a loop also polls if it repeats any error, or overlooks the end of a stream. */
+  readonly #seesFailures: boolean;
+
+  constructor(version: MachineVersion) {
+    this.#seesFailures = version >= 4;
+  }
+
   /** @param isOfClock the vDSO has made the call, after many readings of a clock */
-  afterCall({ number, firstArguments }: Asked, result: number, isOfClock: boolean): number {
+  afterCall({ number, firstArguments, path }: Asked, result: number, isOfClock: boolean): number {
     if (number === yieldCall) return this.#count(isOfClock ? "manyReadings" : "poll");
     if (clockCalls.has(number)) return this.afterReading();
     if (result === E.AGAIN || (result === 0 && askingCalls.has(number)))
       return this.#beginsRound(`${number} ${firstArguments[0]}`) ? this.#count("poll") : 0;
+    if (this.#seesFailures && (result < 0 || readinessCalls.has(number) || (result === 0 && readingCalls.has(number))))
+      return this.#beginsRound(`${number} ${path ?? firstArguments[0]}`) ? this.#count("poll") : 0;
     this.reset();
     return 0;
   }

@@ -24,6 +24,8 @@ export class Thread {
   /** The head of its list of robust mutexes, or 0. */
   robustListAt = 0;
   cpuNs = 0;
+  /** Also counts the time for which the simulator has put its loops to sleep. */
+  busyNs = 0;
   /** Another process has stopped it with ptrace(2). */
   isHeld = false;
   /** It has no effect. */

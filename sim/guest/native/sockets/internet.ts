@@ -30,7 +30,7 @@ export function addressBytes(ownFamily: number, { ip, port }: Address): Buffer {
 
 /** Translates addresses and options for a socket of the machine. */
 export abstract class InternetSocket<Inner extends GuestSocket> extends SocketFile {
-  protected readonly inner: Inner;
+  readonly inner: Inner;
   protected readonly machine: Machine;
   /** Where its last datagram went. */
   protected receiver: Address | undefined;

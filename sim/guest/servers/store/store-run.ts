@@ -4,6 +4,7 @@
  */
 
 import { shellWord } from "../../../../core/text.ts";
+import { ClientDropper } from "../../../../reports/client-dropper.ts";
 import { detoursOf } from "../../../../reports/socket-trace.ts";
 import { checkRun } from "../../../../scenarios/check/check-run.ts";
 import { launch, waitFor } from "../../../../scenarios/drive/work.ts";
@@ -43,6 +44,7 @@ export class StoreRun {
   readonly #store: SimulatedStore;
   readonly #plan: Plan;
   readonly #sandbox: ClientSandbox;
+  readonly #dropper = new ClientDropper();
   #world: GuestWorld | undefined;
   #failure: string | undefined;
   readonly #printed: string[] = [];
@@ -72,6 +74,7 @@ export class StoreRun {
       const lines = this.#printed.join("\n").split("\n").slice(-printedLines.inError);
       throw new BuildError([error.message, "The file has printed:", ...lines.map((line) => `  ${line}`)].join("\n"));
     } finally {
+      this.#dropper.close();
       this.#world?.close();
       await this.#sandbox.close();
     }
@@ -123,7 +126,8 @@ export class StoreRun {
     };
     // The sandbox has replaced this timer.
     const wait = (delayMs: number) => new Promise((resolve) => setTimeout(resolve, delayMs));
-    return new StoreCalls(store, nodesOf(store), { settle, wait, detoursOf, failed }).call;
+    return new StoreCalls(store, nodesOf(store), { settle, wait, detoursOf, dropClient: this.#dropper.drop, failed })
+      .call;
   }
 
   async #nodesOf(store: Store): Promise<readonly Omit<NodeParts, "stopMs">[]> {

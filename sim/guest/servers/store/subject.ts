@@ -20,7 +20,7 @@ import type { GuestSubject } from "../subject.ts";
 import { StoreRun } from "./store-run.ts";
 import { keptScript } from "./store-script.ts";
 
-const usualProfile = profileWith("diskDamage", "operations");
+const usualProfile = profileWith("diskDamage", "operations", "clients");
 const randomOf = (name: string) => new SimRandom(hashName(name));
 
 /** A cluster whose start is costly gets more rounds. Overlapping calls lie mostly in the first round, so they need short runs. */

@@ -16,6 +16,7 @@ export function activityMeterOf(nodes: readonly GuestNode[], network: Network): 
   return {
     of: (name) => nodeNamed(name).activity,
     linesOf: (name) => nodeNamed(name).lines,
+    busyPlaceOf: (name) => nodeNamed(name).process?.busyPlace?.() ?? runnableFunctionOf(nodeNamed(name)),
     *withoutClients(work) {
       network.shutOutClients();
       const result = yield* work;
@@ -23,4 +24,9 @@ export function activityMeterOf(nodes: readonly GuestNode[], network: Network): 
       return result;
     },
   };
+}
+
+function runnableFunctionOf(node: GuestNode): string | undefined {
+  const frames = node.goroutines().flatMap((it) => (it.state === "runnable" ? it.frames : []));
+  return frames.find((frame) => node.isOwn(frame.function))?.function;
 }

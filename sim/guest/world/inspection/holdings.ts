@@ -25,7 +25,16 @@ export interface Holding {
 /** By kind and place. */
 export type Holdings = ReadonlyMap<string, Holding>;
 
-export function holdingsOf(node: GuestNode, goroutines: readonly Goroutine[]): Holdings {
+const numberInName = /(?<![a-z])[\da-f]*\d[\da-f]*|\d+/g;
+/** The place of the sockets that lead to clients. No pool needs one after its client has left. */
+export const ofClients = "clients that have left";
+
+/** @param isClient absent: the sockets of clients count for their port, as recorded causes of Go servers need */
+export function holdingsOf(
+  node: GuestNode,
+  goroutines: readonly Goroutine[],
+  isClient?: (ip: number) => boolean,
+): Holdings {
   const holdings = new Map<string, Holding & { count: number; goroutines: Goroutine[] }>();
   const add = (kind: Holding["kind"], place: string, mayBeData = false): Goroutine[] => {
     const empty = { kind, place, mayBeData, count: 0, goroutines: [] };
@@ -36,13 +45,22 @@ export function holdingsOf(node: GuestNode, goroutines: readonly Goroutine[]): H
   };
   for (const goroutine of goroutines) add("goroutine", originOf(goroutine, node)).push(goroutine);
   const opened = new Set<object>();
+  const countsByPath = new Map<string, number>();
   for (const descriptor of node.process?.descriptors ?? []) {
-    if (descriptor.type === "socket") add("socket", portOf(descriptor));
+    const peer = descriptor instanceof GuestSocket ? descriptor.peer : undefined;
+    if (descriptor.type === "socket") add("socket", peer && isClient?.(peer.ip) ? ofClients : portOf(descriptor));
+    if (descriptor.type === "other") add("file", descriptor.name);
+    if (descriptor.type === "path") {
+      // An engine may open each of its files a few times. So only the file with the most descriptors counts for a place.
+      const [count, place] = [1 + (countsByPath.get(descriptor.path) ?? 0), descriptor.path.replace(numberInName, "N")];
+      countsByPath.set(descriptor.path, count);
+      if (count > (holdings.get(keyOf({ kind: "file", place }))?.count ?? 0)) add("file", place);
+    }
     if (descriptor.type !== "file") continue;
     const { node: file } = descriptor;
     const mayBeData = !opened.has(file) && file.links > 0;
     // Recorded causes have the second pattern, which also takes the end of a word such as "upload7".
-    const number = mayBeData ? /(?<![a-z])[\da-f]*\d[\da-f]*|\d+/g : /[\da-f]*\d[\da-f]*/g;
+    const number = mayBeData ? numberInName : /[\da-f]*\d[\da-f]*/g;
     add("file", pathOf(file).replace(number, "N") || "/", mayBeData);
     opened.add(file);
   }
@@ -58,7 +76,8 @@ export function memoryHolding(heapBytes: number, { readBytes }: GuestProcess): H
   return { kind: "memory", place: "the heap", count, goroutines: [] };
 }
 
-export const keyOf = ({ kind, place, mayBeData = false }: Holding): string => `${kind} ${mayBeData} ${place}`;
+export const keyOf = ({ kind, place, mayBeData = false }: Pick<Holding, "kind" | "place" | "mayBeData">): string =>
+  `${kind} ${mayBeData} ${place}`;
 
 const nouns = {
   goroutine: "goroutines from",

@@ -16,6 +16,8 @@ export interface Leak {
   readonly holding: Holding;
   /** In the calm cluster, after the plan, and after each repetition but the last. */
   readonly counts: readonly number[];
+  /** For how long it has outlasted the clients, such as "a month". */
+  readonly lasts: string;
   /** How the user can say that it is a pool or a cache. */
   readonly remedy: string | undefined;
 }
@@ -114,7 +116,7 @@ export function growthText({ holding, counts: [calm, first, ...later] }: Pick<Le
 
 function violationOf(leak: Leak, site: string): Violation {
   const { node, holding, remedy } = leak;
-  const stay = "They stay for a month after the last client has disconnected";
+  const stay = `They stay for ${leak.lasts} after the last client has disconnected`;
   return {
     rule: `${holding.kind}-leak`,
     text: `${node.name} gathers ${textOf(holding)}${site}: ${growthText(leak)}. ${stay}${remedy === undefined ? "" : `. ${remedy}`}`,

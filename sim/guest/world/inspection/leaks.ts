@@ -17,11 +17,13 @@ import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import { type Goroutine, stableNameOf } from "../../../../scenarios/log/go-stacks.ts";
 import { type Fault, mayStopMember } from "../../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import { isLoopback } from "../../machine/net/addresses.ts";
 import type { GuestProcess } from "../../machine/process.ts";
 import type { GuestNode } from "../node.ts";
 import type { Stage } from "../stage.ts";
+import { nativeOf } from "../target.ts";
 import { limitOf, type MayGrow } from "./growth-limits.ts";
-import { type Holding, type Holdings, holdingsOf, keyOf, memoryHolding, textOf } from "./holdings.ts";
+import { type Holding, type Holdings, holdingsOf, keyOf, memoryHolding, ofClients, textOf } from "./holdings.ts";
 import { growthText, type Leak, violationsOf } from "./leak-violations.ts";
 
 /** The part of the check that a run can leave open, although it has counted all nodes. */
@@ -72,6 +74,36 @@ const longWaits: readonly Wait[] = [
   { times: 5, skipMs: 6 * 24 * hourMs, runMs: 500 },
 ];
 
+/** What the check counts in one kind of guest, and how long it waits. */
+interface Method {
+  readonly counted: string;
+  readonly shortWaits: readonly Wait[];
+  readonly longWaits: readonly Wait[];
+  /** The sum of the long waits. */
+  readonly lasts: string;
+  /** A pool may add so many to any count but that of the sockets of clients, without being examined. */
+  readonly pooled: number;
+}
+
+const ofGo: Method = {
+  counted: "goroutines, open files, sockets or memory",
+  shortWaits,
+  longWaits,
+  lasts: "a month",
+  pooled: 0,
+};
+/** Repetitions of native programs are costly. So is skipped time, because a timer of a JVM makes up for each period. */
+const ofNative: Method = {
+  counted: "open files, sockets or other descriptors",
+  shortWaits: [
+    { times: 1, skipMs: 0, runMs: 1_000 },
+    { times: 1, skipMs: hourMs / 12, runMs: 1_000 },
+  ],
+  longWaits: [{ times: 12, skipMs: hourMs / 12, runMs: 5_000 }],
+  lasts: "an hour",
+  pooled: 12,
+};
+
 interface Suspect {
   readonly node: GuestNode;
   readonly process: GuestProcess;
@@ -88,6 +120,8 @@ export class LeakSearch implements Observer {
   /** The highest count of any node, because their roles change. */
   readonly #calm = new Map<string, number>();
   readonly #heapSlackKib: number;
+  readonly #method: Method;
+  readonly #isClient: ((ip: number) => boolean) | undefined;
   readonly #untested: Untested[] = [];
   #suspects: readonly Suspect[] = [];
   #judged = 0;
@@ -95,6 +129,9 @@ export class LeakSearch implements Observer {
 
   constructor(world: LeakWorld) {
     this.#world = world;
+    this.#method = nativeOf(world.plan) === undefined ? ofGo : ofNative;
+    if (this.#method === ofNative)
+      this.#isClient = (ip) => !isLoopback(ip) && world.nodes.every(({ machine }) => machine.ip !== ip);
     const calls = world.plan.clients.reduce((sum, client) => sum + client.calls.length, 0);
     this.#heapSlackKib = heapSlackKib.perRun + heapSlackKib.perCall * calls;
   }
@@ -105,9 +142,11 @@ export class LeakSearch implements Observer {
       const { process } = node;
       // A collection would change the run, so the calm heap includes the garbage of the start.
       const memory = process?.heap ? [memoryHolding(process.heap.allocatedBytes, process)] : [];
-      for (const holding of [...holdingsOf(node, goroutines).values(), ...memory]) {
+      for (const holding of [...holdingsOf(node, goroutines, this.#isClient).values(), ...memory]) {
+        if (holding.place === ofClients) continue;
         this.#calm.set(keyOf(holding), Math.max(holding.count, this.#calmCountOf(holding)));
       }
+      if (this.#method === ofNative) continue;
       if (process === undefined || process.heap !== undefined || this.#untested.length > 0) continue;
       const reason = "memory is not compared: the host cannot find the heap of this build; link it without -s";
       this.#untested.push({ kind: "check", name: growthPart, reason });
@@ -118,7 +157,7 @@ export class LeakSearch implements Observer {
     const gaps = this.#untested;
     if (this.#lack !== undefined) return { ...notTested(this.#lack), gaps };
     const violations = violationsOf(this.#suspects.map(this.#leakOf));
-    const evidence = "no process gathers goroutines, open files, sockets or memory";
+    const evidence = `no process gathers ${this.#method.counted}`;
     return { ...conclusionOf({ violations, judged: this.#judged, evidence, lack: "no node ran at the end" }), gaps };
   }
 
@@ -146,10 +185,10 @@ export class LeakSearch implements Observer {
   *afterPlan(): Work {
     if (this.#judged > 0) return;
     yield* this.#findSuspects();
-    yield* this.#settle(shortWaits, this.#hasSurplus);
+    yield* this.#settle(this.#method.shortWaits, this.#hasSurplus);
     let turn = 0;
     while (turn < repetitions.min) yield* this.#repeat(++turn);
-    yield* this.#settle(longWaits, this.#hasGrown);
+    yield* this.#settle(this.#method.longWaits, this.#hasGrown);
     const canPassLimit = (suspect: Suspect): boolean => {
       const growth = suspect.holding.count - (suspect.counts.at(-1) ?? 0);
       const room = this.#roomOf(suspect);
@@ -189,7 +228,7 @@ export class LeakSearch implements Observer {
     network.admitClients();
     yield* run({ ...plan, faults }, turn);
     yield* this.#wait(disconnectMs);
-    yield* this.#settle(shortWaits, this.#hasGrown);
+    yield* this.#settle(this.#method.shortWaits, this.#hasGrown);
     if (turn > 1 || faults.length === plan.faults.length) return;
     for (const suspect of examined.filter((it) => !this.#suspects.includes(it) && this.#hasSurplus(it))) {
       this.#leaveOut(suspect, "they did not grow again, but some faults of the plan cannot be repeated");
@@ -210,6 +249,7 @@ export class LeakSearch implements Observer {
         : `The check has ended before they reached ${limit?.text}`;
     return {
       ...suspect,
+      lasts: this.#method.lasts,
       remedy: limit && `${passed}; if it is a pool or a cache, give its limit in that field of the store file`,
     };
   };
@@ -228,7 +268,7 @@ export class LeakSearch implements Observer {
   }
 
   *#holdingsOf(node: GuestNode): Work<Holdings> {
-    const holdings = new Map(holdingsOf(node, node.goroutines()));
+    const holdings = new Map(holdingsOf(node, node.goroutines(), this.#isClient));
     const add = (holding: Holding): void => void holdings.set(keyOf(holding), holding);
     const memory = yield* this.#memorySurplusOf(node);
     if (memory !== undefined) add(memory);
@@ -275,13 +315,16 @@ export class LeakSearch implements Observer {
 
   readonly #hasSurplus = (suspect: Suspect): boolean => {
     const { members } = this.#world.plan;
-    const { kind, goroutines } = suspect.holding;
+    const { kind, place, goroutines } = suspect.holding;
+    if (place === ofClients) return surplusOf(suspect) >= surplusMin;
     // A peer that has joined also gets goroutines of the server's own.
     const isOfPeers =
       members.some(({ joins }) => joins) ||
       !goroutines.some(({ creator }) => creator && suspect.node.isOwn(creator.function));
     const isPooled = (kind === "goroutine" || kind === "socket") && isOfPeers;
-    return surplusOf(suspect) >= surplusMin + (isPooled ? pooledPerPeer * (members.length - 1) : 0);
+    return (
+      surplusOf(suspect) >= surplusMin + this.#method.pooled + (isPooled ? pooledPerPeer * (members.length - 1) : 0)
+    );
   };
 
   /** Waits while a suspect remains. Skipping the clocks costs nothing, and an idle second as much as five calls. */
@@ -299,7 +342,7 @@ export class LeakSearch implements Observer {
   *#skip(skipMs: number, runMs: number): Work {
     const running = this.#world.nodes.filter(({ process }) => process !== undefined);
     for (const node of this.#world.nodes) node.skipTime(skipMs);
-    for (const node of running) node.skipsTime = true;
+    for (const node of running) node.skipsTime = skipMs > 0;
     yield* this.#wait(runMs);
     for (const node of running) {
       node.skipsTime = false;

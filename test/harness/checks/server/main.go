@@ -100,6 +100,9 @@ func misbehave() {
 	if (has("crashes") || has("recovers")) && starts == 2 {
 		*absent = 1
 	}
+	for has("polls") {
+		time.Sleep(100 * time.Microsecond)
+	}
 	for has("loops") {
 		fmt.Println("sending the snapshot again")
 		time.Sleep(100 * time.Millisecond)
@@ -113,7 +116,7 @@ func serve(connection net.Conn) {
 		return
 	}
 	if has("leaks") {
-		go func() { select {} }()
+		go func(file *os.File) { defer file.Close(); select {} }(must(os.Open(log.Name())))
 	}
 	if flaw == "slow-calls" {
 		time.Sleep(3 * time.Second)

@@ -39,7 +39,7 @@ export default store({
   ports: ["client"],
   failoverMs: 100,
   except: except === "" ? {} : { [except]: "a test says so" },
-  limits: { stopMs: 1_000, goroutines: 20, startMs: Number(setting("startMs", "0")) || undefined },
+  limits: { stopMs: 1_000, goroutines: 20, descriptors: 20, startMs: Number(setting("startMs", "0")) || undefined },
   start: (node, nodes) =>
     node.id === nodes.length
       ? ["checked", flaw, node.directory, ...[node, ...nodes.slice(0, -1)].map(addressOf)]

@@ -4,6 +4,7 @@
  */
 
 import { inspect } from "node:util";
+import { ClientDropper } from "../../../../../reports/client-dropper.ts";
 import { detoursOf } from "../../../../../reports/socket-trace.ts";
 import type { Cancel } from "../../../../../scenarios/drive/clients/member-client.ts";
 import { factsOf } from "../../../../../scenarios/store/facts.ts";
@@ -41,6 +42,7 @@ const world: CallWorld = {
     ),
   wait: (delayMs) => new Promise((resolve) => setTimeout(resolve, delayMs)),
   detoursOf,
+  dropClient: new ClientDropper().drop,
   failed: (mistake) => send({ mistake }),
   notClosed: (thrown) => process.stderr.write(`close: ${inspect(thrown)}\n`),
 };
