@@ -53,6 +53,8 @@ export interface CampaignOrder {
   activity?(): string | undefined;
   /** What the stages have counted over all runs. Shards add it up. */
   coverage?(): Coverage;
+  /** Returns the command for a sufficient search. @param runMs the time that this command has needed for each run */
+  longerSearch?(runMs: number): string;
   /** Writes the command's own view of the result. @returns lines that precede the verdict */
   view?(result: CampaignResult): readonly string[];
 }
@@ -83,6 +85,7 @@ class Campaign {
   readonly #cutOff: Untested[] = [];
   #longestRunMs: number | undefined;
   #hasSearched = false;
+  #longerSearch: string | undefined;
   #error: { readonly thrown: unknown } | undefined;
 
   constructor(order: CampaignOrder) {
@@ -100,6 +103,7 @@ class Campaign {
     for (const stage of stages) await this.#unlessBroken(() => this.#runStage(stage));
     if (this.#error !== undefined && this.#counts.done + this.#list.runs.length === 0) throw this.#error.thrown;
     const runsMs = performance.now() - this.#beganMs;
+    this.#longerSearch = this.#order.longerSearch?.(runsMs / Math.max(1, this.#counts.done));
     const wasInterrupted = signal.aborted && !isTimeUp(signal);
     for (const run of timeLimitOf(signal)?.cutRuns ?? []) this.#cutOff.push(entryOfCutRun(run, this.#longestRunMs));
     if (isTimeUp(signal) && !this.#hasSearched) this.#cutOff.push(searchWithoutRun);
@@ -199,6 +203,8 @@ class Campaign {
       unlisted,
       planned,
       isSearch,
+      longerSearch: this.#longerSearch,
+      shardCount: this.#order.shard?.count,
       wasInterrupted,
       untested: this.#cutOff,
       ...(coverage && { coverage: coverage() }),
@@ -244,7 +250,7 @@ class Campaign {
       })),
       unlisted,
       ...(coverage && { coverage }),
-      ...(isSearch && { isSearch }),
+      ...(isSearch && { isSearch, longerSearch: this.#longerSearch }),
       ...(this.#cutOff.length > 0 && { untested: this.#cutOff }),
     });
   }

@@ -2,6 +2,7 @@
  * What a campaign prints: each finding when it appears, and its result. The result ends with the verdict, the causes with
  * their pages, and one line that counts what was not tested. All details come before those lines.
  */
+import { linesOfAccount } from "../explain/account-text.ts";
 import { join } from "node:path";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { isCutOff } from "../../scenarios/findings/untested.ts";
@@ -48,6 +49,7 @@ export function linesOfEnding(
     ...causes.filter((cause) => needsDetails(cause, failing)).flatMap(linesOfCause),
     ...linesOfTested(runs.map(({ summary }) => summary)).map((line) => line.trimStart()),
     ...(coverage === undefined ? [] : linesOfCoverage(coverage)),
+    ...linesOfAccount(judgement.account),
     ...linesOfUntestedReasons({ ...judgement, untested: judgement.untested.filter((it) => !isCutOff(it)) }, isSearch),
     // The required entries follow the verdict.
     ...judgement.untested.filter((it) => isCutOff(it) && !it.isRequired).map(({ reason }) => `limit    ${reason}`),

@@ -18,12 +18,16 @@ export class JsonOutput {
    *
    * @param field "packages" for the result over several Go packages, each of which is a command
    */
-  conclude(field: "command" | "packages", { verdict, total, untested }: Judgement, page: string | undefined): void {
+  conclude(
+    field: "command" | "packages",
+    { verdict, total, account, untested }: Judgement,
+    page: string | undefined,
+  ): void {
     // The newest object then belongs to an earlier package.
     if (this.#newest !== undefined && field in this.#newest) this.flush();
     this.#newest = {
       ...(this.#newest ?? { verdict }),
-      [field]: { verdict, runs: total, untested, page: page ?? null },
+      [field]: { verdict, runs: total, account, untested, page: page ?? null },
     };
   }
 

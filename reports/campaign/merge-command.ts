@@ -87,7 +87,7 @@ function merge(paths: readonly string[], flags: Flags): number {
     );
   }
   const tested = testedByAll(merged.runs.map(({ summary }) => summary));
-  const { untested } = judgement;
+  const { account, untested } = judgement;
   const notes = [...known.filter(({ isNew }) => isNew).map(lineOfFailure), `report   ${page}`];
   const lines = flags.json
     ? [
@@ -97,6 +97,7 @@ function merge(paths: readonly string[], flags: Flags): number {
           runs: total,
           failures,
           unseen,
+          account,
           untested,
           page,
           missingShards: missing,

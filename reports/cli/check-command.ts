@@ -2,6 +2,7 @@
  * faultline check: checks one history, and prints its format, the verdicts, and what the history lacks.
  */
 
+import { linesOfAccount } from "../explain/account-text.ts";
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Option } from "commander";
@@ -137,7 +138,7 @@ function textOf(verdict: HistoryVerdict, { contents }: History): string {
     ...(told === undefined
       ? []
       : [`  cause    ${told.name}`, ...linesOfOrigin(told.origin), ...linesOfSteps(told.steps)]),
-    ...linesOfUntested(untoldOf(verdict)).map((line) => `  ${line}`),
+    ...[...linesOfAccount(verdict.account), ...linesOfUntested(untoldOf(verdict))].map((line) => `  ${line}`),
     ...verdict.missing.map((text) => `  missing  ${text}`),
   ];
   if (verdict.verdict === "unknown") {

@@ -11,6 +11,7 @@ import { groupBy } from "./groups.ts";
 
 /** For example "fault kill: n1 is down already (2 times)". */
 export function untestedText({ kind, name, reason, count = 1 }: Untested): string {
+  if (kind === "point") return `${amountText(count, kind)} with ${name}: ${reason}`;
   const subject = kind === "interruption" || kind === "setting" || kind === "flag" ? kind : `${kind} ${name}`;
   return `${subject}: ${reason}${count > 1 ? ` (${count} times)` : ""}`;
 }
@@ -41,7 +42,9 @@ export function linesOfUntestedReasons(
   isSearch = false,
 ): string[] {
   const isOnlyCounted = ({ kind, isRequired, isLasting }: Untested): boolean =>
-    !isRequired && !isLasting && (kind === "check" || (isSearch && (kind === "fault" || kind === "setting")));
+    !isRequired &&
+    !isLasting &&
+    (kind === "check" || kind === "point" || (isSearch && (kind === "fault" || kind === "setting")));
   const isProblem = ({ reason }: Untested): boolean =>
     problems.some((problem) => (problem.reason ?? problem.check?.detail) === reason);
   return verdict === "violated" ? [] : linesOfUntested(untested.filter((it) => !isOnlyCounted(it) && !isProblem(it)));
@@ -58,12 +61,10 @@ export function linesOfUntestedCount(untested: readonly Untested[]): string[] {
   );
   const parts = kinds.map(([kind, entries]) => {
     const names = [...new Set(entries.map(({ name }) => name))];
-    const isEach = kind === "fault" || kind === "setting";
+    const isEach = kind === "point" || kind === "setting";
     const count = isEach ? entries.reduce((sum, entry) => sum + (entry.count ?? 1), 0) : names.length;
     const list = shortened(names.join(", "));
-    // Other faults of the same kinds may have had an effect.
-    const noun = kind === "fault" ? "skipped or ineffective fault" : kind;
-    return `${amountText(count, noun)}${list === kind || list.length > namesLengthMax ? "" : ` (${list})`}`;
+    return `${amountText(count, kind)}${list === kind || list.length > namesLengthMax ? "" : ` (${list})`}`;
   });
   return parts.length === 0 ? [] : [`untested ${parts.join(", ")}; the page and --json give the reasons`];
 }

@@ -2,6 +2,8 @@
  * The result of a run as lines for a terminal, as a JSON object and as an exit code.
  */
 
+import { linesOfAccount } from "./account-text.ts";
+import { accountOfRun } from "../../scenarios/findings/account.ts";
 import type { CheckResult, VerdictWord } from "../../scenarios/check/verdict.ts";
 import { harmsOf, shrunkCauseOf, toldCausesOf } from "../../scenarios/findings/causes.ts";
 import type { Judgement } from "../../scenarios/findings/judgement.ts";
@@ -116,7 +118,7 @@ export function jsonOfRun(
     checks: run.checks.map(({ name, verdict, detail, meant }) => {
       return { name, verdict, detail, ...(meant === undefined ? {} : { meant }) };
     }),
-    untested: run.untested ?? [],
+    ...accountOfRun(run),
     ...(run.tests && { tests: run.tests }),
     ...(run.world === "real" ? { faults: faultRows(run.history), unavailableMs: run.unavailableMs ?? null } : {}),
     ...(run.events === undefined ? {} : { events: run.events }),
@@ -172,15 +174,20 @@ export const linesOfTested = (runs: Parameters<typeof testedByAll>[0]): string[]
 
 /** The result of a command with one run: its verdict, the explanation of a failure, its page, and what it did not test. */
 export function linesOfRun(run: ExplainableRun, runDirectory: string | undefined): string[] {
-  const reasons = linesOfUntestedReasons({ verdict: run.verdict, untested: untoldOf(run), problems: [] });
+  const { account, untested } = accountOfRun(run);
+  const reasons = linesOfUntestedReasons({
+    verdict: run.verdict,
+    untested: untoldOf({ ...run, untested }),
+    problems: [],
+  });
   const finding = findingOf(run);
   return [
     ...linesOfFinding(run, runDirectory, [
       ...(finding === undefined ? [] : [`  finding  ${finding}`]),
-      ...reasons.map((line) => `  ${line}`),
+      ...[...linesOfAccount(account), ...reasons].map((line) => `  ${line}`),
       ...linesOfTested([run]),
     ]),
-    ...linesOfUntestedCount(run.untested ?? []),
+    ...linesOfUntestedCount(untested),
   ];
 }
 

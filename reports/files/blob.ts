@@ -41,6 +41,8 @@ export interface ShardBlob {
   readonly coverage?: Coverage;
   /** The runs are those of a search. Version 1 left out its unknown runs and its known causes. */
   readonly isSearch?: true;
+  /** The command for a sufficient search. Earlier releases lack it, and the tallies of their runs. */
+  readonly longerSearch?: string | undefined;
   /** What the time limit has cut off. */
   readonly untested?: readonly Untested[];
 }
@@ -52,6 +54,7 @@ export interface MergedShards {
   readonly coverage: Coverage;
   readonly missingShards: NonNullable<Work["missingShards"]>;
   readonly isSearch: boolean;
+  readonly longerSearch: string | undefined;
   readonly untested: readonly Untested[];
 }
 
@@ -167,6 +170,7 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
     unlisted,
     missingShards: { numbers: missing, count },
     isSearch: first.blob.isSearch === true,
+    longerSearch: blobs.find(({ blob }) => blob.longerSearch !== undefined)?.blob.longerSearch,
     untested: sumUntested(blobs.flatMap(({ blob }) => blob.untested ?? [])),
   };
 }

@@ -4,6 +4,7 @@
  * not lose it. `faultline report` writes the page and the JUnit file again from the other files.
  */
 
+import { tallyOfRun } from "../../scenarios/findings/run-tally.ts";
 import { closeSync, existsSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { skippedOf } from "../../scenarios/findings/untested.ts";
@@ -184,7 +185,15 @@ export function summaryOf(run: Omit<RunResult, "plan"> & { readonly plan?: unkno
   const latency = run.world === "real" ? latencyOf(history) : undefined;
   const figures = history.length === 0 ? {} : { faultCounts: faultCountsOf(history), ...(latency && { latency }) };
   const skipped = simulatesOwnCore(run) ? [] : skippedOf(run.untested ?? []);
-  return { ...rest, ...figures, ...(skipped.length > 0 && { skipped }), tested: testedOf(run), tool: toolVersion };
+  const tally = run.scope === undefined && { tally: tallyOfRun(run) };
+  return {
+    ...rest,
+    ...figures,
+    ...tally,
+    ...(skipped.length > 0 && { skipped }),
+    tested: testedOf(run),
+    tool: toolVersion,
+  };
 }
 
 /** @param shrunk the run of the shrunk plan, which is then the one explained */

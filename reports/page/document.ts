@@ -6,14 +6,12 @@ import { createHash } from "node:crypto";
 import { gzipSync } from "node:zlib";
 import { escapeHtml } from "../html.ts";
 import { pageScript } from "./scripts.ts";
-import { style as commonStyle } from "./style.ts";
+import { style } from "./style.ts";
 
 export interface PageContent {
   readonly title: string;
   /** HTML, escaped by the caller. */
   readonly body: string;
-  /** Further rules of the style sheet. */
-  readonly style?: string;
   /** The result of `simulatorScript()`. Absent: the page cannot replay runs. */
   readonly simulator?: string | undefined;
 }
@@ -22,7 +20,7 @@ export interface PageContent {
 const unstyledNote =
   '<p class="unstyled"><b>This server blocks the styles and the script of the page, as Jenkins does by default. Download the page and open the file to see all of it.</b></p>';
 
-export function documentOf({ title, body, style = "", simulator }: PageContent): string {
+export function documentOf({ title, body, simulator }: PageContent): string {
   const script = pageScript();
   const hash = createHash("sha256").update(script).digest("base64");
   const policy = `default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-${hash}' blob:; worker-src blob:`;
@@ -31,7 +29,7 @@ export function documentOf({ title, body, style = "", simulator }: PageContent):
     '<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">',
     `<meta http-equiv="Content-Security-Policy" content="${policy}">`,
     `<title>${escapeHtml(title)}</title>`,
-    `<style>${commonStyle}${style}</style></head><body><main>`,
+    `<style>${style}</style></head><body><main>`,
     unstyledNote,
     body,
     "<footer>Written by Faultline. This page loads nothing from other files or hosts.</footer></main>",

@@ -7,6 +7,7 @@
  * same class name and name, whatever their suites are.
  */
 
+import { accountOfRun } from "../../scenarios/findings/account.ts";
 import { counted } from "../../core/text.ts";
 import { type CheckResult, hasEvidence } from "../../scenarios/check/verdict.ts";
 import { knownCausesOf, type Problem } from "../../scenarios/findings/judgement.ts";
@@ -96,7 +97,8 @@ function suiteOf(run: RunSummary, judgement?: JudgedCampaign["judgement"]): Suit
     const element = excuse === undefined ? elementOf[check.verdict] : "skipped";
     return { name: nameOf(check.name), result: { element, message, body } };
   });
-  const { checks, tests = [], untested = [] } = run;
+  const { checks, tests = [] } = run;
+  const { untested } = accountOfRun(run);
   cases.push(...tests.map((test) => ({ name: nameOf(test.name), ...resultOfTest(test, run) })));
   const others = untested.filter(({ name }) => ![...checks, ...tests].some((told) => told.name === name));
   cases.push(...casesOfUntested(nameOf("not tested"), others));

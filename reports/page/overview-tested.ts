@@ -1,25 +1,21 @@
 /*
- * The part of an overview that shows what was tested: totals, the faults by kind, and the availability and latency of
+ * The part of an overview that shows what was tested: totals, the account, and the availability and latency of
  * drills.
  */
 
-import { countsAsFault } from "../../scenarios/findings/fault-tally.ts";
+import { accountSection } from "./account-section.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
-import type { CampaignRuns } from "../explain/campaign/campaign.ts";
+import type { JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { runsIn } from "../explain/campaign/totals.ts";
 import { groupBy } from "../explain/groups.ts";
 import { countText, escapeHtml, htmlTable, latencyText, numberColumns } from "../html.ts";
 import { type OverviewRow, openerOf } from "./overview-rows.ts";
 
-export const testedStyle = `
-.tiles { display: flex; flex-wrap: wrap; gap: 10px; } .tiles div { flex: 1 1 140px; background: var(--panel); border: 1px solid var(--line); border-radius: 8px; padding: 8px 14px; color: var(--quiet); }
-.tiles b { display: block; font-size: 22px; color: var(--text); font-variant-numeric: tabular-nums; }
-.bars { columns: 300px; column-gap: 36px; font-size: 12.5px; } .bars div { display: grid; grid-template-columns: 120px 1fr 56px; gap: 8px; align-items: center; break-inside: avoid; }
-.bars i { height: 9px; min-width: 2px; border-radius: 2px; background: var(--leader); } .bars span:last-child { text-align: right; font-variant-numeric: tabular-nums; }`;
-
-export function testedSection(rows: readonly OverviewRow[], { unlisted = [], coverage }: CampaignRuns): string {
+export function testedSection(
+  rows: readonly OverviewRow[],
+  { unlisted = [], coverage, judgement }: JudgedCampaign,
+): string {
   const summaries = rows.map(({ summary }) => summary);
-  const faults = faultTotals(summaries);
   const drills = rows.filter(({ summary }) => summary.world === "real");
   const points = coverage?.points ?? [];
   const operations = [...summaries, ...unlisted].reduce((sum, run) => sum + run.operations, 0);
@@ -27,35 +23,12 @@ export function testedSection(rows: readonly OverviewRow[], { unlisted = [], cov
     [summaries.length - drills.length + runsIn(unlisted), "simulated runs"],
     [drills.length, "drills on real processes"],
     [operations, "calls and steps"],
-    [faults.reduce((sum, [, count]) => sum + count, 0), "faults"],
     [points.filter(({ runs }) => runs > 0).length, `of ${points.length} coverage points`],
   ] as const;
-  const tileOf = ([count, text]: (typeof tiles)[number]) =>
-    count === 0 ? "" : `<div><b>${countText(count)}</b>${text}</div>`;
-  const isPart = unlisted.length > 0 || summaries.some(({ scope }) => scope !== undefined);
   return [
-    `<h2 id="tested">What was tested</h2><div class="tiles">${tiles.map(tileOf).join("")}</div>`,
-    faults.length === 0
-      ? ""
-      : `<h3>Faults by kind${isPart ? ' <span class="quiet">in the listed runs of whole clusters</span>' : ""}</h3>${barsOf(faults)}`,
+    accountSection(judgement.account, tiles),
     drills.length === 0 ? "" : `<h3>Drills</h3>${drillTable(drills)}`,
   ].join("\n");
-}
-
-/** Without repairs, the most frequent first. */
-function faultTotals(summaries: readonly RunSummary[]): readonly (readonly [string, number])[] {
-  const totals = new Map<string, number>();
-  for (const [name, count] of summaries.flatMap(({ faultCounts = {} }) => Object.entries(faultCounts))) {
-    if (countsAsFault(name, false)) totals.set(name, (totals.get(name) ?? 0) + count);
-  }
-  return [...totals].sort(([, a], [, b]) => b - a);
-}
-
-function barsOf(counts: readonly (readonly [string, number])[]): string {
-  const most = counts[0]?.[1] ?? 1;
-  const bar = ([name, count]: readonly [string, number]): string =>
-    `<div><span>${escapeHtml(name)}</span><i style="width: ${Math.round((100 * count) / most)}%"></i><span>${countText(count)}</span></div>`;
-  return `<div class="bars">${counts.map(bar).join("")}</div>`;
 }
 
 /** One row for each scenario and target, with the worst value of its runs. It opens the first of them. */

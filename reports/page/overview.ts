@@ -2,6 +2,7 @@
  * Many runs as one HTML page: the causes of failure, what was tested, and all runs with the failed ones first.
  */
 
+import { shortNote } from "./account-section.ts";
 import type { VerdictWord } from "../../scenarios/check/verdict.ts";
 import { verdictBadge } from "../diagram/picture.ts";
 import { failingCausesOf, type JudgedCampaign, tallyText } from "../explain/campaign/campaign.ts";
@@ -16,7 +17,7 @@ import { documentOf } from "./document.ts";
 import { testedNote, warning } from "./notes.ts";
 import { causeSection, type PicturedCause } from "./overview-causes.ts";
 import { buttonOf, isReplayable, type OverviewRow, openerOf } from "./overview-rows.ts";
-import { testedSection, testedStyle } from "./overview-tested.ts";
+import { testedSection } from "./overview-tested.ts";
 import { replaySection } from "./replay-section.ts";
 import { testSection } from "./test-section.ts";
 import { untestedSection } from "./untested-section.ts";
@@ -49,17 +50,18 @@ export function overviewOf(campaign: JudgedCampaign, { linkOf, causes = [], simu
     `<div class="head"><h1>${escapeHtml(heading)}</h1>${markupText(verdictBadge(judgement.verdict))}</div>`,
     ...judgement.problems.map(({ text }) => warning("Not passed", `${text}.`)),
     testedNote(rows.map(({ summary }) => summary)),
+    shortNote(judgement.account),
     causeSection(causes),
     causes.length === 0 && replays ? invitation(sorted) : "",
     replays ? replaySection() : "",
     testedSection(sorted, campaign),
     testSection(rows.map(({ summary }) => summary)),
     untestedSection(judgement.untested),
-    coverage === undefined ? "" : triedSection(coverage) + coverageSection(coverage),
+    coverage === undefined ? "" : coverageSection(coverage),
     scenarioTable(sorted, unlisted, replays),
     runTable(sorted, judgement.total, replays),
   ].join("\n");
-  return documentOf({ title: `Faultline: ${heading}`, body, style: testedStyle, simulator });
+  return documentOf({ title: `Faultline: ${heading}`, body, simulator });
 }
 
 const namedFailuresMax = 3;
@@ -113,13 +115,6 @@ function scenarioTable(rows: readonly OverviewRow[], unlisted: readonly RunTotal
     ];
   });
   return `<h2>Scenarios</h2>${htmlTable(columns, cells)}`;
-}
-
-function triedSection({ tried = [] }: Coverage): string {
-  const rows = tried.map(({ name, runs, total }) => [escapeHtml(name), countText(runs), countText(total)]);
-  return rows.length === 0
-    ? ""
-    : `<h2>Points</h2>${htmlTable({ fault: "name", tried: "number", points: "number" }, rows)}`;
 }
 
 function coverageSection(coverage: Coverage): string {

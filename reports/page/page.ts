@@ -3,6 +3,8 @@
  * follow. A section is left out if the run has no data for it. Texts from users pass through html.ts or markup.ts.
  */
 
+import { accountOfRun } from "../../scenarios/findings/account.ts";
+import { accountSection } from "./account-section.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import { simulatesOwnCore } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
@@ -103,6 +105,7 @@ const sectionNames = {
   time: "Timeline",
   operations: "Latency",
   verdicts: "Checks",
+  tested: "Tested",
   untested: "Not tested",
 } as const;
 
@@ -173,6 +176,8 @@ function detailSections(run: PicturedRun, { shrunk, file }: PageExtras): string[
   const first = shrunk === undefined || shown === shrunk ? firstViolationOf(shown)?.text : undefined;
   const { sentence = "" } = explanationOf(shown) ?? {};
   const told = first !== undefined && (first.includes(sentence) || sentence.endsWith(first)) ? first : undefined;
+  const { account, untested } = accountOfRun(run);
+  const whole = shrunk === undefined ? "" : " in the whole run";
   return [
     hasEvents ? timeSection(timelineOf(history, shown.checks, trace), `Timeline${label}`) : "",
     hasEvents && file?.hasTimes !== false ? operationSection(pairOperations(history), label) : "",
@@ -181,6 +186,7 @@ function detailSections(run: PicturedRun, { shrunk, file }: PageExtras): string[
       history.filter((event) => event.type === "fault"),
       label,
     ),
-    untestedSection(run.untested, shrunk === undefined ? "" : " in the whole run"),
+    accountSection(account, [], whole),
+    untestedSection(untested, whole),
   ];
 }

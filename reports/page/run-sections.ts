@@ -60,7 +60,6 @@ function legendOf({ members, watches, faults }: Timeline, hasCalls: boolean): st
 /** @param label says which run the heading is about, if the page has two */
 export function faultSection(faults: readonly FaultEvent[], label: string): string {
   if (faults.length === 0) return "";
-  const skipped = faults.filter(({ result }) => result === "skipped").length;
   const columns = { at: "number", fault: "name", members: "name", result: "name", detail: "text" } as const;
   /** Faults explained so far: only the first of each kind has its meaning beside it. */
   const explained = new Set<string>();
@@ -76,7 +75,7 @@ export function faultSection(faults: readonly FaultEvent[], label: string): stri
     ];
   });
   return [
-    `<h2 id="faults">Faults${label}</h2><p>${countText(faults.length - skipped)} done, ${countText(skipped)} skipped.</p>`,
+    `<h2 id="faults">Faults${label}</h2>`,
     htmlTable(columns, rows),
     faults.length > faultsShownMax
       ? `<p class="quiet">${countText(faults.length - faultsShownMax)} more are in history.jsonl.</p>`
@@ -87,11 +86,10 @@ export function faultSection(faults: readonly FaultEvent[], label: string): stri
 export function operationSection(pairs: readonly ShownPair[], label: string): string {
   if (pairs.length === 0) return "";
   const time = (ms: number | undefined) => (ms === undefined ? "–" : latencyText(ms));
-  const numbers = numberColumns("accepted", "refused", "unknown", "p50", "p99", "longest");
+  const numbers = numberColumns("p50", "p99", "longest");
   const columns = { operation: "text", ...numbers } as const;
-  const rows = figuresOf(pairs).map(({ op, ok, failed, unknown, p50Ms, p99Ms, maxMs }) => [
+  const rows = figuresOf(pairs).map(({ op, p50Ms, p99Ms, maxMs }) => [
     escapeHtml(op),
-    ...[ok, failed, unknown].map(countText),
     ...[p50Ms, p99Ms, maxMs].map(time),
   ]);
   return [

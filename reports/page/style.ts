@@ -149,10 +149,16 @@ canvas { display: block; width: 100%; }
 .u-legend, .u-legend tbody { display: flex; flex-wrap: wrap; justify-content: center; gap: 0 10px; font-size: 12px; } .u-legend :is(th, td) { border: 0; padding: 0 2px; cursor: pointer; } .u-legend div { display: inline-block; }
 #throughput { margin-bottom: 14px; } .u-marker { width: 12px; height: 12px; margin-right: 4px; vertical-align: middle; } .u-series.u-off { opacity: .4; }`;
 
+const account = `
+.tiles { display: flex; flex-wrap: wrap; gap: 10px; } .tiles div { flex: 1 1 140px; background: var(--panel); border: 1px solid var(--line); border-radius: 8px; padding: 8px 14px; color: var(--quiet); }
+.tiles b { display: block; font-size: 22px; color: var(--text); font-variant-numeric: tabular-nums; }
+.bars { columns: 300px; column-gap: 36px; font-size: 12.5px; } .bars div { display: grid; grid-template-columns: 130px 1fr 56px; gap: 8px; align-items: center; break-inside: avoid; }
+.bars i { height: 9px; min-width: 2px; border-radius: 2px; background: var(--leader); } .bars span:last-child { text-align: right; font-variant-numeric: tabular-nums; }`;
+
 const otherScreens = `
 @media (max-width: 1000px) { .picture { display: block; } .beside { grid-template-columns: minmax(0, 1fr); } }
 @media (max-width: 620px) { main { padding: 12px 16px 40px; } .picture .wide { display: none; } .picture .narrow { display: block; } .sentence { font-size: 14px; } }
 @media print { .tools, #picked, #replay { display: none; } }
 `;
 
-export const style = [colours, text, picture, cycleStyle, replay, timeline, otherScreens].join("");
+export const style = [colours, text, picture, cycleStyle, replay, timeline, account, otherScreens].join("");

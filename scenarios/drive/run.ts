@@ -5,6 +5,7 @@
  * Call `begin` when the nodes serve, then `carryOut`, and then `result`.
  */
 
+import { tallyOfHistory } from "../findings/run-tally.ts";
 import { checkFlags } from "../check/flags.ts";
 import { withRemedies } from "../check/remedies.ts";
 import type { CheckResult } from "../check/verdict.ts";
@@ -272,6 +273,7 @@ export class Run {
       ...{ scenario: plan.scenario, seed: plan.seed, plan, history, ...verdict, situations },
       ...(excused && { excused }),
       ...(this.#server.baseline && { baseline: this.#server.baseline }),
+      tally: tallyOfHistory(history, this.log.sources),
       operations: history.filter(({ type }) => type === "call").length,
     };
   }

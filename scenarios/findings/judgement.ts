@@ -2,8 +2,12 @@
  * The verdict of a command: of one run, of many, of a search, of the merge of shards, or of the seeds of a program.
  * Exit codes, pages, JUnit files and the summaries for CI all show this one value.
  *
- * "holds" means that everything that was requested took place and was decided, and that no new violation was found.
+ * "holds" means that the requested runs took place and were decided, and that no new violation was found. The account
+ * says what those runs have tried.
  */
+import { type Tally } from "./tally.ts";
+import { tallyOfRun } from "./run-tally.ts";
+import { type Account, accountOf, type Extent } from "./account.ts";
 import { counted } from "../../core/text.ts";
 import { missingViolations } from "../check/expected-violation.ts";
 import { type CheckResult, testedNamesOf, type VerdictWord, worstVerdict } from "../check/verdict.ts";
@@ -12,7 +16,19 @@ import { isCutOff, sumUntested, type Untested } from "./untested.ts";
 
 export type JudgedRun = Pick<
   RunResult,
-  "scenario" | "seed" | "world" | "checks" | "verdict" | "untested" | "tooBusy" | "causes" | "wasRepeated"
+  | "scenario"
+  | "seed"
+  | "world"
+  | "checks"
+  | "verdict"
+  | "untested"
+  | "tooBusy"
+  | "causes"
+  | "wasRepeated"
+  | "tally"
+  | "excused"
+  | "scope"
+  | "known"
 >;
 
 /** Passed runs of one scenario that are only counted. */
@@ -21,11 +37,13 @@ export interface CountedRuns {
   readonly runs: number;
   /** The checks, and the parts of checks, that had evidence in one of them. */
   readonly testedChecks?: readonly string[];
+  /** Absent in the shards of earlier releases. */
+  readonly tally?: Tally | undefined;
   readonly untested?: readonly Untested[];
 }
 
 /** What a command has done, and what it was asked to do. */
-export interface Work<Run extends JudgedRun = JudgedRun> {
+export interface Work<Run extends JudgedRun = JudgedRun> extends Extent {
   readonly runs: readonly Run[];
   readonly unlisted?: readonly CountedRuns[];
   /** The number of runs that were requested. */
@@ -38,6 +56,8 @@ export interface Work<Run extends JudgedRun = JudgedRun> {
   readonly missedPoints?: readonly string[];
   /** The command was asked for a time, and not for certain seeds. */
   readonly isSearch?: boolean;
+  /** For one shard: the number of all. Its search is short only if that many of its length are. */
+  readonly shardCount?: number | undefined;
   /** For a program that was to run under faults: the faults that all its seeds made. */
   readonly faultsMade?: number;
   /** What the command has left out, besides what its runs list. */
@@ -65,6 +85,7 @@ export interface Judgement<Run extends JudgedRun = JudgedRun> {
   /** The other runs that do not hold, each with the reason why it does not fail the command. */
   readonly excuses: ReadonlyMap<Run, string>;
   readonly problems: readonly Problem[];
+  readonly account: Account;
   /** All that the command did not test. A check is listed only if no run had evidence for it. */
   readonly untested: readonly Untested[];
   /**
@@ -93,8 +114,15 @@ export function judge<Run extends JudgedRun>(work: Work<Run>): Judgement<Run> {
   const gaps = gapsOf(work, total);
   const problems = [...unseenOf(work), ...gaps.map(({ problem }) => problem), ...undecided];
   const verdict = worstVerdict(["holds", ...[...failed, ...problems].map((it) => it.verdict)]);
-  const untested = [...gaps.map(({ entry }) => entry), ...untestedOf(work, verdict)];
-  const judgement = { verdict, total, holding: total - others.length, failed, excuses, problems, untested };
+  const searchedRuns = (total - runs.filter(({ known }) => known !== undefined).length) * (work.shardCount ?? 1);
+  const accounted = accountOf({
+    ...work,
+    tallies: [...runs.map(tallyOfRun), ...unlisted.map(({ tally }) => tally)],
+    runs: total,
+    searchedRuns: work.isSearch ? searchedRuns : undefined,
+    untested: [...gaps.map(({ entry }) => entry), ...untestedOf(work, verdict)],
+  });
+  const judgement = { verdict, total, holding: total - others.length, failed, excuses, problems, ...accounted };
   return verdict === "unknown" ? { ...judgement, unknownBy: unknownByOf(work, judgement) } : judgement;
 }
 

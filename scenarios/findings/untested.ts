@@ -1,12 +1,23 @@
 /*
- * The one list of what a run or a command did not test. The terminal, the pages, JUnit and JSON all show it.
+ * The list of all that a run has left out. Reports show those entries that account.ts finds to be real gaps.
  */
 import { flagText } from "../check/flags.ts";
 import { type CheckResult, hasEvidence, runCompleteCheck } from "../check/verdict.ts";
 import type { HistoryEvent } from "../history/history.ts";
 
 export interface Untested {
-  readonly kind: "interruption" | "check" | "fault" | "situation" | "setting" | "flag" | "test" | "file" | "error";
+  readonly kind:
+    | "interruption"
+    | "check"
+    | "fault"
+    | "call"
+    | "point"
+    | "situation"
+    | "setting"
+    | "flag"
+    | "test"
+    | "file"
+    | "error";
   /** For example the name of the check, the fault or the file. */
   readonly name: string;
   /** Why it was not tested, and the remedy if there is one. It begins in lower case. */
@@ -17,6 +28,8 @@ export interface Untested {
   readonly isRequired?: true;
   /** A longer search would not test it, for example because the store file excludes it. The terminal shows its reason. */
   readonly isLasting?: true;
+  /** The target has nothing that this check could judge. The run accounts for it, but no report lists it. */
+  readonly doesNotApply?: true;
 }
 
 /** The name of the entries for work that `--search-s` has cut off. */

@@ -1,6 +1,7 @@
 /*
  * What all runs of one `faultline run` or `simulate` have tested together, as `judge` needs it.
  */
+import { countedKindsOfPrograms } from "./seeds/program-faults.ts";
 import { assertionsCheck } from "../drive/assertions.ts";
 import type { Work } from "../findings/judgement.ts";
 import type { Untested } from "../findings/untested.ts";
@@ -15,7 +16,7 @@ import { lackOf } from "./rules/judged-rules.ts";
 import type { Observation } from "./run-observer.ts";
 import type { PlanSettings } from "./seeds/seed-plans.ts";
 
-interface Demands {
+interface Demands extends Pick<Work, "possibleFaults"> {
   readonly needsFaults: boolean;
   readonly needsRules: boolean;
   /** The user has named a pair, so it must be reached. */
@@ -35,6 +36,7 @@ export function demandsOf({
   return {
     needsFaults: needsRules && kinds.length > 0 && aimed === undefined,
     needsRules,
+    possibleFaults: kinds.flatMap((kind) => countedKindsOfPrograms[kind]),
     needsPair: isPairName(aimed ?? ""),
   };
 }
@@ -83,14 +85,19 @@ export class ProgramTally {
     };
   }
 
-  workOf({ needsFaults, needsRules, needsPair = false }: Demands): Pick<Work, "faultsMade" | "untested"> {
+  workOf({
+    needsFaults,
+    needsRules,
+    needsPair = false,
+    possibleFaults,
+  }: Demands): Pick<Work, "faultsMade" | "untested" | "possibleFaults"> {
     const untested = [
       ...this.#ofRules(needsRules),
       ...this.#ofSituations(),
       ...this.#ofPairs(needsPair),
       ...this.#ofIgnoredChecks(),
     ];
-    return { untested, ...(needsFaults && { faultsMade: this.faultsMet }) };
+    return { untested, ...(needsFaults && { faultsMade: this.faultsMet, possibleFaults }) };
   }
 
   #ofRules(needsRules: boolean): Untested[] {

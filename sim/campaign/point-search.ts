@@ -6,7 +6,7 @@
  */
 
 import { assert } from "../../core/index.ts";
-import type { TriedPoints } from "../../reports/explain/campaign/coverage.ts";
+import type { TriedPoints } from "../../scenarios/findings/account.ts";
 import { unknownResult } from "../../scenarios/check/verdict.ts";
 import { causeOf } from "../../scenarios/findings/causes.ts";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";

@@ -2,6 +2,10 @@
  * The stages of `faultline sim`: the trial of a store, the known failures, the seeds, and then a search.
  */
 
+import { keptFolder } from "../guest/servers/folder/subject.ts";
+import { sufficientRuns } from "../../scenarios/findings/account.ts";
+import { faultlineLine } from "../../reports/command-line.ts";
+import { withSearchLimit } from "../../reports/campaign/longer-search.ts";
 import { join } from "node:path";
 import { type Budget, budgetText } from "../../reports/campaign/budget.ts";
 import { runCampaign } from "../../reports/campaign/campaign.ts";
@@ -30,10 +34,10 @@ import { tryTarget } from "./simulated-trial.ts";
 import { SimulatedWorld } from "./simulated-world.ts";
 import { replayLine, worldLine } from "./write-run-command.ts";
 
-/** @returns the exit code */
-export const simulate = (campaign: Campaign): Promise<number> =>
+/** @param argv the arguments of the command @returns the exit code */
+export const simulate = (campaign: Campaign, argv: readonly string[]): Promise<number> =>
   withAbortSignal((signal) =>
-    new Simulation(campaign, campaign.time ? new TimeLimit(campaign.time, signal).signal : signal).run(),
+    new Simulation(campaign, campaign.time ? new TimeLimit(campaign.time, signal).signal : signal).run(argv),
   );
 
 class Simulation {
@@ -67,7 +71,7 @@ class Simulation {
     });
   }
 
-  async run(): Promise<number> {
+  async run(argv: readonly string[]): Promise<number> {
     const { search, guest, firstSeed, excuse, accepted, seeds, shrinking, out, shard, json } = this.#campaign;
     const causes = openKnownFailures({ excuse, accepted });
     const length = search === undefined ? "" : `, a search of ${budgetText(search.budget) || "all points"}`;
@@ -88,6 +92,11 @@ class Simulation {
       return await runCampaign({
         ...{ stages, shrinking, out, shard, json, causes, known: this.#known, text: "stderr", signal: this.#signal },
         coverage: () => ({ ...this.#counter.coverage, ...(this.#points && { tried: this.#points.tried }) }),
+        longerSearch: () =>
+          faultlineLine(
+            ["sim", ...withSearchLimit(argv, sufficientLimitOf(guest))],
+            guest && subjectOf(guest).selection,
+          ),
         activity: slowRuns.activity,
         view: ({ campaign }) => [
           ...this.#linesOfPoints(),
@@ -194,4 +203,13 @@ class Simulation {
     const listed = listsPoints ? rarestFirst(this.#counter.coverage) : [];
     return listed.map(({ name, meaning, runs }) => `${countText(runs).padStart(9)} runs  ${name}: ${meaning}`);
   }
+}
+
+/**
+ * A folder needs all its points. With services, a limit would add rounds after them. Without services, only a search with
+ * a limit tries all similar recoveries, and it still ends after its last point.
+ */
+function sufficientLimitOf(guest: GuestTarget | undefined): string[] {
+  if (guest?.folder === undefined) return ["--search-runs", String(sufficientRuns)];
+  return keptFolder(guest.folder).services.length > 0 ? [] : ["--search-runs", "1000000"];
 }

@@ -141,7 +141,7 @@ export function run(argv: readonly string[]): Promise<number> {
   return runVerb(program, argv, (names: readonly string[], flags: Flags) => {
     if (!flags.exhaustive) refuseOwnCommand(argv);
     if (flags.out !== undefined) requireWritableDirectory("--out", flags.out);
-    return flags.exhaustive ? exhaustive(names, flags) : campaign(names, flags);
+    return flags.exhaustive ? exhaustive(names, flags) : campaign(names, flags, argv);
   });
 }
 
@@ -170,10 +170,13 @@ function exhaustive(names: readonly string[], flags: Flags): Promise<number> {
   );
 }
 
-async function campaign(names: readonly string[], flags: Flags): Promise<number> {
+async function campaign(names: readonly string[], flags: Flags, argv: readonly string[]): Promise<number> {
   const given = givenFlag(flags, (name) => exhaustiveFlags.includes(name));
   if (given === undefined)
-    return simulate(await chooseCampaign(names, { ...flags, target: targetWithGuest(flags.target, flags.guest) }));
+    return simulate(
+      await chooseCampaign(names, { ...flags, target: targetWithGuest(flags.target, flags.guest) }),
+      argv,
+    );
   const other = given === "--budget-s" ? "use --search-s" : `leave ${given} out`;
   throw new UsageError(`${given} needs --exhaustive: add it, or ${other}`);
 }

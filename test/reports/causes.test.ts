@@ -71,6 +71,6 @@ test("the page of a Jepsen history names its key, and draws an open write and ea
   const file = historyOfText("h.edn", lines.map((line) => `{${line}}`).join("\n"));
   const page = pageOfHistory(file, checkHistory(file), ["h.edn"]);
   const [diagram = ""] = /<svg.*?<\/svg>/s.exec(page) ?? [];
-  expect(page).toMatch(/it found nil, but key 1 has the value 2.*1 done, 0 skipped.*node-11/s);
+  expect(page).toMatch(/it found nil, but key 1 has the value 2.*id="faults".*node-11/s);
   expect(diagram).toContain("write [1 3]");
 });

@@ -97,7 +97,7 @@ test("the output ends with the verdict, each cause with its page, and one line t
   expect([code, shrunk]).toEqual([1, [2, 4]]);
   expect(stderr).toMatch(/^found .*\n {2}cause {4}linearizable: .*\n(?:.*\n)* {2}page +\S+outage-2\/report\.html$/m);
   expect(stdout).toMatch(
-    /\nviolated 3 runs, 2 failed, in .*\n(?:cause .*\n {2}page .*\n){2,}untested .*7 skipped or ineffective faults \(pause\).*\n$/,
+    /\nviolated 3 runs, 2 failed, in .*\n(?:cause .*\n {2}page .*\n){2,}untested .*1 fault \(pause\).*\n$/,
   );
   expect(stdout).not.toContain(skipped.reason);
 });
@@ -106,9 +106,7 @@ test("a search that holds only counts its skipped faults, and gives the reason f
   const untested: Untested[] = [skipped, { kind: "file", name: "a.go", reason: "only Linux compiles it" }];
   const { code, stdout, kept } = await search([{ ...passed, untested }]);
   expect([code, kept]).toEqual([0, []]);
-  expect(stdout).toMatch(
-    /^untested file a\.go: only Linux.*^holds +1 run, 0 failed.*7 skipped or ineffective faults \(pause\), 1 file/ms,
-  );
+  expect(stdout).toMatch(/^untested file a\.go: only Linux.*^holds +1 run, 0 failed.*1 fault \(pause\), 1 file/ms);
   expect(stdout).not.toContain(skipped.reason);
 });
 

@@ -221,7 +221,10 @@ test("the headline of an interrupted run names the interruption first, and each 
 });
 
 test("an overview does not count the repairs of a program as faults", () => {
-  const summary = { ...summaryOf(syntheticRun()), faultCounts: { cutOff: 2, reconnect: 2, resumeProcess: 1 } };
+  const history = ["cutOff", "reconnect", "resumeProcess"].map(
+    (fault) => ({ type: "fault", atMs: 1, fault, members: [], result: "done", detail: "a" }) as const,
+  );
+  const summary = summaryOf({ ...syntheticRun(), history });
   const page = overviewOf(judgeCampaign({ runs: [{ summary, directory: undefined }] }));
   expect(page.match(/<span>(?:cutOff|reconnect|resumeProcess)</g)).toEqual(["<span>cutOff<"]);
 });

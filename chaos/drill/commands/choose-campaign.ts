@@ -2,6 +2,9 @@
  * Turns the arguments of `faultline drill` into a campaign. It reports mistakes in scenarios before any process starts.
  */
 
+import { profileOf } from "../record/drill-plans.ts";
+import { faultlineLine } from "../../../reports/command-line.ts";
+import { sufficientSeconds, withSearchLimit } from "../../../reports/campaign/longer-search.ts";
 import { existsSync, statSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { basename, join } from "node:path";
@@ -21,7 +24,6 @@ import { hashOfFiles, hashOfTexts } from "../../../reports/files/hash.ts";
 import { openKnownFailures } from "../../../reports/files/known-failures.ts";
 import { replaceTextFile } from "../../../reports/files/output.ts";
 import { verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
-import { amountText } from "../../../reports/html.ts";
 import { scenarios } from "../../../scenarios/catalog/index.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -29,7 +31,7 @@ import { fitPlan } from "../../../scenarios/server/fit-plan.ts";
 import { programNamed } from "../../cluster/programs.ts";
 import { isPromised } from "../faults/unpromised.ts";
 import { type DrillOptions, drillLine, generateDrill, unlessCutOff } from "../record/drill-plans.ts";
-import { type ChosenScenarios, chooseScenarios, profileOf, whyNotDrilled } from "../search/choose-scenarios.ts";
+import { type ChosenScenarios, chooseScenarios, whyNotDrilled } from "../search/choose-scenarios.ts";
 import { planSourceOf } from "../search/plan-source.ts";
 import { plannedDrills, searchedDrills } from "../search/stages.ts";
 import { SearchLoad, summaryOfSearch } from "../search/summary.ts";
@@ -63,6 +65,8 @@ export interface DrillFlags extends TargetOptions {
 
 /** What the user has asked for. */
 interface Request {
+  /** The arguments of the command. */
+  readonly argv: readonly string[];
   readonly names: readonly string[];
   readonly flags: DrillFlags;
   readonly seeds: Seeds;
@@ -118,7 +122,7 @@ export async function chooseCampaign(request: Request): Promise<DrillCampaign> {
 type StagesOf = (
   options: DrillOptions,
   planner?: Planner,
-) => Pick<CampaignOrder, "stages" | "view"> & { readonly json?: false };
+) => Pick<CampaignOrder, "stages" | "view" | "longerSearch"> & { readonly json?: false };
 
 const searchedOf = (target: Target) => target.searchScenario ?? combined;
 
@@ -180,11 +184,15 @@ function chooseSearch(choice: Choice, ms: number): StagesOf {
     return {
       stages: [searchedDrills({ extent, source, load, jobs, repeatOf }, options)],
       json: false,
+      longerSearch(runMs) {
+        const limit = ["--search-s", String(sufficientSeconds(runMs))];
+        return faultlineLine(["drill", ...withSearchLimit(choice.argv, limit)], choice.target.selection?.environment);
+      },
       view(result) {
         const summary = summaryOfSearch(result, { target: options.target.name, jobs, load });
         replaceTextFile(join(flags.out, "search.json"), `${JSON.stringify(summary, undefined, 2)}\n`);
         if (flags.json) process.stdout.write(`${JSON.stringify(summary)}\n`);
-        return [`load     ${amountText(summary.operations, "call")}, ${amountText(summary.faults, "fault")}`];
+        return [];
       },
     };
   };

@@ -109,7 +109,7 @@ export function run(argv: readonly string[], compiler?: TargetOptions["compiler"
     .addHelpText("after", help);
   return runVerb(program, argv, (names: readonly string[], flags: GivenFlags) => {
     refuseOwnCommand(argv);
-    return drill(names, { ...flags, compiler });
+    return drill(names, { ...flags, compiler }, argv);
   });
 }
 
@@ -141,7 +141,7 @@ Examples:
   faultline drill steady --target 127.0.0.1:2379,127.0.0.1:22379
 `;
 
-async function drill(names: readonly string[], given: GivenFlags): Promise<number> {
+async function drill(names: readonly string[], given: GivenFlags, argv: readonly string[]): Promise<number> {
   const plan = given.plan === undefined ? undefined : readPlan(given, given.plan, [...names, ...(given.from ?? [])]);
   const text =
     given.target ?? plan?.folder?.target ?? (plan?.store === undefined ? "faultline" : presentTargetOf(plan.store));
@@ -165,7 +165,7 @@ async function drill(names: readonly string[], given: GivenFlags): Promise<numbe
     throw new UsageError(`--network "${network}" is unknown; use proxy, netns or auto`);
   }
   checkCombination(flags, target);
-  const campaign = await chooseCampaign({ names, flags, seeds, target, plan, storeFiles });
+  const campaign = await chooseCampaign({ argv, names, flags, seeds, target, plan, storeFiles });
   await target.build?.();
   const chosen = await chooseNetwork(network, target);
   if ("exitCode" in chosen) return chosen.exitCode;

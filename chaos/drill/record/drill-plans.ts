@@ -2,6 +2,11 @@
  * Runs plans on real processes. Each gets a run directory and a verdict from the same checks as in the simulator.
  */
 
+import { profiles } from "../../../scenarios/plan/profile.ts";
+import { abilityNames } from "../../../scenarios/plan/abilities.ts";
+import { combined } from "../../../scenarios/catalog/search/combined.ts";
+import { possibilitiesOf } from "../../../scenarios/generate/recipe.ts";
+import { withPossibilities } from "../../../scenarios/findings/run-tally.ts";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../../core/text.ts";
@@ -135,8 +140,12 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
     writing(out, () => history.close());
     const gap = longestWriteGap(checked.history);
     const { path } = directory;
+    const possible = possibilitiesOf(target.searchScenario ?? combined, profileOf(options));
     return {
-      run: { ...checked, ...(gap && { unavailableMs: Math.round(gap.toMs - gap.fromMs) }) },
+      run: {
+        ...withPossibilities(checked, possible),
+        ...(gap && { unavailableMs: Math.round(gap.toMs - gap.fromMs) }),
+      },
       directory: path,
       failure: clusterFailure,
       async keep(run) {
@@ -256,3 +265,9 @@ export function drillLine(
 }
 
 const networkSuffix = ({ network }: DrillOptions["machine"]): string => (network === "netns" ? "-netns" : "");
+
+/** Describes the target and its machine to the generators of plans. */
+export const profileOf = ({ target, machine }: DrillOptions): WorldProfile => ({
+  ...profiles.real,
+  abilities: new Set([...abilityNames.filter((name) => "how" in machine.capabilities[name]), ...target.facilities]),
+});

@@ -1,13 +1,10 @@
 /*
- * Finds the scenarios of a drill or a search, and describes the target to them, so that they plan only what it can do.
+ * Finds the scenarios of a drill or a search.
  */
 import { UsageError } from "../../../reports/exit-code.ts";
 import { builtInScenario } from "../../../reports/files/scenario-file/built-in.ts";
 import { loadScenarioFiles, type ScenarioFile } from "../../../reports/files/scenario-file/load.ts";
-import { abilityNames } from "../../../scenarios/plan/abilities.ts";
-import { profiles, type WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
-import type { DrillOptions } from "../record/drill-plans.ts";
 import type { Target } from "../targets/target.ts";
 
 /** The scenarios of a command, and the files that define some of them. */
@@ -43,8 +40,3 @@ export function whyNotDrilled({ worlds, worldsWhy, ownMembersWhy }: Scenario, ta
   if (ownMembersWhy === undefined || target.facilities.includes("ownMember")) return undefined;
   return `works with --target faultline only: ${ownMembersWhy}`;
 }
-
-export const profileOf = ({ target, machine }: DrillOptions): WorldProfile => ({
-  ...profiles.real,
-  abilities: new Set([...abilityNames.filter((name) => "how" in machine.capabilities[name]), ...target.facilities]),
-});

@@ -2,6 +2,7 @@
  * The plans of a search on real processes.
  */
 
+import { profileOf } from "../record/drill-plans.ts";
 import type { Shard } from "../../../reports/cli/shard.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
@@ -12,7 +13,7 @@ import { fitPlan } from "../../../scenarios/server/fit-plan.ts";
 import { seededRandom } from "../../member/random.ts";
 import { type DrillOptions, generateDrill } from "../record/drill-plans.ts";
 import type { Planner } from "../targets/target.ts";
-import { type ChosenScenarios, profileOf } from "./choose-scenarios.ts";
+import type { ChosenScenarios } from "./choose-scenarios.ts";
 
 /** Where a search gets its plans. */
 export interface PlanSource {

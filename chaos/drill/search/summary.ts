@@ -7,7 +7,7 @@ import { type Cause, causesOf } from "../../../reports/explain/campaign/causes.t
 import { type ExplainedSummary, firstViolationOf } from "../../../reports/explain/explanation.ts";
 import { repeatLine } from "../../../reports/explain/repeat-line.ts";
 import { textWithLosses } from "../../../scenarios/check/guarantees/lost-writes.ts";
-import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
+import { totalOf } from "../../../scenarios/findings/tally.ts";
 import { skippedOf } from "../../../scenarios/findings/untested.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { testedByAll } from "../../../scenarios/history/tested.ts";
@@ -37,17 +37,11 @@ export interface CauseReport {
 
 /** What a search has counted in the histories of its runs. */
 export class SearchLoad {
-  /** Faults that were made, without repairs, and those that were skipped. */
-  made = 0;
-  skipped = 0;
   /** Time under load and faults. The rest of a run is spent on starting, settling and checking. */
   loadMs = 0;
 
   add(history: readonly HistoryEvent[]): void {
-    const { made, skipped } = faultTallyOf(history);
     const healing = history.findLast((event) => event.type === "phase" && event.phase === "liveness");
-    this.made += made;
-    this.skipped += skipped;
     this.loadMs += healing?.type === "phase" ? healing.atMs : 0;
   }
 }
@@ -59,7 +53,7 @@ export function summaryOfSearch(
   { target, jobs, load }: { readonly target: string; readonly jobs: number; readonly load: SearchLoad },
 ) {
   const { runs, unlisted = [], judgement } = campaign;
-  const { verdict, untested, total } = judgement;
+  const { verdict, account, untested, total } = judgement;
   const summaries = runs.map(({ summary }) => summary);
   const met: { [situation: string]: number } = {};
   for (const [name, count] of summaries.flatMap(({ situations = {} }) => Object.entries(situations))) {
@@ -72,13 +66,14 @@ export function summaryOfSearch(
     seconds: Math.round(runsMs / 1_000),
     runs: total,
     operations: [...summaries, ...unlisted].reduce((sum, { operations }) => sum + operations, 0),
-    faults: load.made,
-    skippedFaults: load.skipped,
+    faults: totalOf(account.faults),
+    skippedFaults: account.skipped.reduce((sum, { count }) => sum + count, 0),
     /** Share of the time that was spent on starting, settling and checking. */
     overheadPercent: Math.round(100 * (1 - load.loadMs / (runsMs * jobs))),
     situations: met,
+    account,
     untested,
-    skipped: skippedOf(untested),
+    skipped: [...new Map([...account.skipped, ...skippedOf(untested)].map((it) => [it.text, it])).values()],
     undecided: runs
       .filter(({ summary }) => summary.verdict === "unknown")
       .map(({ summary: { scenario, seed, checks }, directory }) => {

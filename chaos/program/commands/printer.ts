@@ -3,6 +3,8 @@
  * count. With --json it has nothing else, so the last of them carries the result of the whole command.
  */
 
+import { accountOfRun } from "../../../scenarios/findings/account.ts";
+import { linesOfAccount } from "../../../reports/explain/account-text.ts";
 import { dirname } from "node:path";
 import { linesOfVerdict } from "../../../reports/campaign/ending.ts";
 import type { JsonOutput } from "../../../reports/campaign/json-output.ts";
@@ -26,7 +28,7 @@ import {
 import { summaryOf } from "../../../reports/files/run-directory.ts";
 import { amountText } from "../../../reports/html.ts";
 import { causeOf } from "../../../scenarios/findings/causes.ts";
-import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
+import { totalOf } from "../../../scenarios/findings/tally.ts";
 import type { Work } from "../../../scenarios/findings/judgement.ts";
 import { testedOf, testedText } from "../../../scenarios/history/tested.ts";
 import type { FinishedRun } from "../../../scenarios/program/campaign.ts";
@@ -133,7 +135,8 @@ export class RunPrinter {
     const isJudged = this.#counted.length > 0 || work.wasInterrupted === true;
     for (const line of linesOfTests(summedTests(this.#counted.map(({ summary }) => summary)))) this.#say(line);
     if (reached.length > 0) this.#say(`reached  ${reached.join(", ")}`);
-    if (isJudged && !json) for (const line of linesOfUntestedReasons(judgement)) this.#say(line);
+    if (isJudged && !json)
+      for (const line of [...linesOfAccount(judgement.account), ...linesOfUntestedReasons(judgement)]) this.#say(line);
     if (message !== undefined) this.#note(`\n${message}`);
     else if (judgement.untested.some(({ kind, isRequired }) => kind === "situation" && isRequired)) {
       this.#say("unknown  the verdict needs each situation that applies; leave one out with --ignore NAME");
@@ -200,7 +203,7 @@ export class RunPrinter {
       this.#showProgress();
       return;
     }
-    const faults = faultTallyOf(run.history).made;
+    const faults = totalOf(accountOfRun(run).account.faults);
     this.#say(`${headlineOf(named, word)}, ${faults} ${faults === 1 ? "fault" : "faults"}${testCountsText(run.tests)}`);
   }
 

@@ -5,10 +5,10 @@ import { type Judgement, judge, type Work } from "../../../scenarios/findings/ju
 import { amountText, countText } from "../../html.ts";
 import type { ExplainedSummary } from "../explanation.ts";
 import { type Cause, causesOf, type ListedRun } from "./causes.ts";
-import { type Coverage, missedPoints, untriedPoints } from "./coverage.ts";
+import { type Coverage, missedPoints } from "./coverage.ts";
 import type { RunTotals } from "./totals.ts";
 
-export interface CampaignRuns extends Omit<Work, "runs" | "missedPoints"> {
+export interface CampaignRuns extends Omit<Work, "runs" | "missedPoints" | "points"> {
   readonly runs: readonly ListedRun[];
   readonly unlisted?: readonly RunTotals[];
   readonly coverage?: Coverage;
@@ -19,8 +19,8 @@ export type JudgedCampaign = CampaignRuns & { readonly judgement: Judgement<Expl
 export function judgeCampaign(campaign: CampaignRuns): JudgedCampaign {
   const runs = campaign.runs.map(({ summary }) => summary);
   const missed = campaign.coverage === undefined ? [] : missedPoints(campaign.coverage);
-  const untested = [...(campaign.untested ?? []), ...(campaign.coverage ? untriedPoints(campaign.coverage) : [])];
-  return { ...campaign, judgement: judge({ ...campaign, runs, untested, missedPoints: missed }) };
+  const points = campaign.coverage?.tried;
+  return { ...campaign, judgement: judge({ ...campaign, runs, points, missedPoints: missed }) };
 }
 
 export const causesOfCampaign = ({ runs, judgement }: JudgedCampaign): Cause[] =>

@@ -3,6 +3,7 @@
  * commands, and GitLab's Code Quality report. Keys and values of users never become markup or a command.
  */
 
+import { linesOfAccount } from "../account-text.ts";
 import { createHash } from "node:crypto";
 import { codeBlock, markdownText } from "../../markdown.ts";
 import { explanationOf, shortened } from "../explanation.ts";
@@ -29,7 +30,8 @@ function noticeOf({ example: { summary }, runs, signatures }: Cause): Notice {
 
 /** The summary of a job: the totals, then each cause with its sentence, its repeat command and its steps. */
 export function markdownOf(campaign: JudgedCampaign): string {
-  const { problems, untested } = campaign.judgement;
+  const { problems, untested, account } = campaign.judgement;
+  const tried = [...linesOfAccount(account), ...linesOfUntested(untested)];
   const causes = causesOfCampaign(campaign);
   const sections = causes.slice(0, causesShownMax).map((cause) => {
     const { title, sentence, repeat } = noticeOf(cause);
@@ -51,7 +53,7 @@ export function markdownOf(campaign: JudgedCampaign): string {
     ...problems.map(({ text }) => `**Not passed:** ${markdownText(text)}`),
     ...sections,
     ...(causes.length > causesShownMax ? [`The report has ${causes.length - causesShownMax} more entries.`] : []),
-    ...(untested.length === 0 ? [] : [codeBlock(linesOfUntested(untested).join("\n"))]),
+    ...(tried.length === 0 ? [] : [codeBlock(tried.join("\n"))]),
   ].join("\n\n")}\n\n`;
 }
 

@@ -2,15 +2,8 @@
  * What the runs of a campaign covered: their scopes, and the coverage points of core. The figures of shards add up.
  */
 import { counted } from "../../../core/text.ts";
-import type { Untested } from "../../../scenarios/findings/untested.ts";
-import { amountText, countText, durationText } from "../../html.ts";
-
-/** The points of a folder that can get one kind of fault. `runs` of them have had it. */
-export interface TriedPoints {
-  readonly name: string;
-  readonly runs: number;
-  readonly total: number;
-}
+import type { TriedPoints } from "../../../scenarios/findings/account.ts";
+import { amountText, durationText } from "../../html.ts";
 
 export interface Coverage {
   /** Only the search of a folder has them. */
@@ -42,7 +35,7 @@ export function mergeCoverage(all: readonly Coverage[]): Coverage {
     (a, b) => ({ total: a.total + b.total }),
   );
   return {
-    ...(tried.length > 0 && { tried }),
+    ...(all.some((it) => it.tried !== undefined) && { tried }),
     scopes: addRuns(
       all.flatMap(({ scopes }) => scopes),
       (a, b) => ({ wallMs: a.wallMs + b.wallMs }),
@@ -93,21 +86,6 @@ export const limitsText = ({ limits }: Coverage): string =>
 export const lossUndoneText = (runs: number): string =>
   `${amountText(runs, "run")} gave a member its lost state back, because no answer revealed the loss`;
 
-/** For example "41 of 41 points with kill". */
-export const triedText = ({ name, runs, total }: TriedPoints): string =>
-  `${countText(runs)} of ${amountText(total, "point")} with ${name}`;
-
-/** One entry for each kind of fault that some points have not had. */
-export const untriedPoints = ({ tried = [] }: Coverage): Untested[] =>
-  tried
-    .filter(({ runs, total }) => runs < total)
-    .map(({ name, runs, total }) => ({
-      kind: "fault",
-      name,
-      reason: "the search ended before this point",
-      count: total - runs,
-    }));
-
 export function linesOfCoverage(coverage: Coverage): readonly string[] {
   const { scopes, points, lossUndoneRuns = 0 } = coverage;
   const areAssertions = points.every(({ meaning }) => meaning === assertionMeaning);
@@ -115,7 +93,6 @@ export function linesOfCoverage(coverage: Coverage): readonly string[] {
   const names = never.length > namesShownMax ? "faultline sim --points lists all" : `never: ${never.join(", ")}`;
   const reached = `${points.length - never.length} of ${points.length} reached${never.length > 0 ? `; ${names}` : ""}`;
   return [
-    ...(coverage.tried ?? []).map((row) => `tried    ${triedText(row)}`),
     ...(scopes.length > 1 ? [`scopes   ${mixText(coverage)}`] : []),
     ...(coverage.limits.length > 0 ? [`limits   ${limitsText(coverage)}`] : []),
     ...(lossUndoneRuns > 0 ? [`undone   ${lossUndoneText(lossUndoneRuns)}`] : []),

@@ -3,6 +3,8 @@
  * more than a gigabyte, in memory and in each result file.
  */
 
+import { emptyTally, sumTallies } from "../../../scenarios/findings/tally.ts";
+import { type TalliedRun, tallyOfRun } from "../../../scenarios/findings/run-tally.ts";
 import { testedNamesOf } from "../../../scenarios/check/verdict.ts";
 import type { CountedRuns } from "../../../scenarios/findings/judgement.ts";
 import { sumUntested } from "../../../scenarios/findings/untested.ts";
@@ -42,12 +44,21 @@ export class RunCounter {
   }
 
   /** Counts a passed run without listing it. */
-  count(run: Pick<RunSummary, "scenario" | "operations" | "wallMs" | "checks" | "untested">): void {
+  count(run: Pick<RunSummary, "scenario" | "operations" | "wallMs" | "checks" | "untested"> & TalliedRun): void {
     const { scenario } = run;
-    const { runs = 0, operations = 0, wallMs = 0, testedChecks = [], untested = [] } = this.#totals.get(scenario) ?? {};
+    const {
+      runs = 0,
+      operations = 0,
+      wallMs = 0,
+      testedChecks = [],
+      untested = [],
+      tally = emptyTally,
+    } = this.#totals.get(scenario) ?? {};
     const newlyTested = testedNamesOf(run.checks).filter((name) => !testedChecks.includes(name));
+    const added = tallyOfRun(run);
     this.#totals.set(scenario, {
       ...{ scenario, runs: runs + 1, operations: operations + run.operations, wallMs: wallMs + run.wallMs },
+      tally: added?.runs ? sumTallies([tally, added]) : tally,
       testedChecks: [...testedChecks, ...newlyTested],
       untested: run.untested?.length ? sumUntested([...untested, ...run.untested]) : untested,
     });

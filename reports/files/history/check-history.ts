@@ -3,6 +3,9 @@
  * checks that it has data for.
  */
 
+import { emptyTally, OutcomeCounter, type Tally } from "../../../scenarios/findings/tally.ts";
+import { tallyOfHistory } from "../../../scenarios/findings/run-tally.ts";
+import { type Account, accountOfRun } from "../../../scenarios/findings/account.ts";
 import { checksByNames } from "../../../scenarios/check/all.ts";
 import { checkRun, runBudget } from "../../../scenarios/check/check-run.ts";
 import { endsEarly } from "../../../scenarios/check/evidence.ts";
@@ -55,7 +58,9 @@ export interface HistoryVerdict {
   readonly tested?: Tested;
   /** What the history lacks, each with the consequence for the checks. */
   readonly missing: readonly string[];
-  /** The checks that could not have failed, and the faults and flags that the run skipped. */
+  /** The outcomes of each kind of call. Only a history of Faultline also has faults. */
+  readonly account: Account;
+  /** The checks that could not have failed, the kinds of calls that never succeeded, and what the run has skipped. */
   readonly untested: readonly Untested[];
   readonly checks: readonly CheckResult[];
   /** Only for Jepsen's histories: the workload, and the number of lines of a log that are not events. */
@@ -96,10 +101,25 @@ export function checkHistory(input: History | readonly HistoryEvent[], options: 
     format: history.format,
     ...testedIn(history),
     missing: history.missing,
-    untested,
+    ...accountOfRun({ untested, tally: tallyOfFile(history) }),
     checks,
     ...(contents.type === "jepsen" ? { workload: contents.workload, otherLines: contents.otherLines } : {}),
   };
+}
+
+const outcomesOfJepsen = { ok: "ok", fail: "failed", info: "unknown", open: "unknown" } as const;
+
+/** Counts the calls of a history in any format. */
+export function tallyOfFile({ contents }: History): Tally {
+  if (contents.type === "events") return tallyOfHistory(contents.events);
+  const [{ calls }, counter] = [contents, new OutcomeCounter()];
+  const names = new Map<number, string>();
+  for (let index = 0; index < calls.length; index++) {
+    const name = names.get(calls.f(index)) ?? calls.at(index).f;
+    names.set(calls.f(index), name);
+    counter.add(name, outcomesOfJepsen[calls.outcome(index)]);
+  }
+  return { ...emptyTally, runs: 1, calls: counter.byKind };
 }
 
 function testedIn({ format, contents }: History): Pick<HistoryVerdict, "tested"> {

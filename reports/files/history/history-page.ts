@@ -11,12 +11,13 @@ import { shownEventsOfJepsen } from "../../explain/history/jepsen-events.ts";
 import { pairOperations } from "../../explain/history/pairs.ts";
 import { callerOf, type ShownEvent, shownHistoryOf, storeLane } from "../../explain/history/shown-history.ts";
 import { pageOf } from "../../page/page.ts";
-import type { HistoryVerdict } from "./check-history.ts";
+import { type HistoryVerdict, tallyOfFile } from "./check-history.ts";
 import type { History } from "./read-history.ts";
 
 /** @param argv the arguments of `faultline check` that give this verdict again */
-export function pageOfHistory({ contents }: History, checked: HistoryVerdict, argv: readonly string[]): string {
+export function pageOfHistory(read: History, checked: HistoryVerdict, argv: readonly string[]): string {
   const { verdict, operations, wallMs, history: name, format, missing, tested, checks, untested } = checked;
+  const { contents } = read;
   const repeat = faultlineLine(["check", ...argv]);
   const run = {
     scenario: name,
@@ -27,6 +28,7 @@ export function pageOfHistory({ contents }: History, checked: HistoryVerdict, ar
     verdict,
     checks,
     untested,
+    tally: tallyOfFile(read),
     operations,
     wallMs,
     repeat,

@@ -2,7 +2,7 @@
  * The check `assertions`. ../assertions.ts has its rules, which the runs of programs share.
  */
 import { Assertions, assertionsCheck } from "../assertions.ts";
-import { conclusionOf, notTested } from "./conclusion.ts";
+import { conclusionOf, notApplicable } from "./conclusion.ts";
 import type { NodeCheck } from "./row.ts";
 
 /** Each assertion is a part of it. */
@@ -19,7 +19,7 @@ export const assertions: NodeCheck<"logs"> = {
       },
       conclude() {
         const [result] = all.checks;
-        if (result === undefined) return notTested("no process reported an assertion of an SDK of Antithesis");
+        if (result === undefined) return notApplicable("no process reported an assertion of an SDK of Antithesis");
         const { violations, judged, detail, parts = [] } = result;
         return {
           ...conclusionOf({ violations, judged, evidence: detail, lack: detail }),

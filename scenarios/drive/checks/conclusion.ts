@@ -11,7 +11,7 @@ import type { Excused } from "../excuses/ledger.ts";
 export type Conclusion = (
   | { readonly type: "holds"; readonly judged: number; readonly evidence: string }
   | { readonly type: "violated"; readonly judged: number; readonly violations: readonly [Violation, ...Violation[]] }
-  | { readonly type: "notTested"; readonly reason: string }
+  | { readonly type: "notTested"; readonly reason: string; readonly doesNotApply?: true }
 ) & {
   /** The names of its parts that had evidence, such as single assertions. */
   readonly parts?: readonly string[];
@@ -22,6 +22,9 @@ export type Conclusion = (
 
 /** @param reason begins in lower case, and ends with the remedy if there is one */
 export const notTested = (reason: string): Conclusion => ({ type: "notTested", reason });
+
+/** For a target that has nothing which the check could judge. That is no gap of the test. */
+export const notApplicable = (reason: string): Conclusion => ({ type: "notTested", reason, doesNotApply: true });
 
 interface Tally {
   readonly violations: readonly Violation[];
@@ -63,7 +66,13 @@ function entriesOf(name: string, conclusion: Conclusion): Results {
     case "notTested":
       // Only a result can carry the parts. The verdict of the run lists it as not tested too.
       if (parts !== undefined) return only(untestedResult(name, conclusion.reason));
-      return { checks: [], untested: [{ kind: "check", name, reason: conclusion.reason }, ...gaps] };
+      return {
+        checks: [],
+        untested: [
+          { kind: "check", name, reason: conclusion.reason, ...(conclusion.doesNotApply && { doesNotApply: true }) },
+          ...gaps,
+        ],
+      };
     default:
       return unreachable(conclusion);
   }

@@ -3,6 +3,7 @@
  * checks. It takes the place of a plan's clients in `Run`.
  */
 
+import { outcomeTexts } from "../../findings/run-tally.ts";
 import { assert } from "../../../core/index.ts";
 import { type CheckResult, unknownResult } from "../../check/verdict.ts";
 import type { Excused } from "../../drive/excuses/ledger.ts";
@@ -31,8 +32,8 @@ const parallelDriversMax = 4;
 /** Services may still work for a driver that has ended, so their points go on for this time. */
 const lingerMs = 2_000;
 const endings = {
-  passed: "exit code 0",
-  killed: "killed",
+  passed: outcomeTexts.command.ok,
+  killed: outcomeTexts.command.unknown,
   hangs: "killed at its time limit",
   floods: "killed at the limit of its output",
 };

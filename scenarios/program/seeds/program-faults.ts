@@ -37,6 +37,22 @@ export const faultKindMeanings = {
 export type ProgramFaultKind = keyof typeof faultKindMeanings;
 export const programFaultKinds = Object.keys(faultKindMeanings) as readonly ProgramFaultKind[];
 
+/** The kinds under which a result counts the faults of each class. */
+export const countedKindsOfPrograms: { readonly [Kind in ProgramFaultKind]: readonly string[] } = {
+  partitions: ["partition", "cutOff", "disconnect"],
+  crashes: ["kill", "powerLoss"],
+  pauses: ["pause"],
+  lostReplies: ["loseReply"],
+  compactions: ["compact"],
+  criticalMoments: ["cutOff", "disconnect"],
+  processCrashes: ["killProcess"],
+  processPauses: ["pauseProcess"],
+  clockJumps: ["clockAhead", "clockBack"],
+  slowClients: ["slowClient"],
+  slowDisks: ["slowDisk"],
+  stalls: ["stallProcess"],
+};
+
 /** A sequence of faults that do not overlap. Faults of different tracks do. */
 interface Track {
   readonly name: string;

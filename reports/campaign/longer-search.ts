@@ -1,0 +1,20 @@
+/*
+ * The command that a short search recommends: the user's own, with a sufficient limit, and on one machine.
+ */
+import { sufficientRuns } from "../../scenarios/findings/account.ts";
+
+/** These flags would shorten the search. */
+const withValue = ["--search-s", "--search-runs", "--shard", "--blob"];
+
+/** @param argv the arguments after `sim` or `drill` @param limit the flags that replace their limits */
+export function withSearchLimit(argv: readonly string[], limit: readonly string[]): string[] {
+  const isLimit = (word: string, position: number): boolean =>
+    word === "--no-keep-going" ||
+    withValue.includes(word.replace(/=.*/s, "")) ||
+    withValue.includes(argv[position - 1] ?? "");
+  return [...limit, ...argv.filter((word, position) => !isLimit(word, position))];
+}
+
+/** The time for enough drills, in whole minutes. It has a reserve of a fifth, because runs differ in length. */
+export const sufficientSeconds = (runMs: number): number =>
+  60 * Math.max(1, Math.ceil((1.2 * sufficientRuns * runMs) / 60_000));

@@ -1,0 +1,76 @@
+/*
+ * The account of what was tried, in words. A terminal gets at most six lines, one for each part that has something to say.
+ */
+import type { Account, Shortfall } from "../../scenarios/findings/account.ts";
+import { type Counts, type OutcomesByKind, totalOf } from "../../scenarios/findings/tally.ts";
+import { amountText, countText, durationText } from "../html.ts";
+import { shortened } from "./explanation.ts";
+
+/** The words for the three outcomes. */
+export const outcomeWords = {
+  calls: { ok: "ok", failed: "failed", unknown: "unknown" },
+  commands: { ok: "passed", failed: "failed", unknown: "killed" },
+} as const;
+
+/** The page and JSON have all kinds of calls. */
+const kindsShownMax = 6;
+
+/** Each line begins with a label of eight columns, as the other lines of a result do. */
+export function linesOfAccount(account: Account): string[] {
+  const { never, short, points = [] } = account;
+  const load = Object.keys(account.commands).length > 0 ? "commands" : "calls";
+  const tried = points.map(
+    ({ name, runs, total }, at) =>
+      `${countText(runs)} of ${at === 0 ? amountText(total, "point") : countText(total)} with ${name}`,
+  );
+  const texts = {
+    faults: faultsText(account),
+    never: never?.join(", "),
+    [load]: outcomesText(account[load], load),
+    tried: tried.join(", "),
+    excused: excusedText(account.excused),
+    short: short && `${shortText(short)}${short.command === null ? "" : `; run: ${short.command}`}`,
+  };
+  return Object.entries(texts).flatMap(([label, text]) => (text ? `${label.padEnd(8)} ${text}` : []));
+}
+
+function faultsText(account: Account): string {
+  const { faults, skipped, longestOutageMs, never, runs, uncountedRuns } = account;
+  const kinds = Object.entries(faults).map(([kind, count]) => `${countText(count)} ${kind}`);
+  if (kinds.length + skipped.length === 0 && never === null) return "";
+  const reason = skipped.length === 1 ? skipped.map(({ text }) => ` (${shortened(text)})`) : "";
+  return [
+    kinds.join(", ") || "none",
+    ...(longestOutageMs > 0 ? [`longest outage ${durationText(longestOutageMs)}`] : []),
+    ...(skipped.length > 0 ? [`${skippedText(account)}${reason}`] : []),
+    ...(uncountedRuns > 0 ? [`counted in ${countText(runs)} of ${amountText(runs + uncountedRuns, "run")}`] : []),
+  ].join("; ");
+}
+
+/** For example "3 skipped or without effect". */
+export const skippedText = ({ skipped }: Account): string =>
+  `${countText(skipped.reduce((sum, { count }) => sum + count, 0))} skipped or without effect`;
+
+/** The most frequent kinds come first. A kind without any success also has an entry among the gaps. */
+function outcomesText(byKind: OutcomesByKind, load: keyof typeof outcomeWords): string {
+  const texts = Object.entries(byKind)
+    .sort(([, a], [, b]) => totalOf(b) - totalOf(a))
+    .map(([kind, outcomes]) => {
+      const shown = (["ok", "failed", "unknown"] as const).filter((it) => it === "ok" || outcomes[it] > 0);
+      return `${shortened(kind)} ${shown.map((it) => `${countText(outcomes[it])} ${outcomeWords[load][it]}`).join(", ")}`;
+    });
+  const more = texts.length - kindsShownMax;
+  return (more > 1 ? [...texts.slice(0, kindsShownMax), `${more} more kinds`] : texts).join("; ");
+}
+
+/** For example "4 errors: 3 by a broken connection, 1 by a disk error". Empty if there were none. */
+export function excusedText(excused: Counts): string {
+  const reasons = Object.entries(excused).map(([reason, count]) => `${countText(count)} by ${reason}`);
+  return reasons.length === 0 ? "" : `${amountText(totalOf(excused), "error")}: ${reasons.join(", ")}`;
+}
+
+/** It begins in lower case, and lacks the command. */
+export const shortText = ({ unit, done, sufficient }: Shortfall): string =>
+  unit === "runs"
+    ? `a search of ${amountText(done, "run")} misses many bugs that ${sufficient} runs find`
+    : `the search has tried only ${countText(done)} of ${amountText(sufficient, "point")}`;

@@ -1,0 +1,176 @@
+/*
+ * The one account of what a run or a command has tried. The terminal, the pages and JSON all show this value. It also
+ * decides which of the things that runs have left out are real gaps: a skipped kill is none if other kills took place.
+ */
+import { counted } from "../../core/text.ts";
+import { compareText } from "../history/operations.ts";
+import { kindsOfFault } from "../plan/counted-faults.ts";
+import { type CountedKind, kindMeanings } from "../plan/fault-traits.ts";
+import { isFaultName } from "../plan/faults.ts";
+import type { RunResult } from "../run.ts";
+import { countsAsFault } from "./fault-tally.ts";
+import { type TalliedRun, tallyOfRun } from "./run-tally.ts";
+import { type Outcomes, skipText, sumTallies, type Tally, totalOf } from "./tally.ts";
+import type { Skipped, Untested } from "./untested.ts";
+
+/** A search of this length meets each pattern of faults several times. The manual asks for it. */
+export const sufficientRuns = 150;
+
+/** The points of a folder that can get one kind of fault. `runs` of them have had it. */
+export interface TriedPoints {
+  readonly name: string;
+  readonly runs: number;
+  readonly total: number;
+}
+
+/** A search that has made too few runs, or has not tried all points of a folder. */
+export interface Shortfall {
+  readonly unit: "runs" | "points";
+  readonly done: number;
+  readonly sufficient: number;
+  /** It makes a sufficient search. Null: the shards of an earlier release do not have it. */
+  readonly command: string | null;
+}
+
+/** What was tried. This is the JSON field `account`. */
+export interface Account extends Omit<Tally, "possible" | "skipped"> {
+  /** The runs that the numbers leave out: those of small scopes, and those that an earlier release has recorded. */
+  readonly uncountedRuns: number;
+  /** The kinds that the target can have, and that no run had. Null: that is not known. */
+  readonly never: readonly string[] | null;
+  /** The most frequent first. */
+  readonly skipped: readonly Skipped[];
+  readonly points?: readonly TriedPoints[];
+  readonly short?: Shortfall;
+}
+
+/** What a command knows besides the tallies of its runs. */
+export interface Extent {
+  /** Only the search of a folder has them. */
+  readonly points?: readonly TriedPoints[] | undefined;
+  /** The kinds of faults that the user has asked for. */
+  readonly possibleFaults?: readonly string[] | undefined;
+  /** The command for a sufficient search. */
+  readonly longerSearch?: string | undefined;
+}
+
+interface Attempts extends Extent {
+  /** Undefined for runs whose release has recorded none. */
+  readonly tallies: readonly (Tally | undefined)[];
+  readonly runs: number;
+  /** The length of the search. Undefined: the user has asked for certain runs. */
+  readonly searchedRuns?: number | undefined;
+  /** All that the runs have left out. */
+  readonly untested: readonly Untested[];
+}
+
+/** What was tried, and the real gaps. */
+export interface Accounted {
+  readonly account: Account;
+  readonly untested: readonly Untested[];
+}
+
+/** For a result that has only this run. */
+export const accountOfRun = (run: TalliedRun & Pick<RunResult, "untested">): Accounted =>
+  accountOf({ tallies: [tallyOfRun(run)], runs: 1, untested: run.untested ?? [] });
+
+/** It claims that something has never occurred only if it has the tallies of all runs. */
+export function accountOf(attempts: Attempts): Accounted {
+  const { tallies, runs, points = [], possibleFaults, untested } = attempts;
+  const sum = sumTallies(tallies.filter((it) => it !== undefined));
+  const tally = possibleFaults === undefined ? sum : { ...sum, possible: { faults: possibleFaults } };
+  const isComplete = !tallies.includes(undefined);
+  const { possible: _, ...figures } = tally;
+  const short = shortfallOf(attempts);
+  const account: Account = {
+    ...figures,
+    faults: sorted(tally.faults, byKind),
+    calls: sorted(tally.calls, compareText),
+    commands: sorted(tally.commands, compareText),
+    uncountedRuns: runs - tally.runs,
+    never: isComplete ? neverOf(tally, points) : null,
+    skipped: Object.entries(tally.skipped)
+      .filter(([text]) => countsAsFault(text.slice(0, text.indexOf(":")), true))
+      .map(([text, count]) => ({ text, count }))
+      .sort((a, b) => b.count - a.count || compareText(a.text, b.text)),
+    ...(points.length > 0 && { points }),
+    ...(short && { short }),
+  };
+  const ofCalls = isComplete ? Object.entries(account.calls).flatMap(gapOfCall) : [];
+  return { account, untested: [...ofCalls, ...realGapsOf(untested, tally), ...points.flatMap(gapOfPoints)] };
+}
+
+const kinds = Object.keys(kindMeanings);
+/** The order of the table. The faults of programs have no row, and come first. */
+const byKind = (a: string, b: string): number => kinds.indexOf(a) - kinds.indexOf(b) || compareText(a, b);
+
+const sorted = <Value>(values: { readonly [name: string]: Value }, compare: typeof compareText) =>
+  Object.fromEntries(Object.entries(values).sort(([a], [b]) => compare(a, b)));
+
+function neverOf({ possible, faults, calls }: Tally, points: readonly TriedPoints[]) {
+  if (possible === undefined) return null;
+  // A power loss needs no run of its own if it leaves the same files as a kill.
+  const isForeseen = (kind: string): boolean =>
+    kind === "powerLoss" && points.some((it) => it.name === kind && it.runs > 0);
+  return [
+    ...[...new Set(possible.faults)].filter((kind) => !Object.hasOwn(faults, kind) && !isForeseen(kind)).sort(byKind),
+    ...(possible.calls ?? []).filter((kind) => !Object.hasOwn(calls, kind)),
+  ];
+}
+
+function shortfallOf({ searchedRuns, points, longerSearch }: Attempts): Shortfall | undefined {
+  if (searchedRuns === undefined) return undefined;
+  const sumOf = (field: "runs" | "total") => points?.reduce((sum, row) => sum + row[field], 0);
+  const [done, sufficient] = [sumOf("runs") ?? searchedRuns, sumOf("total") ?? sufficientRuns];
+  if (done >= sufficient) return undefined;
+  return { unit: points === undefined ? "runs" : "points", done, sufficient, command: longerSearch ?? null };
+}
+
+/** These checks do not apply to a target that cannot get that kind of fault. */
+const faultsOfChecks = new Map<string, CountedKind>([
+  ["shutdowns", "shutDown"],
+  ["restarts", "kill"],
+  ["corruption", "damageDisk"],
+]);
+
+function applies({ kind, name, doesNotApply, isLasting }: Untested, possible: readonly string[] | undefined): boolean {
+  const needed = kind === "check" && !isLasting ? faultsOfChecks.get(name) : undefined;
+  return !doesNotApply && (needed === undefined || possible === undefined || possible.includes(needed));
+}
+
+/** Keeps a skipped fault only if no fault of its kind had an effect, and then only with its first reason. */
+function realGapsOf(untested: readonly Untested[], { skipped, faults, triggers, possible }: Tally): Untested[] {
+  const hasOccurred = (name: string): boolean =>
+    name === "interrupt"
+      ? triggers > 0
+      : [name, ...(isFaultName(name) ? kindsOfFault(name) : [])].some((kind) => Object.hasOwn(faults, kind));
+  const listed = new Set<string>();
+  return untested.filter((entry) => {
+    if (entry.isRequired) return true;
+    // A page can get the gaps of an earlier account. Those of calls follow from the tally again.
+    if (entry.kind === "call") return false;
+    if (entry.kind !== "fault" || !Object.hasOwn(skipped, skipText(entry))) return applies(entry, possible?.faults);
+    const isGap = countsAsFault(entry.name, true) && !hasOccurred(entry.name) && !listed.has(entry.name);
+    listed.add(entry.name);
+    return isGap;
+  });
+}
+
+function gapOfCall([name, outcomes]: readonly [string, Outcomes]): Untested[] {
+  const { ok, failed, unknown } = outcomes;
+  if (ok > 0) return [];
+  const ends = [
+    ...(failed > 0 ? [`${failed} failed`] : []),
+    ...(unknown > 0 ? [`${unknown} got no definite answer`] : []),
+  ];
+  return [
+    {
+      kind: "call",
+      name,
+      reason: `it never succeeded in ${counted(totalOf(outcomes), "call")}: ${ends.join(", and ")}`,
+    },
+  ];
+}
+
+const gapOfPoints = ({ name, runs, total }: TriedPoints): Untested[] =>
+  runs < total ? [{ kind: "point", name, reason: "the search ended earlier", count: total - runs }] : [];
