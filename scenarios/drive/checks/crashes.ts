@@ -146,13 +146,3 @@ const lateness: { readonly [Reason in ExitReason]?: Pick<Violation, "isLate" | "
   slowExit: { followsDiskError: true, isLate: true },
   lateExit: { followsDiskError: true },
 };
-
-declare module "./row.ts" {
-  interface CheckFacts {
-    readonly alwaysFindsBugs?: true;
-  }
-  interface CheckedRun {
-    readonly isRestarting: (name: string) => boolean;
-    readonly excepts: (name: string) => boolean;
-  }
-}

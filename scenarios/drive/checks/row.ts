@@ -34,6 +34,8 @@ export interface NodeCheck<Needed extends keyof Means = keyof Means> extends Che
   readonly needs: readonly Needed[];
   /** It changes the run or costs time, so it takes place only if the plan names it in `audits`. */
   readonly isAudit?: true;
+  /** It also takes place if the user has excluded it, and must then report only runtime errors such as SIGSEGV. */
+  readonly alwaysFindsBugs?: true;
   readonly begin: (run: CheckedRun & Pick<Means, Needed>) => Observer;
 }
 
@@ -76,6 +78,10 @@ export interface CheckedRun {
   /** What came of the faults so far. */
   readonly outcomes: () => readonly Outcome[];
   readonly isDamaged: (name: string) => boolean;
+  /** Whether the node has ended by itself, and is about to be started again. */
+  readonly isRestarting: (name: string) => boolean;
+  /** Whether the user has excluded that check, or that part of one. */
+  readonly excepts: (name: string) => boolean;
   /** Whether the run must end early. Absent: it never must. */
   readonly isInterrupted?: () => boolean;
   readonly missed: OnMissedLimit;

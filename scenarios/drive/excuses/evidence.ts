@@ -69,14 +69,14 @@ export function evidenceOf(circumstances: Circumstances & { node?: string }, out
   const ageOf = (periods: readonly FaultPeriod[]): number =>
     periods.reduce((ageMs, period) => Math.min(ageMs, Math.max(0, fromMs - period.toMs)), Infinity);
   const begun = periodsOf(outcomes).filter((period) => period.fromMs <= toMs);
-  const ofDisk = begun.filter(
-    ({ name, members }) => diskErrors.includes(name) && (node === undefined || members.includes(node)),
-  );
-  return {
-    calls,
-    faultAgeMs: ageOf(begun),
-    diskAgeMs: hasDiskFailed ? Math.min(diskErrorAgeMs, ageOf(ofDisk)) : Infinity,
-  };
+  const own = begun.filter(({ members }) => node === undefined || members.includes(node));
+  const ofDisk = own.filter(({ name }) => diskErrors.includes(name));
+  const diskAgeMs = hasDiskFailed ? Math.min(diskErrorAgeMs, ageOf(ofDisk)) : Infinity;
+  // A paused thread cannot report its error, so that time does not count.
+  const pausedMs = own
+    .filter(({ name }) => name === "pause" || name === "stall")
+    .reduce((sum, it) => sum + Math.max(0, Math.min(it.toMs, fromMs) - Math.max(it.fromMs, fromMs - diskAgeMs)), 0);
+  return { calls, faultAgeMs: ageOf(begun), diskAgeMs: Math.max(0, diskAgeMs - pausedMs) };
 }
 
 /** A fault lasts while it is being made, and then until its repair. A restart also follows an end without a fault. */

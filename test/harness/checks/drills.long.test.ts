@@ -3,13 +3,14 @@
  */
 import { describe, expect, test } from "vitest";
 import { buildMsMax, whyNoGo } from "../../sim/guest/go.ts";
-import { testEachCheckIn } from "./matrix.ts";
+import { testEachCheckIn, testRestartsIn } from "./matrix.ts";
 import { restartOf, runIn } from "./runs.ts";
 
 const noGo = whyNoGo();
 
 describe.skipIf(noGo)(`in a drill${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
   testEachCheckIn("drill");
+  testRestartsIn("drill");
 
   test.each([
     [{ follower: "stops-helping" }, "violated", undefined],

@@ -2,14 +2,19 @@
  * Generates the tests of each row of the table of checks. In each world, the check is violated by its broken subject and
  * holds with evidence for the correct one, or the run lists it as not tested.
  */
+
 import { describe, expect, test } from "vitest";
 import { hasEvidence } from "../../../scenarios/check/verdict.ts";
 import { checkTable } from "../../../scenarios/drive/checks/table.ts";
+import { at } from "../../../scenarios/plan/timeline.ts";
+import { commandsResultIn, whyNoFolderIn } from "./folder-runs.ts";
 import { type Case, runIn, shutdown, type World } from "./runs.ts";
 
 interface Subjects extends Case {
   /** That of server/main.go which breaks the check. The correct subject is the same without it. */
   readonly flaw: string;
+  /** Set if no exception allows `flaw`, because it is a runtime error. This one must be allowed. */
+  readonly allowedFlaw?: string;
   /** The worlds that cannot test it, with the reason that they must give. */
   readonly untestedIn?: { readonly [Name in World]?: RegExp };
 }
@@ -17,8 +22,11 @@ interface Subjects extends Case {
 /** A store has none of its calls. test/planted has broken members of etcd's API for these checks. */
 const ofEtcd = "needs etcd's API";
 
+/** Its subjects are in folder-runs.ts. */
+const ofFolders = "needs a folder";
+
 /** By the name of the check. */
-export const subjects: { readonly [check: string]: Subjects | typeof ofEtcd } = {
+export const subjects: { readonly [check: string]: Subjects | typeof ofEtcd | typeof ofFolders } = {
   linearizable: { flaw: "invents" },
   serializable: { flaw: "invents", settings: { workload: "stale-keys" } },
   durable: { flaw: "forgets" },
@@ -27,16 +35,17 @@ export const subjects: { readonly [check: string]: Subjects | typeof ofEtcd } = 
   transactions: { flaw: "invents", settings: { workload: "transactions" } },
   model: { flaw: "forgets", settings: { workload: "model" } },
   conditions: { flaw: "invents", settings: { workload: "conditions" } },
-  "members-stay-up": { flaw: "crashes" },
+  "members-stay-up": { flaw: "crashes", allowedFlaw: "gives-up" },
   assertions: { flaw: "asserts" },
   "member-logs": { flaw: "recovers" },
   majority: { flaw: "read-only", audits: ["majority"] },
   restarts: { flaw: "not-ready", audits: ["restarts"] },
   "final-reads": { flaw: "write-only" },
   "final-writes": { flaw: "keeps-locks" },
-  shutdowns: { flaw: "crashes-at-stop", faults: shutdown },
+  shutdowns: { flaw: "crashes-at-stop", allowedFlaw: "never-stops", faults: shutdown },
   idle: { flaw: "loops", audits: ["idle"], untestedIn: { drill: /a drill cannot count/ } },
   leaks: { flaw: "leaks", untestedIn: { drill: /a drill cannot look/ } },
+  commands: ofFolders,
   watch: ofEtcd,
   leases: ofEtcd,
   replicas: ofEtcd,
@@ -47,6 +56,27 @@ export const subjects: { readonly [check: string]: Subjects | typeof ofEtcd } = 
 };
 
 export const rowNames = checkTable.map(({ name }) => name);
+
+/** Defines the tests of what follows the end of a node. The second round ends it with SIGTERM, which `shutdowns` sees. */
+export function testRestartsIn(world: World): void {
+  const faults = [at(200).kill("n1"), at(300).healAll(), at(900).terminate("n1"), at(1_200).restart("n1")];
+  test.for([
+    [{ flaw: "crashes" }, { violated: ["members-stay-up"], goesOn: true }],
+    [
+      { flaw: "gives-up", except: "exits" },
+      { violated: [], goesOn: true, excused: { "allowed exit": 6 } },
+    ],
+    [{ flaw: "always-crashes" }, { violated: expect.arrayContaining(["members-stay-up"]), goesOn: false }],
+    [
+      { flaw: "always-gives-up", except: "exits" },
+      { violated: expect.arrayContaining(["progress"]), goesOn: false },
+    ],
+  ] as const)("a node with %j restarts, and its run goes on if it then serves", async ([settings, expected]) => {
+    const { checks, excused } = await runIn(world, { settings, faults, audits: ["checkpoints"] });
+    const violated = checks.filter(({ verdict }) => verdict === "violated").map(({ name }) => name);
+    expect({ violated, goesOn: checks.some(({ name }) => name === "shutdowns"), excused }).toMatchObject(expected);
+  });
+}
 
 /** Defines the tests of one column. */
 export function testEachCheckIn(world: World): void {
@@ -59,6 +89,18 @@ export function testEachCheckIn(world: World): void {
     };
     if (row === ofEtcd) {
       test("is listed as not tested on a store", () => expectUntested({ checks: [name] }, /lacks its calls/));
+      return;
+    }
+    if (row === ofFolders) {
+      test.for([
+        ["is violated by its broken subject", "loses", "violated"],
+        ["holds with evidence for its correct subject", "keeps", "holds"],
+      ] as const)("%s", async ([, service, verdict], { skip }) => {
+        const lack = await whyNoFolderIn(world);
+        skip(lack !== undefined, lack);
+        const result = await commandsResultIn(world, service);
+        expect([result.verdict, hasEvidence(result)], result.detail).toEqual([verdict, true]);
+      });
       return;
     }
     const broken = { ...row, settings: { ...row.settings, flaw: row.flaw } };
@@ -79,7 +121,16 @@ export function testEachCheckIn(world: World): void {
     // The worlds share the code of exceptions, so the cheapest one stands for all.
     if (world === "wasm") {
       test("is listed with its reason if the file excludes it", () =>
-        expectUntested({ ...broken, settings: { ...broken.settings, except: name } }, /a test says so/));
+        expectUntested(
+          { ...broken, settings: { ...broken.settings, flaw: row.allowedFlaw ?? row.flaw, except: name } },
+          /a test says so/,
+        ));
+
+      if (row.allowedFlaw === undefined) return;
+      test("still finds a runtime error if the file excludes it", async () => {
+        const { checks } = await runIn(world, { ...broken, settings: { ...broken.settings, except: name } });
+        expect(checks.find((check) => check.name === name)?.verdict).toBe("violated");
+      });
     }
   });
 }

@@ -46,7 +46,7 @@ const firstLine = "INFO the lease ends at 2026-01-01T00:05:00Z";
 export async function runIn(
   world: World,
   { settings, faults = restartOf("n1"), audits = [], checks }: Case,
-): Promise<Pick<RunResult, "verdict" | "checks" | "untested" | "overrun">> {
+): Promise<Pick<RunResult, "verdict" | "checks" | "untested" | "overrun" | "excused">> {
   const given = scenario({ name: "checked", faults, durationMs: 1_500, ...(checks && { checks }) });
   const target = targetOf(settings);
   if (world !== "drill") {

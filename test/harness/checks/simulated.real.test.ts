@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest";
 import { buildMsMax, whyNoGo } from "../../sim/guest/go.ts";
 import { whyNotNative } from "../../sim/native/native.ts";
-import { testEachCheckIn } from "./matrix.ts";
+import { testEachCheckIn, testRestartsIn } from "./matrix.ts";
 import { restartOf, runIn } from "./runs.ts";
 
 const noGo = whyNoGo();
@@ -16,6 +16,7 @@ describe.skipIf(notNative)(`as a native guest${notNative ? ` (${notNative})` : "
 
 describe.skipIf(noGo)(`as WebAssembly${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
   testEachCheckIn("wasm");
+  testRestartsIn("wasm");
 
   test("majority is not tested if the file has no write for it", async () => {
     const { untested } = await runIn("wasm", { audits: ["majority"], settings: { workload: "single-model" } });

@@ -11,7 +11,20 @@ public class Server {
     if (mistake.equals("twin")) missing.length();
     if (mistake.equals("raised")) throw new IllegalStateException("the index is behind");
     if (mistake.equals("assertion")) assert missing != null;
-    if (mistake.equals("none")) throw new UncheckedIOException(new SocketException("Connection reset"));
+    try {
+      if (mistake.equals("none")) new DataInputStream(closedConnection().getInputStream()).readInt();
+      if (mistake.equals("torn")) new RandomAccessFile("/data/empty", "rw").readInt();
+    } catch (IOException error) {
+      throw new UncheckedIOException(error);
+    }
+  }
+
+  static Socket closedConnection() throws IOException {
+    try (ServerSocket peer = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      Socket connection = new Socket(peer.getInetAddress(), peer.getLocalPort());
+      peer.accept().close();
+      return connection;
+    }
   }
 
   static void reach(String now) {

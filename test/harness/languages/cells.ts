@@ -13,7 +13,10 @@ export interface Cell {
   readonly place: "main" | "child" | "thread" | "handler";
   /** At a restart, after an error of a full disk, or at SIGTERM. */
   readonly moment: "start" | "fault" | "stop";
-  /** "twin" is the error of "runtime" in another line. With "none", the server only meets a broken connection. */
+  /**
+   * "twin" is the error of "runtime" in another line. With "none", the server only meets a broken connection. With "torn",
+   * an empty file gives it the same exception.
+   */
   readonly mistake:
     | "runtime"
     | "twin"
@@ -22,6 +25,7 @@ export interface Cell {
     | "double-free"
     | "sdk"
     | "none"
+    | "torn"
     | keyof typeof sanitizers;
   readonly log: "console" | "stderrFile" | "namedFile";
 }
@@ -61,6 +65,8 @@ export const allCells: readonly Cell[] = [
   cellsOf({ language: except("JavaScript"), place: ["thread"], moment: ["fault", "stop"], mistake: ["none"] }),
   cellsOf({ world: worlds, language: languages, place: ["child"], mistake: ["none"] }),
   cellsOf({ language: withStacks, place: ["handler"], moment: ["fault"], mistake: ["none"] }),
+  cellsOf({ language: ["Python", "Java", "Rust"], place: ["thread", "child"], mistake: ["torn"] }),
+  cellsOf({ language: ["Go"], place: ["handler"], mistake: ["torn"] }),
 ].flat();
 
 /** The check that the cell violates. Undefined for a correct server. */

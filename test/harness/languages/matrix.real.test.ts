@@ -9,7 +9,7 @@ testMatrix({
     cellsOf({ place: ["child"], mistake: ["runtime", "none"] }),
     cellsOf({ moment: ["fault"], mistake: ["assertion", "double-free"] }),
     cellsOf({ mistake: ["raised", "int-overflow"] }),
-    cellsOf({ language: ["Python"], place: ["thread"], mistake: ["raised", "none"], log: ["stderrFile"] }),
+    cellsOf({ language: ["Python"], place: ["thread"], mistake: ["raised", "none", "torn"], log: ["stderrFile"] }),
     cellsOf({ language: ["Python"], moment: ["stop"], mistake: ["assertion"] }),
   ].flat(),
   twins: cellsOf({}),

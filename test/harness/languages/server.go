@@ -28,9 +28,26 @@ func misbehave() {
 		go func() { missing = nil; close(done) }()
 		missing = nil
 		<-done
+	case "torn":
+		file, _ := os.Create("/data/empty")
+		_, err := file.Read([]byte{0})
+		panic(err)
 	case "none":
+		if place == "handler" {
+			_, err := closedConnection().Read([]byte{0})
+			panic(err)
+		}
 		log.Printf("error: %v\n%s", syscall.ECONNRESET, debug.Stack())
 	}
+}
+
+func closedConnection() net.Conn {
+	peer, _ := net.Listen("tcp", "127.0.0.1:0")
+	defer peer.Close()
+	connection, _ := net.Dial("tcp", peer.Addr().String())
+	accepted, _ := peer.Accept()
+	accepted.Close()
+	return connection
 }
 
 func reach(now string) {

@@ -1,8 +1,9 @@
 // The server of store.mjs.
 import assert from "node:assert";
 import { spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
-import { createServer } from "node:net";
+import { connect, createServer } from "node:net";
 import { Worker } from "node:worker_threads";
 
 const [, program, host, port, path, place, moment, mistake] = process.argv;
@@ -13,7 +14,13 @@ function misbehave(missing) {
   if (mistake === "twin") missing.load();
   if (mistake === "raised") throw new Error("the index is behind");
   if (mistake === "assertion") assert.equal(missing, 1);
-  if (mistake === "none") throw new TypeError("fetch failed", { cause: new Error("read ECONNRESET") });
+  if (mistake === "none") return meetReset();
+}
+
+async function meetReset() {
+  const peer = createServer((accepted) => accepted.resetAndDestroy()).listen(0, "127.0.0.1");
+  await once(peer, "listening");
+  await once(connect(peer.address().port, "127.0.0.1"), "data").finally(() => peer.close());
 }
 
 async function reach(now) {
@@ -37,7 +44,7 @@ function answer(connection, record) {
   }
 }
 
-if (place === "alone") misbehave();
+if (place === "alone") await misbehave();
 console.log("loaded the index");
 if (existsSync(path)) await reach("start");
 process.on("SIGTERM", () => reach("stop").then(process.exit));

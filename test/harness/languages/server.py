@@ -1,14 +1,21 @@
 # The server of store.mjs.
-import json, os, signal, socket, sys, threading, traceback
+import _pickle, json, os, signal, socket, sys, threading, traceback
 
 host, port, path, place, moment, mistake = sys.argv[1:]
+
+def closed_connection():
+    with socket.create_server(("127.0.0.1", 0)) as peer:
+        connection = socket.create_connection(peer.getsockname())
+        peer.accept()[0].close()
+        return connection
 
 def misbehave(missing=None):
     if mistake == "runtime": missing.load()
     if mistake == "twin": missing.load()
     if mistake == "raised": raise RuntimeError("the index is behind")
     if mistake == "assertion": assert missing
-    if mistake == "none": raise ConnectionResetError(104, "Connection reset by peer")
+    if mistake == "none": _pickle.load(closed_connection().makefile("rb"))
+    if mistake == "torn": _pickle.load(open("/data/empty", "w+b"))
     if mistake == "sdk":
         record = {"display_type": "Always", "message": "misbehave never runs", "hit": True, "condition": False}
         with open(os.environ["ANTITHESIS_SDK_LOCAL_OUTPUT"], "a") as output:

@@ -1,11 +1,10 @@
 // The server of store.mjs.
-use std::io::{Error, Read, Result, Write};
+use std::io::{Read, Result, Write};
 use std::net::{TcpListener, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{env, fs, process, thread};
 
 const SIGTERM: i32 = 15;
-const ECONNRESET: i32 = 104;
 static HAS_MISBEHAVED: AtomicBool = AtomicBool::new(false);
 
 extern "C" {
@@ -23,8 +22,15 @@ fn misbehave() {
         "twin" => missing.unwrap(),
         "raised" => panic!("the index is behind"),
         "assertion" => assert!(missing.is_some()),
-        _ => Err(Error::from_raw_os_error(ECONNRESET)).unwrap(),
+        "torn" => fs::write("/data/empty", "").and_then(|_| fs::File::open("/data/empty")?.read_exact(&mut [0])).unwrap(),
+        _ => closed_connection().and_then(|mut it| it.read_exact(&mut [0])).unwrap(),
     }
+}
+
+fn closed_connection() -> Result<TcpStream> {
+    let peer = TcpListener::bind("127.0.0.1:0")?;
+    let connection = TcpStream::connect(peer.local_addr()?);
+    peer.accept().and(connection)
 }
 
 fn reach(now: &str) {

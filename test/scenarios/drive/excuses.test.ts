@@ -246,6 +246,11 @@ test("a disk error does not excuse a reader that meets a torn file, in either wo
   }
 });
 
+test("a thread may report the error of its disk after a long pause", () => {
+  const scene = fullDisk(120_000);
+  expect(resultOf(logged(ofThread(errors.disk), { ...scene, faults: [...scene.faults, ...pause(0)] }))).toBe("excused");
+});
+
 test("an unproven error is listed with its message", () => {
   expect(logged(ofThread(errors.end), { faults: [] }).untested).toMatchObject([{ name: `of n1 "${errors.end}"` }]);
 });

@@ -8,11 +8,19 @@ import { statusOfCommand } from "../../../scenarios/drive/exit.ts";
 import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import { judgedBy } from "../drive/judged-events.ts";
 
+/** It is in progress during each log, and so excuses a broken connection. */
+const partition = {
+  fault: { fault: "isolate", target: "n1" },
+  result: { members: ["n1"], detail: "" },
+  beganMs: 0,
+  atMs: 0,
+} as const;
+
 function judged(log: string, processId?: number, events: NodeEvent[] = []) {
   const logs = new NodeLogs((event) => events.push(event));
   for (const line of log.split("\n")) logs.read("n1", line, {}, processId);
   logs.close();
-  const { checks, untested } = judgedBy(exceptions, events);
+  const { checks, untested } = judgedBy(exceptions, events, { outcomes: () => [partition] });
   return { causes: checks.flatMap((it) => it.violations).map((it) => it.identity), gaps: untested.length };
 }
 

@@ -103,6 +103,13 @@ func misbehave() {
 	for has("polls") {
 		time.Sleep(100 * time.Microsecond)
 	}
+	if has("gives-up") && starts < 8 || has("always-gives-up") {
+		fmt.Println("FATAL no quorum")
+		os.Exit(1)
+	}
+	if has("always-crashes") {
+		*absent = 1
+	}
 	for has("loops") {
 		fmt.Println("sending the snapshot again")
 		time.Sleep(100 * time.Millisecond)
