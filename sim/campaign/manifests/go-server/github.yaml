@@ -10,7 +10,7 @@ concurrency: faultline
 env:
   # Your store file.
   TARGET: ./kv.ts
-  # Seconds of search on each shard.
+  # Seconds of search on each shard. The command takes at most a fifth of this plus 75 s longer.
   SEARCH_S: "600"
   # Each run of the workflow tries new plans.
   FIRST_SEED: ${{ github.run_number }}0000000
@@ -64,8 +64,8 @@ jobs:
       - run: >-
           npm exec --no -- faultline sim --search-s "$SEARCH_S" --target "$TARGET" --seed "$FIRST_SEED" --shard "$((INDEX + 1))/$TOTAL"
           --known campaign/known --accepted accepted-causes --out "campaign/results/$INDEX"
-        # Below the limit of the job, so that the failures found so far are uploaded.
-        timeout-minutes: 330
+        # Raise it with SEARCH_S. Keep it below the limit of the job, so that the results are uploaded.
+        timeout-minutes: 25
       - uses: actions/upload-artifact@v4
         if: always()
         with:

@@ -7,7 +7,7 @@ stages: [compile, simulate, merge]
 variables:
   # Your store file.
   TARGET: ./kv.ts
-  # Seconds of search on each shard.
+  # Seconds of search on each shard. The command takes at most a fifth of this plus 75 s longer.
   SEARCH_S: "600"
   # Each pipeline tries new plans.
   FIRST_SEED: ${CI_PIPELINE_IID}0000000
@@ -32,10 +32,10 @@ shard:
   stage: simulate
   # faultline reads its shard from CI_NODE_INDEX and CI_NODE_TOTAL.
   parallel: 20
-  timeout: 3h
+  timeout: 1h
   variables:
-    # Below the limit of the job, so that the failures found so far are uploaded.
-    RUNNER_SCRIPT_TIMEOUT: 170m
+    # Raise it with SEARCH_S. Keep it below the limit of the job, so that the results are uploaded.
+    RUNNER_SCRIPT_TIMEOUT: 25m
   retry: { max: 2, when: runner_system_failure }
   cache: { key: faultline-known, paths: [campaign/known], policy: pull }
   script:
