@@ -2,15 +2,16 @@
  * What a campaign prints: each finding when it appears, and its result. The result ends with the verdict, the causes with
  * their pages, and one line that counts what was not tested. All details come before those lines.
  */
-import { linesOfAccount } from "../explain/account-text.ts";
+
 import { join } from "node:path";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { isCutOff } from "../../scenarios/findings/untested.ts";
 import type { RunCause } from "../../scenarios/run.ts";
+import { linesOfAccount } from "../explain/account-text.ts";
 import { causesOfCampaign, failingCausesOf, type JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { type Cause, type ListedRun, linesOfCause, runsText } from "../explain/campaign/causes.ts";
 import { linesOfCoverage } from "../explain/campaign/coverage.ts";
-import { explanationOf, shortened } from "../explain/explanation.ts";
+import { explanationOf, shortened, storedExplanationOf } from "../explain/explanation.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { linesOfUntestedCount, linesOfUntestedReasons } from "../explain/untested-text.ts";
 import { linesOfHarms, linesOfProblems, linesOfRun, linesOfTested } from "../explain/verdict.ts";
@@ -70,15 +71,15 @@ export function linesOfVerdict(campaign: JudgedCampaign, extent: Extent = {}): s
 }
 
 /**
- * A run with several causes is explained once, unless an entry has further signatures, which only its details name. The
- * verdict counts the runs that others have replaced.
+ * An entry without steps of its own is left out if another explains its run, unless it has further signatures, which only
+ * its details name. The verdict counts the runs that others have replaced.
  */
 function needsDetails({ example: { summary, directory }, excuse, harms }: Cause, failing: readonly Cause[]): boolean {
   if (excuse !== undefined) return !testedTooLittle(summary);
   if (harms.length > 0) return true;
   const explainsRun = ({ example }: Cause): boolean =>
     example.directory === directory && example.summary.explanation !== undefined;
-  return summary.explanation !== undefined || directory === undefined || !failing.some(explainsRun);
+  return storedExplanationOf(summary) !== undefined || directory === undefined || !failing.some(explainsRun);
 }
 
 /** For example "12 runs, 3 failed, 1 excused, in 14.0 s (1.17 s for each)". */

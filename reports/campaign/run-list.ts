@@ -17,7 +17,7 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunCause, RunResult } from "../../scenarios/run.ts";
 import { isTrial } from "../../scenarios/store/trial.ts";
 import type { Progress } from "../cli/command.ts";
-import { groupOf, type ListedRun } from "../explain/campaign/causes.ts";
+import { causesOf, groupOf, type ListedRun } from "../explain/campaign/causes.ts";
 import { RunCounter, type RunTotals } from "../explain/campaign/totals.ts";
 import type { KnownCauses } from "../files/known-causes.ts";
 import { summaryOf } from "../files/run-directory.ts";
@@ -68,9 +68,32 @@ export class RunList {
     return this.#counter.totals;
   }
 
-  /** One run for each new cause. */
+  /**
+   * One run for each new cause. A run is shrunk for only one of its causes. If that one is not the example of an entry,
+   * and the run also shows an entry without any example, it is shrunk for that entry.
+   */
   get examples(): readonly Example[] {
-    return [...this.#examples.values()];
+    const entries = causesOf(this.runs).filter(({ excuse }) => excuse === undefined);
+    const examples = [...this.#examples.values()];
+    const leadingKeys = new Set(entries.map(({ example }) => keyOf(example.summary)));
+    const lacking = new Set([...leadingKeys].filter((key) => !this.#examples.has(key)));
+    return examples.map((example) => {
+      const { run, world } = example;
+      const wanted = run.causes?.find((it) => it.known === undefined && lacking.has(groupOfCause(it)));
+      // The directory of a real run is not written again.
+      if (wanted === undefined || leadingKeys.has(keyOf(run)) || !world.repeatsExactly) return example;
+      lacking.delete(groupOfCause(wanted));
+      const focused = focusedOn(
+        run,
+        (cause) => Number(cause !== wanted.cause),
+        (it) => this.#excused?.nameOf(it),
+      );
+      assert(focused !== undefined, "a run keeps its causes");
+      return {
+        ...example,
+        run: { ...focused, causes: focused.causes.map((it) => this.#joinedWithTrial(it, focused)) },
+      };
+    });
   }
 
   /** The run at this position of {@link runs}. */

@@ -5,6 +5,7 @@
 
 import { firstWords, lastWords } from "../../core/text.ts";
 import { firstRuleOf, type Violation } from "../../scenarios/check/verdict.ts";
+import { toldCausesOf, withViolationFirst } from "../../scenarios/findings/causes.ts";
 import { FaultEvidence } from "../../scenarios/findings/fault-evidence.ts";
 import { PlanClock } from "../../scenarios/findings/plan-clock.ts";
 import { listText } from "../../scenarios/history/operation-text.ts";
@@ -54,6 +55,8 @@ export interface Explanation {
 export type ExplainedSummary = RunSummary & {
   /** That of the shrunk plan, if the summary has `shrinking`. */
   readonly explanation?: Explanation;
+  /** By cause: those of the other new causes of the run, which can have entries of their own. They are not shrunk. */
+  readonly furtherExplanations?: { readonly [cause: string]: Explanation };
   readonly drill?: DrillTrial;
   /** For a drill: the sizes of its plan before and after shrinking, and how many repeats of the result had its cause. */
   readonly reduced?: { readonly from: string; readonly to: string; readonly failed: number; readonly of: number };
@@ -73,9 +76,31 @@ const valueLengthMax = 40;
 
 /** Undefined if no check is violated. The steps are fewest if the run is that of a shrunk plan. */
 export function explanationOf(run: ExplainableRun): Explanation | undefined {
-  if (run.explanation !== undefined) return run.explanation;
+  const stored = storedExplanationOf(run);
+  if (stored !== undefined) return stored;
   const told = violationOf(run);
   return told && { ...told, repeat: repeatLine(run) };
+}
+
+/** The explanation of the first cause, if it was made while the run still had its history. */
+export const storedExplanationOf = ({
+  explanation,
+  furtherExplanations,
+  causes,
+}: ExplainableRun): Explanation | undefined => explanation ?? furtherExplanations?.[causes?.[0]?.cause ?? ""];
+
+/** Undefined if the run has one new cause, or one story for all. */
+export function furtherExplanationsOf({
+  lastStep: _ofFirst,
+  ...run
+}: ExplainableRun): ExplainedSummary["furtherExplanations"] {
+  const { causes = [], story } = run;
+  const further = toldCausesOf(causes).flatMap(({ cause, check, position, known }) => {
+    if (cause === causes[0]?.cause || known !== undefined || story !== undefined) return [];
+    const told = violationOf({ ...run, checks: withViolationFirst(run.checks, check, position) });
+    return told === undefined ? [] : [[cause, { ...told, repeat: repeatLine(run) }] as const];
+  });
+  return further.length === 0 ? undefined : Object.fromEntries(further);
 }
 
 /** The violation that reports explain: the first one of the first violated check. */

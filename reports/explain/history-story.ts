@@ -129,8 +129,14 @@ function writersOf(reads: readonly OperationPair[], pairs: readonly OperationPai
   });
 }
 
-const faultTimesOf = ({ during, crashes, next }: LossEvidence): number[] =>
-  [...during.map(({ fromMs }) => fromMs), next?.fromMs, widestOf(crashes)?.event.atMs].filter((ms) => ms !== undefined);
+const faultTimesOf = ({ during, before, crashes, next }: LossEvidence): number[] =>
+  [
+    ...during.map(({ fromMs }) => fromMs),
+    before?.fromMs,
+    before?.toMs,
+    next?.fromMs,
+    widestOf(crashes)?.event.atMs,
+  ].filter((ms) => ms !== undefined);
 
 const keysOf = ({ call }: OperationPair): string[] =>
   operationsIn(call.operation).flatMap((it) => ("key" in it ? it.key : "list" in it ? it.list : []));

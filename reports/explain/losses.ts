@@ -6,20 +6,28 @@ import { type Crash, widestOf } from "../../scenarios/findings/crashes.ts";
 import type { LossEvidence } from "../../scenarios/findings/fault-evidence.ts";
 import type { FaultPeriod } from "../../scenarios/findings/fault-periods.ts";
 import { faultText } from "../../scenarios/plan/fault-text.ts";
-import { secondsText } from "../html.ts";
+import { durationText, secondsText } from "../html.ts";
 
 /** For example "All 37 were acknowledged from 10.807 s to 12.553 s, during one fault: n1 is cut off …". */
-export function lossesText({ count, total }: Losses, { firstMs, lastMs, during, crashes, next }: LossEvidence): string {
+export function lossesText(
+  { count, total }: Losses,
+  { firstMs, lastMs, during, before, crashes, next }: LossEvidence,
+): string {
   const subject = count === 1 ? "It was" : `${count === total ? `All ${count}` : `${count} of them`} were`;
   const when = count === 1 ? `at ${secondsText(firstMs)}` : `from ${secondsText(firstMs)} to ${secondsText(lastMs)}`;
   const faults = during.length === 1 ? "one fault" : "these faults";
   const within = during.length === 0 ? "" : `, during ${faults}: ${during.map(periodText).join("; ")}`;
+  const since =
+    before === undefined
+      ? ""
+      : `, ${durationText(firstMs - before.toMs)} after the end of this fault: ${periodText(before)}`;
   const crash = widestOf(crashes);
   const then = crash ? `${crashText(crash)} (${secondsText(crash.event.atMs)})` : next && periodText(next);
   // The answer to a write can arrive after the fault that lost it.
   const link = (crash?.event.atMs ?? next?.fromMs ?? lastMs) < lastMs ? "Before the answer," : "Then";
-  const end = then === undefined ? (within === "" ? " No single fault explains that." : "") : ` ${link} ${then}.`;
-  return `${subject} acknowledged ${when}${within}.${end}`;
+  const end =
+    then === undefined ? (since + within === "" ? " No single fault explains that." : "") : ` ${link} ${then}.`;
+  return `${subject} acknowledged ${when}${since}${within}.${end}`;
 }
 
 function crashText({ event, isJoint }: Crash): string {

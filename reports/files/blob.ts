@@ -14,7 +14,7 @@ import { UsageError } from "../exit-code.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
 import { type Coverage, mergeCoverage } from "../explain/campaign/coverage.ts";
 import type { RunTotals } from "../explain/campaign/totals.ts";
-import type { ExplainedSummary } from "../explain/explanation.ts";
+import type { ExplainedSummary, Explanation } from "../explain/explanation.ts";
 import { replaceTextFile, requireOutputFile, writingTo } from "./output.ts";
 import { nameWithoutTarget, runNameOf } from "./run-path.ts";
 import { isShard, shardsMax } from "./shard-number.ts";
@@ -199,10 +199,13 @@ function runBeside(path: string, summary: ExplainedSummary): ListedRun {
   const directory = names.map((name) => join(dirname(path), name)).find(existsSync);
   if (summary.verdict === "holds" || directory === undefined) return { summary, directory: undefined };
   // The commands of the shard have the paths of its own machine.
-  const { repeat, explanation } = summary;
+  const { repeat, explanation, furtherExplanations } = summary;
+  const moved = (told: Explanation): Explanation => ({ ...told, repeat: withRunDirectory(told.repeat, directory) });
+  const further = Object.entries(furtherExplanations ?? {}).map(([cause, told]) => [cause, moved(told)] as const);
   const commands = {
     ...(repeat && { repeat: withRunDirectory(repeat, directory) }),
-    ...(explanation && { explanation: { ...explanation, repeat: withRunDirectory(explanation.repeat, directory) } }),
+    ...(explanation && { explanation: moved(explanation) }),
+    ...(furtherExplanations && { furtherExplanations: Object.fromEntries(further) }),
   };
   return { summary: { ...summary, ...commands }, directory };
 }

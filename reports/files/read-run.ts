@@ -39,7 +39,15 @@ export function readRun(path: string): StoredRun {
   const isSmall = (stored ?? originOf(plan)).scope !== undefined;
   const history = isSmall ? [] : files.history(stored);
   const summary = stored ?? undecided(path, plan, history);
-  const { tool: _tool, explanation: _told, historyLines: _lines, shrinking, hasTrace, ...result } = summary;
+  const {
+    tool: _tool,
+    explanation: _told,
+    furtherExplanations: _further,
+    historyLines: _lines,
+    shrinking,
+    hasTrace,
+    ...result
+  } = summary;
   const steps = isSmall
     ? files.json("explanation.json", isExplanation, "The events of the steps are lost.")
     : undefined;

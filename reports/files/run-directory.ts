@@ -4,9 +4,9 @@
  * not lose it. `faultline report` writes the page and the JUnit file again from the other files.
  */
 
-import { tallyOfRun } from "../../scenarios/findings/run-tally.ts";
 import { closeSync, existsSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { tallyOfRun } from "../../scenarios/findings/run-tally.ts";
 import { skippedOf } from "../../scenarios/findings/untested.ts";
 import { faultCountsOf, latencyOf } from "../../scenarios/history/figures.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
@@ -18,7 +18,7 @@ import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { RunResult, RunSummary, Trace } from "../../scenarios/run.ts";
 import type { PicturedRun } from "../diagram/picture.ts";
 import { UsageError } from "../exit-code.ts";
-import { type ExplainedSummary, explanationOf } from "../explain/explanation.ts";
+import { type ExplainedSummary, explanationOf, furtherExplanationsOf } from "../explain/explanation.ts";
 import { timedLineOf } from "../explain/history/log-steps.ts";
 import { issueTextOf } from "../page/issue-text.ts";
 import { junitOf } from "../page/junit.ts";
@@ -200,7 +200,13 @@ export function summaryOf(run: Omit<RunResult, "plan"> & { readonly plan?: unkno
 export function explainedSummaryOf(run: PicturedRun, shrunk?: RunResult<AnyPlan>): ExplainedSummary {
   const { shrinking } = shrunk ?? run;
   const explanation = explanationOf(shrunk ?? run);
-  return { ...summaryOf(run), ...(shrinking && { shrinking }), ...(explanation && { explanation }) };
+  const furtherExplanations = furtherExplanationsOf(run);
+  return {
+    ...summaryOf(run),
+    ...(shrinking && { shrinking }),
+    ...(explanation && { explanation }),
+    ...(furtherExplanations && { furtherExplanations }),
+  };
 }
 
 /** Returns the plan to write. For a simulated server, it adds the digest and the file hashes that a replay compares. */

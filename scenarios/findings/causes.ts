@@ -55,8 +55,10 @@ export const causeTextOf = ({ check, violation, circumstance }: Evidence): strin
 
 /** The texts under which a record of version 4 or 5 excuses the finding. */
 export function recordableCausesOf(finding: Finding): string[] {
-  const { cause, isVague, formerCircumstance: circumstance, violation } = finding;
-  const former = circumstance === undefined || violation.isVague ? [] : [causeTextOf({ ...finding, circumstance })];
+  const { cause, isVague, formerCircumstance, blockedCircumstance, violation } = finding;
+  const former = [formerCircumstance, blockedCircumstance].flatMap((circumstance) =>
+    circumstance === undefined || violation.isVague ? [] : causeTextOf({ ...finding, circumstance }),
+  );
   return isVague ? former : [...new Set([cause, ...former])];
 }
 

@@ -19,6 +19,8 @@ export interface LossEvidence {
   readonly lastMs: number;
   /** The faults during which all of its writes were acknowledged. */
   readonly during: readonly FaultPeriod[];
+  /** The outage, pause or network fault that had ended before the first write. No signature names it. */
+  readonly before?: FaultPeriod | undefined;
   /** The crashes, or else the other fault, that followed before the store kept a write again. */
   readonly crashes: readonly Crash[];
   readonly next: FaultPeriod | undefined;
@@ -143,7 +145,31 @@ export class FaultEvidence {
       ...steps,
       next && `after ${kindOf(next)}`,
     ];
-    return { firstMs, lastMs, during, crashes, next, faults: listed(...words) };
+    const evidence = { firstMs, lastMs, during, crashes, next, faults: listed(...words) };
+    return { ...evidence, before: this.#absenceBefore(first, evidence) };
+  }
+
+  /** A node that returns from an absence can still take itself for the leader, and acknowledge a write that it then drops. */
+  #absenceBefore(write: number | undefined, { firstMs, during, crashes }: LossEvidence): FaultPeriod | undefined {
+    let node = "";
+    let roundMs = Number.NEGATIVE_INFINITY;
+    for (const event of this.#history) {
+      if (event.type === "meta" && event.members.length === 1 && crashes.length > 0) return undefined;
+      if (event.type === "call" && event.id === write) node = event.member;
+      if (event.type === "return" && event.id === write) node = event.answeredBy ?? node;
+      if (event.type === "fault" && event.fault === "healAll" && event.atMs <= firstMs) roundMs = event.atMs;
+    }
+    const isOwn = ({ name, members }: FaultPeriod): boolean =>
+      members.includes(node) || name === "partition" || name === "killAll";
+    if (during.filter(isAbsence).some(isOwn)) return undefined;
+    // A crash of all nodes explains the loss by itself.
+    const isExplained = crashes.some(({ extent }) => extent !== "one of several members");
+    const sinceMs = isExplained ? firstMs - lagMs : Math.min(roundMs, firstMs - recoveryMs);
+    const ended = this.#periods
+      .filter((it) => isAbsence(it) && sinceMs < it.toMs && it.toMs <= firstMs && !during.includes(it))
+      .sort((a, b) => a.toMs - b.toMs);
+    // The node may have forwarded the write to one that has just returned.
+    return ended.findLast(isOwn) ?? ended.findLast(({ toMs }) => firstMs - toMs <= lagMs);
   }
 
   /**
@@ -230,6 +256,7 @@ function withoutConditions(history: readonly HistoryEvent[], periods: readonly F
 
 const repairOf = ({ name }: FaultPeriod) => (isFaultName(name) ? faultTable[name].repair : undefined);
 const isOutage = (period: FaultPeriod): boolean => repairOf(period) === "restart";
+const isAbsence = (period: FaultPeriod): boolean => repairOf(period) !== "mendDisk";
 
 const kindsByRepair = {
   restart: "an outage of a member",

@@ -15,6 +15,8 @@ import type { Traits } from "./traits.ts";
 
 export interface HaltEvidence {
   readonly circumstance: string;
+  /** See `Evidence`. */
+  readonly blockedCircumstance?: string;
   /** The part of the circumstance that the nodes show. */
   readonly shown: string | undefined;
   /** The same without routine errors. The violations of one halt share it. */
@@ -40,6 +42,42 @@ const reactionMs = 1_000;
  * that a fault explains is evidence only if there is no other, and shrinking need not keep it.
  */
 export function haltEvidenceOf(history: readonly HistoryEvent[], violation: Violation): HaltEvidence {
+  const whole = evidenceWithBlocked(history, violation);
+  if (!isRefusedAtOnce(history, violation)) return whole;
+  // No call waits for a blocked function then, so the error names the halt.
+  const refused = evidenceWithBlocked(history, { ...violation, blockedIn: [], othersBlockedIn: [] });
+  return refused.isVague || whole.isVague ? whole : { ...refused, blockedCircumstance: whole.circumstance };
+}
+
+/** A slower refusal may follow a wait inside the server. */
+const refusalMsMax = 250;
+
+/** Whether the server has answered each failed call of the halt at once. Nodes may still start during the first half. */
+function isRefusedAtOnce(
+  history: readonly HistoryEvent[],
+  { rule, member, message = "", calls, atMs }: Violation,
+): boolean {
+  if (isSilence(message) || (rule === "final-reads" && calls.length > 0)) return false;
+  const phaseMs = (name: string): number =>
+    history.filter((it) => it.type === "phase").find(({ phase }) => phase === name)?.atMs ?? Infinity;
+  const [fromMs, toMs] =
+    rule === "no-progress"
+      ? [phaseMs("liveness"), phaseMs("final")]
+      : atMs === undefined
+        ? [phaseMs("final"), Infinity]
+        : [atMs - 2 * reactionMs, atMs];
+  const returns = new Map(history.flatMap((event) => (event.type === "return" ? [[event.id, event]] : [])));
+  const areRefused = history.flatMap((call) => {
+    if (call.type !== "call" || call.atMs < fromMs || call.atMs >= toMs || (member ?? call.member) !== call.member)
+      return [];
+    const end = returns.get(call.id);
+    if (end?.outcome === "ok") return [];
+    return end !== undefined && end.atMs - call.atMs <= refusalMsMax && !isSilence(end.error);
+  });
+  return areRefused.length > 0 && areRefused.slice(areRefused.length >> 1).every(Boolean);
+}
+
+function evidenceWithBlocked(history: readonly HistoryEvent[], violation: Violation): HaltEvidence {
   const wroteMs = violation.rule === "no-progress" ? acknowledgedWritesOf(history).at(-1)?.atMs : undefined;
   // The whole cluster has not halted because of an error that is much older than its last write.
   const errors = errorsSinceWrites(history, violation).filter((it) => timeOf(it) > (wroteMs ?? 0) - reactionMs);

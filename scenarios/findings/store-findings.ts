@@ -25,6 +25,8 @@ export interface Evidence {
   readonly earlierCircumstance?: string | undefined;
   /** Another circumstance that a record of version 4 or 5 can have for the same violation. */
   readonly formerCircumstance?: string | undefined;
+  /** For a halt that refuses all calls: the circumstance with the blocked functions, which such a record can have too. */
+  readonly blockedCircumstance?: string;
   /** What the run shows about a halt or a loss of all data. Findings with the same signs are reported together. */
   readonly signs?: string | undefined;
   /** Set for a halt: each error that is not routine, and each function in which a node is blocked. */

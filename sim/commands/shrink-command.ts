@@ -15,7 +15,13 @@ import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { linesOfRun } from "../../reports/explain/verdict.ts";
 import { replaceTextFile, requireOutputFile } from "../../reports/files/output.ts";
 import { rewriteReport } from "../../reports/files/rewrite-report.ts";
-import { RunDirectory, recordedPlanOf, summaryOf, writeShrunk } from "../../reports/files/run-directory.ts";
+import {
+  explainedSummaryOf,
+  RunDirectory,
+  recordedPlanOf,
+  summaryOf,
+  writeShrunk,
+} from "../../reports/files/run-directory.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import { firstRuleOf } from "../../scenarios/check/verdict.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
@@ -133,7 +139,8 @@ async function shrink(path: string, flags: Flags): Promise<number> {
       `${JSON.stringify({ scenario, seed, failure, tries, partsBefore, partsAfter, plan: file })}\n`,
     );
   }
-  const { shrinking: _told, ...told } = shrunk;
+  // The first line has the sizes. The steps still need them, because only those of a shrunk run have all its faults.
+  const { shrinking: _sizes, ...told } = explainedSummaryOf(shrunk);
   const lines = [
     `${counted(partsBefore, "part")} before, ${partsAfter} after ${counted(tries, "try", "tries")}; still ${failure}`,
     ...(isInterrupted ? ["interrupted; this is the smallest plan so far"] : []),

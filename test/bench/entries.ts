@@ -44,7 +44,7 @@ function measure(target: string) {
   if (!existsSync(blob)) search(target, blob);
   const failed = readBlob(blob).runs.filter(({ verdict }) => verdict === "violated");
   const runs = failed.map((summary): ListedRun => ({ summary, directory }));
-  const entries = causesOf(runs, undefined, { runsTotal }).length;
+  const entries = causesOf(runs).length;
   const signatures = causesOf(runs, undefined, { isSeparate: true }).length;
   console.error(`${target}: ${runs.length} failed runs, ${signatures} signatures, ${entries} entries`);
   return { server: target.split(":")[0], runs, entries };
@@ -57,7 +57,7 @@ const pairs = bugs.flatMap((bug, position) =>
   bugs.slice(0, position).flatMap((other) => (other.server === bug.server ? [[...bug.runs, ...other.runs]] : [])),
 );
 const hiding = pairs
-  .map((runs) => causesOf(runs, undefined, { runsTotal: 2 * runsTotal }))
+  .map((runs) => causesOf(runs))
   .filter((entries) => new Set(entries.map(({ example }) => example.directory)).size === 1);
 console.error(`one bug hides the other in ${hiding.length} of ${pairs.length} pairs`);
 printFigure({

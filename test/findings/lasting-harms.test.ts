@@ -127,9 +127,9 @@ test("a deviation also follows from the earlier of two reads that contradict eac
   expect([deviation?.check, deviation?.follows]).toEqual(["conditions", read?.cause]);
 });
 
-test.each(["n1", "n2"])("a deviation of %s joins the wrong read that another run has beside a deviation", (node) => {
+test.each(["n1", "n2"])("a deviation of %s keeps an entry if only another run has a wrong read", (node) => {
   const runs = [disagreement(node), contradiction()].map((it) => listedRun(it));
-  expect(causesOf(runs)).toHaveLength(1);
+  expect(causesOf(runs)).toHaveLength(2);
 });
 
 test("an error that began before the faults narrows a cause, but does not make it acceptable", () => {
@@ -206,4 +206,45 @@ test("a write that is missed long after its outage still names that outage", () 
   const read = answered(30_000, "n2", { op: "observe", condition: "state" }, { op: "observe", value: 1 });
   const evidence = new FaultEvidence([...outage.toSpliced(4, 0, ...write), ...read]);
   expect(evidence.ofAnswer({ right: 5_000, wrong: 30_000 })).toEqual(["after a crash of one of several members"]);
+});
+
+/** Each write after the healing fails after this time, while a function of n1 is blocked. */
+function refusing(error: string, afterMs: number, more: Partial<Violation> = {}): CheckedRun {
+  const failed = (atMs: number): HistoryEvent[] => [
+    { type: "call", id: atMs, client: 1, atMs, member: "n1", operation: { op: "put", key: "k", value: "w" } },
+    { type: "return", id: atMs, client: 1, atMs: atMs + afterMs, outcome: "unknown", error },
+  ];
+  const violation = {
+    rule: "no-progress",
+    text: "",
+    calls: [],
+    watches: [],
+    blockedIn: ["main.await"],
+    logged: [survived],
+    ...more,
+  };
+  return {
+    history: [...outage, ...failed(7_000), { type: "phase", atMs: 9_000, phase: "final" }, ...failed(9_500)],
+    checks: [resultOf(more.rule ?? "progress", [violation], 1, "")],
+  };
+}
+
+test.each([
+  ["busy", 2, {}, "progress: no-progress (writes fail with: busy)"],
+  ["busy", 2, { rule: "final-reads", member: "n1", message: "busy", logged: [] }, "final-reads: busy"],
+  ["busy", 1_000, {}, "progress: no-progress (writes fail with: busy; blocked in main.await)"],
+  ["ECONNREFUSED", 2, {}, "progress: no-progress (blocked in main.await)"],
+])(
+  "a halt with the error %s after %i ms names a function only if calls may wait for it",
+  (error, afterMs, more, cause) => {
+    expect(firstOf(refusing(error, afterMs, more)).cause).toBe(cause);
+  },
+);
+
+test("the released signature of a halt that refuses each call still matches", () => {
+  const cause = "progress: no-progress (writes fail with: busy; blocked in main.await)";
+  const finding = firstOf(refusing("busy", 2));
+  const failures = new KnownFailures(temporaryFolder(), "--excuse");
+  new KnownCauses(failures, temporaryFolder()).offer({ ...finding, cause }, quietPlan([]));
+  expect([new KnownCauses(failures, temporaryFolder()).nameOf(finding)]).toEqual(failures.names());
 });

@@ -38,13 +38,12 @@ function runWith(causes: readonly RunCause[], seed: number): ListedRun {
 const times = (count: number, ...causes: RunCause[]): RunCause[][] => Array(count).fill(causes);
 
 test.each<[string, RunCause[][], number, string[]]>([
-  ["a stall joins a rare loss", [[stall, loss], [loss]], 16, ["loss"]],
   ["a stall joins a crash with the same runs", [[stall, crash]], 8, ["crash"]],
   ["a frequent loss can meet a stall by chance", [[stall, loss], [loss]], 8, ["loss", "stall"]],
   ["two shared runs are better evidence than one", times(2, stall, loss), 8, ["loss"]],
   ["one shared run does not put further stalls under a crash", [[stall, crash], [stall]], 99, ["crash", "stall"]],
-  ["a wrong read joins a loss in a third of its runs", [[read, loss], ...times(2, read)], 99, ["loss"]],
-  ["a wrong read that mostly occurs alone stays", [[read, loss], ...times(3, read)], 99, ["loss", "read"]],
+  ["a wrong read joins a loss that each of its runs has", [[read, loss], [loss]], 99, ["loss"]],
+  ["one wrong read without the loss keeps an entry", [...times(9, read, loss), [read]], 99, ["loss", "read"]],
   [
     "a slight link is not enough in a long campaign",
     [...times(120, stall, loss), ...times(80, stall), ...times(80, loss)],
@@ -52,8 +51,18 @@ test.each<[string, RunCause[][], number, string[]]>([
     ["loss", "stall"],
   ],
   ["a disagreement joins a stall that fails every run", [[stall, disagreement], [stall]], 2, ["stall"]],
-  ["a disagreement in every run does not hide a stall", [[stall, disagreement], [disagreement]], 2, ["stall"]],
-  ["a frequent disagreement joins a rare loss", [[loss, disagreement], ...times(9, disagreement)], 16, ["loss"]],
+  [
+    "a disagreement in every run does not hide a stall",
+    [[stall, disagreement], [disagreement]],
+    2,
+    ["disagreement", "stall"],
+  ],
+  [
+    "a frequent disagreement stays beside a rare loss",
+    [[loss, disagreement], ...times(9, disagreement)],
+    16,
+    ["disagreement", "loss"],
+  ],
   [
     "a frequent disagreement stays beside a rare crash",
     [[crash, disagreement], ...times(9, disagreement)],
@@ -62,15 +71,7 @@ test.each<[string, RunCause[][], number, string[]]>([
   ],
   ["a wrong read never joins a crash", times(3, crash, read), 99, ["crash", "read"]],
   ["a busy loop stays", times(3, loss, causeOf("loop", "idle", "halt")), 99, ["loop", "loss"]],
-  [
-    "a side effect takes no further one",
-    [
-      [loss, read],
-      [read, stall],
-    ],
-    99,
-    ["loss", "stall"],
-  ],
+  ["a side effect takes no further one", [[loss], [loss, read, stall]], 99, ["loss", "stall"]],
   ["a halt with signs stays", [[{ ...stall, mechanism: "blocked in put" }, loss]], 99, ["loss", "stall"]],
   ["a crash and a loss stay", [[stall, crash, loss]], 99, ["crash", "loss"]],
   ["an accepted loss takes no new stall", [[stall, { ...loss, known: "a" }]], 99, ["loss", "stall"]],
@@ -85,19 +86,19 @@ test.each<[string, RunCause[][], number, string[]]>([
 });
 
 test("a side effect keeps its signature and its seed, and counts as no further run", () => {
-  const runs = [[loss], [stall, loss]].map(runWith);
-  expect(causesOf(runs, undefined, { runsTotal: 40 })).toMatchObject([
-    { signatures: 2, runs: { length: 2 }, harms: [`stall (${template.scenario} 1)`] },
+  const runs = [[loss], [read, loss]].map(runWith);
+  expect(causesOf(runs)).toMatchObject([
+    { signatures: 2, runs: { length: 2 }, harms: [`read (${template.scenario} 1)`] },
   ]);
-  expect(causesOf(runs, undefined, { runsTotal: 40, isSeparate: true })).toHaveLength(2);
+  expect(causesOf(runs, undefined, { isSeparate: true })).toHaveLength(2);
 });
 
-test("an entry counts only its own runs, and the short reports name its side effect", () => {
-  const runs = [...times(2, crash, stall), [{ ...stall, cause: "late stall" }], ...times(20)].map(runWith);
+test("the short reports name the side effect of an entry", () => {
+  const runs = [...times(2, crash, stall), [{ ...stall, cause: "late stall" }, crash], ...times(20)].map(runWith);
   const campaign = judgeCampaign({ runs });
   const text = `late stall (3 runs with 2 signatures, such as ${template.scenario} 2)`;
   expect(linesOfVerdict(campaign)).toEqual(
-    expect.arrayContaining(["cause    crash (2 runs, 3 signatures)", `  with     ${text}`]),
+    expect.arrayContaining(["cause    crash (3 runs, 3 signatures)", `  with     ${text}`]),
   );
   expect(markdownOf(campaign)).toMatch(/late stall.*<details>/s);
   expect(githubAnnotationsOf(campaign)[0]).toContain(`with: ${text}`);
@@ -110,9 +111,9 @@ test("the overview's list of entries names each side effect", () => {
   );
 });
 
-test("a side effect joins the entry with which it shares the most runs", () => {
+test("a side effect joins the entry that has all its runs", () => {
   const runs = [...times(2, stall, crash, loss), [stall, loss], ...times(3, crash)].map(runWith);
-  expect(causesOf(runs, undefined, { runsTotal: 99 })).toMatchObject([
+  expect(causesOf(runs)).toMatchObject([
     { key: "crash", signatures: 1 },
     { key: "loss", signatures: 2 },
   ]);
@@ -120,9 +121,11 @@ test("a side effect joins the entry with which it shares the most runs", () => {
 
 test("the order of the runs does not decide which of two equal failures leads", () => {
   const other = causeOf("other", "progress", "halt");
-  const runs = [[stall], [stall, other], [other]].map(runWith);
-  for (const order of [runs, runs.toReversed()])
-    expect(causesOf(order, undefined, { runsTotal: 40 })).toMatchObject([{ key: "other" }]);
+  const runs = [
+    [stall, other],
+    [other, stall],
+  ].map(runWith);
+  for (const order of [runs, runs.toReversed()]) expect(causesOf(order)).toMatchObject([{ key: "other" }]);
 });
 
 test.each([
@@ -131,7 +134,7 @@ test.each([
 ])("a run without faults has a wrong read %s, which decides the entries", (_how, causes, keys) => {
   const { summary, directory } = runWith(causes, 1);
   const runs = [runWith([loss, read], 0), { directory, summary: { ...summary, faultCounts: {} } }];
-  expect(causesOf(runs, undefined, { runsTotal: 40 }).map(({ key }) => key)).toEqual(keys);
+  expect(causesOf(runs).map(({ key }) => key)).toEqual(keys);
 });
 
 test("a crash during a failed operation does not count as a failure without any fault", () => {
@@ -143,9 +146,9 @@ test("a crash during a failed operation does not count as a failure without any 
   expect(entries.map(({ needsNoFault }) => needsNoFault)).toEqual([true, false]);
 });
 
-test("a disagreement joins the loss behind the wrong read of another run", () => {
+test("a disagreement keeps an entry, although it follows from a loss in another run", () => {
   const chain = [loss, { ...read, follows: "loss" }, { ...disagreement, follows: "read" }];
-  expect(causesOf([chain, [disagreement]].map(runWith))).toHaveLength(1);
+  expect(causesOf([chain, [disagreement]].map(runWith))).toHaveLength(2);
 });
 
 test("the end of a campaign names each signature of an entry whose run explains another entry", () => {

@@ -7,6 +7,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { generateDrill } from "../../chaos/drill/record/drill-plans.ts";
 import { seededRandom } from "../../chaos/member/random.ts";
 import { type CampaignOrder, runCampaign } from "../../reports/campaign/campaign.ts";
+import { runMerge } from "../../reports/campaign/merge-command.ts";
 import { RunList } from "../../reports/campaign/run-list.ts";
 import { runTrial } from "../../reports/campaign/trial.ts";
 import type { RunSink, Stage, World } from "../../reports/campaign/world.ts";
@@ -14,6 +15,8 @@ import { Progress } from "../../reports/cli/command.ts";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { explainedSummaryOf, summaryOf } from "../../reports/files/run-directory.ts";
+import { unlessTimeIsUp } from "../../reports/interruptible.ts";
+import { TimeLimit } from "../../reports/time-limit.ts";
 import { scenario } from "../../scenarios/authoring/define-scenario.ts";
 import { resultOf, unknownResult } from "../../scenarios/check/verdict.ts";
 import type { Untested } from "../../scenarios/findings/untested.ts";
@@ -202,4 +205,95 @@ test("the reason of an undecided run keeps its further lines", async () => {
   const check = unknownResult("run-complete", 0, "write: refused\nn1 is not ready after 5000 ms");
   const { stdout } = await search([{ ...passed, verdict: "unknown", checks: [check] }]);
   expect(stdout).toContain("run-complete: write: refused\n    n1 is not ready after 5000 ms");
+});
+
+test("each entry of one run has its own steps, with the faults", async () => {
+  const broken = { rule: "always", identity: "terms grow", text: "terms grow", calls: [], watches: [] };
+  const { stdout } = await search([
+    { ...afterKill, checks: [...afterKill.checks, resultOf("assertions", [broken], 1, "")] },
+  ]);
+  const entries = stdout.split(/^violated outage /m).slice(1);
+  expect(entries.length).toBe(stdout.match(/^cause /gm)?.length);
+  expect(entries.find((it) => /new +assertions/.test(it))).toMatch(/fault +n1 /);
+});
+
+test("a run is shrunk for its entry, and not for the side effect that it has shown first", async () => {
+  const list = new RunList(new Progress(), undefined, 1);
+  const keep = async (run: RunResult) => ({ summary: explainedSummaryOf(run), directory: "run" });
+  const world: World<Plan> = { repeatsExactly: true, shrinkJobs: 1, sizeOf: () => 1, shrink: async (it) => it.listed };
+  const broken = { rule: "always", identity: "terms grow", text: "terms grow", calls: [], watches: [] };
+  const run = { ...other, checks: [...other.checks, resultOf("assertions", [broken], 1, "")] };
+  const finished = { run, keep, discard: async (it: RunResult) => summaryOf(it) };
+  await printedBy(() => list.add(finished, { world, extent: 1, run: async () => undefined }).then(() => 0));
+  expect(list.at(0).summary.causes?.[0]?.check).toBe("progress");
+  expect(list.examples.map((it) => it.run.causes?.[0]?.check)).toEqual(["assertions"]);
+});
+
+/** After these runs, the time limit cuts off one that has taken this long. Returns also the merge of the shard. */
+async function cutSearch(runs: readonly RunResult[], ranMs: number) {
+  const limit = new TimeLimit({ searchS: 100 }, new AbortController().signal);
+  const folder = temporaryFolder();
+  const shard = { index: 1, count: 1, config: "", blob: join(folder, "shard-1-of-1.json") };
+  const result = await search(
+    runs.map((it) => ({ ...it, wallMs: 30_000 })),
+    (stage) => {
+      const run = async (sink: RunSink<Plan>): Promise<void> => {
+        await stage.run(sink);
+        limit.cutRuns.push({ name: "outage seed 9", ranMs, repeat: "faultline replay nine" });
+        limit.reach();
+      };
+      return { stages: [{ ...stage, run }], signal: limit.signal, shard, json: true, text: "stderr" };
+    },
+  );
+  const merged = await printedBy(() => runMerge([folder, "--out", folder]));
+  return { ...result, merged, junit: readFileSync(join(folder, "junit.xml"), "utf8") };
+}
+
+test.each([
+  ["a usual run after one that holds", [passed], 40_000, "holds", 0],
+  ["a run that may never end", [passed], 150_000, "unknown", 3],
+  ["the first run", [], 40_000, "unknown", 3],
+  ["a run after a violation", [afterKill], 150_000, "violated", 1],
+])("the time limit cuts off %s, and each result names it", async (_what, runs, ranMs, verdict, exitCode) => {
+  const { code, stdout, stderr, overview, merged, junit, shrunk } = await cutSearch(runs, ranMs);
+  expect([code, merged.code, shrunk]).toEqual([exitCode, exitCode, []]);
+  expect(JSON.parse(stdout).command).toMatchObject({ verdict, runs: runs.length });
+  for (const text of [stdout, stderr, overview, merged.stdout, junit])
+    expect(text).toMatch(/cut off outage seed 9.*run: faultline replay nine/);
+  expect(stderr.includes("cut off the shrinking of outage seed 2")).toBe(verdict === "violated");
+});
+
+test.each([
+  [undefined, 80_000],
+  [50, 130_000],
+])("with --shrink-s %s, the failures share the %i ms between the search and the limit", async (shrinkS, leftMs) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const { signal } = new TimeLimit({ searchS: 100, shrinkS }, new AbortController().signal);
+  const budgetsMs: number[] = [];
+  const shrink: World<Plan>["shrink"] = async ({ listed }, { ms }) => {
+    budgetsMs.push(ms);
+    vi.advanceTimersByTime(ms);
+    return listed;
+  };
+  const runs = [afterKill, other].map((it) => ({ ...it, wallMs: 0 }));
+  const limited = (stage: Stage<Plan>) => ({ signal, stages: [{ ...stage, world: { ...stage.world, shrink } }] });
+  const { stdout } = await search(runs, limited, () => vi.advanceTimersByTime(50_000));
+  expect([budgetsMs, signal.aborted]).toEqual([[leftMs / 2, leftMs / 2], true]);
+  expect(stdout.match(/^limit +the time limit cut off the shrinking/gm)).toHaveLength(2);
+});
+
+test("the time limit stops a computation that lets no timer fire", () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const limit = new TimeLimit({ searchS: 1 }, new AbortController().signal);
+  vi.advanceTimersByTime(limit.leftMs - 1);
+  const endless = (): void => {
+    for (;;);
+  };
+  expect([limit.signal.aborted, unlessTimeIsUp(endless, limit.signal), limit.signal.aborted]).toEqual([
+    false,
+    undefined,
+    true,
+  ]);
 });

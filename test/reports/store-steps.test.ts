@@ -307,3 +307,34 @@ test("a cycle without faults has only its own calls as steps", () => {
   const { steps } = explain(events, { calls: [20], cycle: [] }, [log(12, "n1", "ERROR: could not serialize access")]);
   expect(steps.map(({ call }) => call)).toEqual([20]);
 });
+
+/** n1 acknowledges a write at 6.15 s, which a read at 60 s misses. */
+function explainLoss(before: readonly HistoryEvent[], after: readonly HistoryEvent[] = [], writeMs = 6_149) {
+  const write = call(writeMs, "n1", { op: "put", key: "k", value: "new" }, "");
+  const losses = { total: 1, isFirst: true, count: 1, lastCall: writeMs };
+  const events = [...before, ...write, ...after, ...get(60_000, "n2", "k", "old")];
+  const { origin, steps } = explain(events, { rule: "lost-write", calls: [writeMs, 60_000], losses });
+  return { origin, faultsMs: steps.flatMap(({ kind, atMs }) => (kind === "fault" ? atMs : [])) };
+}
+
+test.each([
+  ["isolate", "healNetwork"],
+  ["partition", "healAll"],
+  ["clogLinks", "healNetwork"],
+  ["pause", "resume"],
+  ["kill", "restart"],
+])("the steps and the origin of a loss name the %s that has just ended, also before a later kill", (name, repair) => {
+  const outage = [fault(1_000, name, "n1"), fault(6_000, repair, "n1")];
+  const origin = expect.stringMatching(
+    /150 ms after the end of this fault: .*\(1\.000 s to 6\.000 s\)\.(?! No single)/,
+  );
+  expect(explainLoss(outage)).toEqual({ origin, faultsMs: [1_000, 6_000] });
+  expect(explainLoss(outage, [fault(9_000, "kill", "n3")])).toEqual({ origin, faultsMs: [1_000, 6_000, 9_000] });
+});
+
+test("a loss names the last outage of its own node, but none of a round that is long over", () => {
+  const own = [fault(1_000, "pause", "n1"), fault(2_000, "resume", "n1")];
+  const other = [fault(3_000, "pause", "n2"), fault(4_000, "resume", "n2")];
+  expect(explainLoss([...own, ...other], [], 30_000).faultsMs).toEqual([1_000, 2_000]);
+  expect(explainLoss([...own, fault(5_000, "healAll", "n1")], [], 30_000).faultsMs).toEqual([]);
+});

@@ -9,6 +9,9 @@ import type { RunSummary } from "../../scenarios/run.ts";
 import { planOf } from "../../sim/cluster/runner.ts";
 import { catchOutput, type Printed } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
+import { at } from "../../scenarios/plan/timeline.ts";
+import { scopes } from "../../sim/scopes.ts";
+import { linesOfSteps } from "../../reports/explain/explanation.ts";
 
 let folder = "";
 let printed: Printed;
@@ -137,6 +140,18 @@ describe("faultline replay and shrink", () => {
     expect(await run(["replay", written(shortPlan(0)), "--until-ms", "1500"])).toBe(0);
     expect(printed.stdout).toMatch(/^n1 (?:leader|follower) term=1 leader=\d/m);
     expect(printed.stdout).toMatch(/ms n\d peerMessage \d→\d/);
+  });
+
+  test("shrink prints the steps of verdict.json, which have each fault of the shrunk plan", async () => {
+    const faults = Array.from({ length: 30 }, (_, turn) => at(50 * (turn + 1))[turn % 2 === 0 ? "pause" : "resume"]("n1"));
+    await run(["replay", written({ ...shortPlan(1_000_000), faults }), "--out", folder]);
+    const directory = join(folder, "steady-2-replay");
+    const shrinking = vi.spyOn(scopes.cluster, "shrink").mockImplementation(function* () {});
+    printed.stderr = "";
+    await run(["shrink", directory]);
+    const { steps } = JSON.parse(readFileSync(join(directory, "verdict.json"), "utf8")).explanation;
+    expect([shrinking.mock.calls.length, steps.length >= faults.length]).toEqual([1, true]);
+    expect(printed.stderr).toContain(linesOfSteps(steps).join("\n"));
   });
 
   test("shrink keeps the failure and removes the parts that it does not need", async () => {

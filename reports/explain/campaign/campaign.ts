@@ -23,8 +23,7 @@ export function judgeCampaign(campaign: CampaignRuns): JudgedCampaign {
   return { ...campaign, judgement: judge({ ...campaign, runs, points, missedPoints: missed }) };
 }
 
-export const causesOfCampaign = ({ runs, judgement }: JudgedCampaign): Cause[] =>
-  causesOf(runs, judgement.excuses, { runsTotal: judgement.total });
+export const causesOfCampaign = ({ runs, judgement }: JudgedCampaign): Cause[] => causesOf(runs, judgement.excuses);
 
 /** The causes that fail the command. */
 export const failingCausesOf = (campaign: JudgedCampaign): Cause[] =>

@@ -42,7 +42,7 @@ export interface Cause {
   readonly needsNoFault: boolean;
   /** The smallest of the runs that have an explanation. */
   readonly example: ListedRun;
-  /** All runs of the cause, with the example. Runs that have only a side effect do not count. */
+  /** All runs of the cause, with the example. */
   readonly runs: readonly ListedRun[];
 }
 
@@ -67,12 +67,11 @@ export const groupOf = (run: Pick<RunSummary, "checks" | "scope">): string => `$
  * most runs.
  *
  * @param how.isSeparate each cause stands alone, and as its run had it before shrinking
- * @param how.runsTotal includes the passed runs that are not listed
  */
 export function causesOf(
   runs: readonly ListedRun[],
   excuses?: ReadonlyMap<RunSummary, string>,
-  { isSeparate = false, runsTotal = runs.length } = {},
+  { isSeparate = false } = {},
 ): Cause[] {
   const groupOfTold = groupsOfCauses(runs.map(({ summary }) => summary));
   const found = runs.flatMap((run, position): Found | Found[] => {
@@ -90,7 +89,7 @@ export function causesOf(
   const groups = groupBy(found, ({ group, excuse }) => `${group} ${excuse}`).map(([, group]) => group);
   const causes = isSeparate
     ? groups.map((group) => toldTogether(group))
-    : entriesOf(groups, runsByGroup(runs, groupOfTold), runsTotal);
+    : entriesOf(groups, runsByGroup(runs, groupOfTold));
   const rank = ({ example, excuse }: Cause): number =>
     (excuse ? 2 : 0) + (example.summary.verdict === "violated" ? 0 : 1);
   return causes.sort(
@@ -112,21 +111,14 @@ function runsByGroup(runs: readonly ListedRun[], groupOfCause: (cause: RunCause)
 }
 
 /** Gives each group an entry, unless it is the side effect of another. */
-function entriesOf(
-  found: readonly (readonly Found[])[],
-  runsOf: ReadonlyMap<string, ReadonlySet<number>>,
-  runsTotal: number,
-): Cause[] {
+function entriesOf(found: readonly (readonly Found[])[], runsOf: ReadonlyMap<string, ReadonlySet<number>>): Cause[] {
   const newGroups = found.flatMap((own) => {
     const { group: name, excuse } = bestOf(own);
     const runs = runsOf.get(name);
     if (runs === undefined || excuse !== undefined) return [];
-    const runsWithoutFaults = own.flatMap(({ run, position }) =>
-      isViolatedWithoutFaults(run.summary) ? position : [],
-    );
-    return { own, name, runs, runsWithoutFaults, causes: own.flatMap(({ cause }) => cause ?? []) };
+    return { own, name, runs, causes: own.flatMap(({ cause }) => cause ?? []) };
   });
-  const origins = originsOfSideEffects(newGroups, runsTotal);
+  const origins = originsOfSideEffects(newGroups);
   return found.flatMap((own) => {
     const { group } = bestOf(own);
     if (origins.has(group)) return [];
@@ -181,7 +173,7 @@ const isViolatedWithoutFaults = ({ verdict, faultCounts, untested = [] }: Explai
 const bestOf = (group: readonly Found[]): Found =>
   group.reduce((best, found) => (isBetterExample(found.run, best.run) ? found : best));
 
-/** The run with only this one of its causes. Its explanation, shrinking and drill may be those of another. */
+/** The run with only this one of its causes. If the run was explained for another, `furtherExplanations` has its steps. */
 function showing({ summary, directory }: ListedRun, cause: RunCause): ListedRun {
   const { explanation, shrinking, drill, reduced, ...rest } = summary;
   const checks = withViolationFirst(summary.checks, cause.check, cause.position);
