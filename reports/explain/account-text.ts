@@ -37,6 +37,7 @@ export function linesOfAccount(account: Account): string[] {
 function faultsText(account: Account): string {
   const { faults, skipped, longestOutageMs, never, runs, uncountedRuns } = account;
   const kinds = Object.entries(faults).map(([kind, count]) => `${countText(count)} ${kind}`);
+  if (runs === 0 && uncountedRuns > 0) return `not recorded for ${amountText(uncountedRuns, "run")}`;
   if (kinds.length + skipped.length === 0 && never === null) return "";
   const reason = skipped.length === 1 ? skipped.map(({ text }) => ` (${shortened(text)})`) : "";
   return [
@@ -63,9 +64,9 @@ function outcomesText(byKind: OutcomesByKind, load: keyof typeof outcomeWords): 
   return (more > 1 ? [...texts.slice(0, kindsShownMax), `${more} more kinds`] : texts).join("; ");
 }
 
-/** For example "4 errors: 3 by a broken connection, 1 by a disk error". Empty if there were none. */
+/** For example "4 errors: broken connection (3), disk error (1)". Empty if there were none. */
 export function excusedText(excused: Counts): string {
-  const reasons = Object.entries(excused).map(([reason, count]) => `${countText(count)} by ${reason}`);
+  const reasons = Object.entries(excused).map(([reason, count]) => `${reason} (${countText(count)})`);
   return reasons.length === 0 ? "" : `${amountText(totalOf(excused), "error")}: ${reasons.join(", ")}`;
 }
 

@@ -184,7 +184,7 @@ export function linesOfRun(run: ExplainableRun, runDirectory: string | undefined
   return [
     ...linesOfFinding(run, runDirectory, [
       ...(finding === undefined ? [] : [`  finding  ${finding}`]),
-      ...[...linesOfAccount(account), ...reasons].map((line) => `  ${line}`),
+      ...[...(account.runs === 0 ? [] : linesOfAccount(account)), ...reasons].map((line) => `  ${line}`),
       ...linesOfTested([run]),
     ]),
     ...linesOfUntestedCount(untested),

@@ -72,6 +72,13 @@ const askedFor = "asked for";
 /** Whether the event is only the request of an operator. If that has a result, a later event records it. */
 export const isRequest = (event: HistoryEvent): boolean => event.type === "fault" && event.detail === askedFor;
 
+/** The core has neither signals nor files, so these faults count as those that the simulator makes instead. */
+function asSimulated(fault: Fault): Fault {
+  if (fault.fault === "failFile") return { ...fault, call: "sync" };
+  const isShutdown = fault.fault === "terminate" || fault.fault === "shutDown";
+  return isShutdown ? { fault: "kill", target: fault.target, powerLoss: false } : fault;
+}
+
 export class Faults {
   /** The fault behind each event that it has recorded. */
   readonly sources = new Map<FaultEvent, Fault>();
@@ -116,7 +123,7 @@ export class Faults {
 
   #record(fault: Fault, result: FaultResult): void {
     const event = faultEventOf(fault.fault, result, Math.floor(this.#world.timeUs / 1_000));
-    this.sources.set(event, fault);
+    this.sources.set(event, asSimulated(fault));
     this.#world.recorder.record(event);
   }
 

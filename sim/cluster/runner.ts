@@ -43,7 +43,8 @@ export interface EndedRun {
 export const resultOf = (world: World, how: { readonly startedMs: number }): RunResult =>
   checkHistory(endedRunOf(world, how));
 
-const possible = possibilitiesOfEtcd(profiles.sim);
+/** A shutdown is only a kill here. */
+const possible = { faults: possibilitiesOfEtcd(profiles.sim).faults.filter((kind) => kind !== "shutDown") };
 
 /** Takes the history and the verdicts about the members' state from a world that has ended. */
 export function endedRunOf(world: World, how: { readonly startedMs: number }): EndedRun {

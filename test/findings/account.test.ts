@@ -123,7 +123,7 @@ test("a store can get neither the faults that it excludes, nor links or operatio
 });
 
 test("a search is short below 150 runs in all its shards, and a folder's until its last point", () => {
-  const search = { runs: [{ ...run, excused: { "a disk error": 2 } }], isSearch: true, longerSearch: "faultline sim" };
+  const search = { runs: [{ ...run, excused: { "disk error": 2 } }], isSearch: true, longerSearch: "faultline sim" };
   expect(judge({ ...search, shardCount: 149 }).account.short).toMatchObject({ unit: "runs", done: 149 });
   expect(judge({ ...search, shardCount: 150 }).account.short).toBeUndefined();
   expect(judge({ runs: [run] }).account.short).toBeUndefined();
@@ -131,7 +131,7 @@ test("a search is short below 150 runs in all its shards, and a folder's until i
   const { account, untested } = judge({ ...search, points: [{ name: "kill", runs: 2, total: 9 }] });
   expect(linesOfAccount(account).slice(3)).toEqual([
     "tried    2 of 9 points with kill",
-    "excused  2 errors: 2 by a disk error",
+    "excused  2 errors: disk error (2)",
     "short    the search has tried only 2 of 9 points; run: faultline sim",
   ]);
   expect(linesOfUntestedCount(untested)[0]).toContain("7 points (kill)");
