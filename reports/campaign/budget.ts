@@ -2,6 +2,7 @@
  * The limit of a search or of shrinking. A limit in runs gives the same result on every machine; one in time does not.
  */
 
+import { hasExceededBudget } from "../../scenarios/budget/excess.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { amountText } from "../html.ts";
 
@@ -29,11 +30,15 @@ export const budgetText = ({ ms, runs }: Budget): string =>
     .filter(Boolean)
     .join(" or ");
 
+/** The counts of a run show little of the work of a runaway node. */
+const runawayEffort = 15_000;
+
 /**
  * The cost of a run on a Go server, from counts that are the same on every machine. On etcd, a unit is about a millisecond
  * of CPU time.
  */
 export function effortOf({ checks, history, operations, events = 0 }: Omit<RunResult, "plan">): number {
+  if (hasExceededBudget({ checks })) return runawayEffort;
   // The history lacks the calls and restarts of exercises.
   if (checks.some(({ name }) => name === "exercises")) return 100 + events / 10;
   const starts = history.filter((it) => it.type === "life" && it.event === "started").length;

@@ -14,16 +14,18 @@ export interface BudgetWorld {
   readonly defaults: BudgetLimits;
   readonly nowMs: () => number;
   /** Runs once, possibly inside a call of the node. */
-  readonly onExcess: (excess: Violation) => void;
+  readonly onExcess?: (excess: Violation) => void;
 }
 
 /** Each node regains its whole budget after that time, or after so many messages of clients. */
 const refills = [
-  { name: "events", ms: eventsRefillMs, messages: 2_000 },
-  { name: "outputMb", ms: 120_000, messages: 8_000 },
+  { name: "events", ms: eventsRefillMs, messages: 500 },
+  { name: "outputMb", ms: 60_000, messages: 2_000 },
 ] as const;
 /** The more specific budgets come first. */
 const names: readonly BudgetName[] = ["threads", "residentMb", "diskMb", "outputMb", "events"];
+/** All nodes use these together, so a storm among five nodes ends as soon as a loop in one. */
+const shared: readonly BudgetName[] = ["diskMb", "outputMb", "events"];
 /** A message of a client counts once more for each such size, because the nodes copy its bytes many times. */
 const messageBytes = 4 * bytesPerEvent;
 
@@ -34,8 +36,6 @@ export class Budgets {
   excess: Violation | undefined;
   readonly #world: BudgetWorld;
   readonly #meters = new Map<string, Meter>();
-  /** The budgets that all nodes use together. A first start may be costly, so each node has its own events until then. */
-  readonly #shared = new Set<BudgetName>(["diskMb", "outputMb"]);
   #reviewedMs: number;
   #messages = 0;
 
@@ -58,15 +58,9 @@ export class Budgets {
     return meter;
   }
 
-  /** All nodes serve. From now on, a storm among five nodes ends as soon as a loop in one. */
+  /** All nodes serve. */
   endFirstStart(): void {
-    this.#shared.add("events");
     for (const meter of this.#meters.values()) meter.endFirstStart();
-  }
-
-  /** The checks after the plan watch busy nodes on purpose, and have better words for them. */
-  endPlan(): void {
-    for (const { used } of this.#meters.values()) used.events = -this.limitOf("events");
   }
 
   /** A client has sent a message of that size. */
@@ -83,7 +77,7 @@ export class Budgets {
       used.diskMb = [...volumes.values()].reduce((sum, bytesOf) => sum + bytesOf(), 0) / bytesPerMb;
     for (const name of names) {
       const most = meters.reduce((one, other) => (other.used[name] > one.used[name] ? other : one));
-      const counted = this.#shared.has(name) ? meters : [most];
+      const counted = shared.includes(name) ? meters : [most];
       const used = counted.reduce((sum, meter) => sum + Math.max(0, meter.used[name]), 0);
       if (used > this.limitOf(name)) this.exceed(this.#excessOf(most, name));
     }
@@ -93,7 +87,7 @@ export class Budgets {
   exceed(excess: Violation): void {
     if (this.isExceeded) return;
     this.excess = excess;
-    this.#world.onExcess(excess);
+    this.#world.onExcess?.(excess);
   }
 
   #refill(meters: readonly Meter[]): void {

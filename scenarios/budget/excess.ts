@@ -2,7 +2,14 @@
  * Describes a node that has exceeded a budget. The signature has no count and no name of a node, so all runs share it.
  */
 import { firstWords } from "../../core/text.ts";
-import { type CheckResult, resultOf, runCompleteCheck, unknownResult, type Violation } from "../check/verdict.ts";
+import {
+  type CheckResult,
+  findsHangs,
+  resultOf,
+  runCompleteCheck,
+  unknownResult,
+  type Violation,
+} from "../check/verdict.ts";
 import { identityOf, printable, wordsOf } from "../log/identity.ts";
 import type { BudgetName } from "./limits.ts";
 
@@ -18,6 +25,9 @@ export const resultsOfExcess = (excess: Violation): CheckResult[] => [
   resultOf(budgetsCheck, [excess], 1, ""),
   unknownResult(runCompleteCheck, 0, `the run ended early, because ${excess.member} exceeded a budget`),
 ];
+
+/** Whether this result on the history of such a run counts. The nodes have not had their time to recover. */
+export const precedesExcess = (check: CheckResult): boolean => check.verdict === "violated" && !findsHangs(check);
 
 /** What a node does too much. */
 export interface Culprit {

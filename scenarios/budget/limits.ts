@@ -4,9 +4,9 @@
 
 /** A store file has these fields in `limits`, and a folder has them as settings. */
 export interface BudgetLimits {
-  /** The system calls of a burst in the simulator. Default: 300,000. */
+  /** The system calls of a burst in the simulator. Default: 100,000. */
   readonly events: number;
-  /** The log lines of a burst, each counted as at least 80 bytes. Default: 16, and 32 in a drill. */
+  /** The log lines of a burst, each counted as at least 200 bytes. Default: 10, and 40 in a drill. */
   readonly outputMb: number;
   /** The files of all nodes. Default: 400, and 2,000 in a drill. */
   readonly diskMb: number;
@@ -23,15 +23,15 @@ export type StatedBudgets = { readonly [Name in keyof BudgetLimits]?: number | u
 
 /** Each ends a runaway node within seconds, and before the command has a gigabyte. */
 export const simulatedBudgets: BudgetLimits = {
-  events: 300_000,
-  outputMb: 16,
+  events: 100_000,
+  outputMb: 10,
   diskMb: 400,
   residentMb: 600,
   threads: 2_000,
 };
 
 /** A real node gets more calls, sizes its heap by the real machine, and needs real blocks to preallocate a file. */
-export const drillBudgets: BudgetLimits = { ...simulatedBudgets, outputMb: 32, diskMb: 2_000, residentMb: 2_000 };
+export const drillBudgets: BudgetLimits = { ...simulatedBudgets, outputMb: 40, diskMb: 2_000, residentMb: 2_000 };
 
 /** The values that a user may state. */
 export const budgetRanges: { readonly [Name in BudgetName]: { readonly min: number; readonly max: number } } = {
@@ -57,6 +57,7 @@ export const termsOfStore = (limits: StatedBudgets | undefined, file: string): B
 
 /** @param stated from the settings of the folder */
 export const termsOfFolder = (stated: StatedBudgets = {}): BudgetTerms => ({
-  stated,
+  // A command may print 200,000 lines.
+  stated: { outputMb: 40, ...stated },
   howToState: (name, value) => `write ${name}=${value} in the folder's file .env`,
 });

@@ -10,9 +10,9 @@ export const bytesPerMb = 1_000_000;
 /** Sending or writing so many bytes costs the simulator as much as a system call. */
 export const bytesPerEvent = 4_096;
 /** A node that waits regains all its events in this time. */
-export const eventsRefillMs = 30_000;
+export const eventsRefillMs = 20_000;
 /** Keeping and checking a shorter line costs no less. */
-const lineBytesMin = 80;
+const lineBytesMin = 200;
 /** The budgets are compared with the use after each such amount. */
 const reviewEvery = { events: 256, outputBytes: 65_536 };
 const recentMax = 512;
@@ -55,7 +55,8 @@ export class Meter {
   #events = 0;
   readonly #effects: Record<"line" | "file" | "message", number[]> = { line: [], file: [], message: [] };
   #unendedBytes = 0;
-  #startEvents = 0;
+  /** Undefined until the cluster serves. */
+  #startEvents: number | undefined;
 
   constructor(node: string, budgets: Reviewer) {
     this.node = node;
@@ -116,9 +117,10 @@ export class Meter {
     this.used.events = 0;
   }
 
-  /** The node starts, for the first time or again. */
+  /** The node or a command starts. A start of unknown cost gets a whole further budget. */
   noteStart(): void {
-    this.used.events = -this.#startEvents;
+    const free = this.#startEvents ?? this.budgets.limitOf("events");
+    this.used.events = Math.max(0, this.used.events) - free;
   }
 
   /** Says what the node has used that budget for. */

@@ -109,7 +109,9 @@ export interface SyncScope {
 }
 
 const nodeBytes = 4_096;
-const heldBytesOf = (node: TreeNode): number => nodeBytes + (node.type === "file" ? node.content.storedBytes : 0);
+/** About the memory that a node takes. */
+export const heldBytesOf = (node: TreeNode): number =>
+  nodeBytes + (node.type === "file" ? node.content.storedBytes : 0);
 
 export class FileTree {
   readonly root: DirectoryNode;

@@ -6,8 +6,9 @@
  */
 
 import { assert } from "../../core/index.ts";
-import type { TriedPoints } from "../../scenarios/findings/account.ts";
+import { hasExceededBudget } from "../../scenarios/budget/excess.ts";
 import { unknownResult } from "../../scenarios/check/verdict.ts";
+import type { TriedPoints } from "../../scenarios/findings/account.ts";
 import { causeOf } from "../../scenarios/findings/causes.ts";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { faultsCheck } from "../../scenarios/findings/run-verdict.ts";
@@ -100,7 +101,9 @@ export class PointSearch {
   /** Yields the runs that count. The caller leaves the loop when its budget is spent. */
   async *runs(): Runs {
     const { seeds, hasBudget } = this.#options;
-    if (!this.#isAlone) await this.#listenForSetup();
+    const first = this.#isAlone ? undefined : await this.#listenForSetup();
+    // The baseline would only use up the budget again.
+    if (first !== undefined && hasExceededBudget(first.result)) return yield first;
     for (let seed = seeds.from; seed <= seeds.to; seed++) {
       const origins: Origin[] = [];
       for (const plan of baselinesOf(this.#folder, seed))
@@ -122,12 +125,13 @@ export class PointSearch {
   }
 
   /** Only a run shows whether a service reports its set-up. If none does, no other run pays for the long wait. */
-  async #listenForSetup(): Promise<void> {
+  async #listenForSetup(): Promise<FinishedTask | undefined> {
     const [plan] = baselinesOf(this.#folder, this.#options.seeds.from);
     assert(plan !== undefined, "each folder has a baseline");
     const wait = { setupMs: this.#folder.startMs + setupWaitMs };
     const finished = await this.#run(this.#subject.complete(withCommands(plan, wait)), {});
     if (finished?.feedback?.survey?.reportsSetup) this.#wait = wait;
+    return finished;
   }
 
   /** Runs the plan without faults. Returns the points of this shard, unless faults could show nothing. */

@@ -3,6 +3,7 @@
  * WebAssembly comes first, because only it has the stalls and stacks of goroutines, and the check of leaks.
  */
 
+import { termsOfStore } from "../../scenarios/budget/limits.ts";
 import { ownBuildFiles } from "../../reports/cli/bundles.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import type { MachineVersion } from "../../scenarios/plan/machine-version.ts";
@@ -71,7 +72,7 @@ export async function guestsOfStore(order: StoreOrder, kind: GuestKind | undefin
       kind === "wasm" ? `to run it natively, give --guest native; ${drillAdvice(target)}` : drillAdvice(target);
     const built = await buildEach(target, go, (command, observer) => buildCommand(command, observer, advice));
     const builds = built.map(buildOf);
-    const programs = { builds, isNative: false, machine };
+    const programs = { builds, isNative: false, machine, budgetTerms: termsOfStore(facts.limits, name) };
     initialized(nodes, programs, name);
     return {
       builds,
@@ -103,7 +104,7 @@ async function nativeGuests(order: StoreOrder, why?: string): Promise<StoreGuest
     throw new UsageError(`${name}: the program ${missing} is not installed; ${remedy}`);
   }
   const builds = facts.go === undefined ? [] : (await nativeBuildsOf(target, go)).map(buildOf);
-  const guests = nativePrograms(builds, machine, path);
+  const guests = { ...nativePrograms(builds, machine, path), budgetTerms: termsOfStore(facts.limits, name) };
   const inputs = hashOfInputs(order, guests);
   const { value, sources } = new Remembered<LoadedPrograms>("programs", inputs).recallOr(() => {
     const { value: version, sources: ofVersion } = versionOf(name, facts, guests);

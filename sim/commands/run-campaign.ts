@@ -2,6 +2,7 @@
  * The stages of `faultline sim`: the trial of a store, the known failures, the seeds, and then a search.
  */
 
+import { hasExceededBudget } from "../../scenarios/budget/excess.ts";
 import { keptFolder } from "../guest/servers/folder/subject.ts";
 import { sufficientRuns } from "../../scenarios/findings/account.ts";
 import { faultlineLine } from "../../reports/command-line.ts";
@@ -159,9 +160,15 @@ class Simulation {
     const { guest } = this.#campaign;
     if (guest?.folder !== undefined) return this.#searchPoints(sink, guest, options.budget);
     const search = searchOf(options, this.#campaign);
+    let runaways = 0;
     for await (const finished of this.#pool.run(search.batches, sink.isOver)) {
       search.learn?.(finished);
       if ((await this.#add(finished, sink)) && !options.keepsGoing) break;
+      runaways = hasExceededBudget(finished.result) ? runaways + 1 : 0;
+      if (runaways === runawaysMax) {
+        tellEnd(`${runawaysMax} runs in a row have exceeded a budget`);
+        break;
+      }
     }
     search.save?.();
   }
@@ -181,6 +188,8 @@ class Simulation {
     for await (const finished of this.#points.runs()) {
       await this.#add(finished, sink);
       if (++runs >= budget.runs || sink.isOver()) return;
+      // Hundreds of other points would repeat it.
+      if (hasExceededBudget(finished.result)) return tellEnd("a run has exceeded a budget");
     }
   }
 
@@ -204,6 +213,10 @@ class Simulation {
     return listed.map(({ name, meaning, runs }) => `${countText(runs).padStart(9)} runs  ${name}: ${meaning}`);
   }
 }
+
+/** Such runs are costly, and end before most of their faults. Their search cannot hold any more. */
+const runawaysMax = 3;
+const tellEnd = (reason: string): void => void process.stderr.write(`the search ends early, because ${reason}\n`);
 
 /**
  * A folder needs all its points. With services, a limit would add rounds after them. Without services, only a search with

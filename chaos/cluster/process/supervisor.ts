@@ -90,6 +90,11 @@ export class Supervisor {
     return this.#runs.get(name)?.commands.map(({ pid }) => pid) ?? [];
   }
 
+  /** Scans for its commands and all their descendants. */
+  processesOf(name: string): readonly number[] {
+    return this.#runs.get(name)?.commands.flatMap(({ tree }) => tree.scan()) ?? [];
+  }
+
   /** What another thread needs to find the process and its children. */
   identityOf(name: string): ProcessIdentity | undefined {
     const first = this.#runs.get(name)?.commands[0];

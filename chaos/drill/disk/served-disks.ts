@@ -110,6 +110,11 @@ export class ServedDisks implements Disks {
     this.#ask("losePower", member, { seed: random.nextUint32(), kind });
 
   useOf = (member: string): Promise<DiskUse> => this.#ask("useOf", member);
+  /** The path and the size of each file. Empty if the server has ended, which `useOf` reports. */
+  async sizesOf(member: string): Promise<ReturnType<DiskCommands["sizesOf"]>> {
+    return Promise.race([this.#ended.then(() => []), this.#ask("sizesOf", member)]);
+  }
+
   delaysOf = (member: string): readonly Pause[] => this.#delays.filter((it) => it.member === member);
   failedAtMs = (member: string): number | undefined => this.#failedAtMs.get(member);
 

@@ -9,6 +9,7 @@ import { basename, join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { assert, type Random } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
+import type { BudgetTerms } from "../../../scenarios/budget/limits.ts";
 import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
 import type { NodeEvent } from "../../../scenarios/drive/events.ts";
 import type { FaultResult } from "../../../scenarios/drive/fault-effect.ts";
@@ -39,6 +40,7 @@ import { ServedDisks } from "../disk/served-disks.ts";
 import { NamespaceLinks } from "../link/namespace-links.ts";
 import { type Ability, whyNot } from "../machine/abilities.ts";
 import { WallClocks } from "../machine/wall-clock.ts";
+import { BudgetWatch, type FileSizes, fileSizesBelow } from "./budget-watch.ts";
 import type { ClusterOptions, SettingNote } from "./cluster-options.ts";
 import { NodeOutput, type OutputSetup } from "./node-output.ts";
 
@@ -72,6 +74,8 @@ export interface MemberSetup extends Pick<ProcessStart, "mayLeaveGroup">, Pick<E
    * they have one peer port, and advertise the address that the drill gives them.
    */
   readonly directPorts?: readonly number[];
+  /** Absent: the members have no budgets. */
+  readonly budgetTerms?: BudgetTerms;
   readonly tls?: boolean | undefined;
   readonly fileSystem?: FileSystemKind | undefined;
 }
@@ -117,6 +121,8 @@ export class MemberProcesses extends LocalMembers {
   /** Disk copies by label. */
   readonly #copies = new Map<string, { readonly owner: string; readonly path: string }>();
   #isClosed = false;
+  /** Set by `prepare` if the members have budgets. After an excess, all of them stay down. */
+  watch: BudgetWatch | undefined;
 
   /** The caller calls `close`, also after an error. */
   constructor(setup: MemberSetup, options: ClusterOptions) {
@@ -141,11 +147,31 @@ export class MemberProcesses extends LocalMembers {
       machine?.needs.has(ability) && whyNot(machine.capabilities[ability]) === undefined;
     this.#disks = await openDisks({ names, isOurs, fileSystem, directory, points, machine });
     await this.open({ tls: tls === true || users.length > 0, users, dataDirOf: (name) => this.disks.create(name) });
+    if (this.setup.budgetTerms !== undefined) this.#watchBudgets(this.setup.budgetTerms);
     if (uses("clockJump")) for (const { name, clockOffsetMs } of planned) this.clocks.jump(name, clockOffsetMs);
     for (const { name, clientUrl } of uses("failpoints") ? this.addresses : []) {
       this.#failpointAddresses.set(name, `${new URL(clientUrl).hostname}:${await freePorts(1)}`);
     }
   }
+
+  #watchBudgets(terms: BudgetTerms): void {
+    const { names } = this;
+    const filesOf = async (name: string): Promise<FileSizes> => [
+      ...(await (this.hasServedDisks
+        ? this.servedDisks.sizesOf(name)
+        : fileSizesBelow(this.addressOf(name).dataDir, "/data"))),
+      ...(await fileSizesBelow(this.scratchOf(name), "/")),
+    ];
+    this.watch = new BudgetWatch(terms, { names, filesOf, processesOf: (name) => this.processesOf(name) });
+    this.watch.exceeded.addEventListener("abort", () => {
+      this.#isClosed = true;
+      // `close` waits for these turns, and repeats a kill that has failed.
+      void Promise.allSettled(names.map((name) => this.kill(name)));
+    });
+  }
+
+  /** The directory for a member's files that no fault reaches. It need not exist. */
+  scratchOf = (name: string): string => join(this.directory, ".lasting", name);
 
   get disks(): Disks {
     if (this.#disks === undefined) throw new Error("the members are not prepared");
@@ -343,7 +369,16 @@ export class MemberProcesses extends LocalMembers {
     const { output: setup } = this.setup;
     if (setup !== undefined && !this.#outputs.has(name)) {
       const paths = { dataDir: this.addressOf(name).dataDir, scratch: this.directory, logFile: this.logFileOf(name) };
-      this.#outputs.set(name, new NodeOutput({ ...setup, ...paths, name, pids: () => this.pidsOf(name) }));
+      this.#outputs.set(
+        name,
+        new NodeOutput({
+          ...setup,
+          ...paths,
+          name,
+          meter: this.watch?.budgets.meterOf(name),
+          pids: () => this.pidsOf(name),
+        }),
+      );
     }
     return this.#outputs.get(name);
   }
@@ -499,8 +534,12 @@ export class MemberProcesses extends LocalMembers {
     this.#isClosed = true;
     // A copy in progress would create its directory again. Its fault reports its error.
     await this.#inTurn(this.names, () => Promise.all(this.names.map((name) => this.#kill(name))));
-    await this.#disks?.close();
-    await super.close();
+    try {
+      await this.watch?.close();
+    } finally {
+      await this.#disks?.close();
+      await super.close();
+    }
   }
 
   /** Returns a separate random stream for each fault, so that one fault does not change the others. */

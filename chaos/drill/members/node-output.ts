@@ -2,10 +2,12 @@
  * Gathers the log and the assertions of a store's node in a drill. Each command writes to a file of its own. This class
  * copies whole lines from those files and from the server's log files into the node's log, before a fault can destroy them.
  */
+
 import { appendFileSync, chmodSync, mkdtempSync } from "node:fs";
 import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { StringDecoder } from "node:string_decoder";
+import type { Meter } from "../../../scenarios/budget/meter.ts";
 import type { Assertion } from "../../../scenarios/drive/assertions.ts";
 import { keepLine, LineStreams } from "../../../scenarios/drive/line-streams.ts";
 import { sanitizerPathsIn } from "../../../scenarios/drive/log-files.ts";
@@ -32,6 +34,7 @@ interface Place extends OutputSetup {
   /** No fault reaches this directory. */
   readonly scratch: string;
   readonly logFile: string;
+  readonly meter?: Meter | undefined;
   /** The ids of the commands that run. */
   pids(): readonly number[];
 }
@@ -45,6 +48,8 @@ interface CommandOutput {
 }
 
 const pollMs = 50;
+/** A flood is cut into lines in such pieces, so that it ends at its budget. */
+const pieceBytes = 65_536;
 
 /** For each start of the node, call `begin`, then `add` with each command, and `end` when they have ended. */
 export class NodeOutput {
@@ -119,13 +124,18 @@ export class NodeOutput {
   }
 
   async #read(isLast: boolean): Promise<void> {
-    const commands = this.#commands;
+    const [commands, { meter }] = [this.#commands, this.#place];
     for (const { sdk } of commands) this.#note(sdk.read());
+    if (meter?.budgets.isExceeded) return;
     if (!isLast) await this.#findRedirections();
     const paths = [...(await this.#logPaths()), ...commands.map(({ path }) => path)];
     for (const { path, identity, bytes } of await this.#files.read(paths)) {
       const author = commands.find((command) => command.path === path);
-      this.#log((author?.streams ?? this.#streams).add(identity, bytes), author);
+      for (let at = 0; at < bytes.length && !meter?.budgets.isExceeded; at += pieceBytes) {
+        const piece = bytes.subarray(at, at + pieceBytes);
+        const lines = (author?.streams ?? this.#streams).add(identity, piece);
+        this.#log(meter?.noteOutput(piece.length, lines) ?? lines, author);
+      }
     }
     if (!isLast) return;
     this.#log(this.#streams.flush());

@@ -83,6 +83,8 @@ async function start(setup: LocalSetup, options: ClusterOptions, create: Create)
     return { cluster, pids, processes, close: closeRun };
   } catch (error) {
     await close();
+    const excess = processes.watch?.budgets.excess;
+    if (excess !== undefined) throw new RecurringError(`in its start, ${excess.text}; ${excess.remedy}`);
     const file = options.signal.aborted ? undefined : unsupported.at(-1);
     throw file !== undefined && error instanceof ClusterError ? refusal(error.message, file) : error;
   }

@@ -4,6 +4,7 @@
  */
 
 import type { Random } from "../../../core/index.ts";
+import { precedesExcess, resultsOfExcess } from "../../../scenarios/budget/excess.ts";
 import { type CheckResult, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
 import { gapsInRealTime } from "../../../scenarios/drive/checks/crashes.ts";
 import { lacksInRealTime } from "../../../scenarios/drive/checks/row.ts";
@@ -213,8 +214,10 @@ class DrillWorld {
     }
     if (plan.checks.includes("corruption")) void observeAlarms(observed, this.#closing.signal);
     const rest = await prologue?.({ cluster, recorder: run.recorder, nowMs: this.#nowMs, makeFault: this.#makeFault });
-    signal.addEventListener("abort", run.interrupt, { signal: this.#closing.signal });
-    if (signal.aborted) run.interrupt();
+    for (const end of [signal, processes?.watch?.exceeded]) {
+      end?.addEventListener("abort", run.interrupt, { signal: this.#closing.signal });
+      if (end?.aborted) run.interrupt();
+    }
     await this.#background.settled(run.carryOut(rest));
   }
 
@@ -270,10 +273,12 @@ class DrillWorld {
     });
     for (const event of processes?.assertionEvents() ?? []) run.note(event);
     const planned = await checkHistory(history, plan, signal);
+    const excess = processes?.watch?.budgets.excess;
+    const incomplete = run.isComplete ? [] : [this.#incomplete()];
     let tooBusy: string | undefined;
     const result = run.result({
-      ofHistory: revise?.(planned) ?? planned,
-      ofWorld: run.isComplete ? [] : [this.#incomplete()],
+      ofHistory: (revise?.(planned) ?? planned).filter((check) => excess === undefined || precedesExcess(check)),
+      ofWorld: excess === undefined ? incomplete : resultsOfExcess(excess),
       untested: processes?.setup.output === undefined ? [] : gapsInRealTime,
       installedSnapshots: logs?.snapshots,
       revise: (all) => {

@@ -5,12 +5,14 @@
  * a replay ends at the same point, unless the memory there is within a few pages of the budget.
  */
 
-import { proportionalMbOf, residentMbOf } from "../../../reports/process-memory.ts";
+import { existsSync, readFileSync } from "node:fs";
+import { proportionalMbOf, residentMbOf } from "../../../scenarios/budget/process-memory.ts";
 import { bytesPerEvent, type Meter } from "../../../scenarios/budget/meter.ts";
 import { nsPerMs } from "../machine/timeline.ts";
 import type { MadeCall } from "./kernel/execution.ts";
 import type { Kernel } from "./kernel/kernel.ts";
 import type { Process } from "./kernel/process.ts";
+import { E } from "./linux/errors.ts";
 import { callName } from "./linux/x86-64.ts";
 
 /** The real cost of these calls, in usual ones. */
@@ -23,6 +25,18 @@ const heapStepBytes = 132 << 10;
 /** A measurement in real time leaves this margin, so that a repeatable one mostly comes first. */
 const realTimeMargin = 1.15;
 
+const pollingCall = /^(?:sched_yield|p?poll|p?select6?|epoll_p?wait2?|io_getevents)$/;
+
+/** Such a call is free. Some correct servers poll all the time, and `Patience` slows them down. */
+const isPoll = ({ number, result }: MadeCall): boolean =>
+  result === E.AGAIN || (result === 0 && pollingCall.test(callName(number)));
+
+/** A traced process keeps its folder until the supervisor waits for it, but an old kernel lacks some files. */
+function readProc(pid: number, file: string): string | undefined {
+  const path = `/proc/${pid}/${file}`;
+  return existsSync(path) ? readFileSync(path, "latin1") : undefined;
+}
+
 /** One for each start of a node. */
 export class NativeUsage {
   readonly #meter: Meter;
@@ -33,6 +47,8 @@ export class NativeUsage {
   #notedBytes = 0;
   #beganNs = 0;
   #hasNewThread = false;
+  /** That of the present step. */
+  #call: MadeCall | undefined;
 
   constructor(meter: Meter, kernel: Kernel) {
     this.#meter = meter;
@@ -40,12 +56,14 @@ export class NativeUsage {
   }
 
   beforeStep(): void {
+    this.#call = undefined;
     this.#notedBytes = this.#kernel.machine.timeline.notedBytes;
     this.#beganNs = this.#kernel.machine.timeline.nowNs;
   }
 
-  noteCall({ number, firstArguments: [, sizeBytes = 0, newBytes = 0] }: MadeCall): void {
-    const name = callName(number);
+  noteCall(call: MadeCall): void {
+    const [name, [, sizeBytes = 0, newBytes = 0]] = [callName(call.number), call.firstArguments];
+    this.#call = call;
     this.#meter.noteCall(name, eventsOfCall.get(name));
     this.#hasNewThread ||= creatingCalls.has(name);
     if (name === "mmap") this.#unmeasured.mappedBytes += Math.max(0, sizeBytes);
@@ -55,7 +73,8 @@ export class NativeUsage {
 
   afterStep(process: Process): void {
     const { notedBytes, nowNs } = this.#kernel.machine.timeline;
-    this.#meter.noteBusy((nowNs - this.#beganNs) / nsPerMs);
+    if (this.#call !== undefined && isPoll(this.#call)) this.#meter.noteWork(-1);
+    else this.#meter.noteBusy((nowNs - this.#beganNs) / nsPerMs);
     this.#meter.noteWork((notedBytes - this.#notedBytes) / bytesPerEvent);
     this.#sizesMb.delete(process);
     if (this.#hasNewThread) this.#countThreads();
@@ -92,12 +111,12 @@ export class NativeUsage {
     const owners = [...new Map(live.map((it) => [it.process.space, it])).values()];
     let boundMb = 0;
     for (const { process, pid } of owners) {
-      const sizeMb = this.#sizesMb.get(process) ?? residentMbOf(pid);
+      const sizeMb = this.#sizesMb.get(process) ?? residentMbOf(pid, readProc);
       this.#sizesMb.set(process, sizeMb);
       boundMb += sizeMb;
     }
     if (boundMb <= limitMb) return;
-    const uses = owners.map(({ process, pid }) => ({ program: process.name, amount: proportionalMbOf(pid) }));
+    const uses = owners.map(({ process, pid }) => ({ program: process.name, amount: proportionalMbOf(pid, readProc) }));
     for (const [position, { process }] of owners.entries()) this.#sizesMb.set(process, uses[position]?.amount ?? 0);
     if (uses.reduce((sum, { amount }) => sum + amount, 0) > limitMb) this.#meter.noteProcesses("residentMb", uses);
   }

@@ -2,9 +2,9 @@
  * Checks a world whose run has ended.
  */
 
-import { resultsOfExcess } from "../../../scenarios/budget/excess.ts";
+import { precedesExcess, resultsOfExcess } from "../../../scenarios/budget/excess.ts";
 import { checkRun, prefixBudget } from "../../../scenarios/check/check-run.ts";
-import { type CheckResult, findsHangs, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
+import { type CheckResult, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import type { GuestWorld } from "./world.ts";
 
@@ -42,9 +42,7 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
 function checksOfHistory({ plan, run, isStopped, obstacle, budgets }: GuestWorld): readonly CheckResult[] {
   const { history } = run.recorder;
   if (run.isComplete) return checkRun(history, plan);
-  // The time limits of the nodes have not passed yet.
-  if (budgets?.isExceeded && run.hasBegun)
-    return checkRun(history, plan).filter((it) => it.verdict === "violated" && !findsHangs(it));
+  if (budgets?.isExceeded && run.hasBegun) return checkRun(history, plan).filter(precedesExcess);
   const soFar = isStopped && obstacle === undefined ? checkRun(history, plan, prefixBudget) : [];
   return soFar.filter(({ verdict }) => verdict === "violated");
 }

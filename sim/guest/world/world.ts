@@ -274,7 +274,6 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
 
   *#inspect(work: Work): Work {
     this.#ending = this.ending;
-    this.budgets?.endPlan();
     this.logs.keepSigns(this.blockedIn);
     yield* work;
     this.#stage.network.admitClients();

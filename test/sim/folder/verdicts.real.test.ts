@@ -211,7 +211,7 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
     ],
     ["a command spins", { eventually_a: "while :; do :; done" }, "commandMs=60000", /command-hangs: eventually_a/],
     ["a command hangs", { eventually_a: "sleep 700" }, "except=", /command-hangs: eventually_a/],
-    ["a command prints without end", { eventually_a: "yes" }, "except=", /command-floods: eventually_a/],
+    ["a command prints without end", { eventually_a: "yes" }, "outputMb=1", /^budgets: too-much-output/],
     [
       "a service keeps ending",
       { Procfile: "db: echo bad flag; exit 2" },

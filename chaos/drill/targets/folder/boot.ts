@@ -19,7 +19,7 @@ import { basename, dirname, join } from "node:path";
 import { shellWord } from "../../../../core/text.ts";
 import { isBelow, pathVariablesOf } from "../../../../reports/paths.ts";
 import { sdkVariablesOf } from "../../../../scenarios/drive/sdk-output.ts";
-import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
+import { type TestFolder, testMachine } from "../../../../scenarios/folder/folder.ts";
 import { stopFaultsScript } from "../../../../scenarios/folder/run/folder-run.ts";
 import { stopFaultsPath, variablesOf } from "../../../../scenarios/folder/variables.ts";
 import { stackVariables } from "../../../../scenarios/log/runtimes/table.ts";
@@ -71,7 +71,6 @@ export function prepareBoot(
   writeFileSync(root + stopFaultsPath, stopFaultsScript, { mode: 0o755 });
   const hosts = processes.addresses.map((it) => `${new URL(it.peerListenUrl).hostname} ${it.name}\n`);
   writeFileSync(join(home, "hosts"), `127.0.0.1 localhost\n${hosts.join("")}`);
-  const lasting = (path: string): string => join(processes.directory, ".lasting", path);
   const writable = (source: string, path: string): string =>
     `${line("mkdir", "-p", source, root + path)}; ${line("mount", "-n", "--bind", source, root + path)}`;
   // The first process of a namespace ignores signals, and must reap orphans. A shell that waits does that.
@@ -82,10 +81,10 @@ export function prepareBoot(
     ...["/dev", "/sys"].map((path) => line("mount", "-n", "--rbind", path, root + path)),
     line("mount", "-n", "-t", "proc", "proc", `${root}/proc`),
     line("mount", "-n", "--bind", join(home, "hosts"), `${root}/etc/hosts`),
-    ...scratchDirectories.map((path) => writable(lasting(name + path), path)),
+    ...scratchDirectories.map((path) => writable(processes.scratchOf(name) + path, path)),
     ...showReadOnly(hiddenProjectsOf(folder), root),
     writable(processes.addressOf(name).dataDir, "/data"),
-    writable(lasting("notes"), "/notes"),
+    writable(join(processes.scratchOf(testMachine), "notes"), "/notes"),
     writable(control, controlPath),
     line("mkdir", join(control, "sdk")),
     `mount -n --bind "$ANTITHESIS_OUTPUT_DIR" ${shellWord(`${root}${controlPath}/sdk`)}`,

@@ -4,10 +4,12 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { StringDecoder } from "node:string_decoder";
 import { setTimeout as pause } from "node:timers/promises";
 import { assert } from "../../../../core/index.ts";
 import type { FileCall } from "../../../../scenarios/disk/call-faults.ts";
 import { isSuccess } from "../../../../scenarios/drive/exit.ts";
+import { LineStreams } from "../../../../scenarios/drive/line-streams.ts";
 import type { DrivenRun, Server } from "../../../../scenarios/drive/server.ts";
 import { ready, type Work } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
@@ -185,7 +187,13 @@ export class FolderCluster extends Cluster {
       if (file === undefined || status.type !== "code" || isSuccess(status)) return onEnd(status);
       this.#broken?.(new RecurringError(unsupportedFileText({ ...file, member: name }, withoutDiskFaults)));
     };
-    return this.#shell.start(name, { onOutput, onEnd: judge }, this.#processes.logFileOf(name));
+    const [meter, streams] = [this.#processes.watch?.budgets.meterOf(testMachine), new LineStreams(StringDecoder)];
+    const count = (text: string): void => {
+      const bytes = Buffer.from(text);
+      meter?.noteOutput(bytes.length, streams.add(name, bytes));
+      onOutput(text);
+    };
+    return this.#shell.start(name, { onOutput: count, onEnd: judge }, this.#processes.logFileOf(name));
   }
 
   /** An error of the work ends the run. The end of the run takes the disks away, which is no error. */

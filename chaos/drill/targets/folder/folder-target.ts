@@ -5,6 +5,7 @@
 import { basename } from "node:path";
 import { assert } from "../../../../core/index.ts";
 import { isBelow } from "../../../../reports/paths.ts";
+import { termsOfFolder } from "../../../../scenarios/budget/limits.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
 import type { Point } from "../../../../scenarios/folder/run/port.ts";
@@ -119,6 +120,7 @@ function open(parts: Omit<FolderParts, "untested">, options: ClusterOptions): Pr
     withoutDiskFaults,
     hasUnknownLog: true,
     isSupervised: true,
+    budgetTerms: termsOfFolder(parts.folder.budgets),
     output: { logs: [], hasGoSdk: () => false, onSdkLine: (node, line) => cluster?.noteSdkLine(node, line) },
     mayLeaveGroup: true,
     directPorts: [],

@@ -5,6 +5,7 @@
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { basename } from "node:path";
 import { assert } from "../../../../core/index.ts";
+import { termsOfStore } from "../../../../scenarios/budget/limits.ts";
 import { withoutFiles } from "../../../../scenarios/check/evidence.ts";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
 import type { Ability } from "../../../../scenarios/plan/abilities.ts";
@@ -204,6 +205,7 @@ async function open(
       ...setup,
       launcher,
       stopMs: store.limits?.stopMs,
+      budgetTerms: termsOfStore(store.limits, store.file.name),
       withoutDiskFaults,
       hasUnknownLog: true,
       output: { logs: store.logs ?? [], hasGoSdk: () => known.programs.hasGoSdk },

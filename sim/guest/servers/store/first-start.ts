@@ -6,6 +6,8 @@
 import { isUtf8 } from "node:buffer";
 import { X509Certificate } from "node:crypto";
 import { shellWord } from "../../../../core/text.ts";
+import { Budgets } from "../../../../scenarios/budget/budgets.ts";
+import { drillBudgets, simulatedBudgets } from "../../../../scenarios/budget/limits.ts";
 import { type DirectoryNode, nodeAt } from "../../../../scenarios/disk/file-tree.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { Source } from "../../../../scenarios/run.ts";
@@ -27,6 +29,8 @@ interface InitializedNode extends PreparedNode {
 }
 
 const initializeMsMax = 600_000;
+/** These commands run only once, and may format a large file. */
+const initializeBudgets = { ...drillBudgets, events: 200_000 };
 const shownLinesMax = 15;
 /** A fault may set a clock back, so a run begins well after the start of a certificate. */
 const certificateAgeMs = 12 * 3_600_000;
@@ -98,16 +102,22 @@ export function runOnNode(
   position: number,
   files: readonly DataFile[],
   wallMs: number | undefined,
+  defaults = simulatedBudgets,
 ) {
-  const machine = machineWithData({ name: `n${position + 1}`, ip: ipOf(position) }, programs.machine);
+  const lone = machineWithData({ name: `n${position + 1}`, ip: ipOf(position) }, programs.machine);
+  const budgets = programs.machine >= 4 ? new Budgets({ defaults, nowMs: () => lone.timeline.nowMs }) : undefined;
+  if (budgets && programs.budgetTerms) budgets.terms = programs.budgetTerms;
+  const machine = { ...lone, meter: budgets?.meterOf(lone.name) };
   setUpMachine(machine, files, wallMs);
+  machine.disk.countIn(machine.meter, "disk");
+  machine.meter?.noteStart();
   const run = (commands: Commands, limitMs: number): LoneOutcome =>
     runAlone(
       machine,
       (start) => startCommands(programs, commands, { ...start, random: new SimRandom(position) }),
       limitMs,
     );
-  return { machine, run };
+  return { machine, run, budgets };
 }
 
 /**
@@ -127,7 +137,7 @@ export function initialized(
     const wallMs = wallMsFor(nodes);
     const inputs = [position, wallMs, inputsOf(programs, node.initialize, node.files)];
     const { value: files, sources } = new Remembered<readonly DataFile[]>("initialized", inputs).recallOr(() =>
-      initialize(node, runOnNode(programs, position, node.files, wallMs), fileName),
+      initialize(node, runOnNode(programs, position, node.files, wallMs, initializeBudgets), fileName),
     );
     return { ...node, files, sources };
   });
@@ -140,11 +150,13 @@ function withProjectPaths(file: DataFile, { project }: Programs): DataFile {
   return { ...file, bytes: Buffer.from(project.rewritten(Buffer.from(bytes).toString())) };
 }
 
-function initialize(node: PreparedNode, { machine, run }: ReturnType<typeof runOnNode>, fileName: string) {
+function initialize(node: PreparedNode, { machine, run, budgets }: ReturnType<typeof runOnNode>, fileName: string) {
   const sources: Source[] = [];
   for (const command of node.initialize) {
     const { exitCode, obstacle, lines, files, refusals } = run([command], initializeMsMax);
     sources.push(...(files?.host.sources ?? []));
+    if (budgets?.excess)
+      throw new BuildError(`${fileName}: initialize: ${budgets.excess.text}; ${budgets.excess.remedy}`);
     if (exitCode === 0) continue;
     const end =
       exitCode === undefined ? `does not end within ${initializeMsMax} ms` : `ends with exit code ${exitCode}`;

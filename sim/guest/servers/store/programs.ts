@@ -2,6 +2,7 @@
  * Starts the commands of a store's node on a machine: as WebAssembly, or as native programs.
  */
 
+import type { BudgetTerms } from "../../../../scenarios/budget/limits.ts";
 import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
@@ -22,6 +23,8 @@ export interface Programs extends Pick<NativeCommand, "project" | "ownPaths"> {
   readonly builds: readonly Pick<NonNullable<Plan["builds"]>[number], "command" | "hash">[];
   readonly isNative: boolean;
   readonly machine: MachineVersion;
+  /** For the commands that run outside a world. Absent: the defaults. */
+  readonly budgetTerms?: BudgetTerms;
   readonly classArchives?: NativePrograms["classArchives"] | undefined;
 }
 

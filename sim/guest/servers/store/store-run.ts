@@ -3,6 +3,7 @@
  * the file ends the command, because each check would blame it on the store.
  */
 
+import { termsOfStore } from "../../../../scenarios/budget/limits.ts";
 import { shellWord } from "../../../../core/text.ts";
 import { ClientDropper } from "../../../../reports/client-dropper.ts";
 import { detoursOf } from "../../../../reports/socket-trace.ts";
@@ -148,7 +149,8 @@ export class StoreRun {
     if (problem !== undefined) throw new BuildError(`${script.name}: start: ${problem}; give --guest native`);
     const wallMs = wallMsFor(prepared);
     const started = { ...programs, classArchives: planned?.native?.classArchives, ownPaths: stored.ownPaths };
-    return initialized(prepared, programs, script.name).map((node) => ({
+    const budgetTerms = termsOfStore(stored.facts.limits, script.name);
+    return initialized(prepared, { ...programs, budgetTerms }, script.name).map((node) => ({
       ...node,
       programs: started,
       wallMs,

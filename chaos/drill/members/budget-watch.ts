@@ -1,0 +1,117 @@
+/*
+ * Measures the memory, the threads and the files of real nodes, so that a runaway one cannot fill this machine. It polls,
+ * so a node can overshoot its budget. Without /proc, it sees only the files.
+ */
+import { lstat, readdir } from "node:fs/promises";
+import { join, relative } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { proportionalMbOf, residentMbOf } from "../../../scenarios/budget/process-memory.ts";
+import { Budgets } from "../../../scenarios/budget/budgets.ts";
+import { type BudgetTerms, drillBudgets } from "../../../scenarios/budget/limits.ts";
+import type { Meter } from "../../../scenarios/budget/meter.ts";
+import { pageBytes } from "../../../scenarios/disk/pages.ts";
+import { readProc } from "../../cluster/process/process-tree.ts";
+
+/** The path and the taken bytes of each file. */
+export type FileSizes = readonly (readonly [string, number])[];
+
+/** What the watch needs of a cluster. */
+export interface WatchedNodes {
+  readonly names: readonly string[];
+  /** Scans for all processes of the node. */
+  processesOf(name: string): readonly number[];
+  filesOf(name: string): Promise<FileSizes>;
+}
+
+/** After a costly measurement it pauses for longer, because the clients run on this thread. */
+const pacing = { minMs: 200, maxMs: 2_000, timesCost: 20 };
+
+/** It watches from its creation until `close`. */
+export class BudgetWatch {
+  readonly budgets: Budgets;
+  /** It is aborted at the first excess. */
+  readonly exceeded: AbortSignal;
+  readonly #nodes: WatchedNodes;
+  readonly #closing = new AbortController();
+  readonly #polls: Promise<PromiseSettledResult<void>[]>;
+
+  constructor(terms: BudgetTerms, nodes: WatchedNodes) {
+    const excess = new AbortController();
+    this.exceeded = excess.signal;
+    this.budgets = new Budgets({
+      defaults: drillBudgets,
+      nowMs: () => performance.now(),
+      onExcess: () => excess.abort(),
+    });
+    this.budgets.terms = terms;
+    this.#nodes = nodes;
+    this.#polls = Promise.allSettled([
+      this.#poll((it) => this.#measureProcesses(it)),
+      this.#poll((it) => this.#measureFiles(it)),
+    ]);
+  }
+
+  /** @throws the error of a measurement */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    for (const poll of await this.#polls)
+      if (poll.status === "rejected" && poll.reason.name !== "AbortError") throw poll.reason;
+  }
+
+  async #poll(measure: (meter: Meter) => void | Promise<void>): Promise<void> {
+    for (let costMs = 0; !this.exceeded.aborted; ) {
+      const pauseMs = Math.min(pacing.maxMs, Math.max(pacing.minMs, pacing.timesCost * costMs));
+      await pause(pauseMs, undefined, { signal: this.#closing.signal });
+      const beganMs = performance.now();
+      for (const name of this.#nodes.names) await measure(this.budgets.meterOf(name));
+      costMs = performance.now() - beganMs;
+    }
+  }
+
+  #measureProcesses(meter: Meter): void {
+    const pids = this.#nodes.processesOf(meter.node);
+    const usesOf = (amountOf: (pid: number) => number) =>
+      pids.map((pid) => ({ program: readProc(pid, "comm")?.trim() ?? "", amount: amountOf(pid) }));
+    meter.noteProcesses(
+      "threads",
+      usesOf((pid) => Number(/^Threads:\s+(\d+)/m.exec(readProc(pid, "status") ?? "")?.[1] ?? 0)),
+    );
+    const boundMb = pids.reduce((sum, pid) => sum + residentMbOf(pid, readProc), 0);
+    if (boundMb > this.budgets.limitOf("residentMb"))
+      meter.noteProcesses(
+        "residentMb",
+        usesOf((pid) => proportionalMbOf(pid, readProc)),
+      );
+  }
+
+  async #measureFiles(meter: Meter): Promise<void> {
+    const files = await this.#nodes.filesOf(meter.node);
+    const totalBytes = files.reduce((sum, [, bytes]) => sum + bytes, 0);
+    meter.volumes.set("disk", () => totalBytes);
+    // The drill sees no writes, so each file is noted once for each thousandth of the space that it takes.
+    let [passedBytes, notes] = [0, 0];
+    for (const [path, bytes] of files.toSorted((a, b) => a[1] - b[1]))
+      for (passedBytes += bytes; notes < (1_000 * passedBytes) / totalBytes; notes++) meter.noteFile(path);
+    this.budgets.review();
+  }
+}
+
+/** Lists the files below a real directory, without those that vanish meanwhile. @param shownAs its path in reports */
+export async function fileSizesBelow(root: string, shownAs: string): Promise<FileSizes> {
+  const [directories, sizes]: [string[], [string, number][]] = [[root], []];
+  for (const directory of directories) {
+    for (const name of (await unlessHidden(readdir(directory))) ?? []) {
+      const path = join(directory, name);
+      const status = await unlessHidden(lstat(path));
+      if (status?.isDirectory()) directories.push(path);
+      if (status) sizes.push([join(shownAs, relative(root, path)), Math.max(pageBytes, 512 * status.blocks)]);
+    }
+  }
+  return sizes;
+}
+
+/** A server may change its user, and close its directory to that of the drill. */
+const unlessHidden = <Result>(call: Promise<Result>): Promise<Result | undefined> =>
+  call.catch((error: NodeJS.ErrnoException) =>
+    ["ENOENT", "ENOTDIR", "EACCES"].includes(`${error.code}`) ? undefined : Promise.reject(error),
+  );

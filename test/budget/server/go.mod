@@ -1,0 +1,3 @@
+module runaway
+
+go 1.19
