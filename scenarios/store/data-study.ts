@@ -22,7 +22,7 @@ export interface StudiedWorld extends CallingWorld {
   readonly store: StoreFacts;
   /** The positions of those that take calls. */
   readonly nodes: readonly number[];
-  readonly machines: Pick<Machines, "names" | "pause" | "resume" | "kill">;
+  readonly machines: Pick<Machines, "names" | "pause" | "resume" | "kill" | "start">;
   readonly nowMs: () => number;
 }
 
@@ -114,10 +114,31 @@ function* whyNoDeletes(world: StudiedWorld): Work<string | undefined> {
     if (!isTrue(result)) continue;
     remover = node;
     const problem = yield* problemAfterDelete(world, node, key);
-    if (problem !== undefined) return problem;
+    if (problem === undefined) continue;
+    if (!(yield* vanishesAtRestart(world, key))) return problem;
+    // The search keeps its deletes, and reports the stale reads with a plan.
+    break;
   }
   if (remover === undefined) return "remove failed at each node";
   return (yield* problemWithoutPeers(world, remover)) ?? (yield* problemWithoutNodes(world, remover));
+}
+
+/**
+ * Whether reads keep returning a removed key, but only until a restart. The file's `remove` has then deleted it, and the
+ * server has kept it in its memory. Another key must survive that restart, because a store may lose all of them.
+ */
+function* vanishesAtRestart(world: StudiedWorld, key: string): Work<boolean> {
+  const { machines, store } = world;
+  const [kept, limitMs] = [`${key}kept`, progressMsOf(store)];
+  const shows = (own: string, value: string | undefined, withinMs?: number) =>
+    succeeds(world, readOf(own), (it) => it === value, withinMs);
+  if (!survives(store, "kill") || !(yield* succeeds(world, creationOf(kept, "v1", store), isAny))) return false;
+  // A function for cleaning up may have its effect later.
+  yield* sleep(world.later, 1_000 + 2 * failoverMsOf(store));
+  if (!(yield* shows(key, "v1", 0))) return false;
+  yield* machines.kill(machines.names);
+  yield* machines.start(machines.names, { isHealing: false });
+  return (yield* shows(kept, "v1", limitMs)) && (yield* shows(key, undefined));
 }
 
 /** A function for cleaning up may ignore an answer that reports an error. A node without its peers gives such answers. */

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { generateDrill } from "../../chaos/drill/record/drill-plans.ts";
 import { seededRandom } from "../../chaos/member/random.ts";
 import { scenario } from "../../scenarios/authoring/define-scenario.ts";
-import { atOnce, launch } from "../../scenarios/drive/work.ts";
+import { atOnce, computed, launch } from "../../scenarios/drive/work.ts";
 import type { Baseline, Plan, PlannedOperation } from "../../scenarios/plan/plan.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
 import { studyData } from "../../scenarios/store/data-study.ts";
@@ -112,6 +112,9 @@ test.for([
 type Client = () => Map<string, string>;
 type File = Store<string, Client>;
 
+/** With this value under "-KEY", a restart removes KEY. */
+const removedOnDisk = "removed on the disk";
+
 function studied(changes: Partial<File>): Baseline | undefined {
   const { later, nowMs, step } = virtualClock();
   const data = new Map<string, string>();
@@ -142,6 +145,12 @@ function studied(changes: Partial<File>): Baseline | undefined {
     pause: enter("paused"),
     resume: enter("running"),
     kill: () => atOnce(() => void enter("down")()),
+    start: () =>
+      computed(() => {
+        state = "running";
+        for (const [key, value] of data) if (value === removedOnDisk) data.delete(key.slice(1));
+        return [];
+      }),
   };
   let result: Baseline | undefined;
   launch(
@@ -180,6 +189,12 @@ test.for<[string, Partial<File>, Baseline]>([
     { remove: (node, key) => node().delete(key) || fail(new TypeError("null")) },
     without("missing key"),
   ],
+  [
+    "is fit, while its server caches a removed key",
+    { remove: (node, key) => node().set(`-${key}`, removedOnDisk) },
+    {},
+  ],
+  ["removes another key", { remove: (node, key) => node().set(`-${key}x`, removedOnDisk) }, without("undefined")],
   ["leaves a marker", { remove: (node, key) => node().set(key, "") }, without("did not return undefined")],
   ["cannot create a deleted key", { compareAndSet: () => false }, without("compareAndSet did not create")],
   ["ignores errors", { remove: (node, key) => outcomeOf(() => node().delete(key)) }, without("paused")],

@@ -4,7 +4,7 @@
 
 import { describe, expect, test } from "vitest";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
-import { isRepair } from "../../scenarios/plan/faults.ts";
+import { faultTable, isRepair } from "../../scenarios/plan/faults.ts";
 import { allAbilitiesOf, withMadeFault } from "../../scenarios/plan/interrupt-faults.ts";
 import { auditNames, type Plan } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
@@ -21,7 +21,7 @@ import { sizeOfValue } from "../../scenarios/workload/large-values.ts";
 import { profileWith } from "../../sim/guest/world/profile.ts";
 import { SimRandom } from "../../sim/random.ts";
 
-const guestProfile = profileWith("diskDamage", "operations");
+const guestProfile = profileWith("diskDamage", "operations", "clients");
 const facts: StoreFacts = {
   nodes: 3,
   ports: ["client"],
@@ -36,10 +36,13 @@ function fitted(plan: Plan, store: StoreFacts): Plan {
   return result;
 }
 
-function plansOf(count: number, changes: Partial<StoreFacts> = {}, profile = guestProfile): Plan[] {
+function plansOf(count: number, changes: Partial<StoreFacts> = {}, profile = guestProfile, seedStep = 1): Plan[] {
   const store = { ...facts, ...changes };
   return Array.from({ length: count }, (_, seed) =>
-    fitted(generatePlan(storeScenario(store), { seed, random: randomOf(seed), world: profile }), store),
+    fitted(
+      generatePlan(storeScenario(store), { seed: seed * seedStep, random: randomOf(seed), world: profile }),
+      store,
+    ),
   );
 }
 
@@ -56,7 +59,9 @@ const namesOf = (plans: readonly Plan[]): string[] =>
     ),
   ].sort();
 
-const simulated = plansOf(80);
+/** Their seeds are multiples of eleven, so only their random streams decide their kinds. */
+const randomPlansOf = (count: number, changes: Partial<StoreFacts> = {}) => plansOf(count, changes, guestProfile, 11);
+const simulated = randomPlansOf(80);
 const mixedOf = (plans: readonly Plan[]) => plans.filter(({ features }) => features?.includes("rounds/mixed"));
 
 describe("the plans of a store", () => {
@@ -165,7 +170,7 @@ describe("the plans of a store", () => {
 
   test("have only the parts whose faults the store survives, even before they are fitted", () => {
     const scenario = storeScenario({ ...facts, ...contractOf({ exceptFaults: ["pause", "slowLinks", "slowDisk"] }) });
-    const unfitted = simulated.map(({ seed }) =>
+    const unfitted = simulated.map((_, seed) =>
       generatePlan(scenario, { seed, random: randomOf(seed), world: guestProfile }),
     );
     expect(namesOf(unfitted).filter((name) => /^(?:stall|slow|lag)/.test(name))).toEqual([]);
@@ -206,7 +211,7 @@ describe("the plans of a store", () => {
   });
 
   test("call one operation at each node within one round", () => {
-    const rolling = mixedOf(plansOf(60, { operations: ["leave"] })).filter((plan) =>
+    const rolling = mixedOf(randomPlansOf(60, { operations: ["leave"] })).filter((plan) =>
       roundsOf(plan).some(({ fromMs, untilMs }) => {
         const ofRound = plan.faults.filter(({ atMs }) => fromMs <= atMs && atMs < untilMs);
         const targets = ofRound.flatMap(({ fault }) => (fault.fault === "operation" ? fault.target : []));
@@ -271,7 +276,7 @@ describe("the plans of a store", () => {
     const withoutPowerLoss = faultsOf(plansOf(40, contractOf({ exceptFaults: ["powerLoss"] }))).flatMap(withMadeFault);
     expect(withoutPowerLoss.filter((fault) => "powerLoss" in fault && fault.powerLoss)).toEqual([]);
     const exceptFaults = ["kill", "partition", "slowLinks", "slowDisk", "failingDisk", "clockJump"] as const;
-    expect(namesOf(plansOf(20, contractOf({ exceptFaults })))).toEqual(["interrupt", "pause", "stall"]);
+    expect(namesOf(plansOf(20, contractOf({ exceptFaults })))).toEqual(["dropClient", "interrupt", "pause", "stall"]);
   });
 
   test("have damage and operations only if the file names them, and damage one node in each run", () => {
@@ -307,6 +312,39 @@ test.each([1, 77, 10_000_000])(
     }
   },
 );
+
+test.each([
+  [1, 1],
+  [500, 4],
+  [10_000_000, 6],
+])("twelve runs from seed %i in steps of %i have each fault and long outages", (firstSeed, seedStep) => {
+  const scenario = storeScenario(facts);
+  const search = new PlanSearch({ scenario, profile: guestProfile, firstSeed, seedStep, randomOf });
+  const seeds = Array.from({ length: 12 }, (_, run) => firstSeed + run * seedStep);
+  const inTurn = seeds.map((seed) => generatePlan(scenario, { seed, random: randomOf(seed), world: guestProfile }));
+  for (const plans of [seeds.map(() => search.next()), inTurn]) {
+    expect(plans.map(({ features }) => features?.[0])).toEqual(
+      expect.arrayContaining(["rounds/eachFault", "rounds/longOutages"]),
+    );
+  }
+});
+
+test("one run has each kind of fault that the table allows a store", () => {
+  const rows = Object.values(faultTable).filter(({ traits }) => traits.stores !== "never" && traits.kind !== "none");
+  const made = faultsOf(plansOf(9, { operations: ["snapshot"], survivesDamage: ["cutFile"] }).slice(8)).map((fault) => {
+    const { traits, variant } = faultTable[fault.fault];
+    return variant?.when(fault) ? variant.kind : traits.kind;
+  });
+  expect(new Set(made)).toEqual(new Set(rows.flatMap(({ traits, variant = traits }) => [traits.kind, variant.kind])));
+});
+
+test("long outages have few calls and a longer recovery time, and except leaves them out", () => {
+  const plan = plansOf(11)[10] ?? expect.unreachable("there are more plans");
+  expect(roundsOf(plan).filter(({ fromMs, untilMs }) => untilMs - fromMs > 70_000)).toHaveLength(3);
+  expect(callsOf(plan).length).toBeLessThan(150);
+  expect(plan.phases.progressBoundMs).toBe(90_000);
+  expect(plansOf(11, { except: { longOutage: "it evicts nodes" } })[10]?.features).not.toContain("rounds/longOutages");
+});
 
 test.for([
   [["1", "2"], { vary: true }, "write { varies: true }"],

@@ -43,10 +43,10 @@ class FinalWrites implements Observer {
     const { writer, boundMs, nowMs } = this.#world;
     const [writes, limitMs] = [writer.writesAfter(history), boundMs + lockExpiryMs];
     for (const [position, write] of writes.entries()) {
-      const [error] = yield* this.#lastErrorsOf(write, limitMs);
+      const [error, ...others] = yield* this.#lastErrorsOf(write, limitMs);
       if (!this.#canJudge()) return;
       if (error === undefined) continue;
-      const violation = { ...violationOf(write, error, limitMs), atMs: nowMs() };
+      const violation = { ...violationOf(write, [error, ...others], limitMs), atMs: nowMs() };
       this.#conclusion = { type: "violated", judged: position + 1, violations: [violation] };
       return;
     }
@@ -68,11 +68,19 @@ class FinalWrites implements Observer {
   }
 }
 
-function violationOf({ key, calls }: FinalWrite, { name, node, message }: WriteError, limitMs: number): Violation {
+function violationOf(
+  { key, calls }: FinalWrite,
+  errors: readonly [WriteError, ...WriteError[]],
+  limitMs: number,
+): Violation {
+  const [{ name, message }] = errors;
+  const texts = errors
+    .filter((error) => error === errors.find((it) => it.node === error.node || it.message === error.message))
+    .map((it) => `at ${it.node}: ${shortened(it.message)}`);
   const call = `${name} of ${key === undefined ? "a new key" : `"${key}"`}`;
   return {
     rule: "write-refused",
-    text: `after the faults, ${call} failed at each node for ${limitMs} ms, although no other call ran; the error at ${node}: ${shortened(message)}`,
+    text: `after the faults, ${call} failed at each node for ${limitMs} ms, although no other call ran; the error ${texts.join("; ")}`,
     calls,
     watches: [],
     identity: identityOf(message.replace(/[\w-]+/g, (word) => (word === key ? "KEY" : word))),

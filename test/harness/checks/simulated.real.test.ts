@@ -2,10 +2,13 @@
  * Each check as WebAssembly and as a native guest, and whom the check majority blames.
  */
 import { describe, expect, test } from "vitest";
+import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
+import { guestScope } from "../../../sim/guest/scope.ts";
+import { subjectOf } from "../../../sim/guest/subject-of.ts";
 import { buildMsMax, whyNoGo } from "../../sim/guest/go.ts";
 import { whyNotNative } from "../../sim/native/native.ts";
 import { testEachCheckIn, testRestartsIn } from "./matrix.ts";
-import { restartOf, runIn } from "./runs.ts";
+import { restartOf, runIn, targetOf } from "./runs.ts";
 
 const noGo = whyNoGo();
 const notNative = noGo ?? whyNotNative();
@@ -17,6 +20,18 @@ describe.skipIf(notNative)(`as a native guest${notNative ? ` (${notNative})` : "
 describe.skipIf(noGo)(`as WebAssembly${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
   testEachCheckIn("wasm");
   testRestartsIn("wasm");
+
+  test("a goroutine that polls since a restart violates idle", async () => {
+    const { checks } = await runIn("wasm", { audits: ["idle"], settings: { flaw: "polls" } });
+    expect(checks.find(({ name }) => name === "idle")?.detail).toMatch(/polls or computes/);
+  });
+
+  test("a long outage shows a leader that gives up a follower after a minute", async () => {
+    const guest = await guestOfTarget(targetOf({ flaw: "evicts", follower: "helps" }), "wasm");
+    const { planOf, searched } = subjectOf(guest ?? expect.unreachable("a store is a guest"));
+    const { checks } = await guestScope.run(planOf(searched, 10));
+    expect(checks.find(({ name }) => name === "majority")?.detail).toMatch(/n1 does not help the leader/);
+  });
 
   test("majority is not tested if the file has no write for it", async () => {
     const { untested } = await runIn("wasm", { audits: ["majority"], settings: { workload: "single-model" } });

@@ -34,6 +34,7 @@ var (
 	mutex           sync.Mutex
 	log             *os.File
 	values          = map[string]string{}
+	isEvicted       bool
 	locked          string
 	absent          *int
 )
@@ -99,6 +100,12 @@ func misbehave() {
 	}
 	if (has("crashes") || has("recovers")) && starts == 2 {
 		*absent = 1
+	}
+	for seen := time.Now(); flaw == "evicts" && !isEvicted; time.Sleep(time.Second) {
+		if helps(followers[0]) && helps(followers[1]) {
+			seen = time.Now()
+		}
+		isEvicted = time.Since(seen) > time.Minute
 	}
 	for has("polls") {
 		time.Sleep(100 * time.Microsecond)
@@ -196,7 +203,7 @@ func write(key, value string, appends bool) {
 
 func hasQuorum() bool {
 	for _, address := range followers {
-		if helps(address) {
+		if !(isEvicted && address == followers[0]) && helps(address) {
 			return true
 		}
 	}
