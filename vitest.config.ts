@@ -19,6 +19,7 @@ const long = "test/**/*.long.test.ts";
 const isolated = [
   "test/sim/program/*",
   "test/sim/guest/{causes,client-sandbox,ends,go-packages,store-moments,stores}",
+  "test/sim/native/each-fault",
   "test/sim/native/projects",
   "test/sim/native/stores",
   "test/harness/languages/matrix",

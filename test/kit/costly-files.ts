@@ -43,6 +43,7 @@ export const costlyFiles: readonly string[] = [
   "test/sim/known-failures.test.ts",
   "test/sim/maintenance.test.ts",
   "test/sim/native/container.real.test.ts",
+  "test/sim/native/each-fault.real.test.ts",
   "test/sim/native/members.real.test.ts",
   "test/sim/native/processor.real.test.ts",
   "test/sim/native/projects.real.test.ts",
