@@ -42,7 +42,16 @@ function clusterOf(changes: Partial<AuditedServer> = {}) {
     ...changes,
   };
   const world: AuditWorld = {
-    ...{ server, nowMs: clock.nowMs, later: clock.later, launch, boundMs: 20_000, isDamaged: () => false },
+    ...{
+      server,
+      nowMs: clock.nowMs,
+      later: clock.later,
+      launch,
+      boundMs: 20_000,
+      isDamaged: () => false,
+      isRestarting: () => false,
+      excepts: () => false,
+    },
     names,
     outcomes: () => [],
     missed: () => atOnce(),
