@@ -92,20 +92,14 @@ describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { ti
     });
   });
 
-  test("a kept plan shows the deadlock of its library's pipeline", async () => {
-    const plan = join(import.meta.dirname, "raft-kv-pipeline.json");
+  test.for<[string, RegExp]>([
+    ["pipeline", /no.progress.*netPipeline/is],
+    ["heartbeat", /durable: lost-write during a pause/],
+  ])("the kept plan raft-kv-%s shows its bug of the library", async ([name, finding]) => {
+    const plan = join(import.meta.dirname, `raft-kv-${name}.json`);
     const flags = ["--target", join(raftKvFolder, "kv.ts"), "--out", temporaryFolder()];
     const { code, stderr } = await printedBy(() => run(["replay", plan, ...flags]));
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/no.progress.*netPipeline/is)]);
-  });
-
-  test("a kept plan shows the writes that its library's heartbeat loses", async ({ skip }) => {
-    const plan = join(import.meta.dirname, "raft-kv-heartbeat.json");
-    const flags = ["--target", join(raftKvFolder, "kv.ts"), "--out", temporaryFolder()];
-    const { code, stderr } = await printedBy(() => run(["replay", plan, ...flags]));
-    const build = /kv, build (\w+)/.exec(stderr)?.[1] ?? expect.unreachable(stderr);
-    skip(!readFileSync(plan, "utf8").includes(build), "the race needs the recorded build, which is that of Go 1.26.8");
-    expect([code, stderr]).toEqual([1, expect.stringContaining("durable: lost-write during a pause")]);
+    expect([code, stderr]).toEqual([1, expect.stringMatching(finding)]);
   });
 
   test.for<[Mistake, RegExp]>([

@@ -41,10 +41,16 @@ test("a watchdog sees the counter of a sleeping loop rise", () => {
   expect(runGuest([build("loops", "-O2"), "heartbeat", "5"]).lines).toEqual(["6"]);
 });
 
-test.for(["yield", "clock", "poll"])("a second of polling takes few calls, and ends in time: %s", (shape) => {
+// The sleep after a poll grows by 1 µs up to 1 ms, so a second has 1,000 growing and 500 full sleeps. After readings of
+// a clock it grows by only 0.25 µs, because threads that work read clocks too. The readings themselves also take time.
+test.for([
+  ["yield", 1_500],
+  ["poll", 1_500],
+  ["clock", 2_650],
+] as const)("a second of polling takes few calls, and ends in time: %s", ([shape, pollsMax]) => {
   const { exitCode, calls, endMs } = runGuest([build("loops", "-O2"), shape, "1000"]);
   expect(exitCode).toBe(0);
-  expect(calls).toBeLessThan(3_000);
+  expect(calls - runGuest([build("loops", "-O2"), shape, "0"]).calls).toBeLessThan(pollsMax);
   expect(endMs).toBeLessThan(1_010);
 });
 

@@ -1,0 +1,19 @@
+/*
+ * Replays the kept plans of other servers that take minutes to compile or to run.
+ */
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { printedBy } from "../kit/printed.ts";
+import { run } from "../kit/run-command.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
+import { buildMsMax, whyNoGo } from "../sim/guest/go.ts";
+
+test.for<[string, RegExp]>([
+  ["raft-kv-snapshot-loop", /failed to get previous log/],
+  ["nats-reset", /resetClusteredState/],
+])("the plan %s shows its bug", { timeout: buildMsMax }, async ([name, finding], { skip }) => {
+  skip(whyNoGo() !== undefined, whyNoGo());
+  const plan = join(import.meta.dirname, `${name}.json`);
+  const { code, stderr } = await printedBy(() => run(["replay", plan, "--out", temporaryFolder()]));
+  expect([code, stderr]).toEqual([1, expect.stringMatching(finding)]);
+});
