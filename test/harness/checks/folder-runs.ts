@@ -1,6 +1,7 @@
 /*
  * The subjects of the check `commands`: a service that keeps or loses a job at a kill, and a driver that waits for the job.
  */
+
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
@@ -11,7 +12,9 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
+import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
 import { guestScope } from "../../../sim/guest/scope.ts";
+import { subjectOf } from "../../../sim/guest/subject-of.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { folderWith } from "../../sim/folder/scripts.ts";
 import { faultline, type World } from "./runs.ts";
@@ -46,8 +49,13 @@ export async function commandsResultIn(world: World, mode: "keeps" | "loses"): P
   const [baseline = expect.unreachable()] = baselinesOf(readTestFolder(target), 1);
   const faults = [at(4_000).kill("queue"), at(4_100).restart("queue")];
   const plan = { ...baseline, faults, phases: { ...baseline.phases, safetyMs: 5_000 } };
-  const { checks } = world === "drill" ? drilled(plan, target) : await guestScope.explain(plan);
+  const { checks } = world === "drill" ? drilled(plan, target) : await simulated(plan, target);
   return checks.find(({ name }) => name === "commands") ?? expect.unreachable();
+}
+
+async function simulated(plan: Plan, target: string): Promise<Pick<RunResult, "checks">> {
+  const subject = subjectOf((await guestOfTarget(target)) ?? expect.unreachable("a folder is a guest"));
+  return guestScope.explain(subject.complete(plan));
 }
 
 function drilled(plan: Plan, target: string): Pick<RunResult, "checks"> {
