@@ -3,6 +3,7 @@
  * It needs no script, and fits the first screen of a page.
  */
 
+import { accountOfRun } from "../../scenarios/findings/account.ts";
 import { type LongestOrder, runCompleteCheck, type VerdictWord } from "../../scenarios/check/verdict.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
@@ -64,7 +65,8 @@ export function verdictHeading(run: PicturedRun, heading: "h1" | "h3"): Child {
 }
 
 /** For a run without a violation. */
-function outcomeOf({ checks, operations, scope, limit }: PicturedRun): Pick<Explanation, "name" | "sentence"> {
+function outcomeOf(run: PicturedRun): Pick<Explanation, "name" | "sentence"> {
+  const { checks, operations, scope, limit } = run;
   const undecided = checks.filter(({ verdict }) => verdict !== "holds");
   if (checks.length === 0) return { name: "nothing was checked", sentence: "This run proves nothing." };
   if (undecided.length > 0) {
@@ -78,7 +80,12 @@ function outcomeOf({ checks, operations, scope, limit }: PicturedRun): Pick<Expl
   }
   const work = amountText(operations, scope === undefined ? "call" : "step");
   const end = limit === undefined ? "" : ` The run ended early, at a limit: ${limit}.`;
-  return { name: "all checks hold", sentence: `${work} passed: ${checks.map(({ name }) => name).join(", ")}.${end}` };
+  const unanswered = accountOfRun(run).untested.flatMap(({ kind, name }) => (kind === "call" ? name : []));
+  const gap = unanswered.length === 0 ? "" : ` These calls never succeeded: ${unanswered.join(", ")}.`;
+  return {
+    name: "all checks hold",
+    sentence: `${work} passed: ${checks.map(({ name }) => name).join(", ")}.${gap}${end}`,
+  };
 }
 
 export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {

@@ -2,6 +2,7 @@
  * One run of a program: its request, its result, and the decision whether and how it has failed.
  */
 
+import { operatorCaller } from "./program-failure.ts";
 import { assert } from "../../core/index.ts";
 import { type CheckResult, lackingResult, runCompleteCheck, unknownResult, type Violation } from "../check/verdict.ts";
 import { causeOf } from "../findings/causes.ts";
@@ -163,6 +164,9 @@ const isTelling = ({ rule, expiry }: Concern): boolean => rule !== "leased-key-l
 
 /** A fault counts only if the program can have noticed it. The command knows which kinds are possible. */
 function tallyOfProgram({ history }: RunResult, { faultsMet: { kinds, unnoticed } }: Observation): Tally {
-  const tally = tallyOfHistory(history);
+  // The final reads and the compactions are Faultline's own calls.
+  const tally = tallyOfHistory(
+    history.filter((it) => it.type !== "call" || (it.caller ?? operatorCaller) !== operatorCaller),
+  );
   return { ...tally, faults: countsOf(kinds), skipped: sumCounts([tally.skipped, countsOf(unnoticed.map(skipText))]) };
 }

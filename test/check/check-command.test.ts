@@ -28,6 +28,7 @@ describe("faultline check", () => {
       "detail",
       "format",
       "missing",
+      "account",
       "untested",
       "checks",
       "workload",

@@ -10,29 +10,24 @@ import type { ShownEvent } from "./shown-history.ts";
 
 export interface OperationFigures {
   readonly op: string;
-  readonly ok: number;
-  readonly failed: number;
-  readonly unknown: number;
   /** Latencies of accepted operations. Undefined if there were none. */
   readonly p50Ms: number | undefined;
   readonly p99Ms: number | undefined;
   readonly maxMs: number | undefined;
 }
 
-/** One row for each kind of operation, in order of names. An operation without an answer counts as unknown. */
+/** One row for each kind of operation, in order of names. */
 export function figuresOf(pairs: readonly ShownPair[]): OperationFigures[] {
   const kinds = [...new Set(pairs.map(({ call }) => call.kind))].sort((a, b) => (a < b ? -1 : 1));
   return kinds.map((op) => {
     const mine = pairs.filter(({ call }) => call.kind === op);
     const durations: number[] = [];
-    const counts = { ok: 0, failed: 0, unknown: 0 };
     for (const { call, returned } of mine) {
-      counts[returned?.outcome ?? "unknown"] += 1;
       if (returned?.outcome === "ok") durations.push(returned.atMs - call.atMs);
     }
     durations.sort((a, b) => a - b);
     const at = (share: number) => durations[Math.min(durations.length - 1, Math.floor(durations.length * share))];
-    return { op, ...counts, p50Ms: at(0.5), p99Ms: at(0.99), maxMs: durations.at(-1) };
+    return { op, p50Ms: at(0.5), p99Ms: at(0.99), maxMs: durations.at(-1) };
   });
 }
 

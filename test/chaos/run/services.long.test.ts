@@ -23,7 +23,7 @@ const aimed = [
 test("with --checks, a service that never registers again fails in the situation that lets its lease expire", async () => {
   const { code, stdout, stderr } = await start([...aimed, "--checks", "all"], [node, "register.mjs"]).ended;
   expect(stdout).toMatch(
-    /^holds .* baseline run .*\nviolated .* situation holder-cut-off .*\nreached +holder-cut-off\nviolated 2 runs, 1 failed\ncause .*\n {2}page .*\nuntested [^\n]*\n$/,
+    /^holds .* baseline run .*\nviolated .* situation holder-cut-off .*\nreached +holder-cut-off\nfaults .*\ncalls .*\nviolated 2 runs, 1 failed\ncause .*\n {2}page .*\nuntested [^\n]*\n$/,
   );
   expect(stderr).toMatch(/^leased-key-lost: instance 1 lost "svc\/1".*with 1 fault:.*FAULTLINE_SEED=holder-cut-off /ms);
   const [, page = ""] = /^report +(.*)/m.exec(stderr) ?? [];
