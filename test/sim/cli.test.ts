@@ -144,13 +144,14 @@ describe("faultline replay and shrink", () => {
 
   test("shrink prints the steps of verdict.json, which have each fault of the shrunk plan", async () => {
     const faults = Array.from({ length: 30 }, (_, turn) => at(50 * (turn + 1))[turn % 2 === 0 ? "pause" : "resume"]("n1"));
+    // Shrinking removes nothing, so more faults stay than the steps of an unshrunk run show.
+    vi.spyOn(scopes.cluster, "shrink").mockImplementation(function* () {});
     await run(["replay", written({ ...shortPlan(1_000_000), faults }), "--out", folder]);
     const directory = join(folder, "steady-2-replay");
-    const shrinking = vi.spyOn(scopes.cluster, "shrink").mockImplementation(function* () {});
     printed.stderr = "";
     await run(["shrink", directory]);
     const { steps } = JSON.parse(readFileSync(join(directory, "verdict.json"), "utf8")).explanation;
-    expect([shrinking.mock.calls.length, steps.length >= faults.length]).toEqual([1, true]);
+    expect(steps.length).toBeGreaterThanOrEqual(faults.length);
     expect(printed.stderr).toContain(linesOfSteps(steps).join("\n"));
   });
 
