@@ -45,7 +45,7 @@ export function interruptibleSeries(signal?: AbortSignal) {
 /** Returns the result of `work`, or undefined if the time limit of the signal has stopped it. */
 export function unlessTimeIsUp<Result>(work: () => Result, signal: AbortSignal | undefined): Result | undefined {
   const limit = timeLimitOf(signal);
-  if (limit === undefined) return work();
+  if (limit === undefined || limit.leftMs === Infinity) return work();
   const { leftMs } = limit;
   const done = leftMs > 0 && !isTimeUp(signal) ? withinMs(leftMs, work) : undefined;
   if (done === undefined) limit.reach();

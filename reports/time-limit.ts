@@ -24,28 +24,29 @@ export interface CutRun {
 
 const limits = new WeakMap<AbortSignal, TimeLimit>();
 
-/** The time begins with the construction. */
+/** There is no limit before `start`. */
 export class TimeLimit {
   /** Aborts at the limit, and at an interruption. */
   readonly signal: AbortSignal;
   /** The stages add to this list. */
   readonly cutRuns: CutRun[] = [];
   readonly #controller = new AbortController();
-  readonly #endMs: number;
-  readonly #searchEndMs: number;
+  #endMs = Infinity;
+  #searchEndMs = Infinity;
 
-  /** @param flags.shrinkS only if the user has given it */
-  constructor(
-    { searchS, shrinkS = 0 }: { readonly searchS: number; readonly shrinkS?: number | undefined },
-    interruption: AbortSignal,
-  ) {
-    const afterS = graceS + searchS / 5;
-    this.#searchEndMs = performance.now() + (searchS + afterS / 4) * 1_000;
-    this.#endMs = performance.now() + (searchS + afterS + shrinkS) * 1_000;
+  constructor(interruption: AbortSignal) {
     this.signal = this.#controller.signal;
     limits.set(this.signal, this);
     interruption.addEventListener("abort", () => this.#controller.abort());
+  }
+
+  /** @param flags.shrinkS only if the user has given it */
+  start({ searchS, shrinkS = 0 }: { readonly searchS: number; readonly shrinkS?: number | undefined }): this {
+    const afterS = graceS + searchS / 5;
+    this.#searchEndMs = performance.now() + (searchS + afterS / 4) * 1_000;
+    this.#endMs = performance.now() + (searchS + afterS + shrinkS) * 1_000;
     setTimeout(() => this.reach(), this.leftMs).unref();
+    return this;
   }
 
   /** The time until the abort. */

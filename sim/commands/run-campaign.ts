@@ -2,22 +2,21 @@
  * The stages of `faultline sim`: the trial of a store, the known failures, the seeds, and then a search.
  */
 
-import { hasExceededBudget } from "../../scenarios/budget/excess.ts";
-import { keptFolder } from "../guest/servers/folder/subject.ts";
-import { sufficientRuns } from "../../scenarios/findings/account.ts";
-import { faultlineLine } from "../../reports/command-line.ts";
-import { withSearchLimit } from "../../reports/campaign/longer-search.ts";
 import { join } from "node:path";
 import { type Budget, budgetText } from "../../reports/campaign/budget.ts";
 import { runCampaign } from "../../reports/campaign/campaign.ts";
+import { withSearchLimit } from "../../reports/campaign/longer-search.ts";
 import { trialStages, type WarnedTrial } from "../../reports/campaign/trial.ts";
 import type { RunSink, Stage } from "../../reports/campaign/world.ts";
 import { defaultOut } from "../../reports/cli/flags.ts";
+import { faultlineLine } from "../../reports/command-line.ts";
 import { rarestFirst } from "../../reports/explain/campaign/coverage.ts";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { type KnownFailures, openKnownFailures } from "../../reports/files/known-failures.ts";
 import { countText } from "../../reports/html.ts";
 import { type CutRun, TimeLimit, timeLimitOf } from "../../reports/time-limit.ts";
+import { hasExceededBudget } from "../../scenarios/budget/excess.ts";
+import { sufficientRuns } from "../../scenarios/findings/account.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { CoverageCounter } from "../campaign/coverage-counter.ts";
@@ -25,6 +24,7 @@ import { FailureExchange } from "../campaign/failure-exchange.ts";
 import { PointSearch } from "../campaign/point-search.ts";
 import { type FinishedTask, Pool } from "../campaign/pool.ts";
 import { arePointsRecorded } from "../campaign/search/points.ts";
+import { keptFolder } from "../guest/servers/folder/subject.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import type { GuestTarget } from "../guest/world/target.ts";
 import { scopes } from "../scopes.ts";
@@ -38,7 +38,7 @@ import { replayLine, worldLine } from "./write-run-command.ts";
 /** @param argv the arguments of the command @returns the exit code */
 export const simulate = (campaign: Campaign, argv: readonly string[]): Promise<number> =>
   withAbortSignal((signal) =>
-    new Simulation(campaign, campaign.time ? new TimeLimit(campaign.time, signal).signal : signal).run(argv),
+    new Simulation(campaign, campaign.time ? new TimeLimit(signal).signal : signal).run(argv),
   );
 
 class Simulation {
@@ -79,11 +79,14 @@ class Simulation {
     process.stderr.write(`${worldLine(guest)}, from seed ${firstSeed}${length}\n`);
     const world = this.#world;
     const { slowRuns } = this.#pool;
+    // A pipeline can ask for hours of seeds before a short search. All of them must run, so the time begins after them.
+    if (seeds.count === 0) this.#startTime();
     try {
       const stages: Stage[] = [
         ...trialStages(await this.#runTrial(), world),
         { world, extent: this.#exchange?.knownNames.length ?? 0, run: (sink) => this.#runKnown(sink, causes) },
         { world, extent: seeds.count, run: (sink) => this.#runSeeds(sink) },
+        ...(seeds.count === 0 ? [] : [{ world, extent: 0, run: async () => this.#startTime() }]),
         ...(search === undefined
           ? []
           : [{ world, extent: search, run: (sink: RunSink) => this.#search(sink, search) }]),
@@ -108,6 +111,11 @@ class Simulation {
       await this.#pool.close();
       await world.close();
     }
+  }
+
+  #startTime(): void {
+    const { time } = this.#campaign;
+    if (time !== undefined) timeLimitOf(this.#signal)?.start(time);
   }
 
   #noteCut(run: CutRun): void {
@@ -146,7 +154,7 @@ class Simulation {
         yield guest === undefined ? batch : batch.map((task) => ({ ...task, guest }));
       }
     }
-    for await (const finished of this.#pool.run(remaining(), sink.isOver)) {
+    for await (const finished of this.#pool.run(remaining())) {
       const { task, result } = finished;
       if (ended.has(task.scope)) continue;
       // Runs of other scopes are results only if they fail, so that `--seeds N` gives N results.

@@ -52,7 +52,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(
       flag(
         "--search-s",
-        "the search takes the named scenarios in turn; without names, or after --seeds, it combines loads and faults itself",
+        "the search takes the named scenarios in turn; without names, or after --seeds, it combines loads and faults itself; the time begins after the runs of --seeds",
       ),
     )
     .addOption(flag("--search-runs"))

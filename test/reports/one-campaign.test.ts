@@ -231,7 +231,7 @@ test("a run is shrunk for its entry, and not for the side effect that it has sho
 
 /** After these runs, the time limit cuts off one that has taken this long. Returns also the merge of the shard. */
 async function cutSearch(runs: readonly RunResult[], ranMs: number) {
-  const limit = new TimeLimit({ searchS: 100 }, new AbortController().signal);
+  const limit = new TimeLimit(new AbortController().signal).start({ searchS: 100 });
   const folder = temporaryFolder();
   const shard = { index: 1, count: 1, config: "", blob: join(folder, "shard-1-of-1.json") };
   const result = await search(
@@ -269,7 +269,7 @@ test.each([
 ])("with --shrink-s %s, the failures share the %i ms between the search and the limit", async (shrinkS, leftMs) => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const { signal } = new TimeLimit({ searchS: 100, shrinkS }, new AbortController().signal);
+  const { signal } = new TimeLimit(new AbortController().signal).start({ searchS: 100, shrinkS });
   const budgetsMs: number[] = [];
   const shrink: World<Plan>["shrink"] = async ({ listed }, { ms }) => {
     budgetsMs.push(ms);
@@ -286,7 +286,7 @@ test.each([
 test("the time limit stops a computation that lets no timer fire", () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const limit = new TimeLimit({ searchS: 1 }, new AbortController().signal);
+  const limit = new TimeLimit(new AbortController().signal).start({ searchS: 1 });
   vi.advanceTimersByTime(limit.leftMs - 1);
   const endless = (): void => {
     for (;;);

@@ -3,10 +3,14 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { beforeEach, describe, expect, test, vi } from "vitest";
+import { Piscina } from "piscina";
+import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { run as drill } from "../../chaos/drill/commands/drill-command.ts";
 import { TimeLimit } from "../../reports/time-limit.ts";
 import { Pool } from "../../sim/campaign/pool.ts";
+import { smallBatches } from "../../sim/campaign/seed-batches.ts";
+import { runBatch } from "../../sim/campaign/worker.ts";
+import { defaultMode } from "../../sim/scope.ts";
 import { storeFile } from "../chaos/drill/store-files.ts";
 import { printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
@@ -18,7 +22,7 @@ import { whyNotNative } from "../sim/native/native.ts";
 /** Runs a search that would take hours. @param cutter gets the function that reaches its limit */
 async function cutOff(command: typeof run, words: readonly string[], cutter: (reach: () => void) => unknown) {
   const out = temporaryFolder();
-  const { contexts } = vi.spyOn(TimeLimit.prototype, "leftMs", "get").mock;
+  const { contexts } = vi.spyOn(TimeLimit.prototype, "start").mock;
   const cutting = cutter(() => (contexts[0] as TimeLimit).reach());
   const flags = ["--search-s", "9999", "--jobs", "1", "--seed", "1", "--shard", "1/1", "--json", "--out", out];
   const { code, stdout, stderr } = await printedBy(() => command([...words, ...flags]));
@@ -79,6 +83,19 @@ describe("sim", () => {
   });
 });
 
+test("the time begins after the runs of --seeds, which cannot stand in for the search", async () => {
+  vi.spyOn(TimeLimit.prototype, "start").mockImplementation(function (this: TimeLimit) {
+    this.reach();
+    return this;
+  });
+  const words = "sim --scope raft --seeds 2 --search-s 1 --jobs 1 --out".split(" ");
+  const { code, stderr } = await printedBy(() => run([...words, temporaryFolder()]));
+  expect([code, stderr]).toEqual([
+    3,
+    expect.stringMatching(/^unknown +2 runs, 0 failed.*\n.*before a run of its search/m),
+  ]);
+});
+
 const sleeper = (file: string): string =>
   `["sh", "-c", "echo $$ >${file}.new; mv ${file}.new ${file}; exec sleep 9999"]`;
 
@@ -95,4 +112,31 @@ test.each([
     finisher: "drill",
   });
   expect(() => process.kill(Number(readFileSync(file, "utf8")), 0)).toThrow("ESRCH");
+});
+
+test("a pool keeps the results that wait behind a run which never ends", async () => {
+  const limit = new TimeLimit(new AbortController().signal);
+  const outcomes = await runBatch({
+    tasks: [...smallBatches("raft", { first: 1, step: 1, count: 1 })].flat(),
+    mode: defaultMode,
+  });
+  const threads = vi.spyOn(Piscina.prototype, "run").mockResolvedValue(outcomes);
+  onTestFinished(() => threads.mockRestore());
+  threads.mockImplementationOnce(async () => {
+    await new Promise((resolve) => setImmediate(resolve));
+    limit.reach();
+    throw new Error("the thread has ended");
+  });
+  const [cut, ended]: [number[], number[]] = [[], []];
+  const pool = new Pool({
+    jobs: 2,
+    mode: defaultMode,
+    plannedRuns: 0,
+    signal: limit.signal,
+    onCutOff: ([{ seed }]) => cut.push(seed),
+  });
+  const batches = [1, 2, 3].flatMap((first) => [...smallBatches("raft", { first, step: 1, count: 1 })]);
+  for await (const { task } of pool.run(batches, () => false)) ended.push(task.seed);
+  await pool.close();
+  expect({ cut, ended }).toEqual({ cut: [1], ended: [2, 3] });
 });

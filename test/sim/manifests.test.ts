@@ -18,7 +18,7 @@ test.each(manifests)("the first and last job of $name are the first and last sha
 });
 
 test.each(goManifests)("the jobs of $name are the shards of a search of a Go server, and get its build", (manifest) => {
-  expectShardsOf(manifest, /faultline sim (?=.*--search-s \d+ )(?=.*--target \.\/kv\.ts )/);
+  expectShardsOf(manifest, /faultline sim (?=.*--search-s 600 )(?=.*--target \.\/kv\.ts )/);
   const cache = manifest.variables["FAULTLINE_CACHE"];
   expect(manifest.builds).toEqual({ upload: cache, download: cache });
 });

@@ -253,7 +253,7 @@ const diskAbilities: readonly Ability[] = ["powerLoss", "fullDisk", "failingSync
 
 /** Adds the time limit of a search to the interruption. */
 function signalOf({ searchS, shrinkS, probe, needsFault }: DrillFlags, interruption: AbortSignal): AbortSignal {
-  if (searchS !== undefined && probe !== true) return new TimeLimit({ searchS, shrinkS }, interruption).signal;
+  if (searchS !== undefined && probe !== true) return new TimeLimit(interruption).start({ searchS, shrinkS }).signal;
   if (!needsFault) return interruption;
   // `faultline sim` interrupts its drill at its own time limit.
   const urgent = new AbortController();

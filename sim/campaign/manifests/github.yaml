@@ -6,8 +6,8 @@ permissions:
 concurrency: faultline
 env:
   SEEDS: "1000000"
-  # Seconds for the seeds of each shard and its guided search. The command takes at most a fifth of this plus 75 s longer.
-  SEARCH_S: "1200"
+  # Seconds of guided search on each shard, after its seeds. The command then takes at most a fifth of this plus 75 s longer.
+  SEARCH_S: "600"
   # Names or --from FILE. Empty: all built-in scenarios.
   SCENARIOS: ""
 
@@ -36,8 +36,8 @@ jobs:
       - run: >-
           npm exec --no -- faultline sim $SCENARIOS --seeds "$SEEDS" --search-s "$SEARCH_S" --shard "$((INDEX + 1))/$TOTAL"
           --known campaign/known --accepted accepted-causes --out "campaign/results/$INDEX"
-        # Raise it with SEARCH_S. Keep it below the limit of the job, so that the results are uploaded.
-        timeout-minutes: 35
+        # Below the limit of the job, so that the failures found so far are uploaded.
+        timeout-minutes: 330
       - uses: actions/upload-artifact@v4
         if: always()
         with:

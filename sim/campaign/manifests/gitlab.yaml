@@ -5,8 +5,8 @@ workflow:
 stages: [simulate, merge]
 variables:
   SEEDS: "1000000"
-  # Seconds for the seeds of each shard and its guided search. The command takes at most a fifth of this plus 75 s longer.
-  SEARCH_S: "1200"
+  # Seconds of guided search on each shard, after its seeds. The command then takes at most a fifth of this plus 75 s longer.
+  SEARCH_S: "600"
   # Names or --from FILE. Empty: all built-in scenarios.
   SCENARIOS: ""
 default:
@@ -17,10 +17,10 @@ shard:
   stage: simulate
   # faultline reads its shard from CI_NODE_INDEX and CI_NODE_TOTAL.
   parallel: 100
-  timeout: 1h
+  timeout: 3h
   variables:
-    # Raise it with SEARCH_S. Keep it below the limit of the job, so that the results are uploaded.
-    RUNNER_SCRIPT_TIMEOUT: 35m
+    # Below the limit of the job, so that the failures found so far are uploaded.
+    RUNNER_SCRIPT_TIMEOUT: 170m
   retry: { max: 2, when: runner_system_failure }
   cache: { key: faultline-known, paths: [campaign/known], policy: pull }
   script:
