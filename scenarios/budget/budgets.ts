@@ -27,7 +27,7 @@ const names: readonly BudgetName[] = ["threads", "residentMb", "diskMb", "output
 /** All nodes use these together, so a storm among five nodes ends as soon as a loop in one. */
 const shared: readonly BudgetName[] = ["diskMb", "outputMb", "events"];
 /** A message of a client counts once more for each such size, because the nodes copy its bytes many times. */
-const messageBytes = 4 * bytesPerEvent;
+const messageBytes = 2 * bytesPerEvent;
 
 /** Has one meter for each node. */
 export class Budgets {

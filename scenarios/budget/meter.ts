@@ -8,7 +8,7 @@ import type { BudgetName } from "./limits.ts";
 /** The unit of the limits. */
 export const bytesPerMb = 1_000_000;
 /** Sending or writing so many bytes costs the simulator as much as a system call. */
-export const bytesPerEvent = 4_096;
+export const bytesPerEvent = 8_192;
 /** A node that waits regains all its events in this time. */
 export const eventsRefillMs = 20_000;
 /** Keeping and checking a shorter line costs no less. */
