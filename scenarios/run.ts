@@ -2,8 +2,8 @@
  * The result of a run, as both worlds return it and reports read it.
  */
 
-import { type Tally } from "./findings/tally.ts";
 import type { BrokenRule, CheckResult, VerdictWord } from "./check/verdict.ts";
+import type { Tally } from "./findings/tally.ts";
 import type { Traits } from "./findings/traits.ts";
 import type { Skipped, Untested } from "./findings/untested.ts";
 import type { FaultCounts, Latency } from "./history/figures.ts";

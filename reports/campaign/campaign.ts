@@ -53,6 +53,8 @@ export interface CampaignOrder {
   activity?(): string | undefined;
   /** What the stages have counted over all runs. Shards add it up. */
   coverage?(): Coverage;
+  /** The length of a sufficient search, if the target determines it. */
+  readonly neededRuns?: number | undefined;
   /** Returns the command for a sufficient search. @param runMs the time that this command has needed for each run */
   longerSearch?(runMs: number): string;
   /** Writes the command's own view of the result. @returns lines that precede the verdict */
@@ -204,6 +206,7 @@ class Campaign {
       planned,
       isSearch,
       longerSearch: this.#longerSearch,
+      neededRuns: this.#order.neededRuns,
       shardCount: this.#order.shard?.count,
       wasInterrupted,
       untested: this.#cutOff,
@@ -250,7 +253,7 @@ class Campaign {
       })),
       unlisted,
       ...(coverage && { coverage }),
-      ...(isSearch && { isSearch, longerSearch: this.#longerSearch }),
+      ...(isSearch && { isSearch, neededRuns: this.#order.neededRuns, longerSearch: this.#longerSearch }),
       ...(this.#cutOff.length > 0 && { untested: this.#cutOff }),
     });
   }

@@ -16,5 +16,5 @@ export function withSearchLimit(argv: readonly string[], limit: readonly string[
 }
 
 /** The time for enough drills, in whole minutes. It has a reserve of a fifth, because runs differ in length. */
-export const sufficientSeconds = (runMs: number): number =>
-  60 * Math.max(1, Math.ceil((1.2 * sufficientRuns * runMs) / 60_000));
+export const sufficientSeconds = (runMs: number, runs = sufficientRuns): number =>
+  60 * Math.max(1, Math.ceil((1.2 * runs * runMs) / 60_000));

@@ -2,7 +2,6 @@
  * faultline check: checks one history, and prints its format, the verdicts, and what the history lacks.
  */
 
-import { linesOfAccount } from "../explain/account-text.ts";
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Option } from "commander";
@@ -13,6 +12,7 @@ import { workloadNames } from "../../scenarios/check/jepsen/workload.ts";
 import { testedText } from "../../scenarios/history/tested.ts";
 import { type LevelName, levelNames } from "../../scenarios/workload/transactions/isolation/levels.ts";
 import { UsageError } from "../exit-code.ts";
+import { linesOfAccount } from "../explain/account-text.ts";
 import { linesOfOrigin, linesOfSteps, violationOf } from "../explain/explanation.ts";
 import { linesOfUntested, untoldOf } from "../explain/untested-text.ts";
 import { exitCodeOfVerdict } from "../explain/verdict.ts";

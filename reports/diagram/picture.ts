@@ -3,8 +3,8 @@
  * It needs no script, and fits the first screen of a page.
  */
 
-import { accountOfRun } from "../../scenarios/findings/account.ts";
 import { type LongestOrder, runCompleteCheck, type VerdictWord } from "../../scenarios/check/verdict.ts";
+import { accountOfRun } from "../../scenarios/findings/account.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 import {

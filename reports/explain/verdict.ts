@@ -2,9 +2,8 @@
  * The result of a run as lines for a terminal, as a JSON object and as an exit code.
  */
 
-import { linesOfAccount } from "./account-text.ts";
-import { accountOfRun } from "../../scenarios/findings/account.ts";
 import type { CheckResult, VerdictWord } from "../../scenarios/check/verdict.ts";
+import { accountOfRun } from "../../scenarios/findings/account.ts";
 import { harmsOf, shrunkCauseOf, toldCausesOf } from "../../scenarios/findings/causes.ts";
 import type { Judgement } from "../../scenarios/findings/judgement.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
@@ -22,6 +21,7 @@ import { namesStore } from "../../scenarios/store/store-name.ts";
 import { faultlineLine } from "../command-line.ts";
 import { exitCodes } from "../exit-code.ts";
 import { amountText, countText, durationText } from "../html.ts";
+import { linesOfAccount } from "./account-text.ts";
 import { drillTrialText } from "./drill-trial.ts";
 import { type ExplainableRun, type Explanation, explanationOf, linesOfExplanation, shortened } from "./explanation.ts";
 import { groupBy } from "./groups.ts";

@@ -43,6 +43,7 @@ export interface ShardBlob {
   readonly isSearch?: true;
   /** The command for a sufficient search. Earlier releases lack it, and the tallies of their runs. */
   readonly longerSearch?: string | undefined;
+  readonly neededRuns?: number | undefined;
   /** What the time limit has cut off. */
   readonly untested?: readonly Untested[];
 }
@@ -55,6 +56,7 @@ export interface MergedShards {
   readonly missingShards: NonNullable<Work["missingShards"]>;
   readonly isSearch: boolean;
   readonly longerSearch: string | undefined;
+  readonly neededRuns: number | undefined;
   readonly untested: readonly Untested[];
 }
 
@@ -170,6 +172,7 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
     unlisted,
     missingShards: { numbers: missing, count },
     isSearch: first.blob.isSearch === true,
+    neededRuns: first.blob.neededRuns,
     longerSearch: blobs.find(({ blob }) => blob.longerSearch !== undefined)?.blob.longerSearch,
     untested: sumUntested(blobs.flatMap(({ blob }) => blob.untested ?? [])),
   };

@@ -7,9 +7,9 @@
  * same class name and name, whatever their suites are.
  */
 
-import { accountOfRun } from "../../scenarios/findings/account.ts";
 import { counted } from "../../core/text.ts";
 import { type CheckResult, hasEvidence } from "../../scenarios/check/verdict.ts";
+import { accountOfRun } from "../../scenarios/findings/account.ts";
 import { knownCausesOf, type Problem } from "../../scenarios/findings/judgement.ts";
 import type { Untested } from "../../scenarios/findings/untested.ts";
 import { testedOf, testedText } from "../../scenarios/history/tested.ts";

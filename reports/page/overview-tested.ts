@@ -3,12 +3,12 @@
  * drills.
  */
 
-import { accountSection } from "./account-section.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import type { JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { runsIn } from "../explain/campaign/totals.ts";
 import { groupBy } from "../explain/groups.ts";
 import { countText, escapeHtml, htmlTable, latencyText, numberColumns } from "../html.ts";
+import { accountSection } from "./account-section.ts";
 import { type OverviewRow, openerOf } from "./overview-rows.ts";
 
 export function testedSection(

@@ -2,7 +2,6 @@
  * Many runs as one HTML page: the causes of failure, what was tested, and all runs with the failed ones first.
  */
 
-import { shortNote } from "./account-section.ts";
 import type { VerdictWord } from "../../scenarios/check/verdict.ts";
 import { verdictBadge } from "../diagram/picture.ts";
 import { failingCausesOf, type JudgedCampaign, tallyText } from "../explain/campaign/campaign.ts";
@@ -13,6 +12,7 @@ import { explanationOf } from "../explain/explanation.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { amountText, countText, durationText, escapeHtml, htmlTable, numberColumns } from "../html.ts";
 import { markupText } from "../markup.ts";
+import { shortNote } from "./account-section.ts";
 import { documentOf } from "./document.ts";
 import { testedNote, warning } from "./notes.ts";
 import { causeSection, type PicturedCause } from "./overview-causes.ts";

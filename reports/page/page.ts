@@ -3,9 +3,8 @@
  * follow. A section is left out if the run has no data for it. Texts from users pass through html.ts or markup.ts.
  */
 
-import { accountOfRun } from "../../scenarios/findings/account.ts";
-import { accountSection } from "./account-section.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
+import { accountOfRun } from "../../scenarios/findings/account.ts";
 import { simulatesOwnCore } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
@@ -20,6 +19,7 @@ import { repeatLine } from "../explain/repeat-line.ts";
 import { amountText, countText, escapeHtml } from "../html.ts";
 import { markupText } from "../markup.ts";
 import { aboutSection, eventSection } from "./about-section.ts";
+import { accountSection } from "./account-section.ts";
 import { causePartsOf } from "./cause-sections.ts";
 import { checkSection } from "./check-section.ts";
 import { documentOf } from "./document.ts";

@@ -5,10 +5,10 @@
  * Call `begin` when the nodes serve, then `carryOut`, and then `result`.
  */
 
-import { tallyOfHistory } from "../findings/run-tally.ts";
 import { checkFlags } from "../check/flags.ts";
 import { withRemedies } from "../check/remedies.ts";
 import type { CheckResult } from "../check/verdict.ts";
+import { tallyOfHistory } from "../findings/run-tally.ts";
 import { verdictOfRun } from "../findings/run-verdict.ts";
 import { checkSituations, situationsOf } from "../findings/situations.ts";
 import type { Untested } from "../findings/untested.ts";

@@ -50,6 +50,8 @@ export interface Extent {
   readonly points?: readonly TriedPoints[] | undefined;
   /** The kinds of faults that the user has asked for. */
   readonly possibleFaults?: readonly string[] | undefined;
+  /** The drill of a folder needs one run for each fault at each point. Default: {@link sufficientRuns}. */
+  readonly neededRuns?: number | undefined;
   /** The command for a sufficient search. */
   readonly longerSearch?: string | undefined;
 }
@@ -118,10 +120,15 @@ function neverOf({ possible, faults, calls }: Tally, points: readonly TriedPoint
   ];
 }
 
-function shortfallOf({ searchedRuns, points, longerSearch }: Attempts): Shortfall | undefined {
+function shortfallOf({
+  searchedRuns,
+  points,
+  neededRuns = sufficientRuns,
+  longerSearch,
+}: Attempts): Shortfall | undefined {
   if (searchedRuns === undefined) return undefined;
   const sumOf = (field: "runs" | "total") => points?.reduce((sum, row) => sum + row[field], 0);
-  const [done, sufficient] = [sumOf("runs") ?? searchedRuns, sumOf("total") ?? sufficientRuns];
+  const [done, sufficient] = [sumOf("runs") ?? searchedRuns, sumOf("total") ?? neededRuns];
   if (done >= sufficient) return undefined;
   return { unit: points === undefined ? "runs" : "points", done, sufficient, command: longerSearch ?? null };
 }

@@ -5,13 +5,14 @@
  * "holds" means that the requested runs took place and were decided, and that no new violation was found. The account
  * says what those runs have tried.
  */
-import { type Tally } from "./tally.ts";
-import { tallyOfRun } from "./run-tally.ts";
-import { type Account, accountOf, type Extent } from "./account.ts";
+
 import { counted } from "../../core/text.ts";
 import { missingViolations } from "../check/expected-violation.ts";
 import { type CheckResult, testedNamesOf, type VerdictWord, worstVerdict } from "../check/verdict.ts";
 import type { RunResult } from "../run.ts";
+import { type Account, accountOf, type Extent } from "./account.ts";
+import { tallyOfRun } from "./run-tally.ts";
+import type { Tally } from "./tally.ts";
 import { isCutOff, sumUntested, type Untested } from "./untested.ts";
 
 export type JudgedRun = Pick<

@@ -2,13 +2,14 @@
  * Counts what one run has tried. The events of a history lack the values of faults, such as the direction of a clock's
  * jump, and further fields would change the digests of old plans. So each world counts its run while it still has them.
  */
-import { type RunResult } from "../run.ts";
+
 import type { FaultEvent, HistoryEvent, Operation } from "../history/history.ts";
 import { madeFaults } from "../history/made-faults.ts";
 import { unreported } from "../history/operations.ts";
 import { countedKindOf, type Possibilities } from "../plan/counted-faults.ts";
 import type { CountedKind } from "../plan/fault-traits.ts";
 import { type Fault, faultTable, isFaultName, traitsOfFault } from "../plan/faults.ts";
+import type { RunResult } from "../run.ts";
 import { faultPeriodsOf } from "./fault-periods.ts";
 import { countsAsFault } from "./fault-tally.ts";
 import { countsOf, emptyTally, OutcomeCounter, skipText, type Tally } from "./tally.ts";

@@ -1,7 +1,7 @@
 /*
  * What all runs of one `faultline run` or `simulate` have tested together, as `judge` needs it.
  */
-import { countedKindsOfPrograms } from "./seeds/program-faults.ts";
+
 import { assertionsCheck } from "../drive/assertions.ts";
 import type { Work } from "../findings/judgement.ts";
 import type { Untested } from "../findings/untested.ts";
@@ -14,6 +14,7 @@ import { type AimedRunName, allSituations, calmRun, type ProgramChecks, storeChe
 import { isProgramRule, type ProgramRule, programRuleNames } from "./rules/concern.ts";
 import { lackOf } from "./rules/judged-rules.ts";
 import type { Observation } from "./run-observer.ts";
+import { countedKindsOfPrograms } from "./seeds/program-faults.ts";
 import type { PlanSettings } from "./seeds/seed-plans.ts";
 
 interface Demands extends Pick<Work, "possibleFaults"> {

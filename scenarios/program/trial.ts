@@ -2,7 +2,6 @@
  * One run of a program: its request, its result, and the decision whether and how it has failed.
  */
 
-import { operatorCaller } from "./program-failure.ts";
 import { assert } from "../../core/index.ts";
 import { type CheckResult, lackingResult, runCompleteCheck, unknownResult, type Violation } from "../check/verdict.ts";
 import { causeOf } from "../findings/causes.ts";
@@ -16,7 +15,7 @@ import { isPairName } from "./aim/pairs.ts";
 import type { MadeFault } from "./fault-driver.ts";
 import type { ProgramFault } from "./faults.ts";
 import { type AimedRunName, allFiles, allSituations, type ProgramChecks } from "./program-checks.ts";
-import { type ProgramFailure, programCheck } from "./program-failure.ts";
+import { operatorCaller, type ProgramFailure, programCheck } from "./program-failure.ts";
 import { missedSituation } from "./program-tally.ts";
 import { type Concern, programRules } from "./rules/concern.ts";
 import { RunStopped } from "./run-errors.ts";

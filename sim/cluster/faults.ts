@@ -9,7 +9,7 @@ import { type FaultResult, faultEventOf, skipped } from "../../scenarios/drive/f
 import { leaderAmong, memberOfTarget, withoutMember } from "../../scenarios/drive/fault-targets.ts";
 import { Interrupts } from "../../scenarios/drive/interrupts.ts";
 import { losesPower } from "../../scenarios/drive/observed-effect.ts";
-import { type FaultEvent, type HistoryEvent } from "../../scenarios/history/history.ts";
+import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Fault, FaultTarget } from "../../scenarios/plan/faults.ts";
 import { criticalMoments } from "../../scenarios/plan/moments.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";

@@ -24,7 +24,7 @@ import {
 } from "../../core/index.ts";
 import type { BrokenRule, Violation } from "../../scenarios/check/verdict.ts";
 import { PlannedSessions, type SessionsWorld } from "../../scenarios/drive/clients/sessions.ts";
-import { type FaultSources } from "../../scenarios/findings/run-tally.ts";
+import type { FaultSources } from "../../scenarios/findings/run-tally.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan, PlannedClient } from "../../scenarios/plan/plan.ts";

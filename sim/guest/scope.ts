@@ -13,7 +13,7 @@ import type { Inquiry } from "../../scenarios/folder/search/points.ts";
 import { possibilitiesOf } from "../../scenarios/generate/recipe.ts";
 import { beliefsText, roleText } from "../../scenarios/history/beliefs.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
-import { type Possibilities } from "../../scenarios/plan/counted-faults.ts";
+import type { Possibilities } from "../../scenarios/plan/counted-faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { Overrun, RunResult, Trace } from "../../scenarios/run.ts";
 import { withOverrun } from "../../scenarios/store/limits.ts";

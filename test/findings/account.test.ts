@@ -126,6 +126,7 @@ test("a search is short below 150 runs in all its shards, and a folder's until i
   const search = { runs: [{ ...run, excused: { "disk error": 2 } }], isSearch: true, longerSearch: "faultline sim" };
   expect(judge({ ...search, shardCount: 149 }).account.short).toMatchObject({ unit: "runs", done: 149 });
   expect(judge({ ...search, shardCount: 150 }).account.short).toBeUndefined();
+  expect(judge({ ...search, neededRuns: 1 }).account.short).toBeUndefined();
   expect(judge({ runs: [run] }).account.short).toBeUndefined();
   expect(judge({ ...search, points: [{ name: "kill", runs: 9, total: 9 }] }).account.short).toBeUndefined();
   const { account, untested } = judge({ ...search, points: [{ name: "kill", runs: 2, total: 9 }] });

@@ -2,13 +2,11 @@
  * Turns the arguments of `faultline drill` into a campaign. It reports mistakes in scenarios before any process starts.
  */
 
-import { profileOf } from "../record/drill-plans.ts";
-import { faultlineLine } from "../../../reports/command-line.ts";
-import { sufficientSeconds, withSearchLimit } from "../../../reports/campaign/longer-search.ts";
 import { existsSync, statSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { basename, join } from "node:path";
 import type { CampaignOrder } from "../../../reports/campaign/campaign.ts";
+import { sufficientSeconds, withSearchLimit } from "../../../reports/campaign/longer-search.ts";
 import {
   chooseRuns,
   rangeText,
@@ -18,6 +16,7 @@ import {
   tellScenariosWithoutRun,
 } from "../../../reports/cli/seeds.ts";
 import { requireRunsInShard, type Shard, shardFileOf, shardOfFlags } from "../../../reports/cli/shard.ts";
+import { faultlineLine } from "../../../reports/command-line.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import type { SkipNotice } from "../../../reports/explain/drill-trial.ts";
 import { hashOfFiles, hashOfTexts } from "../../../reports/files/hash.ts";
@@ -30,7 +29,7 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { fitPlan } from "../../../scenarios/server/fit-plan.ts";
 import { programNamed } from "../../cluster/programs.ts";
 import { isPromised } from "../faults/unpromised.ts";
-import { type DrillOptions, drillLine, generateDrill, unlessCutOff } from "../record/drill-plans.ts";
+import { type DrillOptions, drillLine, generateDrill, profileOf, unlessCutOff } from "../record/drill-plans.ts";
 import { type ChosenScenarios, chooseScenarios, whyNotDrilled } from "../search/choose-scenarios.ts";
 import { planSourceOf } from "../search/plan-source.ts";
 import { plannedDrills, searchedDrills } from "../search/stages.ts";
@@ -122,7 +121,7 @@ export async function chooseCampaign(request: Request): Promise<DrillCampaign> {
 type StagesOf = (
   options: DrillOptions,
   planner?: Planner,
-) => Pick<CampaignOrder, "stages" | "view" | "longerSearch"> & { readonly json?: false };
+) => Pick<CampaignOrder, "stages" | "view" | "neededRuns" | "longerSearch"> & { readonly json?: false };
 
 const searchedOf = (target: Target) => target.searchScenario ?? combined;
 
@@ -184,8 +183,9 @@ function chooseSearch(choice: Choice, ms: number): StagesOf {
     return {
       stages: [searchedDrills({ extent, source, load, jobs, repeatOf }, options)],
       json: false,
+      neededRuns: planner?.plans,
       longerSearch(runMs) {
-        const limit = ["--search-s", String(sufficientSeconds(runMs))];
+        const limit = ["--search-s", String(sufficientSeconds(runMs, planner?.plans))];
         return faultlineLine(["drill", ...withSearchLimit(choice.argv, limit)], choice.target.selection?.environment);
       },
       view(result) {

@@ -1,14 +1,14 @@
 /*
  * Makes the first runs of a target that derives its plans from them.
  */
-import { profileOf } from "../record/drill-plans.ts";
+
 import { assert } from "../../../core/index.ts";
 import type { Stage } from "../../../reports/campaign/world.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { fitPlan } from "../../../scenarios/server/fit-plan.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
-import { type DrilledRun, type DrillOptions, drillOne, noteIfCutOff } from "../record/drill-plans.ts";
+import { type DrilledRun, type DrillOptions, drillOne, noteIfCutOff, profileOf } from "../record/drill-plans.ts";
 import { drilledWorld } from "../search/reduce.ts";
 import type { Planner } from "../targets/target.ts";
 

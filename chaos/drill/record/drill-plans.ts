@@ -2,11 +2,6 @@
  * Runs plans on real processes. Each gets a run directory and a verdict from the same checks as in the simulator.
  */
 
-import { profiles } from "../../../scenarios/plan/profile.ts";
-import { abilityNames } from "../../../scenarios/plan/abilities.ts";
-import { combined } from "../../../scenarios/catalog/search/combined.ts";
-import { possibilitiesOf } from "../../../scenarios/generate/recipe.ts";
-import { withPossibilities } from "../../../scenarios/findings/run-tally.ts";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../../core/text.ts";
@@ -19,18 +14,23 @@ import { fileNameOf, RunDirectory, summaryOf } from "../../../reports/files/run-
 import { pathBesideFailures } from "../../../reports/files/run-path.ts";
 import { timeLimitOf } from "../../../reports/time-limit.ts";
 import { scenarioNamed } from "../../../scenarios/catalog/index.ts";
+import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import { lackingResult, resultOf, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
 import { violationOfCrash } from "../../../scenarios/drive/checks/crashes.ts";
 import { statusText } from "../../../scenarios/drive/exit.ts";
 import { stayUpCheck } from "../../../scenarios/drive/process-ends.ts";
 import { isTimeUp } from "../../../scenarios/drive/time-up.ts";
+import { withPossibilities } from "../../../scenarios/findings/run-tally.ts";
 import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
+import { possibilitiesOf } from "../../../scenarios/generate/recipe.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { unreported } from "../../../scenarios/history/operations.ts";
+import { abilityNames } from "../../../scenarios/plan/abilities.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
+import { profiles } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { ClusterError, OptionError } from "../../cluster/cluster-error.ts";

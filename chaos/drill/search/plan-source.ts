@@ -2,7 +2,6 @@
  * The plans of a search on real processes.
  */
 
-import { profileOf } from "../record/drill-plans.ts";
 import type { Shard } from "../../../reports/cli/shard.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
@@ -11,7 +10,7 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { PlanSearch } from "../../../scenarios/search/plan-search.ts";
 import { fitPlan } from "../../../scenarios/server/fit-plan.ts";
 import { seededRandom } from "../../member/random.ts";
-import { type DrillOptions, generateDrill } from "../record/drill-plans.ts";
+import { type DrillOptions, generateDrill, profileOf } from "../record/drill-plans.ts";
 import type { Planner } from "../targets/target.ts";
 import type { ChosenScenarios } from "./choose-scenarios.ts";
 

@@ -24,7 +24,11 @@ import type { MemberProcesses } from "../members/member-processes.ts";
 export type { Problem };
 
 /** Returns the plan of a seed. */
-export type Planner = (seed: number) => Plan;
+export interface Planner {
+  (seed: number): Plan;
+  /** So many consecutive seeds give all its plans. Absent: each seed has another one. */
+  readonly plans?: number;
+}
 
 export interface Target extends Fitting {
   /** The value of `--target`, and the name in histories and reports. */

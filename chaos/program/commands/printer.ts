@@ -3,13 +3,12 @@
  * count. With --json it has nothing else, so the last of them carries the result of the whole command.
  */
 
-import { accountOfRun } from "../../../scenarios/findings/account.ts";
-import { linesOfAccount } from "../../../reports/explain/account-text.ts";
 import { dirname } from "node:path";
 import { linesOfVerdict } from "../../../reports/campaign/ending.ts";
 import type { JsonOutput } from "../../../reports/campaign/json-output.ts";
 import { Progress } from "../../../reports/cli/command.ts";
 import { exitCodes } from "../../../reports/exit-code.ts";
+import { linesOfAccount } from "../../../reports/explain/account-text.ts";
 import { type JudgedCampaign, judgeCampaign } from "../../../reports/explain/campaign/campaign.ts";
 import type { ListedRun } from "../../../reports/explain/campaign/causes.ts";
 import { shortened } from "../../../reports/explain/explanation.ts";
@@ -27,9 +26,10 @@ import {
 } from "../../../reports/files/program-failure.ts";
 import { summaryOf } from "../../../reports/files/run-directory.ts";
 import { amountText } from "../../../reports/html.ts";
+import { accountOfRun } from "../../../scenarios/findings/account.ts";
 import { causeOf } from "../../../scenarios/findings/causes.ts";
-import { totalOf } from "../../../scenarios/findings/tally.ts";
 import type { Work } from "../../../scenarios/findings/judgement.ts";
+import { totalOf } from "../../../scenarios/findings/tally.ts";
 import { testedOf, testedText } from "../../../scenarios/history/tested.ts";
 import type { FinishedRun } from "../../../scenarios/program/campaign.ts";
 import { type AimedRunName, originOf } from "../../../scenarios/program/program-checks.ts";

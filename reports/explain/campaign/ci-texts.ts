@@ -3,9 +3,9 @@
  * commands, and GitLab's Code Quality report. Keys and values of users never become markup or a command.
  */
 
-import { linesOfAccount } from "../account-text.ts";
 import { createHash } from "node:crypto";
 import { codeBlock, markdownText } from "../../markdown.ts";
+import { linesOfAccount } from "../account-text.ts";
 import { explanationOf, shortened } from "../explanation.ts";
 import { repeatLine } from "../repeat-line.ts";
 import { linesOfUntested } from "../untested-text.ts";

@@ -3,10 +3,10 @@
  * more than a gigabyte, in memory and in each result file.
  */
 
-import { emptyTally, sumTallies } from "../../../scenarios/findings/tally.ts";
-import { type TalliedRun, tallyOfRun } from "../../../scenarios/findings/run-tally.ts";
 import { testedNamesOf } from "../../../scenarios/check/verdict.ts";
 import type { CountedRuns } from "../../../scenarios/findings/judgement.ts";
+import { type TalliedRun, tallyOfRun } from "../../../scenarios/findings/run-tally.ts";
+import { emptyTally, sumTallies } from "../../../scenarios/findings/tally.ts";
 import { sumUntested } from "../../../scenarios/findings/untested.ts";
 import type { RunSummary } from "../../../scenarios/run.ts";
 

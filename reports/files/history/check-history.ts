@@ -3,9 +3,6 @@
  * checks that it has data for.
  */
 
-import { emptyTally, OutcomeCounter, type Tally } from "../../../scenarios/findings/tally.ts";
-import { tallyOfHistory } from "../../../scenarios/findings/run-tally.ts";
-import { type Account, accountOfRun } from "../../../scenarios/findings/account.ts";
 import { checksByNames } from "../../../scenarios/check/all.ts";
 import { checkRun, runBudget } from "../../../scenarios/check/check-run.ts";
 import { endsEarly } from "../../../scenarios/check/evidence.ts";
@@ -15,7 +12,10 @@ import { withLostWritesFirst } from "../../../scenarios/check/guarantees/lost-wr
 import { checkJepsen, initialValueOf, type JepsenHistory } from "../../../scenarios/check/jepsen/jepsen.ts";
 import type { Workload } from "../../../scenarios/check/jepsen/workload.ts";
 import { type CheckResult, hasEvidence, unknownResult, type VerdictWord } from "../../../scenarios/check/verdict.ts";
+import { type Account, accountOfRun } from "../../../scenarios/findings/account.ts";
+import { tallyOfHistory } from "../../../scenarios/findings/run-tally.ts";
 import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
+import { emptyTally, OutcomeCounter, type Tally } from "../../../scenarios/findings/tally.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { isTested, type Tested, testedOf } from "../../../scenarios/history/tested.ts";

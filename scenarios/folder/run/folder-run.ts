@@ -3,7 +3,6 @@
  * checks. It takes the place of a plan's clients in `Run`.
  */
 
-import { outcomeTexts } from "../../findings/run-tally.ts";
 import { assert } from "../../../core/index.ts";
 import { type CheckResult, unknownResult } from "../../check/verdict.ts";
 import type { Excused } from "../../drive/excuses/ledger.ts";
@@ -12,6 +11,7 @@ import { shortened } from "../../drive/logs/crash-log.ts";
 import { sdkAssertionsIn } from "../../drive/sdk-output.ts";
 import type { DrivenRun, OwnLoad } from "../../drive/server.ts";
 import { all, atOnce, sleep, Task, type Work } from "../../drive/work.ts";
+import { outcomeTexts } from "../../findings/run-tally.ts";
 import type { Untested } from "../../findings/untested.ts";
 import type { ProgramEvent } from "../../history/history.ts";
 import { type Fault, faultTable, isRepair, type PlannedFault } from "../../plan/faults.ts";

@@ -4,7 +4,7 @@
 
 import { assert, type Random } from "../../../core/index.ts";
 import { generatePlan } from "../../generate/generate-plan.ts";
-import { type Possibilities } from "../../plan/counted-faults.ts";
+import type { Possibilities } from "../../plan/counted-faults.ts";
 import { type Fault, isRepair } from "../../plan/faults.ts";
 import type { PointFaultKind } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";

@@ -44,11 +44,12 @@ export async function surveyFolder(
   const order = shuffled(seededRandom("order"), plans);
   if (order.length === 0) throw new OptionError(`${folder.target}: except names each possible fault; remove one`);
   const reason = `a run has only one of ${order.length} planned faults; --seeds ${order.length} makes all of them`;
-  return (seed) => {
+  const planner: Planner = (seed) => {
     const chosen = order[seed % order.length];
     assert(chosen !== undefined, "a seed is a whole number", seed);
     return { ...chosen, seed, leftOut: [{ kind: "fault", name: "at other points", reason }] };
   };
+  return Object.assign(planner, { plans: order.length });
 }
 
 /** Only a run that fails is worth a wait for a report that may never come. */
