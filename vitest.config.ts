@@ -24,6 +24,7 @@ const isolated = [
   "test/sim/native/stores",
   "test/harness/languages/matrix",
   "test/harness/checks/simulated",
+  "test/budget/simulated",
   "test/chaos/member/{commit-notices,reserve-retries,slow-link}",
   "test/planted/reproductions",
   "test/server/idle-load",

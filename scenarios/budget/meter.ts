@@ -16,6 +16,8 @@ const lineBytesMin = 200;
 /** The budgets are compared with the use after each such amount. */
 const reviewEvery = { events: 256, outputBytes: 65_536 };
 const recentMax = 512;
+/** A rarer line, message or write is taken for other work beside the loop. */
+const eventsPerEffectMax = 100;
 
 /** The last items of a long series, in any order. */
 class Recent {
@@ -151,9 +153,9 @@ export class Meter {
       ["message", { text: "it keeps sending messages", identity: "messages" }],
       ["file", growingFile(this.#recent.files.items)],
     ] as const;
-    const since = this.#events - this.used.events / 10;
-    const counts = effects.map(([kind]) => this.#effects[kind].filter((events) => events > since).length);
-    const needed = Math.max(recentMax / 8, ...counts);
+    const span = this.used.events / 4;
+    const counts = effects.map(([kind]) => this.#effects[kind].filter((events) => events > this.#events - span).length);
+    const needed = Math.max(Math.min(recentMax, span / eventsPerEffectMax), ...counts);
     const [, effect] = effects[counts.indexOf(needed)] ?? [];
     return effect === undefined ? calls : { ...effect, text: `${effect.text}, and ${calls.text}` };
   }

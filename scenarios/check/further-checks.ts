@@ -49,6 +49,10 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
     meaning: "The run could have broken at least one check, and no required check, test or file was left out.",
     addedBy: ["simulator", "server simulator", "drill", "program", "check"],
   },
+  budgets: {
+    meaning: "No node exceeds a budget of events, output, files, memory or threads.",
+    addedBy: ["server simulator", "drill"],
+  },
   "run-complete": {
     meaning: "The run reached the end of its plan.",
     addedBy: ["simulator", "server simulator", "drill", "runbook"],

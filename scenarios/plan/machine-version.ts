@@ -13,6 +13,7 @@
  * 4. A run goes on after the exit of a node, and its last checks make more calls.
  *    A thread that repeats a failed call sleeps as one that polls. A client that has closed its connection resets it at
  *    the first write. Stores get the check `final-writes`, and native ones also `leaks`.
+ *    It ends when a node exceeds a budget.
  */
 export type MachineVersion = 1 | 2 | 3 | 4;
 

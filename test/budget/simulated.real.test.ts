@@ -13,8 +13,8 @@ import { buildMsMax, whyNoGo } from "../sim/guest/go.ts";
 import { whyNotNative } from "../sim/native/native.ts";
 import { restart, runaways, targetOf } from "./runaways.ts";
 
-async function runOf(kind: "wasm" | "native", target: string) {
-  const guest = await guestOfTarget(target, kind);
+async function runOf(target: string) {
+  const guest = await guestOfTarget(target, "wasm");
   assert(guest !== undefined);
   return guestScope.run(subjectOf(guest).planOf(restart(2_000), 1));
 }
@@ -26,13 +26,13 @@ describe.skipIf(noGo)(`as WebAssembly${noGo ? ` (${noGo})` : ""}`, { timeout: bu
     ...runaways.filter(([flaw]) => flaw !== "eats"),
     ["selects", "events", 5_000, "too-many-events: a lock or a select"] as const,
   ])("the flaw %s exceeds %s", async (flaw, budget, limit, signature) => {
-    const run = await runOf("wasm", targetOf(flaw, budget, limit));
+    const run = await runOf(targetOf(flaw, budget, limit));
     expect(symptomsOf(run)).toEqual([`budgets: ${signature}`]);
     expect(JSON.stringify(run.checks)).toContain(`write limits: { ${budget}: ${4 * limit} }`);
   });
 
   test("a run keeps the violation that precedes its excess, and repeats exactly", async () => {
-    const run = await runOf("wasm", targetOf("forgets", "outputMb", 1));
+    const run = await runOf(targetOf("forgets", "outputMb", 1));
     expect(run.checks.flatMap((it) => (it.verdict === "violated" ? it.name : []))).toEqual(["linearizable", "budgets"]);
     expect((await guestScope.explain(run.plan)).digest).toBe(run.digest);
   });

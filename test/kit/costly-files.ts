@@ -5,6 +5,7 @@
 
 /** Paths from the root. The list omits a few slow files on purpose, so that `npm test` covers the main features. */
 export const costlyFiles: readonly string[] = [
+  "test/budget/simulated.real.test.ts",
   "test/chaos/cluster/start-cluster.real.test.ts",
   "test/chaos/ctl/as-etcd.real.test.ts",
   "test/chaos/drill/drill-command.real.test.ts",
