@@ -6,8 +6,8 @@
 import { runWithDescriptors } from "./chaos/member/ports/file-descriptors.ts";
 import { tableLines } from "./core/text.ts";
 import { loadBundled } from "./reports/cli/bundles.ts";
-import { escapeControls } from "./reports/cli/terminal.ts";
 import { exitCodes, runProgram } from "./reports/exit-code.ts";
+import { escapeControls } from "./reports/terminal.ts";
 
 interface Command {
   readonly name: string;

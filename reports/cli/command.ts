@@ -4,7 +4,7 @@
  */
 import { Command, InvalidArgumentError } from "commander";
 import { exitCodeOf } from "../exit-code.ts";
-import { eraseLine } from "./terminal.ts";
+import { eraseLine } from "../terminal.ts";
 
 /** A command that throws after its help or an error, instead of ending the process. */
 export function newCommand(name: string): Command {

@@ -5,9 +5,9 @@
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../core/text.ts";
-import { writeRunnerCommand } from "../cli/terminal.ts";
 import type { JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { codeQualityOf, githubAnnotationsOf, markdownOf } from "../explain/campaign/ci-texts.ts";
+import { writeRunnerCommand } from "../terminal.ts";
 import { replaceTextFile, requireWritableDirectory } from "./output.ts";
 
 /** A file that cannot be written gives a warning, so that the exit code still tells the verdict. */

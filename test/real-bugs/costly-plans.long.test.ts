@@ -9,7 +9,7 @@ import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { buildMsMax, whyNoGo } from "../sim/guest/go.ts";
 
 test.for<[string, RegExp]>([
-  ["raft-kv-snapshot-loop", /failed to get previous log/],
+  ["raft-kv-snapshot-loop", /majority-stuck \(the log says: raft: failed to get log/],
   ["nats-reset", /resetClusteredState/],
 ])("the plan %s shows its bug", { timeout: buildMsMax }, async ([name, finding], { skip }) => {
   skip(whyNoGo() !== undefined, whyNoGo());
