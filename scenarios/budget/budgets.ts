@@ -74,7 +74,7 @@ export class Budgets {
     const meters = [...this.#meters.values()];
     this.#refill(meters);
     for (const { used, volumes } of meters)
-      used.diskMb = [...volumes.values()].reduce((sum, bytesOf) => sum + bytesOf(), 0) / bytesPerMb;
+      used.diskMb = [...volumes.values()].reduce((sum, { usedBytes }) => sum + usedBytes(), 0) / bytesPerMb;
     for (const name of names) {
       const most = meters.reduce((one, other) => (other.used[name] > one.used[name] ? other : one));
       const counted = shared.includes(name) ? meters : [most];

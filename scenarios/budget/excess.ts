@@ -91,12 +91,26 @@ export function repeatedCalls(calls: readonly string[]): Culprit {
 }
 
 /** @param paths the files that the node has written or created last, once for each change */
-export function growingFile(paths: readonly string[]): Culprit {
+export function repeatedFile(paths: readonly string[]): Culprit {
   const { example = "", count = 0 } = typicalOf(paths) ?? {};
   // The names of many files are often random.
   if (10 * count < paths.length)
     return { text: `it keeps writing files such as ${printable(example)}`, identity: "many files" };
   return { text: `it keeps writing ${printable(example) || "a file without a name"}`, identity: identityOf(example) };
+}
+
+/** The path and the taken bytes of each file. */
+export type FileSizes = readonly (readonly [string, number])[];
+
+/** @param usedBytes includes the files that are open, but have no name */
+export function largestFile(files: FileSizes, usedBytes: number): Culprit {
+  if (2 * files.reduce((sum, [, bytes]) => sum + bytes, 0) < usedBytes)
+    return { text: "it keeps files open that it has removed", identity: "removed files" };
+  const sorted = files.toSorted((a, b) => b[1] - a[1]);
+  const [[largest, bytes] = ["", 0], [usual] = [""]] = [sorted[0], sorted[sorted.length >> 1]];
+  return 10 * bytes < usedBytes
+    ? { text: `it has ${files.length} files, such as ${printable(usual)}`, identity: "many files" }
+    : { text: `its largest file is ${printable(largest)}`, identity: identityOf(largest) };
 }
 
 /** @param program that of the process with the most memory or threads */

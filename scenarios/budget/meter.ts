@@ -2,7 +2,15 @@
  * Counts what one node uses, and remembers its last calls, lines and files. It only listens, so the run stays the same.
  */
 import { unreachable } from "../../core/index.ts";
-import { type Culprit, growingFile, largestProgram, repeatedCalls, repeatedLine } from "./excess.ts";
+import {
+  type Culprit,
+  type FileSizes,
+  largestFile,
+  largestProgram,
+  repeatedCalls,
+  repeatedFile,
+  repeatedLine,
+} from "./excess.ts";
 import type { BudgetName } from "./limits.ts";
 
 /** The unit of the limits. */
@@ -46,8 +54,8 @@ export interface ProcessUse {
 export class Meter {
   /** In the units of the limits. `Budgets` subtracts what time and load allow. */
   readonly used: Record<BudgetName, number> = { events: 0, outputMb: 0, diskMb: 0, residentMb: 0, threads: 0 };
-  /** By the name of each file system of the node: returns the bytes in its files. */
-  readonly volumes = new Map<string, () => number>();
+  /** The file systems of the node, by their names. */
+  readonly volumes = new Map<string, { usedBytes(): number; files(): FileSizes }>();
   readonly node: string;
   readonly budgets: Reviewer;
   readonly #recent = { calls: new Recent(), lines: new Recent(), files: new Recent() };
@@ -133,7 +141,10 @@ export class Meter {
       case "outputMb":
         return repeatedLine(2 * this.#unendedBytes > this.used.outputMb * bytesPerMb ? [] : this.#recent.lines.items);
       case "diskMb":
-        return growingFile(this.#recent.files.items);
+        return largestFile(
+          [...this.volumes.values()].flatMap(({ files }) => files()),
+          this.used.diskMb * bytesPerMb,
+        );
       case "residentMb":
       case "threads": {
         const sums = new Map<string, number>();
@@ -151,7 +162,7 @@ export class Meter {
     const effects = [
       ["line", repeatedLine(this.#recent.lines.items)],
       ["message", { text: "it keeps sending messages", identity: "messages" }],
-      ["file", growingFile(this.#recent.files.items)],
+      ["file", repeatedFile(this.#recent.files.items)],
     ] as const;
     const span = this.used.events / 4;
     const counts = effects.map(([kind]) => this.#effects[kind].filter((events) => events > this.#events - span).length);

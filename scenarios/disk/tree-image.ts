@@ -3,6 +3,7 @@
  * not what is synced.
  */
 
+import { heldBytesOf } from "./file-tree.ts";
 import { assert } from "../../core/index.ts";
 import type { DirectoryNode, FileTree, TreeNode } from "./file-tree.ts";
 
@@ -45,6 +46,10 @@ export function imageOf({ root }: FileTree): TreeImage {
     return { ...common, content: { size, pages, isReserved: size > 0 && blocks.sizeBytes >= size } };
   });
 }
+
+/** The path of each node, and about the memory that it takes. */
+export const fileSizesOf = ({ root }: FileTree) =>
+  Array.from(pathsBelow(root), ([path, node]) => [path, heldBytesOf(node)] as const);
 
 /** Adds the files of the image, and syncs them. The tree must have no files, and must not give out their inodes later. */
 export function restoreImage(tree: FileTree, image: TreeImage): void {

@@ -7,13 +7,11 @@ import { join, relative } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { proportionalMbOf, residentMbOf } from "../../../scenarios/budget/process-memory.ts";
 import { Budgets } from "../../../scenarios/budget/budgets.ts";
+import type { FileSizes } from "../../../scenarios/budget/excess.ts";
 import { type BudgetTerms, drillBudgets } from "../../../scenarios/budget/limits.ts";
 import type { Meter } from "../../../scenarios/budget/meter.ts";
 import { pageBytes } from "../../../scenarios/disk/pages.ts";
 import { readProc } from "../../cluster/process/process-tree.ts";
-
-/** The path and the taken bytes of each file. */
-export type FileSizes = readonly (readonly [string, number])[];
 
 /** What the watch needs of a cluster. */
 export interface WatchedNodes {
@@ -87,11 +85,7 @@ export class BudgetWatch {
   async #measureFiles(meter: Meter): Promise<void> {
     const files = await this.#nodes.filesOf(meter.node);
     const totalBytes = files.reduce((sum, [, bytes]) => sum + bytes, 0);
-    meter.volumes.set("disk", () => totalBytes);
-    // The drill sees no writes, so each file is noted once for each thousandth of the space that it takes.
-    let [passedBytes, notes] = [0, 0];
-    for (const [path, bytes] of files.toSorted((a, b) => a[1] - b[1]))
-      for (passedBytes += bytes; notes < (1_000 * passedBytes) / totalBytes; notes++) meter.noteFile(path);
+    meter.volumes.set("disk", { usedBytes: () => totalBytes, files: () => files });
     this.budgets.review();
   }
 }

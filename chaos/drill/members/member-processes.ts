@@ -40,7 +40,7 @@ import { ServedDisks } from "../disk/served-disks.ts";
 import { NamespaceLinks } from "../link/namespace-links.ts";
 import { type Ability, whyNot } from "../machine/abilities.ts";
 import { WallClocks } from "../machine/wall-clock.ts";
-import { BudgetWatch, type FileSizes, fileSizesBelow } from "./budget-watch.ts";
+import { BudgetWatch, fileSizesBelow } from "./budget-watch.ts";
 import type { ClusterOptions, SettingNote } from "./cluster-options.ts";
 import { NodeOutput, type OutputSetup } from "./node-output.ts";
 
@@ -156,7 +156,7 @@ export class MemberProcesses extends LocalMembers {
 
   #watchBudgets(terms: BudgetTerms): void {
     const { names } = this;
-    const filesOf = async (name: string): Promise<FileSizes> => [
+    const filesOf = async (name: string) => [
       ...(await (this.hasServedDisks
         ? this.servedDisks.sizesOf(name)
         : fileSizesBelow(this.addressOf(name).dataDir, "/data"))),

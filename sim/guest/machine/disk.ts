@@ -25,7 +25,7 @@ import {
   type TreeNode,
 } from "../../../scenarios/disk/file-tree.ts";
 import { pageBytes, pagesAround } from "../../../scenarios/disk/pages.ts";
-import { restoreImage, type TreeImage } from "../../../scenarios/disk/tree-image.ts";
+import { fileSizesOf, restoreImage, type TreeImage } from "../../../scenarios/disk/tree-image.ts";
 import type { FileSystemKind, Hazard } from "../../../scenarios/plan/hazards.ts";
 import { type MachineVersion, newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import type { Clock } from "./clock.ts";
@@ -159,7 +159,7 @@ export class Disk {
     if (meter === this.#meter) return;
     const { heldBytes } = this.tree;
     this.#meter = meter;
-    meter?.volumes.set(name, () => this.tree.heldBytes - heldBytes);
+    meter?.volumes.set(name, { usedBytes: () => this.tree.heldBytes - heldBytes, files: () => fileSizesOf(this.tree) });
   }
 
   attach(): void {

@@ -9,9 +9,8 @@
 import { read, writevSync } from "node:fs";
 import { CallFaults } from "../../../../scenarios/disk/call-faults.ts";
 import { DiskUses } from "../../../../scenarios/disk/disk-use.ts";
-import { heldBytesOf } from "../../../../scenarios/disk/file-tree.ts";
 import { describeLoss } from "../../../../scenarios/disk/power-loss.ts";
-import { pathsBelow } from "../../../../scenarios/disk/tree-image.ts";
+import { fileSizesOf } from "../../../../scenarios/disk/tree-image.ts";
 import type { LossKind } from "../../../../scenarios/plan/hazards.ts";
 import { seededRandom } from "../../../member/random.ts";
 import { FileSystem } from "./file-system.ts";
@@ -66,8 +65,7 @@ const commands = {
     tree.freeBytes = Math.max(0, tree.freeBytes + bytes);
   },
   useOf: (member: string) => uses.of(member),
-  sizesOf: (member: string) =>
-    Array.from(pathsBelow(fileSystem.treeOf(member).root), ([path, node]) => [path, heldBytesOf(node)] as const),
+  sizesOf: (member: string) => fileSizesOf(fileSystem.treeOf(member)),
   syncAll(member: string): void {
     fileSystem.treeOf(member).syncAll();
     uses.note(member, "changedAtMs", undefined);
