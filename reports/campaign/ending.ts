@@ -50,11 +50,11 @@ export function linesOfEnding(
     ...causes.filter((cause) => needsDetails(cause, failing)).flatMap(linesOfCause),
     ...linesOfTested(runs.map(({ summary }) => summary)).map((line) => line.trimStart()),
     ...(coverage === undefined ? [] : linesOfCoverage(coverage)),
-    ...linesOfAccount(judgement.account),
     ...linesOfUntestedReasons({ ...judgement, untested: judgement.untested.filter((it) => !isCutOff(it)) }, isSearch),
     // The required entries follow the verdict.
     ...judgement.untested.filter((it) => isCutOff(it) && !it.isRequired).map(({ reason }) => `limit    ${reason}`),
     ...ending.notes,
+    ...linesOfAccount(judgement.account),
     ...linesOfVerdict(campaign, ending),
   ];
 }

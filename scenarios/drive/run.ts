@@ -397,7 +397,7 @@ export class Run {
       server: audited ?? { lack: "Faultline cannot ask this server for its leader and for a write of its own" },
       writer: isEarlier
         ? { lack: "the plan was recorded by a release without this check" }
-        : (this.#server.writer ?? { lack: "it needs the calls of a store file" }),
+        : (this.#server.writer ?? { lack: "it needs the calls of a store file", doesNotApply: true }),
       ...this.#world.offers,
     };
     const run = {

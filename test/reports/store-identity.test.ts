@@ -22,7 +22,15 @@ async function configOf(changed: Partial<typeof files>): Promise<string | undefi
   const target = { ...own, programFiles: () => [join(folder, "server.sh")] };
   const storeFiles = (await compileStore(join(folder, "kv.ts"))).files;
   const flags = { searchS: 1, shard: "1/2", network: "proxy", out: folder };
-  const campaign = await chooseCampaign({ names: [], flags, seeds: { seed: 1 }, target, plan: undefined, storeFiles });
+  const campaign = await chooseCampaign({
+    argv: [],
+    names: [],
+    flags,
+    seeds: { seed: 1 },
+    target,
+    plan: undefined,
+    storeFiles,
+  });
   const machine = { network: "proxy", capabilities: capabilitiesFrom(() => ({ how: "a test" })) } as const;
   return (await campaign({ target, machine, out: folder, signal: new AbortController().signal })).shard?.config;
 }

@@ -55,6 +55,8 @@ export interface Means {
 /** The reason why a world or a server cannot offer something. */
 export interface Lack {
   readonly lack: string;
+  /** No world has these means for this kind of target, so a check that needs them is no gap. */
+  readonly doesNotApply?: true;
 }
 
 /** Each of the means, or the reason for its absence. */

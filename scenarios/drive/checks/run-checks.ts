@@ -7,7 +7,7 @@ import type { Untested } from "../../findings/untested.ts";
 import type { NodeEvent } from "../events.ts";
 import { sumExcused } from "../excuses/ledger.ts";
 import type { Work } from "../work.ts";
-import { notTested, type Results, resultsOf } from "./conclusion.ts";
+import { notApplicable, notTested, type Results, resultsOf } from "./conclusion.ts";
 import type { CheckedRun, Means, NodeCheck, Observer, Offers, RunEnd } from "./row.ts";
 import { nodeChecks } from "./table.ts";
 
@@ -122,14 +122,14 @@ function observerOf<Needed extends keyof Means>(
   if (!hasAll(offers, needs)) {
     const [lack] = lacksOf(offers, needs);
     assert(lack !== undefined, "a world gives the reason for each of the means that it lacks");
-    return absent(lack);
+    return lack.doesNotApply ? { conclude: () => notApplicable(lack.lack) } : absent(lack.lack);
   }
   if (isAudit && !audits.includes(name)) return absent("only some runs of a search have this check; search longer");
   return begin({ ...run, ...offers });
 }
 
-const lacksOf = (offers: Offers, needs: readonly (keyof Means)[]): string[] =>
-  needs.map((name) => offers[name]).flatMap((offer) => ("lack" in offer ? offer.lack : []));
+const lacksOf = (offers: Offers, needs: readonly (keyof Means)[]) =>
+  needs.map((name) => offers[name]).flatMap((offer) => ("lack" in offer ? offer : []));
 
 const hasAll = <Needed extends keyof Means>(
   offers: Offers,
