@@ -113,7 +113,7 @@ function usesIn(history: readonly HistoryEvent[], store: StoreFacts): Use[] {
       const name = JSON.stringify([rewrite.name, rewrite.key]);
       const use = uses.get(name) ?? { rewrite, failures: [] };
       if (outcome !== "ok") use.failures.push({ id, mayHaveBegun: outcome === "unknown" });
-      uses.set(name, outcome === "ok" ? { rewrite, lastSuccess: id, failures: [] } : use);
+      uses.set(name, outcome === "ok" && !rewrite.isOnlyRead ? { rewrite, lastSuccess: id, failures: [] } : use);
     }
   }
   return [...uses.values()];

@@ -149,6 +149,8 @@ export interface Rewrite<Method extends string> {
   readonly name: string;
   /** Absent: each attempt gets a new key. */
   readonly key?: string;
+  /** The request only reads the key, so its success says nothing about a write. */
+  readonly isOnlyRead?: boolean;
   /** One of them must succeed. Each gets the store's name for the key, and a short value that no other call has. */
   readonly ways: readonly ((key: string, mark: string) => RewriteCalls<Method>)[];
 }

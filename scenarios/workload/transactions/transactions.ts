@@ -120,7 +120,8 @@ export const transactions = {
     },
   }),
   // A transaction that was cut off may also have locked the keys that it has only read.
-  rewritesOf: ({ steps }) => steps.map(({ key }) => ({ name: "transact", key, ways: [soleAppend] })),
+  rewritesOf: ({ steps }) =>
+    steps.map(({ op, key }) => ({ name: "transact", key, isOnlyRead: op === "read", ways: [soleAppend] })),
   itemProbeOf: (key, item) => ({
     write: { method: "transact", args: [[{ op: "append", key, item }]], refusal: "aborted" },
     read: { method: "transact", args: [[{ op: "read", key }]], refusal: "aborted" },

@@ -15,7 +15,13 @@ import { virtualClock } from "./virtual-clock.ts";
 type File = Store<string, () => number>;
 
 const key = "old";
+const transactionKeys = ["a", "b", "c", key];
 const put = { op: "put", key, value: "v" } as const;
+const transactionOf = (own: string): Operation => ({
+  op: "transact",
+  level: "serializable",
+  steps: [{ op: "read", key: own }],
+});
 const operations: Operation[] = [
   ...Array.from({ length: 100 }, (_, number) => ({ ...put, key: `w${number}` })),
   put,
@@ -23,7 +29,7 @@ const operations: Operation[] = [
   { op: "txn", compares: [{ target: "value", result: "equal", key, operand: "v" }], success: [put], failure: [] },
   { op: "deleteRange", key },
   { op: "append", list: key, item: "i" },
-  { op: "transact", level: "serializable", steps: [{ op: "read", key }] },
+  ...transactionKeys.map(transactionOf),
   { op: "invoke", name: "add", key, input: 1, writes: true },
 ];
 const when = { atMs: 0, client: 1 };
@@ -34,6 +40,18 @@ const history: HistoryEvent[] = [
     { type: "return", ...when, id, outcome: "unknown", error: "reset" },
   ]),
   { type: "phase", atMs: 0, phase: "liveness" },
+  ...transactionKeys.flatMap((own, turn): HistoryEvent[] => [
+    { type: "call", ...when, id: 900 + turn, member: "n2", operation: transactionOf(own) },
+    {
+      type: "return",
+      ...when,
+      id: 900 + turn,
+      outcome: "ok",
+      revision: -1,
+      raftTerm: 0,
+      answer: { op: "transact", results: [[]] },
+    },
+  ]),
   { type: "call", ...when, id: 999, member: "n1", operation: { ...put, key: "new" } },
   { type: "return", ...when, id: 999, outcome: "ok", revision: -1, raftTerm: 0, answer: { op: "put" } },
 ];
@@ -95,7 +113,11 @@ test.for<[string, Partial<File>, RegExp]>([
   ["never compares a fresh value", { compareAndSet: () => "stale" }, /compareAndSet of "old".*"stale"/],
   ["removes nothing", { remove: () => false }, /remove of "old".*returned false/],
   ["keeps a list locked", { append: locked }, /append of "old".* at n2: locked/],
-  ["aborts a sole transaction", { transact: () => "aborted" }, /transact of "old".*"aborted"/],
+  [
+    "aborts each write of a key that it can read",
+    { transact: (_, [step]) => (step?.key === key ? "aborted" : []) },
+    /transact of "old".*"aborted"/,
+  ],
   ["keeps an object locked", { model: modelOf(locked, locked) }, /add of "old".*locked/],
   [
     "has lost one call of its model",
