@@ -1,12 +1,12 @@
 /*
- * Follows one call of a store's client to the nodes that it contacts, while other calls go on beside it. Both worlds run
+ * Watches the sockets of a store's client, to follow one call to its nodes or to cut one off. Both worlds run
  * that client on Node's sockets, so they share this file.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { Socket } from "node:net";
 import { isRecord } from "../scenarios/shape.ts";
 import type { StoreNode } from "../scenarios/store/store.ts";
-import type { TracedCall } from "../scenarios/store/store-functions.ts";
+import type { ClientDrop, TracedCall } from "../scenarios/store/store-functions.ts";
 
 /** Where a socket leads. */
 export interface Endpoint {
@@ -67,8 +67,7 @@ export async function detoursOf({
   return hasArrived ? [] : [...(ofCall.isEmpty ? ofConnect : ofCall).detours];
 }
 
-/** Whether one of the ports of that node is the endpoint. */
-export const listensAt = ({ name, host, ports }: StoreNode, endpoint: Endpoint): boolean =>
+const listensAt = ({ name, host, ports }: StoreNode, endpoint: Endpoint): boolean =>
   [name, host, "localhost"].some((each) => each === endpoint.host) &&
   Object.values(ports).some((port) => port === endpoint.port);
 
@@ -106,4 +105,59 @@ export function dialedBy(args: readonly unknown[]): Endpoint & { readonly path?:
     : { path: Number.isNaN(Number(first)) && first, port: first, host: second };
   if (typeof path === "string") return { path, host: undefined, port: undefined };
   return { host: typeof host === "string" ? host : "localhost", port: Number(port) };
+}
+
+type Callback = (error?: Error | null) => void;
+
+/**
+ * Makes the fault `dropClient`, one at a time. The node gets a request and then the end of the connection, as if the
+ * client's process had ended. The client gets an error.
+ */
+export class ClientDropper {
+  #end: ((node?: string) => void) | undefined;
+
+  /** Returns the name of the node that has lost a client, or undefined if too little was sent in that time. */
+  readonly drop = ({ nodes, count, forMs }: ClientDrop): Promise<string | undefined> =>
+    new Promise((resolve) => {
+      this.close();
+      let sends = 0;
+      const stopWatching = watchSends((socket) => {
+        const node = nodes.find((each) => listensAt(each, { host: socket.remoteAddress, port: socket.remotePort }));
+        if (this.#end !== end || node === undefined || socket.writableEnded) return;
+        // The parts of one request may be written together.
+        if (socket.writableLength > 0 || ++sends < count) return;
+        end(node.name);
+        socket.destroy(
+          Object.assign(new Error("the fault dropClient has closed the connection"), { code: "ECONNRESET" }),
+        );
+      });
+      const timer = setTimeout(() => end(), forMs);
+      const end = (node?: string): void => {
+        this.#end = undefined;
+        clearTimeout(timer);
+        stopWatching();
+        resolve(node);
+      };
+      this.#end = end;
+    });
+
+  /** Ends the wait, so that no later run meets it. */
+  close(): void {
+    this.#end?.();
+  }
+}
+
+/** Reports each write when its bytes have left. Returns the function that ends this. */
+function watchSends(onSent: (socket: Socket) => void): () => void {
+  const { write } = Socket.prototype;
+  Socket.prototype.write = new Proxy(write, {
+    apply(original, socket: Socket, [chunk, ...rest]: [unknown, ...(string | Callback | undefined)[]]) {
+      const afterWrite: Callback = (error) => {
+        rest.find((it) => typeof it === "function")?.(error);
+        if (!error && !socket.destroyed) onSent(socket);
+      };
+      return Reflect.apply(original, socket, [chunk, rest.find((it) => typeof it === "string"), afterWrite]);
+    },
+  });
+  return () => void Object.assign(Socket.prototype, { write });
 }

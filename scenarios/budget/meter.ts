@@ -23,6 +23,8 @@ export const eventsRefillMs = 20_000;
 const lineBytesMin = 200;
 /** The budgets are compared with the use after each such amount. */
 const reviewEvery = { events: 256, outputBytes: 65_536 };
+/** A longer skip of a clock gives no more events, so that a loop after it still ends. */
+const skipMsMax = 300_000;
 const recentMax = 512;
 /** A rarer line, message or write is taken for other work beside the loop. */
 const eventsPerEffectMax = 100;
@@ -130,6 +132,12 @@ export class Meter {
   /** The node or a command starts. A start of unknown cost gets a whole further budget. */
   noteStart(): void {
     const free = this.#startEvents ?? this.budgets.limitOf("events");
+    this.used.events = Math.max(0, this.used.events) - free;
+  }
+
+  /** Its clock has skipped that time. A periodic timer may then do the work of all missed periods at once. */
+  noteSkip(durationMs: number): void {
+    const free = (this.budgets.limitOf("events") * Math.min(durationMs, skipMsMax)) / eventsRefillMs;
     this.used.events = Math.max(0, this.used.events) - free;
   }
 

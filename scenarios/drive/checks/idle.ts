@@ -34,8 +34,8 @@ interface Sample extends Activity {
 
 /** A node is busy if it exceeds this many times the busiest node of the calm cluster, and the slack. */
 const factor = 3;
-/** For each second. */
-const slack: Activity = { writes: 30, lines: 1.5, busyMs: 5 };
+/** For each second. A system call takes a microsecond, so a thread that wakes each millisecond exceeds it. */
+const slack: Activity = { writes: 30, lines: 1.5, busyMs: 0.8 };
 /** After the plan, a node must be quiet for so many periods at once. A loop with longer pauses stays unseen. */
 const quietPeriods = 2;
 /** Work that a fault has left, such as a catch-up or a retry with a limit, ends within this time. */

@@ -133,6 +133,7 @@ export abstract class GuestNode {
   /** Lets all timers of that time expire at once. */
   skipTime(byMs: number): void {
     this.machine.clock.skip(byMs);
+    this.machine.meter?.noteSkip(byMs);
     if (this.isRunning) this.process?.resume();
   }
 

@@ -3,10 +3,9 @@
  * the file ends the command, because each check would blame it on the store.
  */
 
-import { termsOfStore } from "../../../../scenarios/budget/limits.ts";
 import { shellWord } from "../../../../core/text.ts";
-import { ClientDropper } from "../../../../reports/client-dropper.ts";
-import { detoursOf } from "../../../../reports/socket-trace.ts";
+import { ClientDropper, detoursOf } from "../../../../reports/socket-trace.ts";
+import { termsOfStore } from "../../../../scenarios/budget/limits.ts";
 import { checkRun } from "../../../../scenarios/check/check-run.ts";
 import { launch, waitFor } from "../../../../scenarios/drive/work.ts";
 import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";

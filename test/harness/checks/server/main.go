@@ -108,7 +108,7 @@ func misbehave() {
 		isEvicted = time.Since(seen) > time.Minute
 	}
 	for has("polls") {
-		time.Sleep(100 * time.Microsecond)
+		time.Sleep(time.Millisecond)
 	}
 	if has("gives-up") && starts < 8 || has("always-gives-up") {
 		fmt.Println("FATAL no quorum")

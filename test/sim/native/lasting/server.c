@@ -29,6 +29,14 @@ static void *poll_closed_pipe(void *unused) {
   return unused;
 }
 
+// It makes up for the ticks that it has missed, as the timers of a JVM do.
+static void *tick(void *unused) {
+  for (time_t due = time(0);; due++) {
+    for (int work = 0; work < 400; work++) getppid();
+    if (time(0) <= due) sleep(1);
+  }
+}
+
 static void save(const char *key, const char *value) {
   static time_t newest;
   static int pooled;
@@ -69,6 +77,7 @@ int main(int count, char **words) {
   int is_restart = open("started", O_CREAT | O_EXCL, 0600) < 0;
   if (has("always-polls") || (is_restart && (has("polls") || has("polls-briefly"))))
     pthread_create(&thread, 0, poll_closed_pipe, 0);
+  if (has("closes-late")) pthread_create(&thread, 0, tick, 0);
   struct sockaddr_in address = {AF_INET, htons(atoi(words[4])), {inet_addr(words[3])}};
   int listener = socket(AF_INET, SOCK_STREAM, 0);
   setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));

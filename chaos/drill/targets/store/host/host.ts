@@ -4,8 +4,7 @@
  */
 
 import { inspect } from "node:util";
-import { ClientDropper } from "../../../../../reports/client-dropper.ts";
-import { detoursOf } from "../../../../../reports/socket-trace.ts";
+import { ClientDropper, detoursOf } from "../../../../../reports/socket-trace.ts";
 import type { Cancel } from "../../../../../scenarios/drive/clients/member-client.ts";
 import { factsOf } from "../../../../../scenarios/store/facts.ts";
 import type { Store, StoreNodes } from "../../../../../scenarios/store/store.ts";
