@@ -35,8 +35,8 @@ interface LastWords {
   readonly reason: LogEntry | undefined;
   /** A fault excuses the end, and so the run can hold. */
   readonly isExcused: boolean;
-  /** Set if an error of the disk is that excuse. */
-  readonly diskEndMs: number | undefined;
+  readonly why: End["reason"];
+  readonly atMs: number;
 }
 
 /** Each node keeps its first violation of a kind. */
@@ -141,7 +141,8 @@ const lastWordsOf = ({ node, end, atMs }: Extract<NodeEvent, { type: "ended" }>)
   status: end.status,
   reason: reasonsOfEnd(end, end.log)[0],
   isExcused: !isCrash(end.reason) && end.reason !== "ownFailure",
-  diskEndMs: end.reason === "disk" ? atMs : undefined,
+  why: end.reason,
+  atMs,
 });
 
 /** Whether the exception is the reason of that end. */
@@ -173,19 +174,24 @@ function sortOut(all: readonly Logged[], ends: readonly LastWords[], evidenceFor
   for (const logged of all) {
     const { exception, message } = logged.entry;
     const mayGiveUp = exception.ends === "process";
-    const ruling = rulingOn({ exception, mayGiveUp }, evidenceFor(logged));
+    const evidence = evidenceFor(logged);
+    const ruling = rulingOn({ exception, mayGiveUp }, evidence);
+    const isOfDisk =
+      ruling === byDisk || (mayGiveUp && ruling.type === "unproven" && evidence.diskAgeMs <= stopsWithinMs);
+    const end = isOfDisk ? ends.find((it) => endsSoonAfter(logged, it)) : undefined;
     // The check of crashes counts that end.
-    if (ruling.type !== "bug" && ends.some((end) => leadsToDiskEnd(logged, end))) continue;
-    if (!ledger.admits(ruling, { source: logged.node, message })) bugs.push(logged);
-    else if (ruling === byDisk && !mayGiveUp) ofDisk.add(identityOf(message).replace(/^panic: /, ""));
+    if (end?.why === "disk") continue;
+    if (!ledger.admits(end === undefined ? ruling : byDisk, { source: logged.node, message })) bugs.push(logged);
+    else if (ruling === byDisk && !mayGiveUp && end === undefined)
+      ofDisk.add(identityOf(message).replace(/^panic: /, ""));
   }
   return { bugs, gaps: [...[...ofDisk].map(gapOf), ...ledger.gaps], excused: ledger.excused };
 }
 
-/** Several threads can meet the error of a disk before one of them ends their process. */
-function leadsToDiskEnd({ node, entry, atMs, during }: Logged, end: LastWords): boolean {
-  if (end.node !== node || end.diskEndMs === undefined || !end.lines.has(entry.lines[0])) return false;
-  return Math.abs(end.diskEndMs - (atMs ?? during?.fromMs ?? end.diskEndMs)) <= stopsWithinMs;
+/** A node has not survived the error of its disk if another thread, or a kill, ends it while it may still be stopping. */
+function endsSoonAfter({ node, atMs, during }: Logged, end: LastWords): boolean {
+  const laterMs = end.atMs - (atMs ?? during?.fromMs ?? end.atMs);
+  return end.node === node && end.why !== "childEnd" && laterMs >= 0 && laterMs <= stopsWithinMs;
 }
 
 const gapOf = (words: string): Untested => ({

@@ -13,7 +13,7 @@ import type { CallAges, Circumstances } from "../../../scenarios/drive/excuses/e
 import { statusOfCommand } from "../../../scenarios/drive/exit.ts";
 import type { Outcome } from "../../../scenarios/drive/fault-effect.ts";
 import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
-import { endOf } from "../../../scenarios/drive/process-ends.ts";
+import { endOf, killedBy } from "../../../scenarios/drive/process-ends.ts";
 import { CommandCheck } from "../../../scenarios/folder/run/command-check.ts";
 import { type Fault, repairOf } from "../../../scenarios/plan/faults.ts";
 import { folderWith } from "../../sim/folder/scripts.ts";
@@ -260,6 +260,8 @@ test("a disk error is listed only if its node has survived it", () => {
   const end = endOf({ status: statusOfCommand(1) }, { ...times, failedAtMs: atMs, log });
   const listed = (...ends: NodeEvent[]) => logged(log, fullDisk(0), ...ends).untested.length;
   expect([listed(), listed({ type: "ended", node, atMs, end })]).toEqual([1, 0]);
+  const killedAfter = (ms: number) => listed({ type: "ended", node, atMs: atMs + ms, end: killedBy("SIGKILL") });
+  expect([-1, 10, 60_000].map(killedAfter)).toEqual([1, 0, 1]);
 });
 
 test.for([
