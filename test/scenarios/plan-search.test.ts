@@ -113,8 +113,8 @@ test("combined runs make every fault of the table, except those that are listed 
     "changeRelease",
     "enableDowngrade",
     "lagConnections",
-    "dropClient",
     "damageDisk",
+    "dropClient",
     "operation",
   ]);
 });

@@ -25,7 +25,13 @@ export function eachFault(stage: Stage): Choice[] {
   const { members, outages, operations, damages, unitMs, allows } = stage;
   const victim = anyMember(stage);
   const peers = members.filter((name) => name !== victim);
-  const scripted = (script: Part["stepsOf"]): Choice => ({ by: undefined, script, victim, lengthMs: 1, parts: [] });
+  const scripted = (script: Part["stepsOf"]): Choice => ({
+    by: undefined,
+    script,
+    victim,
+    lengthMs: 1,
+    parts: ["missedDelete"],
+  });
   /** The faults of one list begin together, and the lists follow each other. */
   const roundOf = (...lists: (readonly FaultAt[])[]): Choice[] => {
     const allowed = lists.filter((list) => list.length > 0 && list.every((it) => allows(it(at(0)).fault)));

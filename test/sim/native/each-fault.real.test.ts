@@ -7,31 +7,38 @@ import { expect, test } from "vitest";
 import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
 import { guestScope } from "../../../sim/guest/scope.ts";
 import { subjectOf } from "../../../sim/guest/subject-of.ts";
+import { repetitions } from "../../kit/repetitions.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { whyNotNative } from "./native.ts";
 
 const [source, file] = [join(import.meta.dirname, "lasting/server.c"), join(import.meta.dirname, "lasting/store.mjs")];
 
-test.for<[string, RegExp]>([
+/** The costly ones come last. */
+const cases: [string, RegExp][] = [
   ["takes-sigpipe", /^members-stay-up: .*SIGPIPE/],
   ["trusts-clock", /durable: .* is lost/],
   ["polls", /^idle: .*polls or computes .* in poll_closed_pipe/],
   ["leaks-sockets", /^leaks: n1 gathers sockets with clients that have left/],
   ["leaks-files", /^leaks: n1 gathers descriptors of \/data\/k/],
-  ...["polls-briefly", "always-polls", "closes-late", "has-pool", "keeps-segments"].map((habit): [string, RegExp] => [
+  ...["keeps-segments", "has-pool", "polls-briefly", "always-polls", "closes-late"].map((habit): [string, RegExp] => [
     habit,
     /^$/,
   ]),
-])("a server that %s gets the findings %s", async ([habit, findings], { skip }) => {
-  const reason = whyNotNative();
-  skip(reason !== undefined, reason);
-  const program = join(temporaryFolder(), "server");
-  execFileSync("gcc", ["-w", "-pthread", source, "-o", program]);
-  const guest = await guestOfTarget(`${file}:program=${program},habit=${habit}`, "native");
-  const { planOf, searched } = subjectOf(guest ?? expect.unreachable("a store is a guest"));
-  const { checks, plan } = await guestScope.run(planOf(searched, 8));
-  const failed = checks.filter(({ verdict }) => verdict !== "holds");
-  expect(plan).toMatchObject({ features: expect.arrayContaining(["rounds/eachFault"]) });
-  expect(failed.map(({ name, detail }) => `${name}: ${detail}`).join("\n")).toMatch(findings);
-  if (failed.length === 0) expect(checks.map(({ name }) => name)).toEqual(expect.arrayContaining(["idle", "leaks"]));
-});
+];
+
+test.for(cases.slice(0, repetitions({ short: 6, full: cases.length })))(
+  "a server that %s gets the findings %s",
+  async ([habit, findings], { skip }) => {
+    const reason = whyNotNative();
+    skip(reason !== undefined, reason);
+    const program = join(temporaryFolder(), "server");
+    execFileSync("gcc", ["-w", "-pthread", source, "-o", program]);
+    const guest = await guestOfTarget(`${file}:program=${program},habit=${habit}`, "native");
+    const { planOf, searched } = subjectOf(guest ?? expect.unreachable("a store is a guest"));
+    const { checks, plan } = await guestScope.run(planOf(searched, 8));
+    const failed = checks.filter(({ verdict }) => verdict !== "holds");
+    expect(plan).toMatchObject({ features: expect.arrayContaining(["rounds/eachFault"]) });
+    expect(failed.map(({ name, detail }) => `${name}: ${detail}`).join("\n")).toMatch(findings);
+    if (failed.length === 0) expect(checks.map(({ name }) => name)).toEqual(expect.arrayContaining(["idle", "leaks"]));
+  },
+);
