@@ -13,7 +13,7 @@ import {
 } from "../../check/verdict.ts";
 import { commandsRow } from "../../drive/checks/table.ts";
 import { type Evidence, evidenceOf, type MadeFault } from "../../drive/excuses/evidence.ts";
-import { type Failure, faultReachMs, isBug, rulingOn } from "../../drive/excuses/excuse.ts";
+import { byDisk, type Failure, faultReachMs, isBug, rulingOn } from "../../drive/excuses/excuse.ts";
 import { Ledger } from "../../drive/excuses/ledger.ts";
 import { type ExitStatus, isCrashSignal, statusText } from "../../drive/exit.ts";
 import { endingEntryIn } from "../../drive/logs/crash-log.ts";
@@ -140,7 +140,10 @@ export class CommandCheck {
       const message = complaint?.message ?? how;
       const failure: Failure = { status, exception, message, mayGiveUp, isAlone, isOfCommand: true };
       const mayBeExcused = mayGiveUp || !isCrashSignal(status);
-      if (mayBeExcused && this.ledger.admits(rulingOn(failure, evidence), { source: name, message })) {
+      const ruling = rulingOn(failure, evidence);
+      // A check that a disk error has hit runs again without faults, which settles the doubt.
+      const isRepeated = ruling.type === "unproven" && mayGiveUp && this.phase === "recovery";
+      if (mayBeExcused && this.ledger.admits(isRepeated ? byDisk : ruling, { source: name, message })) {
         if (!mayGiveUp) this.#unfinished.add(name);
         continue;
       }

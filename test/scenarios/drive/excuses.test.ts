@@ -97,6 +97,7 @@ function failed(
 ): Results {
   const files = { singleton_driver_a: "", eventually_a: "", ...(hasService && { Procfile: "db: x" }) };
   const check = new CommandCheck(readTestFolder(folderWith(files)), { faults: [] });
+  if (name === "eventually_a") check.phase = "recovery";
   const ending = { type: "failed", status: statusOfCommand(1), isReported: false } as const;
   check.noteEnd({ name, ending, lines, hasOnlyRead: true, circumstances: { atMs, ...scene } }, scene.faults);
   return { checks: [check.result(undefined)], untested: check.untested, excused: check.ledger.excused };
@@ -249,6 +250,10 @@ test("a disk error does not excuse a reader that meets a torn file, in either wo
 test("a thread may report the error of its disk after a long pause", () => {
   const scene = fullDisk(120_000);
   expect(resultOf(logged(ofThread(errors.disk), { ...scene, faults: [...scene.faults, ...pause(0)] }))).toBe("excused");
+});
+
+test("a check that fails after a disk error leaves no doubt, because it is repeated", () => {
+  expect(resultOf(failed(["it is corrupt"], fullDisk(1), { hasService: false, name: "eventually_a" }))).toBe("excused");
 });
 
 test("an unproven error is listed with its message", () => {
