@@ -3,9 +3,9 @@
  * not what is synced.
  */
 
-import { heldBytesOf } from "./file-tree.ts";
 import { assert } from "../../core/index.ts";
 import type { DirectoryNode, FileTree, TreeNode } from "./file-tree.ts";
+import { heldBytesOf } from "./file-tree.ts";
 
 /** The bytes of a file. */
 export interface ContentImage {

@@ -3,9 +3,9 @@
  * WebAssembly comes first, because only it has the stalls and stacks of goroutines, and the check of leaks.
  */
 
-import { termsOfStore } from "../../scenarios/budget/limits.ts";
 import { ownBuildFiles } from "../../reports/cli/bundles.ts";
 import { UsageError } from "../../reports/exit-code.ts";
+import { termsOfStore } from "../../scenarios/budget/limits.ts";
 import type { MachineVersion } from "../../scenarios/plan/machine-version.ts";
 import type { NativePrograms } from "../../scenarios/plan/plan.ts";
 import { programOf, versionIn } from "../../scenarios/store/command.ts";

@@ -5,11 +5,11 @@
 import { lstat, readdir } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { proportionalMbOf, residentMbOf } from "../../../scenarios/budget/process-memory.ts";
 import { Budgets } from "../../../scenarios/budget/budgets.ts";
 import type { FileSizes } from "../../../scenarios/budget/excess.ts";
 import { type BudgetTerms, drillBudgets } from "../../../scenarios/budget/limits.ts";
 import type { Meter } from "../../../scenarios/budget/meter.ts";
+import { proportionalMbOf, residentMbOf } from "../../../scenarios/budget/process-memory.ts";
 import { pageBytes } from "../../../scenarios/disk/pages.ts";
 import { readProc } from "../../cluster/process/process-tree.ts";
 

@@ -6,8 +6,8 @@
  */
 
 import { existsSync, readFileSync } from "node:fs";
-import { proportionalMbOf, residentMbOf } from "../../../scenarios/budget/process-memory.ts";
 import { bytesPerEvent, type Meter } from "../../../scenarios/budget/meter.ts";
+import { proportionalMbOf, residentMbOf } from "../../../scenarios/budget/process-memory.ts";
 import { nsPerMs } from "../machine/timeline.ts";
 import type { MadeCall } from "./kernel/execution.ts";
 import type { Kernel } from "./kernel/kernel.ts";

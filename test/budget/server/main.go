@@ -48,6 +48,8 @@ func main() {
 func echo(socket net.PacketConn) {
 	for message := make([]byte, 8); ; {
 		if _, sender, err := socket.ReadFrom(message); err == nil {
+			// With one answer, the loss of packets would end the storm.
+			socket.WriteTo(message, sender)
 			socket.WriteTo(message, sender)
 		}
 	}

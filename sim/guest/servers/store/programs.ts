@@ -2,9 +2,9 @@
  * Starts the commands of a store's node on a machine: as WebAssembly, or as native programs.
  */
 
-import type { BudgetTerms } from "../../../../scenarios/budget/limits.ts";
 import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
+import type { BudgetTerms } from "../../../../scenarios/budget/limits.ts";
 import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import type { NativePrograms, Plan } from "../../../../scenarios/plan/plan.ts";
 import { splitCommand } from "../../../../scenarios/store/command.ts";
