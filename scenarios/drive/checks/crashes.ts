@@ -138,7 +138,9 @@ export const violationOfCrash = ({ node, end, atMs: endedAtMs }: Ended): Violati
   ...crashViolation(node, { ...end, endedAtMs }, end.log),
   ...lateness[end.reason],
   ...(showsBug(end) && { showsBug: true }),
-  ...(!end.wasAsked && isAllowedExit(end, (name) => name === exitsPart) && { hasGivenUp: true }),
+  ...(end.reason === "crash" &&
+    !end.wasAsked &&
+    isAllowedExit(end, (name) => name === exitsPart) && { hasGivenUp: true }),
   ...(end.isChild && { isOfChild: true }),
 });
 

@@ -22,7 +22,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     ["error-at-sigterm,stopMs=15000", shutDown, [/^shutdown-error: .*closed network connection/]],
     ["log-file,stopMs=15000", shutDown, [/^shutdown-error: .*the index is stale/]],
     ["nil-at-disconnect", [], [/^members-stay-up: .*nil pointer/]],
-    ["drains", failedSync, [/^members-stay-up: .*only within 5000 ms.*raise limits.stopMs/, /^no-progress/]],
+    ["drains", failedSync, [/^members-stay-up: .*only within 5000 ms.*raise limits.stopMs/]],
     ["drains,stopMs=15000", failedSync, []],
   ])("the server %s", async (server, faults, expected) => {
     const target = await guestOfTarget(`${join(import.meta.dirname, "tiny-store/tiny.mjs")}:server=${server}`);
