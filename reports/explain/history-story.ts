@@ -129,9 +129,10 @@ function writersOf(reads: readonly OperationPair[], pairs: readonly OperationPai
   });
 }
 
-const faultTimesOf = ({ during, before, crashes, next }: LossEvidence): number[] =>
+const faultTimesOf = ({ during, before, jumps = [], crashes, next }: LossEvidence): number[] =>
   [
     ...during.map(({ fromMs }) => fromMs),
+    ...jumps.map(({ atMs }) => atMs),
     before?.fromMs,
     before?.toMs,
     next?.fromMs,

@@ -11,7 +11,7 @@ import { durationText, secondsText } from "../html.ts";
 /** For example "All 37 were acknowledged from 10.807 s to 12.553 s, during one fault: n1 is cut off …". */
 export function lossesText(
   { count, total }: Losses,
-  { firstMs, lastMs, during, before, crashes, next }: LossEvidence,
+  { firstMs, lastMs, during, before, jumps = [], crashes, next }: LossEvidence,
 ): string {
   const subject = count === 1 ? "It was" : `${count === total ? `All ${count}` : `${count} of them`} were`;
   const when = count === 1 ? `at ${secondsText(firstMs)}` : `from ${secondsText(firstMs)} to ${secondsText(lastMs)}`;
@@ -21,13 +21,19 @@ export function lossesText(
     before === undefined
       ? ""
       : `, ${durationText(firstMs - before.toMs)} after the end of this fault: ${periodText(before)}`;
+  const clocks = jumps.map((jump) => `${faultText(jump)} (${secondsText(jump.atMs)})`).join(", and ");
+  const earlier = clocks && ` Before ${count === 1 ? "that" : "the first"} write, ${clocks}.`;
   const crash = widestOf(crashes);
   const then = crash ? `${crashText(crash)} (${secondsText(crash.event.atMs)})` : next && periodText(next);
   // The answer to a write can arrive after the fault that lost it.
   const link = (crash?.event.atMs ?? next?.fromMs ?? lastMs) < lastMs ? "Before the answer," : "Then";
   const end =
-    then === undefined ? (since + within === "" ? " No single fault explains that." : "") : ` ${link} ${then}.`;
-  return `${subject} acknowledged ${when}${since}${within}.${end}`;
+    then === undefined
+      ? since + within + earlier === ""
+        ? " No single fault explains that."
+        : ""
+      : ` ${link} ${then}.`;
+  return `${subject} acknowledged ${when}${since}${within}.${end}${earlier}`;
 }
 
 function crashText({ event, isJoint }: Crash): string {

@@ -4,7 +4,8 @@
  */
 
 import type { Violation } from "../check/verdict.ts";
-import type { HistoryEvent, Operation } from "../history/history.ts";
+import type { FaultEvent, HistoryEvent, Operation } from "../history/history.ts";
+import { madeFaults } from "../history/made-faults.ts";
 import { answerWrote, compareText } from "../history/operations.ts";
 import { faultTable, isFaultName, traitsOfFault } from "../plan/faults.ts";
 import { operationsIn } from "./circumstances.ts";
@@ -21,6 +22,8 @@ export interface LossEvidence {
   readonly during: readonly FaultPeriod[];
   /** The outage, pause or network fault that had ended before the first write. No signature names it. */
   readonly before?: FaultPeriod | undefined;
+  /** The last jump of each clock in the round of the first write, up to that write. No signature names them. */
+  readonly jumps?: readonly FaultEvent[];
   /** The crashes, or else the other fault, that followed before the store kept a write again. */
   readonly crashes: readonly Crash[];
   readonly next: FaultPeriod | undefined;
@@ -146,30 +149,38 @@ export class FaultEvidence {
       next && `after ${kindOf(next)}`,
     ];
     const evidence = { firstMs, lastMs, during, crashes, next, faults: listed(...words) };
-    return { ...evidence, before: this.#absenceBefore(first, evidence) };
+    return { ...evidence, ...this.#faultsBefore(first, evidence) };
   }
 
-  /** A node that returns from an absence can still take itself for the leader, and acknowledge a write that it then drops. */
-  #absenceBefore(write: number | undefined, { firstMs, during, crashes }: LossEvidence): FaultPeriod | undefined {
+  /**
+   * A node that returns from an absence can still take itself for the leader, and acknowledge a write that it then drops.
+   * After the jump of a clock, it can take the write for an old one.
+   */
+  #faultsBefore(write: number | undefined, { firstMs, during, crashes }: LossEvidence): Partial<LossEvidence> {
     let node = "";
     let roundMs = Number.NEGATIVE_INFINITY;
     for (const event of this.#history) {
-      if (event.type === "meta" && event.members.length === 1 && crashes.length > 0) return undefined;
+      if (event.type === "meta" && event.members.length === 1 && crashes.length > 0) return {};
       if (event.type === "call" && event.id === write) node = event.member;
       if (event.type === "return" && event.id === write) node = event.answeredBy ?? node;
       if (event.type === "fault" && event.fault === "healAll" && event.atMs <= firstMs) roundMs = event.atMs;
     }
     const isOwn = ({ name, members }: FaultPeriod): boolean =>
       members.includes(node) || name === "partition" || name === "killAll";
-    if (during.filter(isAbsence).some(isOwn)) return undefined;
     // A crash of all nodes explains the loss by itself.
     const isExplained = crashes.some(({ extent }) => extent !== "one of several members");
-    const sinceMs = isExplained ? firstMs - lagMs : Math.min(roundMs, firstMs - recoveryMs);
+    const sinceMs = isExplained ? firstMs - lagMs : Math.min(roundMs, firstMs - lagMs);
+    const isInRound = (ms: number): boolean => sinceMs <= ms && ms <= firstMs;
+    const jumps = madeFaults(this.#history)
+      .filter(({ fault, atMs }) => fault === "clockJump" && isInRound(atMs))
+      .filter((jump, _, all) => jump === all.findLast((it) => `${it.members}` === `${jump.members}`));
+    if (during.filter(isAbsence).some(isOwn)) return { jumps };
     const ended = this.#periods
-      .filter((it) => isAbsence(it) && sinceMs < it.toMs && it.toMs <= firstMs && !during.includes(it))
+      .filter((it) => isAbsence(it) && isInRound(it.toMs) && !during.includes(it))
+      .filter(({ toMs }) => toMs > roundMs || firstMs - toMs < recoveryMs)
       .sort((a, b) => a.toMs - b.toMs);
     // The node may have forwarded the write to one that has just returned.
-    return ended.findLast(isOwn) ?? ended.findLast(({ toMs }) => firstMs - toMs <= lagMs);
+    return { jumps, before: ended.findLast(isOwn) ?? ended.findLast(({ toMs }) => firstMs - toMs <= lagMs) };
   }
 
   /**

@@ -36,13 +36,13 @@ export function possibleKinds(
   return [...new Set(kinds)].filter((kind) => kind !== "powerLoss" || abilities.has(kind));
 }
 
-/** For members with etcd's API. Only Faultline's own promise to survive a lost disk. */
+/** For members with etcd's API. Only Faultline's own promise to survive a lost disk, and no search lags their connections. */
 export function possibilitiesOfEtcd(profile: WorldProfile): Possibilities {
   const isOwn = profile.abilities.has("ownMember");
   const hasOperator = isOwn || profile.abilities.has("flags");
   const allows = (name: FaultName, kind: CountedKind): boolean =>
     kind === "lostDisk" ? isOwn : hasOperator || faultTable[name].traits.stores !== "never";
-  return { faults: possibleKinds(profile, allows) };
+  return { faults: possibleKinds(profile, allows).filter((kind) => kind !== "lagConnections") };
 }
 
 /** Whether the fault is a repair, or has only neutral values. */

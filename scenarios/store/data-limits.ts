@@ -54,7 +54,7 @@ export function dataGapsOf({ withoutDeletes, itemBytesMax }: StoreFacts): Untest
 }
 
 /** A smaller value would hardly be longer than its name. */
-const largeBytesMin = 32;
+export const largeBytesMin = 32;
 /** The short items of a list need less room than this. */
 const shortItemsBytes = 8_192;
 /** Each read of a shared list carries all its items. */

@@ -9,15 +9,20 @@ import { answerWrote } from "../history/operations.ts";
 import { isRepairName } from "../plan/faults.ts";
 import { callMsOf } from "../session/final.ts";
 import { isOfStore, type WorkloadMethod, workloadOf } from "../workload/index.ts";
+import { sizeOfValue } from "../workload/large-values.ts";
 import { isOfRegister } from "../workload/registers/calls.ts";
 import type { Rewrite, RewriteCalls } from "../workload/workload.ts";
+import { itemBytesMaxOf, largeBytesMin, largestValueBytesOf } from "./data-limits.ts";
 import { probeKey, type StoreFacts, takesCalls } from "./facts.ts";
 import { ask, type CallingWorld } from "./timed-call.ts";
 
-interface WriterWorld extends CallingWorld {
+/** What the writer needs of a run. */
+export interface WriterWorld extends CallingWorld {
   readonly names: readonly string[];
   isRunning(node: number): boolean;
   readonly keyOf?: (key: string) => string;
+  /** The facts of the store include what its baseline run has refused. The replay of a drill lacks that. */
+  readonly hasBaseline?: boolean;
 }
 
 /** For each kind of write. */
@@ -26,6 +31,7 @@ const keysMax = { failed: 12, others: 3 };
 /** One kind of write on one key, as a history shows it. */
 interface Use {
   readonly rewrite: Rewrite<WorkloadMethod>;
+  readonly valueBytes?: number;
   lastSuccess?: number;
   /** The calls since then. */
   failures: { readonly id: number; readonly mayHaveBegun: boolean }[];
@@ -51,15 +57,18 @@ export class StoreWriter implements FinalWriter {
     const hasFault = history.some((it) => it.type === "fault" && !isRepairName(it.fault));
     this.#lastWriter = writerAfterHealing(history);
     if (!hasFault || this.#lastWriter === undefined) return [];
-    return chosenOf(usesIn(history, this.#store)).map(({ rewrite, lastSuccess, failures }) => ({
+    const writes = writesIn(history, this.#store);
+    const large = largeUsesOf(writes, (name) => (this.#world.hasBaseline ? baselineBytesOf(name, this.#store) : 0));
+    return [...chosenOf(usesOf(writes)), ...large].map(({ rewrite, valueBytes, lastSuccess, failures }) => ({
       name: rewrite.name,
       key: rewrite.key,
+      valueBytes,
       calls: [lastSuccess, failures[0]?.id, failures[1]?.id].filter((id) => id !== undefined),
-      attempt: () => this.#attempt(rewrite),
+      attempt: () => this.#attempt(rewrite, valueBytes),
     }));
   }
 
-  *#attempt({ key, ways }: Rewrite<WorkloadMethod>): Work<readonly WriteError[]> {
+  *#attempt({ key, ways }: Rewrite<WorkloadMethod>, valueBytes = 0): Work<readonly WriteError[]> {
     const { names, keyOf = (name: string) => name } = this.#world;
     const nodes = names
       .filter((_, node) => takesCalls(this.#store, node))
@@ -68,7 +77,7 @@ export class StoreWriter implements FinalWriter {
     for (const node of nodes) {
       for (const way of ways) {
         const mark = `f${++this.#attempts}`;
-        const error = yield* this.#errorOf(way(keyOf(key ?? probeKey + mark), mark), node);
+        const error = yield* this.#errorOf(way(keyOf(key ?? probeKey + mark), mark.padEnd(valueBytes, "x")), node);
         if (error === undefined) {
           this.#lastWriter = node;
           return [];
@@ -103,18 +112,55 @@ function writerAfterHealing(history: readonly HistoryEvent[]): string | undefine
     .at(-1)?.member;
 }
 
-/** In the order of their first returns. */
-function usesIn(history: readonly HistoryEvent[], store: StoreFacts): Use[] {
-  const [calls, uses] = [callsById(history), new Map<string, Use>()];
-  for (const { id, outcome } of history.filter((it) => it.type === "return")) {
-    const request = calls.get(id)?.operation;
-    if (request === undefined || !(isOfStore(request) || isOfRegister(request))) continue;
-    for (const rewrite of workloadOf(request)?.rewritesOf(request, store) ?? []) {
-      const name = JSON.stringify([rewrite.name, rewrite.key]);
-      const use = uses.get(name) ?? { rewrite, failures: [] };
-      if (outcome !== "ok") use.failures.push({ id, mayHaveBegun: outcome === "unknown" });
-      uses.set(name, outcome === "ok" && !rewrite.isOnlyRead ? { rewrite, lastSuccess: id, failures: [] } : use);
-    }
+/** In the order of their returns. */
+function writesIn(history: readonly HistoryEvent[], store: StoreFacts) {
+  const calls = callsById(history);
+  return history
+    .filter((it) => it.type === "return")
+    .flatMap(({ id, outcome }) => {
+      const request = calls.get(id)?.operation;
+      if (request === undefined || !(isOfStore(request) || isOfRegister(request))) return [];
+      const rewrites: readonly Rewrite<WorkloadMethod>[] = workloadOf(request)?.rewritesOf(request, store) ?? [];
+      return rewrites.map((rewrite) => ({ id, outcome, rewrite, bytes: sizeOfValue(rewrite.value ?? "") }));
+    });
+}
+
+type Writes = Readonly<ReturnType<typeof writesIn>>;
+
+function usesOf(writes: Writes): Use[] {
+  const uses = new Map<string, Use>();
+  for (const { id, outcome, rewrite } of writes) {
+    const name = JSON.stringify([rewrite.name, rewrite.key]);
+    const use = uses.get(name) ?? { rewrite, failures: [] };
+    if (outcome !== "ok") use.failures.push({ id, mayHaveBegun: outcome === "unknown" });
+    uses.set(name, outcome === "ok" && !rewrite.isOnlyRead ? { rewrite, lastSuccess: id, failures: [] } : use);
+  }
+  return [...uses.values()];
+}
+
+/** The size at which the baseline run has seen this kind of write work. */
+function baselineBytesOf(name: string, store: StoreFacts): number {
+  if (name === "append" || name === "transact") return itemBytesMaxOf(store);
+  const wasTried = name === "write" || !store.has.includes("write");
+  return wasTried && store.refusedValue === undefined ? largestValueBytesOf(store) : 0;
+}
+
+/**
+ * For each kind of write, the largest size that has failed and has not worked since, although it had worked before. It
+ * gets a new key, because an old list may have no room for it.
+ */
+function largeUsesOf(writes: Writes, baselineBytes: (name: string) => number): Use[] {
+  const [uses, workingBytes] = [new Map<string, Use>(), new Map<string, number>()];
+  for (const { id, outcome, rewrite, bytes } of writes) {
+    const { name, ways } = rewrite;
+    if (bytes < (uses.get(name)?.valueBytes ?? largeBytesMin)) continue;
+    const bytesMax = workingBytes.get(name) ?? baselineBytes(name);
+    if (outcome === "ok") {
+      uses.delete(name);
+      // A comparison that fails writes nothing.
+      if (name !== "compareAndSet") workingBytes.set(name, Math.max(bytes, bytesMax));
+    } else if (bytes <= bytesMax)
+      uses.set(name, { rewrite: { name, ways }, valueBytes: bytes, failures: [{ id, mayHaveBegun: true }] });
   }
   return [...uses.values()];
 }

@@ -21,7 +21,7 @@ import { exceptionsOf, excepts, survives } from "./contract.ts";
 import { dataGapsOf } from "./data-limits.ts";
 import { studyData } from "./data-study.ts";
 import { positionsByGroup, probeKey, probeReadOf, probesOf, type StoreFacts, takesCalls } from "./facts.ts";
-import { StoreWriter } from "./final-writer.ts";
+import { StoreWriter, type WriterWorld } from "./final-writer.ts";
 import { progressWritesOf } from "./fit-load.ts";
 import { progressMsOf, remedyFor } from "./limits.ts";
 import { storeOperations } from "./operations.ts";
@@ -34,7 +34,10 @@ import { ask, type CallingWorld } from "./timed-call.ts";
 import { isTrial } from "./trial.ts";
 import { whyNoFailover } from "./voters.ts";
 
-export interface StoreWorld extends CallingWorld, Pick<Wait, "file" | "names" | "nowMs"> {
+export interface StoreWorld
+  extends CallingWorld,
+    Pick<WriterWorld, "hasBaseline">,
+    Pick<Wait, "file" | "names" | "nowMs"> {
   readonly random: Random;
   /** Neither down nor paused. */
   isRunning(node: number): boolean;

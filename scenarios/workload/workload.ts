@@ -151,7 +151,9 @@ export interface Rewrite<Method extends string> {
   readonly key?: string;
   /** The request only reads the key, so its success says nothing about a write. */
   readonly isOnlyRead?: boolean;
-  /** One of them must succeed. Each gets the store's name for the key, and a short value that no other call has. */
+  /** What the request writes, as the plan names it. */
+  readonly value?: string | undefined;
+  /** One of them must succeed. Each gets the store's name for the key, and a value that no other call has. */
   readonly ways: readonly ((key: string, mark: string) => RewriteCalls<Method>)[];
 }
 

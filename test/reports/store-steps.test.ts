@@ -338,3 +338,12 @@ test("a loss names the last outage of its own node, but none of a round that is 
   expect(explainLoss([...own, ...other], [], 30_000).faultsMs).toEqual([1_000, 2_000]);
   expect(explainLoss([...own, fault(5_000, "healAll", "n1")], [], 30_000).faultsMs).toEqual([]);
 });
+
+test("a loss names the last jump of each clock in its round, and no pause of the round before", () => {
+  const earlier = [fault(500, "clockJump", "n3"), fault(1_000, "pause", "n1"), fault(2_000, "resume", "n1")];
+  const jumps = [fault(4_000, "clockJump", "n1"), fault(5_000, "clockJump", "n2"), fault(6_000, "clockJump", "n1")];
+  expect(explainLoss([...earlier, fault(3_000, "healAll", "n1"), ...jumps])).toEqual({
+    origin: expect.stringContaining("6.150 s. Before that write, the clock of n2 jumps (5.000 s), and the clock of n1"),
+    faultsMs: [5_000, 6_000],
+  });
+});

@@ -7,12 +7,14 @@ import { mainTopics } from "../../scenarios/catalog/search/topics.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import type { Feature } from "../../scenarios/generate/recipe.ts";
 import { abilityNames } from "../../scenarios/plan/abilities.ts";
+import { kindsOfFault, possibilitiesOfEtcd } from "../../scenarios/plan/counted-faults.ts";
 import { faultNames, faultTable } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { parsePlan } from "../../scenarios/plan/plan-format.ts";
 import { profiles, type WorldProfile } from "../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { PlanSearch } from "../../scenarios/search/plan-search.ts";
+import { etcdProfile } from "../../sim/guest/world/profile.ts";
 import { SimRandom } from "../../sim/random.ts";
 
 const callsMax = 100;
@@ -117,6 +119,9 @@ test("combined runs make every fault of the table, except those that are listed 
     "dropClient",
     "operation",
   ]);
+  // Otherwise each result would name such a kind in its line `never`. A target with several releases has its own topic.
+  const kinds = [...made].flatMap(kindsOfFault);
+  expect(possibilitiesOfEtcd(etcdProfile).faults.filter((kind) => !kinds.includes(kind))).toEqual(["changeRelease"]);
 });
 
 test("leases are checked, except on an etcd whose members may have unequal election timeouts", () => {

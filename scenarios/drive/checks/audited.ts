@@ -53,6 +53,8 @@ export interface FinalWrite {
   readonly name: string;
   /** Undefined: a new one. */
   readonly key: string | undefined;
+  /** Undefined: a short value. */
+  readonly valueBytes: number | undefined;
   /** The ids of its last success in the history, and of its first two failures since then. */
   readonly calls: readonly number[];
   /** Asks the nodes in turn, and returns no error if one succeeds. The node that has last taken a write comes first. */

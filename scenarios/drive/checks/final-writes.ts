@@ -69,7 +69,7 @@ class FinalWrites implements Observer {
 }
 
 function violationOf(
-  { key, calls }: FinalWrite,
+  { key, valueBytes, calls }: FinalWrite,
   errors: readonly [WriteError, ...WriteError[]],
   limitMs: number,
 ): Violation {
@@ -77,7 +77,7 @@ function violationOf(
   const texts = errors
     .filter((error) => error === errors.find((it) => it.node === error.node || it.message === error.message))
     .map((it) => `at ${it.node}: ${shortened(it.message)}`);
-  const call = `${name} of ${key === undefined ? "a new key" : `"${key}"`}`;
+  const call = `${name} of ${key === undefined ? "a new key" : `"${key}"`}${valueBytes ? ` with ${valueBytes} bytes` : ""}`;
   return {
     rule: "write-refused",
     text: `after the faults, ${call} failed at each node for ${limitMs} ms, although no other call ran; the error ${texts.join("; ")}`,

@@ -80,8 +80,10 @@ export const lists = {
           answerOf: (items: string[]) => ({ op: "readAll", items: items.map(namedValue) }),
         };
   },
-  rewritesOf: ({ op, list: key }) =>
-    op === "append" ? [{ name: op, key, ways: [wayOf((...args) => [{ method: op, args }])] }] : [],
+  rewritesOf: (it) =>
+    it.op === "append"
+      ? [{ name: it.op, key: it.list, value: it.item, ways: [wayOf((...args) => [{ method: it.op, args }])] }]
+      : [],
   itemProbeOf: (list, item) => ({
     write: { method: "append", args: [list, item] },
     read: { method: "readAll", args: [list] },

@@ -21,8 +21,10 @@ export function rewritesOf(request: RegisterRequest, { has }: Offer): Rewrite<Me
     yield* (has.includes("write") ? write : compareAndSet)(key, value);
     yield { method: "remove", args: [key], refusal: false };
   }
-  if (request.op === "txn")
-    return request.compares.map(({ key }) => ({ name: "compareAndSet", key, ways: [compareAndSet] }));
-  if (request.op === "put") return [{ name: "write", key: request.key, ways: [write] }];
+  if (request.op === "txn") {
+    const value = request.success.find((it) => it.op === "put")?.value;
+    return request.compares.map(({ key }) => ({ name: "compareAndSet", key, value, ways: [compareAndSet] }));
+  }
+  if (request.op === "put") return [{ name: "write", key: request.key, value: request.value, ways: [write] }];
   return request.op === "deleteRange" ? [{ name: "remove", key: request.key, ways: [remove] }] : [];
 }

@@ -121,7 +121,12 @@ export const transactions = {
   }),
   // A transaction that was cut off may also have locked the keys that it has only read.
   rewritesOf: ({ steps }) =>
-    steps.map(({ op, key }) => ({ name: "transact", key, isOnlyRead: op === "read", ways: [soleAppend] })),
+    steps.map((it) => ({
+      name: "transact",
+      key: it.key,
+      ...(it.op === "append" ? { value: it.item } : { isOnlyRead: true }),
+      ways: [soleAppend],
+    })),
   itemProbeOf: (key, item) => ({
     write: { method: "transact", args: [[{ op: "append", key, item }]], refusal: "aborted" },
     read: { method: "transact", args: [[{ op: "read", key }]], refusal: "aborted" },

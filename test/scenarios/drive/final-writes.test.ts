@@ -26,6 +26,9 @@ const operations: Operation[] = [
   ...Array.from({ length: 100 }, (_, number) => ({ ...put, key: `w${number}` })),
   put,
   put,
+  // The baseline run has not tried the second size.
+  ...["v1size900", "v2size2000"].map((value) => ({ ...put, value })),
+  { op: "append", list: "large", item: "i3size800" },
   { op: "txn", compares: [{ target: "value", result: "equal", key, operand: "v" }], success: [put], failure: [] },
   { op: "deleteRange", key },
   { op: "append", list: key, item: "i" },
@@ -96,7 +99,7 @@ function textOf(changes: Partial<File>): string {
     ...{ names, nowMs, later, launch, boundMs: 20_000, outcomes: () => [], isDamaged: () => false },
     ...{ isRestarting: () => false, excepts: () => false },
     ...{ makeFault: () => atOnce(), missed: () => atOnce() },
-    writer: new StoreWriter(factsOf(store), { call, later, names, isRunning: () => true }),
+    writer: new StoreWriter(factsOf(store), { call, later, names, isRunning: () => true, hasBaseline: true }),
   });
   const end = { history, outcome: undefined };
   launch(observer.afterPlan?.(end) ?? atOnce());
@@ -110,6 +113,9 @@ test.for<[string, Partial<File>, RegExp]>([
   ["frees a lock after a minute", { write: (nowMs) => nowMs() > 60_000, remove: works }, /^holds$/],
   ["refuses one call of its model in the state of an old key", { model: modelOf(locked, works) }, /^holds$/],
   ["keeps one of many keys locked", { write: locked }, /write of "old" failed.* at n2: locked/],
+  ["refuses large values", { write: (_, _key, it) => it.length < 500, remove: works }, /write of a new key with 900 /],
+  ["has a limit above its baseline's size", { write: (_, _key, it) => it.length < 1_500, remove: works }, /^holds$/],
+  ["refuses large items", { append: (_, _key, item) => item.length < 500 }, /append of a new key with 800 bytes/],
   ["never compares a fresh value", { compareAndSet: () => "stale" }, /compareAndSet of "old".*"stale"/],
   ["removes nothing", { remove: () => false }, /remove of "old".*returned false/],
   ["keeps a list locked", { append: locked }, /append of "old".* at n2: locked/],

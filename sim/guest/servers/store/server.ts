@@ -73,6 +73,7 @@ export class GuestStore extends StoreServer implements GuestServer {
         later: timeline.later,
       },
       isRunning: (position) => nodes[position]?.isRunning === true,
+      hasBaseline: true,
     });
     this.#stage = stage;
     this.budgetTerms = termsOfStore(facts.limits, file.name);
