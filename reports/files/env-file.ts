@@ -44,6 +44,7 @@ function problemOf(name: string | undefined, written: string, rest: string): str
   const hasRest = /^\s*[^#\s]/.test(rest);
   if (name === undefined)
     return hasRest ? "this line is no setting; write NAME=value, or begin a comment with #" : undefined;
+  if (hasRest && /\n[^\n]*=\s*.$/.test(written)) return `the value of ${name} has no closing quote; add it`;
   if (hasRest)
     return `the value of ${name} goes on after its closing quote; a backslash escapes no quote, so put the whole value in quotes of another kind, as in ${name}='{"a":1}'`;
   return /^(["'`])(?!.*\1$)/s.test(written) ? `the value of ${name} has no closing quote; add it` : undefined;

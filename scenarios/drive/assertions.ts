@@ -8,7 +8,7 @@ import { type CheckResult, resultOf, type Violation } from "../check/verdict.ts"
 import type { Untested } from "../findings/untested.ts";
 import { exactIdentityOf, identityOf, printable } from "../log/identity.ts";
 import { type Circumstances, evidenceOf, type MadeFault } from "./excuses/evidence.ts";
-import { claimOfFailure, rulingOn } from "./excuses/excuse.ts";
+import { rulingOnDisk } from "./excuses/excuse.ts";
 import { type Excused, Ledger } from "./excuses/ledger.ts";
 
 export const assertionsCheck = "assertions";
@@ -122,8 +122,7 @@ export class Assertions {
     faults: readonly MadeFault[],
   ): boolean {
     const failure = { source: at.node, message: `${message} ${details}` };
-    if (claimOfFailure(failure)?.cause !== "disk") return false;
-    const ruling = rulingOn(failure, evidenceOf(at, faults));
+    const ruling = rulingOnDisk([failure.message], evidenceOf(at, faults));
     if (ruling.type === "excused") this.#setAside.add(exactIdentityOf(message));
     return this.#ledger.admits(ruling, failure);
   }

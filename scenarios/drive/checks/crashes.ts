@@ -4,12 +4,13 @@
 
 import type { Violation } from "../../check/verdict.ts";
 import type { Untested } from "../../findings/untested.ts";
+import { identityOf } from "../../log/identity.ts";
 import type { NodeEvent } from "../events.ts";
-import { evidenceOf } from "../excuses/evidence.ts";
+import { calmSinceMs, evidenceOf } from "../excuses/evidence.ts";
 import { byDisk, type Ruling, rulingOn } from "../excuses/excuse.ts";
 import { Ledger } from "../excuses/ledger.ts";
 import { isSuccess, statusText } from "../exit.ts";
-import { crashViolation, endingEntryIn } from "../logs/crash-log.ts";
+import { crashViolation, endingEntryIn, reasonsOfEnd } from "../logs/crash-log.ts";
 import { type End, stayUpCheck } from "../process-ends.ts";
 import { type ExitReason, hasEndedByBug, hasGivenUp, isCrash, showsBug } from "../process-exit.ts";
 import { type Conclusion, conclusionOf } from "./conclusion.ts";
@@ -27,8 +28,8 @@ export const crashes: NodeCheck<"machines"> = {
     [exitsPart]: "No node gives up with an exit code or an ordinary exception, and so none needs a supervisor.",
   },
   alwaysFindsBugs: true,
-  begin({ names, outcomes, excepts }) {
-    const crashed = new CrashedProcesses(outcomes, (end) => isAllowedExit(end, excepts));
+  begin({ names, outcomes, excepts, boundMs }) {
+    const crashed = new CrashedProcesses({ outcomes, boundMs }, (end) => isAllowedExit(end, excepts));
     const evidence = "no member's process ended by itself";
     return {
       note(event) {
@@ -47,10 +48,17 @@ export const crashes: NodeCheck<"machines"> = {
   },
 };
 
+const handledSignal =
+  /\b(?:got|caught|received|fatal|by) (?:signal:? 11|(?:signal:? )?SIG(?:SEGV|BUS|ILL|FPE))\b|segmentation fault|\bSIG(?:SEGV|BUS|ILL|FPE) \(@?0x/i;
+
+/** No store file allows a runtime error. If a crash handler exits, a drill learns of the signal only from the log. */
+export const mayBeAllowed = (end: End): boolean =>
+  !hasEndedByBug(end) && (end.calls !== undefined || !end.log.some((line) => handledSignal.test(line)));
+
 /** Whether the store file allows this end without SIGTERM. Excepting the whole check also allows panics and aborts. */
 export function isAllowedExit(end: End, excepts: CheckedRun["excepts"]): boolean {
-  if (excepts(stayUpCheck)) return !hasEndedByBug(end);
-  return excepts(exitsPart) && !end.isChild && end.status.type !== "signal" && !hasEndedByBug(end) && hasGivenUp(end);
+  if (excepts(stayUpCheck)) return mayBeAllowed(end);
+  return excepts(exitsPart) && !end.isChild && end.status.type !== "signal" && mayBeAllowed(end) && hasGivenUp(end);
 }
 
 /** What a drill cannot see of the processes of a store's node. */
@@ -70,6 +78,9 @@ export const gapsInRealTime: readonly Untested[] = [
   },
 ].map((gap) => ({ kind: "check", ...gap, isLasting: true }));
 
+/** A node that exits more often without a new fault does not recover by its restarts. */
+const calmExitsMax = 3;
+
 type Ended = Omit<Extract<NodeEvent, { type: "ended" }>, "type">;
 
 /** Keeps one violation for each process that has crashed, also if wrappers pass its end on. */
@@ -78,11 +89,14 @@ export class CrashedProcesses {
   readonly #ledger = new Ledger();
   /** By node: its last end, if that was of a child. A wrapper may pass it on. */
   readonly #lastChildren = new Map<string, End | undefined>();
-  readonly #outcomes: CheckedRun["outcomes"];
+  /** By node: its allowed exits with an error since the end of the last fault. */
+  readonly #calmExits = new Map<string, { readonly sinceMs: number; readonly count: number }>();
+  readonly #looping = new Set<string>();
+  readonly #run: Pick<CheckedRun, "outcomes" | "boundMs">;
   readonly #isAllowed: (end: End) => boolean;
 
-  constructor(outcomes: CheckedRun["outcomes"], isAllowed: (end: End) => boolean) {
-    this.#outcomes = outcomes;
+  constructor(run: Pick<CheckedRun, "outcomes" | "boundMs">, isAllowed: (end: End) => boolean) {
+    this.#run = run;
     this.#isAllowed = isAllowed;
   }
 
@@ -107,19 +121,43 @@ export class CrashedProcesses {
     return { gaps, excused };
   }
 
+  #noteAllowed({ node, end, atMs }: Ended): void {
+    const logged = reasonsOfEnd(end, end.log)[0]?.message;
+    const error = { source: node, message: logged ?? statusText(end.status) };
+    const by = logged === undefined ? "allowed exit" : `allowed exit "${identityOf(logged).slice(0, 80)}"`;
+    this.#ledger.admits({ type: "excused", by }, error);
+    // A folder has its own limit for the ends of a service.
+    if (end.isChild || end.wasAsked || isSuccess(end.status) || !this.#isAllowed(end)) return;
+    const sinceMs = calmSinceMs(this.#run.outcomes());
+    const earlier = this.#calmExits.get(node);
+    if (sinceMs > atMs || this.#looping.has(node)) return;
+    const count = earlier?.sinceMs === sinceMs ? earlier.count + 1 : 1;
+    this.#calmExits.set(node, { sinceMs, count });
+    if (count <= calmExitsMax) return;
+    const doubt = "the node keeps exiting although no fault is in progress";
+    this.#ledger.admits({ type: "unproven", doubt }, error);
+    if (atMs - sinceMs <= this.#run.boundMs) return;
+    this.#looping.add(node);
+    // The faults have not caused a loop that began before them.
+    if (sinceMs === -Infinity) return;
+    const violation = crashViolation(node, { ...end, endedAtMs: atMs }, end.log);
+    this.#crashes.push({ processId: undefined, violation: { ...violation, text: `${violation.text}; ${doubt}` } });
+  }
+
   #noteOther({ node, end, atMs }: Ended): void {
     const { reason, processId, isChild, isTool, calls, log, status } = end;
     const last = this.#lastChildren.get(node);
     this.#lastChildren.set(node, isChild ? end : undefined);
     if (last?.reason === reason && last.processId === processId) return;
-    const ruling = rulings[isCrash(reason) ? "supervised" : reason];
+    if (isCrash(reason) || reason === "supervised") this.#noteAllowed({ node, end, atMs });
+    const ruling = rulings[reason];
     if (ruling !== undefined) this.#ledger.admits(ruling, { source: node, message: statusText(status) });
     if (reason !== "errorAtStop" && (reason !== "childEnd" || isTool || isSuccess(status))) return;
     const exception = endingEntryIn(log)?.exception;
     // The check `member-logs` gets the other exceptions of a child.
     if (exception === undefined || exception.ends === "unknown" || (isChild && exception.ends !== "processOrNothing"))
       return;
-    const evidence = evidenceOf({ node, atMs, calls }, this.#outcomes());
+    const evidence = evidenceOf({ node, atMs, calls }, this.#run.outcomes());
     this.#ledger.admits(rulingOn({ exception }, evidence), { source: node, message: exception.message });
   }
 }
@@ -127,7 +165,6 @@ export class CrashedProcesses {
 const rulings: { readonly [Reason in ExitReason]?: Ruling } = {
   disk: byDisk,
   damage: { type: "excused", by: "damaged files" },
-  supervised: { type: "excused", by: "allowed exit" },
   failpoint: { type: "excused", by: "failpoint" },
   skippedTime: { type: "excused", by: "skipped time" },
   prematureJoin: { type: "excused", by: "early join" },

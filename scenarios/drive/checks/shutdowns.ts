@@ -6,9 +6,8 @@
 import type { Violation } from "../../check/verdict.ts";
 import type { Outcome } from "../fault-effect.ts";
 import { shutdownError } from "../process-ends.ts";
-import { hasEndedByBug } from "../process-exit.ts";
 import { conclusionOf, notTested } from "./conclusion.ts";
-import { CrashedProcesses } from "./crashes.ts";
+import { CrashedProcesses, mayBeAllowed } from "./crashes.ts";
 import type { NodeCheck } from "./row.ts";
 
 const hiddenEnd = (node: string): string =>
@@ -22,9 +21,9 @@ export const shutdowns: NodeCheck<"machines"> = {
   needs: ["machines"],
   isOfServer: true,
   alwaysFindsBugs: true,
-  begin({ outcomes, excepts }) {
+  begin({ outcomes, excepts, boundMs }) {
     const isExcepted = excepts("shutdowns");
-    const crashed = new CrashedProcesses(outcomes, (end) => isExcepted && !hasEndedByBug(end));
+    const crashed = new CrashedProcesses({ outcomes, boundMs }, (end) => isExcepted && mayBeAllowed(end));
     let ends = 0;
     let wrapped: string | undefined;
     return {

@@ -5,6 +5,15 @@
 import { ActiveFaults, type FaultPeriod } from "../../findings/fault-periods.ts";
 import { type Fault, isRepair } from "../../plan/faults.ts";
 
+/** A request that has got no answer. */
+export interface WaitAges {
+  readonly ageMs: number;
+  /** Its connection was dialled, or has delivered an answer. An older fault has not broken that connection. */
+  readonly workedAgeMs: number;
+  /** A call has waited for this socket until its time limit. */
+  readonly hasExpired: boolean;
+}
+
 /** The calls of one thread, or of a group of threads. */
 export interface CallAges {
   readonly usesSockets: boolean;
@@ -14,10 +23,13 @@ export interface CallAges {
   readonly failureAgeMs: number;
   /** It has waited for a peer in vain. 0: it still waits. */
   readonly silenceAgeMs: number;
+  /** Of those waits, the one that began last. */
+  readonly wait?: WaitAges | undefined;
   /** It has received bytes from a socket. */
   readonly answerAgeMs: number;
   /** A read has met the end of a connection. */
   readonly socketEndAgeMs: number;
+  readonly pipeEndAgeMs: number;
   /** A read has met the end of a file on the simulated disk. */
   readonly fileEndAgeMs: number;
 }
@@ -78,6 +90,10 @@ export function evidenceOf(circumstances: Circumstances & { node?: string }, out
     .reduce((sum, it) => sum + Math.max(0, Math.min(it.toMs, fromMs) - Math.max(it.fromMs, fromMs - diskAgeMs)), 0);
   return { calls, faultAgeMs: ageOf(begun), diskAgeMs: Math.max(0, diskAgeMs - pausedMs) };
 }
+
+/** When the last fault has ended. A supervisor's restart is no fault. Infinite while a fault is in progress. */
+export const calmSinceMs = (outcomes: readonly MadeFault[]): number =>
+  periodsOf(outcomes).reduce((ms, { name, toMs }) => (name === "restart" ? ms : Math.max(ms, toMs)), -Infinity);
 
 /** A fault lasts while it is being made, and then until its repair. A restart also follows an end without a fault. */
 function periodsOf(outcomes: readonly MadeFault[]): FaultPeriod[] {

@@ -3,8 +3,7 @@
  * which evidence it needs. It is excused with that evidence, unproven if the evidence only makes the claim possible, and
  * otherwise a bug.
  */
-import { unreachable } from "../../../core/index.ts";
-import { isBugKind, textsOf } from "../../log/runtimes/expected.ts";
+import { diskWords, isBugKind, textsOf } from "../../log/runtimes/expected.ts";
 import type { Exception } from "../../log/runtimes/runtime.ts";
 import { type ExitStatus, isFault } from "../exit.ts";
 import type { CallAges, Calls, Evidence } from "./evidence.ts";
@@ -35,6 +34,8 @@ export type Ruling =
 const promptMs = 5_000;
 /** An older fault explains no error. */
 export const faultReachMs = 60_000;
+/** A service that works again after the faults answers within this time. */
+const answerMsMax = 20_000;
 /** The ends of a file and of a connection within this time can both be the cause. */
 const togetherMs = 100;
 
@@ -47,7 +48,7 @@ const unproven = (doubt: string): Ruling => ({ type: "unproven", doubt });
 /** Test runners and scripts print their assertions in many forms. A file such as assert.log is none. */
 const brokenAssertion = /(?<![\w./-])assert(?:ion)?(?![\w./-])|Assertion(?:Failed)?Error/i;
 
-/** Whether it is a runtime error, a broken assertion or a sanitizer's report. Nothing excuses or allows those. */
+/** Whether it is a runtime error, a broken assertion or a sanitizer's report. No evidence excuses those. */
 export const isBug = ({ status, exception, message = "", isOfCommand }: Failure): boolean =>
   (status !== undefined && isFault(status)) ||
   (exception !== undefined && isBugKind(exception)) ||
@@ -56,23 +57,22 @@ export const isBug = ({ status, exception, message = "", isOfCommand }: Failure)
 /** Returns what the evidence makes of the error. */
 export function rulingOn(failure: Failure, evidence: Evidence): Ruling {
   if (isBug(failure)) return bug;
-  const claim = claimOfFailure(failure);
-  const ruling = claim === undefined ? bug : rulingOnClaim(claim, failure, evidence);
-  if (ruling.type !== "bug" || !failure.mayGiveUp || evidence.diskAgeMs > faultReachMs) return ruling;
-  return unproven("it follows an error of the disk, but does not name that error");
+  const { exception, message } = failure;
+  const texts = message === undefined ? (exception ? textsOf(exception) : []) : [message];
+  const claim = claimOf(texts);
+  const rulings = [rulingOnDisk(texts, evidence), claim === undefined ? bug : rulingOnClaim(claim, failure, evidence)];
+  if (failure.mayGiveUp && evidence.diskAgeMs <= faultReachMs)
+    rulings.push(unproven("it follows an error of the disk, but does not name that error"));
+  return rulings.find(({ type }) => type === "excused") ?? rulings.find(({ type }) => type === "unproven") ?? bug;
 }
 
-/** The cause that the error names, if it names one that faults have. */
-export function claimOfFailure({ exception, message }: Failure): Claim | undefined {
-  return claimOf(message === undefined ? (exception ? textsOf(exception) : []) : [message]);
+/** As `rulingOn`, for an error that only a disk can excuse. */
+export function rulingOnDisk(texts: readonly string[], { diskAgeMs }: Evidence): Ruling {
+  if (diskAgeMs > faultReachMs || !texts.some((text) => diskWords.test(text))) return bug;
+  return diskAgeMs <= promptMs ? byDisk : unproven("the disk had been working again for several seconds");
 }
 
-function rulingOnClaim({ cause, isLoose }: Claim, failure: Failure, evidence: Evidence): Ruling {
-  const { calls, diskAgeMs, faultAgeMs } = evidence;
-  if (cause === "disk") {
-    if (diskAgeMs > faultReachMs) return bug;
-    return diskAgeMs <= promptMs ? byDisk : unproven("the disk had been working again for several seconds");
-  }
+function rulingOnClaim({ cause, isLoose }: Claim, failure: Failure, { calls, faultAgeMs }: Evidence): Ruling {
   const { isOfCommand = false, exception } = failure;
   if (isOfCommand && faultAgeMs === Infinity) return bug;
   if (failure.isAlone && cause === "end" && calls === undefined) return bug;
@@ -90,7 +90,6 @@ function rulingOnClaim({ cause, isLoose }: Claim, failure: Failure, evidence: Ev
 
 /** An error that may be about a connection. */
 interface Question extends Claim, Pick<Evidence, "faultAgeMs"> {
-  readonly cause: Exclude<Claim["cause"], "disk">;
   readonly isOfCommand: boolean;
 }
 
@@ -105,39 +104,56 @@ function rulingByFaults({ cause, isLoose, isOfCommand, faultAgeMs }: Question): 
 function rulingByCalls(question: Question, { own, family }: Calls): Ruling {
   const { cause, isOfCommand, faultAgeMs } = question;
   const followsFault = faultAgeMs <= faultReachMs;
-  if (cause === "end" && own.fileEndAgeMs <= Math.min(promptMs, own.socketEndAgeMs, own.answerAgeMs)) {
+  if (
+    cause === "end" &&
+    own.fileEndAgeMs <= Math.min(promptMs, own.socketEndAgeMs, own.pipeEndAgeMs, own.answerAgeMs)
+  ) {
     const isAmbiguous = Math.min(own.socketEndAgeMs, own.failureAgeMs) <= own.fileEndAgeMs + togetherMs;
     return isAmbiguous ? unproven("it follows both the end of a file and that of a connection") : bug;
   }
-  if (hasMet(cause, own))
-    return cause !== "timeout" || followsFault
-      ? byConnection
-      : unproven("a peer did not answer, without a recent fault");
+  const byTime =
+    cause !== "timeout" || followsFault ? byConnection : unproven("a peer did not answer, without a recent fault");
+  if (hasFailed(cause, own)) return byTime;
+  if (cause !== "end" && (own.silenceAgeMs <= promptMs || isLast(own.silenceAgeMs, own)))
+    return objectionToSilence(question, own) ?? byTime;
   if (isOfCommand) {
     // A service can pass the error of its own connection on. If it keeps answering, a timeout means that its work is lost.
     const isPossible = cause === "timeout" ? faultAgeMs <= promptMs : followsFault && own.usesSockets;
     return isPossible ? unproven("it follows a fault, but none of the command's own calls had failed") : bug;
   }
   if (cause === "connection" && own.socketEndAgeMs <= promptMs) return byConnection;
+  if (cause !== "timeout" && own.pipeEndAgeMs <= promptMs) return unproven("it follows the end of a pipe");
   if (own.usesSockets) return unproven("none of its calls on a socket had just failed");
   const isPassedOn = family.failureAgeMs <= promptMs || (cause !== "end" && family.isCaller && followsFault);
   return isPassedOn ? unproven("it has used no socket, but another thread may have passed the error on") : bug;
 }
 
+/** A retry loop may sleep once more before it gives up. */
+const isLast = (ageMs: number, { answerAgeMs }: CallAges): boolean => ageMs <= Math.min(answerAgeMs, faultReachMs);
+
 /** Whether a call has just had a result that leads to such an error. */
-function hasMet(cause: Question["cause"], calls: CallAges): boolean {
-  const { failureAgeMs, silenceAgeMs, socketEndAgeMs, answerAgeMs } = calls;
-  // A retry loop may sleep once more before it gives up.
-  const isLast = (ageMs: number): boolean => ageMs <= Math.min(answerAgeMs, faultReachMs);
-  const isSilent = silenceAgeMs <= promptMs || isLast(silenceAgeMs);
-  switch (cause) {
-    case "timeout":
-      return isSilent || isLast(failureAgeMs);
-    case "end":
-      return Math.min(socketEndAgeMs, failureAgeMs) <= promptMs;
-    case "connection":
-      return isSilent || isLast(failureAgeMs) || failureAgeMs <= promptMs;
-    default:
-      return unreachable(cause);
-  }
+function hasFailed(cause: Claim["cause"], calls: CallAges): boolean {
+  const { failureAgeMs, socketEndAgeMs, wait } = calls;
+  if (cause === "end") return Math.min(socketEndAgeMs, failureAgeMs) <= promptMs;
+  if (cause === "connection" && failureAgeMs <= promptMs) return true;
+  return isLast(failureAgeMs, calls) && failureAgeMs <= (wait?.ageMs ?? Infinity);
+}
+
+/** A log line needs no answer, and a service that has lost a job gives none. Undefined if a fault explains the silence. */
+function objectionToSilence({ cause, isOfCommand, faultAgeMs }: Question, calls: CallAges): Ruling | undefined {
+  const { wait, answerAgeMs, silenceAgeMs } = calls;
+  if (wait === undefined) return undefined;
+  if (!isOfCommand)
+    return cause === "timeout" && !wait.hasExpired
+      ? unproven("none of its calls on a socket had timed out")
+      : undefined;
+  if (faultAgeMs <= promptMs) return undefined;
+  const isIntact = wait.workedAgeMs < faultAgeMs;
+  const isOvertaken = answerAgeMs < wait.ageMs;
+  // After a power loss of its peer, a connection stays silent for ever.
+  if (!isIntact && !isOvertaken) return undefined;
+  const isStuck = isIntact && answerAgeMs < faultAgeMs && wait.ageMs - silenceAgeMs >= answerMsMax;
+  // A later answer can have passed on the error of a service's own connection.
+  if ((isStuck && (cause === "timeout" || !isOvertaken)) || faultAgeMs > faultReachMs) return bug;
+  return unproven(isIntact ? "a peer did not answer after the faults had ended" : "its other requests got answers");
 }

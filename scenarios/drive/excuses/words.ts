@@ -3,12 +3,12 @@
  * The lists for connections and disks stay in log/, because recorded signatures are made from them.
  */
 import { isOfNetwork } from "../../log/end-reason.ts";
-import { connectionWords, diskWords } from "../../log/runtimes/expected.ts";
+import { connectionWords } from "../../log/runtimes/expected.ts";
 
-/** The cause that an error names. */
+/** The cause that an error names. It may name a disk too, as in "Input/output error: Broken pipe". */
 export interface Claim {
   /** The "end" of an input can also be that of a file, and a "timeout" can be that of any wait. */
-  readonly cause: "disk" | "connection" | "end" | "timeout";
+  readonly cause: "connection" | "end" | "timeout";
   /** No system or library has these words as its own, so a program may mean something else by them. */
   readonly isLoose: boolean;
 }
@@ -17,12 +17,11 @@ const ends = /EOF(?:Error|Exception)|UnexpectedEof|\bEOF$/gi;
 const timeouts = /(?<!connection )timed out|\bTimeout(?:Error|Exception)|deadline exceeded/gi;
 /** What tools and scripts print for a connection. */
 const ofTools =
-  /Connect\w*(?:Error|Exception)|Timeout(?:Error|Exception)|(?:could not|couldn't|cannot) connect|closed (?:the )?connection|empty reply|fetch failed/i;
+  /Connect\w*(?:Error|Exception)|Timeout(?:Error|Exception)|(?:could not|couldn't|cannot) connect|closed (?:the )?connection|empty reply|fetch failed|(?<!disk )I\/O error/i;
 
 /** @param texts the message of an error, and those of the errors that it wraps */
 export function claimOf(texts: readonly string[]): Claim | undefined {
   const has = (words: RegExp, among = texts): boolean => among.some((text) => text.search(words) >= 0);
-  if (has(diskWords)) return { cause: "disk", isLoose: false };
   const unambiguous = texts.map((text) => text.replace(ends, "").replace(timeouts, ""));
   if (has(connectionWords, unambiguous)) return { cause: "connection", isLoose: false };
   const isLoose = !has(connectionWords);

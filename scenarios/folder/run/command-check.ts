@@ -142,7 +142,8 @@ export class CommandCheck {
       const mayBeExcused = mayGiveUp || !isCrashSignal(status);
       const ruling = rulingOn(failure, evidence);
       // A check that a disk error has hit runs again without faults, which settles the doubt.
-      const isRepeated = ruling.type === "unproven" && mayGiveUp && this.phase === "recovery";
+      const isInDoubt = ruling.type === "unproven" || mayAssertSuccess(failure, evidence);
+      const isRepeated = isInDoubt && mayGiveUp && this.phase === "recovery";
       if (mayBeExcused && this.ledger.admits(isRepeated ? byDisk : ruling, { source: name, message })) {
         if (!mayGiveUp) this.#unfinished.add(name);
         continue;
@@ -158,8 +159,10 @@ export class CommandCheck {
     }
   }
 
-  #remedyFor(failure: Failure, { faultAgeMs }: Evidence): string | undefined {
-    if (faultAgeMs <= faultReachMs && !isBug(failure))
+  #remedyFor(failure: Failure, evidence: Evidence): string | undefined {
+    if (mayAssertSuccess(failure, evidence))
+      return "a call to the disk had failed; if the assertion only demands that a step succeeds, exit with that step's error instead";
+    if (evidence.faultAgeMs <= faultReachMs && !isBug(failure))
       return "if a fault may cause this error, let the command try again or exit with 0";
     return this.phase === "repetition"
       ? "the checks ran twice; if they fail only on their own leftovers, let them clean up first, or set except=recovery"
@@ -190,4 +193,11 @@ export class CommandCheck {
     if (faults.some(({ fault }) => fault === "pause")) return "after a pause";
     return faults.every(({ fault }) => fault === "kill") ? "after a kill" : "after a disk error";
   }
+}
+
+/** Whether it can be a test's assertion about a step that a disk error has hit, as in `assert status == 0`. */
+function mayAssertSuccess(failure: Failure, { diskAgeMs }: Evidence): boolean {
+  const { status, exception, mayGiveUp } = failure;
+  if (!mayGiveUp || diskAgeMs > faultReachMs || (status !== undefined && isCrashSignal(status))) return false;
+  return isBug({ exception }) ? exception?.kind === "assertion" : isBug(failure);
 }

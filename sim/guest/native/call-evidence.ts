@@ -2,7 +2,7 @@
  * Follows the calls on sockets and files, to show later whether a connection has really caused an error.
  */
 import type { Calls } from "../../../scenarios/drive/excuses/evidence.ts";
-import { CallMarks, type Mark } from "../machine/call-marks.ts";
+import { CallMarks, type Mark, type Wait } from "../machine/call-marks.ts";
 import type { Timeline } from "../machine/timeline.ts";
 import { DiskFile } from "./files/disk-files.ts";
 import { O, type OpenFile } from "./files/open-file.ts";
@@ -34,9 +34,8 @@ const silenceMsMin = 20;
 /** The marks of a thread, of its process and of its family. */
 type Owners = readonly [CallMarks, CallMarks, CallMarks];
 
-interface Wait {
+interface OwnedWait extends Wait {
   readonly owners: Owners;
-  readonly sinceMs: number;
 }
 
 /** Gets each call of one thread. */
@@ -51,9 +50,10 @@ export class CallEvidence {
   readonly #own = new WeakMap<Thread | Process, CallMarks>();
   /** By the command. */
   readonly #families = new WeakMap<Process, CallMarks>();
-  readonly #dialled = new WeakSet<OpenFile>();
+  /** The sockets that the node has dialled, with the time of that call or of their last answer. */
+  readonly #dialled = new WeakMap<OpenFile, number>();
   /** The sockets whose peer owes an answer. */
-  readonly #waits = new Map<OpenFile, Wait>();
+  readonly #waits = new Map<OpenFile, OwnedWait>();
 
   constructor(timeline: Timeline) {
     this.#timeline = timeline;
@@ -95,7 +95,7 @@ export class CallEvidence {
         if (role === "poll") {
           // Python and Java wait in this call for a socket with a timeout.
           const hasTimedOut = result === 0 && call.firstArguments[1] !== 0 && call.firstArguments[2] !== 0;
-          if (hasTimedOut && last !== undefined) this.#await(last.socket, { owners, sinceMs: last.atMs });
+          if (hasTimedOut && last !== undefined) this.#await(last.socket, owners, last.atMs).hasExpired = true;
         } else if (file instanceof SocketFile && file.kind.family !== family.netlink) {
           last = { socket: file, atMs: nowMs };
           this.#noteSocket(file, owners, role, role === "option" ? this.#errorOfConnect(file, call) : result);
@@ -104,7 +104,7 @@ export class CallEvidence {
         } else if (file instanceof PipeEnd) {
           // A pipe can connect a worker with its parent. In a family, each pipeline of a script ends in this way.
           if (result === E.PIPE) this.#mark(owners.slice(0, 2), "failure");
-          if (role === "read" && result === 0) this.#mark(owners.slice(0, 2), "socketEnd");
+          if (role === "read" && result === 0) this.#mark(owners.slice(0, 2), "pipeEnd");
         }
       },
     };
@@ -129,11 +129,16 @@ export class CallEvidence {
     } else if (role === "read" && result >= 0) {
       const wait = this.#endWait(socket);
       this.#mark(owners, result > 0 ? "answer" : "socketEnd");
+      if (result > 0 && isDialled) this.#dialled.set(socket, this.#timeline.nowMs);
       if (result === 0 && isDialled && wait !== undefined) this.#mark([...owners, ...wait.owners], "failure");
     } else if (result === E.AGAIN && !(socket.flags & O.nonBlocking)) {
       const timeout = role === "write" ? option.sendTimeout : option.receiveTimeout;
-      if (Number.isFinite(socket.timeoutNs(timeout))) this.#mark(owners, "silence");
-    } else if (role === "write" && isDialled) this.#await(socket, { owners, sinceMs: this.#timeline.nowMs });
+      if (Number.isFinite(socket.timeoutNs(timeout))) {
+        const wait = this.#await(socket, owners);
+        wait.hasExpired = true;
+        for (const marks of owners) marks.giveUp(wait, this.#timeline.nowMs);
+      }
+    } else if (role === "write" && isDialled) this.#await(socket, owners);
   }
 
   /** A socket that does not block reports a failed connect through SO_ERROR. */
@@ -143,26 +148,30 @@ export class CallEvidence {
   }
 
   #dial(socket: OpenFile, owners: Owners): void {
-    this.#dialled.add(socket);
-    this.#await(socket, { owners, sinceMs: this.#timeline.nowMs });
+    this.#dialled.set(socket, this.#timeline.nowMs);
+    this.#await(socket, owners);
   }
 
-  #await(socket: OpenFile, wait: Wait): void {
-    if (this.#waits.has(socket)) return;
+  #await(socket: OpenFile, owners: Owners, sinceMs = this.#timeline.nowMs): Wait {
+    const earlier = this.#waits.get(socket);
+    if (earlier !== undefined) return earlier;
+    const wait = { owners, sinceMs, workedAtMs: this.#dialled.get(socket) ?? -Infinity, hasExpired: false };
     this.#waits.set(socket, wait);
-    for (const marks of wait.owners) marks.waits += 1;
+    for (const marks of owners) marks.waits.add(wait);
+    return wait;
   }
 
-  #endWait(socket: OpenFile): Wait | undefined {
+  #endWait(socket: OpenFile): OwnedWait | undefined {
     const wait = this.#waits.get(socket);
     this.#waits.delete(socket);
-    for (const marks of wait?.owners ?? []) marks.waits -= 1;
+    if (wait !== undefined) for (const marks of wait.owners) marks.waits.delete(wait);
     return wait;
   }
 
   #giveUp(socket: OpenFile): void {
     const wait = this.#endWait(socket);
-    if (wait !== undefined && this.#timeline.nowMs - wait.sinceMs >= silenceMsMin) this.#mark(wait.owners, "silence");
+    if (wait !== undefined && this.#timeline.nowMs - wait.sinceMs >= silenceMsMin)
+      for (const marks of wait.owners) marks.giveUp(wait, this.#timeline.nowMs);
   }
 
   #mark(owners: readonly CallMarks[], mark: Mark): void {

@@ -64,7 +64,7 @@ export function testRestartsIn(world: World): void {
     [{ flaw: "crashes" }, { violated: ["members-stay-up"], goesOn: true }],
     [
       { flaw: "gives-up", except: "exits" },
-      { violated: [], goesOn: true, excused: { "allowed exit": 6 } },
+      { violated: [], goesOn: true, excused: { 'allowed exit "no quorum"': 6 } },
     ],
     [{ flaw: "always-crashes" }, { violated: expect.arrayContaining(["members-stay-up"]), goesOn: false }],
     [

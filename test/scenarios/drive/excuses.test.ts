@@ -45,10 +45,13 @@ const none: CallAges = {
   silenceAgeMs: Infinity,
   answerAgeMs: Infinity,
   socketEndAgeMs: Infinity,
+  pipeEndAgeMs: Infinity,
   fileEndAgeMs: Infinity,
 };
 const met = (ages: Partial<CallAges>) => ({ own: { ...none, ...ages }, family: { ...none, ...ages } });
 const onSocket = (ages: Partial<CallAges>) => met({ usesSockets: true, ...ages });
+const waiting = (ageMs: number, workedAgeMs: number, answerAgeMs: number, hasExpired = true) =>
+  onSocket({ silenceAgeMs: 0, answerAgeMs, wait: { ageMs, workedAgeMs, hasExpired } });
 const fullDisk = (ageMs: number): Scene => ({
   faults: repaired({ fault: "fillDisk", target: node }, ageMs),
   hasDiskFailed: true,
@@ -151,6 +154,18 @@ describe.each<[string, Scene, Expected, { readonly [place: string]: Expected }?]
     { ...excused, timeout: "unproven" },
   ],
   ["a silent peer", { faults: pause(0), calls: onSocket({ silenceAgeMs: 0 }) }, { ...excused, end: "unproven" }],
+  [
+    "a write that needs no answer",
+    { faults: pause(0), calls: waiting(9, 9, 99, false) },
+    { ...unproven, connection: "excused" },
+    { driver: { ...excused, end: "unproven" } },
+  ],
+  [
+    "the end of a pipe",
+    { faults: [], calls: met({ pipeEndAgeMs: 0 }) },
+    { ...unproven, timeout: "bug" },
+    { driver: {} },
+  ],
   ["answers during a fault", { faults: pause(0), calls: onSocket({ answerAgeMs: 1 }) }, unproven],
   [
     "an answer, and then the end of a file",
@@ -214,6 +229,28 @@ test.for([
   expect([after({ fileEndAgeMs: 0 }), after({ socketEndAgeMs: 0 })]).toEqual(["bug", "excused"]);
 });
 
+test.for([
+  ["a connection from before the fault", 30_000, waiting(40_000, 40_000, 50_000), "excused"],
+  ["such a connection, while others answer", 30_000, waiting(40_000, 40_000, 1), "unproven"],
+  ["such a connection, while others answer for minutes", 120_000, waiting(130_000, 130_000, 1), "bug"],
+  ["a service that may still be starting", 30_000, waiting(29_000, 29_000, 50_000), "unproven"],
+  ["a service that has been back for minutes", 120_000, waiting(119_000, 119_000, 130_000), "bug"],
+  ["a service that has answered since the fault", 30_000, waiting(28_000, 28_000, 29_000), "bug"],
+  ["such a service, but only briefly", 30_000, waiting(2_000, 2_000, 3_000), "unproven"],
+] as const)("a driver waits in vain for %s", ([, faultAgeMs, calls, expected]) => {
+  for (const line of ["timed out waiting for the job", "read tcp: i/o timeout"])
+    expect(resultOf(failed([line], { faults: pause(faultAgeMs), calls }))).toBe(expected);
+});
+
+test.for(["Input/output error: Broken pipe (os error 32)", "I/O error"])("a connection can cause %s", (line) => {
+  const scenes = [
+    { faults: pause(0), calls: onSocket({ failureAgeMs: 1 }) },
+    fullDisk(1),
+    { faults: pause(0), calls: met({}) },
+  ];
+  expect(scenes.map((scene) => resultOf(failed([line], scene)))).toEqual(["excused", "excused", "bug"]);
+});
+
 test("only a command may fail with a server's refusal", () => {
   const scene = { faults: pause(0), calls: onSocket({ failureAgeMs: 1 }) };
   expect([logged(ofGo("not the leader"), scene), failed(["not the leader"], scene)].map(resultOf)).toEqual([
@@ -253,7 +290,9 @@ test("a thread may report the error of its disk after a long pause", () => {
 });
 
 test("a check that fails after a disk error leaves no doubt, because it is repeated", () => {
-  expect(resultOf(failed(["it is corrupt"], fullDisk(1), { hasService: false, name: "eventually_a" }))).toBe("excused");
+  const after = (lines: string[]) => resultOf(failed(lines, fullDisk(1), { hasService: false, name: "eventually_a" }));
+  const outputs = [["it is corrupt"], traceback("AssertionError: it does not open"), traceback(errors.runtime)];
+  expect(outputs.map(after)).toEqual(["excused", "excused", "bug"]);
 });
 
 test("an unproven error is listed with its message", () => {
@@ -275,6 +314,9 @@ test.for([
   [2, ["panic: no quorum"], ["members-stay-up", "shutdowns"]],
   [134, [], ["members-stay-up", "shutdowns"]],
   [139, [], []],
+  [1, ["installed a handler for SIGSEGV", "fatal: no quorum"], ["exits", "members-stay-up"]],
+  [134, ["got signal 11", "writing a report"], []],
+  [1, ["got signal 11", "writing a report"], []],
   [134, recordedLog("c-assert"), []],
   [1, traceback(errors.runtime), []],
   [2, ["panic: runtime error: index out of range"], []],
@@ -288,4 +330,19 @@ test.for([
     return resultOf(results) === "excused";
   };
   expect(["exits", "members-stay-up", "shutdowns", "idle"].filter(allows)).toEqual(expected);
+});
+
+test.for([
+  ["during a fault", 30, pause(0).slice(0, 1), "excused 30 times"],
+  ["briefly after a fault", 3, pause(0), "excused 3 times"],
+  ["for seconds after a fault", 9, pause(0), "unproven and excused 9 times"],
+  ["for ever after a fault", 30, pause(0), "bug and unproven and excused 30 times"],
+  ["without any fault", 30, [], "unproven and excused 30 times"],
+] as const)("a node that may exit does so %s", ([, length, faults, expected]) => {
+  const end = endOf({ status: statusOfCommand(1) }, { ...times, log: ["fatal: no quorum"] });
+  const events = Array.from({ length }, (_, at): NodeEvent => ({ type: "ended", node, end, atMs: atMs + 1_000 * at }));
+  const restart = outcomeOf({ fault: "restart", target: "n2" }, atMs + 20_000);
+  const results = judgedBy(crashes, events, { outcomes: () => [...faults, restart], excepts: (it) => it === "exits" });
+  expect(resultOf(results)).toBe(expected);
+  expect(Object.keys(results.excused ?? {})).toEqual([expect.stringMatching(/^allowed exit ".*no quorum"$/)]);
 });

@@ -36,6 +36,7 @@ test.each<[{ [name: string]: string }, RegExp]>([
   [{ ".env": "SYNC: off\nB=2\n" }, /\.env:1: this line is no setting/],
   [{ ".env": 'B=2\nA="{\\"x\\":1}"\n' }, /\.env:2: the value of A goes on after its closing quote/],
   [{ ".env": 'A="1\nB=2\n' }, /\.env:1: the value of A has no closing quote/],
+  [{ ".env": 'A="1\nB="2"\n' }, /\.env:1: the value of A has no closing quote/],
 ])("a folder with %j is refused", (files, message) => {
   expect(() => readTestFolder(folderWith({ ...good, ...files }))).toThrow(message);
 });
