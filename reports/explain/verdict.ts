@@ -60,7 +60,7 @@ export function findingOf({
   if (checks.every((check) => check.name === programCheck || check.verdict !== "violated")) return undefined;
   if (verdict !== "violated" || world !== "real" || isOwnTarget(target) || namesStore(target)) return undefined;
   if (ranOnNodes({ world, target })) return "this is how your cluster behaves under these faults";
-  return `this is how ${target} itself behaves under these faults; no Faultline member took part`;
+  return `this is how ${target} itself behaves in this run; no Faultline member took part`;
 }
 
 export interface FaultRow {

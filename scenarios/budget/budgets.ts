@@ -4,26 +4,27 @@
  * Events and output are leaky buckets: time and the messages of clients drain them. So a run may be as long and have as
  * much load as it likes, and only a burst that neither explains exceeds them. The other budgets limit what is held at once.
  */
-import type { Violation } from "../check/verdict.ts";
-import { excessOf } from "./excess.ts";
-import { type BudgetLimits, type BudgetName, type BudgetTerms, budgetRanges } from "./limits.ts";
+import { type Excess, excessOf } from "./excess.ts";
+import { type BudgetLimits, type BudgetName, type BudgetTerms, budgetNames, budgetRanges } from "./limits.ts";
 import { bytesPerEvent, bytesPerMb, eventsRefillMs, Meter } from "./meter.ts";
 
 /** What the budgets need of their world. */
 export interface BudgetWorld {
   readonly defaults: BudgetLimits;
+  /** They replace the defaults of the budgets in `enlarged`. */
+  readonly large: BudgetLimits;
   readonly nowMs: () => number;
   /** Runs once, possibly inside a call of the node. */
-  readonly onExcess?: (excess: Violation) => void;
+  readonly onExcess?: (excess: Excess) => void;
 }
 
 /** Each node regains its whole budget after that time, or after so many messages of clients. */
 const refills = [
-  { name: "events", ms: eventsRefillMs, messages: 500 },
+  { name: "events", ms: eventsRefillMs, messages: 1_000 },
   { name: "outputMb", ms: 60_000, messages: 2_000 },
 ] as const;
-/** The more specific budgets come first. */
-const names: readonly BudgetName[] = ["threads", "residentMb", "diskMb", "outputMb", "events"];
+/** Faults and a longer load add to the use, so a target that needs this share of a default gets the large budget. */
+const demandingShare = 1 / 4;
 /** All nodes use these together, so a storm among five nodes ends as soon as a loop in one. */
 const shared: readonly BudgetName[] = ["diskMb", "outputMb", "events"];
 /** A message of a client counts once more for each such size, because the nodes copy its bytes many times. */
@@ -33,7 +34,10 @@ const messageBytes = 2 * bytesPerEvent;
 export class Budgets {
   /** Set it before the first node starts. */
   terms: BudgetTerms = { stated: {} };
-  excess: Violation | undefined;
+  excess: Excess | undefined;
+  /** All, unless a run without faults has shown which ones the target needs. */
+  enlarged = budgetNames;
+  readonly #demanded = new Set<BudgetName>();
   readonly #world: BudgetWorld;
   readonly #meters = new Map<string, Meter>();
   #reviewedMs: number;
@@ -48,8 +52,24 @@ export class Budgets {
     return this.excess !== undefined;
   }
 
+  /** The budgets whose usual defaults leave too little room for what the run has used so far. */
+  get demanded(): readonly BudgetName[] {
+    return budgetNames.filter((name) => this.#demanded.has(name));
+  }
+
   limitOf(name: BudgetName): number {
-    return this.terms.stated[name] ?? this.#world.defaults[name];
+    return this.enlarged.includes(name) ? (this.terms.stated[name] ?? this.#world.large[name]) : this.usualOf(name);
+  }
+
+  /** Time and starts give only this much back, or a slow loop would never reach a large budget. */
+  usualOf(name: BudgetName): number {
+    const { stated, tester } = this.terms;
+    return stated[name] ?? this.#world[name === "outputMb" && tester !== undefined ? "large" : "defaults"][name];
+  }
+
+  /** Takes the present use of that budget, or an upper bound. */
+  noteDemand(name: BudgetName, used: number): void {
+    if (used > demandingShare * this.#world.defaults[name]) this.#demanded.add(name);
   }
 
   meterOf(node: string): Meter {
@@ -75,16 +95,17 @@ export class Budgets {
     this.#refill(meters);
     for (const { used, volumes } of meters)
       used.diskMb = [...volumes.values()].reduce((sum, { usedBytes }) => sum + usedBytes(), 0) / bytesPerMb;
-    for (const name of names) {
+    for (const name of budgetNames) {
       const most = meters.reduce((one, other) => (other.used[name] > one.used[name] ? other : one));
       const counted = shared.includes(name) ? meters : [most];
       const used = counted.reduce((sum, meter) => sum + Math.max(0, meter.used[name]), 0);
+      this.noteDemand(name, used);
       if (used > this.limitOf(name)) this.exceed(this.#excessOf(most, name));
     }
   }
 
   /** Only the first excess counts. A world calls this for a limit that it enforces itself. */
-  exceed(excess: Violation): void {
+  exceed(excess: Excess): void {
     if (this.isExceeded) return;
     this.excess = excess;
     this.#world.onExcess?.(excess);
@@ -93,18 +114,20 @@ export class Budgets {
   #refill(meters: readonly Meter[]): void {
     const nowMs = this.#world.nowMs();
     for (const { name, ms, messages } of refills) {
-      const regained = this.limitOf(name) * ((nowMs - this.#reviewedMs) / ms + this.#messages / messages);
+      const regained =
+        (this.usualOf(name) * (nowMs - this.#reviewedMs)) / ms + (this.limitOf(name) * this.#messages) / messages;
       for (const { used } of meters) if (used[name] > 0) used[name] = Math.max(0, used[name] - regained);
     }
     this.#reviewedMs = nowMs;
     this.#messages = 0;
   }
 
-  #excessOf(meter: Meter, name: BudgetName): Violation {
+  #excessOf(meter: Meter, name: BudgetName): Excess {
     const limit = this.limitOf(name);
     const how = this.terms.howToState?.(name, Math.min(4 * limit, budgetRanges[name].max));
     return {
       ...excessOf(meter.node, name, limit, meter.culpritOf(name)),
+      isViolation: this.terms.stated[name] !== undefined || (name === "outputMb" && meter.node === this.terms.tester),
       ...(how && { remedy: `if it needs that much, ${how}` }),
     };
   }

@@ -1,7 +1,9 @@
 /*
  * Describes a node that has exceeded a budget. The signature has no count and no name of a node, so all runs share it.
  */
+
 import { firstWords } from "../../core/text.ts";
+import { remediesOf } from "../check/remedies.ts";
 import {
   type CheckResult,
   findsHangs,
@@ -20,9 +22,30 @@ export const budgetsCheck = "budgets";
 export const hasExceededBudget = ({ checks }: { readonly checks: readonly CheckResult[] }): boolean =>
   checks.some(({ name }) => name === budgetsCheck);
 
+/** A loop with short sleeps stays within the budgets, and makes more events than this until the limit of its command. */
+const busyHangEvents = 100_000;
+
+/** Whether a command has hung in a way that makes each repetition as costly as an excess. */
+export const hangsBusily = ({
+  checks,
+  events = 0,
+}: {
+  readonly checks: readonly CheckResult[];
+  readonly events?: number | undefined;
+}): boolean =>
+  events > busyHangEvents && checks.some(({ violations }) => violations.some(({ rule }) => rule === "command-hangs"));
+
+/** The use of a node that has ended its run. */
+export interface Excess extends Violation {
+  /** The target has promised that limit. Beyond a default, the work may be finite and correct. */
+  readonly isViolation?: boolean;
+}
+
 /** The rest of the plan has not run. The second result says so, and stays if the user accepts the violation. */
-export const resultsOfExcess = (excess: Violation): CheckResult[] => [
-  resultOf(budgetsCheck, [excess], 1, ""),
+export const resultsOfExcess = ({ isViolation, ...excess }: Excess): CheckResult[] => [
+  isViolation
+    ? resultOf(budgetsCheck, [excess], 1, "")
+    : unknownResult(budgetsCheck, 0, [excess.text, ...remediesOf(excess)].join("; ")),
   unknownResult(runCompleteCheck, 0, `the run ended early, because ${excess.member} exceeded a budget`),
 ];
 
@@ -102,10 +125,13 @@ export function repeatedFile(paths: readonly string[]): Culprit {
 /** The path and the taken bytes of each file. */
 export type FileSizes = readonly (readonly [string, number])[];
 
-/** @param usedBytes includes the files that are open, but have no name */
+/** @param usedBytes includes the files that have no name any more */
 export function largestFile(files: FileSizes, usedBytes: number): Culprit {
   if (2 * files.reduce((sum, [, bytes]) => sum + bytes, 0) < usedBytes)
-    return { text: "it keeps files open that it has removed", identity: "removed files" };
+    return {
+      text: "it has removed files that are still open, or whose removal is not synced",
+      identity: "removed files",
+    };
   const sorted = files.toSorted((a, b) => b[1] - a[1]);
   const [[largest, bytes] = ["", 0], [usual] = [""]] = [sorted[0], sorted[sorted.length >> 1]];
   return 10 * bytes < usedBytes

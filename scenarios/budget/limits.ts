@@ -2,9 +2,9 @@
  * The budgets that a user can state, and their defaults.
  */
 
-/** A store file has these fields in `limits`, and a folder has them as settings. */
+/** A store file has these fields in `limits`, and a folder has them as settings. A demanding target gets larger defaults. */
 export interface BudgetLimits {
-  /** The system calls of a burst in the simulator. Default: 100,000. */
+  /** The system calls of a burst in the simulator. Default: 200,000. */
   readonly events: number;
   /** The log lines of a burst, each counted as at least 200 bytes. Default: 10, and 40 in a drill. */
   readonly outputMb: number;
@@ -18,16 +18,27 @@ export interface BudgetLimits {
 
 /** The name of a budget is that of its limit. */
 export type BudgetName = keyof BudgetLimits;
+/** The more specific budgets come first. */
+export const budgetNames: readonly BudgetName[] = ["threads", "residentMb", "diskMb", "outputMb", "events"];
 /** The limits that replace defaults. */
 export type StatedBudgets = { readonly [Name in keyof BudgetLimits]?: number | undefined };
 
 /** Each ends a runaway node within seconds, and before the command has a gigabyte. */
 export const simulatedBudgets: BudgetLimits = {
-  events: 100_000,
+  events: 200_000,
   outputMb: 10,
   diskMb: 400,
   residentMb: 600,
   threads: 2_000,
+};
+
+/** The defaults of a run without faults, which shows what the target needs. */
+export const largeBudgets: BudgetLimits = {
+  events: 600_000,
+  outputMb: 40,
+  diskMb: 2_000,
+  residentMb: 4_500,
+  threads: 4_000,
 };
 
 /** A real node gets more calls, sizes its heap by the real machine, and needs real blocks to preallocate a file. */
@@ -45,6 +56,8 @@ export const budgetRanges: { readonly [Name in BudgetName]: { readonly min: numb
 /** What a target says about its budgets. */
 export interface BudgetTerms {
   readonly stated: StatedBudgets;
+  /** The machine of a folder's commands. Each of them may print 200,000 lines, and more is a violation. */
+  readonly tester?: string;
   /** Tells the user how to state that limit. Absent: the target has no settings. */
   readonly howToState?: (name: BudgetName, value: number) => string;
 }
@@ -56,8 +69,8 @@ export const termsOfStore = (limits: StatedBudgets | undefined, file: string): B
 });
 
 /** @param stated from the settings of the folder */
-export const termsOfFolder = (stated: StatedBudgets = {}): BudgetTerms => ({
-  // A command may print 200,000 lines.
-  stated: { outputMb: 40, ...stated },
+export const termsOfFolder = (tester: string, stated: StatedBudgets = {}): BudgetTerms => ({
+  stated,
+  tester,
   howToState: (name, value) => `write ${name}=${value} in the folder's file .env`,
 });

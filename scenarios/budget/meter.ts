@@ -17,8 +17,10 @@ import type { BudgetName } from "./limits.ts";
 export const bytesPerMb = 1_000_000;
 /** Sending or writing so many bytes costs the simulator as much as a system call. */
 export const bytesPerEvent = 8_192;
+/** The same for reading. */
+export const readBytesPerEvent = 32_768;
 /** A node that waits regains all its events in this time. */
-export const eventsRefillMs = 20_000;
+export const eventsRefillMs = 40_000;
 /** Keeping and checking a shorter line costs no less. */
 const lineBytesMin = 200;
 /** The budgets are compared with the use after each such amount. */
@@ -43,6 +45,8 @@ class Recent {
 interface Reviewer {
   review(): void;
   limitOf(name: BudgetName): number;
+  usualOf(name: BudgetName): number;
+  noteDemand(name: BudgetName, used: number): void;
   readonly isExceeded: boolean;
 }
 
@@ -90,7 +94,7 @@ export class Meter {
 
   /** The node has computed for that time. Only the time in which it waits gives events back. */
   noteBusy(durationMs: number): void {
-    this.used.events += (this.budgets.limitOf("events") * durationMs) / eventsRefillMs;
+    this.used.events += (this.budgets.usualOf("events") * durationMs) / eventsRefillMs;
   }
 
   /** Takes one write, and the lines that it completes. Returns those to keep, which are few after an excess. */
@@ -131,13 +135,14 @@ export class Meter {
 
   /** The node or a command starts. A start of unknown cost gets a whole further budget. */
   noteStart(): void {
-    const free = this.#startEvents ?? this.budgets.limitOf("events");
+    this.used.outputMb = 0;
+    const free = this.#startEvents ?? this.budgets.usualOf("events");
     this.used.events = Math.max(0, this.used.events) - free;
   }
 
   /** Its clock has skipped that time. A periodic timer may then do the work of all missed periods at once. */
   noteSkip(durationMs: number): void {
-    const free = (this.budgets.limitOf("events") * Math.min(durationMs, skipMsMax)) / eventsRefillMs;
+    const free = (this.budgets.usualOf("events") * Math.min(durationMs, skipMsMax)) / eventsRefillMs;
     this.used.events = Math.max(0, this.used.events) - free;
   }
 

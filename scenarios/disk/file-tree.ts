@@ -131,6 +131,8 @@ export class FileTree {
   freeBytes = Number.POSITIVE_INFINITY;
   /** About the memory that its nodes take. Holes and reserved blocks take none. */
   heldBytes = 0;
+  /** The same for the nodes that were removed since the last sync of a name. A power loss can bring them back. */
+  removedBytes = 0;
 
   constructor(options: TreeOptions) {
     this.#options = options;
@@ -285,6 +287,7 @@ export class FileTree {
     if (node.links > 0 || (node.type === "file" && node.handles > 0)) return;
     this.freeBytes += this.spaceOf(node);
     this.heldBytes -= heldBytesOf(node);
+    this.removedBytes += heldBytesOf(node);
     if (node.type === "file") this.#options.onUnused?.(node);
   }
 
@@ -383,6 +386,7 @@ export class FileTree {
   }
 
   #storeNames(isCovered: (change: NameChange) => boolean): void {
+    if (this.#unsyncedNames.length === 0 || this.#unsyncedNames.some(isCovered)) this.removedBytes = 0;
     for (const change of this.#unsyncedNames) if (isCovered(change)) makeDurable(change);
     this.#unsyncedNames = this.#unsyncedNames.filter((change) => !isCovered(change));
     if (this.#unsyncedNames.length === 0)
@@ -428,6 +432,7 @@ export class FileTree {
   losePower(random: LossRandom, kind = this.#someLossKind(random)): PowerLoss {
     const hasJournal = this.#options.kind === "ext4";
     this.#discarded.length = 0;
+    this.removedBytes = 0;
     const before = new Set(nodesBelow(this.root));
     if (hasJournal) this.#commit(this.#journal.committed);
     const times = [...this.#unsyncedNames.map(({ time }) => time), ...(hasJournal ? this.#layoutTimes(before) : [])];

@@ -126,7 +126,7 @@ function shortfallOf({
   neededRuns = sufficientRuns,
   longerSearch,
 }: Attempts): Shortfall | undefined {
-  if (searchedRuns === undefined) return undefined;
+  if (searchedRuns === undefined || searchedRuns === 0) return undefined;
   const sumOf = (field: "runs" | "total") => points?.reduce((sum, row) => sum + row[field], 0);
   const [done, sufficient] = [sumOf("runs") ?? searchedRuns, sumOf("total") ?? neededRuns];
   if (done >= sufficient) return undefined;

@@ -195,7 +195,9 @@ function gapsOf({ planned = 0, wasInterrupted, missingShards, faultsMade, untest
         : gapOf("untested", entry, `the ${entry.kind} ${entry.name} was not tested: ${entry.reason}`),
     );
   const missingRuns = missingRunsText(total, planned, wasInterrupted === true);
-  if (missingRuns !== undefined)
+  // The time limit has its own entry for a search without a run.
+  const isTold = planned === 0 && !wasInterrupted && gaps.some(({ entry }) => isCutOff(entry));
+  if (missingRuns !== undefined && !isTold)
     gaps.push(gapOf("complete", { kind: "interruption", name: "runs", reason: missingRuns }));
   if (missingShards !== undefined && missingShards.numbers.length > 0)
     gaps.push(gapOf("all shards", { kind: "interruption", name: "shards", reason: shardsText(missingShards) }));

@@ -2,6 +2,7 @@
  * The parts of a plan that only a folder of test commands has. ../folder/ generates them and carries them out.
  */
 
+import { budgetNames } from "../budget/limits.ts";
 import { listOf, name, objectOf, oneOfTexts, type ValueOf, wholeNumber } from "../shape.ts";
 import { milliseconds } from "./fault-fields.ts";
 import { lossKinds } from "./hazards.ts";
@@ -54,6 +55,8 @@ export const plannedCommands = objectOf(
     destruction: oneOfTexts(destructions),
     /** The longest wait for the line `antithesis_setup` of a service. Absent: no service is known to write it. */
     setupMs: milliseconds,
+    /** As in `Baseline`. */
+    largeBudgets: listOf(oneOfTexts(budgetNames)),
   },
 );
 

@@ -3,6 +3,7 @@
  */
 
 import { memberConfigFields } from "../../core/index.ts";
+import { budgetNames } from "../budget/limits.ts";
 import { statusTopics } from "../history/history.ts";
 import {
   byTag,
@@ -258,6 +259,7 @@ export const planShape = objectOf(
             damagedItem: name,
             refusedValue: name,
             doesNotRepeat: trueOrFalse,
+            largeBudgets: listOf(oneOfTexts(budgetNames)),
           },
         ),
         fetch: oneOfTexts(["node"]),

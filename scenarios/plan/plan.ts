@@ -3,6 +3,7 @@
  * Any part of a plan can be removed and the rest keeps its meaning, which makes shrinking possible.
  */
 
+import type { BudgetName } from "../budget/limits.ts";
 import type {
   CompareOperation,
   DeleteRangeOperation,
@@ -197,6 +198,8 @@ export interface Baseline {
   readonly damagedItem?: string;
   /** The errors with which the nodes have refused the largest value of a search, although they took short ones. */
   readonly refusedValue?: string;
+  /** The budgets of which the run has needed much. They stay large in the runs with faults. */
+  readonly largeBudgets?: readonly BudgetName[];
   /** Two simulated runs of the trial differed. */
   readonly doesNotRepeat?: true;
 }

@@ -9,7 +9,14 @@ import type { StoreFacts } from "./facts.ts";
 
 /** Returns the facts for all runs after the trial. */
 export function withBaseline<Facts extends StoreFacts>(store: Facts, baseline: Baseline = {}): Facts {
-  const { startMs, callMs, doesNotRepeat: _ofWorld, damagedItem: _ofTrial, ...learned } = baseline;
+  const {
+    startMs,
+    callMs,
+    doesNotRepeat: _ofWorld,
+    largeBudgets: _ofBudgets,
+    damagedItem: _ofTrial,
+    ...learned
+  } = baseline;
   const limits = { ...(startMs && { startMs }), ...(callMs && { callMs }) };
   return { ...store, limits: { ...limits, ...store.limits }, ...learned };
 }

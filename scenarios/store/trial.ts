@@ -10,6 +10,7 @@
  */
 
 import { assert } from "../../core/index.ts";
+import { budgetsCheck } from "../budget/excess.ts";
 import { checkRun } from "../check/check-run.ts";
 import type { CheckResult } from "../check/verdict.ts";
 import { checkNamed } from "../drive/checks/table.ts";
@@ -69,6 +70,8 @@ export function trialOf(
     },
     judge({ checks, history, plan, baseline }) {
       if (hasCrashed({ checks })) return { warning: `a node of ${name} crashes even without faults` };
+      const excess = checks.find((it) => it.name === budgetsCheck && it.verdict === "unknown");
+      if (excess !== undefined) return { problem: `${name} is undecided without any fault: ${excess.detail}` };
       const tooShort = measuredLimits.find((it) => baseline?.[it] && store.limits?.[it]);
       if (tooShort !== undefined) {
         const remedy = `raise it to ${baseline?.[tooShort]}, or remove it so that the simulator measures it`;

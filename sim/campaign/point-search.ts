@@ -81,8 +81,8 @@ export class PointSearch {
   readonly #similar: Origin[][] = [];
   #canRepeatChecks: boolean | undefined;
   #rounds = 0;
-  /** What all plans get if a service reports its set-up. */
-  #wait: Pick<PlannedCommands, "setupMs"> = {};
+  /** What all plans get from the runs without faults. */
+  #learned: Pick<PlannedCommands, "setupMs" | "largeBudgets"> = {};
   /** The drivers keep files in /data, so those that a check has in /tmp are only its own scratch files. */
   #usesData = false;
 
@@ -107,7 +107,7 @@ export class PointSearch {
     for (let seed = seeds.from; seed <= seeds.to; seed++) {
       const origins: Origin[] = [];
       for (const plan of baselinesOf(this.#folder, seed))
-        origins.push(...(yield* this.#trial(this.#subject.complete(withCommands(plan, this.#wait)))));
+        origins.push(...(yield* this.#trial(this.#subject.complete(withCommands(plan, this.#learned)))));
       if (origins.length === 0) return;
       // The drivers take turns, so that a long one does not use up the budget.
       const turns = origins.flatMap((origin) => portionsOf(origin).map((portion, turn) => ({ portion, turn })));
@@ -130,13 +130,13 @@ export class PointSearch {
     assert(plan !== undefined, "each folder has a baseline");
     const wait = { setupMs: this.#folder.startMs + setupWaitMs };
     const finished = await this.#run(this.#subject.complete(withCommands(plan, wait)), {});
-    if (finished?.feedback?.survey?.reportsSetup) this.#wait = wait;
+    if (finished?.feedback?.survey?.reportsSetup) this.#learned = wait;
     return finished;
   }
 
   /** Runs the plan without faults. Returns the points of this shard, unless faults could show nothing. */
-  async *#trial(plan: Plan): Runs<Origin[]> {
-    const baseline = await this.#run(plan, {});
+  async *#trial(bare: Plan): Runs<Origin[]> {
+    const baseline = await this.#run(bare, {});
     if (baseline === undefined) return [];
     this.#options.onBaseline?.(baseline);
     const all = pointsOf(baseline, "drivers");
@@ -145,6 +145,11 @@ export class PointSearch {
       yield undecided(baseline, obstacle);
       return [];
     }
+    const largeBudgets = [
+      ...new Set([this.#learned, baseline.result.baseline].flatMap((it) => it?.largeBudgets ?? [])),
+    ];
+    if (largeBudgets.length > 0) this.#learned = { ...this.#learned, largeBudgets };
+    const plan = withCommands(bare, this.#learned);
     this.#usesData ||= all.some(isInData);
     if (this.#isAlone) yield* this.#tryDestructions(plan);
     const { index, count } = this.#options.shard;
@@ -177,7 +182,7 @@ export class PointSearch {
     let finished: FinishedTask | undefined;
     for (const destruction of destructions) {
       finished = await this.#run(withCommands(plan, { destruction }));
-      if (finished?.result.verdict === "violated") return;
+      if (finished && (finished.result.verdict === "violated" || hasExceededBudget(finished.result))) return;
     }
     if (finished !== undefined) yield finished;
   }
@@ -296,7 +301,7 @@ export class PointSearch {
     const { seeds, shard } = this.#options;
     for (let made = 0; made < count; made++) {
       const seed = seeds.from + shard.index - 1 + shard.count * this.#rounds++;
-      yield [this.#taskOf(withCommands(this.#subject.planOf(this.#subject.searched, seed), this.#wait))];
+      yield [this.#taskOf(withCommands(this.#subject.planOf(this.#subject.searched, seed), this.#learned))];
     }
   }
 

@@ -15,7 +15,7 @@ import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { type KnownFailures, openKnownFailures } from "../../reports/files/known-failures.ts";
 import { countText } from "../../reports/html.ts";
 import { type CutRun, TimeLimit, timeLimitOf } from "../../reports/time-limit.ts";
-import { hasExceededBudget } from "../../scenarios/budget/excess.ts";
+import { hangsBusily, hasExceededBudget } from "../../scenarios/budget/excess.ts";
 import { sufficientRuns } from "../../scenarios/findings/account.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
@@ -194,10 +194,11 @@ class Simulation {
     });
     let runs = 0;
     for await (const finished of this.#points.runs()) {
-      await this.#add(finished, sink);
+      const isNew = await this.#add(finished, sink);
       if (++runs >= budget.runs || sink.isOver()) return;
       // Hundreds of other points would repeat it.
       if (hasExceededBudget(finished.result)) return tellEnd("a run has exceeded a budget");
+      if (isNew && hangsBusily(finished.result)) return tellEnd("a command hangs in a costly loop");
     }
   }
 
@@ -223,7 +224,7 @@ class Simulation {
 }
 
 /** Such runs are costly, and end before most of their faults. Their search cannot hold any more. */
-const runawaysMax = 3;
+const runawaysMax = 2;
 const tellEnd = (reason: string): void => void process.stderr.write(`the search ends early, because ${reason}\n`);
 
 /**

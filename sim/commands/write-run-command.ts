@@ -12,7 +12,7 @@ import { replaceTextFile } from "../../reports/files/output.ts";
 import { RunDirectory, recordedPlanOf, writeShrunk } from "../../reports/files/run-directory.ts";
 import { unlessInterrupted, unlessTimeIsUp } from "../../reports/interruptible.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
-import { budgetsCheck } from "../../scenarios/budget/excess.ts";
+import { budgetsCheck, hangsBusily } from "../../scenarios/budget/excess.ts";
 import { shrunkEvidenceOf } from "../../scenarios/findings/causes.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
@@ -80,7 +80,10 @@ export async function explainRun(path: string, run: RunResult<AnyPlan>, how: Shr
   if (run.verdict !== "violated" && !scopeOf(run.plan).isSmall) return writeRun(path, run);
   // Each further run would use up a budget again. Only a limit for shrinking that the user has given pays for that.
   const isDefault = isEmpty(how.budget) || how.budget.effort !== undefined;
-  if (isDefault && run.checks.find(({ verdict }) => verdict === "violated")?.name === budgetsCheck)
+  if (
+    isDefault &&
+    (hangsBusily(run) || run.checks.find(({ verdict }) => verdict === "violated")?.name === budgetsCheck)
+  )
     return writeRun(path, run);
   if (run.verdict === "violated" && !isEmpty(how.budget) && how.signal?.aborted !== true) {
     return writeRun(path, run, (await shrunkRunOf(run, join(path, "shrunk.json"), how)).shrunk);

@@ -4,14 +4,15 @@
 import { expect, test } from "vitest";
 import { Budgets } from "../../scenarios/budget/budgets.ts";
 import { excessOf, repeatedLine, resultsOfExcess } from "../../scenarios/budget/excess.ts";
-import { simulatedBudgets } from "../../scenarios/budget/limits.ts";
+import { largeBudgets, simulatedBudgets, termsOfStore } from "../../scenarios/budget/limits.ts";
 import { judge } from "../../scenarios/findings/judgement.ts";
 import { readSettings } from "../../scenarios/folder/settings.ts";
 import { contractFields } from "../../scenarios/store/contract.ts";
 
 function cluster() {
   const clock = { nowMs: 0 };
-  const budgets = new Budgets({ defaults: simulatedBudgets, nowMs: () => clock.nowMs });
+  const budgets = new Budgets({ defaults: simulatedBudgets, large: largeBudgets, nowMs: () => clock.nowMs });
+  budgets.enlarged = [];
   return { clock, budgets, n1: budgets.meterOf("n1"), n2: budgets.meterOf("n2") };
 }
 
@@ -20,7 +21,7 @@ test("steady work never exceeds the budget, and quiet time saves nothing for a l
   for (; clock.nowMs < 3_600_000; clock.nowMs += 1_000) n1.noteCall("futex", 4_000);
   expect(budgets.excess).toBeUndefined();
   clock.nowMs += 3_600_000;
-  for (let burst = 0; burst < 110; burst++) n1.noteCall("futex", 1_000);
+  for (let burst = 0; burst < 210; burst++) n1.noteCall("futex", 1_000);
   expect(budgets.excess?.rule).toBe("too-many-events");
 });
 
@@ -35,8 +36,8 @@ test("the messages of clients pay for the work that they cause", () => {
 
 test("the nodes share their events, and the busiest one is named", () => {
   const { budgets, n1, n2 } = cluster();
-  n2.noteCall("sendto", 60_000);
-  n1.noteCall("recvfrom", 50_000);
+  n2.noteCall("sendto", 120_000);
+  n1.noteCall("recvfrom", 100_000);
   expect(budgets.excess).toMatchObject({ member: "n2", identity: "sendto" });
 });
 
@@ -44,10 +45,28 @@ test("each restart may cost as much as the first start", () => {
   const { budgets, n1 } = cluster();
   for (let start = 0; start < 10; start++) {
     n1.noteStart();
-    n1.noteCall("openat", 150_000);
+    n1.noteCall("openat", 300_000);
     if (start === 0) budgets.endFirstStart();
   }
   expect(budgets.excess).toBeUndefined();
+});
+
+test("a command of 700,000 calls fits into the baseline run, which then demands the large budget", () => {
+  const { budgets, n1 } = cluster();
+  budgets.enlarged = ["events"];
+  n1.noteStart();
+  n1.noteCall("pread64", 700_000);
+  expect([budgets.excess, budgets.demanded]).toEqual([undefined, ["events"]]);
+});
+
+test("the excess of a default is unknown, and has the remedy", () => {
+  const { budgets, n1 } = cluster();
+  budgets.terms = termsOfStore({}, "kv.ts");
+  n1.noteCall("pread64", 700_000);
+  expect(budgets.excess && resultsOfExcess(budgets.excess)[0]).toMatchObject({
+    verdict: "unknown",
+    detail: expect.stringMatching(/pread64.*events: 800000 } in kv.ts$/),
+  });
 });
 
 test("a loop of two lines has one signature, wherever it ends", () => {
@@ -60,7 +79,7 @@ test("a loop of two lines has one signature, wherever it ends", () => {
 
 test("a search does not hold if the user accepts an excess", () => {
   const run = { scenario: "faults", seed: 1, world: "sim", verdict: "holds", checks: [] } as const;
-  const checks = resultsOfExcess(excessOf("n1", "outputMb", 1, repeatedLine(["again"])));
+  const checks = resultsOfExcess({ ...excessOf("n1", "outputMb", 1, repeatedLine(["again"])), isViolation: true });
   const causes = [{ cause: "budgets", check: "budgets", position: 0, known: "accepted" }];
   expect(judge({ runs: [run, { ...run, verdict: "violated", checks, causes }], isSearch: true }).verdict).toBe(
     "unknown",

@@ -7,7 +7,7 @@ import { symptomsOf } from "../../scenarios/findings/causes.ts";
 import { guestOfTarget } from "../../sim/campaign/guest-targets.ts";
 import { guestScope } from "../../sim/guest/scope.ts";
 import { subjectOf } from "../../sim/guest/subject-of.ts";
-import { searched } from "../sim/folder/folders.ts";
+import { onlyCrashes, searched } from "../sim/folder/folders.ts";
 import { folderWith } from "../sim/folder/scripts.ts";
 import { buildMsMax, whyNoGo } from "../sim/guest/go.ts";
 import { whyNotNative } from "../sim/native/native.ts";
@@ -44,6 +44,8 @@ describe.skipIf(notNative)(`natively${notNative ? ` (${notNative})` : ""}`, { ti
   test.each([
     ["events=2000", "while :; do [ -e . ]; done", /too-many-events: \w*stat/],
     ["events=2000", "while :; do echo a >>journal; done", /too-many-events: journal/],
+    ["events=2000", "dd if=/dev/zero of=/dev/null bs=1M count=500", /too-many-events: read/],
+    ["diskMb=5", "for n in $(seq 20); do head -c 1M /dev/zero >t; mv t table; done", /too-much-disk: removed files/],
     ["outputMb=1", "yes again & sleep 9", /too-much-output: again/],
     ["diskMb=5", "head -c 99M /dev/zero >/tmp/big", /too-much-disk: big/],
     ["diskMb=5", "head -c 99M /dev/zero >/dev/shm/big", /too-much-disk: big/],
@@ -64,10 +66,17 @@ describe.skipIf(notNative)(`natively${notNative ? ` (${notNative})` : ""}`, { ti
     );
   });
 
+  test("the runs with faults keep the large budget that the baseline run has needed", async () => {
+    const singleton_driver_a = `perl -e 'vec($heap, 2e8, 8) = 1'; : >g`;
+    const folder = folderWith({ ...check, first_a: ": >f", singleton_driver_a });
+    const { verdict, finished } = await searched(`${folder}:${onlyCrashes}+powerLoss`);
+    expect([verdict, finished.at(-1)?.task.plan?.commands?.largeBudgets]).toEqual(["holds", ["residentMb"]]);
+  });
+
   test("holes, reserved blocks, removed files, reserved addresses and shared pages are free", async () => {
     const first_a = [
       "set -e; : >f; truncate -s 1G holes; fallocate -l 1G reserved",
-      "for n in 1 2 3; do head -c 3M /dev/zero >old; rm old; done",
+      "for n in 1 2 3; do head -c 3M /dev/zero >old; rm old; sync; done",
       `perl -e '$all = "x" x 1e7; fork or sleep 1, exit for 1..9; syscall(9, 0, 2**33, 3, 34, -1, 0); 1 while wait > 0'`,
     ].join("\n");
     const folder = folderWith({ ...check, first_a, singleton_driver_a: ": >g" });

@@ -54,7 +54,7 @@ describe("the page of a run", () => {
     ] as const) {
       const page = pageOf({ ...run, world, target });
       expect(page.includes(said), target).toBe(isFinding);
-      if (isFinding) expect(page).toContain(`this is how ${target} itself behaves under these faults`);
+      if (isFinding) expect(page).toContain(`this is how ${target} itself behaves in this run`);
       const rows = [{ summary: { ...summary, world, target }, directory: undefined }];
       const causes = causesOf(rows).map((cause) => ({
         ...cause,

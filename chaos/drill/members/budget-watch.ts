@@ -3,12 +3,13 @@
  * so a node can overshoot its budget. Without /proc, it sees only the files.
  */
 import { lstat, readdir } from "node:fs/promises";
+import { totalmem } from "node:os";
 import { join, relative } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { Budgets } from "../../../scenarios/budget/budgets.ts";
 import type { FileSizes } from "../../../scenarios/budget/excess.ts";
-import { type BudgetTerms, drillBudgets } from "../../../scenarios/budget/limits.ts";
-import type { Meter } from "../../../scenarios/budget/meter.ts";
+import { type BudgetTerms, drillBudgets, largeBudgets } from "../../../scenarios/budget/limits.ts";
+import { bytesPerMb, type Meter } from "../../../scenarios/budget/meter.ts";
 import { proportionalMbOf, residentMbOf } from "../../../scenarios/budget/process-memory.ts";
 import { pageBytes } from "../../../scenarios/disk/pages.ts";
 import { readProc } from "../../cluster/process/process-tree.ts";
@@ -38,6 +39,11 @@ export class BudgetWatch {
     this.exceeded = excess.signal;
     this.budgets = new Budgets({
       defaults: drillBudgets,
+      large: {
+        ...largeBudgets,
+        diskMb: 10_000,
+        residentMb: Math.max(drillBudgets.residentMb, Math.floor(totalmem() / 2 / bytesPerMb)),
+      },
       nowMs: () => performance.now(),
       onExcess: () => excess.abort(),
     });
@@ -47,6 +53,16 @@ export class BudgetWatch {
       this.#poll((it) => this.#measureProcesses(it)),
       this.#poll((it) => this.#measureFiles(it)),
     ]);
+  }
+
+  /** All nodes serve. A budget stays large if their start has needed much of it, or if commands are still to come. */
+  async endFirstStart(): Promise<void> {
+    if (this.budgets.terms.tester !== undefined) return;
+    for (const name of this.#nodes.names) {
+      this.#measureProcesses(this.budgets.meterOf(name));
+      await this.#measureFiles(this.budgets.meterOf(name));
+    }
+    this.budgets.enlarged = this.budgets.demanded;
   }
 
   /** @throws the error of a measurement */
@@ -75,6 +91,7 @@ export class BudgetWatch {
       usesOf((pid) => Number(/^Threads:\s+(\d+)/m.exec(readProc(pid, "status") ?? "")?.[1] ?? 0)),
     );
     const boundMb = pids.reduce((sum, pid) => sum + residentMbOf(pid, readProc), 0);
+    this.budgets.noteDemand("residentMb", boundMb);
     if (boundMb > this.budgets.limitOf("residentMb"))
       meter.noteProcesses(
         "residentMb",

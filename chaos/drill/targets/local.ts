@@ -72,6 +72,7 @@ async function start(setup: LocalSetup, options: ClusterOptions, create: Create)
       await cluster.close();
       cluster = new Cluster(processes, { ...setup, clients }, options);
     }
+    await processes.watch?.endFirstStart();
     const pids = () => processes.names.flatMap((name) => processes.pidsOf(name));
     const readyMs = performance.now();
     const closeRun = async () => {

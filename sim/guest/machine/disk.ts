@@ -159,7 +159,10 @@ export class Disk {
     if (meter === this.#meter) return;
     const { heldBytes } = this.tree;
     this.#meter = meter;
-    meter?.volumes.set(name, { usedBytes: () => this.tree.heldBytes - heldBytes, files: () => fileSizesOf(this.tree) });
+    meter?.volumes.set(name, {
+      usedBytes: () => this.tree.heldBytes + this.tree.removedBytes - heldBytes,
+      files: () => fileSizesOf(this.tree),
+    });
   }
 
   attach(): void {

@@ -6,7 +6,7 @@
  */
 
 import { existsSync, readFileSync } from "node:fs";
-import { bytesPerEvent, type Meter } from "../../../scenarios/budget/meter.ts";
+import { bytesPerEvent, type Meter, readBytesPerEvent } from "../../../scenarios/budget/meter.ts";
 import { proportionalMbOf, residentMbOf } from "../../../scenarios/budget/process-memory.ts";
 import { nsPerMs } from "../machine/timeline.ts";
 import type { MadeCall } from "./kernel/execution.ts";
@@ -17,6 +17,7 @@ import { callName } from "./linux/x86-64.ts";
 
 /** The real cost of these calls, in usual ones. */
 const eventsOfCall = new Map(Object.entries({ mmap: 2, brk: 2, clone: 15, fork: 15, vfork: 15, execve: 50 }));
+const readingCall = /^(?:p?readv?2?|pread64|getrandom|getdents64)$/;
 const creatingCalls = new Set(["clone", "fork", "vfork"]);
 /** The memory is measured after so many steps, or when the node has mapped so much. */
 const measureEvery = { steps: 2_048, mappedBytes: 32 << 20 };
@@ -44,6 +45,8 @@ export class NativeUsage {
   /** The last measurement of each process that has not run since. */
   readonly #sizesMb = new WeakMap<Process, number>();
   #unmeasured = { steps: 0, mappedBytes: 0 };
+  /** A process fills a large mapping soon after it has made it, so the intervals begin short again. */
+  #intervalSteps = 1;
   #notedBytes = 0;
   #beganNs = 0;
   #hasNewThread = false;
@@ -68,6 +71,8 @@ export class NativeUsage {
     this.#hasNewThread ||= creatingCalls.has(name);
     if (name === "mmap") this.#unmeasured.mappedBytes += Math.max(0, sizeBytes);
     if (name === "mremap") this.#unmeasured.mappedBytes += Math.max(0, newBytes - sizeBytes);
+    // A short peak must count in the baseline run, because `whileComputing` may see it in a later one.
+    if (name === "exit_group" || (name === "munmap" && sizeBytes >= measureEvery.mappedBytes)) this.#measure(1);
     if (name === "brk") this.#unmeasured.mappedBytes += heapStepBytes;
   }
 
@@ -76,10 +81,13 @@ export class NativeUsage {
     if (this.#call !== undefined && isPoll(this.#call)) this.#meter.noteWork(-1);
     else this.#meter.noteBusy((nowNs - this.#beganNs) / nsPerMs);
     this.#meter.noteWork((notedBytes - this.#notedBytes) / bytesPerEvent);
+    if (this.#call !== undefined && readingCall.test(callName(this.#call.number)))
+      this.#meter.noteWork(Math.max(0, this.#call.result ?? 0) / readBytesPerEvent);
     this.#sizesMb.delete(process);
     if (this.#hasNewThread) this.#countThreads();
-    if (++this.#unmeasured.steps < measureEvery.steps && this.#unmeasured.mappedBytes < measureEvery.mappedBytes)
-      return;
+    const hasMapped = this.#unmeasured.mappedBytes >= measureEvery.mappedBytes;
+    if (++this.#unmeasured.steps < this.#intervalSteps && !hasMapped) return;
+    this.#intervalSteps = Math.min(measureEvery.steps, 4 * (hasMapped ? 1 : this.#intervalSteps));
     this.#unmeasured = { steps: 0, mappedBytes: 0 };
     this.#measure(1);
   }
@@ -115,6 +123,7 @@ export class NativeUsage {
       this.#sizesMb.set(process, sizeMb);
       boundMb += sizeMb;
     }
+    this.#meter.budgets.noteDemand("residentMb", boundMb);
     if (boundMb <= limitMb) return;
     const uses = owners.map(({ process, pid }) => ({ program: process.name, amount: proportionalMbOf(pid, readProc) }));
     for (const [position, { process }] of owners.entries()) this.#sizesMb.set(process, uses[position]?.amount ?? 0);

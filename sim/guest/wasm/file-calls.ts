@@ -2,7 +2,9 @@
  * The calls of a guest for its open files, and for reading and writing any descriptor.
  * Source: WASI preview 1, and the overlays of `syscall` for the calls of the module "sim".
  */
+
 import type { Random } from "../../../core/index.ts";
+import { readBytesPerEvent } from "../../../scenarios/budget/meter.ts";
 import { type FileNode, pathOf } from "../../../scenarios/disk/file-tree.ts";
 import { type Descriptor, type OpenFile, rootDescriptor, sizeOf } from "../machine/descriptors.ts";
 import type { Disk } from "../machine/disk.ts";
@@ -138,6 +140,7 @@ export class FileCalls {
     if (open.position < 0) return -errno.EINVAL;
     if (!open.isReadable) return -errno.EBADF;
     const count = this.#disk.read(open.node, open.position, target);
+    this.#guest.machine.meter?.noteWork(count / readBytesPerEvent);
     open.position += count;
     return count;
   }

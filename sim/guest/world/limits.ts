@@ -7,17 +7,24 @@ import { excessOf } from "../../../scenarios/budget/excess.ts";
 import { bytesPerMb } from "../../../scenarios/budget/meter.ts";
 import type { Violation } from "../../../scenarios/check/verdict.ts";
 import { crashReasonIn } from "../../../scenarios/drive/logs/crash-log.ts";
-import type { Timeline } from "../machine/timeline.ts";
+import { isRepair } from "../../../scenarios/plan/faults.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { heapBytesMax, mappingBytes } from "../wasm/instance.ts";
 import type { GuestServer } from "./server.ts";
+import type { Stage } from "./stage.ts";
 
 const stackLinesMax = 40;
 const outOfMemory = /^fatal error: (?:runtime: )?out of memory/;
 
+/** Such a run shows what the target needs, so all its budgets are large. */
+export const isFaultless = ({ faults, commands }: Plan): boolean =>
+  faults.every(({ fault }) => isRepair(fault)) && !commands?.pointFaults.length && !commands?.destruction;
+
 /** Each message that no node has sent is load. */
-export function connectBudgets(budgets: Budgets, { nodes, budgetTerms }: GuestServer, timeline: Timeline): void {
+export function connectBudgets(budgets: Budgets, { nodes, budgetTerms }: GuestServer, { plan, timeline }: Stage): void {
   const meters = new Map(nodes.map(({ machine }) => [machine.ip, machine.meter]));
   budgets.terms = budgetTerms;
+  if (!isFaultless(plan)) budgets.enlarged = (plan.commands ?? plan.store?.baseline)?.largeBudgets ?? [];
   timeline.onMessage = ({ from }, sizeBytes) => {
     const sender = meters.get(from);
     if (sender === undefined) budgets.noteLoad(sizeBytes);

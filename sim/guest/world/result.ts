@@ -6,6 +6,7 @@ import { precedesExcess, resultsOfExcess } from "../../../scenarios/budget/exces
 import { checkRun, prefixBudget } from "../../../scenarios/check/check-run.ts";
 import { type CheckResult, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
+import { isFaultless } from "./limits.ts";
 import type { GuestWorld } from "./world.ts";
 
 export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
@@ -20,8 +21,10 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
     installedSnapshots: world.installedSnapshots,
   });
   const { digest, events, atMs } = ending;
+  const largeBudgets = (isFaultless(world.plan) && world.budgets?.demanded) || [];
   return {
     ...result,
+    ...(largeBudgets.length > 0 && { baseline: { ...result.baseline, largeBudgets } }),
     ...server.filesRead?.(),
     ...(server.storyOf && result.verdict === "violated" && { story: server.storyOf(result.history) }),
     ...(server.snapshots?.length && result.verdict === "violated" ? { snapshots: server.snapshots } : {}),

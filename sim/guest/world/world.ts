@@ -3,7 +3,7 @@
  */
 
 import { Budgets } from "../../../scenarios/budget/budgets.ts";
-import { simulatedBudgets } from "../../../scenarios/budget/limits.ts";
+import { largeBudgets, simulatedBudgets } from "../../../scenarios/budget/limits.ts";
 import type { Violation } from "../../../scenarios/check/verdict.ts";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import { DiskUses } from "../../../scenarios/disk/disk-use.ts";
@@ -147,7 +147,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     const onExcess = ({ text }: Violation): void => stage.giveUp(text);
     this.budgets =
       machineVersionOf(plan) >= 4
-        ? new Budgets({ defaults: simulatedBudgets, nowMs: () => timeline.nowMs, onExcess })
+        ? new Budgets({ defaults: simulatedBudgets, large: largeBudgets, nowMs: () => timeline.nowMs, onExcess })
         : undefined;
     const stage: Stage = {
       ...{ plan, random, timeline, network, diskFaults, diskUses, nowMs, logs: this.logs, budgets: this.budgets },
@@ -161,7 +161,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     };
     this.#stage = stage;
     this.server = kind.create(stage);
-    if (this.budgets !== undefined) connectBudgets(this.budgets, this.server, timeline);
+    if (this.budgets !== undefined) connectBudgets(this.budgets, this.server, stage);
     const { nodes, store } = this.server;
     const leakWorld: LeakWorld = {
       ...stage,

@@ -188,6 +188,7 @@ export class FolderCluster extends Cluster {
       this.#broken?.(new RecurringError(unsupportedFileText({ ...file, member: name }, withoutDiskFaults)));
     };
     const [meter, streams] = [this.#processes.watch?.budgets.meterOf(testMachine), new LineStreams(StringDecoder)];
+    meter?.noteStart();
     const count = (text: string): void => {
       const bytes = Buffer.from(text);
       meter?.noteOutput(bytes.length, streams.add(name, bytes));

@@ -8,6 +8,7 @@ import { isBelow } from "../../../../reports/paths.ts";
 import { termsOfFolder } from "../../../../scenarios/budget/limits.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
+import { testMachine } from "../../../../scenarios/folder/folder.ts";
 import type { Point } from "../../../../scenarios/folder/run/port.ts";
 import { commandsIn, misfitOf } from "../../../../scenarios/folder/search/plans.ts";
 import { roundsScenarioOf } from "../../../../scenarios/folder/search/rounds.ts";
@@ -120,7 +121,7 @@ function open(parts: Omit<FolderParts, "untested">, options: ClusterOptions): Pr
     withoutDiskFaults,
     hasUnknownLog: true,
     isSupervised: true,
-    budgetTerms: termsOfFolder(parts.folder.budgets),
+    budgetTerms: termsOfFolder(testMachine, parts.folder.budgets),
     output: { logs: [], hasGoSdk: () => false, onSdkLine: (node, line) => cluster?.noteSdkLine(node, line) },
     mayLeaveGroup: true,
     directPorts: [],

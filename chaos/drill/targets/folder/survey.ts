@@ -3,6 +3,7 @@
  */
 
 import { assert } from "../../../../core/index.ts";
+import { hasExceededBudget } from "../../../../scenarios/budget/excess.ts";
 import { testedTooLittle } from "../../../../scenarios/findings/judgement.ts";
 import { isDriver, type TestFolder, testMachine } from "../../../../scenarios/folder/folder.ts";
 import { restartMs } from "../../../../scenarios/folder/run/point-faults.ts";
@@ -75,8 +76,10 @@ async function surveyServices(folder: TestFolder, drill: Drill, world: WorldProf
 }
 
 async function canFail(baseline: Plan, drill: Drill): Promise<boolean> {
-  for (const destruction of destructions)
-    if ((await drill(withCommands(baseline, { destruction }))).verdict === "violated") return true;
+  for (const destruction of destructions) {
+    const run = await drill(withCommands(baseline, { destruction }));
+    if (run.verdict === "violated" || hasExceededBudget(run)) return true;
+  }
   return false;
 }
 

@@ -74,7 +74,7 @@ export class GuestFolder implements GuestServer {
     const { folder, shell, shortCut } = parts;
     this.#stage = stage;
     this.#parts = parts;
-    this.budgetTerms = termsOfFolder(folder.budgets);
+    this.budgetTerms = termsOfFolder(testMachine, folder.budgets);
     this.#notes = new Notes(stage);
     this.names = machinesOf(folder);
     const reason = "the start of a service has no points, so only the rounds can hit it";

@@ -4,8 +4,9 @@
 
 import { resolve } from "node:path";
 
+import { budgetNames } from "../../../../scenarios/budget/limits.ts";
 import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
-import { commandsIn, misfitOf } from "../../../../scenarios/folder/search/plans.ts";
+import { commandsIn, misfitOf, withCommands } from "../../../../scenarios/folder/search/plans.ts";
 import type { MachineState } from "../../../../scenarios/folder/search/points.ts";
 import { roundsPlanOf, roundsScenarioOf } from "../../../../scenarios/folder/search/rounds.ts";
 import { newestMachine } from "../../../../scenarios/plan/machine-version.ts";
@@ -123,16 +124,21 @@ function setUpOf(
     folder.buildFiles,
   ];
   return new Remembered<MachineState | undefined>("set-up", inputs).recallOr(() =>
-    withWorld(plan, { folder, shell }, { endsAfterSetUp: true }, (world) => {
-      const { server } = world;
-      const isPlain =
-        server.isSetUp &&
-        server.isIdle &&
-        resultOfWorld(world).checks.every(({ verdict, parts = [] }) => verdict !== "violated" && parts.length === 0);
-      return {
-        value: isPlain ? server.stateAfter() : undefined,
-        sources: [...server.tester.sources, ...usedAs("read", folder.buildFiles)],
-      };
-    }),
+    withWorld(
+      withCommands(plan, { largeBudgets: budgetNames }),
+      { folder, shell },
+      { endsAfterSetUp: true },
+      (world) => {
+        const { server } = world;
+        const isPlain =
+          server.isSetUp &&
+          server.isIdle &&
+          resultOfWorld(world).checks.every(({ verdict, parts = [] }) => verdict !== "violated" && parts.length === 0);
+        return {
+          value: isPlain ? server.stateAfter() : undefined,
+          sources: [...server.tester.sources, ...usedAs("read", folder.buildFiles)],
+        };
+      },
+    ),
   );
 }

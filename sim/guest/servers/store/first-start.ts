@@ -7,7 +7,7 @@ import { isUtf8 } from "node:buffer";
 import { X509Certificate } from "node:crypto";
 import { shellWord } from "../../../../core/text.ts";
 import { Budgets } from "../../../../scenarios/budget/budgets.ts";
-import { drillBudgets, simulatedBudgets } from "../../../../scenarios/budget/limits.ts";
+import { largeBudgets, simulatedBudgets } from "../../../../scenarios/budget/limits.ts";
 import { type DirectoryNode, nodeAt } from "../../../../scenarios/disk/file-tree.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { Source } from "../../../../scenarios/run.ts";
@@ -29,8 +29,6 @@ interface InitializedNode extends PreparedNode {
 }
 
 const initializeMsMax = 600_000;
-/** These commands run only once, and may format a large file. */
-const initializeBudgets = { ...drillBudgets, events: 200_000 };
 const shownLinesMax = 15;
 /** A fault may set a clock back, so a run begins well after the start of a certificate. */
 const certificateAgeMs = 12 * 3_600_000;
@@ -102,10 +100,12 @@ export function runOnNode(
   position: number,
   files: readonly DataFile[],
   wallMs: number | undefined,
-  defaults = simulatedBudgets,
 ) {
   const lone = machineWithData({ name: `n${position + 1}`, ip: ipOf(position) }, programs.machine);
-  const budgets = programs.machine >= 4 ? new Budgets({ defaults, nowMs: () => lone.timeline.nowMs }) : undefined;
+  const budgets =
+    programs.machine >= 4
+      ? new Budgets({ defaults: simulatedBudgets, large: largeBudgets, nowMs: () => lone.timeline.nowMs })
+      : undefined;
   if (budgets && programs.budgetTerms) budgets.terms = programs.budgetTerms;
   const machine = { ...lone, meter: budgets?.meterOf(lone.name) };
   setUpMachine(machine, files, wallMs);
@@ -137,7 +137,7 @@ export function initialized(
     const wallMs = wallMsFor(nodes);
     const inputs = [position, wallMs, inputsOf(programs, node.initialize, node.files)];
     const { value: files, sources } = new Remembered<readonly DataFile[]>("initialized", inputs).recallOr(() =>
-      initialize(node, runOnNode(programs, position, node.files, wallMs, initializeBudgets), fileName),
+      initialize(node, runOnNode(programs, position, node.files, wallMs), fileName),
     );
     return { ...node, files, sources };
   });
