@@ -78,6 +78,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "an upgrade or a downgrade goes wrong": "version-too-high version-overdue release-overdue",
   "a member can exhaust its memory or its links": `message-bytes window-exceeded uncommitted-bytes-exceeded
     snapshot-floods-link watch-limit-exceeded`,
+  "a node exceeds a budget": "too-many-events too-much-output too-much-disk too-much-memory too-many-threads",
   "a node leaks resources": "goroutine-leak file-leak socket-leak gauge-leak memory-leak",
   "a node crashed": "member-stopped members-stay-up correct-member-ended exception assertion",
   "a member cannot start": "member-refused-to-start log-refused crash-taken-for-damage",

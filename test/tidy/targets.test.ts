@@ -35,6 +35,38 @@ test("outside chaos, only the readers of a target's name compare it", () => {
   expect(new Set(found.map(({ path }) => path))).toEqual(new Set(readersOfNames));
 });
 
+const asksPlanForKind = /\b(?:\w*[pP]lan|guest)\??\.(?:store|commands|folder)\b/;
+/** Each such question is a place in which a kind can be forgotten, so this list should only get shorter. */
+const askersOfPlans = [
+  "chaos/drill/commands/drill-command.ts",
+  "chaos/drill/search/reduce.ts",
+  "chaos/drill/world/world.ts",
+  "reports/files/plan-file.ts",
+  "reports/files/source-anchors.ts",
+  "scenarios/drive/balance.ts",
+  "scenarios/drive/run.ts",
+  "scenarios/findings/shrink/client-cuts.ts",
+  "scenarios/findings/shrink/first-sign.ts",
+  "sim/campaign/guest-targets.ts",
+  "sim/campaign/point-search.ts",
+  "sim/campaign/read-plan.ts",
+  "sim/campaign/try-as-drill.ts",
+  "sim/campaign/worker.ts",
+  "sim/commands/choose-campaign.ts",
+  "sim/commands/replay-command.ts",
+  "sim/commands/run-campaign.ts",
+  "sim/commands/simulated-trial.ts",
+  "sim/guest/scope.ts",
+  "sim/guest/world/shrink.ts",
+  "sim/guest/world/world.ts",
+];
+
+test("outside the code of stores and folders, only the listed files ask a plan for its kind of target", () => {
+  const shared = sourceFiles(productFolders).filter(({ path }) => !/\/(?:store|folder)\//.test(path));
+  const found = shared.filter(({ code }) => asksPlanForKind.test(code)).map(({ path }) => path);
+  expect(found.sort()).toEqual(askersOfPlans);
+});
+
 test("other code imports only the interface of targets and their parser", () => {
   const imported = others.flatMap((file) => file.imports.map((specifier) => resolveImport(file, specifier)));
   expect(new Set(imported.filter((path) => path.startsWith("chaos/drill/targets/")))).toEqual(

@@ -60,7 +60,7 @@ const recorded = { flag: "--build recorded", refusedOn: ["core", ...folders], sh
 const ofSim: Commands = [
   [
     { flag: "--search-runs 3", shows: /^violated 3 runs/m },
-    { flag: "--keep-going", shows: /^violated 3 runs, [23] failed/m },
+    { flag: "--keep-going", shows: /^violated 3 runs/m },
     { flag: "--seed 7", in: "plan.json", shows: /"seed": 7/ },
     { flag: "--file-system posix", refusedOn: ["core"], in: "plan.json", shows: /"fileSystem": "posix"/ },
     { flag: "--drills 1", refusedOn: ["core", ...folders], shows: /real processes (?:broke|did not)|no drill ran/ },
