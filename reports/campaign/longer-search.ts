@@ -4,10 +4,12 @@
 import { sufficientRuns } from "../../scenarios/findings/account.ts";
 
 /** These flags would shorten the search. */
-const withValue = ["--search-s", "--search-runs", "--shard", "--blob"];
+const limits = ["--search-s", "--search-runs", "--shard", "--blob"];
 
 /** @param argv the arguments after `sim` or `drill` @param limit the flags that replace their limits */
 export function withSearchLimit(argv: readonly string[], limit: readonly string[]): string[] {
+  // The folder of a shard keeps its results for the merge.
+  const withValue = argv.some((word) => /^--shard(=|$)/.test(word)) ? [...limits, "--out"] : limits;
   const isLimit = (word: string, position: number): boolean =>
     word === "--no-keep-going" ||
     withValue.includes(word.replace(/=.*/s, "")) ||

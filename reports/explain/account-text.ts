@@ -37,7 +37,8 @@ export function linesOfAccount(account: Account): string[] {
 function faultsText(account: Account): string {
   const { faults, skipped, longestOutageMs, never, runs, uncountedRuns } = account;
   const kinds = Object.entries(faults).map(([kind, count]) => `${countText(count)} ${kind}`);
-  if (runs === 0 && uncountedRuns > 0) return `not recorded for ${amountText(uncountedRuns, "run")}`;
+  if (runs === 0 && uncountedRuns > 0)
+    return `not counted in ${amountText(uncountedRuns, "run")}; only runs with a history count, and small scopes have none`;
   if (kinds.length + skipped.length === 0 && never === null) return "";
   const reason = skipped.length === 1 ? skipped.map(({ text }) => ` (${shortened(text)})`) : "";
   return [
@@ -71,7 +72,7 @@ export function excusedText(excused: Counts): string {
 }
 
 /** It begins in lower case, and lacks the command. */
-export const shortText = ({ unit, done, sufficient }: Shortfall): string =>
+export const shortText = ({ unit, done, sufficient, shards = 1, uncounted }: Shortfall): string =>
   unit === "runs"
-    ? `a search of ${amountText(done, "run")} misses many bugs that ${sufficient} runs find`
+    ? `a search of ${amountText(done / shards, uncounted ? "counted run" : "run")}${shards > 1 ? ` in each of ${shards} shards` : ""} misses many bugs that ${sufficient} runs find`
     : `the search has tried only ${countText(done)} of ${amountText(sufficient, "point")}`;

@@ -45,7 +45,9 @@ const uncountedText = ({ uncountedRuns }: Account): string | undefined =>
     ? undefined
     : `The faults and calls of ${amountText(uncountedRuns, "run")} are not counted. Small scopes, runs without a history and the shards of earlier releases do not record them.`;
 
-const meanings = new Map<string, string>(Object.entries(kindMeanings));
+const meanings = new Map<string, string>(
+  Object.entries({ ...kindMeanings, longOutage: "a node is away for over a minute" }),
+);
 
 function faultsOf(account: Account): string {
   const { faults, never, skipped, triggers } = account;

@@ -25,14 +25,16 @@ export type OnMissedLimit = (missed: MissedLimit) => Work;
 
 const attemptsPerLimit = 20;
 
-/** Repeats the attempt until it succeeds, or until `patience` times the limit have passed. */
+/** Repeats the attempt until it succeeds, or until `patience` times the limit have passed. Its part `backoffMs` counts once. */
 export function* runOn(
   { rule, sinceMs, limitMs, attempt }: MissedLimit,
   { nowMs, later }: { readonly nowMs: () => number; readonly later: Later },
+  backoffMs = 0,
 ): Work<Overrun> {
+  const patientMs = limitMs > backoffMs ? patience * (limitMs - backoffMs) + backoffMs : patience * limitMs;
   for (let attempts = 1; ; attempts++, yield* sleep(later, Math.ceil(limitMs / attemptsPerLimit))) {
     const hasRecovered = yield* attempt();
     const waitedMs = Math.ceil(nowMs() - sinceMs);
-    if (hasRecovered || waitedMs >= patience * limitMs) return { rule, limitMs, waitedMs, attempts, hasRecovered };
+    if (hasRecovered || waitedMs >= patientMs) return { rule, limitMs, waitedMs, attempts, hasRecovered };
   }
 }

@@ -28,6 +28,10 @@ export interface Shortfall {
   readonly unit: "runs" | "points";
   readonly done: number;
   readonly sufficient: number;
+  /** In the result of one shard, `done` assumes that this many shards are equally long. */
+  readonly shards?: number;
+  /** `done` leaves out this many runs, such as those of small scopes. */
+  readonly uncounted?: number;
   /** It makes a sufficient search. Null: the shards of an earlier release do not have it. */
   readonly command: string | null;
 }
@@ -50,8 +54,10 @@ export interface Extent {
   readonly points?: readonly TriedPoints[] | undefined;
   /** The kinds of faults that the user has asked for. */
   readonly possibleFaults?: readonly string[] | undefined;
-  /** The drill of a folder needs one run for each fault at each point. Default: {@link sufficientRuns}. */
+  /** The drill of a folder needs one run for each fault at each point. Default: {@link sufficientRuns}, or none beside `points`. */
   readonly neededRuns?: number | undefined;
+  /** For one shard: the number of all. Its search is short only if that many of its length are. */
+  readonly shardCount?: number | undefined;
   /** The command for a sufficient search. */
   readonly longerSearch?: string | undefined;
 }
@@ -83,7 +89,7 @@ export function accountOf(attempts: Attempts): Accounted {
   const tally = possibleFaults === undefined ? sum : { ...sum, possible: { faults: possibleFaults } };
   const isComplete = !tallies.includes(undefined);
   const { possible: _, ...figures } = tally;
-  const short = shortfallOf(attempts);
+  const short = shortfallOf(attempts, isComplete && attempts.points === undefined ? runs - tally.runs : 0);
   const account: Account = {
     ...figures,
     faults: sorted(tally.faults, byKind),
@@ -102,35 +108,45 @@ export function accountOf(attempts: Attempts): Accounted {
   return { account, untested: [...ofCalls, ...realGapsOf(untested, tally), ...points.flatMap(gapOfPoints)] };
 }
 
-const kinds = Object.keys(kindMeanings);
+const kinds = [...Object.keys(kindMeanings), "longOutage"];
 /** The order of the table. The faults of programs have no row, and come first. */
 const byKind = (a: string, b: string): number => kinds.indexOf(a) - kinds.indexOf(b) || compareText(a, b);
 
 const sorted = <Value>(values: { readonly [name: string]: Value }, compare: typeof compareText) =>
   Object.fromEntries(Object.entries(values).sort(([a], [b]) => compare(a, b)));
 
-function neverOf({ possible, faults, calls }: Tally, points: readonly TriedPoints[]) {
+function neverOf({ possible, faults, calls, skipped, longestOutageMs }: Tally, points: readonly TriedPoints[]) {
   if (possible === undefined) return null;
   // A power loss needs no run of its own if it leaves the same files as a kill.
   const isForeseen = (kind: string): boolean =>
-    kind === "powerLoss" && points.some((it) => it.name === kind && it.runs > 0);
+    kind === "powerLoss" &&
+    points.some((it) => it.name === kind && it.runs > 0) &&
+    !Object.keys(skipped).some((text) => text.startsWith(`${kind}:`));
+  const hasOccurred = (kind: string): boolean =>
+    kind === "longOutage" ? longestOutageMs > 60_000 : Object.hasOwn(faults, kind) || isForeseen(kind);
   return [
-    ...[...new Set(possible.faults)].filter((kind) => !Object.hasOwn(faults, kind) && !isForeseen(kind)).sort(byKind),
+    ...[...new Set(possible.faults)].filter((kind) => !hasOccurred(kind)).sort(byKind),
     ...(possible.calls ?? []).filter((kind) => !Object.hasOwn(calls, kind)),
   ];
 }
 
-function shortfallOf({
-  searchedRuns,
-  points,
-  neededRuns = sufficientRuns,
-  longerSearch,
-}: Attempts): Shortfall | undefined {
-  if (searchedRuns === undefined || searchedRuns === 0) return undefined;
-  const sumOf = (field: "runs" | "total") => points?.reduce((sum, row) => sum + row[field], 0);
-  const [done, sufficient] = [sumOf("runs") ?? searchedRuns, sumOf("total") ?? neededRuns];
+function shortfallOf(attempts: Attempts, uncounted: number): Shortfall | undefined {
+  const { searchedRuns, points, shardCount: shards = 1, longerSearch: command = null } = attempts;
+  if (searchedRuns === undefined) return undefined;
+  const sumOf = (field: "runs" | "total") => points?.reduce((sum, row) => sum + row[field], 0) ?? 0;
+  if (sumOf("runs") < sumOf("total"))
+    return { unit: "points", done: sumOf("runs"), sufficient: sumOf("total"), command };
+  const done = Math.max(0, searchedRuns - uncounted) * shards;
+  const sufficient = attempts.neededRuns ?? (points === undefined ? sufficientRuns : 0);
   if (done >= sufficient) return undefined;
-  return { unit: points === undefined ? "runs" : "points", done, sufficient, command: longerSearch ?? null };
+  return {
+    unit: "runs",
+    done,
+    sufficient,
+    command,
+    ...(shards > 1 && { shards }),
+    ...(uncounted > 0 && { uncounted }),
+  };
 }
 
 /** These checks do not apply to a target that cannot get that kind of fault. */

@@ -57,8 +57,6 @@ export interface Work<Run extends JudgedRun = JudgedRun> extends Extent {
   readonly missedPoints?: readonly string[];
   /** The command was asked for a time, and not for certain seeds. */
   readonly isSearch?: boolean;
-  /** For one shard: the number of all. Its search is short only if that many of its length are. */
-  readonly shardCount?: number | undefined;
   /** For a program that was to run under faults: the faults that all its seeds made. */
   readonly faultsMade?: number;
   /** What the command has left out, besides what its runs list. */
@@ -115,7 +113,7 @@ export function judge<Run extends JudgedRun>(work: Work<Run>): Judgement<Run> {
   const gaps = gapsOf(work, total);
   const problems = [...unseenOf(work), ...gaps.map(({ problem }) => problem), ...undecided];
   const verdict = worstVerdict(["holds", ...[...failed, ...problems].map((it) => it.verdict)]);
-  const searchedRuns = (total - runs.filter(({ known }) => known !== undefined).length) * (work.shardCount ?? 1);
+  const searchedRuns = total - runs.filter(({ known }) => known !== undefined).length;
   const accounted = accountOf({
     ...work,
     tallies: [...runs.map(tallyOfRun), ...unlisted.map(({ tally }) => tally)],

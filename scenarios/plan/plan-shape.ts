@@ -258,6 +258,7 @@ export const planShape = objectOf(
             itemBytesMax: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
             damagedItem: name,
             refusedValue: name,
+            writesAtEachNode: trueOrFalse,
             doesNotRepeat: trueOrFalse,
             largeBudgets: listOf(oneOfTexts(budgetNames)),
           },

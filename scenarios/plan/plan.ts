@@ -200,6 +200,8 @@ export interface Baseline {
   readonly refusedValue?: string;
   /** The budgets of which the run has needed much. They stay large in the runs with faults. */
   readonly largeBudgets?: readonly BudgetName[];
+  /** Each of several nodes has accepted a write, so not only a leader does. */
+  readonly writesAtEachNode?: true;
   /** Two simulated runs of the trial differed. */
   readonly doesNotRepeat?: true;
 }

@@ -63,7 +63,10 @@ export class PlanSearch {
 
   #scoreOf({ turn: { name, share, dueAtRun = Number.POSITIVE_INFINITY } }: Outline): number {
     const runs = this.#ofTopic.get(name) ?? 0;
-    return this.#runs >= dueAtRun && runs === 0 ? Number.POSITIVE_INFINITY : share / (0.5 + runs);
+    const { firstSeed, seedStep } = this.#options;
+    // One shard counts the runs of all, so that short shards together have the topic. It prefers that to the topics of each shard.
+    const counted = (firstSeed - dueAtRun) % seedStep === 0 ? this.#runs * seedStep : this.#runs;
+    return counted >= dueAtRun && runs === 0 ? dueAtRun * Number.MAX_SAFE_INTEGER : share / (0.5 + runs);
   }
 
   #newPairsOf(outline: Outline): number {

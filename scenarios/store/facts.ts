@@ -42,7 +42,7 @@ export const storePromises = [...workloads.flatMap(({ promises }) => promises), 
 /** The data of a store, and the names of its optional functions. */
 export interface StoreFacts
   extends Omit<Store, "nodes" | "connect" | "operations" | keyof ReleasedSwitches | (typeof storeFunctions)[number]>,
-    Pick<Baseline, "withoutFailover" | "withoutDeletes" | "itemBytesMax" | "refusedValue"> {
+    Pick<Baseline, "withoutFailover" | "withoutDeletes" | "itemBytesMax" | "refusedValue" | "writesAtEachNode"> {
   /** Of all groups together. */
   readonly nodes: number;
   /** The group of each node. Absent: the file names none. */

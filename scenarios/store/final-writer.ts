@@ -41,10 +41,13 @@ interface Use {
 export class StoreWriter implements FinalWriter {
   readonly #store: StoreFacts;
   readonly #world: WriterWorld;
+  readonly #writeAt: (node: number) => Work<string | undefined>;
   #lastWriter: string | undefined;
   #attempts = 0;
 
-  constructor(store: StoreFacts, world: WriterWorld) {
+  /** @param writeAt makes the write that the baseline run has tried at each node, and returns its error */
+  constructor(store: StoreFacts, world: WriterWorld, writeAt: (node: number) => Work<string | undefined>) {
+    this.#writeAt = writeAt;
     this.#store = store;
     this.#world = world;
   }
@@ -59,13 +62,33 @@ export class StoreWriter implements FinalWriter {
     if (!hasFault || this.#lastWriter === undefined) return [];
     const writes = writesIn(history, this.#store);
     const large = largeUsesOf(writes, (name) => (this.#world.hasBaseline ? baselineBytesOf(name, this.#store) : 0));
-    return [...chosenOf(usesOf(writes)), ...large].map(({ rewrite, valueBytes, lastSuccess, failures }) => ({
+    const atAnyNode = [...chosenOf(usesOf(writes)), ...large].map(({ rewrite, valueBytes, lastSuccess, failures }) => ({
       name: rewrite.name,
       key: rewrite.key,
       valueBytes,
       calls: [lastSuccess, failures[0]?.id, failures[1]?.id].filter((id) => id !== undefined),
       attempt: () => this.#attempt(rewrite, valueBytes),
     }));
+    const atEachNode = this.#writersAfter(history).map((node) => {
+      const own = writes.filter(({ member, rewrite }) => member === node && !rewrite.isOnlyRead);
+      const last = own.findLast(({ outcome }) => outcome === "ok");
+      const ids = new Set([last?.id, own.at(-1)?.id].filter((id) => id !== undefined));
+      return { name: "a write at each node", node, calls: [...ids], attempt: () => this.#attemptAt(node) };
+    });
+    return [...atAnyNode, ...atEachNode];
+  }
+
+  /** The nodes that must each accept a write. A node that was damaged or removed need not. */
+  #writersAfter(history: readonly HistoryEvent[]): readonly string[] {
+    const lasting = ["damageDisk", ...(this.#store.has.includes("restore") ? ["operation"] : [])];
+    if (!this.#store.writesAtEachNode || history.some((it) => it.type === "fault" && lasting.includes(it.fault)))
+      return [];
+    return this.#world.names.filter((_, node) => takesCalls(this.#store, node));
+  }
+
+  *#attemptAt(node: string): Work<readonly WriteError[]> {
+    const message = yield* this.#writeAt(this.#world.names.indexOf(node));
+    return message === undefined ? [] : [{ name: "a write", node, message }];
   }
 
   *#attempt({ key, ways }: Rewrite<WorkloadMethod>, valueBytes = 0): Work<readonly WriteError[]> {
@@ -118,10 +141,10 @@ function writesIn(history: readonly HistoryEvent[], store: StoreFacts) {
   return history
     .filter((it) => it.type === "return")
     .flatMap(({ id, outcome }) => {
-      const request = calls.get(id)?.operation;
+      const { operation: request, member } = calls.get(id) ?? {};
       if (request === undefined || !(isOfStore(request) || isOfRegister(request))) return [];
       const rewrites: readonly Rewrite<WorkloadMethod>[] = workloadOf(request)?.rewritesOf(request, store) ?? [];
-      return rewrites.map((rewrite) => ({ id, outcome, rewrite, bytes: sizeOfValue(rewrite.value ?? "") }));
+      return rewrites.map((rewrite) => ({ id, member, outcome, rewrite, bytes: sizeOfValue(rewrite.value ?? "") }));
     });
 }
 

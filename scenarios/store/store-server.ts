@@ -78,7 +78,7 @@ export class StoreServer implements Server {
     const likelyLeader = (): number => Math.max(0, this.calledNames.indexOf(this.#lastLeader ?? ""));
     this.finalReads = { keyByKey: store, readsAt: store.readsAt, callMs: store.limits?.callMs, likelyLeader };
     this.operations = storeOperations(store, world);
-    this.writer = new StoreWriter(store, world);
+    this.writer = new StoreWriter(store, world, (node) => this.#writeAt(node, 1));
     this.progressWrite = progressWritesOf(store, world.random.fork("progress"));
     this.exceptions = [
       ...exceptionsOf(store),
@@ -130,6 +130,8 @@ export class StoreServer implements Server {
 
   *study(plan: Plan, machines: Machines): Work {
     if (!isTrial(plan)) return;
+    const isEarlier = plan.store !== undefined && machineVersionOf(plan) < 4;
+    if (!isEarlier && (yield* this.#writesAtEachNode())) this.baseline = { ...this.baseline, writesAtEachNode: true };
     const boundMs = progressMsOf(this.store);
     const withoutFailover = yield* whyNoFailover({ ...this.#world, server: this.audited, machines, boundMs });
     if (withoutFailover !== undefined) this.baseline = { ...this.baseline, withoutFailover };
@@ -137,6 +139,13 @@ export class StoreServer implements Server {
     if (plan.store !== undefined && machineVersionOf(plan) < 3) return;
     const unfit = yield* studyData({ ...this.#world, store: this.store, nodes: this.#called, machines });
     if (Object.keys(unfit).length > 0) this.baseline = { ...this.baseline, ...unfit };
+  }
+
+  *#writesAtEachNode(): Work<boolean> {
+    if (this.calledNames.length < 2 || this.audited.whyNoWrite !== undefined) return false;
+    for (const name of this.calledNames)
+      if ((yield* this.#writeAt(this.names.indexOf(name), 1)) !== undefined) return false;
+    return true;
   }
 
   /** If only the leader answers reads, the other nodes must answer something else. */

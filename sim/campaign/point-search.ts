@@ -19,6 +19,7 @@ import { baselinesOf, commandsIn, withCommands } from "../../scenarios/folder/se
 import { courseOf, differentFirst, faultsAt, type Inquiry } from "../../scenarios/folder/search/points.ts";
 import { destructions, type PlannedCommands, type PointFault } from "../../scenarios/plan/folder-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
+import { thoroughSeedsFrom } from "../../scenarios/store/search/store-scenario.ts";
 import { keptFolder } from "../guest/servers/folder/subject.ts";
 import type { GuestSubject } from "../guest/servers/subject.ts";
 import { subjectOf } from "../guest/subject-of.ts";
@@ -109,6 +110,7 @@ export class PointSearch {
       for (const plan of baselinesOf(this.#folder, seed))
         origins.push(...(yield* this.#trial(this.#subject.complete(withCommands(plan, this.#learned)))));
       if (origins.length === 0) return;
+      if (seed === seeds.from) yield* this.#options.pool.run(this.#firstSeeds.map((it) => this.#roundsOf(it)));
       // The drivers take turns, so that a long one does not use up the budget.
       const turns = origins.flatMap((origin) => portionsOf(origin).map((portion, turn) => ({ portion, turn })));
       for (const { portion } of turns.sort((a, b) => a.turn - b.turn)) {
@@ -118,6 +120,13 @@ export class PointSearch {
       yield* this.#finishRecoveries();
     }
     if (hasBudget && !this.#isAlone) yield* this.#runRounds(Number.POSITIVE_INFINITY);
+  }
+
+  /** Their rounds have each kind of fault. They precede the points, which could use up a budget. */
+  get #firstSeeds(): readonly number[] {
+    const { seeds, shard, hasBudget } = this.#options;
+    const all = hasBudget && !this.#isAlone ? thoroughSeedsFrom(seeds.from) : [];
+    return all.filter((seed) => (seed - seeds.from) % shard.count === shard.index - 1);
   }
 
   get #isAlone(): boolean {
@@ -301,8 +310,12 @@ export class PointSearch {
     const { seeds, shard } = this.#options;
     for (let made = 0; made < count; made++) {
       const seed = seeds.from + shard.index - 1 + shard.count * this.#rounds++;
-      yield [this.#taskOf(withCommands(this.#subject.planOf(this.#subject.searched, seed), this.#learned))];
+      if (!this.#firstSeeds.includes(seed)) yield this.#roundsOf(seed);
     }
+  }
+
+  #roundsOf(seed: number): readonly RunTask[] {
+    return [this.#taskOf(withCommands(this.#subject.planOf(this.#subject.searched, seed), this.#learned))];
   }
 
   #expect(points: readonly Point[]): void {

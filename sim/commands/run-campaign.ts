@@ -16,7 +16,7 @@ import { type KnownFailures, openKnownFailures } from "../../reports/files/known
 import { countText } from "../../reports/html.ts";
 import { type CutRun, TimeLimit, timeLimitOf } from "../../reports/time-limit.ts";
 import { hangsBusily, hasExceededBudget } from "../../scenarios/budget/excess.ts";
-import { sufficientRuns } from "../../scenarios/findings/account.ts";
+import { sufficientRuns, type TriedPoints } from "../../scenarios/findings/account.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { CoverageCounter } from "../campaign/coverage-counter.ts";
@@ -96,9 +96,10 @@ class Simulation {
       return await runCampaign({
         ...{ stages, shrinking, out, shard, json, causes, known: this.#known, text: "stderr", signal: this.#signal },
         coverage: () => ({ ...this.#counter.coverage, ...(this.#points && { tried: this.#points.tried }) }),
+        neededRuns: neededRunsOf(this.#campaign),
         longerSearch: () =>
           faultlineLine(
-            ["sim", ...withSearchLimit(argv, sufficientLimitOf(guest))],
+            ["sim", ...withSearchLimit(argv, sufficientLimitOf(guest, this.#points?.tried))],
             guest && subjectOf(guest).selection,
           ),
         activity: slowRuns.activity,
@@ -228,10 +229,18 @@ const runawaysMax = 2;
 const tellEnd = (reason: string): void => void process.stderr.write(`the search ends early, because ${reason}\n`);
 
 /**
- * A folder needs all its points. With services, a limit would add rounds after them. Without services, only a search with
+ * A folder needs all its points. With services, a limit adds rounds after them. Without services, only a search with
  * a limit tries all similar recoveries, and it still ends after its last point.
  */
-function sufficientLimitOf(guest: GuestTarget | undefined): string[] {
-  if (guest?.folder === undefined) return ["--search-runs", String(sufficientRuns)];
-  return keptFolder(guest.folder).services.length > 0 ? [] : ["--search-runs", "1000000"];
+function sufficientLimitOf(guest: GuestTarget | undefined, points: readonly TriedPoints[] = []): string[] {
+  // Most runs on the core are of small scopes, so their number says little.
+  if (guest === undefined) return ["--search-s", "600"];
+  if (guest.folder !== undefined && keptFolder(guest.folder).services.length === 0) return ["--search-runs", "1000000"];
+  return points.some(({ runs, total }) => runs < total) ? [] : ["--search-runs", String(sufficientRuns)];
+}
+
+/** A search of only small scopes has no sufficient length, and a folder without services needs only its points. */
+function neededRunsOf({ guest, search }: Campaign): number {
+  if (guest === undefined) return search?.scopes.every((name) => scopes[name].isSmall) ? 0 : sufficientRuns;
+  return guest.folder !== undefined && keptFolder(guest.folder).services.length === 0 ? 0 : sufficientRuns;
 }

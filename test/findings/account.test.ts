@@ -14,6 +14,7 @@ import { scenario } from "../../scenarios/authoring/define-scenario.ts";
 import { accountOfRun } from "../../scenarios/findings/account.ts";
 import { judge } from "../../scenarios/findings/judgement.ts";
 import { tallyOfHistory } from "../../scenarios/findings/run-tally.ts";
+import { emptyTally } from "../../scenarios/findings/tally.ts";
 import { untestedIn } from "../../scenarios/findings/untested.ts";
 import type { FaultEvent, HistoryEvent, Operation } from "../../scenarios/history/history.ts";
 import { kindsOfFault } from "../../scenarios/plan/counted-faults.ts";
@@ -115,11 +116,19 @@ test("a store can get neither the faults that it excludes, nor links or operatio
   const profile = profileWith("operations", "diskDamage");
   const sole = possibilitiesOfStore(store, profile).faults;
   const cluster = possibilitiesOfStore({ ...store, nodes: 3, except: {}, operations: ["compact"] }, profile);
-  expect(sole).toEqual(expect.arrayContaining(["kill", "clockBack"]));
+  expect(sole).toEqual(expect.arrayContaining(["kill", "clockBack", "longOutage"]));
   expect(cluster.faults.filter((kind) => !sole.includes(kind))).toEqual(
     expect.arrayContaining(["powerLoss", "partition", "operation"]),
   );
   expect(cluster.calls).toEqual(["operation compact"]);
+});
+
+test.each([
+  [12_000, ["longOutage"]],
+  [70_000, []],
+])("after an outage of %i ms, the line never has %j", (longestOutageMs, never) => {
+  const tally = { ...emptyTally, longestOutageMs, possible: { faults: ["longOutage"] } };
+  expect(accountOfRun({ tally }).account.never).toEqual(never);
 });
 
 test("a search is short below 150 runs in all its shards, and a folder's until its last point", () => {
@@ -129,6 +138,12 @@ test("a search is short below 150 runs in all its shards, and a folder's until i
   expect(judge({ ...search, neededRuns: 1 }).account.short).toBeUndefined();
   expect(judge({ runs: [run] }).account.short).toBeUndefined();
   expect(judge({ ...search, points: [{ name: "kill", runs: 9, total: 9 }] }).account.short).toBeUndefined();
+  const ofServices = { ...search, neededRuns: 150, points: [{ name: "kill", runs: 9, total: 9 }] };
+  expect(judge(ofServices).account.short).toMatchObject({ unit: "runs", done: 1 });
+  const small = { scenario: "raft", runs: 500, tally: emptyTally };
+  expect(linesOfAccount(judge({ ...search, unlisted: [small], shardCount: 2 }).account).at(-1)).toContain(
+    "1 counted run in each of 2 shards",
+  );
   const { account, untested } = judge({ ...search, points: [{ name: "kill", runs: 2, total: 9 }] });
   expect(linesOfAccount(account).slice(3)).toEqual([
     "tried    2 of 9 points with kill",
@@ -139,7 +154,9 @@ test("a search is short below 150 runs in all its shards, and a folder's until i
 });
 
 test("the command for a longer search keeps all but the limits", () => {
-  const argv = "--search-s=5 --target ./kv.ts --shard 1/2 --no-keep-going --search-runs 3 --seed 7".split(" ");
+  const argv = "--search-s=5 --target ./kv.ts --shard 1/2 --out r/1 --no-keep-going --search-runs 3 --seed 7".split(
+    " ",
+  );
   expect(withSearchLimit(argv, ["--search-runs", "150"]).join(" ")).toBe("--search-runs 150 --target ./kv.ts --seed 7");
 });
 

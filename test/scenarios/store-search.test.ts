@@ -329,6 +329,13 @@ test.each([
   }
 });
 
+test.each([2, 6, 12])("%i shards with twelve runs in all have each fault and long outages", (seedStep) => {
+  const options = { scenario: storeScenario(facts), profile: guestProfile, seedStep, randomOf };
+  const shards = Array.from({ length: seedStep }, (_, firstSeed) => new PlanSearch({ ...options, firstSeed }));
+  const kinds = shards.flatMap((shard) => Array.from({ length: 12 / seedStep }, () => shard.next().features?.[0]));
+  expect(kinds).toEqual(expect.arrayContaining(["rounds/eachFault", "rounds/longOutages"]));
+});
+
 test("one run has each kind of fault that the table allows a store", () => {
   const rows = Object.values(faultTable).filter(({ traits }) => traits.stores !== "never" && traits.kind !== "none");
   const made = faultsOf(plansOf(9, { operations: ["snapshot"], survivesDamage: ["cutFile"] }).slice(8)).map((fault) => {

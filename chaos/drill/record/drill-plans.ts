@@ -140,7 +140,10 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
     writing(out, () => history.close());
     const gap = longestWriteGap(checked.history);
     const { path } = directory;
-    const possible = possibilitiesOf(target.searchScenario ?? combined, profileOf(options));
+    // The account also names the faults that the user's file allows, and that this machine cannot make.
+    const profile = profileOf(options);
+    const abilities = new Set([...profile.abilities, ...((target.searchScenario && target.possibleAbilities) ?? [])]);
+    const possible = possibilitiesOf(target.searchScenario ?? combined, { ...profile, abilities });
     return {
       run: {
         ...withPossibilities(checked, possible),

@@ -52,9 +52,11 @@ export interface FinalWriter {
 export interface FinalWrite {
   readonly name: string;
   /** Undefined: a new one. */
-  readonly key: string | undefined;
+  readonly key?: string | undefined;
+  /** Absent: any node may accept it. */
+  readonly node?: string;
   /** Undefined: a short value. */
-  readonly valueBytes: number | undefined;
+  readonly valueBytes?: number | undefined;
   /** The ids of its last success in the history, and of its first two failures since then. */
   readonly calls: readonly number[];
   /** Asks the nodes in turn, and returns no error if one succeeds. The node that has last taken a write comes first. */
@@ -70,7 +72,7 @@ export interface WriteError {
 
 /** The work that a node does. */
 export interface Activity {
-  /** Calls that send bytes or change a file. */
+  /** Calls that send bytes, connect, or change a file. */
   writes: number;
   lines: number;
   /** The time for which its threads have computed or polled. */

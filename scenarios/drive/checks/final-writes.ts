@@ -69,7 +69,7 @@ class FinalWrites implements Observer {
 }
 
 function violationOf(
-  { key, valueBytes, calls }: FinalWrite,
+  { key, node, valueBytes, calls }: FinalWrite,
   errors: readonly [WriteError, ...WriteError[]],
   limitMs: number,
 ): Violation {
@@ -78,9 +78,10 @@ function violationOf(
     .filter((error) => error === errors.find((it) => it.node === error.node || it.message === error.message))
     .map((it) => `at ${it.node}: ${shortened(it.message)}`);
   const call = `${name} of ${key === undefined ? "a new key" : `"${key}"`}${valueBytes ? ` with ${valueBytes} bytes` : ""}`;
+  const failure = node ? `${node}, which accepts writes without faults, refused them` : `${call} failed at each node`;
   return {
     rule: "write-refused",
-    text: `after the faults, ${call} failed at each node for ${limitMs} ms, although no other call ran; the error ${texts.join("; ")}`,
+    text: `after the faults, ${failure} for ${limitMs} ms, although no other call ran; the error ${texts.join("; ")}`,
     calls,
     watches: [],
     identity: identityOf(message.replace(/[\w-]+/g, (word) => (word === key ? "KEY" : word))),

@@ -136,7 +136,7 @@ class IdleAudit implements Observer {
     const { name, writes, lines } = activity;
     const log = this.#world.activity.linesOf(name);
     const repeated = this.#exceeds(activity, "lines") ? commonestOf(log.slice(-lines)) : undefined;
-    const counts = `${writes} writes to sockets and files and ${lines} log lines in ${quietPeriods * this.#periodMs} ms`;
+    const counts = `${writes} writes or connection attempts and ${lines} log lines in ${quietPeriods * this.#periodMs} ms`;
     const calm = `before the faults, no node had more than ${this.#calm.writes} and ${this.#calm.lines} in ${this.#periodMs} ms`;
     const repeats = repeated === undefined ? "" : `; it repeats: ${shortened(repeated)}`;
     const onlyPolls = !this.#exceeds(activity, "writes") && !this.#exceeds(activity, "lines");

@@ -96,7 +96,11 @@ export function possibilitiesOfStore(store: StoreFacts, profile: WorldProfile): 
     if (kind === "damageDisk") return survivesDamage.length > 0;
     return kind === "operation" ? operations.length > 0 : kind !== "powerLoss" || survives(store, kind);
   });
-  return { faults, calls: faults.includes("operation") ? operations.map(operationKind) : [] };
+  const canBeAway = faults.some((kind) => ["kill", "pause", "partition"].includes(kind));
+  return {
+    faults: [...faults, ...(canBeAway && !excepts(store, "longOutage") ? ["longOutage"] : [])],
+    calls: faults.includes("operation") ? operations.map(operationKind) : [],
+  };
 }
 
 function isKindPromised(name: FaultName, store: StoreFacts): boolean {

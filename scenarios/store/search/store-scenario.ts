@@ -60,6 +60,10 @@ function kindOfSeed(seed: number, store: StoreFacts) {
   return seed % 11 === 10 && !excepts(store, "longOutage") ? kinds.longOutages : undefined;
 }
 
+/** The first two seeds from this one that can have these kinds. */
+export const thoroughSeedsFrom = (seed: number): number[] =>
+  [8, 10].map((rest) => seed + ((11 + rest - (seed % 11)) % 11));
+
 const electionTicks = 10;
 
 /** No node gets these settings. Fault classes take their times from the election timeout. */

@@ -24,6 +24,7 @@ import { machineVersionOf } from "../../../scenarios/plan/machine-version.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { Overrun } from "../../../scenarios/run.ts";
+import { backoffMsOf } from "../../../scenarios/store/search/long-outages.ts";
 import { SimRandom } from "../../random.ts";
 import { Network } from "../machine/net/network.ts";
 import type { Address } from "../machine/net/socket.ts";
@@ -283,7 +284,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     this.missedRules.push(limit.rule);
     if (limit.rule !== runsOnAfter) return;
     this.server.takeSlowCallMs?.();
-    const overrun = yield* runOn(limit, { nowMs: this.nowMs, later: this.timeline.later });
+    const overrun = yield* runOn(limit, { nowMs: this.nowMs, later: this.timeline.later }, backoffMsOf(this.run.plan));
     this.overrun = { ...overrun, slowCallMs: this.server.takeSlowCallMs?.() };
     this.isStopped = true;
   }

@@ -3,8 +3,9 @@
  */
 import { expect, test } from "vitest";
 import { finalWrites } from "../../../scenarios/drive/checks/final-writes.ts";
-import { atOnce, launch } from "../../../scenarios/drive/work.ts";
+import { atOnce, launch, ready } from "../../../scenarios/drive/work.ts";
 import type { HistoryEvent, Operation } from "../../../scenarios/history/history.ts";
+import type { Baseline } from "../../../scenarios/plan/plan.ts";
 import { expandedStore, factsOf } from "../../../scenarios/store/facts.ts";
 import { StoreWriter } from "../../../scenarios/store/final-writer.ts";
 import type { Store } from "../../../scenarios/store/store.ts";
@@ -71,7 +72,7 @@ const modelOf = (add: Run, take: Run) => ({
   calls: { add: { run: add, step: () => 1, allows: () => true }, take: { run: take, step: () => 0 } },
 });
 
-function textOf(changes: Partial<File>): string {
+function textOf(changes: Partial<File>, baseline: Baseline = {}): string {
   const { later, nowMs, step } = virtualClock();
   const data = new Map<string, string>();
   const file: File = {
@@ -99,7 +100,11 @@ function textOf(changes: Partial<File>): string {
     ...{ names, nowMs, later, launch, boundMs: 20_000, outcomes: () => [], isDamaged: () => false },
     ...{ isRestarting: () => false, excepts: () => false },
     ...{ makeFault: () => atOnce(), missed: () => atOnce() },
-    writer: new StoreWriter(factsOf(store), { call, later, names, isRunning: () => true, hasBaseline: true }),
+    writer: new StoreWriter(
+      { ...factsOf(store), ...baseline },
+      { call, later, names, isRunning: () => true, hasBaseline: true },
+      (node) => ready(node === 0 ? "read-only" : undefined),
+    ),
   });
   const end = { history, outcome: undefined };
   launch(observer.afterPlan?.(end) ?? atOnce());
@@ -132,4 +137,8 @@ test.for<[string, Partial<File>, RegExp]>([
   ],
 ])("a store that %s", ([, changes, text]) => {
   expect(textOf(changes)).toMatch(text);
+});
+
+test("each node must accept a write if each did in the baseline run", () => {
+  expect(textOf({}, { writesAtEachNode: true })).toMatch(/n1, which accepts writes without faults.* at n1: read-only/);
 });

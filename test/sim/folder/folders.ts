@@ -28,7 +28,11 @@ const pool: PointSearchOptions["pool"] = {
 /** Tries all points of the target. */
 export async function searched(
   target: string,
-  { fileSystem, ...options }: Partial<PointSearchOptions> & Pick<Plan, "fileSystem"> = {},
+  {
+    fileSystem,
+    runsMax,
+    ...options
+  }: Partial<PointSearchOptions> & Pick<Plan, "fileSystem"> & { runsMax?: number } = {},
 ) {
   const guest = await guestOfTarget(target);
   assert(guest !== undefined);
@@ -40,7 +44,7 @@ export async function searched(
     ...options,
   });
   const finished: FinishedTask[] = [];
-  for await (const each of search.runs()) finished.push(each);
+  for await (const each of search.runs()) if (finished.push(each) === runsMax) break;
   const runs = finished.map(({ result }) => result);
   const { verdict, untested, failed } = judge({ runs, isSearch: true });
   const causes = [...new Set(runs.flatMap((run) => findingsOf(run).map(({ cause }) => cause)))];

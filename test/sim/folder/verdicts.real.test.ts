@@ -338,6 +338,14 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
     expect(untested.map(({ name }) => name)).toContain("recovery");
   });
 
+  test("a search of services with a limit begins with each fault and a long outage", async () => {
+    const files = { Procfile: `db: ${reportSetup}; ${serve}`, singleton_driver_a: "sleep 3", eventually_a: "true" };
+    const { finished } = await searched(folderWith(files), { hasBudget: true, runsMax: 2 });
+    const [first, second] = finished.map(({ result }) => result.tally);
+    expect(first?.faults).toMatchObject({ kill: 1, shutDown: 1, pause: 1 });
+    expect(second?.longestOutageMs).toBeGreaterThan(60_000);
+  });
+
   test("shards divide the points", async () => {
     const target = `${folderWith(safe)}:${only("kill")}`;
     const triedBy = async (index: number) => (await searched(target, { shard: { index, count: 2 } })).tried;

@@ -18,6 +18,7 @@ const cases: [string, RegExp][] = [
   ["takes-sigpipe", /^members-stay-up: .*SIGPIPE/],
   ["trusts-clock", /durable: .* is lost/],
   ["polls", /^idle: .*polls or computes .* in poll_closed_pipe/],
+  ["redials", /^idle: .*connection attempts/],
   ["leaks-sockets", /^leaks: n1 gathers sockets with clients that have left/],
   ["leaks-files", /^leaks: n1 gathers descriptors of \/data\/k/],
   ...["keeps-segments", "has-pool", "polls-briefly", "always-polls", "closes-late"].map((habit): [string, RegExp] => [
@@ -26,7 +27,7 @@ const cases: [string, RegExp][] = [
   ]),
 ];
 
-test.for(cases.slice(0, repetitions({ short: 6, full: cases.length })))(
+test.for(cases.slice(0, repetitions({ short: 7, full: cases.length })))(
   "a server that %s gets the findings %s",
   async ([habit, findings], { skip }) => {
     const reason = whyNotNative();

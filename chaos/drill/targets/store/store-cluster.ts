@@ -94,6 +94,7 @@ export class StoreCluster extends Cluster {
       withoutDeletes: _deletes,
       itemBytesMax: _items,
       refusedValue: _value,
+      writesAtEachNode: _nodes,
       ...usual
     } = this.#store;
     const problem = problemOfVaried(await this.host.load(this.#nodes), usual, file.planned);

@@ -66,6 +66,8 @@ export class Network {
   readonly datagramPorts = new Ports<(datagram: Datagram) => void>();
   readonly localNames = new LocalNames();
   readonly heldPorts = new HeldPorts();
+  /** How often each machine has tried to connect. Machines before version 4 do not count that. */
+  readonly connects = new Map<number, number>();
   memberships: readonly Membership[] = [];
   /** In the format of /etc/hosts. No other name exists. */
   hostsFile = "127.0.0.1 localhost\n";
@@ -126,6 +128,7 @@ export class Network {
 
   /** @param bound the address of the client, if it has chosen one */
   connect(machine: number, to: Address, bound?: Address): Socket {
+    if ((this.#options.version ?? 4) >= 4) this.connects.set(machine, 1 + (this.connects.get(machine) ?? 0));
     const server = { ip: to.ip || loopback, port: to.port };
     const target = this.#machineOf(this.listeners, machine, server);
     const client = this.sourceOf(machine, server, bound);

@@ -14,7 +14,10 @@ export function activityMeterOf(nodes: readonly GuestNode[], network: Network): 
     return node;
   };
   return {
-    of: (name) => nodeNamed(name).activity,
+    of(name) {
+      const { activity, machine } = nodeNamed(name);
+      return { ...activity, writes: activity.writes + (network.connects.get(machine.ip) ?? 0) };
+    },
     linesOf: (name) => nodeNamed(name).lines,
     busyPlaceOf: (name) => nodeNamed(name).process?.busyPlace?.() ?? runnableFunctionOf(nodeNamed(name)),
     *withoutClients(work) {

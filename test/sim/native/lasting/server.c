@@ -29,6 +29,14 @@ static void *poll_closed_pipe(void *unused) {
   return unused;
 }
 
+static void *redial(void *unused) {
+  for (struct sockaddr_in closed = {AF_INET, htons(9), {htonl(INADDR_LOOPBACK)}};; usleep(20000)) {
+    int peer = socket(AF_INET, SOCK_STREAM, 0);
+    connect(peer, (void *)&closed, sizeof closed);
+    close(peer);
+  }
+}
+
 // It makes up for the ticks that it has missed, as the timers of a JVM do.
 static void *tick(void *unused) {
   for (time_t due = time(0);; due++) {
@@ -77,6 +85,7 @@ int main(int count, char **words) {
   int is_restart = open("started", O_CREAT | O_EXCL, 0600) < 0;
   if (has("always-polls") || (is_restart && (has("polls") || has("polls-briefly"))))
     pthread_create(&thread, 0, poll_closed_pipe, 0);
+  if (is_restart && has("redials")) pthread_create(&thread, 0, redial, 0);
   if (has("closes-late")) pthread_create(&thread, 0, tick, 0);
   struct sockaddr_in address = {AF_INET, htons(atoi(words[4])), {inet_addr(words[3])}};
   int listener = socket(AF_INET, SOCK_STREAM, 0);
