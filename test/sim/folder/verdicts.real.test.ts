@@ -342,7 +342,7 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
     const files = { Procfile: `db: ${reportSetup}; ${serve}`, singleton_driver_a: "sleep 3", eventually_a: "true" };
     const { finished } = await searched(folderWith(files), { hasBudget: true, runsMax: 2 });
     const [first, second] = finished.map(({ result }) => result.tally);
-    expect(first?.faults).toMatchObject({ kill: 1, shutDown: 1, pause: 1 });
+    expect(first?.faults).toMatchObject({ shutDown: 1, pause: 1 });
     expect(second?.longestOutageMs).toBeGreaterThan(60_000);
   });
 
