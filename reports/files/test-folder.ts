@@ -45,7 +45,7 @@ export function readTestFolder(target: string): TestFolder {
   requireExecutable(commands.map((name) => join(path, name)));
   const texts = commands.map((name) => readCommand(join(path, name), searchPathOf(settings)));
   const scripts = [...texts.filter((text) => text.startsWith("#!")), ...services.map(({ line }) => line)];
-  const helpers = helpersOf(path, names, scripts).map((file) => readFileSync(file));
+  const helpers = helpersOf(path, names, scripts);
   const hash = hashOfTexts([JSON.stringify([commands, services, settings]), ...texts, ...helpers]);
   const folder = { ...settings, target, path: realpathSync(path), hash, commands, services };
   const lack = lackOf(folder);
@@ -54,13 +54,24 @@ export function readTestFolder(target: string): TestFolder {
   return folder;
 }
 
-/** The helpers of the folder, and the other files that a script names as `$TEST_DIR/PATH`. */
-function helpersOf(path: string, names: readonly string[], scripts: readonly string[]): readonly string[] {
+const scriptBytesMax = 2 ** 20;
+const namedPath =
+  /(?<=(?:\$\{?TEST_DIR\}?|\$\(dirname "?\$0"?\)|\$\{0%\/\*\}|\/opt\/antithesis\/test\/v1\/[\w.-]+)"?\/)[\w./+-]+/g;
+
+/** The contents of the helpers, and of the other files that a script or such a file names relative to the folder. */
+function helpersOf(path: string, names: readonly string[], scripts: readonly string[]): readonly Buffer[] {
   const helpers = names.filter((name) => name.startsWith("helper_") && !backupFile.test(name));
-  const named = scripts.flatMap((text) => text.match(/(?<=\$\{?TEST_DIR\}?"?\/)[\w./+-]+/g) ?? []);
-  return [...new Set([...helpers, ...named])]
-    .map((name) => join(path, name))
-    .filter((file) => isReadable(file) && statSync(file).size <= programBytesMax);
+  const found = new Set([...helpers, ...scripts.flatMap((text) => text.match(namedPath) ?? [])]);
+  const contents: Buffer[] = [];
+  for (const name of found) {
+    const file = join(path, name);
+    if (!isReadable(file) || statSync(file).size > programBytesMax) continue;
+    const content = readFileSync(file);
+    contents.push(content);
+    if (content.length > scriptBytesMax) continue;
+    for (const other of content.toString().match(namedPath) ?? []) found.add(other);
+  }
+  return contents;
 }
 
 const searchPathOf = ({ variables }: Pick<TestFolder, "variables">): string[] =>

@@ -117,6 +117,9 @@ function rulingByCalls(question: Question, { own, family }: Calls): Ruling {
   if (cause !== "end" && (own.silenceAgeMs <= promptMs || isLast(own.silenceAgeMs, own)))
     return objectionToSilence(question, own) ?? byTime;
   if (isOfCommand) {
+    // A test runner reports its errors at its end.
+    if (cause === "timeout" && followsFault && own.silenceAgeMs <= faultReachMs)
+      return unproven("one of its earlier requests had got no answer");
     // A service can pass the error of its own connection on. If it keeps answering, a timeout means that its work is lost.
     const isPossible = cause === "timeout" ? faultAgeMs <= promptMs : followsFault && own.usesSockets;
     return isPossible ? unproven("it follows a fault, but none of the command's own calls had failed") : bug;

@@ -233,6 +233,7 @@ test.for([
   ["a connection from before the fault", 30_000, waiting(40_000, 40_000, 50_000), "excused"],
   ["such a connection, while others answer", 30_000, waiting(40_000, 40_000, 1), "unproven"],
   ["such a connection, while others answer for minutes", 120_000, waiting(130_000, 130_000, 1), "bug"],
+  ["an earlier request", 15_000, onSocket({ silenceAgeMs: 20_000, answerAgeMs: 1 }), "unproven"],
   ["a service that may still be starting", 30_000, waiting(29_000, 29_000, 50_000), "unproven"],
   ["a service that has been back for minutes", 120_000, waiting(119_000, 119_000, 130_000), "bug"],
   ["a service that has answered since the fault", 30_000, waiting(28_000, 28_000, 29_000), "bug"],

@@ -164,3 +164,12 @@ test.each(["a: x\nspared: x", "a: x\nb: x\nc: x\nspared: x"])(
     expect(faults.map(({ fault }) => fault)).toEqual(expect.arrayContaining(["kill", "pause", "isolate", "failFile"]));
   },
 );
+
+test.for(['"$(dirname "$0")"', "/opt/antithesis/test/v1/kv", "$TEST_DIR"])(
+  "the hash covers a file that a helper names below %s",
+  (folder) => {
+    const hashWith = (app: string) =>
+      readTestFolder(folderWith({ ...good, helper_run: `${folder}/.app`, ".app": app })).hash;
+    expect(new Set(["1", "1", "2"].map(hashWith)).size).toBe(2);
+  },
+);
