@@ -61,6 +61,16 @@ export class Budgets {
     return this.enlarged.includes(name) ? (this.terms.stated[name] ?? this.#world.large[name]) : this.usualOf(name);
   }
 
+  /** A node with less memory needs no exact measurement, and counts as empty. */
+  get memoryShareMb(): number {
+    return this.limitOf("residentMb") / (this.#isShared("residentMb") ? this.#meters.size : 1);
+  }
+
+  /** The large default of memory for each node would fill the machine, because a leak hits all nodes alike. */
+  #isShared(name: BudgetName): boolean {
+    return name === "residentMb" ? this.limitOf(name) > this.usualOf(name) : shared.includes(name);
+  }
+
   /** Time and starts give only this much back, or a slow loop would never reach a large budget. */
   usualOf(name: BudgetName): number {
     const { stated, tester } = this.terms;
@@ -97,7 +107,7 @@ export class Budgets {
       used.diskMb = [...volumes.values()].reduce((sum, { usedBytes }) => sum + usedBytes(), 0) / bytesPerMb;
     for (const name of budgetNames) {
       const most = meters.reduce((one, other) => (other.used[name] > one.used[name] ? other : one));
-      const counted = shared.includes(name) ? meters : [most];
+      const counted = this.#isShared(name) ? meters : [most];
       const used = counted.reduce((sum, meter) => sum + Math.max(0, meter.used[name]), 0);
       this.noteDemand(name, used);
       if (used > this.limitOf(name)) this.exceed(this.#excessOf(most, name));
@@ -114,9 +124,10 @@ export class Budgets {
   #refill(meters: readonly Meter[]): void {
     const nowMs = this.#world.nowMs();
     for (const { name, ms, messages } of refills) {
-      const regained =
-        (this.usualOf(name) * (nowMs - this.#reviewedMs)) / ms + (this.limitOf(name) * this.#messages) / messages;
-      for (const { used } of meters) if (used[name] > 0) used[name] = Math.max(0, used[name] - regained);
+      const byTime = (this.usualOf(name) * (nowMs - this.#reviewedMs)) / ms;
+      const byLoad = (this.limitOf(name) * this.#messages) / messages;
+      for (const { node, used } of meters)
+        if (used[name] > 0) used[name] = Math.max(0, used[name] - byTime - (node === this.terms.tester ? 0 : byLoad));
     }
     this.#reviewedMs = nowMs;
     this.#messages = 0;

@@ -41,6 +41,10 @@ export interface Excess extends Violation {
   readonly isViolation?: boolean;
 }
 
+/** Whether a correct server can reach this excess only by keeping the data of a longer load. */
+export const mayBeData = ({ rule }: Excess): boolean =>
+  rule === wording.diskMb.rule || rule === wording.residentMb.rule;
+
 /** The rest of the plan has not run. The second result says so, and stays if the user accepts the violation. */
 export const resultsOfExcess = ({ isViolation, ...excess }: Excess): CheckResult[] => [
   isViolation

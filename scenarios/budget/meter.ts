@@ -47,6 +47,7 @@ interface Reviewer {
   limitOf(name: BudgetName): number;
   usualOf(name: BudgetName): number;
   noteDemand(name: BudgetName, used: number): void;
+  readonly memoryShareMb: number;
   readonly isExceeded: boolean;
 }
 
@@ -92,6 +93,11 @@ export class Meter {
     this.#add("events", events);
   }
 
+  /** Earlier calls have turned out to be free. Time may have paid for them already, so this saves nothing for later. */
+  noteRefund(events: number): void {
+    if (this.used.events > 0) this.used.events = Math.max(0, this.used.events - events);
+  }
+
   /** The node has computed for that time. Only the time in which it waits gives events back. */
   noteBusy(durationMs: number): void {
     this.used.events += (this.budgets.usualOf("events") * durationMs) / eventsRefillMs;
@@ -124,7 +130,7 @@ export class Meter {
   noteProcesses(name: "residentMb" | "threads", processes: readonly ProcessUse[]): void {
     this.#processes[name] = processes;
     this.used[name] = processes.reduce((sum, { amount }) => sum + amount, 0);
-    if (this.used[name] > this.budgets.limitOf(name)) this.budgets.review();
+    if (this.used[name] > (name === "threads" ? this.budgets.limitOf(name) : 0)) this.budgets.review();
   }
 
   /** The cluster serves. Each later start of the node may take as many events for free as the first one. */

@@ -69,6 +69,15 @@ test("the excess of a default is unknown, and has the remedy", () => {
   });
 });
 
+test("the nodes share the large default of memory", () => {
+  const { budgets, n1, n2 } = cluster();
+  budgets.enlarged = ["residentMb"];
+  n1.noteProcesses("residentMb", [{ program: "java", amount: 3_000 }]);
+  expect(budgets.excess).toBeUndefined();
+  n2.noteProcesses("residentMb", [{ program: "java", amount: 2_500 }]);
+  expect(budgets.excess?.rule).toBe("too-much-memory");
+});
+
 test("a loop of two lines has one signature, wherever it ends", () => {
   const lines = Array.from({ length: 100 }, (_, at) => (at % 2 ? `dial ${at} failed` : `retrying in ${at} ms`));
   expect([lines.slice(1), lines.slice(0, -1)].map((it) => repeatedLine(it).identity)).toEqual([

@@ -73,14 +73,17 @@ describe.skipIf(notNative)(`natively${notNative ? ` (${notNative})` : ""}`, { ti
     expect([verdict, finished.at(-1)?.task.plan?.commands?.largeBudgets]).toEqual(["holds", ["residentMb"]]);
   });
 
-  test("holes, reserved blocks, removed files, reserved addresses and shared pages are free", async () => {
+  test("holes, reserved blocks, removed files, ticks, reserved addresses and shared pages are free", async () => {
     const first_a = [
       "set -e; : >f; truncate -s 1G holes; fallocate -l 1G reserved",
       "for n in 1 2 3; do head -c 3M /dev/zero >old; rm old; sync; done",
+      `perl -e '-e ".", select(undef, undef, undef, 0.001) for 1..8000'`,
       `perl -e '$all = "x" x 1e7; fork or sleep 1, exit for 1..9; syscall(9, 0, 2**33, 3, 34, -1, 0); 1 while wait > 0'`,
     ].join("\n");
     const folder = folderWith({ ...check, first_a, singleton_driver_a: ": >g" });
     const except = "except=recovery+powerLoss+failedWrite+failedSync+fullDisk";
-    expect(await searched(`${folder}:diskMb=5,residentMb=50,${except}`)).toMatchObject({ verdict: "holds" });
+    expect(await searched(`${folder}:events=7000,diskMb=5,residentMb=50,${except}`)).toMatchObject({
+      verdict: "holds",
+    });
   });
 });

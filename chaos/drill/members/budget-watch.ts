@@ -92,11 +92,12 @@ export class BudgetWatch {
     );
     const boundMb = pids.reduce((sum, pid) => sum + residentMbOf(pid, readProc), 0);
     this.budgets.noteDemand("residentMb", boundMb);
-    if (boundMb > this.budgets.limitOf("residentMb"))
+    if (boundMb > this.budgets.memoryShareMb)
       meter.noteProcesses(
         "residentMb",
         usesOf((pid) => proportionalMbOf(pid, readProc)),
       );
+    else meter.noteProcesses("residentMb", []);
   }
 
   async #measureFiles(meter: Meter): Promise<void> {

@@ -218,6 +218,7 @@ export class NativeGuest implements GuestProcess {
   #executionOf(thread: Thread, process: Process): Execution {
     const { onCall, computeMsMax = 10_000, spinsSlowly = false } = this.#options;
     const calls = this.#evidence.follow(process, thread);
+    const uses = this.#usage?.follow();
     const execution = new Execution(new Caller(thread, process, this.kernel), {
       calls: callTable(this.kernel.machine.version),
       computeMsMax,
@@ -225,10 +226,13 @@ export class NativeGuest implements GuestProcess {
       onCall: (call) => {
         this.#notes.noteCall(process, call);
         calls.before(call);
-        this.#usage?.noteCall(call);
+        uses?.before(call);
         onCall?.(call);
       },
-      onResult: calls.after,
+      onResult: (call, result) => {
+        calls.after(call, result);
+        uses?.after(call, result);
+      },
       onBusy: (durationNs) => {
         thread.busyNs += durationNs;
         this.#options.onBusy?.(durationNs);

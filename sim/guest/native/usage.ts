@@ -26,6 +26,9 @@ const heapStepBytes = 132 << 10;
 /** A measurement in real time leaves this margin, so that a repeatable one mostly comes first. */
 const realTimeMargin = 1.15;
 
+/** An idle thread may wake up all the time. Such a sleep is free, and one of a millisecond pays for a few other calls. */
+const tick = { minMs: 0.04, otherCalls: 3 };
+
 const pollingCall = /^(?:sched_yield|p?poll|p?select6?|epoll_p?wait2?|io_getevents)$/;
 
 /** Such a call is free. Some correct servers poll all the time, and `Patience` slows them down. */
@@ -64,7 +67,28 @@ export class NativeUsage {
     this.#beganNs = this.#kernel.machine.timeline.nowNs;
   }
 
-  noteCall(call: MadeCall): void {
+  /** Returns the observer of one thread's calls. */
+  follow(): { before(call: MadeCall): void; after(call: MadeCall, result: number): void } {
+    const { timeline } = this.#kernel.machine;
+    let [beganMs, callsSinceSleep] = [0, 0];
+    return {
+      before: (call) => {
+        beganMs = timeline.nowMs;
+        this.#noteCall(call);
+      },
+      after: (call, result) => {
+        const [name, waitedMs] = [callName(call.number), timeline.nowMs - beganMs];
+        if (result > 0 && readingCall.test(name)) this.#meter.noteWork(result / readBytesPerEvent);
+        if (call === this.#call && isPoll(call)) return;
+        callsSinceSleep += 1;
+        if (waitedMs < tick.minMs || !(isPoll(call) || result === E.TIMEDOUT || name.endsWith("nanosleep"))) return;
+        this.#meter.noteRefund(Math.min(callsSinceSleep, 1 + tick.otherCalls * Math.min(1, waitedMs)));
+        callsSinceSleep = 0;
+      },
+    };
+  }
+
+  #noteCall(call: MadeCall): void {
     const [name, [, sizeBytes = 0, newBytes = 0]] = [callName(call.number), call.firstArguments];
     this.#call = call;
     this.#meter.noteCall(name, eventsOfCall.get(name));
@@ -81,8 +105,6 @@ export class NativeUsage {
     if (this.#call !== undefined && isPoll(this.#call)) this.#meter.noteWork(-1);
     else this.#meter.noteBusy((nowNs - this.#beganNs) / nsPerMs);
     this.#meter.noteWork((notedBytes - this.#notedBytes) / bytesPerEvent);
-    if (this.#call !== undefined && readingCall.test(callName(this.#call.number)))
-      this.#meter.noteWork(Math.max(0, this.#call.result ?? 0) / readBytesPerEvent);
     this.#sizesMb.delete(process);
     if (this.#hasNewThread) this.#countThreads();
     const hasMapped = this.#unmeasured.mappedBytes >= measureEvery.mappedBytes;
@@ -111,7 +133,7 @@ export class NativeUsage {
   }
 
   #measure(margin: number): void {
-    const limitMb = margin * this.#meter.budgets.limitOf("residentMb");
+    const limitMb = margin * this.#meter.budgets.memoryShareMb;
     const live = [...this.#kernel.processes.values()].flatMap((process) =>
       process.liveThreads.slice(0, 1).map(({ tracee }) => ({ process, pid: tracee.realId })),
     );
@@ -124,9 +146,15 @@ export class NativeUsage {
       boundMb += sizeMb;
     }
     this.#meter.budgets.noteDemand("residentMb", boundMb);
-    if (boundMb <= limitMb) return;
+    if (boundMb <= limitMb) {
+      this.#meter.noteProcesses("residentMb", []);
+      return;
+    }
     const uses = owners.map(({ process, pid }) => ({ program: process.name, amount: proportionalMbOf(pid, readProc) }));
     for (const [position, { process }] of owners.entries()) this.#sizesMb.set(process, uses[position]?.amount ?? 0);
-    if (uses.reduce((sum, { amount }) => sum + amount, 0) > limitMb) this.#meter.noteProcesses("residentMb", uses);
+    this.#meter.noteProcesses(
+      "residentMb",
+      uses.map((use) => ({ ...use, amount: use.amount / margin })),
+    );
   }
 }

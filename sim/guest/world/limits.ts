@@ -20,15 +20,15 @@ const outOfMemory = /^fatal error: (?:runtime: )?out of memory/;
 export const isFaultless = ({ faults, commands }: Plan): boolean =>
   faults.every(({ fault }) => isRepair(fault)) && !commands?.pointFaults.length && !commands?.destruction;
 
-/** Each message that no node has sent is load. */
+/** Each message that no node has sent is load. So is that of a command, but only for the services. */
 export function connectBudgets(budgets: Budgets, { nodes, budgetTerms }: GuestServer, { plan, timeline }: Stage): void {
   const meters = new Map(nodes.map(({ machine }) => [machine.ip, machine.meter]));
   budgets.terms = budgetTerms;
   if (!isFaultless(plan)) budgets.enlarged = (plan.commands ?? plan.store?.baseline)?.largeBudgets ?? [];
   timeline.onMessage = ({ from }, sizeBytes) => {
     const sender = meters.get(from);
-    if (sender === undefined) budgets.noteLoad(sizeBytes);
-    else sender.noteMessage();
+    if (sender === undefined || sender.node === budgetTerms.tester) budgets.noteLoad(sizeBytes);
+    sender?.noteMessage();
   };
 }
 

@@ -2,7 +2,7 @@
  * Checks a world whose run has ended.
  */
 
-import { precedesExcess, resultsOfExcess } from "../../../scenarios/budget/excess.ts";
+import { mayBeData, precedesExcess, resultsOfExcess } from "../../../scenarios/budget/excess.ts";
 import { checkRun, prefixBudget } from "../../../scenarios/check/check-run.ts";
 import { type CheckResult, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
@@ -12,7 +12,9 @@ import type { GuestWorld } from "./world.ts";
 export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
   const { run, server, ending, obstacle = "the run ended early" } = world;
   const { target, tested } = server.origin;
-  const excess = world.budgets?.excess;
+  const met = world.budgets?.excess;
+  // The check `leaks` repeats the plan many times, and says itself that it has met a limit.
+  const excess = met && run.isComplete && mayBeData(met) && world.leaks?.hasRepeated ? undefined : met;
   const incomplete = run.isComplete ? [] : [unknownResult(runCompleteCheck, 0, obstacle)];
   const result = run.result({
     ofHistory: checksOfHistory(world),

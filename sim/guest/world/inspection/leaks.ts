@@ -116,6 +116,8 @@ interface Suspect {
 }
 
 export class LeakSearch implements Observer {
+  /** It has run the plan again. */
+  hasRepeated = false;
   readonly #world: LeakWorld;
   /** The highest count of any node, because their roles change. */
   readonly #calm = new Map<string, number>();
@@ -226,6 +228,7 @@ export class LeakSearch implements Observer {
       return repeated === undefined ? [] : { atMs, fault: repeated };
     });
     network.admitClients();
+    this.hasRepeated = true;
     yield* run({ ...plan, faults }, turn);
     yield* this.#wait(disconnectMs);
     yield* this.#settle(this.#method.shortWaits, this.#hasGrown);
