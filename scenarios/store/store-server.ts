@@ -191,7 +191,13 @@ export class StoreServer implements Server {
         : violation.hasGivenUp
           ? [exitsPart, "the node exits on purpose and expects a supervisor"]
           : [check, checkNamed(check)?.legalIf];
-    const remedy = legalIf && `if ${legalIf}, write except: { "${name}": "the reason" } in ${file}`;
+    const isBeyondException = this.exceptions.some(
+      (it) => it.name === check || (it.name === exitsPart && check === "members-stay-up"),
+    );
+    const remedy =
+      isBeyondException && violation.endedAtMs !== undefined
+        ? `except in ${file} does not cover this end; it never allows a runtime error, or exits that go on after the faults`
+        : legalIf && `if ${legalIf}, write except: { "${name}": "the reason" } in ${file}`;
     return { ...violation, ...(limitRemedy && { limitRemedy }), ...(remedy && { remedy }) };
   }
 
