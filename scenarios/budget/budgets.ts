@@ -20,7 +20,7 @@ export interface BudgetWorld {
 
 /** Each node regains its whole budget after that time, or after so many messages of clients. */
 const refills = [
-  { name: "events", ms: eventsRefillMs, messages: 1_000 },
+  { name: "events", ms: eventsRefillMs, messages: 625 },
   { name: "outputMb", ms: 60_000, messages: 2_000 },
 ] as const;
 /** Faults and a longer load add to the use, so a target that needs this share of a default gets the large budget. */

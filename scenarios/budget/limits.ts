@@ -4,7 +4,7 @@
 
 /** A store file has these fields in `limits`, and a folder has them as settings. A demanding target gets larger defaults. */
 export interface BudgetLimits {
-  /** The system calls of a burst in the simulator. Default: 200,000. */
+  /** The system calls of a burst in the simulator. Default: 125,000. */
   readonly events: number;
   /** The log lines of a burst, each counted as at least 200 bytes. Default: 10, and 40 in a drill. */
   readonly outputMb: number;
@@ -25,7 +25,7 @@ export type StatedBudgets = { readonly [Name in keyof BudgetLimits]?: number | u
 
 /** Each ends a runaway node within seconds, and before the command has a gigabyte. */
 export const simulatedBudgets: BudgetLimits = {
-  events: 200_000,
+  events: 125_000,
   outputMb: 10,
   diskMb: 400,
   residentMb: 600,
@@ -34,7 +34,7 @@ export const simulatedBudgets: BudgetLimits = {
 
 /** The defaults of a run without faults, which shows what the target needs. */
 export const largeBudgets: BudgetLimits = {
-  events: 600_000,
+  events: 650_000,
   outputMb: 40,
   diskMb: 2_000,
   residentMb: 4_500,

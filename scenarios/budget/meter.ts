@@ -20,7 +20,7 @@ export const bytesPerEvent = 8_192;
 /** The same for reading. */
 export const readBytesPerEvent = 32_768;
 /** A node that waits regains all its events in this time. */
-export const eventsRefillMs = 40_000;
+export const eventsRefillMs = 25_000;
 /** Keeping and checking a shorter line costs no less. */
 const lineBytesMin = 200;
 /** The budgets are compared with the use after each such amount. */

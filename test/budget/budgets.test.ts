@@ -45,7 +45,7 @@ test("each restart may cost as much as the first start", () => {
   const { budgets, n1 } = cluster();
   for (let start = 0; start < 10; start++) {
     n1.noteStart();
-    n1.noteCall("openat", 300_000);
+    n1.noteCall("openat", 200_000);
     if (start === 0) budgets.endFirstStart();
   }
   expect(budgets.excess).toBeUndefined();
@@ -65,7 +65,7 @@ test("the excess of a default is unknown, and has the remedy", () => {
   n1.noteCall("pread64", 700_000);
   expect(budgets.excess && resultsOfExcess(budgets.excess)[0]).toMatchObject({
     verdict: "unknown",
-    detail: expect.stringMatching(/pread64.*events: 800000 } in kv.ts$/),
+    detail: expect.stringMatching(/pread64.*events: 500000 } in kv.ts$/),
   });
 });
 

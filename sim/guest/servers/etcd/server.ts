@@ -32,7 +32,7 @@ const startsWithinMs = 120_000;
 
 export class EtcdServer implements GuestServer {
   /** A search gives etcd far more load than a store, and a user cannot raise its budgets. */
-  readonly budgetTerms = { stated: { events: 2_000_000, outputMb: 64, diskMb: 2_000, residentMb: 2_000 } };
+  readonly budgetTerms = { stated: { events: 1_250_000, outputMb: 64, diskMb: 2_000, residentMb: 2_000 } };
   readonly nodes: readonly EtcdMember[];
   readonly names: readonly string[];
   readonly operator: EtcdOperator;
