@@ -10,7 +10,7 @@ import { checkNamed } from "../drive/checks/table.ts";
 import type { MemberClient } from "../drive/clients/member-client.ts";
 import type { Machines, Operations } from "../drive/machines.ts";
 import type { Server } from "../drive/server.ts";
-import { all, ready, type Work } from "../drive/work.ts";
+import { all, ready, sleep, type Work } from "../drive/work.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import { machineVersionOf } from "../plan/machine-version.ts";
@@ -141,10 +141,17 @@ export class StoreServer implements Server {
     if (Object.keys(unfit).length > 0) this.baseline = { ...this.baseline, ...unfit };
   }
 
+  /** It asks repeatedly, because the checks of the run have reset the connections in the pools of the clients. */
   *#writesAtEachNode(): Work<boolean> {
+    const { nowMs, later } = this.#world;
     if (this.calledNames.length < 2 || this.audited.whyNoWrite !== undefined) return false;
-    for (const name of this.calledNames)
-      if ((yield* this.#writeAt(this.names.indexOf(name), 1)) !== undefined) return false;
+    for (const name of this.calledNames) {
+      const untilMs = nowMs() + 1_000;
+      while ((yield* this.#writeAt(this.names.indexOf(name), 1)) !== undefined) {
+        if (nowMs() >= untilMs) return false;
+        yield* sleep(later, 50);
+      }
+    }
     return true;
   }
 
