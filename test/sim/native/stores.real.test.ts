@@ -44,6 +44,11 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
     expect((await guestScope.run(await shortPlan("redis:appendfsync=no", faults))).verdict).toBe("violated");
   });
 
+  test("the baseline run learns that each node accepts writes, although its checks have reset the connections", async () => {
+    const file = redisWith("nodes: 2, connect: (_, [first]) => redis.connect(first)");
+    expect((await guestScope.run(await shortPlan(file))).baseline).toMatchObject({ writesAtEachNode: true });
+  });
+
   test("nodes have the files of initialize, different programs and several processes", async () => {
     const file = redisWith(`
       initialize: () => [["sh", "-c", "mkdir made && echo once >made/file"], ["ln", "-s", "made/file", "link"]],
