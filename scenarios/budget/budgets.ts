@@ -135,7 +135,9 @@ export class Budgets {
 
   #excessOf(meter: Meter, name: BudgetName): Excess {
     const limit = this.limitOf(name);
-    const how = this.terms.howToState?.(name, Math.min(4 * limit, budgetRanges[name].max));
+    // A stated budget also replaces the large default of the baseline run.
+    const advised = Math.max(4 * limit, this.terms.stated[name] ?? this.#world.large[name]);
+    const how = this.terms.howToState?.(name, Math.min(advised, budgetRanges[name].max));
     return {
       ...excessOf(meter.node, name, limit, meter.culpritOf(name)),
       isViolation: this.terms.stated[name] !== undefined || (name === "outputMb" && meter.node === this.terms.tester),

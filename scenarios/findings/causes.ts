@@ -7,6 +7,7 @@
  * own, but reports tell it with the cause that it follows.
  */
 
+import { budgetsCheck } from "../budget/excess.ts";
 import { type CheckResult, findsHangs, type Violation, withoutValues } from "../check/verdict.ts";
 import { printable } from "../log/identity.ts";
 import type { RunCause, RunResult } from "../run.ts";
@@ -38,6 +39,8 @@ type Checked = { readonly checks: readonly CheckResult[] };
 export function causeOf({ checks }: Checked): string | undefined {
   const check = checks.find(({ verdict }) => verdict === "violated");
   if (check !== undefined) return symptomOf(check.name, check.violations[0] ?? { rule: "violated" });
+  const excess = checks.find(({ name }) => name === budgetsCheck);
+  if (excess !== undefined) return `unknown: ${excess.detail.split(":")[0]}`;
   const undecided = checks.filter(({ verdict }) => verdict === "unknown").map(({ name }) => name);
   return undecided.length === 0 ? undefined : `unknown: ${undecided.join(", ")}`;
 }

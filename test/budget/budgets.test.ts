@@ -1,10 +1,12 @@
 /*
  * The arithmetic of the budgets, their settings, and the verdict after an excess.
  */
+
 import { expect, test } from "vitest";
 import { Budgets } from "../../scenarios/budget/budgets.ts";
 import { excessOf, repeatedLine, resultsOfExcess } from "../../scenarios/budget/excess.ts";
 import { largeBudgets, simulatedBudgets, termsOfStore } from "../../scenarios/budget/limits.ts";
+import { causeOf } from "../../scenarios/findings/causes.ts";
 import { judge } from "../../scenarios/findings/judgement.ts";
 import { readSettings } from "../../scenarios/folder/settings.ts";
 import { contractFields } from "../../scenarios/store/contract.ts";
@@ -65,8 +67,13 @@ test("the excess of a default is unknown, and has the remedy", () => {
   n1.noteCall("pread64", 700_000);
   expect(budgets.excess && resultsOfExcess(budgets.excess)[0]).toMatchObject({
     verdict: "unknown",
-    detail: expect.stringMatching(/pread64.*events: 500000 } in kv.ts$/),
+    detail: expect.stringMatching(/pread64.*events: 650000 } in kv.ts$/),
   });
+});
+
+test("the cause of an unknown run names the node and the budget", () => {
+  const checks = resultsOfExcess(excessOf("n1", "outputMb", 1, repeatedLine(["again"])));
+  expect(causeOf({ checks })).toBe("unknown: n1 exceeds the budget of 1 MB of output");
 });
 
 test("the nodes share the large default of memory", () => {

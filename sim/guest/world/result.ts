@@ -19,6 +19,8 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
   const result = run.result({
     ofHistory: checksOfHistory(world),
     ofWorld: excess === undefined ? incomplete : resultsOfExcess(excess),
+    // The excess is the reason for a lack of evidence, so the advice of such a check would mislead.
+    revise: (checks) => checks.filter(({ lacksEvidence }) => !excess || run.isComplete || !lacksEvidence),
     blockedIn: world.blockedIn,
     installedSnapshots: world.installedSnapshots,
   });
