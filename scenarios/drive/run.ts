@@ -184,6 +184,11 @@ export class Run {
     else this.record(event);
     this.ends.ended(member, end);
     this.note({ type: "ended", node: member, end, atMs });
+    if (this.#phase === "afterPlan" && end.reason === "supervised") {
+      // A loop of allowed exits is a violation, whose report needs this end in the history.
+      const violations = this.#checks.results(this.#end).checks.flatMap((check) => check.violations);
+      if (violations.some((it) => it.member === member && it.endedAtMs === atMs)) this.recorder.record(event);
+    }
     this.table?.noticeEnd(member, end.reason);
   }
 

@@ -203,7 +203,7 @@ export class StoreServer implements Server {
     );
     const remedy =
       isBeyondException && violation.endedAtMs !== undefined
-        ? `except in ${file} does not cover this end; it never allows a runtime error, or exits that go on after the faults`
+        ? `the field except in ${file} does not cover this end; it never allows a runtime error, or exits that go on after the faults`
         : legalIf && `if ${legalIf}, write except: { "${name}": "the reason" } in ${file}`;
     return { ...violation, ...(limitRemedy && { limitRemedy }), ...(remedy && { remedy }) };
   }

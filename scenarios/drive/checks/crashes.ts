@@ -13,6 +13,7 @@ import { isSuccess, statusText } from "../exit.ts";
 import { crashViolation, endingEntryIn, reasonsOfEnd } from "../logs/crash-log.ts";
 import { type End, stayUpCheck } from "../process-ends.ts";
 import { type ExitReason, hasEndedByBug, hasGivenUp, isCrash, showsBug } from "../process-exit.ts";
+import { sleep } from "../work.ts";
 import { type Conclusion, conclusionOf } from "./conclusion.ts";
 import type { CheckedRun, NodeCheck } from "./row.ts";
 
@@ -28,12 +29,16 @@ export const crashes: NodeCheck<"machines"> = {
     [exitsPart]: "No node gives up with an exit code or an ordinary exception, and so none needs a supervisor.",
   },
   alwaysFindsBugs: true,
-  begin({ names, outcomes, excepts, boundMs }) {
+  begin({ names, outcomes, excepts, boundMs, later }) {
     const crashed = new CrashedProcesses({ outcomes, boundMs }, (end) => isAllowedExit(end, excepts));
     const evidence = "no member's process ended by itself";
     return {
       note(event) {
         if (event.type === "ended" && !event.end.wasAsked) crashed.note(event);
+      },
+      // Most plans end too soon after their last fault to show a loop of exits.
+      *afterPlan() {
+        while (crashed.takeSuspicion()) yield* sleep(later, staysUpMs);
       },
       conclude: () => ({
         ...conclusionOf({
@@ -80,6 +85,8 @@ export const gapsInRealTime: readonly Untested[] = [
 
 /** A node that exits more often without a new fault does not recover by its restarts. */
 const calmExitsMax = 3;
+/** A node that runs for so long has recovered. */
+const staysUpMs = 10_000;
 
 type Ended = Omit<Extract<NodeEvent, { type: "ended" }>, "type">;
 
@@ -92,6 +99,7 @@ export class CrashedProcesses {
   /** By node: its allowed exits with an error since the end of the last fault. */
   readonly #calmExits = new Map<string, { readonly sinceMs: number; readonly count: number }>();
   readonly #looping = new Set<string>();
+  #isSuspicious = false;
   readonly #run: Pick<CheckedRun, "outcomes" | "boundMs">;
   readonly #isAllowed: (end: End) => boolean;
 
@@ -109,6 +117,13 @@ export class CrashedProcesses {
     const earlier = this.#crashes.findIndex((it) => it.violation.member === event.node && it.processId === processId);
     if (processId !== undefined && earlier >= 0) this.#crashes.splice(earlier, 1);
     this.#crashes.push({ processId, violation: violationOfCrash(event) });
+  }
+
+  /** Whether a node has been restarted since the last call, after an exit that may be part of a loop. */
+  takeSuspicion(): boolean {
+    const isSuspicious = this.#isSuspicious;
+    this.#isSuspicious = false;
+    return isSuspicious;
   }
 
   get violations(): readonly Violation[] {
@@ -133,6 +148,7 @@ export class CrashedProcesses {
     if (sinceMs > atMs || this.#looping.has(node)) return;
     const count = earlier?.sinceMs === sinceMs ? earlier.count + 1 : 1;
     this.#calmExits.set(node, { sinceMs, count });
+    this.#isSuspicious ||= end.reason === "supervised";
     if (count <= calmExitsMax) return;
     const doubt = "the node keeps exiting although no fault is in progress";
     this.#ledger.admits({ type: "unproven", doubt }, error);

@@ -67,12 +67,15 @@ export interface Circumstances {
 export interface Evidence extends Pick<Circumstances, "calls"> {
   /** Of the last fault or restart at any node. */
   readonly faultAgeMs: number;
+  /** As `faultAgeMs`, without the faults after which each connection goes on. */
+  readonly cutAgeMs: number;
   /** Of the last failed call to the disk, or of the fault that has made calls fail. */
   readonly diskAgeMs: number;
 }
 
 /** The faults that make calls to a disk fail. */
 export const diskErrors: readonly string[] = ["failSync", "failFile", "fillDisk"];
+const sparesConnections = [...diskErrors, "pause", "stall", "slowDisk", "slowFile", "slowLinks", "clogLinks"];
 
 /** @param circumstances without `node`, the disks of all nodes count */
 export function evidenceOf(circumstances: Circumstances & { node?: string }, outcomes: readonly MadeFault[]): Evidence {
@@ -88,7 +91,8 @@ export function evidenceOf(circumstances: Circumstances & { node?: string }, out
   const pausedMs = own
     .filter(({ name }) => name === "pause" || name === "stall")
     .reduce((sum, it) => sum + Math.max(0, Math.min(it.toMs, fromMs) - Math.max(it.fromMs, fromMs - diskAgeMs)), 0);
-  return { calls, faultAgeMs: ageOf(begun), diskAgeMs: Math.max(0, diskAgeMs - pausedMs) };
+  const cutAgeMs = ageOf(begun.filter(({ name }) => !sparesConnections.includes(name)));
+  return { calls, faultAgeMs: ageOf(begun), cutAgeMs, diskAgeMs: Math.max(0, diskAgeMs - pausedMs) };
 }
 
 /** When the last fault has ended. A supervisor's restart is no fault. Infinite while a fault is in progress. */

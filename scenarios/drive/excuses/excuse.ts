@@ -72,11 +72,11 @@ export function rulingOnDisk(texts: readonly string[], { diskAgeMs }: Evidence):
   return diskAgeMs <= promptMs ? byDisk : unproven("the disk had been working again for several seconds");
 }
 
-function rulingOnClaim({ cause, isLoose }: Claim, failure: Failure, { calls, faultAgeMs }: Evidence): Ruling {
+function rulingOnClaim({ cause, isLoose }: Claim, failure: Failure, { calls, faultAgeMs, cutAgeMs }: Evidence): Ruling {
   const { isOfCommand = false, exception } = failure;
   if (isOfCommand && faultAgeMs === Infinity) return bug;
   if (failure.isAlone && cause === "end" && calls === undefined) return bug;
-  const question = { cause, isLoose, isOfCommand, faultAgeMs };
+  const question = { cause, isLoose, isOfCommand, faultAgeMs, cutAgeMs };
   // A goroutine changes its thread, and a script makes its calls in its children.
   const isShared = isOfCommand || exception?.frames.some(({ file }) => file?.endsWith(".go"));
   const ruling =
@@ -89,7 +89,7 @@ function rulingOnClaim({ cause, isLoose }: Claim, failure: Failure, { calls, fau
 }
 
 /** An error that may be about a connection. */
-interface Question extends Claim, Pick<Evidence, "faultAgeMs"> {
+interface Question extends Claim, Pick<Evidence, "faultAgeMs" | "cutAgeMs"> {
   readonly isOfCommand: boolean;
 }
 
@@ -143,7 +143,10 @@ function hasFailed(cause: Claim["cause"], calls: CallAges): boolean {
 }
 
 /** A log line needs no answer, and a service that has lost a job gives none. Undefined if a fault explains the silence. */
-function objectionToSilence({ cause, isOfCommand, faultAgeMs }: Question, calls: CallAges): Ruling | undefined {
+function objectionToSilence(
+  { cause, isOfCommand, faultAgeMs, cutAgeMs }: Question,
+  calls: CallAges,
+): Ruling | undefined {
   const { wait, answerAgeMs, silenceAgeMs } = calls;
   if (wait === undefined) return undefined;
   if (!isOfCommand)
@@ -151,11 +154,12 @@ function objectionToSilence({ cause, isOfCommand, faultAgeMs }: Question, calls:
       ? unproven("none of its calls on a socket had timed out")
       : undefined;
   if (faultAgeMs <= promptMs) return undefined;
-  const isIntact = wait.workedAgeMs < faultAgeMs;
+  const isIntact = wait.workedAgeMs < cutAgeMs;
   const isOvertaken = answerAgeMs < wait.ageMs;
   // After a power loss of its peer, a connection stays silent for ever.
-  if (!isIntact && !isOvertaken) return undefined;
-  const isStuck = isIntact && answerAgeMs < faultAgeMs && wait.ageMs - silenceAgeMs >= answerMsMax;
+  if (!isIntact && !isOvertaken) return unproven("a fault may have left its connection half-open");
+  const isStuck =
+    isIntact && answerAgeMs < faultAgeMs && Math.min(wait.ageMs, faultAgeMs) - silenceAgeMs >= answerMsMax;
   // A later answer can have passed on the error of a service's own connection.
   if ((isStuck && (cause === "timeout" || !isOvertaken)) || faultAgeMs > faultReachMs) return bug;
   return unproven(isIntact ? "a peer did not answer after the faults had ended" : "its other requests got answers");

@@ -21,6 +21,11 @@ describe.skipIf(noGo)(`as WebAssembly${noGo ? ` (${noGo})` : ""}`, { timeout: bu
   testEachCheckIn("wasm");
   testRestartsIn("wasm");
 
+  test("a node that may exit must stay up after the faults", async () => {
+    const { checks } = await runIn("wasm", { settings: { flaw: "flaps", except: "exits" } });
+    expect(checks).toContainEqual(expect.objectContaining({ name: "members-stay-up", verdict: "violated" }));
+  });
+
   test("a goroutine that polls since a restart violates idle", async () => {
     const { checks } = await runIn("wasm", { audits: ["idle"], settings: { flaw: "polls" } });
     expect(checks.find(({ name }) => name === "idle")?.detail).toMatch(/polls or computes/);

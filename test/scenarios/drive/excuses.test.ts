@@ -38,6 +38,7 @@ const repaired = (fault: Fault, ageMs: number): Outcome[] => [
   outcomeOf(repairOf(fault) ?? expect.unreachable(), atMs - ageMs),
 ];
 const pause = (ageMs: number) => repaired({ fault: "pause", target: node }, ageMs);
+const powerLoss = (ageMs: number) => repaired({ fault: "kill", target: node, powerLoss: true }, ageMs);
 const none: CallAges = {
   usesSockets: false,
   isCaller: false,
@@ -230,7 +231,7 @@ test.for([
 });
 
 test.for([
-  ["a connection from before the fault", 30_000, waiting(40_000, 40_000, 50_000), "excused"],
+  ["a connection from before the fault", 30_000, waiting(40_000, 40_000, 50_000), "unproven"],
   ["such a connection, while others answer", 30_000, waiting(40_000, 40_000, 1), "unproven"],
   ["such a connection, while others answer for minutes", 120_000, waiting(130_000, 130_000, 1), "bug"],
   ["an earlier request", 15_000, onSocket({ silenceAgeMs: 20_000, answerAgeMs: 1 }), "unproven"],
@@ -240,7 +241,7 @@ test.for([
   ["such a service, but only briefly", 30_000, waiting(2_000, 2_000, 3_000), "unproven"],
 ] as const)("a driver waits in vain for %s", ([, faultAgeMs, calls, expected]) => {
   for (const line of ["timed out waiting for the job", "read tcp: i/o timeout"])
-    expect(resultOf(failed([line], { faults: pause(faultAgeMs), calls }))).toBe(expected);
+    expect(resultOf(failed([line], { faults: powerLoss(faultAgeMs), calls }))).toBe(expected);
 });
 
 test.for(["Input/output error: Broken pipe (os error 32)", "I/O error"])("a connection can cause %s", (line) => {
@@ -250,6 +251,12 @@ test.for(["Input/output error: Broken pipe (os error 32)", "I/O error"])("a conn
     { faults: pause(0), calls: met({}) },
   ];
   expect(scenes.map((scene) => resultOf(failed([line], scene)))).toEqual(["excused", "excused", "bug"]);
+});
+
+test("a power loss can leave a connection silent for minutes, but a pause cannot", () => {
+  const after = (faults: Outcome[]) =>
+    resultOf(failed([errors.timeout], { faults, calls: waiting(130_000, 130_000, 140_000) }));
+  expect([powerLoss(120_000), pause(120_000)].map(after)).toEqual(["unproven", "bug"]);
 });
 
 test("only a command may fail with a server's refusal", () => {

@@ -110,6 +110,10 @@ func misbehave() {
 	for has("polls") {
 		time.Sleep(time.Millisecond)
 	}
+	if has("flaps") {
+		// The first exit falls into the plan, and the later ones leave time for the final reads.
+		time.AfterFunc(time.Duration(min(starts-2, 1))*5*time.Second, func() { os.Exit(1) })
+	}
 	if has("gives-up") && starts < 8 || has("always-gives-up") {
 		fmt.Println("FATAL no quorum")
 		os.Exit(1)
