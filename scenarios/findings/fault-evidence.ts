@@ -178,6 +178,7 @@ export class FaultEvidence {
     const ended = this.#periods
       .filter((it) => isAbsence(it) && isInRound(it.toMs) && !during.includes(it))
       .filter(({ toMs }) => toMs > roundMs || firstMs - toMs < recoveryMs)
+      .filter(({ toMs }) => toMs >= roundMs || jumps.every(({ atMs }) => atMs < roundMs))
       .sort((a, b) => a.toMs - b.toMs);
     // The node may have forwarded the write to one that has just returned.
     return { jumps, before: ended.findLast(isOwn) ?? ended.findLast(({ toMs }) => firstMs - toMs <= lagMs) };

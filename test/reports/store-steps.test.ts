@@ -346,4 +346,6 @@ test("a loss names the last jump of each clock in its round, and no pause of the
     origin: expect.stringContaining("6.150 s. Before that write, the clock of n2 jumps (5.000 s), and the clock of n1"),
     faultsMs: [5_000, 6_000],
   });
+  const soon = [fault(2_100, "healAll", "n1"), fault(2_500, "clockJump", "n1")];
+  expect(explainLoss([...earlier, ...soon], [], 2_800).faultsMs).toEqual([2_500]);
 });
