@@ -182,9 +182,10 @@ export class ExerciseRun {
     else if (beforeProcedures !== undefined) yield* beforeProcedures;
     const hasUsers = plan.clients.some(({ user }) => user !== undefined);
     for (const name of procedures) {
-      yield* this.#mustSucceed(name, (story) => followProcedure(name, story, hasUsers), phase, 1);
+      const isDone = yield* this.#mustSucceed(name, (story) => followProcedure(name, story, hasUsers), phase, 1);
       const followUp = followUps[name];
-      if (followUp !== undefined) yield* this.#mustSucceed(name, followUp, phase);
+      // A procedure that ended early may not have set the quota that its follow-up expects.
+      if (isDone && followUp !== undefined) yield* this.#mustSucceed(name, followUp, phase);
     }
     if (procedures.length > 0) {
       yield* verifyFacts();
@@ -253,20 +254,22 @@ export class ExerciseRun {
     }
   }
 
-  *#mustSucceed(name: string, exercise: Exercise, phase: Phase, attempts = attemptsMax): Work {
+  /** Returns false if the story did not reach its end, which need not be a violation. */
+  *#mustSucceed(name: string, exercise: Exercise, phase: Phase, attempts = attemptsMax): Work<boolean> {
     // A retry does not count, so it changes no choice of a later story.
     const choices = this.#numbered(`${name}/`);
     const running = phase.cluster.running().length;
-    for (let attempt = 1; this.#violations.length === 0; attempt++) {
+    for (let attempt = 1; this.#violations.length === 0 && !phase.signal.isAborted; attempt++) {
       const journal = new Journal(phase.cluster.nowMs);
       const unsettled = yield* this.#attempt(name, exercise, phase, { choices, journal });
-      if (unsettled === undefined || phase.signal.isAborted) return;
+      if (unsettled === undefined || phase.signal.isAborted) return unsettled === undefined;
       // After the crash of a member, the report needs the calls of this attempt.
       if (attempt < attempts && phase.cluster.running().length >= running) continue;
       // A slow story can lose its revision to an automatic compaction in every attempt.
-      if (phase.config.autoCompactionPeriodMs > 0 && unsettled.rule === lostRevision) return;
+      if (phase.config.autoCompactionPeriodMs > 0 && unsettled.rule === lostRevision) return false;
       this.#report(name, unsettled, journal, `${unsettled.rule}-when-healed`);
     }
+    return false;
   }
 
   /**
