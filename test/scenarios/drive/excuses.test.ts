@@ -253,10 +253,11 @@ test.for(["Input/output error: Broken pipe (os error 32)", "I/O error"])("a conn
   expect(scenes.map((scene) => resultOf(failed([line], scene)))).toEqual(["excused", "excused", "bug"]);
 });
 
-test("a power loss can leave a connection silent for minutes, but a pause cannot", () => {
+test("a power loss can leave a connection silent for minutes, but a pause or a kill cannot", () => {
   const after = (faults: Outcome[]) =>
     resultOf(failed([errors.timeout], { faults, calls: waiting(130_000, 130_000, 140_000) }));
-  expect([powerLoss(120_000), pause(120_000)].map(after)).toEqual(["unproven", "bug"]);
+  const kill = repaired({ fault: "kill", target: node, powerLoss: false }, 120_000);
+  expect([powerLoss(120_000), pause(120_000), kill].map(after)).toEqual(["unproven", "bug", "bug"]);
 });
 
 test("only a command may fail with a server's refusal", () => {
