@@ -10,10 +10,9 @@
  * 3. Disks write pages back in any order, TCP has timeouts, a boot resets the monotonic clock, and the project has a
  *    fixed path. A guest also gets the variables of Antithesis' SDKs, and seeded values from the processor's generator.
  *    Links, disks and schedulers start a new random stream every 100 ms.
- * 4. A run goes on after the exit of a node, and its last checks make more calls.
- *    A thread that repeats a failed call sleeps as one that polls. A client that has closed its connection resets it at
- *    the first write. Stores get the check `final-writes`, and native ones also `leaks`.
- *    It ends when a node exceeds a budget.
+ * 4. A run goes on after the exit of a node, and ends when a node exceeds a budget. A thread that repeats a failed call
+ *    sleeps as one that polls. A connection that a client has closed is reset at the first write to it. Stores get the
+ *    check `final-writes`, and native ones also `leaks`.
  */
 export type MachineVersion = 1 | 2 | 3 | 4;
 

@@ -96,10 +96,7 @@ const drilled: World = async (scripts, stops = false) => {
 
 /** The status in the text of each violation. */
 function crashesOf({ ends }: Seen): readonly (string | undefined)[] {
-  const crashed = new CrashedProcesses(
-    () => [],
-    () => false,
-  );
+  const crashed = new CrashedProcesses({ outcomes: () => [], boundMs: 10_000 }, () => false);
   for (const end of ends) crashed.note({ node: "n1", end, atMs: 0 });
   return crashed.violations.map(({ text }) => /\((SIG\w+|exit code \d+)/.exec(text)?.[1]).sort();
 }

@@ -120,7 +120,7 @@ test("combined runs make every fault of the table, except those that are listed 
     "operation",
   ]);
   // Otherwise each result would name such a kind in its line `never`. A target with several releases has its own topic.
-  const kinds = [...made].flatMap(kindsOfFault);
+  const kinds: readonly string[] = [...made].flatMap(kindsOfFault);
   expect(possibilitiesOfEtcd(etcdProfile).faults.filter((kind) => !kinds.includes(kind))).toEqual(["changeRelease"]);
 });
 

@@ -2,16 +2,16 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { linesOfSteps } from "../../reports/explain/explanation.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
+import { at } from "../../scenarios/plan/timeline.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import { planOf } from "../../sim/cluster/runner.ts";
+import { scopes } from "../../sim/scopes.ts";
 import { catchOutput, type Printed } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
-import { at } from "../../scenarios/plan/timeline.ts";
-import { scopes } from "../../sim/scopes.ts";
-import { linesOfSteps } from "../../reports/explain/explanation.ts";
 
 let folder = "";
 let printed: Printed;
@@ -143,7 +143,9 @@ describe("faultline replay and shrink", () => {
   });
 
   test("shrink prints the steps of verdict.json, which have each fault of the shrunk plan", async () => {
-    const faults = Array.from({ length: 30 }, (_, turn) => at(50 * (turn + 1))[turn % 2 === 0 ? "pause" : "resume"]("n1"));
+    const faults = Array.from({ length: 30 }, (_, turn) =>
+      at(50 * (turn + 1))[turn % 2 === 0 ? "pause" : "resume"]("n1"),
+    );
     // Shrinking removes nothing, so more faults stay than the steps of an unshrunk run show.
     vi.spyOn(scopes.cluster, "shrink").mockImplementation(function* () {});
     await run(["replay", written({ ...shortPlan(1_000_000), faults }), "--out", folder]);
