@@ -10,7 +10,7 @@ import { buildMsMax, whyNoGo } from "../sim/guest/go.ts";
 
 test.for<[string, RegExp]>([
   ["raft-kv-snapshot-loop", /majority-stuck \(the log says: raft: failed to get log/],
-  ["nats-reset", /resetClusteredState/],
+  ["nats-reset", /unreachable: Reset clustered state/],
 ])("the plan %s shows its bug", { timeout: buildMsMax }, async ([name, finding], { skip }) => {
   skip(whyNoGo() !== undefined, whyNoGo());
   const plan = join(import.meta.dirname, `${name}.json`);
