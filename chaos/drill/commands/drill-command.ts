@@ -43,6 +43,7 @@ import {
   whyNot,
 } from "../machine/abilities.ts";
 import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "../machine/enter-namespaces.ts";
+import { runTool } from "../machine/tools.ts";
 import { exitCodeOfDrillError, unlessCutOff } from "../record/drill-plans.ts";
 import { drilledWorld } from "../search/reduce.ts";
 import { loadTarget, type TargetOptions } from "../targets/parse-target.ts";
@@ -234,7 +235,11 @@ async function chooseNetwork(
       "--network netns does not work with a running cluster, whose nodes cannot be moved into another network",
     );
   }
-  if (isInside()) return { network: "netns" };
+  if (isInside()) {
+    // The probe of a server's API uses the loopback device, which is down in a new namespace.
+    await runTool(["ip", "link", "set", "lo", "up"]);
+    return { network: "netns" };
+  }
   const entry = await findNamespaceEntry();
   if (!("problem" in entry)) return { exitCode: await runInside(entry) };
   if (asked === "netns") {
