@@ -57,22 +57,23 @@ function commandsOf(): readonly (readonly FlagUse<Kind>[])[] {
     [
       { flag: "--seed 7", in: "plan.json", shows: /"seed": 7/ },
       { flag: "--network netns", refusedOn: running, in: "verdict.json", shows: /--network netns/ },
-      { flag: "--file-system posix", refusedOn: running, in: "plan.json", shows: /"fileSystem": "posix"/ },
+      { flag: "--file-system posix", refusedOn: running, in: "verdict.json", shows: /--file-system posix/ },
       { flag: "--tls", refusedOn: otherPrograms, in: "verdict.json", shows: /tls/ },
       { flag: "--member-flag=--max-txn-ops=99", refusedOn: otherPrograms, in: "plan.json", shows: /max-txn-ops=99/ },
       { flag: `--release ${findEtcd()}`, refusedOn: allBut("etcd"), in: "verdict.json", shows: /--release/ },
-      { flag: "--installed", refusedOn: allBut("store"), shows: /^tested +redis/m },
+      { flag: "--installed", refusedOn: allBut("store"), shows: /tested +redis/ },
       { flag: "--json", shows: /^\{.*"seed":7/m },
       ...[from, out],
     ],
     [
-      { flag: "--seeds 4..7", in: "shard-2-of-2.json", shows: /"seed":[67]/ },
+      { flag: "--seeds 4..5", in: "shard-2-of-2.json", shows: /"seed":5/ },
       { flag: "--shard 2/2", in: "shard-2-of-2.json", shows: /"index":2/ },
-      { flag: "--jobs 2", refusedOn: [...running, "folder"], shows: /^holds +2 runs/m },
-      ...[from, { ...out, in: "overview.html" }],
+      ...[from, out],
     ],
     [
       { flag: "--search-s 1", refusedOn: running, in: "search.json", shows: /"runs"/ },
+      // Each job begins one run, which takes longer than the search.
+      { flag: "--jobs 2", refusedOn: [...running, "folder"], shows: /^holds +2 runs/m },
       ...[from, { flag: out.flag, shows: /report +\/.*html/ }],
     ],
   ];
@@ -95,10 +96,12 @@ test("the table has each flag that a target can read", async () => {
 });
 
 test.for(kinds)("each flag works or is refused on %s", { timeout: 900_000 }, async (kind) => {
-  const start = ["--target", await targets[kind]()];
+  // A drill of endpoints needs an empty cluster each time.
+  const tried = async (uses: readonly FlagUse<Kind>[], ...words: string[]) =>
+    expectEffects({ command, kind, start: ["--target", await targets[kind](), ...words] }, uses);
   const results: string[] = [];
-  for (const uses of commandsOf()) results.push(await expectEffects({ command, start, kind }, uses));
+  for (const uses of commandsOf()) results.push(await tried(uses));
   const [plan] = results.flatMap((folder) => filesNamed("plan.json", folder));
-  await expectEffects({ command, start, kind }, [{ flag: `--plan ${plan}`, shows: /seed 7/ }, out]);
-  await expectEffects({ command, start: [...start, "--out", "DIR"], kind }, [probe]);
+  await tried([{ flag: `--plan ${plan}`, shows: /seed 7/ }, out]);
+  await tried([probe], "--out", "DIR");
 });

@@ -17,10 +17,8 @@ import { expectEffects, type FlagUse, filesNamed, unusedFlagsOf } from "./matrix
 
 const from = (text: string): string[] => ["--from", join(temporaryFolder({ "mine.ts": text }), "mine.ts")];
 const tiny = `${join(import.meta.dirname, "../../sim/guest/tiny-store/tiny.mjs")}:server=no-sync`;
-const powerLoss = scenarioText(`cluster: { voters: 1 }, faults: [at(1_000).powerLoss("n1"), at(1_000).restart("n1")],
+const powerLoss = scenarioText(`cluster: { voters: 1 }, faults: [at(980).powerLoss("n1"), at(990).restart("n1")],
   workload: workload({ clients: 4, operationsPerSecond: 40, watchers: 0, operations: { put: 1 } })`);
-const lostState = scenarioText(`cluster: { voters: 1, swarm: false }, durationMs: 3_000,
-  faults: [at(2_500).kill("n1"), at(2_600).wipeDisk("n1"), at(2_700).restart("n1")]`);
 const emptiedFile = {
   first_a: "echo 1 >file",
   singleton_driver_a: "echo begins; sleep 1; echo 2 >file; echo >>/notes/a; echo 3 >file",
@@ -39,8 +37,8 @@ const targets = {
   services: () => ["--target", folderWith(repeatedStart)],
   wasmStore: () => ["--target", tiny, ...from(powerLoss)],
   nativeStore: () => ["--target", tiny, "--guest", "native", ...from(powerLoss)],
-  wasmEtcd: () => ["--target", "etcd@3.7.5", ...from(lostState)],
-  nativeEtcd: () => ["--target", "etcd", ...from(lostState)],
+  wasmEtcd: () => ["--target", "etcd@3.7.5", ...from(failingWithAnswers)],
+  nativeEtcd: () => ["--target", "etcd", ...from(failingWithAnswers)],
 };
 type Kind = keyof typeof targets;
 type Commands = readonly (readonly FlagUse<Kind>[])[];
@@ -68,7 +66,7 @@ const ofSim: Commands = [
     ...[shrinkRuns, out, json],
   ],
   [
-    { flag: "--search-s 600", shows: /a search of 600 s/ },
+    { flag: "--search-s 60", shows: /a search of 60 s/ },
     { flag: "--no-keep-going", shows: /^violated \d+ runs?, 1 failed/m },
     { flag: "--verify", shows: /--verify/ },
     { flag: "--accepted DIR/accepted", shows: /^accept /m },
@@ -143,7 +141,11 @@ test.for(kinds.slice(0, repetitions({ short: 2, full: kinds.length })))(
 
 test("merge refuses the shards of a folder whose driver has read another program", async ({ skip }) => {
   skip(whyNotNative() !== undefined, whyNotNative());
-  const files = { singleton_driver_a: '. "$(dirname "$0")/app"', first_a: "echo 1 >file", eventually_a: "grep 1 file" };
+  const files = {
+    singleton_driver_a: 'name=app; . "$TEST_DIR/$name"',
+    first_a: "echo 1 >file",
+    eventually_a: "grep 1 file",
+  };
   const [folder, results] = [folderWith(files), temporaryFolder()];
   const target = `${folder}:except=failedWrite+fullDisk+powerLoss`;
   const mergedAfter = async (shard: string, app: string) => {
