@@ -57,6 +57,7 @@ const askersOfPlans = [
   "sim/commands/run-campaign.ts",
   "sim/commands/simulated-trial.ts",
   "sim/guest/scope.ts",
+  "sim/guest/world/limits.ts",
   "sim/guest/world/shrink.ts",
   "sim/guest/world/world.ts",
 ];
