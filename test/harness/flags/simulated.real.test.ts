@@ -19,6 +19,7 @@ const from = (text: string): string[] => ["--from", join(temporaryFolder({ "mine
 const tiny = `${join(import.meta.dirname, "../../sim/guest/tiny-store/tiny.mjs")}:server=no-sync`;
 const powerLoss = scenarioText(`cluster: { voters: 1 }, faults: [at(980).powerLoss("n1"), at(990).restart("n1")],
   workload: workload({ clients: 4, operationsPerSecond: 40, watchers: 0, operations: { put: 1 } })`);
+const noSpace = failingWithAnswers.replace("requestBytesMax", "quotaBytes");
 const emptiedFile = {
   first_a: "echo 1 >file",
   singleton_driver_a: "echo begins; sleep 1; echo 2 >file; echo >>/notes/a; echo 3 >file",
@@ -37,8 +38,8 @@ const targets = {
   services: () => ["--target", folderWith(repeatedStart)],
   wasmStore: () => ["--target", tiny, ...from(powerLoss)],
   nativeStore: () => ["--target", tiny, "--guest", "native", ...from(powerLoss)],
-  wasmEtcd: () => ["--target", "etcd@3.7.5", ...from(failingWithAnswers)],
-  nativeEtcd: () => ["--target", "etcd", ...from(failingWithAnswers)],
+  wasmEtcd: () => ["--target", "etcd@3.7.5", ...from(noSpace)],
+  nativeEtcd: () => ["--target", "etcd", ...from(noSpace)],
 };
 type Kind = keyof typeof targets;
 type Commands = readonly (readonly FlagUse<Kind>[])[];
