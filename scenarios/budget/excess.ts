@@ -15,7 +15,7 @@ import {
 import { identityOf, printable, wordsOf } from "../log/identity.ts";
 import type { BudgetName } from "./limits.ts";
 
-/** It is outside the table of checks, because `except` must not switch it off. */
+/** This check is outside the table of checks, because `except` must not switch it off. */
 export const budgetsCheck = "budgets";
 
 /** Whether a budget has ended that run. */

@@ -1,6 +1,6 @@
 /*
  * The one account of what a run or a command has tried. The terminal, the pages and JSON all show this value. It also
- * decides which of the things that runs have left out are real gaps: a skipped kill is none if other kills took place.
+ * decides which of the things that runs have left out are real gaps: a skipped kill is no gap if other kills took place.
  */
 import { counted } from "../../core/text.ts";
 import { compareText } from "../history/operations.ts";
@@ -32,7 +32,7 @@ export interface Shortfall {
   readonly shards?: number;
   /** `done` leaves out this many runs, such as those of small scopes. */
   readonly uncounted?: number;
-  /** It makes a sufficient search. Null: the shards of an earlier release do not have it. */
+  /** The command for a sufficient search. Null: the shards of an earlier release do not have it. */
   readonly command: string | null;
 }
 
@@ -82,7 +82,7 @@ export interface Accounted {
 export const accountOfRun = (run: TalliedRun & Pick<RunResult, "untested">): Accounted =>
   accountOf({ tallies: [tallyOfRun(run)], runs: 1, untested: run.untested ?? [] });
 
-/** It claims that something has never occurred only if it has the tallies of all runs. */
+/** Adds up the tallies. The account names kinds that never occurred only if each run has a tally. */
 export function accountOf(attempts: Attempts): Accounted {
   const { tallies, runs, points = [], possibleFaults, untested } = attempts;
   const sum = sumTallies(tallies.filter((it) => it !== undefined));

@@ -37,7 +37,7 @@ interface Use {
   failures: { readonly id: number; readonly mayHaveBegun: boolean }[];
 }
 
-/** It asks the node first that has taken the last write, so followers that refuse cost few calls. */
+/** Tries the node that took the last write first, so followers that refuse cost few calls. */
 export class StoreWriter implements FinalWriter {
   readonly #store: StoreFacts;
   readonly #world: WriterWorld;

@@ -224,9 +224,13 @@ class Simulation {
   }
 }
 
-/** Such runs are costly, and end before most of their faults. Their search cannot hold any more. */
+/** A search ends after this many runs in a row exceed a budget. They are costly, and it can no longer hold. */
 const runawaysMax = 2;
 const tellEnd = (reason: string): void => void process.stderr.write(`the search ends early, because ${reason}\n`);
+
+/** Whether the target is a folder without services. */
+const hasOnlyPoints = ({ folder }: GuestTarget): boolean =>
+  folder !== undefined && keptFolder(folder).services.length === 0;
 
 /**
  * A folder needs all its points. With services, a limit adds rounds after them. Without services, only a search with
@@ -235,12 +239,12 @@ const tellEnd = (reason: string): void => void process.stderr.write(`the search 
 function sufficientLimitOf(guest: GuestTarget | undefined, points: readonly TriedPoints[] = []): string[] {
   // Most runs on the core are of small scopes, so their number says little.
   if (guest === undefined) return ["--search-s", "600"];
-  if (guest.folder !== undefined && keptFolder(guest.folder).services.length === 0) return ["--search-runs", "1000000"];
+  if (hasOnlyPoints(guest)) return ["--search-runs", "1000000"];
   return points.some(({ runs, total }) => runs < total) ? [] : ["--search-runs", String(sufficientRuns)];
 }
 
 /** A search of only small scopes has no sufficient length, and a folder without services needs only its points. */
 function neededRunsOf({ guest, search }: Campaign): number {
   if (guest === undefined) return search?.scopes.every((name) => scopes[name].isSmall) ? 0 : sufficientRuns;
-  return guest.folder !== undefined && keptFolder(guest.folder).services.length === 0 ? 0 : sufficientRuns;
+  return hasOnlyPoints(guest) ? 0 : sufficientRuns;
 }

@@ -11,7 +11,7 @@ import { askAgainMs, type FinalWrite, type WriteError } from "./audited.ts";
 import { type Conclusion, conclusionOf, notTested } from "./conclusion.ts";
 import type { CheckedRun, Means, NodeCheck, Observer, RunEnd } from "./row.ts";
 
-/** It ends with the first write that stays refused, because each one costs the whole time limit. */
+/** The check ends with the first write that stays refused, because each one costs the whole time limit. */
 export const finalWrites: NodeCheck<"writer"> = {
   name: "final-writes",
   meaning: "After all faults have ended, each kind of write works again, also on the keys that the run has used.",
