@@ -1,12 +1,11 @@
 /*
- * Which faults a point gets, and in which order the points are tried.
+ * What a search learns about the points of a run, and in which order it tries them.
  */
 
 import type { TreeImage } from "../../disk/tree-image.ts";
-import type { PointFault, PointFaultKind } from "../../plan/folder-plan.ts";
-import { lossKinds } from "../../plan/hazards.ts";
-import { type TestFolder, testMachine } from "../folder.ts";
-import type { Point, Step } from "../run/port.ts";
+import type { PointFault } from "../../plan/folder-plan.ts";
+import type { Point } from "../run/port.ts";
+import { furtherFaults } from "./faults-at.ts";
 
 /** All that the machine "test" has when no process runs. */
 export interface MachineState {
@@ -35,42 +34,6 @@ export interface Survey {
   readonly reportsSetup: boolean;
   /** One for each fault of `foresees`. Undefined: the run has not reached its point, or files cannot stand for that state. */
   readonly states: readonly (MachineState | undefined)[];
-}
-
-const furtherFaults: { readonly [Call in Step["call"]]: readonly PointFaultKind[] } = {
-  write: ["failedWrite", "fullDisk"],
-  resize: ["failedWrite", "fullDisk"],
-  create: ["failedWrite", "fullDisk"],
-  rename: ["failedWrite"],
-  remove: ["failedWrite"],
-  sync: ["failedSync"],
-  directorySync: ["failedSync"],
-  chmod: [],
-  utime: [],
-  mmap: [],
-  msync: [],
-  ipc: [],
-  send: ["partition", "pause"],
-  end: [],
-};
-
-/**
- * Each fault of a service costs a whole run, so only its syncs get every kind of power loss. A change in memory gets only
- * a kill: it cannot fail, and a power loss leaves the same files as at the next other point.
- */
-export function faultsAt(place: Point, { except }: TestFolder): PointFault[] {
-  const { node, during, point, call, isInMemory, newBlocks = 1 } = place;
-  const losses = node === testMachine || call === "sync" || call === "end" ? lossKinds : (["all"] as const);
-  const formsOf = (fault: PointFault): PointFault[] => {
-    if (fault.by === "powerLoss") return losses.map((loss) => ({ ...fault, loss }));
-    if (fault.by === "fullDisk" && newBlocks === 0) return [];
-    if (fault.by === "fullDisk" && newBlocks > 1) return [fault, { ...fault, freeBlocks: 1 }];
-    // Only a power loss shows that a name has not reached the disk.
-    const isOfName = fault.by === "failedSync" && call === "directorySync" && !except.includes("powerLoss");
-    return isOfName ? [fault, { ...fault, loss: "all" }] : [fault];
-  };
-  const kinds: readonly PointFaultKind[] = isInMemory ? ["kill"] : ["kill", "powerLoss", ...furtherFaults[call]];
-  return kinds.filter((by) => !except.includes(by)).flatMap((by) => formsOf({ by, node, during, point }));
 }
 
 /** Equal for steps that differ only in numbers and generated names. */
