@@ -2,10 +2,11 @@
  * Reads the folder of test commands that `--target` names, and refuses one that cannot run.
  */
 
-import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { constants, existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
 import { shellWord } from "../../core/text.ts";
 import {
+  isDriver,
   kindOf,
   lackOf,
   prefixRemedyOf,
@@ -15,7 +16,7 @@ import {
 } from "../../scenarios/folder/folder.ts";
 import { readSettings } from "../../scenarios/folder/settings.ts";
 import { UsageError } from "../exit-code.ts";
-import { isExecutable, isReadable } from "../paths.ts";
+import { isExecutable, isReadable, mayAccess } from "../paths.ts";
 import { readEnvFile } from "./env-file.ts";
 import { hashOfTexts } from "./hash.ts";
 import { readTextFile } from "./text-file.ts";
@@ -39,6 +40,7 @@ export function readTestFolder(target: string): TestFolder {
   const names = readdirSync(path).sort();
   const services = servicesIn(path, names);
   const commands = names.filter((name) => isCommand(path, name));
+  if (commands.length === 0) refuseParentOfTests(path);
   const serviceNames = services.map(({ name }) => name);
   const settings = readSettings(givenSettings(path, list, serviceNames), serviceNames);
   if ("problem" in settings) throw new UsageError(`${target}: ${settings.problem}`);
@@ -53,6 +55,21 @@ export function readTestFolder(target: string): TestFolder {
   tellOfShellVariables(folder, scripts);
   return folder;
 }
+
+/** A set-up for Antithesis keeps its tests in subfolders, as in test/v1/NAME. */
+function refuseParentOfTests(path: string): void {
+  const children = subfoldersOf(path);
+  const tests = [...children, ...children.flatMap(subfoldersOf)].filter((folder) => readdirSync(folder).some(isDriver));
+  if (tests.length > 0)
+    throw new UsageError(`${path} has no commands itself; give --target one of its subfolders: ${tests.join(", ")}`);
+}
+
+const subfoldersOf = (path: string): string[] =>
+  readdirSync(path, { withFileTypes: true })
+    .filter((entry) => entry.isDirectory() && !/^(?:\.|node_modules$)/.test(entry.name))
+    .map(({ name }) => `${path.replace(/\/$/, "")}/${name}`)
+    .filter((folder) => mayAccess(folder, constants.R_OK))
+    .sort();
 
 const scriptBytesMax = 2 ** 20;
 const namedPath =

@@ -28,7 +28,7 @@ jobs:
       - uses: actions/setup-node@v5
         with: { node-version: 22 }
       - run: npm ci
-      - uses: actions/cache/restore@v4
+      - uses: actions/cache/restore@v5
         with:
           path: campaign/known
           key: faultline-known-${{ github.run_id }}-${{ github.run_attempt }}
@@ -38,7 +38,7 @@ jobs:
           --known campaign/known --accepted accepted-causes --out "campaign/results/$INDEX"
         # Below the limit of the job, so that the failures found so far are uploaded.
         timeout-minutes: 330
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: always()
         with:
           name: shard-${{ strategy.job-index }}
@@ -54,20 +54,20 @@ jobs:
       - uses: actions/setup-node@v5
         with: { node-version: 22 }
       - run: npm ci
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
         with:
           pattern: shard-*
           path: campaign
           merge-multiple: true
       # Writes the summary of the job, and an annotation for each cause of failure.
       - run: npm exec --no -- faultline merge campaign/results --known campaign/known --accepted accepted-causes --out campaign/results
-      - uses: actions/cache/save@v4
+      - uses: actions/cache/save@v5
         # Without any artifact, an empty directory would replace the known failures.
         if: always() && hashFiles('campaign/known/**/*.json') != ''
         with:
           path: campaign/known
           key: faultline-known-${{ github.run_id }}-${{ github.run_attempt }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: always()
         with:
           name: report

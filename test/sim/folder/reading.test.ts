@@ -41,6 +41,11 @@ test.each<[{ [name: string]: string }, RegExp]>([
   expect(() => readTestFolder(folderWith({ ...good, ...files }))).toThrow(message);
 });
 
+test("a folder of tests names them", () => {
+  const folder = folderWith({ "v1/a/serial_driver_a": "true", "b/parallel_driver_b": "true", "c/notes.txt": "" });
+  expect(() => readTestFolder(folder)).toThrow(`one of its subfolders: ${folder}/b, ${folder}/v1/a`);
+});
+
 test("a folder needs a driver, a check and run bits", () => {
   expect(() => readTestFolder(folderWith({ eventually_b: "true" }))).toThrow(/has no driver/);
   expect(() => readTestFolder(folderWith({ singleton_driver_a: "true", finally_b: "true" }))).toThrow(/has no check/);

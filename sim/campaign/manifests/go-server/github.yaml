@@ -29,7 +29,7 @@ jobs:
       - run: npm ci
       # Compiles the server and runs one seed. A violation (exit code 1) must not keep the shards from searching.
       - run: npm exec --no -- faultline sim --target "$TARGET" --no-shrink --drills 0 || test $? = 1
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: builds
           path: faultline-builds
@@ -52,11 +52,11 @@ jobs:
       - uses: actions/setup-node@v5
         with: { node-version: 22 }
       - run: npm ci
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
         with:
           name: builds
           path: faultline-builds
-      - uses: actions/cache/restore@v4
+      - uses: actions/cache/restore@v5
         with:
           path: campaign/known
           key: faultline-known-${{ github.run_id }}-${{ github.run_attempt }}
@@ -66,7 +66,7 @@ jobs:
           --known campaign/known --accepted accepted-causes --out "campaign/results/$INDEX"
         # Raise it with SEARCH_S. Keep it below the limit of the job, so that the results are uploaded.
         timeout-minutes: 25
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: always()
         with:
           name: shard-${{ strategy.job-index }}
@@ -82,20 +82,20 @@ jobs:
       - uses: actions/setup-node@v5
         with: { node-version: 22 }
       - run: npm ci
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
         with:
           pattern: shard-*
           path: campaign
           merge-multiple: true
       # Writes the summary of the job, and an annotation for each cause of failure.
       - run: npm exec --no -- faultline merge campaign/results --known campaign/known --accepted accepted-causes --out campaign/results
-      - uses: actions/cache/save@v4
+      - uses: actions/cache/save@v5
         # Without any artifact, an empty directory would replace the known failures.
         if: always() && hashFiles('campaign/known/**/*.json') != ''
         with:
           path: campaign/known
           key: faultline-known-${{ github.run_id }}-${{ github.run_attempt }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: always()
         with:
           name: report
