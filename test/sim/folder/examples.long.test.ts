@@ -11,6 +11,7 @@ describe.skipIf(lack).each([
   ["sqlite", "SYNCHRONOUS=EXTRA", "the confirmed order N is missing, after a power loss"],
   ["git", "FSYNC=all", "git cannot read the history, after a power loss"],
   ["job-queue", "TAKE=keep", "is not finished after three minutes"],
+  ["payment", "CHARGE=once", "the card is charged N times for one order"],
 ])(`the example %s${lack ? ` (${lack})` : ""}`, { timeout: 1_800_000 }, (name, safe, cause) => {
   const folder = join(import.meta.dirname, "../../../sim/examples", name);
 

@@ -1,0 +1,83 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { join, sep } from "node:path";
+import { defineConfig } from "vitest/config";
+import { defaultJobs } from "./sim/campaign/default-jobs.ts";
+import { compiledSources } from "./test/kit/compiled-sources.ts";
+import { costlyFiles } from "./test/kit/costly-files.ts";
+import { LongestFirst } from "./test/kit/longest-first.ts";
+import { waitMsMax } from "./test/kit/wait-until.ts";
+import { workersMax } from "./test/kit/workers.ts";
+
+// The name of a file gives its tier: see test/README.md.
+const all = "test/**/*.test.ts";
+const real = "test/**/*.real.test.ts";
+const long = "test/**/*.long.test.ts";
+/**
+ * Files that need a process of their own, because they replace timers or other built-in functions, or keep much memory.
+ * All other files share their workers, so that each worker loads and optimizes the product only once.
+ */
+const isolated = [
+  "test/sim/program/*",
+  "test/sim/guest/{causes,client-sandbox,ends,go-packages,store-moments,stores}",
+  "test/sim/native/each-fault",
+  "test/sim/native/projects",
+  "test/sim/native/stores",
+  "test/harness/languages/matrix",
+  "test/harness/checks/simulated",
+  "test/budget/simulated",
+  "test/chaos/member/{commit-notices,reserve-retries,slow-link}",
+  "test/planted/reproductions",
+  "test/server/idle-load",
+].map((name) => `${name}{,.real}.test.ts`);
+const shared = { isolate: false, setupFiles: ["./test/kit/shared-worker.ts"] };
+
+const testFiles = (): string[] =>
+  readdirSync(join(import.meta.dirname, "test"), { recursive: true, encoding: "utf8" })
+    .filter((path) => path.endsWith(".test.ts"))
+    .map((path) => `test/${path.replaceAll(sep, "/")}`);
+
+/** Files of the first two tiers that repeat their checks more often in `npm run test:long`. */
+const filesWithRepetitions = (): string[] =>
+  testFiles().filter((path) =>
+    /^import .*\/repetitions\.ts";$/m.test(readFileSync(join(import.meta.dirname, path), "utf8")),
+  );
+
+/** The modes "short" and "costly" divide the first two tiers between them. */
+function leftOutIn(mode: string): readonly string[] {
+  if (mode === "short") return costlyFiles;
+  return mode === "costly" ? testFiles().filter((path) => !costlyFiles.includes(path)) : [];
+}
+
+export default defineConfig(({ mode }) => ({
+  plugins: [compiledSources],
+  test: {
+    setupFiles: ["./test/kit/setup.ts"],
+    testTimeout: 300_000,
+    hookTimeout: 300_000,
+    expect: { poll: { timeout: waitMsMax } },
+    // Node loads the compiled product itself.
+    server: { deps: { external: [/\/dist\/.*\.js$/] } },
+    // A test ends before inlining has paid for its compile time. A larger young generation saves a tenth of the time.
+    execArgv: ["--no-turbo-inlining", "--min-semi-space-size=32", "--max-semi-space-size=32"],
+    // Each file has a core to itself and its processes, so that the suite does not slow down its own members.
+    maxWorkers: Math.min(defaultJobs(), workersMax),
+    sequence: { sequencer: LongestFirst },
+    reporters: ["default", "./test/kit/plain-reporter.ts"],
+    projects: [
+      { extends: true, test: { name: "real", include: [real], exclude: [...isolated, ...leftOutIn(mode)], ...shared } },
+      { extends: true, test: { name: "isolated", include: isolated, exclude: [long, ...leftOutIn(mode)] } },
+      {
+        extends: true,
+        test: { name: "quick", include: [all], exclude: [real, long, ...isolated, ...leftOutIn(mode)], ...shared },
+      },
+      {
+        extends: true,
+        test: {
+          name: "long",
+          include: [long, ...(mode === "long" ? filesWithRepetitions() : [])],
+          env: { FAULTLINE_REPETITIONS: "full" },
+        },
+      },
+    ],
+  },
+}));
