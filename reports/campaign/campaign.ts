@@ -28,7 +28,7 @@ import { linesOfEnding } from "./ending.ts";
 import { JsonLines } from "./json-lines.ts";
 import { isFailure, RunList } from "./run-list.ts";
 import { type ShrinkLimits, shrinkCauses } from "./shrinking.ts";
-import type { FinishedRun, Stage } from "./world.ts";
+import type { FinishedRun, Stage, StageProgress } from "./world.ts";
 
 /** What a command asks of its campaign. */
 export interface CampaignOrder {
@@ -151,10 +151,13 @@ class Campaign {
     const before = { ms: performance.now(), runs: this.#counts.done };
     const spent = (): Budget => ({ ms: performance.now() - before.ms, runs: this.#counts.done - before.runs });
     let hasFound = false;
-    const timer = setInterval(
-      () => this.#progress.show(progressText(budget, spent(), this.#counts, this.#order.activity?.())),
-      250,
-    ).unref();
+    let notice: string | undefined;
+    const timer = setInterval(() => {
+      const own = stage.progress?.();
+      if (notice === undefined && own?.notice !== undefined) this.#progress.print([own.notice]);
+      notice ??= own?.notice;
+      this.#progress.show(progressText(budget, spent(), this.#counts, this.#order.activity?.(), own));
+    }, 250).unref();
     try {
       await stage.run({
         isOver: () => signal.aborted || spent().ms >= budget.ms || (hasFound && search?.keepsGoing === false),
@@ -265,14 +268,19 @@ function progressText(
   spent: Budget,
   { done, failed }: { readonly done: number; readonly failed: number },
   activity: string | undefined,
+  own: StageProgress | undefined,
 ): string {
   const runs = Number.isFinite(budget.runs)
     ? `${countText(done)} of ${amountText(done - spent.runs + budget.runs, "run")}`
     : amountText(done, "run");
-  const leftMs = Math.min(budget.ms - spent.ms, ((budget.runs - spent.runs) * spent.ms) / spent.runs);
+  const leftMs = Math.min(
+    budget.ms - spent.ms,
+    ((budget.runs - spent.runs) * spent.ms) / spent.runs,
+    own?.leftMs ?? Infinity,
+  );
   const time =
     Number.isFinite(leftMs) && leftMs >= 1_000
       ? `about ${durationText(leftMs)} left`
       : `after ${durationText(spent.ms)}`;
-  return `${runs}, ${failed} failed, ${time}${activity === undefined ? "" : `; ${activity}`}`;
+  return `${own === undefined ? "" : `${own.done}, `}${runs}, ${failed} failed, ${time}${activity === undefined ? "" : `; ${activity}`}`;
 }

@@ -12,6 +12,7 @@ export function withSearchLimit(argv: readonly string[], limit: readonly string[
   const withValue = argv.some((word) => /^--shard(=|$)/.test(word)) ? [...limits, "--out"] : limits;
   const isLimit = (word: string, position: number): boolean =>
     word === "--no-keep-going" ||
+    word === "--exhaustive" ||
     withValue.includes(word.replace(/=.*/s, "")) ||
     withValue.includes(argv[position - 1] ?? "");
   return [...limit, ...argv.filter((word, position) => !isLimit(word, position))];

@@ -63,10 +63,20 @@ export interface RunSink<Kind extends AnyPlan = AnyPlan> {
   isOver(): boolean;
 }
 
+/** What a search knows about its own length. */
+export interface StageProgress {
+  /** For example "12 of 70 points". */
+  readonly done: string;
+  readonly leftMs: number;
+  /** The first notice of a stage is printed as a line of its own. */
+  readonly notice?: string;
+}
+
 /** A part of a campaign, with its own source of plans. */
 export interface Stage<Kind extends AnyPlan = AnyPlan> {
   readonly world: World<Kind>;
   /** The number of runs that the user has asked for, or the limit of a search. */
   readonly extent: number | Search;
   run(sink: RunSink<Kind>): Promise<void>;
+  progress?(): StageProgress | undefined;
 }

@@ -80,6 +80,11 @@ export class Meter {
     this.budgets = budgets;
   }
 
+  /** All events so far. Unlike `used`, they never shrink with time. */
+  get work(): number {
+    return this.#events;
+  }
+
   /** @param events its cost, where 1 is that of a usual system call */
   noteCall(name: string, events = 1): void {
     this.#recent.calls.add(name);

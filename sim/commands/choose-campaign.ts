@@ -55,6 +55,7 @@ export interface CampaignFlags {
   readonly guest?: GuestKind;
   readonly searchS?: number;
   readonly searchRuns?: number;
+  readonly exhaustive?: true;
   readonly keepGoing?: boolean;
   readonly points?: true;
   readonly from?: readonly string[];
@@ -110,6 +111,8 @@ export interface Campaign {
 export interface ChosenSearch extends Omit<SearchOptions, "inherited">, Search {
   /** One run of each scenario that the search takes in turn, with new seeds. Empty: it chooses its own. */
   readonly turns: readonly RunTask[];
+  /** The search of a folder leaves out nothing. */
+  readonly isExhaustive: boolean;
 }
 
 interface Selection {
@@ -237,9 +240,10 @@ export function shrinkLimitsOf(
   return { cause, totalMs: budgetOf({ seconds, runs })?.ms ?? knownShrinkSDefault * 1_000, drills: drills ?? 0 };
 }
 
-const isOfFolder = ({ target }: CampaignFlags): boolean => target !== undefined && namesFolder(target);
+/** Whether the target is a folder of commands. */
+export const isOfFolder = ({ target }: CampaignFlags): boolean => target !== undefined && namesFolder(target);
 
-/** The search of a folder needs no limit, because it ends after its last point. */
+/** The search of a folder needs no limit, because it has a default length. */
 const searchBudgetOf = (flags: CampaignFlags) =>
   budgetOf({ seconds: flags.searchS, runs: flags.searchRuns }) ??
   (isOfFolder(flags) ? { ms: Infinity, runs: Infinity } : undefined);
@@ -296,6 +300,7 @@ function chooseSearch(selection: Selection, flags: CampaignFlags): Campaign["sea
     firstSeed: first,
     seedStep: step,
     isGuided: true,
+    isExhaustive: flags.exhaustive === true,
     // Another server has bugs that the user cannot repair first.
     keepsGoing: flags.keepGoing ?? selection.guest !== undefined,
     budget,
@@ -319,6 +324,7 @@ function configOf({ scenarios, files, guest }: Selection, flags: CampaignFlags):
     ...(flags.searchS === undefined ? [] : [`--search-s ${flags.searchS}`]),
     ...(flags.searchRuns === undefined ? [] : [`--search-runs ${flags.searchRuns}`]),
     ...(flags.fileSystem === undefined ? [] : [`--file-system ${flags.fileSystem}`]),
+    ...(flags.exhaustive ? ["--exhaustive"] : []),
     ...(flags.verify ? ["--verify"] : []),
     ...(flags.withoutInvariants ? ["--without-invariants"] : []),
   ].join(" ");

@@ -3,7 +3,7 @@
  */
 
 import { join } from "node:path";
-import { type Budget, budgetText } from "../../reports/campaign/budget.ts";
+import { budgetText } from "../../reports/campaign/budget.ts";
 import { runCampaign } from "../../reports/campaign/campaign.ts";
 import { withSearchLimit } from "../../reports/campaign/longer-search.ts";
 import { trialStages, type WarnedTrial } from "../../reports/campaign/trial.ts";
@@ -75,7 +75,10 @@ class Simulation {
   async run(argv: readonly string[]): Promise<number> {
     const { search, guest, firstSeed, excuse, accepted, seeds, shrinking, out, shard, json } = this.#campaign;
     const causes = openKnownFailures({ excuse, accepted });
-    const length = search === undefined ? "" : `, a search of ${budgetText(search.budget) || "all points"}`;
+    const length =
+      search === undefined
+        ? ""
+        : `, a search of ${budgetText(search.budget) || (search.isExhaustive ? "all points" : "the default length")}`;
     process.stderr.write(`${worldLine(guest)}, from seed ${firstSeed}${length}\n`);
     const world = this.#world;
     const { slowRuns } = this.#pool;
@@ -89,7 +92,14 @@ class Simulation {
         ...(seeds.count === 0 ? [] : [{ world, extent: 0, run: async () => this.#startTime() }]),
         ...(search === undefined
           ? []
-          : [{ world, extent: search, run: (sink: RunSink) => this.#search(sink, search) }]),
+          : [
+              {
+                world,
+                extent: search,
+                run: (sink: RunSink) => this.#search(sink, search),
+                progress: () => this.#points?.progress,
+              },
+            ]),
         // Abandoned runs must not go on beside the shrinking.
         { world, extent: 0, run: () => this.#pool.close() },
       ];
@@ -167,7 +177,7 @@ class Simulation {
 
   async #search(sink: RunSink, options: ChosenSearch): Promise<void> {
     const { guest } = this.#campaign;
-    if (guest?.folder !== undefined) return this.#searchPoints(sink, guest, options.budget);
+    if (guest?.folder !== undefined) return this.#searchPoints(sink, guest, options);
     const search = searchOf(options, this.#campaign);
     let runaways = 0;
     for await (const finished of this.#pool.run(search.batches, sink.isOver)) {
@@ -182,7 +192,7 @@ class Simulation {
     search.save?.();
   }
 
-  async #searchPoints(sink: RunSink, guest: GuestTarget, budget: Budget): Promise<void> {
+  async #searchPoints(sink: RunSink, guest: GuestTarget, { budget, isExhaustive }: ChosenSearch): Promise<void> {
     const { firstSeed, lastSeed, shard = { index: 1, count: 1 }, mode } = this.#campaign;
     this.#points = new PointSearch({
       guest,
@@ -190,6 +200,7 @@ class Simulation {
       seeds: { from: firstSeed, to: lastSeed },
       shard,
       hasBudget: Number.isFinite(Math.min(budget.ms, budget.runs)),
+      isExhaustive,
       takesShortCuts: !mode.verify,
       onBaseline: ({ result }) => this.#counter.addFiles(result),
     });
@@ -232,15 +243,13 @@ const tellEnd = (reason: string): void => void process.stderr.write(`the search 
 const hasOnlyPoints = ({ folder }: GuestTarget): boolean =>
   folder !== undefined && keptFolder(folder).services.length === 0;
 
-/**
- * A folder needs all its points. With services, a limit adds rounds after them. Without services, only a search with
- * a limit tries all similar recoveries, and it still ends after its last point.
- */
+/** A folder needs all its points. With services, a limit adds rounds after them. */
 function sufficientLimitOf(guest: GuestTarget | undefined, points: readonly TriedPoints[] = []): string[] {
   // Most runs on the core are of small scopes, so their number says little.
   if (guest === undefined) return ["--search-s", "600"];
-  if (hasOnlyPoints(guest)) return ["--search-runs", "1000000"];
-  return points.some(({ runs, total }) => runs < total) ? [] : ["--search-runs", String(sufficientRuns)];
+  return hasOnlyPoints(guest) || points.some(({ runs, total }) => runs < total)
+    ? ["--exhaustive"]
+    : ["--search-runs", String(sufficientRuns)];
 }
 
 /** A search of only small scopes has no sufficient length, and a folder without services needs only its points. */

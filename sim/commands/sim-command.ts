@@ -16,6 +16,7 @@ import {
   type CampaignFlags,
   chooseCampaign,
   drillsDefault,
+  isOfFolder,
   knownShrinkSDefault,
   smallSeedsDefault,
 } from "./choose-campaign.ts";
@@ -24,7 +25,6 @@ import { simulate } from "./run-campaign.ts";
 import { guestShrinkRunsDefault, shrinkSDefault } from "./write-run-command.ts";
 
 interface Flags extends CampaignFlags {
-  readonly exhaustive?: true;
   readonly depth?: number;
   readonly statesMax?: number;
   readonly budgetS?: number;
@@ -116,8 +116,8 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(
       new Option(
         "--exhaustive",
-        "explore all interleavings of small scenarios (listed below) instead of random seeds",
-      ).hideHelp(),
+        "with a folder of commands: try each fault at each point; without --target: explore all interleavings of small scenarios of Faultline's core",
+      ),
     )
     .addOption(exhaustiveLimit("--depth", "maximum number of steps of a path", 1_000_000))
     .addOption(
@@ -139,9 +139,10 @@ export function run(argv: readonly string[]): Promise<number> {
         "  faultline sim --search-s 60\n  faultline sim leader-killed --seed 17 --verify\n",
     );
   return runVerb(program, argv, (names: readonly string[], flags: Flags) => {
-    if (!flags.exhaustive) refuseOwnCommand(argv);
+    const explores = flags.exhaustive && !isOfFolder(flags);
+    if (!explores) refuseOwnCommand(argv);
     if (flags.out !== undefined) requireWritableDirectory("--out", flags.out);
-    return flags.exhaustive ? exhaustive(names, flags) : campaign(names, flags, argv);
+    return explores ? exhaustive(names, flags) : campaign(names, flags, argv);
   });
 }
 
@@ -178,5 +179,6 @@ async function campaign(names: readonly string[], flags: Flags, argv: readonly s
       argv,
     );
   const other = given === "--budget-s" ? "use --search-s" : `leave ${given} out`;
+  if (isOfFolder(flags)) throw new UsageError(`${given} does not apply to a folder of commands: ${other}`);
   throw new UsageError(`${given} needs --exhaustive: add it, or ${other}`);
 }

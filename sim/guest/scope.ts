@@ -55,13 +55,16 @@ export async function runOnGuests(
   const { result, seen: reached } = await checkedRunOf(
     plan,
     { untilMs, inquiry, onProgress, runsOn: !isAttempt, ...(verify && { onEffect: repetition.addFirst }) },
-    (world) => ({ points: world.assertions.met, survey: inquiry && world.server.survey }),
+    (world) => ({ points: world.assertions.met, survey: inquiry && surveyOf(world) }),
   );
   if (!verify) return { result, reached };
   await checkedRunOf(plan, { untilMs, onEffect: repetition.addSecond }, () => undefined);
   const checks = [...result.checks, repetition.check()];
   return { result: { ...result, ...verdictOfRun({ ...result, checks }) }, reached };
 }
+
+const surveyOf = ({ server: { survey, nodes } }: GuestWorld) =>
+  survey && { ...survey, work: nodes.reduce((sum, { machine }) => sum + (machine.meter?.work ?? 0), 0) };
 
 async function explain(plan: Plan, { onProgress }: Observed<RunMode> = defaultMode): Promise<RunResult> {
   const { result, seen } = await checkedRunOf(

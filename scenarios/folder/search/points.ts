@@ -30,6 +30,8 @@ export interface Inquiry {
 /** The answer to an inquiry. */
 export interface Survey {
   readonly points: readonly Point[];
+  /** What all machines have done, counted in usual system calls. */
+  readonly work?: number;
   /** A service has written `antithesis_setup`. */
   readonly reportsSetup: boolean;
   /** One for each fault of `foresees`. Undefined: the run has not reached its point, or files cannot stand for that state. */

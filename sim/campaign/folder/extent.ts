@@ -1,0 +1,105 @@
+/*
+ * What the search of a folder has tried, what is left, and when a default search ends.
+ *
+ * Its unit is the effort of a run. That follows from counts, so it does not depend on the machine, the number of threads
+ * or a cache. One unit is roughly a millisecond of CPU time.
+ */
+
+import { assert } from "../../../core/index.ts";
+import type { TriedPoints } from "../../../scenarios/findings/account.ts";
+import type { PointFault } from "../../../scenarios/plan/folder-plan.ts";
+import type { TaskOutcome } from "../worker.ts";
+
+const effortOfAnyRun = 10;
+const callsPerEffort = 12;
+
+/** The task must have had an inquiry. */
+export const effortOf = ({ feedback }: TaskOutcome): number =>
+  effortOfAnyRun + Math.round((feedback?.survey?.work ?? 0) / callsPerEffort);
+
+type Row = { -readonly [Field in keyof TriedPoints]: TriedPoints[Field] };
+
+/** One point with one kind of fault, which can have several forms. */
+interface Place {
+  readonly row: Row;
+  untriedForms: number;
+}
+
+/** One for each command. */
+export class Extent {
+  readonly #rows = new Map<string, Row>();
+  readonly #expected = new WeakMap<PointFault, { readonly place: Place; readonly effort: number }>();
+  readonly #effortOfSeed: number;
+  #seedsLeft: number;
+  #limit = 0;
+  #spent = 0;
+  #spentBeforeSeed = 0;
+  /** The estimated effort of the untried faults of this seed. */
+  #untried = 0;
+
+  /** @param effortOfSeed infinite if the user has given a limit, or has asked for everything */
+  constructor({ effortOfSeed, seeds }: { readonly effortOfSeed: number; readonly seeds: number }) {
+    this.#effortOfSeed = effortOfSeed;
+    this.#seedsLeft = seeds;
+  }
+
+  /** The points so far, for each kind of fault. */
+  get tried(): readonly TriedPoints[] {
+    return [...this.#rows.values()];
+  }
+
+  /** The effort that this seed may still take. */
+  get left(): number {
+    return Math.max(0, this.#limit - this.#spent);
+  }
+
+  /** The effort so far, and estimates of the further effort of this search and of all faults that are known. */
+  get efforts(): { readonly spent: number; readonly planned: number; readonly untried: number } {
+    const planned = Math.min(this.left, this.#untried);
+    const ofLaterSeeds = this.#seedsLeft * (this.#spent - this.#spentBeforeSeed + planned);
+    return { spent: this.#spent, planned: planned + ofLaterSeeds, untried: this.#untried };
+  }
+
+  /** Each seed gets the whole default effort. */
+  beginSeed(): void {
+    this.#seedsLeft -= 1;
+    this.#spentBeforeSeed = this.#spent;
+    this.#limit = this.#spent + this.#effortOfSeed;
+    this.#untried = 0;
+  }
+
+  spend(effort: number): void {
+    this.#spent += effort;
+  }
+
+  /** Takes all faults of one point, also those that the search will leave out. @param effortOf an estimate */
+  expect(faults: readonly PointFault[], effortOf: (fault: PointFault) => number): void {
+    const places = new Map<Row, Place>();
+    for (const fault of faults) {
+      const row = this.#rowOf(fault);
+      const place = places.get(row) ?? { row, untriedForms: 0 };
+      places.set(row, place);
+      place.untriedForms += 1;
+      const effort = effortOf(fault);
+      this.#expected.set(fault, { place, effort });
+      this.#untried += effort;
+    }
+    for (const row of places.keys()) row.total += 1;
+  }
+
+  /** Takes an object that `expect` has got, also if it needed no run. A point counts after the last form of its fault. */
+  noteTried(fault: PointFault): void {
+    const expected = this.#expected.get(fault);
+    assert(expected !== undefined, "a fault is expected, and then tried once", fault.by, fault.point);
+    this.#expected.delete(fault);
+    this.#untried -= expected.effort;
+    if (--expected.place.untriedForms === 0) expected.place.row.runs += 1;
+  }
+
+  #rowOf({ by, during }: PointFault): Row {
+    const name = during === "drivers" ? by : `${by} in the recovery`;
+    const row = this.#rows.get(name) ?? { name, runs: 0, total: 0 };
+    this.#rows.set(name, row);
+    return row;
+  }
+}

@@ -1,0 +1,155 @@
+/*
+ * What both searches of a folder share: the runs without faults, which list the points, and the way to the pool.
+ */
+
+import { unknownResult } from "../../../scenarios/check/verdict.ts";
+import { testedTooLittle } from "../../../scenarios/findings/judgement.ts";
+import { faultsCheck } from "../../../scenarios/findings/run-verdict.ts";
+import { type TestFolder } from "../../../scenarios/folder/folder.ts";
+import type { Point } from "../../../scenarios/folder/run/port.ts";
+import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
+import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
+import { differentFirst, type Inquiry } from "../../../scenarios/folder/search/points.ts";
+import { type PlannedCommands } from "../../../scenarios/plan/folder-plan.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { GuestSubject } from "../../guest/servers/subject.ts";
+import { subjectOf } from "../../guest/subject-of.ts";
+import type { GuestTarget } from "../../guest/world/target.ts";
+import { scenarioScope } from "../../scopes.ts";
+import type { FinishedTask, Pool } from "../pool.ts";
+import type { RunTask } from "../worker.ts";
+import { Extent, effortOf } from "./extent.ts";
+
+/** What the search needs of its campaign. */
+export interface PointSearchOptions {
+  readonly guest: GuestTarget;
+  readonly pool: Pick<Pool, "run">;
+  /** Each seed gives the programs other random numbers and schedules, and so has its own points. */
+  readonly seeds: { readonly from: number; readonly to: number };
+  /** `index` counts from 1. */
+  readonly shard: { readonly index: number; readonly count: number };
+  /** The caller ends the search, so the default extent does not apply. With services, rounds follow the points. */
+  readonly hasBudget: boolean;
+  /** The default extent does not apply, and no point is left out. */
+  readonly isExhaustive: boolean;
+  readonly takesShortCuts: boolean;
+  /** Receives each run without faults. With short cuts, no other run may start the drivers. */
+  onBaseline?(finished: FinishedTask): void;
+}
+
+/** A plan that has passed, and the points at which a further fault can hit it. */
+export interface Origin {
+  readonly plan: Plan;
+  /** Those of this shard, in the order of `differentFirst`. */
+  readonly points: readonly Point[];
+  readonly finished: FinishedTask;
+}
+
+/** Yields the runs that count. */
+export type Runs<Result = void> = AsyncGenerator<FinishedTask, Result>;
+
+/** Makes the runs of one command, and counts their effort. */
+export class FolderRuns {
+  readonly options: PointSearchOptions;
+  readonly folder: TestFolder;
+  readonly subject: GuestSubject;
+  readonly extent: Extent;
+  /** What all plans get from the runs without faults. */
+  learned: Partial<PlannedCommands> = {};
+
+  /** @param defaultEffort the extent of each seed in a default search */
+  constructor(options: PointSearchOptions, folder: TestFolder, defaultEffort: number) {
+    const { guest, seeds, hasBudget, isExhaustive } = options;
+    this.options = options;
+    this.folder = folder;
+    this.subject = subjectOf(guest);
+    const effortOfSeed = hasBudget || isExhaustive ? Infinity : defaultEffort;
+    this.extent = new Extent({ effortOfSeed, seeds: seeds.to - seeds.from + 1 });
+  }
+
+  /** Begins a seed with its runs without faults. Returns those in which faults can show something. */
+  async *baselines(seed: number): Runs<Origin[]> {
+    this.extent.beginSeed();
+    const origins: Origin[] = [];
+    for (const plan of baselinesOf(this.folder, seed))
+      origins.push(...(yield* this.#trial(this.subject.complete(withCommands(plan, this.learned)))));
+    return origins;
+  }
+
+  /** Keeps the order. The pool takes at least eight tasks ahead, so look at the extent between short lists. */
+  async *all(tasks: Iterable<RunTask>): Runs {
+    function* batches() {
+      for (const task of tasks) yield [task];
+    }
+    for await (const finished of this.options.pool.run(batches())) {
+      this.extent.spend(effortOf(finished));
+      yield finished;
+    }
+  }
+
+  /** The result has its plan and its history. Returns undefined after Ctrl-C. */
+  async one(plan: Plan, inquiry?: Inquiry): Promise<FinishedTask | undefined> {
+    for await (const finished of this.all([{ ...this.taskOf(plan, inquiry), keep: true }])) return finished;
+    return undefined;
+  }
+
+  taskOf(plan: Plan, inquiry: Inquiry = {}): RunTask {
+    const { scenario, seed } = plan;
+    return { scope: scenarioScope, scenario, seed, variations: [], guest: this.options.guest, plan, inquiry };
+  }
+
+  /** Runs the plan without faults. Returns the points of this shard, unless faults could show nothing. */
+  async *#trial(bare: Plan): Runs<Origin[]> {
+    const baseline = await this.one(bare);
+    if (baseline === undefined) return [];
+    this.options.onBaseline?.(baseline);
+    const all = pointsOf(baseline, "drivers");
+    const obstacle = this.#obstacleOf(baseline, all);
+    if (obstacle !== undefined) {
+      yield undecided(baseline, obstacle);
+      return [];
+    }
+    const largeBudgets = [...new Set([this.learned, baseline.result.baseline].flatMap((it) => it?.largeBudgets ?? []))];
+    if (largeBudgets.length > 0) this.learned = { ...this.learned, largeBudgets };
+    const plan = withCommands(bare, this.learned);
+    const { index, count } = this.options.shard;
+    const points = differentFirst(all).filter((_, position) => position % count === index - 1);
+    if (points.length === 0) yield* this.#repeatOne(plan, all);
+    return [{ plan, points, finished: baseline }];
+  }
+
+  /** A shard without a point of its own needs evidence too. The fault counts for the shard that has its point. */
+  #repeatOne(plan: Plan, points: readonly Point[]): Runs {
+    const pointFaults = points.flatMap((point) => faultsAt(point, this.folder)).slice(-1);
+    return this.all([this.taskOf(withCommands(plan, { pointFaults }))]);
+  }
+
+  #obstacleOf({ result }: FinishedTask, points: readonly Point[]): string | undefined {
+    if (!testedTooLittle(result)) return "no fault was tried, because the test does not pass without faults";
+    if (points.every(({ call }) => call === "end")) {
+      return this.folder.services.length === 0
+        ? "the drivers change no file, so no fault can hit them; let your program keep its files in /data"
+        : "no service sends anything or changes a file while the drivers run; let them call a service by its name";
+    }
+    return points.some((point) => faultsAt(point, this.folder).length > 0)
+      ? undefined
+      : "except names each possible fault; remove one";
+  }
+}
+
+/** The points of one phase of a run, in their order. */
+export const pointsOf = ({ feedback }: FinishedTask, phase: Point["during"]): Point[] =>
+  feedback?.survey?.points.filter(({ during }) => during === phase) ?? [];
+
+/** Adds an unknown check, which neither another run nor an accepted cause can excuse. */
+export function undecided(finished: FinishedTask, reason: string): FinishedTask {
+  const { result } = finished;
+  const checks = [
+    ...result.checks.filter(({ lacksEvidence }) => !lacksEvidence),
+    unknownResult(faultsCheck, 0, reason),
+  ];
+  return {
+    ...finished,
+    result: { ...result, checks, verdict: result.verdict === "violated" ? "violated" : "unknown" },
+  };
+}
