@@ -68,6 +68,11 @@ export interface Step {
   readonly subject: string;
   /** It changes something that a kill keeps, and that a power loss removes. */
   readonly isInMemory?: true;
+  /** As strace names it, if the world knows it. The sync of a write with O_SYNC has the name of that write. */
+  readonly systemCall?: string;
+  /** The part of the file that it writes, allocates or syncs. Absent for a sync of the whole file. */
+  readonly offset?: number;
+  readonly lengthBytes?: number;
   /** For a truncation: the new size. */
   readonly sizeBytes?: number;
   /** The number of free blocks that a write needs, if the world knows it. */

@@ -31,6 +31,7 @@ import { type MachineVersion, newestMachine } from "../../../scenarios/plan/mach
 import type { Clock } from "./clock.ts";
 import { errno } from "./errno.ts";
 import { Locks } from "./locks.ts";
+import { Looks } from "./looks.ts";
 import { nsPerMs, nsPerUs, type Timeline } from "./timeline.ts";
 import { windowed } from "./windowed-random.ts";
 
@@ -56,6 +57,8 @@ export interface Change {
   readonly from?: string;
   /** For a truncation: the new size. */
   readonly sizeBytes?: number;
+  /** The bytes that it writes, allocates or syncs. Absent for a sync of the whole file. */
+  readonly range?: Range | undefined;
   /** For a write: the number of free blocks that it needs. */
   readonly newBlocks?: () => number;
   apply(): TreeError | undefined;
@@ -66,7 +69,7 @@ export interface Change {
 }
 
 /** What an observer learns before a `Change`, and before each other call whose effect outlasts its process. */
-export interface ComingChange extends Pick<Change, "path" | "from" | "sizeBytes" | "newBlocks"> {
+export interface ComingChange extends Pick<Change, "path" | "from" | "sizeBytes" | "range" | "newBlocks"> {
   readonly call: Change["call"] | InstantCall;
 }
 
@@ -113,6 +116,7 @@ export class Disk {
   /** The number of syncs of files that a fault has made fail. */
   failedSyncs = 0;
   readonly locks = new Locks();
+  readonly looks = new Looks();
   /** The kind of guest that runs on the machine sets this. */
   mappings: MappedFiles | undefined;
   underlay: Underlay | undefined;
@@ -213,6 +217,7 @@ export class Disk {
     const { type, start, end, keepsSize } = allocation;
     if (this.isSimplified && !keepsSize) return this.resize(file, Math.max(end, file.content.size));
     const moves = type === "collapse" || type === "insert";
+    if (moves) this.looks.note({ at: "bytes", node: file, ...wholeFile });
     const changed = type === "reserve" ? undefined : moves ? wholeFile : pagesAround({ start, end });
     if (changed) this.mappings?.beforeUse(file, changed.start, changed.end);
     const error = this.tree.allocate(file, allocation);
@@ -247,7 +252,7 @@ export class Disk {
       handle?.takeError();
       if (call === "sync") this.failedSyncs += 1;
     };
-    return { call, path: pathOf(node), apply, fail };
+    return { call, path: pathOf(node), range, apply, fail };
   }
 
   /** For a write with O_SYNC, and for other syncs that a simplified disk extends to the whole file. */

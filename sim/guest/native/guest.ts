@@ -23,6 +23,7 @@ import { mountSystemFiles } from "./kernel/system-files.ts";
 import type { Thread } from "./kernel/thread.ts";
 import { ended, Obstacle } from "./linux/errors.ts";
 import { supervisor } from "./linux/supervisor.ts";
+import { callName } from "./linux/x86-64.ts";
 import { ProcessLogs } from "./logs.ts";
 import { openDescriptorsOf } from "./open-descriptors.ts";
 import { placeTextOf } from "./stack/stack.ts";
@@ -35,7 +36,9 @@ export interface Start extends Launch {
 }
 
 /** The change of something that outlasts a kill, or the bytes of a send. */
-export type GuestStep = (ComingChange & { readonly isInMemory?: true }) | Uint8Array;
+export type GuestStep =
+  | (ComingChange & { readonly isInMemory?: true; readonly systemCall?: string | undefined })
+  | Uint8Array;
 
 /** How a native guest starts. */
 export interface NativeOptions extends Start {
@@ -277,14 +280,19 @@ export class NativeGuest implements GuestProcess {
   readonly #beforeDiskChange = (change: ComingChange): AfterChange => {
     const command = this.kernel.current?.process.command;
     if (command !== undefined && change.call !== "mmap") this.#spawned.get(command)?.onChange?.();
-    return this.#beforeStep(change);
+    return this.#beforeStep({ ...change, systemCall: this.#systemCall });
   };
 
   /** A file without a name ends with its processes, and the file of the SDKs is no state of the program. */
   readonly #beforeMemoryChange = (change: ComingChange): AfterChange =>
     change.path === "" || change.path.startsWith(`${sdkDirectory}/`)
       ? ignoreEnd
-      : this.#beforeStep({ ...change, isInMemory: true });
+      : this.#beforeStep({ ...change, systemCall: this.#systemCall, isInMemory: true });
+
+  get #systemCall(): string | undefined {
+    const number = this.isRunning ? this.kernel.current?.thread.tracee.registers.call : undefined;
+    return number === undefined || number < 0 ? undefined : callName(number);
+  }
 
   /** On a slow disk, the second part of a call begins while no thread runs. */
   #beforeStep(step: GuestStep): AfterChange {

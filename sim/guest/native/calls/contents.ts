@@ -41,7 +41,12 @@ function allocate(caller: Caller, descriptor: number, mode: number, offset: numb
   const allocation = allocationOf(mode | 0, { start: offset, end });
   if (allocation === undefined) return E.OPNOTSUPP;
   if (end > fileBytesMax) return E.FBIG;
-  return caller.change(disk, { call: "resize", path: pathOf(node), apply: () => disk.allocate(node, allocation) });
+  return caller.change(disk, {
+    call: "resize",
+    path: pathOf(node),
+    range: allocation,
+    apply: () => disk.allocate(node, allocation),
+  });
 }
 
 /** Makes the file or directory durable. */
@@ -100,12 +105,13 @@ function seek(caller: Caller, descriptor: number, offset: number, whence: number
   if (!(file instanceof NamedFile)) return E.SPIPE;
   if (file instanceof Device) return 0;
   if ((whence === seekData || whence === seekHole) && file instanceof DiskFile && !file.volume.disk.isSimplified) {
+    file.volume.disk.looks.note({ at: "status", node: file.node });
     file.volume.copies.beforeUse(file.node, Math.max(0, offset), fileBytesMax);
     const found = file.node.content.seek(whence === seekData ? "data" : "hole", offset);
     file.position = found ?? file.position;
     return found ?? E.NXIO;
   }
-  const { size } = file.status();
+  const size = whence === 0 ? 0 : file.status().size;
   if ((whence === seekData || whence === seekHole) && (offset < 0 || offset >= size)) return E.NXIO;
   const position = [offset, file.position + offset, size + offset, offset, size][whence];
   if (position === undefined || position < 0 || position > fileBytesMax) return E.INVAL;
@@ -122,7 +128,9 @@ function list(caller: Caller, descriptor: number, at: number, room: number): num
   const records: Buffer[] = [];
   let usedBytes = 0;
   for (const name of file.listing.slice(file.position)) {
-    const status = (name === "." || name === ".." ? file.entry : files.childOf(file.entry, name))?.status();
+    const entry = name === "." || name === ".." ? file.entry : files.childOf(file.entry, name);
+    // A listing is no look at the sizes of the files.
+    const status = entry instanceof DiskEntry ? { inode: entry.node.inode, mode: entry.type } : entry?.status();
     const text = cText(name);
     const length = status === undefined ? 0 : roundUp(19 + text.length, 8);
     if (usedBytes + length > room >>> 0)

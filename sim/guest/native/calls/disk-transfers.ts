@@ -64,9 +64,11 @@ export function diskWriteOf(
   if (isDirect && (start | end) % sectorBytes !== 0) return E.INVAL;
   if (flags & transferFlags.noWait) {
     if (!isDirect) return E.OPNOTSUPP;
+    disk.looks.note({ at: "status", node });
     // A larger size or a new block would have to wait for the journal.
     if (end > node.content.size || node.content.blocks.gapsIn({ start, end }).length > 0) return E.AGAIN;
   }
+  if (appends) disk.looks.noteAppend(node);
   const apply = () => {
     start = startOf();
     const written = bytes.subarray(0, disk.fittingBytes(node, start, bytes.length));
@@ -84,5 +86,5 @@ export function diskWriteOf(
   const newBlocks = (): number =>
     node.content.blocks.gapsIn(pagesAround({ start, end })).reduce((sum, gap) => sum + gap.end - gap.start, 0) /
     pageBytes;
-  return { call: "write", path: pathOf(node), apply, next, newBlocks, count: () => end - start };
+  return { call: "write", path: pathOf(node), range: { start, end }, apply, next, newBlocks, count: () => end - start };
 }

@@ -139,6 +139,12 @@ function link(caller: Caller, from: number, pathAt: number, to: number, newPathA
   return 0;
 }
 
+/** Only an empty directory can be removed or replaced, so the result of the call shows whether it has entries. */
+function noteEmptiness({ entry }: Found): void {
+  if (entry instanceof DiskEntry && entry.node.type === "directory")
+    entry.volume.disk.looks.note({ at: "listing", node: entry.node });
+}
+
 function remove(caller: Caller, from: number, pathAt: number, flags: number): number | Waiting {
   const found = caller.lookUp(from, pathAt);
   const wantsDirectory = (flags & atFlags.removeDirectory) !== 0;
@@ -146,6 +152,7 @@ function remove(caller: Caller, from: number, pathAt: number, flags: number): nu
   if (wantsDirectory !== (found.entry.type === fileType.directory)) return wantsDirectory ? E.NOTDIR : E.ISDIR;
   if (found.name === "") return caller.lastPath?.endsWith("..") ? E.NOTEMPTY : E.INVAL;
   const { volume, ...place } = placeOf(found);
+  noteEmptiness(found);
   return caller.change(volume.disk, {
     call: "remove",
     path: pathOf({ place }),
@@ -173,6 +180,7 @@ function rename(
   if (flags & noReplace && target.entry !== undefined) return E.EXIST;
   const [{ volume, ...from }, { volume: other, ...to }] = [placeOf(source), placeOf(target)];
   if (volume !== other) return E.XDEV;
+  noteEmptiness(target);
   return caller.change(volume.disk, {
     call: "rename",
     path: pathOf({ place: to }),

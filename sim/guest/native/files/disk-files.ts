@@ -2,7 +2,7 @@
  * The files of a simulated disk, as a native guest sees them. A guest owns them all, so the owner's permissions apply.
  */
 
-import type { Range } from "../../../../scenarios/disk/extents.ts";
+import { type Range, wholeFile } from "../../../../scenarios/disk/extents.ts";
 import { type FileHandle, type FileNode, pathOf, type TreeNode } from "../../../../scenarios/disk/file-tree.ts";
 import { sectorBytes } from "../../../../scenarios/disk/pages.ts";
 import { sizeOf } from "../../machine/descriptors.ts";
@@ -96,6 +96,7 @@ export class DiskEntry implements Entry {
 
   status(): FileStatus {
     const { node } = this;
+    this.volume.disk.looks.note({ at: "status", node });
     const isDirectory = node.type === "directory";
     return {
       device: this.volume.device,
@@ -114,6 +115,7 @@ export class DiskEntry implements Entry {
   }
 
   allows(wanted: number): boolean {
+    this.volume.disk.looks.note({ at: "permissions", node: this.node });
     return (wanted & ~(this.node.permissions >> 6)) === 0;
   }
 
@@ -132,12 +134,18 @@ export class DiskEntry implements Entry {
   }
 
   child(name: string): Entry | undefined {
-    const child = this.node.type === "directory" ? this.node.entries.get(name) : undefined;
-    return child && new DiskEntry(this.volume, child);
+    const { node, volume } = this;
+    if (node.type !== "directory") return undefined;
+    volume.disk.looks.note({ at: "name", node, name });
+    const child = node.entries.get(name);
+    return child && new DiskEntry(volume, child);
   }
 
   names(): readonly string[] {
-    return this.node.type === "directory" ? this.volume.disk.entriesOf(this.node).map(([name]) => name) : [];
+    const { node, volume } = this;
+    if (node.type !== "directory") return [];
+    volume.disk.looks.note({ at: "listing", node });
+    return volume.disk.entriesOf(node).map(([name]) => name);
   }
 
   target(): string {
@@ -179,6 +187,7 @@ export class DiskFile extends NamedFile {
 
   override readAt(offset: number, length: number): Uint8Array | number {
     const { isDirect } = this;
+    this.volume.disk.looks.note({ at: "bytes", node: this.node, start: offset, end: offset + length });
     if (isDirect && length > 0 && offset < this.node.content.size && offset % sectorBytes !== 0) return E.INVAL;
     const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, this.node.content.size - offset)));
     return bytes.subarray(0, this.volume.disk.read(this.node, offset, bytes, isDirect));
@@ -186,6 +195,7 @@ export class DiskFile extends NamedFile {
 
   override mapped(takesStores: boolean): MappedSource {
     const { volume, node } = this;
+    volume.disk.looks.note({ at: "bytes", node, ...wholeFile });
     return { path: volume.copies.pathOf(node, takesStores), identity: `${volume.device} ${node.inode}` };
   }
 }

@@ -226,12 +226,16 @@ export const stepOf = ({
   path,
   from,
   sizeBytes,
+  range,
+  systemCall,
   newBlocks,
   isInMemory,
 }: Exclude<GuestStep, Uint8Array>): Step => ({
   call,
   ...(isInMemory && { isInMemory }),
   ...(sizeBytes !== undefined && { sizeBytes }),
+  ...(systemCall !== undefined && { systemCall }),
+  ...(range && { offset: range.start, lengthBytes: range.end - range.start }),
   ...(newBlocks && { newBlocks: newBlocks() }),
   subject: from === undefined ? path || "a file without a name" : `${from} to ${path}`,
 });
