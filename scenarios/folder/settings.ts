@@ -3,13 +3,13 @@
  */
 
 import { budgetRanges, type StatedBudgets } from "../budget/limits.ts";
-import { pointFaultKinds } from "../plan/folder-plan.ts";
 import { didYouMean } from "../similar-names.ts";
+import { exclusions } from "./except.ts";
 
 /** What `--target FOLDER:name=value` and the folder's file .env say. */
 export interface FolderSettings {
   readonly variables: { readonly [name: string]: string };
-  /** Kinds of faults, services that get no faults, and "recovery". */
+  /** See except.ts. */
   readonly except: readonly string[];
   /** The time limit of each command. */
   readonly commandMs: number;
@@ -48,10 +48,12 @@ export function readSettings(
   // The hash of a folder without budgets must stay the same.
   const stated = Object.keys(budgets).length > 0 && { budgets };
   const except = list ? list.split("+") : [];
-  const choices = [...pointFaultKinds, "recovery", ...services];
-  const wrong = except.find((name) => !choices.includes(name));
+  const choices = [...exclusions, ...services];
+  const all = [...choices, ...services.flatMap((service) => exclusions.map((kind) => `${service}.${kind}`))];
+  const wrong = except.find((name) => !all.includes(name));
   if (wrong === undefined)
     return { variables, except, ...stated, commandMs: Number(commandMs), startMs: Number(startMs) };
-  const remedy = didYouMean(wrong, choices, `join some of ${choices.join(", ")} with +`);
+  const ofOne = services.length > 0 ? `, or name one fault of one service, as in ${services[0]}.kill` : "";
+  const remedy = didYouMean(wrong, all, `join some of ${choices.join(", ")} with +${ofOne}`);
   return { problem: `except: "${wrong}" is no fault and no service; ${remedy}` };
 }

@@ -77,6 +77,12 @@ export interface Step {
   readonly sizeBytes?: number;
   /** The number of free blocks that a write needs, if the world knows it. */
   readonly newBlocks?: number;
+  /** For a send: the other machine to which it goes. */
+  readonly receiver?: string;
+  /** For a send to another machine over TCP. `isReply`: the sender has accepted the connection. */
+  readonly connection?: { readonly clientPort: number; readonly isReply: boolean };
+  /** Equal for sends that differ only in numbers and generated names. */
+  readonly topic?: string;
 }
 
 /** A place for a fault. */

@@ -4,6 +4,7 @@
 
 import type { PointFault, PointFaultKind } from "../../plan/folder-plan.ts";
 import { lossKinds } from "../../plan/hazards.ts";
+import { isExcepted } from "../except.ts";
 import { type TestFolder, testMachine } from "../folder.ts";
 import type { Point, Step } from "../run/port.ts";
 
@@ -29,7 +30,7 @@ export const furtherFaults: { readonly [Call in Step["call"]]: readonly PointFau
  * Each fault of a service costs a whole run, so only its syncs get every kind of power loss. A change in memory gets only
  * a kill: it cannot fail, and a power loss leaves the same files as at the next other point.
  */
-export function faultsAt(place: Point, { except }: TestFolder): PointFault[] {
+export function faultsAt(place: Point, folder: TestFolder): PointFault[] {
   const { node, during, point, call, isInMemory, newBlocks = 1 } = place;
   const losses = node === testMachine || call === "sync" || call === "end" ? lossKinds : (["all"] as const);
   const formsOf = (fault: PointFault): PointFault[] => {
@@ -37,9 +38,9 @@ export function faultsAt(place: Point, { except }: TestFolder): PointFault[] {
     if (fault.by === "fullDisk" && newBlocks === 0) return [];
     if (fault.by === "fullDisk" && newBlocks > 1) return [fault, { ...fault, freeBlocks: 1 }];
     // Only a power loss shows that a name has not reached the disk.
-    const isOfName = fault.by === "failedSync" && call === "directorySync" && !except.includes("powerLoss");
+    const isOfName = fault.by === "failedSync" && call === "directorySync" && !isExcepted(folder, "powerLoss", node);
     return isOfName ? [fault, { ...fault, loss: "all" }] : [fault];
   };
   const kinds: readonly PointFaultKind[] = isInMemory ? ["kill"] : ["kill", "powerLoss", ...furtherFaults[call]];
-  return kinds.filter((by) => !except.includes(by)).flatMap((by) => formsOf({ by, node, during, point }));
+  return kinds.filter((by) => !isExcepted(folder, by, node)).flatMap((by) => formsOf({ by, node, during, point }));
 }

@@ -26,6 +26,7 @@ import { supervisor } from "./linux/supervisor.ts";
 import { callName } from "./linux/x86-64.ts";
 import { ProcessLogs } from "./logs.ts";
 import { openDescriptorsOf } from "./open-descriptors.ts";
+import type { Sending } from "./sockets/socket-file.ts";
 import { placeTextOf } from "./stack/stack.ts";
 import { NativeUsage } from "./usage.ts";
 
@@ -35,10 +36,10 @@ export interface Start extends Launch {
   giveUp(reason: string): void;
 }
 
-/** The change of something that outlasts a kill, or the bytes of a send. */
+/** The change of something that outlasts a kill, or a send. */
 export type GuestStep =
   | (ComingChange & { readonly isInMemory?: true; readonly systemCall?: string | undefined })
-  | Uint8Array;
+  | Sending;
 
 /** How a native guest starts. */
 export interface NativeOptions extends Start {
@@ -180,6 +181,8 @@ export class NativeGuest implements GuestProcess {
 
   signal(signal: number): void {
     this.#isShuttingDown ||= signal === sigterm;
+    // A signal at a step must arrive before the next one.
+    if (this.kernel.machine.version >= 4) this.kernel.scheduler.endSlice();
     this.#send(signal, [...this.#commands]);
   }
 
@@ -271,7 +274,7 @@ export class NativeGuest implements GuestProcess {
     }
   }
 
-  readonly #beforeEffect = (sent?: Uint8Array): void => {
+  readonly #beforeEffect = (sent?: Sending): void => {
     this.#options.onEffect?.();
     if (this.#hasEnded) throw ended;
     if (sent !== undefined) this.#beforeStep(sent)();

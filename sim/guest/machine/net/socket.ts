@@ -92,6 +92,8 @@ export class Socket implements Channel {
   readonly address: Address;
   /** 0 while the connection works, or else an error number. */
   status = 0;
+  /** It has opened its connection over TCP. */
+  isClient = false;
   /** It notices at once that its peer has lost power. */
   isProbing = false;
   /** Whether it sends keep-alive probes. */
@@ -130,6 +132,7 @@ export class Socket implements Channel {
     near.#peer = far;
     far.#peer = near;
     near.status = errno.EINPROGRESS;
+    near.isClient = true;
     const request = (): void => {
       if (near.status === errno.ETIMEDOUT) return;
       if (acceptor.isFull()) {

@@ -105,7 +105,9 @@ function* peekAll(caller: Caller, socket: TcpSocket, length: number, wait: Wait)
 export function* send(caller: Caller, file: OpenFile, message: Message, flags: number): Waiting {
   const { kernel, process, thread } = caller;
   const { bytes } = message;
-  if (file instanceof SocketFile) kernel.beforeEffect(bytes);
+  if (file instanceof SocketFile) kernel.beforeEffect(file.sendingOf(message));
+  // A pause that has begun at this send holds its bytes back. Its end wakes all threads.
+  while (kernel.scheduler.isPaused && caller.machine.version >= 4) yield {};
   const wait = waitFor(caller, file, option.sendTimeout, flags);
   let done = 0;
   const attempt = (): number =>

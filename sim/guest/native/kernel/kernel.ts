@@ -13,6 +13,7 @@ import { ints } from "../linux/bytes.ts";
 import { lack } from "../linux/errors.ts";
 import { Tracee } from "../linux/tracee.ts";
 import type { LocalSocket } from "../sockets/local.ts";
+import type { Sending } from "../sockets/socket-file.ts";
 import { AddressSpace } from "./address-space.ts";
 import { Boot } from "./boot.ts";
 import { Futexes } from "./futexes.ts";
@@ -58,7 +59,7 @@ interface KernelOptions {
   /** Runs the thread up to its next call, and begins that call. */
   step(thread: Thread, process: Process): void;
   /** Runs before each call that sends bytes or changes a file. It may end all processes, and then throws `ended`. */
-  beforeEffect(sent?: Uint8Array): void;
+  beforeEffect(sent?: Sending): void;
   readonly observer: ProcessObserver;
 }
 

@@ -21,6 +21,7 @@ export class Scheduler {
   #yielder: Thread | undefined;
   /** The time up to which it has computed. */
   #ownNs = 0;
+  #sliceEndNs = 0;
   #busySteps = 0;
   #isScheduled = false;
   #isPaused = false;
@@ -64,6 +65,11 @@ export class Scheduler {
     this.#yielder = thread;
   }
 
+  /** The events that are due precede the next call of any thread. */
+  endSlice(): void {
+    this.#sliceEndNs = 0;
+  }
+
   #schedule(): void {
     if (this.#isScheduled || this.#isPaused || this.#ready.length === 0) return;
     this.#isScheduled = true;
@@ -72,9 +78,9 @@ export class Scheduler {
 
   readonly #run = (): void => {
     const [timeline, ready] = [this.#timeline, this.#ready];
-    const endNs = timeline.nowNs + sliceNs;
+    this.#sliceEndNs = timeline.nowNs + sliceNs;
     let thread: Thread | undefined;
-    while (ready.length > 0 && !this.#isPaused && timeline.nowNs < endNs) {
+    while (ready.length > 0 && !this.#isPaused && timeline.nowNs < this.#sliceEndNs) {
       if (thread?.state !== "ready" || this.#yielder === thread || this.#random.below(switchEvery) === 0) {
         const others = ready.length > 1 && this.#yielder ? ready.filter((each) => each !== this.#yielder) : ready;
         thread = others[this.#random.below(others.length)];

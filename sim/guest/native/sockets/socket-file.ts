@@ -50,6 +50,15 @@ export interface Message {
   readonly isUrgent?: boolean | undefined;
 }
 
+/** The bytes that a call is about to send. */
+export interface Sending {
+  readonly bytes: Uint8Array;
+  /** Of their receiver, if the socket knows one. */
+  readonly ip?: number | undefined;
+  /** Only for a TCP connection that works. */
+  readonly connection?: { readonly clientPort: number; readonly isReply: boolean };
+}
+
 /** Each has the level and the number of an option. */
 export const option = {
   type: "1/3",
@@ -133,6 +142,10 @@ export abstract class SocketFile extends OpenFile {
   /** Whether its last packet went over the network to its own machine. */
   get isLoopback(): boolean {
     return false;
+  }
+
+  sendingOf({ bytes }: Message): Sending {
+    return { bytes };
   }
 
   get isListening(): boolean {

@@ -9,7 +9,7 @@ import { ready } from "../files/open-file.ts";
 import { noBytes, padded } from "../linux/bytes.ts";
 import { countOf, E, resultOf } from "../linux/errors.ts";
 import { familyOnMachine, InternetSocket, unbound } from "./internet.ts";
-import { type Message, option, type SocketFile, type SocketKind, shut } from "./socket-file.ts";
+import { type Message, option, type Sending, type SocketFile, type SocketKind, shut } from "./socket-file.ts";
 
 /** AF_UNSPEC. */
 const noFamily = 0;
@@ -148,6 +148,13 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
     if (peeks) return { bytes: Buffer.concat(connection.unread, skipped + count).subarray(skipped) };
     const bytes = Buffer.allocUnsafe(count);
     return { bytes: bytes.subarray(0, this.inner.read(bytes)) };
+  }
+
+  override sendingOf({ bytes }: Message): Sending {
+    if (this.inner.connection?.status !== 0) return { bytes };
+    const { address, peerAddress, isClient } = this.inner.connection;
+    const clientPort = (isClient ? address : peerAddress).port;
+    return { bytes, ip: peerAddress.ip, connection: { clientPort, isReply: !isClient } };
   }
 
   send({ bytes, isUrgent }: Message): number {

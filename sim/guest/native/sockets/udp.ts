@@ -9,9 +9,9 @@ import { DatagramSocket } from "../../machine/net/datagram-socket.ts";
 import { options } from "../../machine/net/guest-socket.ts";
 import { ready } from "../files/open-file.ts";
 import { ints, longs, noBytes, padded } from "../linux/bytes.ts";
-import { countOf, E, resultOf } from "../linux/errors.ts";
+import { countOf, E, Refusal, resultOf } from "../linux/errors.ts";
 import { addressBytes, familyOnMachine, InternetSocket } from "./internet.ts";
-import { type Control, family, type Message, type SocketKind, shut } from "./socket-file.ts";
+import { type Control, family, type Message, type Sending, type SocketKind, shut } from "./socket-file.ts";
 
 /** The options that join or leave a group, with the offset of its address. A filter of sources has no effect. */
 const membershipOptions = new Map([
@@ -111,6 +111,16 @@ export class UdpSocket extends InternetSocket<DatagramSocket> {
       add("0/20", 20, () => addressBytes(family.ipv4, to)); // IP_RECVORIGDSTADDR
     }
     return controls;
+  }
+
+  override sendingOf({ bytes, address }: Message): Sending {
+    try {
+      return { bytes, ip: (address === undefined ? this.inner.peer : this.addressOf(address, E.NETUNREACH))?.ip };
+    } catch (error) {
+      // `send` reports a bad address.
+      if (error instanceof Refusal) return { bytes };
+      throw error;
+    }
   }
 
   send({ bytes, address }: Message): number {

@@ -22,6 +22,7 @@ import type { AfterChange, Disk } from "../../machine/disk.ts";
 import type { GuestExit, GuestProcess, Launch } from "../../machine/process.ts";
 import type { HostFiles } from "../../native/files/host-files.ts";
 import { type GuestStep, NativeGuest } from "../../native/guest.ts";
+import type { Sending } from "../../native/sockets/socket-file.ts";
 import { circumstancesOf, GuestNode } from "../../world/node.ts";
 import { bytesText } from "../../world/repetition.ts";
 import type { Stage } from "../../world/stage.ts";
@@ -30,6 +31,7 @@ import { logLineOf } from "../store/node.ts";
 import { ipOf } from "../store/preparation.ts";
 import type { Shell } from "./commands.ts";
 import type { Notes } from "./notes.ts";
+import { routeOf } from "./sends.ts";
 import { stepText, Trail } from "./trail.ts";
 
 /** The first steps after a disk error show whether the program has ignored it. */
@@ -195,9 +197,11 @@ export class FolderNode extends GuestNode {
   }
 
   readonly #beforeStep = (made: GuestStep): AfterChange => {
-    const isSend = made instanceof Uint8Array;
+    const isSend = !("call" in made);
     if (isSend && this.#parts.service === undefined) return () => undefined;
-    const step: Step = isSend ? { call: "send", subject: bytesText(made, shownBytesMax) } : stepOf(made);
+    const step: Step = isSend
+      ? { call: "send", subject: bytesText(made.bytes, shownBytesMax), ...routeOf(made, this.name, this.stage.plan) }
+      : stepOf(made);
     this.#step = step;
     this.#parts.run.reach(this.name, step);
     if (this.#fault?.freeBlocks !== undefined) this.machine.disk.tree.freeBytes += this.#fault.freeBlocks * pageBytes;
@@ -230,7 +234,7 @@ export const stepOf = ({
   systemCall,
   newBlocks,
   isInMemory,
-}: Exclude<GuestStep, Uint8Array>): Step => ({
+}: Exclude<GuestStep, Sending>): Step => ({
   call,
   ...(isInMemory && { isInMemory }),
   ...(sizeBytes !== undefined && { sizeBytes }),
