@@ -2,6 +2,7 @@
  * The result of a run, as both worlds return it and reports read it.
  */
 
+import type { Trigger } from "./check/triggers.ts";
 import type { BrokenRule, CheckResult, VerdictWord } from "./check/verdict.ts";
 import type { Tally } from "./findings/tally.ts";
 import type { Traits } from "./findings/traits.ts";
@@ -149,6 +150,8 @@ export interface RunCause {
   readonly follows?: string | undefined;
   /** A campaign reports the new causes of one mechanism together. */
   readonly mechanism?: string | undefined;
+  /** As in `Violation`. */
+  readonly trigger?: Trigger | undefined;
   /** Absent: only its text and its mechanism tie it to other causes. */
   readonly traits?: Traits | undefined;
   /** Its directory below `--excuse`. Absent: the cause is new. */
@@ -162,7 +165,7 @@ export interface StoryStep {
   /** In a small scope: the number of the plan's step, from 1. */
   readonly planStep?: number;
   /** "member": a member acts by itself, as in an election. "log": a line of its log. "step": any other step of a small scope. */
-  readonly kind: "fault" | "call" | "watch" | "lease" | "event" | "member" | "log" | "step" | "error";
+  readonly kind: "fault" | "call" | "watch" | "lease" | "event" | "member" | "log" | "send" | "step" | "error";
   readonly text: string;
   /** The member or the process of a program that acts by itself. */
   readonly actor?: string;
@@ -173,6 +176,10 @@ export interface StoryStep {
   /** The call or watch of the history that the step describes. */
   readonly call?: number;
   readonly watch?: number;
+  /** The run without faults lacks this message or log line. */
+  readonly isExtra?: true;
+  /** The message of the trace that it quotes. */
+  readonly message?: number;
   /** The position in the trace of the log line that it quotes. */
   readonly logLine?: number;
   /** The position of its event among the history's events of the program. */

@@ -3,6 +3,7 @@
  * stored and printed at once, so that a command that is killed does not lose it.
  */
 import { assert } from "../../core/index.ts";
+import { severityOf } from "../../scenarios/check/triggers.ts";
 import {
   findingsOf,
   focusedOn,
@@ -186,7 +187,7 @@ export class RunList {
   #decideDirectory(run: Run, { repeatsExactly }: World, isWanted: boolean): boolean {
     if (repeatsExactly && knownCausesOf(run) !== undefined) return false;
     if (run.verdict === "holds" || (repeatsExactly && testedTooLittle(run))) return isWanted;
-    return countUp(this.#kept, keyOf(run)) <= directoriesPerCauseMax || isWanted;
+    return countUp(this.#kept, `${keyOf(run)} ${severityOf(run.causes?.[0])}`) <= directoriesPerCauseMax || isWanted;
   }
 
   #printFound(listed: ListedRun): void {
@@ -198,7 +199,7 @@ export class RunList {
     this.#progress.print(linesOfFound(listed, fresh));
   }
 
-  /** Keeps the smallest run of each cause. Real runs take long, so only a search shrinks them. */
+  /** Keeps the smallest run with the mildest fault of each cause. Real runs take long, so only a search shrinks them. */
   #offerExample(example: Example, extent: Stage["extent"]): void {
     const { world, run } = example;
     const cause = run.causes?.[0];
@@ -209,7 +210,8 @@ export class RunList {
     if (followsTrial && !ofTrial.some((it) => it.cause === cause.cause)) return;
     const size = isTrial(run) ? Infinity : world.sizeOf(run.plan);
     const earlier = this.#examples.get(keyOf(run));
-    if (earlier !== undefined && earlier.size <= size) return;
+    const harsher = severityOf(cause) - severityOf(earlier?.run.causes?.[0]);
+    if (earlier !== undefined && (harsher === 0 ? earlier.size <= size : harsher > 0)) return;
     // The directory of a real run has its history, which can be large.
     this.#examples.set(keyOf(run), { ...example, size, run: world.repeatsExactly ? run : { ...run, history: [] } });
   }

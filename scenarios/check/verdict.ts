@@ -6,6 +6,7 @@
 import type { HistoryEvent } from "../history/history.ts";
 import type { Signature } from "../log/signature.ts";
 import type { Anomaly, Judgement } from "../workload/workload.ts";
+import type { Trigger } from "./triggers.ts";
 
 /** Only "holds" passes. "unknown": a limit was reached, or the history shows too little. */
 export type VerdictWord = "holds" | "violated" | "unknown";
@@ -46,6 +47,8 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "argument
    * `message` and `place` in the cause.
    */
   readonly identity?: string;
+  /** For a test command: the fault with which its `identity` ends. */
+  readonly trigger?: Trigger;
   /** For a crash or an exception: the parts of its `identity`, by which a recorded cause is recognized. */
   readonly signature?: Signature;
   /** For a halt in the simulator: the functions in which goroutines are blocked. */

@@ -260,6 +260,7 @@ export function runCauseOf({ checks }: Checked, finding: Finding, known?: string
     position: Math.max(0, position),
     ...(follows && { follows }),
     ...(mechanism && { mechanism }),
+    ...(violation.trigger && { trigger: violation.trigger }),
     ...(traits && { traits }),
     ...(known !== undefined && { known }),
   };

@@ -4,6 +4,7 @@
 import { type LogLine, laterLine, logLineOf, plainLineOf } from "./lines.ts";
 import type { Exception } from "./runtimes/runtime.ts";
 import { runtimes } from "./runtimes/table.ts";
+import { isFrame } from "./stack-lines.ts";
 
 /** The lines of one entry. */
 export interface Block {
@@ -49,7 +50,7 @@ const firstLine = /^ ?panic: |^fatal error: |^ {2}\+ Exception Group /;
 
 /** Go does not indent the function of a frame, but the file below it. */
 const continues = (line: string, next = ""): boolean =>
-  (laterLine.test(line) || /^\t\S+\.(?:go|s):\d+/.test(next)) && !firstLine.test(line);
+  (laterLine.test(line) || /^\t\S+\.(?:go|s):\d+/.test(next) || isFrame(line, next)) && !firstLine.test(line);
 
 /** Reads the level, the message and the exception of a block. */
 export function entryOf(block: Block): LogEntry {

@@ -54,6 +54,8 @@ function bestTraitsIn(runs: readonly Run[]): TraitsOf {
 function shrunkTraitsOf(run: Run) {
   const [cause] = newCausesOf(run);
   if (cause === undefined || run.shrinking === undefined) return [];
+  // The fault in its signature must not part it from the other signatures of its mechanism.
+  if (cause.trigger !== undefined) return [];
   const after = shrunkCauseOf(cause.cause, run);
   const { traits = cause.traits ?? traitsOfText(after) } = run.shrinking;
   return { cause, after, traits };

@@ -1,6 +1,7 @@
 /*
  * Groups failed runs by their cause, so that each cause is told once.
  */
+import { severityOf } from "../../../scenarios/check/triggers.ts";
 import {
   causeOf,
   harmsOf,
@@ -40,7 +41,7 @@ export interface Cause {
   readonly signatures: number;
   /** A run without any fault has shown it. */
   readonly needsNoFault: boolean;
-  /** The smallest of the runs that have an explanation. */
+  /** Among the runs with the mildest fault, the smallest that has an explanation. */
   readonly example: ListedRun;
   /** All runs of the cause, with the example. */
   readonly runs: readonly ListedRun[];
@@ -156,7 +157,9 @@ function otherCauseText(all: readonly Found[]): string {
   const signatures = new Set(all.map((found) => found.key)).size;
   const count = runs === 1 ? "" : `${runsAndSignaturesText({ runs, signatures })}, such as `;
   const size = shrinking === undefined ? "" : `, shrunk to ${amountText(shrinking.parts, "part")}`;
-  return `${key} (${count}${seedsText([run])}${size}${after === key ? "" : ` with ${after}`})`;
+  // All runs at the points of a folder have the same seed.
+  const name = (ranCommands(run.summary) && run.directory) || seedsText([run]);
+  return `${key} (${count}${name}${size}${after === key ? "" : ` with ${after}`})`;
 }
 
 /** For example "3 runs with 2 signatures". */
@@ -192,7 +195,8 @@ function isBetterExample(run: ListedRun, other: ListedRun): boolean {
       true,
     ].indexOf(true);
   const size = ({ summary }: ListedRun): number => summary.shrinking?.parts ?? summary.operations;
-  return (rank(run) - rank(other) || size(run) - size(other)) < 0;
+  const severity = ({ summary }: ListedRun): number => severityOf(summary.causes?.[0]);
+  return (severity(run) - severity(other) || rank(run) - rank(other) || size(run) - size(other)) < 0;
 }
 
 /** For example "3 runs, also without any fault". The signature of a failed test command says itself which fault it needs. */

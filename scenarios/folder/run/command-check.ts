@@ -3,6 +3,7 @@
  * something that can fail has passed after a fault.
  */
 
+import type { Trigger } from "../../check/triggers.ts";
 import {
   type CheckResult,
   firstOfEachRule,
@@ -175,6 +176,7 @@ export class CommandCheck {
       ...rest,
       text: `${when}, ${text}`,
       identity: `${identity}, ${when}`,
+      trigger: when,
       calls: [],
       watches: [],
     });
@@ -184,7 +186,7 @@ export class CommandCheck {
    * An accepted loss after a power loss must not excuse the same loss after a kill. A run with rounds has many
    * faults, of which only shrinking finds those that matter.
    */
-  get #circumstance(): string {
+  get #circumstance(): Trigger {
     const faults = this.#faults;
     if (faults.length === 0) return "without any fault";
     if (this.#hasRounds) return "after rounds of faults";

@@ -6,6 +6,7 @@
 import { entriesIn, type LogEntry } from "../../log/entries.ts";
 import { exactIdentityOf, identityOf } from "../../log/identity.ts";
 import { logLineOf } from "../../log/lines.ts";
+import { withoutStacks } from "../../log/stack-lines.ts";
 
 /** One failed assertion or error. */
 export interface Complaint {
@@ -159,7 +160,7 @@ function placeOf({ lines, message, exception }: LogEntry): string {
 }
 
 const ofLastLine: Reader = (lines) => {
-  const message = lines
+  const message = withoutStacks(lines)
     .findLast((line) => /\S/.test(line) && !/^(?:exit status \d+|FAIL|Aborted.*)$/.test(line))
     ?.trim()
     .slice(0, 1_000);

@@ -1,0 +1,22 @@
+/*
+ * The faults that the signature of a failed command can name. Signatures that differ only in this part are one entry of a
+ * report, and the run with the mildest fault is its example.
+ */
+
+/** The mildest comes first. A fault is mild if it is common in production, and if it destroys little by itself. */
+const triggers = [
+  "without any fault",
+  "after a kill",
+  "after a pause",
+  "after a partition",
+  "after a power loss",
+  "after a disk error",
+  "after rounds of faults",
+] as const;
+
+/** The last words of such a signature. */
+export type Trigger = (typeof triggers)[number];
+
+/** Is lower for a milder fault. All causes without a trigger have the same value. */
+export const severityOf = (cause: { readonly trigger?: Trigger | undefined } | undefined): number =>
+  cause?.trigger === undefined ? triggers.length : triggers.indexOf(cause.trigger);
