@@ -152,6 +152,10 @@ export class Disk {
     this.tree.syncAll();
   }
 
+  get version(): MachineVersion {
+    return this.#options.version ?? newestMachine;
+  }
+
   /** Gives a disk that no process has used the files of that image. */
   restore(image: TreeImage): void {
     restoreImage(this.tree, image);
@@ -261,8 +265,8 @@ export class Disk {
   }
 
   /** Call it before a call that takes no time and meets no fault. It may end the process. */
-  announce(call: InstantCall, path: string): void {
-    this.onChange?.({ call, path })();
+  announce(call: InstantCall, path: string, details?: Pick<Change, "newBlocks">): void {
+    this.onChange?.({ call, path, ...details })();
   }
 
   /** @param onEnd gets the result, possibly before this returns */

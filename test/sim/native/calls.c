@@ -7,10 +7,13 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <semaphore.h>
+#include <setjmp.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
 #include <sys/file.h>
 #include <sys/inotify.h>
 #include <sys/mman.h>
@@ -25,6 +28,7 @@
 #include <sys/timerfd.h>
 #include <sys/timex.h>
 #include <sys/wait.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 #include <utime.h>
 
@@ -265,6 +269,50 @@ static void descriptors(void) {
 
 static void *rest(void *unused) { return pause(), unused; }
 
+static sigjmp_buf before_fault;
+static void on_fault(int number) { siglongjmp(before_fault, number); }
+#define SHOW_SIGNAL(work) do { int number = sigsetjmp(before_fault, 1); if (!number) work; show(#work, number); } while (0)
+
+/* Prints the first byte of each page, as read(2) finds it. The sync lets the simulator protect the pages again. */
+static void show_pages(int file) {
+  fdatasync(file);
+  for (int page = 0; pread(file, bytes, 1, 4096 * page) == 1; page++) putchar(bytes[0] ?: '.');
+  puts("");
+}
+
+static void fill_pages(char *map, int count, char value) {
+  while (count--) map[4096 * count] = value;
+}
+
+static void stores(void) {
+  int file = open("mapped", O_RDWR | O_CREAT, 0600), ends[2];
+  signal(SIGSEGV, on_fault), signal(SIGBUS, on_fault), pipe(ends), ftruncate(file, 4096 * 40);
+  char *volatile map = mmap(0, 4096 * 30, PROT_READ, MAP_SHARED, file, 0);
+  SHOW_SIGNAL(map[0] = 1);
+  mprotect(map, 4096 * 30, PROT_READ | PROT_WRITE), fill_pages(map, 30, 'a'), show_pages(file);
+  SHOW_SIGNAL(((void (*)(void))map)());
+  fill_pages(map, 28, 'b'), madvise(map, 4096 * 30, MADV_DONTNEED), show_pages(file);
+  write(ends[1], "cc", 2), SHOW(read(ends[0], map + 4096 * 29 - 1, 2));
+  fill_pages(map, 26, 'd');
+  if (fork() == 0) read(ends[0], bytes, 1), fill_pages(map, 24, 'e'), _exit(0);
+  show_pages(file), write(ends[1], "", 1), wait(0), show_pages(file);
+  map[4096] = 'f', map = mremap(map, 4096 * 30, 4096 * 41, MREMAP_MAYMOVE), map[4096 * 39] = 'f';
+  SHOW_SIGNAL(map[4096 * 40] = 1);
+  mprotect(map + 4096, 4096, PROT_READ);
+  SHOW_SIGNAL(map[4096] = 1);
+  mmap(map, 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0);
+  fill_pages(map + 8192, 20, 'g'), munmap(map + 4096, 4096 * 40), show_pages(file);
+  SHOW_SIGNAL(map[0] = 1);
+}
+
+static void edges(void) {
+  int counter = eventfd(2, EFD_SEMAPHORE), instance = epoll_create1(0);
+  struct epoll_event event = {EPOLLIN | EPOLLET};
+  epoll_ctl(instance, EPOLL_CTL_ADD, counter, &event), SHOW(epoll_wait(instance, &event, 1, 0));
+  read(counter, bytes, 8), SHOW(epoll_wait(instance, &event, 1, 0));
+  write(counter, bytes, 8), SHOW(epoll_wait(instance, &event, 1, 0));
+}
+
 static void system_files(void) {
   pthread_t thread;
   pthread_create(&thread, 0, rest, 0);
@@ -307,6 +355,24 @@ static void deadline(void) {
   printf("%ld\n", to.tv_sec - from.tv_sec);
 }
 
+static long ns_of(clockid_t clock) {
+  struct timespec time;
+  clock_gettime(clock, &time);
+  return time.tv_sec * 1000000000 + time.tv_nsec;
+}
+
+/* Counts the rounds of a loop that would double its work in each, until that takes the given time on the given clock. */
+static void calibration(void) {
+  int clock = atoi(words[2]), most = 0;
+  for (int left = atoi(words[4]); left > 0; left--)
+    for (int round = 1; round < 99; round++) {
+      long start = ns_of(clock);
+      if (round > most) most = round;
+      if (ns_of(clock) - start > atol(words[3])) break;
+    }
+  printf("%d\n", most);
+}
+
 static void refused(void) {
   syscall(SYS_mq_open, "name", 0);
   mkdirat(open("/var", O_RDONLY), "kv", 0700);
@@ -323,7 +389,7 @@ int main(int count, char **given) {
   words = given;
   setvbuf(stdout, 0, _IOLBF, 0);
   TOPIC(watches); TOPIC(semaphores); TOPIC(messages); TOPIC(memory); TOPIC(inheritance); TOPIC(timers); TOPIC(options);
-  TOPIC(handovers); TOPIC(held_files);
+  TOPIC(handovers); TOPIC(held_files); TOPIC(stores); TOPIC(edges); TOPIC(calibration);
   TOPIC(descriptors); TOPIC(system_files); TOPIC(leftovers); TOPIC(deadline); TOPIC(refused);
   return 2;
 }

@@ -54,6 +54,8 @@ test.for([
   "timers",
   "options",
   "descriptors",
+  "stores",
+  "edges",
   "system_files",
 ])("a guest gets the results of Linux for %s", (topic) => {
   const words = ["-c", 'mkdir $1 && cd $1 && exec "$0" $1', probe, topic];
@@ -100,6 +102,14 @@ test("a boot has a new id and a shorter uptime, and only a boot repeats the id o
   expect(new Set(boots.map(({ id }) => id)).size).toBe(boots.length);
   expect(new Set(boots.map(({ processId }) => processId)).size).toBeLessThan(boots.length);
   expect(at(boots, 1).uptime).toBeLessThan(at(boots, 0).uptime);
+});
+
+test.for([
+  { clock: 1, ns: 1_000, times: 2_000 },
+  { clock: 1, ns: 10_000_000, times: 1 },
+  { clock: 2, ns: 10_000_000, times: 1 },
+])("$times calibrations for $ns ns on clock $clock end after few doublings", ({ clock, ns, times }) => {
+  expect(Number(run([probe, "calibration", `${clock}`, `${ns}`, `${times}`]).lines[0])).toBeLessThanOrEqual(16);
 });
 
 test("a guest lists only the failures that Linux may not have", () => {

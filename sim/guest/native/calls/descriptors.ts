@@ -58,6 +58,7 @@ function addPipe(caller: Caller, at: number, flags: number): number {
 function addCounter(caller: Caller, count: number, flags: number): number {
   const counter = new Counter(O.readWrite | (flags & O.nonBlocking));
   counter.count = BigInt(count >>> 0);
+  counter.wakesAll = caller.machine.version < 4;
   counter.isSemaphore = (flags & 1) !== 0;
   return caller.process.add(counter, flags);
 }

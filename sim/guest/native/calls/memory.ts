@@ -32,14 +32,18 @@ function lowPlaceOf({ thread }: Caller, sizeBytes: number): number {
 
 /** A store is no call, so the calls around it stand for it. */
 function announceStores(call: "mmap" | "msync", file: NamedFile | undefined): void {
-  if (file instanceof DiskFile && file.isWritable) file.volume.disk.announce(call, pathOf(file.node));
+  if (!(file instanceof DiskFile && file.isWritable)) return;
+  const { blocks, size } = file.node.content;
+  // The first store into a hole needs one block.
+  const newBlocks = (): number => Number(size > 0 && blocks.gapsIn({ start: 0, end: size }).length > 0);
+  file.volume.disk.announce(call, pathOf(file.node), { newBlocks });
 }
 
 /** Returns the address of the mapping, or an error. */
 export function mapFile({ process, thread }: Caller, request: MapRequest, file: NamedFile): number {
   const isShared = (request.flags & mapFlags.shared) !== 0;
   if (!file.isReadable || (isShared && request.protection & protection.write && !file.isWritable)) return E.ACCES;
-  // The supervisor does not see mprotect(2), so a mapping for reading may take stores later.
+  // After mprotect(2), a mapping for reading takes stores too.
   const source = file.mapped(isShared && file.isWritable);
   return source === undefined ? E.NODEV : process.space.map(thread.tracee, { ...request, source, file });
 }

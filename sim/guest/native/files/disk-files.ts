@@ -196,7 +196,7 @@ export class DiskFile extends NamedFile {
   override mapped(takesStores: boolean): MappedSource {
     const { volume, node } = this;
     volume.disk.looks.note({ at: "bytes", node, ...wholeFile });
-    return { path: volume.copies.pathOf(node, takesStores), identity: `${volume.device} ${node.inode}` };
+    return { ...volume.copies.sourceOf(node, takesStores), identity: `${volume.device} ${node.inode}` };
   }
 }
 

@@ -7,6 +7,7 @@ import { noBytes } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
 import type { FileStatus } from "../linux/x86-64.ts";
 import { fileType, O, OpenFile, plainStatus } from "./open-file.ts";
+import type { StoredPages } from "./stored-pages.ts";
 
 /** A file, a directory, a link or a device. */
 export interface Entry {
@@ -43,6 +44,8 @@ export interface MappedSource {
   readonly path: string;
   /** Equal for all mappings of the file. */
   readonly identity: string;
+  /** Must learn of the stores into this mapping. */
+  readonly pages?: StoredPages | undefined;
 }
 
 /** An open file or directory that has a position. This class itself has no content. */

@@ -46,9 +46,9 @@ export class Epoll extends OpenFile {
 
   /** @param event a `struct epoll_event` */
   watch(descriptor: number, file: OpenFile, event: Buffer): void {
-    const watcher = (): void => {
+    const watcher = (events = -1): void => {
       if (file.references === 0) this.unwatch(descriptor, file);
-      else if (readyOf(interest) !== 0) {
+      else if (readyOf(interest) & withSynonyms(events)) {
         this.#candidates.add(interest);
         this.notify();
       }

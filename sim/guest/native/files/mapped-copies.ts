@@ -5,15 +5,19 @@
  */
 
 import { ftruncateSync, readSync, writeSync } from "node:fs";
-import type { Range } from "../../../../scenarios/disk/extents.ts";
+import { type Range, wholeFile } from "../../../../scenarios/disk/extents.ts";
 import type { FileNode } from "../../../../scenarios/disk/file-tree.ts";
 import type { Disk, MappedFiles } from "../../machine/disk.ts";
 import { pageBytes, roundUp } from "../linux/bytes.ts";
 import { type MemoryFile, must, supervisor } from "../linux/supervisor.ts";
 import { callNumber } from "../linux/x86-64.ts";
+import type { MappedSource } from "./entry.ts";
+import { StoredPages } from "./stored-pages.ts";
 
 interface Copy extends MemoryFile {
   takesStores: boolean;
+  /** Undefined: any page may have taken a store. */
+  readonly pages: StoredPages | undefined;
 }
 
 /** SEEK_DATA and SEEK_HOLE of lseek(2). */
@@ -34,11 +38,11 @@ export class MappedCopies implements MappedFiles {
     disk.mappings = this;
   }
 
-  /** Returns the real path of the file's copy. */
-  pathOf(file: FileNode, takesStores: boolean): string {
+  /** Returns what a real mapping of the file's copy needs. */
+  sourceOf(file: FileNode, takesStores: boolean): Omit<MappedSource, "identity"> {
     const copy = this.#copies.get(file) ?? this.#add(file);
     copy.takesStores ||= takesStores;
-    return copy.path;
+    return { path: copy.path, pages: takesStores ? copy.pages : undefined };
   }
 
   has(file: FileNode): boolean {
@@ -51,8 +55,16 @@ export class MappedCopies implements MappedFiles {
     const seek = (from: number, whence: number): number =>
       supervisor().call(callNumber("lseek"), copy.descriptor, from, whence);
     const limit = Math.min(roundUp(end), file.content.size);
+    const first = start - (start % pageBytes);
+    for (const at of copy.pages?.within({ start: first, end: limit }) ?? []) {
+      const pageEnd = Math.min(limit, at + pageBytes);
+      this.#collect(file, copy, at, pageEnd);
+      // A store of zeros changes no byte, but it takes a block.
+      if (copy.pages?.isHole(at)) this.#disk.store(file, at, zeros.subarray(0, pageEnd - at));
+    }
+    if (copy.pages?.isComplete) return;
     // Servers map hundreds of empty megabytes. The kernel knows which pages were ever touched.
-    for (let at = seek(start - (start % pageBytes), seekData); at >= 0 && at < limit; at = seek(at, seekData)) {
+    for (let at = seek(first, seekData); at >= 0 && at < limit; at = seek(at, seekData)) {
       const dataEnd = Math.min(limit, seek(at, seekHole));
       for (; at < dataEnd; at += Math.min(window.length, dataEnd - at)) this.#collect(file, copy, at, dataEnd);
     }
@@ -60,6 +72,7 @@ export class MappedCopies implements MappedFiles {
 
   beforeSync(file: FileNode): void {
     this.beforeUse(file, 0, file.content.size);
+    this.#copies.get(file)?.pages?.noteCollected();
   }
 
   /** Turns all stores so far into unsynced writes. */
@@ -75,12 +88,14 @@ export class MappedCopies implements MappedFiles {
   afterResize(file: FileNode): void {
     const copy = this.#copies.get(file);
     if (copy !== undefined) ftruncateSync(copy.descriptor, file.content.size);
+    copy?.pages?.forget({ ...wholeFile, start: roundUp(file.content.size) });
   }
 
   afterPunch(file: FileNode, { start, end }: Range): void {
     const [copy, { content }] = [this.#copies.get(file), file];
     const length = Math.min(end, roundUp(content.size)) - start;
     if (copy === undefined || length <= 0) return;
+    copy.pages?.forget({ start, end });
     must(supervisor().call(callNumber("fallocate"), copy.descriptor, punchHole, start, length), "fallocate");
     for (const [offset, page] of content.storedPages()) {
       if (offset >= start && offset < end) this.afterWrite(file, offset, page.subarray(0, content.size - offset));
@@ -106,14 +121,18 @@ export class MappedCopies implements MappedFiles {
     }
   }
 
-  #remove(file: FileNode, { descriptor }: Copy): void {
+  #remove(file: FileNode, { descriptor, pages }: Copy): void {
+    pages?.release();
     this.#copies.delete(file);
     // Node warns if a worker closes a descriptor that Node has not opened.
     supervisor().call(callNumber("close"), descriptor);
   }
 
   #add(file: FileNode): Copy {
-    const copy = { ...supervisor().memoryFile(), takesStores: false };
+    // A file in memory without a name, such as the heap of a runtime, is hardly ever compared.
+    const isTrapped = this.#disk.version >= 4 && (!this.#isInMemory || file.links > 0);
+    const pages = isTrapped ? new StoredPages(this.#disk, file) : undefined;
+    const copy = { ...supervisor().memoryFile(), takesStores: false, pages };
     this.#copies.set(file, copy);
     for (const [offset, page] of file.content.storedPages()) this.afterWrite(file, offset, page);
     this.afterResize(file);

@@ -36,10 +36,11 @@ export const plainStatus = (mode: number, inode = 1): FileStatus => ({
 
 /** Something for whose changes a thread can wait. */
 export class Watched {
-  readonly watchers = new Set<() => void>();
+  readonly watchers = new Set<(events?: number) => void>();
 
-  notify(): void {
-    for (const watcher of this.watchers) watcher();
+  /** @param events those of poll(2) that are new. Absent: any may be */
+  notify(events?: number): void {
+    for (const watcher of this.watchers) watcher(events);
   }
 }
 

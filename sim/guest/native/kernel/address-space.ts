@@ -10,9 +10,10 @@ import { must } from "../linux/supervisor.ts";
 import { noBreakpoints, type Tracee } from "../linux/tracee.ts";
 import { type Addresses, addressesOf } from "../linux/x86-64.ts";
 import { trapRandomInstructions } from "../processor/random-traps.ts";
+import { ClockPace } from "./clock-pace.ts";
+import { protection, StoreTraps } from "./store-traps.ts";
 
-/** The rights of a mapping. */
-export const protection = { none: 0, read: 1, write: 2, execute: 4 } as const;
+export { protection };
 /** The flags of mmap(2). */
 export const mapFlags = {
   ...{ shared: 1, private: 2, fixed: 0x10, anonymous: 0x20, low: 0x40 },
@@ -51,6 +52,8 @@ export class AddressSpace {
   readonly addresses: Addresses;
   /** The instructions at which each of its threads must stop. */
   breakpoints = noBreakpoints;
+  readonly traps: StoreTraps;
+  readonly pace: ClockPace;
   readonly #version: MachineVersion;
   /** No address is used twice, so the supervisor need not see munmap(2). */
   #lowest: number;
@@ -66,6 +69,8 @@ export class AddressSpace {
     this.addresses = addressesOf(version);
     this.#lowest = this.addresses.mappingsBelow;
     this.#heapEnd = this.addresses.heapAt;
+    this.traps = new StoreTraps(original?.traps);
+    this.pace = original?.pace ?? new ClockPace(version);
     if (original === undefined) return;
     this.breakpoints = original.breakpoints;
     this.#lowest = original.#lowest;
@@ -111,6 +116,8 @@ export class AddressSpace {
       if (result === E.EXIST) result = this.#place(sizeBytes, (at) => mapAt(at, mapFlags.noReplace));
     }
     if (result < 0) return result;
+    const place = { at: result, end: result + roundUp(sizeBytes), offset };
+    this.traps.noteMapping(tracee, { ...place, protection: request.protection, pages: source?.pages });
     if (source !== undefined && !isShared && request.protection & protection.execute && this.#version >= 3) {
       const added = trapRandomInstructions(tracee, { path: source.path, offset, at: result, sizeBytes });
       if (added.length > 0) this.breakpoints = [...new Set([...this.breakpoints, ...added])];
@@ -134,7 +141,9 @@ export class AddressSpace {
       : wanted;
     if (moves && to < 0) return to;
     const isPlaced = moves || flags & remapFlags.fixed;
-    const result = tracee.call("mremap", at, oldBytes, sizeBytes, isPlaced ? flags | remapFlags.fixed : 0, to);
+    const result = this.traps.remap(tracee, at, [oldBytes, sizeBytes], () =>
+      tracee.call("mremap", at, oldBytes, sizeBytes, isPlaced ? flags | remapFlags.fixed : 0, to),
+    );
     if (result >= 0 && region)
       this.#note({ ...region, at: result, sizeBytes, offset: region.offset + at - region.at }, true);
     return result;

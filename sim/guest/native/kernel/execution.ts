@@ -9,7 +9,7 @@ import { longs } from "../linux/bytes.ts";
 import { E, Obstacle, Refusal } from "../linux/errors.ts";
 import { supervisor } from "../linux/supervisor.ts";
 import { alarmMs, type Fault } from "../linux/tracee.ts";
-import { clockReadingNs, clockReadingsMax } from "../linux/x86-64.ts";
+import { clockReadingsMax } from "../linux/x86-64.ts";
 import { LoopWatch } from "../processor/loops.ts";
 import { answerRandomTrap } from "../processor/random-traps.ts";
 import type { Call, Caller, Wait, Waiting } from "./caller.ts";
@@ -116,13 +116,17 @@ export class Execution {
     const { thread, process, kernel, machine } = this.#caller;
     const { timeline, clock } = machine;
     if (!this.#deliverSignals()) return false;
-    supervisor().showTime(clock.monotonicNs, firstWallNs + BigInt(clock.wallNs));
+    const { pace } = process.space;
+    const mayStall = this.#options.spinsSlowly || clock.monotonicNs - process.startedNs < nsPerSecond;
+    supervisor().showTime(clock.monotonicNs, firstWallNs + BigInt(clock.wallNs), pace.table(mayStall));
     thread.tracee.breakAt(process.space.breakpoints);
     const stop = this.#loops.run(this.#onAlarm);
     // The call may hand over a lock, which the loop would take again at once.
     if (stop === "call" && this.#spinSleeps > 0 && this.#patience) kernel.scheduler.yield(thread);
     this.#spinSleeps = stop === "loop" ? this.#spinSleeps + 1 : 0;
-    const costNs = kernel.scheduler.callNs + supervisor().readings * clockReadingNs;
+    const { readings, readingsNs } = supervisor();
+    pace.spend(readings, readingsNs);
+    const costNs = kernel.scheduler.callNs + readingsNs + pace.afterStop(this.#patience?.readings ?? 0, mayStall);
     timeline.nowNs += clock.trueNsOf(costNs);
     thread.cpuNs += costNs;
     this.#options.onBusy(costNs);

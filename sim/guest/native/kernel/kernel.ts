@@ -154,6 +154,7 @@ export class Kernel {
 
   addThread(process: Process, tracee: Tracee, id: number): Thread {
     const name = this.current?.thread.name ?? "";
+    tracee.guard = process.space.traps;
     const thread = new Thread({ id, processId: process.id, tracee, name }, this.scheduler.add);
     if (this.current !== undefined) thread.priority = this.current.thread.priority;
     process.threads.push(thread);

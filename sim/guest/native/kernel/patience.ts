@@ -44,6 +44,11 @@ export class Patience {
     this.#seesFailures = version >= 4;
   }
 
+  /** The number of single readings in a row. */
+  get readings(): number {
+    return this.#counts?.reading ?? 0;
+  }
+
   /** @param isOfClock the vDSO has made the call, after many readings of a clock */
   afterCall({ number, firstArguments, path }: Asked, result: number, isOfClock: boolean): number {
     if (number === yieldCall) return this.#count(isOfClock ? "manyReadings" : "poll");

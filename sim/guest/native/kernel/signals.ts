@@ -6,7 +6,17 @@ import { guestUser } from "../files/open-file.ts";
 import { ints, longs, padded } from "../linux/bytes.ts";
 
 /** The signals that the simulator itself uses. */
-export const signals = { kill: 9, segv: 11, pipe: 13, alarm: 14, child: 17, resume: 18, stop: 19, last: 64 } as const;
+export const signals = {
+  bus: 7,
+  kill: 9,
+  segv: 11,
+  pipe: 13,
+  alarm: 14,
+  child: 17,
+  resume: 18,
+  stop: 19,
+  last: 64,
+} as const;
 /** Only signals from this one on are queued several times. */
 export const firstRealTime = 32;
 

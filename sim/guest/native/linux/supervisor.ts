@@ -60,6 +60,11 @@ class Supervisor {
     return this.#shared.words[shared.readings / 4] ?? 0;
   }
 
+  /** The virtual time of those readings. */
+  get readingsNs(): number {
+    return this.#shared.words[shared.readingsNs / 4] ?? 0;
+  }
+
   /** Returns a negative error number, as the kernel does. */
   call(number: number, a = 0, b = 0, c = 0, d: number | bigint = 0, e = 0, f = 0): number {
     const result: number = this.#syscall(number, a, b, c, d, e, f);
@@ -81,7 +86,9 @@ class Supervisor {
   }
 
   /** Sets the clocks that the next guest reads without a call. */
-  showTime(monotonicNs: number, wallNs: bigint): void {
+  showTime(monotonicNs: number, wallNs: bigint, pace: Int32Array): void {
+    this.#shared.words.set(pace, shared.pace / 4);
+    this.#shared.words[shared.readingsNs / 4] = 0;
     this.#clocks[shared.monotonicNs / 8] = BigInt(monotonicNs);
     this.#clocks[shared.wallNs / 8] = wallNs;
     this.#shared.words[shared.readings / 4] = 0;

@@ -31,6 +31,19 @@ export interface Fault {
   readonly address: number;
 }
 
+/** Keeps pages read-only that the guest may write, and hides that from the guest. */
+export interface PageGuard {
+  /** No method is called while this is false. It never becomes false again. */
+  readonly isActive: boolean;
+  beforeRun(tracee: Tracee): void;
+  /** The supervisor is about to write there. @throws Refusal */
+  beforeWrite(tracee: Tracee, at: number, length: number): void;
+  /** Returns the fault that the guest sees. Undefined: the instruction can run now. */
+  resolve(tracee: Tracee, fault: Fault): Fault | undefined;
+  /** Takes each call of the guest that the real kernel has carried out. */
+  afterFreeCall(tracee: Tracee, name: string, values: readonly number[]): void;
+}
+
 /** "alarm": the process has computed for a further `alarmMs`. */
 type Stop = "call" | "alarm" | "step" | Fault;
 
@@ -97,6 +110,7 @@ export class Tracee {
   readonly realId: number;
   /** Runs periodically while the thread computes. It may end the process. */
   onTick: (() => void) | undefined;
+  guard: PageGuard | undefined;
   readonly #supervisor = supervisor();
   readonly #setting: Setting;
   readonly #memory: Memory;
@@ -131,7 +145,9 @@ export class Tracee {
 
   /** Runs the guest's code up to the next stop. The kernel skips the call at which it stood. */
   run(mode: "resume" | "step" = "resume"): Stop {
-    const requests = this.#setting.stopsEarly ? earlyRequest : request;
+    const guard = this.#activeGuard;
+    const requests = this.#setting.stopsEarly || guard !== undefined ? earlyRequest : request;
+    guard?.beforeRun(this);
     this.#store(this.registers);
     for (;;) {
       this.#ptrace(requests[mode], 0, 0);
@@ -140,8 +156,11 @@ export class Tracee {
       const stop = this.#describe(status, mode);
       if (stop === undefined) continue;
       this.#load(this.registers);
-      if (status !== earlyCallStatus || !this.#actAsFilter()) return stop;
-      if (mode === "step") return "step";
+      if (typeof stop === "object" && guard !== undefined) {
+        const fault = guard.resolve(this, stop);
+        if (fault !== undefined) return fault;
+      } else if (status !== earlyCallStatus || !this.#actAsFilter()) return stop;
+      else if (mode === "step") return "step";
       this.#store(this.registers);
     }
   }
@@ -241,6 +260,7 @@ export class Tracee {
 
   /** @throws Refusal for a bad address */
   write(at: number, bytes: Uint8Array): void {
+    if (bytes.length > 0) this.#activeGuard?.beforeWrite(this, at, bytes.length);
     for (let done = 0; done < bytes.length; done += transferBytes) {
       const part = bytes.length > transferBytes ? bytes.subarray(done, done + transferBytes) : bytes;
       this.#transfer.bytes.set(part);
@@ -281,6 +301,10 @@ export class Tracee {
     throw new Refusal(E.NAMETOOLONG);
   }
 
+  get #activeGuard(): PageGuard | undefined {
+    return this.guard?.isActive ? this.guard : undefined;
+  }
+
   get #transfer(): Area {
     transfer ??= this.#supervisor.allocate(transferBytes);
     return transfer;
@@ -314,7 +338,12 @@ export class Tracee {
     const { registers } = this;
     if (registers.isCallOf32Bits) registers.setResult(E.NOSYS);
     else if (!isFreeCall(registers)) return false;
-    else registers.setResult(this.call(callName(registers.call), ...[0, 1, 2].map((it) => registers.argument(it))));
+    else {
+      const [name, values] = [callName(registers.call), [0, 1, 2].map((it) => registers.argument(it))];
+      const result = this.call(name, ...values);
+      if (result === 0) this.#activeGuard?.afterFreeCall(this, name, values);
+      registers.setResult(result);
+    }
     return true;
   }
 

@@ -109,8 +109,8 @@ export const layout = {
   stackAlignment: 2_048,
 } as const;
 
-/** The offsets in the shared page. `scratch` takes the arguments of real calls. */
-export const shared = { monotonicNs: 0, wallNs: 8, readings: 16, scratch: 64 } as const;
+/** The offsets in the shared page. `pace` has the time of each reading, and `scratch` the arguments of real calls. */
+export const shared = { monotonicNs: 0, wallNs: 8, readings: 16, readingsNs: 24, pace: 64, scratch: 192 } as const;
 /** The address of the shared page in each guest. */
 export const sharedPageAt = ({ codeAt }: Addresses): number => codeAt + pageBytes;
 
@@ -374,8 +374,8 @@ const hex = (text: string): Buffer => Buffer.from(text.replace(/;.*|\s/g, ""), "
 /** The offsets in the page of code. It begins with the tables that make it a vDSO. */
 const code = { clocks: 0x400, gate: 0x500, path: 0x520, launcher: 0x600, filter: 0xb00 } as const;
 
-/** The virtual time that a reading of a clock takes. `clockCode` has the same number. */
-export const clockReadingNs = 100;
+/** The length of the table `shared.pace`. `clockCode` has the same number. */
+export const pacedReadings = 32;
 /** After this many readings without a call, `clockCode` yields. */
 export const clockReadingsMax = 500;
 const clockCode = (sharedAt: number): Buffer =>
@@ -383,7 +383,7 @@ const clockCode = (sharedAt: number): Buffer =>
   49b8 ${longs(sharedAt).toString("hex")} ; 00 now: r8 = the shared page. rcx selects the clock
   418b4010 3df4010000 720b           ;    after 500 readings:
   b818000000 51 0f05 59 ebe0         ;      sched_yield, so a loop that watches the clock lets others run
-  ffc0 41894010 6bc064 490304c8      ;    count the reading. rax = the clock + 100 ns for each
+  ffc0 41894010 eb7a90 490304c8      ;    count the reading, and go to a2. 29: rax += the clock
   31d2 b900ca9a3b 48f7f1 c3          ;    rax = seconds, rdx = nanoseconds
   83ff07 7726 b8f3000000 0fa3f8 731c ; 38 clock_gettime: clocks of CPU time take the system call
   31c9 b821000000 0fa3f8 0f92c1      ;    0 and 5 are wall clocks
@@ -392,6 +392,8 @@ const clockCode = (sharedAt: number): Buffer =>
   b901000000 e88bffffff 4885ff 7412  ; 6b gettimeofday
   488907 89d0 31d2 b9e8030000 f7f1 48894708 31c0 c3
   b901000000 e867ffffff 4885ff 7403 488907 c3 ; 8f time
+  83f820 7202 31c0 418b448040        ; a2 eax = the time of this reading
+  41034018 41894018 e96effffff       ;    eax = the time of all readings so far. Go to 29
 `);
 const clockFunctions = { __vdso_clock_gettime: 0x38, __vdso_gettimeofday: 0x6b, __vdso_time: 0x8f };
 
