@@ -49,7 +49,15 @@ export function readTestFolder(target: string): TestFolder {
   const scripts = [...texts.filter((text) => text.startsWith("#!")), ...services.map(({ line }) => line)];
   const helpers = helpersOf(path, names, scripts);
   const hash = hashOfTexts([JSON.stringify([commands, services, settings]), ...texts, ...helpers]);
-  const folder = { ...settings, target, path: realpathSync(path), hash, commands, services };
+  const folder = {
+    ...(scripts.some(checksHistory) && ownHistory),
+    ...settings,
+    target,
+    path: realpathSync(path),
+    hash,
+    commands,
+    services,
+  };
   const lack = lackOf(folder);
   if (lack !== undefined) throw new UsageError(`${path} ${lack}`);
   tellOfShellVariables(folder, scripts);
@@ -70,6 +78,10 @@ const subfoldersOf = (path: string): string[] =>
     .map(({ name }) => `${path.replace(/\/$/, "")}/${name}`)
     .filter((folder) => mayAccess(folder, constants.R_OK))
     .sort();
+
+/** Such a script chooses its own workload and level, so the defaults could fail a correct system. */
+const checksHistory = (script: string): boolean => /^[^#\n]*faultline\S*\s+["']?check\b.*history\.jsonl/m.test(script);
+const ownHistory = { history: { workload: "none" } } as const;
 
 const scriptBytesMax = 2 ** 20;
 const namedPath =

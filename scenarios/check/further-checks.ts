@@ -53,6 +53,11 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
     meaning: "No node exceeds a budget of events, output, files, memory or threads.",
     addedBy: ["server simulator", "drill"],
   },
+  history: {
+    meaning:
+      "The calls that the commands of a folder append to /notes/history.jsonl keep the promise of their workload.",
+    addedBy: ["server simulator", "drill"],
+  },
   "run-complete": {
     meaning: "The run reached the end of its plan.",
     addedBy: ["simulator", "server simulator", "drill", "runbook"],

@@ -5,6 +5,7 @@
 import { budgetRanges, type StatedBudgets } from "../budget/limits.ts";
 import { didYouMean } from "../similar-names.ts";
 import { exclusions } from "./except.ts";
+import { type HistorySettings, historySettingNames, readHistorySettings } from "./history/settings.ts";
 
 /** What `--target FOLDER:name=value` and the folder's file .env say. */
 export interface FolderSettings {
@@ -16,9 +17,10 @@ export interface FolderSettings {
   /** The time that the services get for a start. */
   readonly startMs: number;
   readonly budgets?: StatedBudgets;
+  readonly history?: HistorySettings;
 }
 
-const ownNames = ["except", "commandMs", "startMs", ...Object.keys(budgetRanges)];
+const ownNames = ["except", "commandMs", "startMs", ...historySettingNames, ...Object.keys(budgetRanges)];
 const limitMsMax = 86_400_000;
 
 /** @param services their names */
@@ -47,12 +49,14 @@ export function readSettings(
   }
   // The hash of a folder without budgets must stay the same.
   const stated = Object.keys(budgets).length > 0 && { budgets };
+  const ofHistory = readHistorySettings(given);
+  if ("problem" in ofHistory) return ofHistory;
   const except = list ? list.split("+") : [];
   const choices = [...exclusions, ...services];
   const all = [...choices, ...services.flatMap((service) => exclusions.map((kind) => `${service}.${kind}`))];
   const wrong = except.find((name) => !all.includes(name));
   if (wrong === undefined)
-    return { variables, except, ...stated, commandMs: Number(commandMs), startMs: Number(startMs) };
+    return { variables, except, ...stated, ...ofHistory, commandMs: Number(commandMs), startMs: Number(startMs) };
   const ofOne = services.length > 0 ? `, or name one fault of one service, as in ${services[0]}.kill` : "";
   const remedy = didYouMean(wrong, all, `join some of ${choices.join(", ")} with +${ofOne}`);
   return { problem: `except: "${wrong}" is no fault and no service; ${remedy}` };

@@ -12,7 +12,7 @@
  *    Links, disks and schedulers start a new random stream every 100 ms.
  * 4. A run goes on after the exit of a node, and ends when a node exceeds a budget. A thread that repeats a failed call
  *    sleeps as one that polls. A connection that a client has closed is reset at the first write to it. Stores get the
- *    check `final-writes`, and native ones also `leaks`.
+ *    check `final-writes`, and native ones also `leaks`. Folders get the check `history`.
  */
 export type MachineVersion = 1 | 2 | 3 | 4;
 

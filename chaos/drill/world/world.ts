@@ -14,6 +14,7 @@ import { killedBy, stayUpCheck } from "../../../scenarios/drive/process-ends.ts"
 import { Run, type RunWorld } from "../../../scenarios/drive/run.ts";
 import type { BesideLoad, Server } from "../../../scenarios/drive/server.ts";
 import { atOnce, ready, type Work } from "../../../scenarios/drive/work.ts";
+import { withHistoryCalls } from "../../../scenarios/folder/history/steps.ts";
 import { storyOf } from "../../../scenarios/folder/run/story.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
@@ -295,7 +296,8 @@ class DrillWorld {
         return excused.checks;
       },
     });
-    const story = plan.commands && result.verdict === "violated" && storyOf(history, plan, []);
+    const story =
+      plan.commands && result.verdict === "violated" && withHistoryCalls(storyOf(history, plan, []), result);
     return { ...result, ...(story && { story }), ...(tooBusy !== undefined && { tooBusy }) };
   }
 

@@ -67,7 +67,7 @@ const nemesisLengthMax = 2_000;
 
 /** Calls are numbered from 0 in the order in which they were made. */
 export class JepsenCalls {
-  readonly values: EdnValues = new EdnValues();
+  readonly values: EdnValues;
   readonly nemesis: NemesisEvent[] = [];
   length = 0;
   /** The history has transactions without `:invoke`, as the examples of Elle do. */
@@ -78,7 +78,7 @@ export class JepsenCalls {
   readonly finals = new Set<number>();
   /** The last event of the nemesis, until its result follows. */
   #nemesisCall: Pick<JepsenEvent, "f" | "process"> | undefined;
-  readonly #nemesisNames: readonly EdnValue[] = [this.values.atom(":nemesis"), this.values.string("nemesis")];
+  readonly #nemesisNames: readonly EdnValue[];
   #rows = new Int32Array(64 * rowLength);
   /** For each process, its call without a return, or −1. */
   readonly #open = new Map<EdnValue, number>();
@@ -87,6 +87,11 @@ export class JepsenCalls {
   #startNs: number | undefined;
   /** False if a line has several calls. Their positions then name them. */
   #isOneALine = true;
+
+  constructor(values = new EdnValues()) {
+    this.values = values;
+    this.#nemesisNames = [values.atom(":nemesis"), values.string("nemesis")];
+  }
 
   /** @throws FormatError if the event does not fit the open call of its process */
   add(event: JepsenEvent): void {

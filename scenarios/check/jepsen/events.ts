@@ -18,7 +18,7 @@ export const isJepsenObject = (fields: Fields): boolean =>
   eventTypes.has(fields["type"]) || ("process" in fields && "f" in fields);
 
 /** Keywords are strings, with or without their colon. */
-export function jsonEvents(calls: JepsenCalls): JsonSink {
+export function jsonEvents(calls: Pick<JepsenCalls, "values" | "add">): JsonSink {
   const { values } = calls;
   const keywords = new Map<unknown, EdnValue>();
   const keywordOf = (name: unknown): EdnValue => {

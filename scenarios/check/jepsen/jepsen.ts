@@ -8,7 +8,7 @@ import { EdnReader, endOfText } from "../../history/text/edn-reader.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { FormatError, shorten } from "../../history/text/records.ts";
 import type { LevelName } from "../../workload/transactions/isolation/levels.ts";
-import { type CheckResult, noAnswerText, unknownResult } from "../verdict.ts";
+import { type CheckResult, lackingResult, noAnswerText } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
 import { checkMutex } from "./mutex.ts";
 import { checkRegisters } from "./registers.ts";
@@ -66,7 +66,7 @@ function checkValues(history: ValueHistory, initial: EdnValue | undefined, steps
   const { calls, workload } = history;
   const name = workload === "set" || workload === "eventual-set" ? "set" : "linearizable";
   if (calls.find((index) => calls.outcome(index) === "ok") === undefined) {
-    return unknownResult(name, 0, noAnswerText(calls.length));
+    return lackingResult(name, noAnswerText(calls.length));
   }
   const isRead = readTestOf(calls);
   const cas = calls.values.atom(":cas");
@@ -76,7 +76,7 @@ function checkValues(history: ValueHistory, initial: EdnValue | undefined, steps
     workload !== "versioned-register" &&
     calls.find((it) => calls.outcome(it) === "ok" && showsState(it)) === undefined
   ) {
-    return unknownResult(name, 0, "no read was answered, so no order of the writes could have been wrong");
+    return lackingResult(name, "no read was answered, so no order of the writes could have been wrong");
   }
   const result = checkWorkload(history, initial, stepsMax);
   if (result.verdict !== "holds" || workload === "versioned-register") return result;
@@ -89,7 +89,7 @@ function checkValues(history: ValueHistory, initial: EdnValue | undefined, steps
   };
   return [...calls.byKey.values()].some(showsWrite)
     ? result
-    : unknownResult(name, 0, "no read follows an acknowledged write to its key, so no write could have been missed");
+    : lackingResult(name, "no read follows an acknowledged write to its key, so no write could have been missed");
 }
 
 function checkWorkload({ calls, workload }: ValueHistory, initial: EdnValue | undefined, stepsMax: number) {

@@ -5,7 +5,7 @@
 import { nil } from "../../history/text/edn-values.ts";
 import { checkIndependentKeys } from "../order/search/independent-keys.ts";
 import type { DescribedOperation } from "../order/search/one-key.ts";
-import { type CheckResult, unknownResult } from "../verdict.ts";
+import { type CheckResult, lackingResult } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
 
 const [free, held] = [0, 1];
@@ -30,5 +30,5 @@ export function checkMutex(calls: JepsenCalls, stepsMax: number): CheckResult {
   );
   return result.verdict !== "holds" || keys.some(({ grants }) => grants > 1)
     ? result
-    : unknownResult(result.name, 0, "no lock was acquired twice, so it could not have had two holders");
+    : lackingResult(result.name, "no lock was acquired twice, so it could not have had two holders");
 }

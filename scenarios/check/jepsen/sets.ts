@@ -8,7 +8,7 @@
 import { counted } from "../../../core/text.ts";
 import { never } from "../../history/operations.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
-import { type CheckResult, resultOf, unknownResult, type Violation } from "../verdict.ts";
+import { type CheckResult, lackingResult, resultOf, type Violation } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
 import { readTestOf } from "./workload.ts";
 
@@ -25,7 +25,7 @@ export function checkSets(calls: JepsenCalls, isEventual: boolean): CheckResult 
   const violations = sets.flatMap((set) => missingElements(calls, set, isEventual).concat(extraElements(calls, set)));
   const unread = sets.find((set) => set.reads.length === 0);
   if (violations.length === 0 && unread !== undefined) {
-    return unknownResult("set", reads, `no read of ${unread.name} succeeded; end the test with a read`);
+    return { ...lackingResult("set", `no read of ${unread.name} succeeded; end the test with a read`), judged: reads };
   }
   const which = isEventual
     ? `the last of ${counted(reads, "read")} contains`

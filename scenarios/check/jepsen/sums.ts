@@ -6,7 +6,7 @@
 import { counted } from "../../../core/text.ts";
 import { never } from "../../history/operations.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
-import { type CheckResult, resultOf, unknownResult, type Violation } from "../verdict.ts";
+import { type CheckResult, lackingResult, resultOf, unknownResult, type Violation } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
 import { isSubsetSum } from "./subset-sum.ts";
 
@@ -182,7 +182,7 @@ function checkBounds(calls: JepsenCalls, initial: bigint, isEventual: boolean): 
   if (violations.length === 0 && unread !== undefined)
     return unknownResult("counter", judged, `no final read of ${unread} succeeded; end the test with a read`);
   if (violations.length === 0 && judged === 0)
-    return unknownResult("counter", 0, "no read follows an acknowledged add, so no add could have been missed");
+    return lackingResult("counter", "no read follows an acknowledged add, so no add could have been missed");
   return resultOf(
     "counter",
     violations,
@@ -221,7 +221,7 @@ export function checkBank(calls: JepsenCalls, options: BankOptions): CheckResult
   const violations = banks.flatMap(({ reads, transfers }) => wrongReadsOf(calls, reads, transfers, options));
   const judged = banks.reduce((sum, { late }) => sum + late.length, 0);
   if (violations.length === 0 && judged === 0)
-    return unknownResult("bank", 0, "no read follows a transfer, so no total could have been wrong");
+    return lackingResult("bank", "no read follows a transfer, so no total could have been wrong");
   const [unproven] = banks.flatMap(({ reads, late }) => (late.length === reads.length ? late.slice(0, 1) : []));
   if (violations.length === 0 && options.total === undefined && unproven !== undefined) {
     const problem = `the reads agree on a total of ${unproven.sum}, but none shows the total before the first transfer`;

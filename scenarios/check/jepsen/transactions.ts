@@ -12,7 +12,7 @@ import { wordsOf } from "../../workload/transactions/isolation/explain.ts";
 import { checkIsolation } from "../../workload/transactions/isolation/isolation.ts";
 import { type LevelName, levelNamed, levels } from "../../workload/transactions/isolation/levels.ts";
 import { type TransactionHistory, TransactionTable } from "../../workload/transactions/isolation/table.ts";
-import { type CheckResult, resultOfJudgement, unknownResult } from "../verdict.ts";
+import { type CheckResult, lackingResult, resultOfJudgement, unknownResult } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
 import { StepReader } from "./steps.ts";
 
@@ -137,7 +137,7 @@ const blindReadersMax = 8;
 /** A read that misses a write is evidence too: it must come first, and two such reads are a write skew. */
 function withoutSeenWrites(result: CheckResult, readers: number): CheckResult {
   const reason = "no transaction read a write of another one";
-  if (readers === 0) return unknownResult(result.name, 0, `${reason}, so no order could have been wrong`);
+  if (readers === 0) return lackingResult(result.name, `${reason}, so no order could have been wrong`);
   if (readers > blindReadersMax) {
     return unknownResult(
       result.name,

@@ -7,6 +7,7 @@ import type { Trigger } from "../../check/triggers.ts";
 import {
   type CheckResult,
   firstOfEachRule,
+  hasEvidence,
   lackingResult,
   resultOf,
   unknownResult,
@@ -24,6 +25,8 @@ import type { Fault } from "../../plan/faults.ts";
 import type { Destruction } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { isDriver, kindOf, type TestFolder } from "../folder.ts";
+import { checkRecording } from "../history/history-check.ts";
+import type { Recording } from "../history/recording.ts";
 import { type EndedCommand, outputMax } from "./command.ts";
 import { complaintsIn } from "./complaints.ts";
 
@@ -56,6 +59,10 @@ export class CommandCheck {
 
   get isViolated(): boolean {
     return this.#violations.length > 0;
+  }
+
+  get hasFaults(): boolean {
+    return this.#faults.length > 0;
   }
 
   /** Takes no repairs. */
@@ -108,8 +115,22 @@ export class CommandCheck {
     });
   }
 
-  /** @param destruction what has happened to all files before the checks */
-  result(destruction: Destruction | undefined): CheckResult {
+  /**
+   * Returns its own result, and that of the history, which counts as a check of the folder.
+   *
+   * @param destruction what has happened to all files before the checks
+   */
+  results(destruction: Destruction | undefined, recording: Recording | undefined): CheckResult[] {
+    const context = { folder: this.#folder, hasFaults: this.hasFaults, circumstance: this.#circumstance };
+    const ofHistory = recording && checkRecording(recording, context);
+    if (recording === undefined || ofHistory === undefined) return [this.result(destruction)];
+    const own = this.result(destruction, recording.hasAnswerAfterFault && hasEvidence(ofHistory));
+    if (ofHistory.verdict !== "unknown") return [own, ofHistory];
+    // A history that destroyed data leaves undecided would not let that loss pass either.
+    return [destruction === undefined ? ofHistory : { ...ofHistory, verdict: "violated" }, own];
+  }
+
+  result(destruction: Destruction | undefined, hasCheckedHistory = false): CheckResult {
     if (!this.isViolated && destruction !== undefined) {
       const remedy = "let a check exit with an error if /data lacks what the driver has recorded in /notes";
       return unknownResult(
@@ -118,7 +139,7 @@ export class CommandCheck {
         `the checks pass although all files were ${destruction}, so they cannot fail; ${remedy}`,
       );
     }
-    const judged = this.#evidence + this.#violations.length;
+    const judged = this.#evidence + Number(hasCheckedHistory) + this.#violations.length;
     if (judged > 0)
       return resultOf(commandsCheck, firstOfEachRule(this.#violations), judged, "each check passed after the faults");
     const lack =

@@ -18,8 +18,9 @@ import { type Fault, faultTable, isRepair, type PlannedFault } from "../../plan/
 import type { PlannedCommands, PointFault } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { commandsOf, isDriver, kindOf, type TestFolder, testMachine, victimsOf } from "../folder.ts";
+import { Recording } from "../history/recording.ts";
 import { runCommand } from "./command.ts";
-import { CommandCheck } from "./command-check.ts";
+import { CommandCheck, commandsCheck } from "./command-check.ts";
 import { excerptOf } from "./complaints.ts";
 import { PointFaults, restartMs } from "./point-faults.ts";
 import type { FolderWorld, Step } from "./port.ts";
@@ -41,6 +42,8 @@ const endings = {
 /** One for each run. */
 export class FolderRun implements OwnLoad {
   startedCommands = 0;
+  /** Undefined until the plan begins, and if no history is checked. */
+  history: Recording | undefined;
   readonly #folder: TestFolder;
   readonly #plan: Plan;
   readonly #commands: PlannedCommands;
@@ -76,16 +79,17 @@ export class FolderRun implements OwnLoad {
   }
 
   checks(): readonly CheckResult[] {
-    const result = this.#check.result(this.#commands.destruction);
+    const results = this.#check.results(this.#commands.destruction, this.history);
     const completeMs = this.#services.lateReportMs;
-    if (completeMs === undefined) return [result];
+    if (completeMs === undefined) return results;
     const problem = `the services reported their set-up as complete only after ${Math.ceil(completeMs)} ms; raise the setting startMs`;
-    return [unknownResult(result.name, 0, problem)];
+    return [unknownResult(commandsCheck, 0, problem)];
   }
 
   *drive(run: DrivenRun, faults: readonly PlannedFault[]): Work {
     const { first, destruction, pointFaults, setupMs } = this.#commands;
     this.#driven = run;
+    this.history = this.#recordingFor(run);
     if (!(yield* this.#areUp(this.#services.awaitStart(setupMs)))) return run.log.drop(faults);
     yield* this.#world.setUp(this.#inTurn(first === undefined ? [] : [first]));
     if (!this.#haveAllPassed) return run.log.drop(faults);
@@ -126,6 +130,14 @@ export class FolderRun implements OwnLoad {
     if (seconds === undefined) return;
     this.#quietUntilMs = Math.max(this.#quietUntilMs, nowMs() + 1_000 * Number(seconds));
     later(0, () => launch(this.#makeFault({ fault: "healAll" })));
+  }
+
+  #recordingFor({ record }: DrivenRun): Recording | undefined {
+    const { historyFile: file, nowMs } = this.#world;
+    const { history, services } = this.#folder;
+    if (file === undefined || history?.workload === "none") return undefined;
+    const member = services.length > 1 ? "services" : (services[0]?.name ?? testMachine);
+    return new Recording({ file, member, nowMs, record, hasFaults: () => this.#check.hasFaults });
   }
 
   get #run(): DrivenRun {
@@ -238,10 +250,12 @@ export class FolderRun implements OwnLoad {
   *#perform(name: string): Work {
     const record = (kind: ProgramEvent["kind"], text: string): void =>
       this.#run.record({ type: "program", atMs: this.#world.nowMs(), caller: name, kind, text });
+    const endTurn = this.history?.noteStart(name);
     record("started", "");
     this.startedCommands += 1;
     const ended = yield* runCommand(name, this.#folder.commandMs, this.#world);
     const { ending, lines } = ended;
+    endTurn?.(ending.type === "passed");
     const shown = ending.type === "passed" || ending.type === "killed" ? [] : excerptOf(lines);
     for (const line of shown) record("output", shortened(line));
     record("exited", ending.type === "failed" ? statusText(ending.status) : endings[ending.type]);

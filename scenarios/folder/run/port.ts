@@ -8,6 +8,7 @@ import type { ExitStatus } from "../../drive/exit.ts";
 import type { Work } from "../../drive/work.ts";
 import type { Later } from "../../later.ts";
 import type { Destruction, PointFault } from "../../plan/folder-plan.ts";
+import type { HistoryFile } from "../history/lines.ts";
 
 /** A command that has been started. */
 export interface RunningCommand {
@@ -34,6 +35,8 @@ export interface FolderWorld {
   readonly launch: (work: Work<unknown>) => void;
   /** Such a world relies on the limit for the output of each command. */
   readonly lacksBudgets?: boolean;
+  /** The world calls `history.look` of its `FolderRun` when the file may have changed. Absent: it is not checked. */
+  readonly historyFile?: HistoryFile | undefined;
   /** Starts that command of the folder on the machine "test", which is up. */
   start(name: string, observer: CommandObserver): RunningCommand;
   /** A service has written `antithesis_setup`, so further plans should wait for that. */

@@ -90,6 +90,10 @@ export class JsonRecords implements RecordReader {
   }
 }
 
+/** Whether the line begins an object, and ends before the bracket that closes it. */
+export const isUnclosedObject = (line: string): boolean =>
+  line.startsWith("{") && endOfValue(line, 0, true) === undefined;
+
 /** Returns the position after the value, or that of a line end which cannot be part of it. Undefined: the text ends. */
 function endOfValue(text: string, start: number, isOneALine: boolean): number | undefined {
   let depth = 0;

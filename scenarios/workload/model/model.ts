@@ -192,7 +192,7 @@ export const model = {
   writes: (item) => item.op === "invoke" && item.writes,
   requestText: (request) =>
     request.op === "invoke"
-      ? `${request.name}(${request.input === null ? "" : shownJson(request.input)}) on ${quoteBytes(request.key)}`
+      ? `${request.name}(${request.input === null ? "" : shownJson(request.input)})${request.key && ` on ${quoteBytes(request.key)}`}`
       : `check the ${counted(request.calls.length, "call")} of ${quoteBytes(request.key)}`,
   answerText: (answer) => (answer.op === "invoke" ? shownJson(answer.output) : answer.verdict),
   texts: {

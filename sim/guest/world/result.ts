@@ -5,6 +5,7 @@
 import { mayBeData, precedesExcess, resultsOfExcess } from "../../../scenarios/budget/excess.ts";
 import { checkRun, prefixBudget } from "../../../scenarios/check/check-run.ts";
 import { type CheckResult, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
+import { withHistoryCalls } from "../../../scenarios/folder/history/steps.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { isFaultless } from "./limits.ts";
 import type { GuestWorld } from "./world.ts";
@@ -30,7 +31,8 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
     ...result,
     ...(largeBudgets.length > 0 && { baseline: { ...result.baseline, largeBudgets } }),
     ...server.filesRead?.(),
-    ...(server.storyOf && result.verdict === "violated" && { story: server.storyOf(result.history) }),
+    ...(server.storyOf &&
+      result.verdict === "violated" && { story: withHistoryCalls(server.storyOf(result.history), result) }),
     ...(server.snapshots?.length && result.verdict === "violated" ? { snapshots: server.snapshots } : {}),
     world: "sim",
     target,

@@ -3,6 +3,7 @@
  */
 
 import { existsSync } from "node:fs";
+import { watch } from "node:fs/promises";
 import { join } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import { setTimeout as pause } from "node:timers/promises";
@@ -30,6 +31,7 @@ import type { MemberProcesses } from "../../members/member-processes.ts";
 import { prepareBoot, shellLineOf } from "./boot.ts";
 import { CommandShell, readOrders } from "./command-shell.ts";
 import { destroyFiles } from "./destruction.ts";
+import { historyFileIn } from "./history-file.ts";
 
 /** What the cluster gets of its target. */
 export interface FolderParts {
@@ -118,6 +120,7 @@ export class FolderCluster extends Cluster {
       launch: (work) => this.#watch(promiseOf(work)),
       start: (name, observer) => this.#start(name, observer),
       onSetupReport,
+      historyFile: historyFileIn(this.#notes),
       setUp: (first) => this.#setUp(first),
       destroyData: (how) =>
         workOf(() => this.#processes.changeFiles(testMachine, { kills: false }, (path) => destroyFiles(path, how))),
@@ -139,6 +142,10 @@ export class FolderCluster extends Cluster {
     };
   }
 
+  get #notes(): string {
+    return join(this.#processes.scratchOf(testMachine), "notes");
+  }
+
   get #seesPoints(): boolean {
     return this.#parts.folder.services.length === 0 && this.#processes.hasServedDisks;
   }
@@ -146,6 +153,7 @@ export class FolderCluster extends Cluster {
   *#drive(load: FolderRun, { log, record, makeFault }: DrivenRun, faults: readonly PlannedFault[]): Work {
     this.#load = load;
     this.#watch(this.#poll());
+    this.#watch(this.#followHistory(load));
     for (const [node, line] of this.#earlyLines) load.noteSdkLine(node, line);
     for (const name of this.names) if (this.stateOf(name) === "down") this.noteEnd({ name, expected: false });
     const tracked: DrivenRun["makeFault"] = (fault) => workOf(() => (this.#making = promiseOf(makeFault(fault))));
@@ -154,6 +162,10 @@ export class FolderCluster extends Cluster {
 
   async #poll(): Promise<void> {
     for (; !this.closing.aborted; await pause(pollMs)) this.#shell?.poll();
+  }
+
+  async #followHistory(load: FolderRun): Promise<void> {
+    for await (const _ of watch(this.#notes, { signal: this.closing })) load.history?.look();
   }
 
   *#setUp(first: Work): Work {
@@ -167,6 +179,7 @@ export class FolderCluster extends Cluster {
   async #trap(call: FileCall["call"]): Promise<void> {
     const pass = async (member: string): Promise<void> => {
       if (this.closing.aborted) return;
+      this.#load?.history?.look();
       this.#load?.reach(member, { call, subject: "a file" });
       await this.#making;
       await this.#trap(call);

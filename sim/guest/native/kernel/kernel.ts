@@ -89,6 +89,8 @@ export class Kernel {
   readonly beforeEffect: KernelOptions["beforeEffect"];
   /** The thread that runs, or ran last. */
   current: { readonly thread: Thread; readonly process: Process } | undefined;
+  /** The process of `current`, but only during its step. */
+  running: Process | undefined;
   readonly observer: ProcessObserver;
   readonly #entropy: Random;
   #isHalted = false;
@@ -110,7 +112,9 @@ export class Kernel {
         thread.id,
       );
       this.current = { thread, process };
+      this.running = process;
       step(thread, process);
+      this.running = undefined;
       if (thread.state === "ended" && thread.id !== process.id && machine.version >= 3)
         process.pastCpuNs += thread.cpuNs;
       if (process.timers.size > 0) for (const timer of process.timers.values()) timer.afterStep();

@@ -2,7 +2,9 @@
  * The files that all machines of a run share, and that no fault reaches.
  */
 
+import { StringDecoder } from "node:string_decoder";
 import { CallFaults } from "../../../../scenarios/disk/call-faults.ts";
+import { type HistoryFile, historyName } from "../../../../scenarios/folder/history/lines.ts";
 import { stopFaultsScript } from "../../../../scenarios/folder/run/folder-run.ts";
 import { stopFaultsPath } from "../../../../scenarios/folder/variables.ts";
 import { Clock } from "../../machine/clock.ts";
@@ -17,6 +19,15 @@ const device = 9;
 export class Notes extends Volume {
   readonly directory = this.disk.tree.newDirectory(0o777);
   readonly #script = this.disk.tree.newFile(0o555);
+  readonly historyFile: HistoryFile = {
+    seesWrites: true,
+    decoder: new StringDecoder(),
+    readFrom: (offset) => {
+      const node = this.directory.entries.get(historyName);
+      const hasMore = node?.type === "file" && node.content.size > offset;
+      return hasMore ? node.content.read(offset, node.content.size - offset) : new Uint8Array();
+    },
+  };
 
   constructor({ timeline, random }: Stage) {
     const faults = new CallFaults(timeline.later, () => undefined);

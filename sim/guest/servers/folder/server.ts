@@ -20,6 +20,7 @@ import type { Inquiry, MachineState } from "../../../../scenarios/folder/search/
 import type { HistoryEvent } from "../../../../scenarios/history/history.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Destruction, PointFault } from "../../../../scenarios/plan/folder-plan.ts";
+import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import type { RunResult, Source, StoryStep } from "../../../../scenarios/run.ts";
 import { nsPerMs } from "../../machine/timeline.ts";
 import { inMemory, sdkDirectory } from "../../native/files/file-system.ts";
@@ -89,6 +90,7 @@ export class GuestFolder implements GuestServer {
       nowMs: stage.nowMs,
       later: stage.timeline.later,
       launch,
+      historyFile: machineVersionOf(stage.plan) >= 4 ? this.#notes.historyFile : undefined,
       lacksBudgets: stage.budgets === undefined,
       start: (name, observer) => this.tester.startCommand(join(folder.path, name), observer),
       onSetupReport: () => {
@@ -112,7 +114,11 @@ export class GuestFolder implements GuestServer {
     this.#notes.disk.countIn(this.tester.machine.meter, "notes");
     this.#notes.disk.onChange = (change) => {
       this.#hasNewNote = true;
-      return (error) => this.tester.noteStep(stepOf(change), error);
+      const writer = this.nodes.map((node) => node.process && node.guest.kernel.running).find(Boolean);
+      return (error) => {
+        this.tester.noteStep(stepOf(change), error);
+        this.ownLoad.history?.look(writer);
+      };
     };
   }
 
