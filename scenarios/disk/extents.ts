@@ -32,6 +32,11 @@ export class Extents {
     return this.#sizeBytes;
   }
 
+  /** Ascending. Later changes leave the result as it is. */
+  get ranges(): readonly Range[] {
+    return [...this.#ranges];
+  }
+
   add({ start, end }: Range): void {
     this.#replace({ start, end }, (first, last) => [
       { start: Math.min(start, first.start), end: Math.max(end, last.end) },

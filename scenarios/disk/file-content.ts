@@ -20,10 +20,35 @@ export class FileContent {
 
   /** Also copies what is on its way to the disk. @param journal that of the copy's tree */
   copy(journal: Journal): FileContent {
-    assert(this.#writeBack instanceof PageWriteBack, "no disk of the versions 1 and 2 is copied");
-    const copy = new FileContent(this.#writeBack.copy(journal));
+    const copy = new FileContent(this.#paged.copy(journal));
     copy.#cached = new Pages(this.#cached);
     return copy;
+  }
+
+  get #paged(): PageWriteBack {
+    assert(this.#writeBack instanceof PageWriteBack, "the machine has at least version 3");
+    return this.#writeBack;
+  }
+
+  /** What the disk holds, and what is on its way. */
+  get pending(): Readonly<Pick<PageWriteBack, "durable" | "unsynced" | "dropped" | "isClean">> {
+    return this.#paged;
+  }
+
+  /** What the cache shows now. It copies no bytes. */
+  snapshot(): Pages {
+    return new Pages(this.#cached);
+  }
+
+  /** Both the cache and the disk get these pages. It copies no bytes. */
+  restore(pages: Pages): void {
+    this.#paged.restore(pages);
+    this.#cached = new Pages(pages);
+  }
+
+  /** See `PageWriteBack.allocateBlocks`. */
+  allocateBlocks(cause: "rename" | "close"): void {
+    this.#paged.allocateBlocks(cause, this.#cached);
   }
 
   get size(): number {
@@ -121,8 +146,9 @@ export class FileContent {
   /** Copies the bytes. */
   write(offset: number, bytes: Uint8Array): void {
     if (bytes.length === 0) return;
+    const isAppend = offset + bytes.length > this.size;
     const pages = this.#cached.write(offset, bytes);
-    this.#writeBack.add({ type: "write", offset, end: offset + bytes.length, pages }, this.#cached);
+    this.#writeBack.add({ type: "write", offset, end: offset + bytes.length, pages, isAppend }, this.#cached);
   }
 
   resize(size: number): void {
@@ -159,7 +185,7 @@ export class FileContent {
     return this.#writeBack.beginSync(range && pagesAround(range));
   }
 
-  /** Afterwards the file shows what the disk holds. */
+  /** Before version 4 of the machine. Afterwards the file shows what the disk holds. */
   losePower(outage: Outage): FileLoss {
     const loss = this.#writeBack.losePower(outage, this.#cached);
     this.#cached = new Pages(this.#writeBack.durable);

@@ -5,13 +5,16 @@
  */
 
 import { assert } from "../../core/index.ts";
+import type { CrashState } from "../plan/crash-state.ts";
 import type { FileSystemKind, LossKind } from "../plan/hazards.ts";
 import { type MachineVersion, newestMachine } from "../plan/machine-version.ts";
 import type { Allocation } from "./allocation.ts";
 import { allocate, isPossible } from "./allocation.ts";
+import { type Crash, crashOf } from "./crash.ts";
 import type { Range } from "./extents.ts";
 import { FileContent } from "./file-content.ts";
 import { OrderedWriteBack } from "./ordered-write-back.ts";
+import type { UnsyncedDisk } from "./pieces.ts";
 import {
   type EntryChange,
   type FileLoss,
@@ -23,7 +26,15 @@ import {
 import { type SpaceRules, spaceByBlocks, spaceBySize } from "./space.ts";
 import { type EndSync, type Journal, PageWriteBack } from "./write-back.ts";
 
-interface Attributes {
+/** The attributes that a power loss can undo, if `FileTree.changeAttributes` has changed them. */
+export interface NodeAttributes {
+  /** As for chmod(2). */
+  permissions: number;
+  /** As for setxattr(2). A change replaces the map. */
+  extendedAttributes?: ReadonlyMap<string, Uint8Array> | undefined;
+}
+
+interface Attributes extends NodeAttributes {
   readonly inode: number;
   readonly bornMs: number;
   modifiedMs: number;
@@ -32,8 +43,6 @@ interface Attributes {
   givenModifiedNs?: bigint | undefined;
   /** The number of its names. */
   links: number;
-  /** As for chmod(2). */
-  permissions: number;
   /** The name that it was given last. */
   place?: Place;
 }
@@ -64,12 +73,15 @@ export interface Place {
   readonly name: string;
 }
 
-/** Names that change in one atomic step. */
-interface NameChange {
+/** Names or attributes that change in one atomic step. */
+export interface NameChange {
   readonly time: number;
   /** Without a node, the name is removed. */
   readonly names: readonly (Place & { readonly node?: TreeNode })[];
-  /** The file whose content must reach the disk before these names, and the function that makes it durable. */
+  /** The nodes that had these names before. */
+  readonly replaced?: readonly TreeNode[] | undefined;
+  readonly attributes?: { readonly node: TreeNode; readonly before: NodeAttributes } | undefined;
+  /** Before version 4: the file whose content must reach the disk first, and the function that makes it durable. */
   readonly syncContent?: { readonly file: FileNode; readonly end: EndSync } | undefined;
 }
 
@@ -118,14 +130,18 @@ export class FileTree {
   readonly #options: TreeOptions;
   /** Oldest first. */
   #unsyncedNames: NameChange[] = [];
-  readonly #journal: Journal = { now: 0, committed: 0 };
-  /** The time at which each node has last got a name, another size or a new block. */
+  readonly #journal: Journal;
+  /** The time at which each node was created, or has last got another size or a new block. Before version 4, also a name. */
   readonly #journaled = new WeakMap<TreeNode, number>();
+  /** The time of the last change of any kind to each node. */
+  readonly #changed = new WeakMap<TreeNode, number>();
   /** The files that were truncated to nothing, and not closed since. */
   readonly #emptied = new WeakSet<FileNode>();
   readonly #discarded: FileNode[] = [];
   /** The machine has version 1 or 2. */
   readonly #isOrdered: boolean;
+  /** The machine has at least version 4, whose ext4 does what the kernel does, and not what its manual promises. */
+  readonly #followsKernel: boolean;
   readonly #space: SpaceRules;
   /** Infinite unless the disk was filled. */
   freeBytes = Number.POSITIVE_INFINITY;
@@ -137,6 +153,8 @@ export class FileTree {
   constructor(options: TreeOptions) {
     this.#options = options;
     this.#isOrdered = (options.version ?? newestMachine) < 3;
+    this.#followsKernel = (options.version ?? newestMachine) >= 4;
+    this.#journal = { now: 0, committed: 0, takesEarlySizes: this.#followsKernel };
     this.#space = this.#isOrdered ? spaceBySize(options.blockBytes ?? 1) : spaceByBlocks;
     this.root = this.newDirectory(0o700);
   }
@@ -150,6 +168,12 @@ export class FileTree {
       handles: 0,
       reportedFailures: 0,
     };
+  }
+
+  /** As O_TMPFILE. The caller must open the file, and may add it while it is open. */
+  newUnnamedFile(permissions: number): FileNode {
+    this.heldBytes += nodeBytes;
+    return this.newFile(permissions);
   }
 
   #newContent(): FileContent {
@@ -174,6 +198,17 @@ export class FileTree {
   #touch(node: TreeNode): void {
     node.modifiedMs = this.#options.nowMs();
     node.givenModifiedNs = undefined;
+    this.#changed.set(node, this.#journal.now);
+  }
+
+  /** Without any attribute, it only gives the next fsync of the node a reason to commit, as a change of its times does. */
+  changeAttributes(node: TreeNode, attributes: Partial<NodeAttributes>): void {
+    const before = attributesOf(node);
+    Object.assign(node, attributes);
+    if (!this.#followsKernel) return;
+    if (before.permissions !== node.permissions || before.extendedAttributes !== node.extendedAttributes)
+      this.#changeNames({ names: [], attributes: { node, before } });
+    this.#changed.set(node, ++this.#journal.now);
   }
 
   /** Gives a name to a new node, or a further name to a file. */
@@ -183,7 +218,7 @@ export class FileTree {
       if (this.#space.directoryBytes > this.freeBytes) return "ENOSPC";
       this.freeBytes -= this.#space.directoryBytes;
     }
-    if (node.links === 0) this.heldBytes += nodeBytes;
+    if (node.links === 0 && !(node.type === "file" && node.handles > 0)) this.heldBytes += nodeBytes;
     this.#changeNames({ names: [{ ...place, node }] });
     return undefined;
   }
@@ -205,8 +240,8 @@ export class FileTree {
     if (replaced?.type === "directory" && node.type !== "directory") return "EISDIR";
     if (replaced !== undefined && replaced.type !== "directory" && node.type === "directory") return "ENOTDIR";
     if (replaced?.type === "directory" && replaced.entries.size > 0) return "ENOTEMPTY";
-    const takesContent = this.#options.kind === "ext4" && node.type === "file" && replaced !== undefined;
-    const syncContent = takesContent ? this.#beginWriteBack(node) : undefined;
+    const takesContent = node.type === "file" && replaced !== undefined;
+    const syncContent = takesContent ? this.#beginWriteBack(node, "rename") : undefined;
     this.#changeNames({ names: [from, { ...to, node }], syncContent });
     return undefined;
   }
@@ -226,17 +261,19 @@ export class FileTree {
   }
 
   #changeNames(made: Omit<NameChange, "time">): void {
-    const change = { ...made, time: ++this.#journal.now };
+    const change = { ...made, time: ++this.#journal.now, replaced: made.names.flatMap((place) => nodeAt(place) ?? []) };
     for (const { node } of change.names) if (node !== undefined) node.links += 1;
     for (const { directory, name, node } of change.names) {
       const old = directory.entries.get(name);
       if (old !== undefined) {
         old.links -= 1;
+        this.#changed.set(old, change.time);
         this.#freeIfUnused(old);
       }
       if (node !== undefined) {
+        if (!this.#followsKernel || node.place === undefined) this.#journaled.set(node, change.time);
+        this.#changed.set(node, change.time);
         node.place = { directory, name };
-        this.#journaled.set(node, change.time);
       }
       this.#touch(directory);
     }
@@ -260,7 +297,8 @@ export class FileTree {
         release();
         // This is the second case of `auto_da_alloc`.
         const isReplaced = this.#emptied.delete(file) && file.links > 0 && !isSilent;
-        if (isReplaced) this.#changeNames({ names: [], syncContent: this.#beginWriteBack(file) });
+        const syncContent = isReplaced && this.#beginWriteBack(file, "close");
+        if (syncContent) this.#changeNames({ names: [], syncContent });
       },
     };
   }
@@ -278,9 +316,13 @@ export class FileTree {
     };
   }
 
-  #beginWriteBack(file: FileNode): NameChange["syncContent"] {
-    this.#options.beforeWriteBack?.(file);
-    return { file, end: file.content.beginSync() };
+  /** Under posix it only records what ext4 would do, for `PowerLoss.needsPosix`. */
+  #beginWriteBack(file: FileNode, cause: "rename" | "close"): NameChange["syncContent"] {
+    const isExt4 = this.#options.kind === "ext4";
+    if (isExt4) this.#options.beforeWriteBack?.(file);
+    if (!this.#followsKernel) return isExt4 ? { file, end: file.content.beginSync() } : undefined;
+    file.content.allocateBlocks(cause);
+    return undefined;
   }
 
   #freeIfUnused(node: TreeNode): void {
@@ -323,7 +365,7 @@ export class FileTree {
 
   resize(file: FileNode, size: number): TreeError | undefined {
     if (!this.#space.hasHoles && !this.#fits(file, { start: 0, end: size })) return "ENOSPC";
-    if (size === 0 && this.#options.kind === "ext4") this.#emptied.add(file);
+    if (size === 0) this.#emptied.add(file);
     this.#change(file, () => file.content.resize(size));
     return undefined;
   }
@@ -366,16 +408,28 @@ export class FileTree {
    * file's unsynced writes, and leaves the names unsynced.
    */
   beginSync(node: TreeNode, how?: SyncScope): EndSync {
-    const [journal, { now }] = [this.#journal, this.#journal];
+    const isDataOnly = how?.isDataOnly === true;
     const endData = node.type === "file" ? node.content.beginSync(how?.range) : undefined;
-    const isOverwritten = node.type === "file" && (this.#journaled.get(node) ?? 0) <= journal.committed;
+    const time = this.#commitTimeOf(node, isDataOnly);
     const covered = this.#options.kind === "ext4" ? undefined : new Set(this.#changesOf(node));
+    if (covered !== undefined && !isDataOnly)
+      for (const change of this.#unsyncedNames) if (change.attributes?.node === node) covered.add(change);
     return (outcome) => {
       endData?.(outcome);
       if (outcome === "failed") return;
-      if (covered !== undefined) this.#storeNames((change) => covered.has(change));
-      else this.#commit(how?.isDataOnly && isOverwritten ? journal.committed : now);
+      if (covered === undefined) return this.#commit(time);
+      this.#storeNames((change) => covered.has(change));
+      if (this.#followsKernel) this.#journal.committed = Math.max(this.#journal.committed, time);
     };
+  }
+
+  /** The sync of a file waits only for the commit that has the file's own last change. Its new blocks come on top. */
+  #commitTimeOf(node: TreeNode, isDataOnly: boolean): number {
+    const { now, committed } = this.#journal;
+    if (node.type !== "file") return now;
+    const time = (isDataOnly ? this.#journaled : this.#changed).get(node) ?? 0;
+    if (this.#followsKernel) return time;
+    return isDataOnly && time <= committed ? committed : now;
   }
 
   /** The journal becomes durable up to that time. */
@@ -415,40 +469,45 @@ export class FileTree {
     const { kind, version, nowMs } = this.#options;
     const copy = new FileTree({ kind, version, nowMs, nextInode: () => this.root.inode });
     const nodes = new NodeCopies({ from: this.root, to: copy.root }, copy.#journal);
-    copy.#unsyncedNames = this.#unsyncedNames.map(({ time, names, syncContent }) => {
+    Object.assign(copy.root, attributesOf(this.root));
+    copy.#unsyncedNames = this.#unsyncedNames.map(({ time, names, replaced, attributes, syncContent }) => {
       // The write-back covers what the file had just before this change.
       copy.#journal.now = time - 1;
       return {
         time,
         names: names.map(({ node, ...place }) => ({ ...nodes.placeOf(place), ...(node && { node: nodes.of(node) }) })),
-        syncContent: syncContent && copy.#beginWriteBack(nodes.of(syncContent.file)),
+        replaced: replaced?.map((node) => nodes.of(node)),
+        attributes: attributes && { ...attributes, node: nodes.of(attributes.node) },
+        syncContent: syncContent && copy.#beginWriteBack(nodes.of(syncContent.file), "close"),
       };
     });
     Object.assign(copy.#journal, this.#journal);
     return copy;
   }
 
-  /** Undoes unsynced changes, as far as the file system allows it. @param kind absent: a random one */
-  losePower(random: LossRandom, kind = this.#someLossKind(random)): PowerLoss {
-    const hasJournal = this.#options.kind === "ext4";
+  /** Valid until the next change. */
+  get unsynced(): UnsyncedDisk {
+    assert(this.#followsKernel, "only a machine from version 4 on has crash states");
+    return {
+      kind: this.#options.kind,
+      root: this.root,
+      committed: this.#journal.committed,
+      entries: this.#unsyncedNames,
+    };
+  }
+
+  /** Undoes unsynced changes, as far as the file system allows it. @param wanted absent: a random kind or state */
+  losePower(random: LossRandom, wanted?: LossKind | CrashState): PowerLoss {
     this.#discarded.length = 0;
     this.removedBytes = 0;
     const before = new Set(nodesBelow(this.root));
-    if (hasJournal) this.#commit(this.#journal.committed);
-    const times = [...this.#unsyncedNames.map(({ time }) => time), ...(hasJournal ? this.#layoutTimes(before) : [])];
-    const cut =
-      hasJournal && kind === "all"
-        ? this.#journal.committed
-        : someCut(
-            kind,
-            random,
-            times.sort((a, b) => a - b),
-          );
-    this.#storeNames(({ time }) => time <= cut);
-    const undone = this.#unsyncedNames
-      .splice(0)
-      .filter(({ names }) => names.length > 0)
-      .map(entryChangeOf);
+    const { kind, needsPosix, keeps, hit } = this.#followsKernel
+      ? crashOf(this.unsynced, random, wanted)
+      : this.#olderCrash(random, wanted);
+    this.#storeNames(keeps);
+    const lost = this.#unsyncedNames.splice(0).filter(({ names, attributes }) => names.length > 0 || attributes?.node);
+    for (const { attributes } of lost.toReversed()) if (attributes) Object.assign(attributes.node, attributes.before);
+    const undone = lost.map(entryChangeOf);
     const capacityBytes = this.freeBytes + this.#spaceOfAll(before);
     const files = new Map<string, FileLoss>();
     const found = new Set<TreeNode>();
@@ -459,13 +518,30 @@ export class FileTree {
       if (node.type !== "file" || node.links > 1) continue;
       node.reportedFailures = node.content.failures;
       this.#emptied.delete(node);
-      const loss = node.content.losePower({ kind, random, cut: hasJournal ? cut : undefined });
-      if (loss.lostBytes > 0 || loss.losesLayout) files.set(pathOf(node), loss);
+      const loss = hit(node);
+      if (loss !== undefined && (loss.lostBytes > 0 || loss.losesLayout)) files.set(pathOf(node), loss);
     }
     this.#journal.committed = this.#journal.now;
     this.heldBytes = [...found].reduce((sum, node) => sum + heldBytesOf(node), 0);
     if (!this.#isOrdered) this.freeBytes = Math.max(0, capacityBytes - this.#spaceOfAll(found));
-    return { kind, files, undone, lostNames: [...new Set(undone.flatMap(({ paths }) => paths))] };
+    const lostNames = undone.flatMap(({ kind, paths }) => (kind === "change of attributes" ? [] : paths));
+    return { kind, needsPosix, files, undone, lostNames: [...new Set(lostNames)] };
+  }
+
+  /** Before version 4, all names reach the disk in one order, and each file chooses its own pages. */
+  #olderCrash(random: LossRandom, kind: LossKind | CrashState = this.#someLossKind(random)): Crash {
+    assert(typeof kind === "string", "a plan that names a crash state has at least machine 4");
+    const hasJournal = this.#options.kind === "ext4";
+    if (hasJournal) this.#commit(this.#journal.committed);
+    const layoutTimes = hasJournal ? this.#layoutTimes(new Set(nodesBelow(this.root))) : [];
+    const times = [...this.#unsyncedNames.map(({ time }) => time), ...layoutTimes].sort((a, b) => a - b);
+    const cut = hasJournal && kind === "all" ? this.#journal.committed : someCut(kind, random, times);
+    return {
+      kind,
+      needsPosix: false,
+      keeps: ({ time }) => time <= cut,
+      hit: ({ content }) => content.losePower({ kind, random, cut: hasJournal ? cut : undefined }),
+    };
   }
 
   #someLossKind(random: LossRandom): LossKind {
@@ -524,7 +600,13 @@ export const nodeAt = ({ directory, name }: Place): TreeNode | undefined => dire
 const isWithin = (directory: DirectoryNode, node: TreeNode): boolean =>
   directory === node || (directory.place !== undefined && isWithin(directory.place.directory, node));
 
-function entryChangeOf({ names }: NameChange): EntryChange {
+const attributesOf = ({ permissions, extendedAttributes }: TreeNode): NodeAttributes => ({
+  permissions,
+  extendedAttributes,
+});
+
+function entryChangeOf({ names, attributes }: NameChange): EntryChange {
+  if (attributes !== undefined) return { kind: "change of attributes", paths: [pathOf(attributes.node) || "/"] };
   const paths = names.map((place) => pathOf({ place }));
   const removes = names.some(({ node }) => node === undefined);
   if (names.length === 1) return { kind: removes ? "removal" : "creation", paths };

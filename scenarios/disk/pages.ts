@@ -4,6 +4,7 @@
  */
 import { unreachable } from "../../core/index.ts";
 import { Extents, type Range, wholeFile } from "./extents.ts";
+import { type PageChunk, PageTable } from "./page-table.ts";
 
 /** The unit in which Linux caches a file and writes it back. A block of the file system has the same size. */
 export const pageBytes = 4096;
@@ -23,6 +24,8 @@ export const pagesWithin = ({ start, end }: Range): Range => ({ start: nextBorde
 /** A change of the size or the blocks of a file that writes no data. All offsets but `size` are borders of pages. */
 export type LayoutChange =
   | { readonly type: "resize"; readonly size: number }
+  /** ext4 journals the size of an append. With `followsData`, the earlier writes reach the disk before that. */
+  | { readonly type: "grow"; readonly size: number; readonly followsData: boolean }
   | ({ readonly type: "reserve" } & Range)
   | ({ readonly type: "punch" } & Range)
   /** The rest of the file moves. */
@@ -32,11 +35,11 @@ export class Pages {
   /** The pages that were written or reserved. */
   readonly blocks: Extents;
   /** By their position in the file. The bytes after `size` are zeros. */
-  readonly #pages: Map<number, Uint8Array>;
+  readonly #pages: PageTable;
   #size: number;
 
   constructor(original?: Pages) {
-    this.#pages = new Map(original === undefined ? [] : original.#pages);
+    this.#pages = new PageTable(original === undefined ? undefined : original.#pages);
     this.blocks = new Extents(original?.blocks);
     this.#size = original?.size ?? 0;
   }
@@ -67,8 +70,19 @@ export class Pages {
   }
 
   /** The pages that were written, each with its offset. All others hold zeros. */
-  *stored(): Generator<readonly [number, Uint8Array]> {
-    for (const [index, page] of this.#pages) yield [index * pageBytes, page];
+  *stored({ start, end } = wholeFile): Generator<readonly [number, Uint8Array]> {
+    for (const [index, page] of this.#pages.between(start / pageBytes, end / pageBytes))
+      yield [index * pageBytes, page];
+  }
+
+  /** The same pages in ascending groups. A group never changes, and copies share it, so it can be the key of a cache. */
+  chunks(): readonly PageChunk[] {
+    return this.#pages.chunks();
+  }
+
+  /** The offsets at which the two do not share a page. Between copies, the cost follows the changes. */
+  offsetsDifferingFrom(other: Pages): readonly number[] {
+    return Array.from(this.#pages.differences(other.#pages), (index) => index * pageBytes);
   }
 
   /** Copies the bytes. Returns the pages that contain them, in order. */
@@ -103,6 +117,9 @@ export class Pages {
       case "resize":
         this.#resize(change.size);
         break;
+      case "grow":
+        this.growTo(change.size);
+        break;
       case "reserve":
         this.blocks.add(change);
         break;
@@ -125,8 +142,8 @@ export class Pages {
   }
 
   /** Removes the pages in that range, and returns them. */
-  #take({ start, end }: Range): readonly (readonly [number, Uint8Array])[] {
-    const taken = [...this.stored()].filter(([offset]) => offset >= start && offset < end);
+  #take(range: Range): readonly (readonly [number, Uint8Array])[] {
+    const taken = [...this.stored(range)];
     for (const [offset] of taken) this.#pages.delete(offset / pageBytes);
     return taken;
   }
@@ -135,7 +152,7 @@ export class Pages {
   #resize(size: number): void {
     if (size <= this.#size) this.blocks.remove({ ...wholeFile, start: nextBorderOf(size) });
     if (size < this.#size) {
-      for (const [index, page] of this.#pages) {
+      for (const [index, page] of [...this.#pages.between(Math.floor(size / pageBytes), wholeFile.end)]) {
         if (index * pageBytes >= size) this.#pages.delete(index);
         else if ((index + 1) * pageBytes > size) this.#pages.set(index, page.slice().fill(0, size % pageBytes));
       }

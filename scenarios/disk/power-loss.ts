@@ -4,7 +4,9 @@
  */
 
 import { assert, type Random, unreachable } from "../../core/index.ts";
+import type { CrashClass } from "../plan/crash-state.ts";
 import { type LossKind, lossKinds } from "../plan/hazards.ts";
+import type { Range } from "./extents.ts";
 import { pageBytes, sectorBytes } from "./pages.ts";
 
 /** The random numbers of a power loss. */
@@ -97,42 +99,54 @@ export interface FileLoss {
   readonly isReordered: boolean;
   /** A call of truncate(2) or fallocate(2) is undone. */
   readonly losesLayout: boolean;
+  /** The unsynced writes that are gone, and those that have survived, ascending. Absent before the machine's version 4. */
+  readonly lost?: readonly Range[];
+  readonly kept?: readonly Range[];
+  /** The file has zeros in place of a lost write. */
+  readonly hasZeros?: boolean;
 }
 
 /** A change of directory entries. A rename has its source first. */
 export interface EntryChange {
-  readonly kind: "creation" | "removal" | "rename" | "exchange";
+  readonly kind: "creation" | "removal" | "rename" | "exchange" | "change of attributes";
   readonly paths: readonly string[];
 }
 
 /** What a disk has lost. */
 export interface PowerLoss {
-  readonly kind: LossKind;
+  readonly kind: LossKind | CrashClass;
+  /** The disk follows `posix`, and ext4 would not leave these files. */
+  readonly needsPosix: boolean;
   /** By the path of each file that has lost something. */
   readonly files: ReadonlyMap<string, FileLoss>;
   /** The paths whose creation, renaming or removal was undone. */
   readonly lostNames: readonly string[];
-  /** Those changes, oldest first. */
+  /** Those changes and the undone changes of attributes, oldest first. */
   readonly undone: readonly EntryChange[];
 }
 
 const pathsShownMax = 3;
 
 /** For example "120 unsynced bytes of /data/log are lost". */
-export const describeLoss = ({ files, undone }: PowerLoss): string =>
-  [...lostContents(files), ...undoneEntries(undone)].join(", and ") || "no file changes";
+export const describeLoss = ({ files, undone, needsPosix }: PowerLoss): string =>
+  ([...lostContents(files), ...undoneEntries(undone)].join(", and ") || "no file changes") +
+  (needsPosix ? " (this needs --file-system posix)" : "");
 
 function undoneEntries(undone: readonly EntryChange[]): readonly string[] {
   const changes = new Set(
     undone.map(({ kind, paths }) => `the ${kind} of ${paths.join(kind === "rename" ? " to " : " with ")}`),
   );
-  const directories = new Set(undone.flatMap(({ paths }) => paths.map((path) => path.replace(/\/[^/]*$/, "") || "/")));
+  const directories = new Set(
+    undone.flatMap(({ kind, paths }) =>
+      kind === "change of attributes" ? paths : paths.map((path) => path.replace(/\/[^/]*$/, "") || "/"),
+    ),
+  );
   const reason = `${listed("because ", [...directories])} ${directories.size === 1 ? "was" : "were"} not synced`;
   return listed("", [...changes]).map((list) => `${list} ${changes.size === 1 ? "is" : "are"} undone, ${reason}`);
 }
 
 function lostContents(files: PowerLoss["files"]): readonly string[] {
-  const pathsWith = (flag: "isReordered" | "losesLayout"): readonly string[] =>
+  const pathsWith = (flag: "isReordered" | "losesLayout" | "hasZeros"): readonly string[] =>
     [...files].flatMap(([path, loss]) => (loss[flag] ? [path] : []));
   const bytes = [...files].flatMap(([path, { lostBytes }]) =>
     lostBytes > 0 ? [`${lostBytes} unsynced bytes of ${path}`] : [],
@@ -143,7 +157,8 @@ function lostContents(files: PowerLoss["files"]): readonly string[] {
   ];
   if (lost.length === 0) return [];
   const kept = listed("but the disk has bytes that were written later to ", pathsWith("isReordered"));
-  return [[`${lost.join(" and ")} are lost`, ...kept].join(", ")];
+  const zeros = listed("which leaves zeros in ", pathsWith("hasZeros"));
+  return [[`${lost.join(" and ")} are lost`, ...zeros, ...kept].join(", ")];
 }
 
 /** One phrase, or none for an empty list. */

@@ -8,7 +8,7 @@
 
 import { assert } from "../../core/index.ts";
 import type { FileSystemKind, LossKind } from "../plan/hazards.ts";
-import { type Range, wholeFile } from "./extents.ts";
+import { Extents, type Range, wholeFile } from "./extents.ts";
 import { emptyPage, type LayoutChange, Pages, pageBytes, pageStartOf, sectorBytes } from "./pages.ts";
 import { allSectors, type FileLoss, type LossRandom, someCut, someSectors } from "./power-loss.ts";
 
@@ -21,6 +21,8 @@ export interface Journal {
   now: number;
   /** Under ext4, the changes of names and layouts up to this time survive a power loss. */
   committed: number;
+  /** From the machine's version 4 on, the size of an append can enter the journal before its data is written. */
+  readonly takesEarlySizes: boolean;
 }
 
 /** One write, with the whole pages that it has produced. */
@@ -29,6 +31,8 @@ export interface Write {
   readonly offset: number;
   readonly end: number;
   readonly pages: readonly Uint8Array[];
+  /** It has made the file longer. */
+  readonly isAppend?: boolean;
 }
 
 /** Ends a sync. */
@@ -57,7 +61,7 @@ export interface WriteBack {
   storePage(start: number, cached: Pages): void;
   /** The offsets of the pages in that range which a failed sync has dropped. `durable` has their older bytes. */
   droppedIn(range: Range): readonly number[];
-  /** Afterwards no change is on its way. */
+  /** Before version 4 of the machine. Afterwards no change is on its way. */
   losePower(outage: Outage, cached: Pages): FileLoss;
 }
 
@@ -68,6 +72,8 @@ interface PageVersion {
   readonly start: number;
   /** The end of the page, or that of the file if it came first. */
   readonly end: number;
+  /** The range of the whole write. */
+  readonly written: Range;
   /** Undefined after a failed sync. The file still grows to `end`, because its size travels in the journal. */
   readonly bytes: Uint8Array | undefined;
 }
@@ -79,7 +85,7 @@ const noPages: Range = { start: 0, end: 0 };
 
 /** Writes pages back in any order, as Linux does. */
 export class PageWriteBack implements WriteBack {
-  readonly durable: Pages;
+  durable: Pages;
   failures = 0;
   readonly #fileSystem: FileSystemKind;
   readonly #journal: Journal;
@@ -87,6 +93,8 @@ export class PageWriteBack implements WriteBack {
   #unsynced: Unsynced[] = [];
   /** The offsets of the pages whose newest version a failed sync has dropped. */
   readonly #dropped = new Set<number>();
+  /** The time of the last change of the layout that may have freed blocks. */
+  #freedAt = 0;
 
   constructor(fileSystem: FileSystemKind, journal: Journal, durable = new Pages()) {
     this.durable = durable;
@@ -103,17 +111,73 @@ export class PageWriteBack implements WriteBack {
     return copy;
   }
 
+  /** Oldest first. */
+  get unsynced(): readonly Unsynced[] {
+    return this.#unsynced;
+  }
+
+  /** The offsets of the pages whose newest version a failed sync has dropped. */
+  get dropped(): ReadonlySet<number> {
+    return this.#dropped;
+  }
+
+  /** The disk has what the cache shows. */
+  get isClean(): boolean {
+    return this.#unsynced.length === 0 && this.#dropped.size === 0;
+  }
+
+  /** The disk holds these pages, and no change is on its way. */
+  restore(pages: Pages): void {
+    this.durable = new Pages(pages);
+    this.#unsynced = [];
+    this.#dropped.clear();
+  }
+
+  /**
+   * As `auto_da_alloc`: if a page has no block yet, ext4 begins a write-back, and journals the size. A commit does not
+   * wait for that data. The model assumes that it arrives in time after a close, unless a rename follows.
+   */
+  allocateBlocks(cause: "rename" | "close", cached: Pages): void {
+    const blocks = new Extents(this.#keepsBlocks ? this.durable.blocks : undefined);
+    let isDelayed = false;
+    for (const [position, change] of this.#unsynced.entries()) {
+      if (change.type === "reserve") blocks.add(change);
+      else if (isPage(change)) isDelayed ||= blocks.gapsIn(change).length > 0;
+      else if (change.type === "grow" && cause === "rename" && change.time > this.#journal.committed)
+        this.#unsynced[position] = { ...change, followsData: false };
+    }
+    if (isDelayed) this.add({ type: "grow", size: cached.size, followsData: cause === "close" }, cached);
+  }
+
+  /** The file still has each block that it has on the disk. */
+  get #keepsBlocks(): boolean {
+    return this.#freedAt < (this.#unsynced[0]?.time ?? Number.POSITIVE_INFINITY);
+  }
+
   get layoutTimes(): readonly number[] {
     return this.#unsynced.filter((change) => !isPage(change)).map(({ time }) => time);
   }
 
   add(change: Write | LayoutChange, cached: Pages): void {
     const time = ++this.#journal.now;
-    if (change.type !== "write") this.#unsynced.push({ ...change, time });
-    else {
+    if (change.type !== "write") {
+      this.#unsynced.push({ ...change, time });
+      if (change.type !== "grow" && change.type !== "reserve") this.#freedAt = time;
+    } else {
+      // An append that ends in the last block needs no allocation, so ext4 journals its size at once.
+      if (this.#journal.takesEarlySizes && change.isAppend && this.#keepsBlocks && this.durable.pageAt(change.end - 1))
+        this.#unsynced.push({ type: "grow", time, size: change.end, followsData: false });
+      const written = { start: change.offset, end: change.end };
       let start = pageStartOf(change.offset);
       for (const bytes of change.pages) {
-        this.#unsynced.push({ type: "page", time, start, end: Math.min(cached.size, start + pageBytes), bytes });
+        this.#unsynced.push({
+          type: "page",
+          time,
+          start,
+          end: Math.min(cached.size, start + pageBytes),
+          written,
+          bytes,
+        });
         this.#dropped.delete(start);
         start += pageBytes;
       }
@@ -178,8 +242,11 @@ export class PageWriteBack implements WriteBack {
         this.#storeWhole(change);
       } else {
         journal.committed = Math.max(journal.committed, change.time);
+        if (change.type === "grow" && change.followsData && this.#fileSystem === "ext4")
+          for (const version of left.splice(0).filter(isPage)) this.#storeWhole(version);
         durable.change(change);
-        const onlyAdds = change.type === "reserve" || (change.type === "resize" && change.size >= leftEnd);
+        const onlyAdds =
+          change.type === "grow" || change.type === "reserve" || (change.type === "resize" && change.size >= leftEnd);
         if (!onlyAdds) left = left.filter(isPage).flatMap((version) => remainsOf(version, change));
       }
     }
@@ -263,8 +330,11 @@ function remainsOf(version: PageVersion, change: LayoutChange): readonly PageVer
   return length <= 0 ? [] : [{ ...version, end: change.size, bytes: version.bytes?.slice().fill(0, length) }];
 }
 
-/** @param written the offsets of pages, in the order of their writes */
-function compare(written: readonly number[], { before, after }: { readonly before: Pages; readonly after: Pages }) {
+/** Counts what a power loss has taken. @param written the offsets of pages, in the order of their writes */
+export function compare(
+  written: readonly number[],
+  { before, after }: { readonly before: Pages; readonly after: Pages },
+) {
   let [lostBytes, isReordered, keepsLater] = [0, false, false];
   for (const start of new Set(written.toReversed())) {
     const [old, present] = [before.pageAt(start) ?? emptyPage, after.pageAt(start) ?? emptyPage];

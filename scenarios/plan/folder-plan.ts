@@ -4,6 +4,7 @@
 
 import { budgetNames } from "../budget/limits.ts";
 import { listOf, name, objectOf, oneOfTexts, type ValueOf, wholeNumber } from "../shape.ts";
+import { crashState } from "./crash-state.ts";
 import { milliseconds } from "./fault-fields.ts";
 import { lossKinds } from "./hazards.ts";
 
@@ -31,6 +32,8 @@ const pointFault = objectOf(
   {
     /** What a power loss takes. After a failed sync, such a power loss ends the phase. */
     loss: oneOfTexts(lossKinds),
+    /** What a power loss leaves. It replaces `loss`, and needs the machine's version 4. */
+    state: crashState,
     /** A full disk still has these, so it cuts a longer write short. */
     freeBlocks: wholeNumber({ min: 1, max: 1_000_000 }),
   },

@@ -92,7 +92,7 @@ export class FileCalls {
       ticket: (ticket: number) => this.#calls.ask(ticket),
       fchmod: (mode: number, fd: number) =>
         this.#withFile(fd, ({ node }) => {
-          node.permissions = mode;
+          this.#disk.tree.changeAttributes(node, { permissions: mode });
           return 0;
         }),
       allocate: (fd: number, end: bigint, keepsSize: number) =>

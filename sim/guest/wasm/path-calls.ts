@@ -91,7 +91,7 @@ export class PathCalls {
       mkdir: (mode: number, ...path: Path) => this.#makeDirectory(mode, path),
       chmod: (mode: number, ...path: FollowedPath) =>
         this.#withNode(path, (node) => {
-          node.permissions = mode;
+          this.#disk.tree.changeAttributes(node, { permissions: mode });
           return 0;
         }),
     };

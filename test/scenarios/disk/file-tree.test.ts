@@ -10,7 +10,9 @@ import { logDiskSuite } from "../../contract/log-disk.suite.ts";
 const worstCase = { below: () => 0 };
 const textOf = (content: FileContent): string => Buffer.from(content.read(0, content.size)).toString();
 const newTree = (kind: FileSystemKind): FileTree => new FileTree({ kind, nowMs: () => 0, nextInode: () => 1 });
-const newContent = (): FileContent => newTree("posix").newFile(0o600).content;
+/** Before version 4, a file meets a power loss by itself. */
+const newContent = (): FileContent =>
+  new FileTree({ kind: "posix", version: 3, nowMs: () => 0, nextInode: () => 1 }).newFile(0o600).content;
 const losesAll = { kind: "all", random: worstCase } as const;
 
 function addFile(tree: FileTree, name: string, text: string): FileNode {
@@ -178,10 +180,10 @@ test("a preallocated file takes no memory", () => {
 });
 
 test.each<[FileSystemKind, string, string]>([
-  ["ext4", "present", "new"],
+  ["ext4", "present", "\0\0\0"],
   ["ext4", "absent", ""],
   ["posix", "present", ""],
-])("on %s, an unsynced file that is renamed to the name %s holds '%s' after a power loss", (kind, name, text) => {
+])("on %s, an unsynced file that is renamed to the name %s holds %j after a power loss", (kind, name, text) => {
   const tree = newTree(kind);
   addFile(tree, "present", "old");
   tree.syncAll();
@@ -192,7 +194,7 @@ test.each<[FileSystemKind, string, string]>([
   expect(textOf(fileOf(tree, name).content)).toBe(text);
 });
 
-test("on ext4, a replaced file holds its old or its new content after any power loss", () => {
+test("on ext4, a replaced file holds its old content, its new one or zeros after any power loss", () => {
   const texts = Array.from({ length: 100 }, (_, seed) => {
     const tree = newTree("ext4");
     addFile(tree, "file", "old");
@@ -202,7 +204,7 @@ test("on ext4, a replaced file holds its old or its new content after any power 
     tree.losePower(new SimRandom(seed));
     return textOf(fileOf(tree, "file").content);
   });
-  expect(new Set(texts)).toEqual(new Set(["old", "new"]));
+  expect(new Set(texts)).toEqual(new Set(["old", "new", "\0\0\0"]));
 });
 
 test("a change of names is refused with the errno of Linux", () => {

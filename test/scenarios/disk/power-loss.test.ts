@@ -1,5 +1,5 @@
 /*
- * Checks the rules of entry/manual/disks.md. The oracle keeps a plain copy of all files and names after each call,
+ * Checks the random power losses and their report. The oracle for machine 3 keeps a plain copy of all files and names after each call,
  * and asks which of these copies can explain what a power loss has left.
  */
 
@@ -56,7 +56,7 @@ class Recording {
 
   constructor(kind: FileSystemKind) {
     this.#kind = kind;
-    this.tree = new FileTree({ kind, nowMs: () => 0, nextInode: () => 1 });
+    this.tree = new FileTree({ kind, version: 3, nowMs: () => 0, nextInode: () => 1 });
     this.#note({ did: "other" });
   }
 
@@ -189,7 +189,7 @@ forAll(
   ],
   { numRuns: repetitions({ short: 500, full: 5_000 }) },
 )(
-  "a power loss leaves a state that the file system allows, and reports each changed file",
+  "on machine 3, a power loss leaves a state that the file system allows, and reports each changed file",
   (system, made, kind, seed) => {
     const recording = new Recording(system);
     for (const call of made) recording.make(call);
@@ -230,7 +230,7 @@ test.each<[FileSystemKind, LossKind, string, string]>([
   ["ext4", "allButLast", "ab", "aY"],
   ["ext4", "tail", "ab", "XY Xb ab"],
   ["ext4", "pages", "ab", "XY Xb aY ab"],
-  ["ext4", "pages", "", " X XY"],
+  ["ext4", "pages", "", " 0 00 0Y X X0 XY"],
   ["posix", "pages", "", " 0 00 0Y X X0 XY"],
 ])("on %s, the kind %s leaves of X and Y over '%s' exactly '%s'", (system, kind, before, states) => {
   const found = upTo(150).map((seed) => {

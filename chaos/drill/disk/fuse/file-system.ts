@@ -131,7 +131,8 @@ export class FileSystem {
         return protocol.encodeBirth(node);
       case "setAttributes":
         if (operation.size !== undefined) await this.#resize(known, operation.size);
-        if (operation.mode !== undefined) node.permissions = operation.mode & permissionBits;
+        if (operation.mode !== undefined) tree.changeAttributes(node, { permissions: operation.mode & permissionBits });
+        else tree.changeAttributes(node, {});
         return protocol.encodeAttributes(node);
       case "allocate": {
         const [file, allocation] = [fileOf(node), allocationOf(operation.mode, operation) ?? refuse("EOPNOTSUPP")];

@@ -143,8 +143,8 @@ export class FolderNode extends GuestNode {
   }
 
   /** Applies the power loss of that fault to its tree, or to a copy of it. */
-  losePowerAt({ during, point, loss }: PointFault, tree: FileTree): PowerLoss {
-    return tree.losePower(this.stage.random.fork(`loss/${during}/${point}`), loss);
+  losePowerAt({ during, point, loss, state }: PointFault, tree: FileTree): PowerLoss {
+    return tree.losePower(this.stage.random.fork(`loss/${during}/${point}`), state ?? loss);
   }
 
   override kill(how: { readonly powerLoss: boolean }): string | undefined {

@@ -1,0 +1,81 @@
+/*
+ * The pages of a file by their positions. Copies share chunks of the table until they change them, so a copy of a file
+ * of 50 MB costs a hundred references.
+ */
+
+const pagesPerChunk = 128;
+const chunkOf = (index: number): number => Math.floor(index / pagesPerChunk);
+
+/** Some neighbouring pages, by their positions in the file. */
+export type PageChunk = ReadonlyMap<number, Uint8Array>;
+
+/** Like a `Map`, but in no defined order. */
+export class PageTable {
+  readonly #chunks: Map<number, Map<number, Uint8Array>>;
+  /** The chunks to which only this table refers. */
+  readonly #own = new Set<PageChunk>();
+  #size: number;
+
+  constructor(original?: PageTable) {
+    this.#chunks = new Map(original === undefined ? [] : original.#chunks);
+    this.#size = original?.size ?? 0;
+    if (original !== undefined) original.#own.clear();
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get(index: number): Uint8Array | undefined {
+    return this.#chunks.get(chunkOf(index))?.get(index);
+  }
+
+  set(index: number, page: Uint8Array): void {
+    const chunk = this.#writable(index);
+    if (!chunk.has(index)) this.#size += 1;
+    chunk.set(index, page);
+  }
+
+  delete(index: number): void {
+    const chunk = this.#writable(index);
+    if (chunk.delete(index)) this.#size -= 1;
+    if (chunk.size > 0) return;
+    this.#chunks.delete(chunkOf(index));
+    this.#own.delete(chunk);
+  }
+
+  /** The pages from the position `first` on, and before `end`. */
+  *between(first: number, end: number): Generator<readonly [number, Uint8Array]> {
+    for (const [key, chunk] of this.#chunks) {
+      if (key < chunkOf(first) || key > chunkOf(end)) continue;
+      for (const entry of chunk) if (entry[0] >= first && entry[0] < end) yield entry;
+    }
+  }
+
+  /** Ascending. They never change afterwards. */
+  chunks(): readonly PageChunk[] {
+    this.#own.clear();
+    return [...this.#chunks].sort(([a], [b]) => a - b).map(([, chunk]) => chunk);
+  }
+
+  /** The positions at which the tables do not share a page. */
+  *differences(other: PageTable): Generator<number> {
+    for (const [key, chunk] of this.#chunks) {
+      const theirs = other.#chunks.get(key);
+      if (theirs !== chunk) for (const [index, page] of chunk) if (theirs?.get(index) !== page) yield index;
+    }
+    for (const [key, theirs] of other.#chunks) {
+      const chunk = this.#chunks.get(key);
+      if (theirs !== chunk) for (const index of theirs.keys()) if (!chunk?.has(index)) yield index;
+    }
+  }
+
+  #writable(index: number): Map<number, Uint8Array> {
+    const chunk = this.#chunks.get(chunkOf(index));
+    if (chunk !== undefined && this.#own.has(chunk)) return chunk;
+    const copy = new Map(chunk);
+    this.#chunks.set(chunkOf(index), copy);
+    this.#own.add(copy);
+    return copy;
+  }
+}
