@@ -25,6 +25,8 @@ export interface RunEvent extends TraceEvent {
   readonly isRoleUnknown?: true;
   /** Its lane is a process of a program under test, and it has this position among the events of all of them. */
   readonly programEvent?: number;
+  /** The lane of that event is a member, and no client. */
+  readonly isOfMember?: true;
 }
 type Described = Omit<RunEvent, "position">;
 
@@ -166,7 +168,13 @@ class HistoryDescriber {
         return { kind: "note", lane: event.member, text: `alarms: ${alarms.join(", ") || "none"}` };
       }
       case "program":
-        return { kind: "note", lane: event.caller, text: programText(event), programEvent: this.#programEvents++ };
+        return {
+          kind: "note",
+          lane: event.caller,
+          text: programText(event),
+          programEvent: this.#programEvents++,
+          ...(this.#meta?.members.includes(event.caller) && { isOfMember: true }),
+        };
       case "flag":
       case "otherWrites":
       case "meta":

@@ -65,12 +65,12 @@ export class Grid {
 const widthOf = (lines: readonly string[]): number =>
   Math.round(Math.max(0, ...lines.map(({ length }) => length)) * characterPx);
 
-/** Breaks at spaces where there are any. Text beyond the last line becomes an ellipsis. */
+/** Breaks at spaces or underscores where there are any. Text beyond the last line becomes an ellipsis. */
 function wrap(text: string, lengthMax: number, linesMax: number): string[] {
   const lines: string[] = [];
   let rest = text.replace(/\s+/g, " ").trim();
   while (rest.length > lengthMax && lines.length < linesMax - 1) {
-    const space = rest.lastIndexOf(" ", lengthMax);
+    const space = rest.includes(" ") ? rest.lastIndexOf(" ", lengthMax) : rest.lastIndexOf("_", lengthMax - 1) + 1;
     const end = space > lengthMax / 3 ? space : lengthMax;
     lines.push(rest.slice(0, end));
     rest = rest.slice(end).trimStart();

@@ -5,6 +5,7 @@
 
 import { type LongestOrder, runCompleteCheck, type VerdictWord } from "../../scenarios/check/verdict.ts";
 import { accountOfRun } from "../../scenarios/findings/account.ts";
+import { ranCommands } from "../../scenarios/history/tested.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 import {
@@ -22,6 +23,7 @@ import { amountText } from "../html.ts";
 import { type Child, element, type Markup } from "../markup.ts";
 import { type Diagram, diagramOf, type Row, whenOf } from "./diagram.ts";
 import { type RunEvent, runEventsOf } from "./events.ts";
+import { onMachines, selectOnMachines } from "./machines.ts";
 import { type Subject, selectEvents, stepNumbersOf } from "./select.ts";
 import { diagramSvg, heightOf } from "./svg.ts";
 
@@ -96,7 +98,11 @@ export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {
   const steps = stepsOf(explanation);
   const required = requiredSteps(run, steps);
   const events = withEventsOfSteps(recorded, { steps, violation, required });
-  const fitted = fittingDiagram(events, { violation, explanation, required }, rowsMax);
+  const hasServices = ranCommands(run) && history.some((it) => it.type === "meta" && it.members.length > 1);
+  const fitted =
+    hasServices && explanation !== undefined
+      ? machineDiagram(onMachines(events, steps), explanation)
+      : fittingDiagram(events, { violation, explanation, required }, rowsMax);
   const titleOf = titlesIn(run.history);
   const diagram = { ...fitted, lanes: fitted.lanes.map((lane) => ({ ...lane, title: titleOf(lane.name) })) };
   const figure = element(
@@ -111,7 +117,7 @@ export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {
   );
   const order = violation?.order;
   const beside = [
-    (steps.length > 0 || order === undefined) && stepList(steps),
+    (steps.length > 0 || order === undefined) && stepList(steps, ranCommands(run) ? new Set() : foldedSteps(steps)),
     order && orderList(order, steps.length),
   ];
   return element("div", { class: "picture" }, figure, explanation !== undefined && element("aside", {}, beside));
@@ -176,6 +182,16 @@ function fittingDiagram(events: readonly RunEvent[], pictured: Pictured, rowsMax
   return fittingDiagram(events, pictured, Math.max(rowsMin, diagram.rows.length - excessRows));
 }
 
+/** The story and the trace of services have chosen their events already, so this diagram may be longer than a screen. */
+function machineDiagram(events: readonly RunEvent[], { steps, name }: Explanation): Diagram {
+  const { lanes, rows } = diagramOf(events, selectOnMachines(events, steps));
+  return {
+    lanes,
+    rows: rows.map((row) => besideStep(row, steps[(row.stepNumber ?? 0) - 1])),
+    failure: { text: name, lanes: [] },
+  };
+}
+
 const isOfProgram = (explanation: Explanation | undefined): boolean => explanation?.check === programCheck;
 
 /** Makes a row agree with the list of steps. */
@@ -207,6 +223,7 @@ function legendOf({ rows }: Diagram, explanation: Explanation | undefined): Mark
     states.has("running") && swatch("unseen", "role not known"),
     rows.some(({ after }) => after.impaired.size > 0) && swatch("shade", "fault lasts"),
     rows.some(({ isEvidence }) => isEvidence) && swatch("evidence", evidence),
+    rows.some(({ event }) => event.isExtra) && element("span", { class: "plus" }, "⊕ the run without faults lacks it "),
     notes.map((note) => note && element("span", {}, `${note} `)),
   );
 }
@@ -232,18 +249,19 @@ function foldedSteps(steps: readonly StoryStep[]): ReadonlySet<number> {
 }
 
 /** The headline has told the error already. */
-function stepList(steps: readonly StoryStep[]): Child {
+function stepList(steps: readonly StoryStep[], folded: ReadonlySet<number>): Child {
   const items = steps.map(
     (step, position) =>
       step.kind !== "error" &&
       element(
         "li",
-        { class: `${step.kind}${step.isEvidence ? " evidence" : ""}` },
+        { class: `${step.kind}${step.isEvidence ? " evidence" : ""}${step.isExtra ? " extra" : ""}` },
         element("span", { class: "number" }, String(position + 1)),
         element(
           "div",
           {},
           step.atMs !== undefined && element("span", { class: "quiet" }, `${whenOf(step)} `),
+          step.isExtra && element("b", { class: "plus" }, "+ "),
           step.text,
           step.beliefs !== steps[position - 1]?.beliefs &&
             step.beliefs !== undefined &&
@@ -252,7 +270,6 @@ function stepList(steps: readonly StoryStep[]): Child {
       ),
   );
   const listOf = (some: readonly Child[]): Markup => element("ol", { class: "story" }, some);
-  const folded = foldedSteps(steps);
   const [hidden, shown] = [items.filter((_, at) => folded.has(at)), items.filter((_, at) => !folded.has(at))];
   return [
     element("h2", {}, "What happened"),

@@ -182,6 +182,8 @@ function tellsOf(step: StoryStep, event: RunEvent): boolean {
   if (step.kind === "error") return false;
   if (step.planStep !== undefined) return event.planStep === step.planStep;
   if (step.programEvent !== undefined) return event.programEvent === step.programEvent;
+  if (step.message !== undefined) return event.message === step.message;
+  if (step.kind === "send" || (step.kind === "step" && event.isOfMember)) return false;
   if (step.call !== undefined) return event.call === step.call;
   if (event.atMs === undefined || Math.floor(event.atMs) !== Math.floor(step.atMs ?? -1)) return false;
   if (step.watch !== undefined) return event.watch === step.watch && event.atMs === step.atMs;
@@ -285,6 +287,6 @@ function heaviest(
 /** The client that takes part in the event. */
 export function clientOf(event: RunEvent | undefined): string | undefined {
   if (event?.kind === "reply") return event.to;
-  if (event?.programEvent !== undefined) return event.lane;
+  if (event?.programEvent !== undefined) return event.isOfMember ? undefined : event.lane;
   return event?.kind === "request" || event?.call !== undefined || event?.watch !== undefined ? event.lane : undefined;
 }

@@ -79,7 +79,7 @@ function placeRows(rows: readonly Row[], grid: Grid): PlacedRow[] {
   return rows.map((row) => {
     const { lane, to, label = row.event.text, kind } = row.event;
     const lanes = kind === "fault" || lane === "" ? [] : [lane, to ?? lane];
-    const block = grid.block(label, lanes, row.isEvidence || grid.isNarrow ? 3 : 2);
+    const block = grid.block(row.event.isExtra ? `⊕ ${label}` : label, lanes, row.isEvidence || grid.isNarrow ? 3 : 2);
     const top = bottom + (row.followsGap ? gapPx : 0);
     const textPx = block.lines.length * linePx;
     bottom = top + textPx + 8;
@@ -117,7 +117,14 @@ function laneLine(name: string, grid: Grid, placed: readonly PlacedRow[], end: n
 function rowGroup(placed: PlacedRow, earlier: readonly PlacedRow[], grid: Grid, isCurrent: boolean): Markup {
   const { row, top, bottom } = placed;
   const { event, isEvidence, stepNumber, when } = row;
-  const looks = ["row", event.kind, isEvidence && "evidence", isCurrent && "current", event.belief?.role];
+  const looks = [
+    "row",
+    event.kind,
+    isEvidence && "evidence",
+    event.isExtra && "extra",
+    isCurrent && "current",
+    event.belief?.role,
+  ];
   const isNewTime = when !== earlier.at(-1)?.row.when && !grid.isNarrow;
   const middle = (top + bottom) / 2;
   return element(

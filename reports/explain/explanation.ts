@@ -143,6 +143,7 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
       "builds" in plan &&
       noFaultText(violation, history, { ...plan, faults: dueFaultsOf(plan, history) }),
     answeringText(violation, history),
+    steps.some(({ isExtra }) => isExtra) && "The run without faults lacks the messages and log lines with a +.",
   ]
     .filter(Boolean)
     .join(" ");
@@ -211,10 +212,13 @@ function storyOf(
   return lastStep === undefined ? steps : [...steps, lastStep];
 }
 
-/** The faults of a history always stay, and so do the calls of its violation, which many faults may follow. */
+/** The faults of a history always stay, and so do the calls of its violation, which many faults may follow. The effect on services is already bounded. */
 function lastSteps(steps: readonly StoryStep[]): readonly StoryStep[] {
-  const stays = ({ kind, atMs, call, isEvidence }: StoryStep, at: number) =>
-    at >= steps.length - stepsMax || (atMs !== undefined && (kind === "fault" || (isEvidence && call !== undefined)));
+  const stays = ({ kind, atMs, call, isEvidence, message, isExtra }: StoryStep, at: number) =>
+    message !== undefined ||
+    isExtra ||
+    at >= steps.length - stepsMax ||
+    (atMs !== undefined && (kind === "fault" || (isEvidence && call !== undefined)));
   const kept = steps.filter(stays);
   const left = steps.length - kept.length;
   return left <= 1 ? steps : [{ kind: "step", text: `… ${countText(left)} earlier steps` }, ...kept];
@@ -222,7 +226,7 @@ function lastSteps(steps: readonly StoryStep[]): readonly StoryStep[] {
 
 /** In the words of a program, quotation marks need not enclose a value, so only the length of the line counts. */
 const stepTextOf = ({ kind, programEvent, text }: StoryStep): string =>
-  (kind === "log" || programEvent !== undefined ? oneLineOf : shortened)(text, stepLengthMax);
+  (kind === "log" || kind === "send" || programEvent !== undefined ? oneLineOf : shortened)(text, stepLengthMax);
 
 /** As {@link oneLineOf}, with long quoted values cut. */
 export const shortened = (text: string, lengthMax = sentenceLengthMax): string =>
@@ -266,9 +270,9 @@ export const linesOfOrigin = (origin: string | undefined): string[] =>
 /** Steps for a terminal. An arrow marks the evidence. The beliefs of the members follow a step if they have changed. */
 export function linesOfSteps(steps: readonly StoryStep[]): string[] {
   let told: string | undefined;
-  return steps.flatMap(({ atMs, planStep, kind, text, beliefs, isEvidence }) => {
+  return steps.flatMap(({ atMs, planStep, kind, text, beliefs, isEvidence, isExtra }) => {
     const moment = atMs === undefined ? `${planStep ?? ""}` : secondsText(atMs);
-    const line = `${moment.padStart(10)} ${isEvidence ? ">" : " "}${kind.padEnd(6)} ${text}`;
+    const line = `${moment.padStart(10)} ${isEvidence ? ">" : isExtra ? "+" : " "}${kind.padEnd(6)} ${text}`;
     if (beliefs === undefined || beliefs === told) return [line];
     told = beliefs;
     return [line, `${"".padEnd(19)}(${beliefs})`];

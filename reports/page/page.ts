@@ -5,7 +5,7 @@
 
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import { accountOfRun } from "../../scenarios/findings/account.ts";
-import { simulatesOwnCore } from "../../scenarios/history/tested.ts";
+import { ranCommands, simulatesOwnCore } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
 import { cyclePicture } from "../diagram/cycle.ts";
@@ -23,6 +23,7 @@ import { accountSection } from "./account-section.ts";
 import { causePartsOf } from "./cause-sections.ts";
 import { checkSection } from "./check-section.ts";
 import { documentOf } from "./document.ts";
+import { messageSection } from "./message-section.ts";
 import { commandBox, findingNote, quietNote, testedNote, warning } from "./notes.ts";
 import { modeOfChecks, replayButton, replaySection } from "./replay-section.ts";
 import { faultSection, operationSection, timeSection } from "./run-sections.ts";
@@ -63,6 +64,7 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
   const sections = [
     buttons.length === 0 ? "" : replaySection(buttons),
     testSection([run]),
+    ranCommands(run) ? messageSection(pictured.trace ?? []) : "",
     ...detailSections({ ...run, shownHistory: history }, extras),
     extras.file === undefined ? aboutSection(run) : "",
     extras.steps === undefined ? "" : eventSection(extras.steps),
@@ -102,6 +104,7 @@ function originOf(
 const sectionNames = {
   replay: "Time travel",
   tests: "Tests",
+  messages: "Messages",
   time: "Timeline",
   operations: "Latency",
   verdicts: "Checks",

@@ -117,6 +117,8 @@ ${clickable} .row { cursor: pointer; }
 .diagram circle.step { fill: var(--text); } .diagram text.step { fill: var(--ground); font-size: 10px; font-weight: 700; }
 .diagram .row.evidence path:is(.shaft, .tip) { stroke: var(--evidence); stroke-width: 2; } .diagram .row.evidence :is(.tip, circle) { fill: var(--evidence); }
 .diagram .evidence .label { fill: var(--violated); stroke: var(--wash); } .diagram .evidence .box { stroke: var(--evidence); }
+.plus { color: var(--link); } .story .extra { box-shadow: inset -3px 0 var(--link); border-radius: 0; } .story .extra .number { background: var(--link); } .messages { max-height: 70vh; overflow: auto; } .messages td { overflow-wrap: anywhere; }
+.diagram .row.extra :is(.shaft, .tip, .box) { stroke: var(--link); stroke-width: 2; } .diagram .row.extra :is(.tip, circle, .label) { fill: var(--link); }
 .diagram .failure rect { fill: #b93c00; } .diagram .failure text { fill: #fff; font-weight: 700; }`;
 
 const replay = `

@@ -22,6 +22,12 @@ export interface TraceEvent {
   readonly label?: string;
   /** The same in all events of one message between members. */
   readonly message?: number;
+  /** For a reply: the `message` of its request. */
+  readonly answers?: number;
+  /** Of a message whose text leaves out some of its bytes. */
+  readonly checksum?: number;
+  /** The run without faults lacks this message or log line. */
+  readonly isExtra?: true;
   /** Present if the member's role or term has changed. */
   readonly belief?: Belief;
   /** The member's log or store in a few short phrases, if it has changed. */

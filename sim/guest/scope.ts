@@ -21,6 +21,7 @@ import { defaultMode, type PlanScope, type RunMode, type TraceOptions } from "..
 import type { GuestProcess } from "./machine/process.ts";
 import { releaseProcesses, writeCoreFiles } from "./native/debuggers.ts";
 import { NativeGuest } from "./native/guest.ts";
+import { effectOfFaults } from "./servers/folder/effect.ts";
 import { keptScript } from "./servers/store/store-script.ts";
 import { subjectOf } from "./subject-of.ts";
 import { blockedFunctionsOf, blockedText } from "./world/goroutines.ts";
@@ -85,12 +86,17 @@ async function explain(plan: Plan, { onProgress }: Observed<RunMode> = defaultMo
       const recorder = plan.store === undefined ? undefined : world.trace;
       return {
         trace,
+        whole: ending.trace,
         history: recorder?.withAnsweringNodes(history) ?? history,
         ...(texts.length > 0 && { goroutines: texts.join("\n\n") }),
       };
     },
   );
-  return { ...result, ...seen };
+  const { whole, ...told } = seen;
+  const effect = await effectOfFaults(result, whole, (calm, look) =>
+    withWorld(calm, { isRecorded: true, onProgress }, look),
+  );
+  return { ...result, ...told, ...effect };
 }
 
 const namesOf = ({ members }: Plan): string[] => members.map(({ name }) => name);

@@ -115,7 +115,9 @@ export function timelineOf(
 const nemesisAction = (detail: string): string => /[\w-]+/.exec(detail)?.[0] ?? "";
 
 function processLanes(history: readonly ShownEvent[]): ProcessLane[] {
-  const events = history.filter((event) => event.type === "program");
+  const { members = [] } = history.find((event) => event.type === "meta") ?? {};
+  // The remarks about a machine of a folder do not make it a client.
+  const events = history.filter((event) => event.type === "program").filter(({ caller }) => !members.includes(caller));
   return groupBy(events, ({ caller }) => caller).map(([label, own]) => ({
     label,
     events: own.map((event) => ({

@@ -6,12 +6,29 @@ import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import type { Tap } from "../machine/net/network.ts";
 
+/** One write to a connection. `end` counts the bytes of its direction up to its last one. */
+export interface Write {
+  readonly direction: "request" | "response";
+  readonly bytes: Uint8Array;
+  readonly end: number;
+  readonly atMs: number;
+  readonly hasArrived: boolean;
+}
+
 /** Finds the messages in the writes of one connection. `end` counts the bytes of its direction up to the last one. */
-export type Decoder = (writes: { readonly [Name in "request" | "response"]: readonly Uint8Array[] }) => Iterable<{
+export type Decoder = (
+  writes: { readonly [Name in "request" | "response"]: readonly Uint8Array[] },
+  inOrder?: readonly Write[],
+) => Iterable<{
   readonly direction: "request" | "response";
   readonly end: number;
   readonly label: string;
   readonly isRoutine: boolean;
+  /** Default: `label`. */
+  readonly text?: string;
+  readonly checksum?: number;
+  /** It answers the previous message. */
+  readonly isAnswer?: boolean;
 }>;
 
 type Place = Required<Pick<TraceEvent, "position" | "atMs" | "historyLength">> & Pick<TraceEvent, "sinceStartMs">;
@@ -34,6 +51,14 @@ class Direction implements Tap {
 
   arrived(count: number): void {
     this.#mark(this.arrivedMarks, count);
+  }
+
+  writesAs(direction: Write["direction"]): (Write & Place)[] {
+    const arrivedBytes = this.arrivedMarks.at(-1)?.end ?? 0;
+    return this.parts.flatMap((bytes, at) => {
+      const mark = this.sentMarks[at];
+      return mark ? { ...mark.place, direction, bytes, end: mark.end, hasArrived: mark.end <= arrivedBytes } : [];
+    });
   }
 
   #mark(marks: Direction["sentMarks"], count: number): void {
@@ -116,11 +141,17 @@ function addMessages(events: TraceEvent[], { client, server, decode, request, re
     arrivedAt: placesOf(arrivedMarks),
   });
   const sides = { request: sideOf(client, server, request), response: sideOf(server, client, response) };
-  for (const found of decode({ request: request.parts, response: response.parts })) {
+  const inOrder = [...request.writesAs("request"), ...response.writesAs("response")].sort(
+    (a, b) => a.position - b.position,
+  );
+  let previous = 0;
+  for (const found of decode({ request: request.parts, response: response.parts }, inOrder)) {
     const { lane, to, sentAt, arrivedAt } = sides[found.direction];
-    const label = found.label;
+    const { label, text = label, checksum, isAnswer } = found;
     const routine = found.isRoutine ? ({ isRoutine: true } as const) : {};
-    const common = { lane, to, label, text: `${lane}→${to} ${label}`, message: events.length, ...routine };
+    const details = { ...(checksum !== undefined && { checksum }), ...(isAnswer && { answers: previous }) };
+    previous = events.length;
+    const common = { lane, to, label, text: `${lane}→${to} ${text}`, message: events.length, ...routine, ...details };
     const [sent, arrived] = [sentAt(found.end), arrivedAt(found.end)];
     if (sent !== undefined) events.push({ ...sent, kind: "send", ...common });
     if (arrived !== undefined) events.push({ ...arrived, kind: "receive", ...common });

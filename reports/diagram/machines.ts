@@ -1,0 +1,38 @@
+/*
+ * Gives the diagram of a folder with services one lane for each machine. Its commands share the lane of their machine,
+ * at which their messages begin.
+ */
+
+import { testMachine } from "../../scenarios/folder/folder.ts";
+import type { StoryStep } from "../../scenarios/run.ts";
+import type { RunEvent } from "./events.ts";
+import { type Selection, stepNumbersOf } from "./select.ts";
+
+/** Keeps the events of the commands that are steps. The bands and the faults already show when a machine is down. */
+export function onMachines(events: readonly RunEvent[], steps: readonly StoryStep[]): RunEvent[] {
+  const told = new Map(steps.map((step) => [step.programEvent, step]));
+  return events.flatMap((event): RunEvent | [] => {
+    const { kind, lane, programEvent, isRoutine, isOfMember } = event;
+    if (kind === "state") {
+      const isStep = steps.some((it) => it.kind === "member" && it.actor === lane && it.atMs === event.atMs);
+      return isStep ? event : { ...event, isRoutine: true };
+    }
+    if (programEvent === undefined) return isRoutine ? [] : event;
+    const step = told.get(programEvent);
+    return step === undefined
+      ? []
+      : { ...event, lane: isOfMember ? lane : testMachine, text: step.text, isOfMember: true };
+  });
+}
+
+/** Chooses the steps, the answers to their calls, and the messages and log lines that `onMachines` has kept. */
+export function selectOnMachines(events: readonly RunEvent[], steps: readonly StoryStep[]): Selection {
+  const stepNumbers = stepNumbersOf(events, steps);
+  const stepAt = (index: number): StoryStep | undefined =>
+    steps[(stepNumbers.get(index) ?? 0) - 1] ??
+    steps.find(({ call }) => call !== undefined && call === events[index]?.call);
+  const shown = events.flatMap(({ kind, isLog }, index) =>
+    kind === "receive" || kind === "lose" || isLog || stepAt(index) ? index : [],
+  );
+  return { shown, stepNumbers, evidence: new Set(shown.filter((index) => stepAt(index)?.isEvidence)) };
+}

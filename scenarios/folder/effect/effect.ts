@@ -1,0 +1,111 @@
+/*
+ * Adds the effect of the faults to the story of a run with services: the messages around them, and the messages and log
+ * lines that the run without faults lacks.
+ */
+
+import type { HistoryEvent } from "../../history/history.ts";
+import type { TraceEvent } from "../../history/trace.ts";
+import type { StoryStep } from "../../run.ts";
+import { type Comparison, compare } from "./comparison.ts";
+import { loadMsOf, type Output, outputsOf, type RecordedRun } from "./outputs.ts";
+import { delayMs, type Exchange, ranked } from "./ranking.ts";
+
+/** The number of exchanges that become steps, that the diagram draws, and that the page lists. */
+const exchangesMax = { told: 12, drawn: 18, listed: 200 };
+
+/**
+ * Returns the story with those steps, and the trace for the page. That has all log lines, but only the chosen messages.
+ * The events that the diagram leaves out are routine.
+ *
+ * @param baseline the run of the same plan without faults. For a run that has none, it is the run itself
+ */
+export function effectOf(
+  run: RecordedRun & { readonly story: readonly StoryStep[] },
+  baseline: RecordedRun,
+): { readonly story: StoryStep[]; readonly trace: TraceEvent[] } {
+  const { history } = run;
+  const faults = history.filter((event) => event.type === "fault").filter(({ result }) => result === "done");
+  const told = new Set(
+    history.flatMap((event) => (event.type === "program" && event.kind === "output" ? event.text : [])),
+  );
+  const outputs = outputsOf(run).filter(({ event }) => !told.has(event.text));
+  const comparison = compare(outputs, baseline, faults[0]?.atMs ?? Infinity);
+  const exchanges = ranked(outputs, comparison, { faults, loadMs: loadMsOf(run) }).slice(0, exchangesMax.listed);
+  const story = run.story.filter(({ kind }) => kind !== "send");
+  return {
+    story: withExchanges({ story, history }, exchanges.slice(0, exchangesMax.told), comparison),
+    trace: traceWith(run.trace, exchanges, comparison),
+  };
+}
+
+const partsOf = ({ first, reply }: Exchange): Output[] => (reply === undefined ? [first] : [first, reply]);
+
+function traceWith(trace: readonly TraceEvent[], exchanges: readonly Exchange[], { extras }: Comparison): TraceEvent[] {
+  const chosen = new Map(
+    exchanges.flatMap((exchange, rank) =>
+      partsOf(exchange).map((output) => [output.event.message ?? output.event, { output, rank, ...exchange }] as const),
+    ),
+  );
+  return trace.flatMap((event): TraceEvent | [] => {
+    const found = chosen.get(event.message ?? event);
+    if (found === undefined) return event.isLog ? { ...event, isRoutine: true } : [];
+    const { output, rank, count } = found;
+    const { isRoutine: _before, ...rest } = event;
+    return {
+      ...rest,
+      label: `${output.words}${count > 1 ? ` (${count} times)` : ""}`,
+      ...(output.event.kind === "send" && { kind: "lose" }),
+      ...(extras.has(output) && { isExtra: true }),
+      ...(rank >= exchangesMax.drawn && { isRoutine: true }),
+    };
+  });
+}
+
+/** A reply shares the step of its request, unless something happens between them. */
+function withExchanges(
+  { story, history }: { readonly story: readonly StoryStep[]; readonly history: readonly HistoryEvent[] },
+  exchanges: readonly Exchange[],
+  comparison: Comparison,
+): StoryStep[] {
+  const parts = exchanges
+    .flatMap((exchange) => partsOf(exchange).map((output) => ({ output, ...exchange })))
+    .sort((a, b) => a.output.event.position - b.output.event.position);
+  const [leading, following]: [StoryStep[], StoryStep[]] = [[], []];
+  let joined: Output | undefined;
+  for (const [at, { output, reply, count }] of parts.entries()) {
+    if (output === joined) continue;
+    const { historyLength = 0 } = output.event;
+    const isNext = parts[at + 1]?.output === reply && reply?.event.historyLength === historyLength;
+    joined = isNext && reply.event.kind === "receive" && reply.atMs - output.atMs < delayMs ? reply : undefined;
+    // Many steps have the same time, so the history decides their order.
+    const next = history[historyLength];
+    const leads = next !== undefined && next.type !== "meta" && next.atMs === output.atMs;
+    const last = history[historyLength - 1];
+    const follows = last !== undefined && last.type !== "meta" && last.atMs === output.atMs;
+    (leads && !follows ? leading : following).push(stepOf({ first: output, reply: joined, count }, comparison));
+  }
+  return [...leading, ...story, ...following].sort((a, b) => (a.atMs ?? 0) - (b.atMs ?? 0));
+}
+
+const timeText = (atMs: number): string => `${(atMs / 1_000).toFixed(3)} s`;
+
+function stepOf(exchange: Exchange, { extras }: Comparison): StoryStep {
+  const { first, reply, count } = exchange;
+  const { event, words, atMs, sentMs, request, values } = first;
+  const { lane, to, message, position } = event;
+  const original = request === undefined && count === 1 ? extras.get(first)?.original : undefined;
+  const remarks = [
+    event.kind === "send" && "it never arrives",
+    atMs - sentMs > delayMs && `sent at ${timeText(sentMs)}`,
+    original && `${original.values.join() === values.join() ? "again, as" : "like that"} at ${timeText(original.atMs)}`,
+    count > 1 && `${count} times`,
+  ].filter(Boolean);
+  const act = to === undefined ? "logs" : `${request === undefined ? "to" : "answers"} ${to}`;
+  return {
+    atMs,
+    actor: lane,
+    ...(message === undefined ? { kind: "log", logLine: position } : { kind: "send", message }),
+    text: `${lane} ${act}: ${words}${reply ? ` → ${reply.words}` : ""}${remarks.length > 0 ? ` (${remarks.join("; ")})` : ""}`,
+    ...(partsOf(exchange).some((it) => extras.has(it)) && { isExtra: true }),
+  };
+}

@@ -1,0 +1,32 @@
+/*
+ * Finds the messages of a connection without knowing its protocol. A message is all that one side writes at once, such
+ * as the headers and the body of a request.
+ */
+
+import { StringDecoder } from "node:string_decoder";
+import { crc32c } from "../../../../core/index.ts";
+import { type MessageText, messageTextOf } from "../../../../scenarios/folder/effect/message-text.ts";
+import type { Decoder, Write } from "../../world/trace-recorder.ts";
+
+const readBytesMax = 4_096;
+/** A write that comes later than this after the previous one begins a new message. */
+const gapMs = 0.2;
+
+/** The first message of the server after one of the client counts as its answer. */
+export const messagesOf: Decoder = function* (_, inOrder = []) {
+  let [parts, previous]: [Uint8Array[], Write | undefined] = [[], undefined];
+  for (const [at, write] of inOrder.entries()) {
+    const [{ direction, end, bytes, atMs }, next] = [write, inOrder[at + 1]];
+    parts.push(bytes);
+    if (next?.direction === direction && next.atMs - atMs < gapMs && next.hasArrived === write.hasArrived) continue;
+    const whole = Buffer.concat(parts);
+    const { text, label, isBinary } = printedTextOf(whole);
+    const isAnswer = direction === "response" && previous?.direction === "request";
+    yield { direction, end, label, text, isAnswer, isRoutine: true, ...(isBinary && { checksum: crc32c(whole) }) };
+    [parts, previous] = [[], write];
+  }
+};
+
+/** Reads only the beginning of a long message. */
+export const printedTextOf = (bytes: Uint8Array): MessageText =>
+  messageTextOf(new StringDecoder().write(Buffer.from(bytes.subarray(0, readBytesMax))), bytes.length);
