@@ -1,7 +1,7 @@
 /*
- * The account of what was tried, in words. A terminal gets at most six lines, one for each part that has something to say.
+ * The account of what was tried, in words. A terminal gets at most seven lines, one for each part that has something to say.
  */
-import type { Account, Shortfall } from "../../scenarios/findings/account.ts";
+import { type Account, type Shortfall, sumOfStates } from "../../scenarios/findings/account.ts";
 import { type Counts, type OutcomesByKind, totalOf } from "../../scenarios/findings/tally.ts";
 import { amountText, countText, durationText } from "../html.ts";
 import { shortened } from "./explanation.ts";
@@ -28,10 +28,28 @@ export function linesOfAccount(account: Account): string[] {
     never: never?.join(", "),
     [load]: outcomesText(account[load], load),
     tried: tried.join(", "),
+    states: statesText(account),
     excused: excusedText(account.excused),
     short: short && `${shortText(short)}${short.command === null ? "" : `; run: ${short.command}`}`,
   };
   return Object.entries(texts).flatMap(([label, text]) => (text ? `${label.padEnd(8)} ${text}` : []));
+}
+
+/** Counts the states of power losses, and says where they are only a sample. Empty if none was listed. */
+export function statesText({ points = [] }: Account): string {
+  const { tried, total, failed, singlesPoints, sampledPoints } = sumOfStates(points.map(({ states }) => states));
+  if (total === 0) return "";
+  const limits = [
+    ...(singlesPoints > 0
+      ? [`each single loss but not each combination at ${amountText(singlesPoints, "point")}`]
+      : []),
+    ...(sampledPoints > 0 ? [`only a sample at ${amountText(sampledPoints, "point")}`] : []),
+  ];
+  return [
+    `${countText(tried)} of ${amountText(total, "state")} that a power loss can leave at the tried points`,
+    ...(failed > 0 ? [`${countText(failed)} failed`] : []),
+    ...(limits.length > 0 ? [`the total has ${limits.join(", and ")}`] : []),
+  ].join("; ");
 }
 
 function faultsText(account: Account): string {
@@ -75,4 +93,4 @@ export function excusedText(excused: Counts): string {
 export const shortText = ({ unit, done, sufficient, shards = 1, uncounted }: Shortfall): string =>
   unit === "runs"
     ? `a search of ${amountText(done / shards, uncounted ? "counted run" : "run")}${shards > 1 ? ` in each of ${shards} shards` : ""} misses many bugs that ${sufficient} runs find`
-    : `the search has tried only ${countText(done)} of ${amountText(sufficient, "point")}`;
+    : `the search has tried only ${countText(done)} of ${amountText(sufficient, unit === "points" ? "point" : "state")}`;

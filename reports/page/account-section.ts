@@ -4,7 +4,7 @@
 import type { Account } from "../../scenarios/findings/account.ts";
 import { totalOf } from "../../scenarios/findings/tally.ts";
 import { kindMeanings } from "../../scenarios/plan/fault-traits.ts";
-import { excusedText, outcomeWords, shortText, skippedText } from "../explain/account-text.ts";
+import { excusedText, outcomeWords, shortText, skippedText, statesText } from "../explain/account-text.ts";
 import { amountText, countText, durationText, escapeHtml, htmlTable, numberColumns } from "../html.ts";
 import { quietNote } from "./notes.ts";
 
@@ -86,9 +86,10 @@ function outcomeTable(account: Account, load: keyof typeof outcomeWords): string
   return rows.length === 0 ? "" : `<h3>${title}</h3>${htmlTable(columns, rows)}`;
 }
 
-function pointTable({ points = [] }: Account): string {
+function pointTable(account: Account): string {
+  const [{ points = [] }, states] = [account, statesText(account)];
   const rows = points.map(({ name, runs, total }) => [escapeHtml(name), countText(runs), countText(total)]);
   return rows.length === 0
     ? ""
-    : `<h3>Points</h3>${htmlTable({ fault: "name", tried: "number", points: "number" }, rows)}`;
+    : `<h3>Points</h3>${htmlTable({ fault: "name", tried: "number", points: "number" }, rows)}${states && `<p>The search has tried ${states}.</p>`}`;
 }

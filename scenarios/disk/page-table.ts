@@ -3,17 +3,27 @@
  * of 50 MB costs a hundred references.
  */
 
-const pagesPerChunk = 128;
+import { assert } from "../../core/index.ts";
+
+/** The chunk with the number n begins at n times this position. */
+export const pagesPerChunk = 128;
 const chunkOf = (index: number): number => Math.floor(index / pagesPerChunk);
 
 /** Some neighbouring pages, by their positions in the file. */
 export type PageChunk = ReadonlyMap<number, Uint8Array>;
 
+/** No chunk of a table is empty. */
+export function numberOfChunk(chunk: PageChunk): number {
+  const [index] = chunk.keys();
+  assert(index !== undefined, "a chunk has a page");
+  return chunkOf(index);
+}
+
 /** Like a `Map`, but in no defined order. */
 export class PageTable {
-  readonly #chunks: Map<number, Map<number, Uint8Array>>;
+  readonly #chunks: Map<number, PageChunk>;
   /** The chunks to which only this table refers. */
-  readonly #own = new Set<PageChunk>();
+  readonly #own = new Map<number, Map<number, Uint8Array>>();
   #size: number;
 
   constructor(original?: PageTable) {
@@ -36,12 +46,18 @@ export class PageTable {
     chunk.set(index, page);
   }
 
+  /** Shares a chunk of another table. This one must have none of its positions. */
+  adopt(chunk: PageChunk): void {
+    this.#chunks.set(numberOfChunk(chunk), chunk);
+    this.#size += chunk.size;
+  }
+
   delete(index: number): void {
     const chunk = this.#writable(index);
     if (chunk.delete(index)) this.#size -= 1;
     if (chunk.size > 0) return;
     this.#chunks.delete(chunkOf(index));
-    this.#own.delete(chunk);
+    this.#own.delete(chunkOf(index));
   }
 
   /** The pages from the position `first` on, and before `end`. */
@@ -71,11 +87,11 @@ export class PageTable {
   }
 
   #writable(index: number): Map<number, Uint8Array> {
-    const chunk = this.#chunks.get(chunkOf(index));
-    if (chunk !== undefined && this.#own.has(chunk)) return chunk;
-    const copy = new Map(chunk);
+    const own = this.#own.get(chunkOf(index));
+    if (own !== undefined) return own;
+    const copy = new Map(this.#chunks.get(chunkOf(index)));
     this.#chunks.set(chunkOf(index), copy);
-    this.#own.add(copy);
+    this.#own.set(chunkOf(index), copy);
     return copy;
   }
 }

@@ -4,7 +4,7 @@
  */
 import { unreachable } from "../../core/index.ts";
 import { Extents, type Range, wholeFile } from "./extents.ts";
-import { type PageChunk, PageTable } from "./page-table.ts";
+import { numberOfChunk, type PageChunk, PageTable, pagesPerChunk } from "./page-table.ts";
 
 /** The unit in which Linux caches a file and writes it back. A block of the file system has the same size. */
 export const pageBytes = 4096;
@@ -42,6 +42,20 @@ export class Pages {
     this.#pages = new PageTable(original === undefined ? undefined : original.#pages);
     this.blocks = new Extents(original?.blocks);
     this.#size = original?.size ?? 0;
+  }
+
+  /** Shares the result of `chunks`. */
+  static of(size: number, chunks: Iterable<PageChunk>): Pages {
+    const pages = new Pages();
+    const reserve = (first: number, count: number): void =>
+      pages.blocks.add({ start: first * pageBytes, end: (first + count) * pageBytes });
+    for (const chunk of chunks) {
+      pages.#pages.adopt(chunk);
+      if (chunk.size === pagesPerChunk) reserve(numberOfChunk(chunk) * pagesPerChunk, pagesPerChunk);
+      else for (const index of chunk.keys()) reserve(index, 1);
+    }
+    pages.growTo(size);
+    return pages;
   }
 
   get size(): number {

@@ -6,19 +6,21 @@
 import { assert } from "../../core/index.ts";
 import type { DirectoryNode, FileTree, TreeNode } from "./file-tree.ts";
 import { heldBytesOf } from "./file-tree.ts";
+import { numberOfChunk, type PageChunk } from "./page-table.ts";
+import { Pages, pagesAround } from "./pages.ts";
 
 /** The bytes of a file. */
 export interface ContentImage {
   readonly size: number;
-  /** The pages that were written, by their ascending offsets. The image shares them with its tree. */
-  readonly pages: readonly (readonly [number, Uint8Array])[];
+  /** The pages that were written, by the ascending numbers of their chunks. The image shares them with its tree. */
+  readonly chunks: ReadonlyMap<number, PageChunk>;
   /** The file has a block for each page. */
   readonly isReserved: boolean;
 }
 
 /** A file has `content`, a symbolic link has `target`, and a directory has neither. */
 export interface NodeImage
-  extends Pick<TreeNode, "inode" | "permissions" | "bornMs" | "modifiedMs" | "givenModifiedNs"> {
+  extends Pick<TreeNode, "inode" | "permissions" | "bornMs" | "modifiedMs" | "givenModifiedNs" | "extendedAttributes"> {
   readonly path: string;
   readonly content?: ContentImage;
   readonly target?: string;
@@ -38,12 +40,17 @@ export function* pathsBelow(directory: DirectoryNode, prefix = ""): Generator<re
 /** Later changes of the tree leave the image as it is. */
 export function imageOf({ root }: FileTree): TreeImage {
   return Array.from(pathsBelow(root), ([path, node]) => {
-    const { inode, permissions, bornMs, modifiedMs, givenModifiedNs } = node;
-    const common = { path, inode, permissions, bornMs, modifiedMs, givenModifiedNs };
+    const { inode, permissions, bornMs, modifiedMs, givenModifiedNs, extendedAttributes } = node;
+    const common = { path, inode, permissions, bornMs, modifiedMs, givenModifiedNs, extendedAttributes };
     if (node.type !== "file") return node.type === "symlink" ? { ...common, target: node.target } : common;
     const { size, blocks } = node.content;
-    const pages = [...node.content.storedPages()].filter(([offset]) => offset < size).sort(([a], [b]) => a - b);
-    return { ...common, content: { size, pages, isReserved: size > 0 && blocks.sizeBytes >= size } };
+    const chunks = new Map(
+      node.content
+        .snapshot()
+        .chunks()
+        .map((chunk) => [numberOfChunk(chunk), chunk]),
+    );
+    return { ...common, content: { size, chunks, isReserved: size > 0 && blocks.sizeBytes >= size } };
   });
 }
 
@@ -68,17 +75,17 @@ export function restoreImage(tree: FileTree, image: TreeImage): void {
   });
   for (const {
     node,
-    entry: { inode, permissions, bornMs, modifiedMs, givenModifiedNs },
+    entry: { inode, permissions, bornMs, modifiedMs, givenModifiedNs, extendedAttributes },
   } of restored)
-    Object.assign(node, { inode, permissions, bornMs, modifiedMs, givenModifiedNs });
+    Object.assign(node, { inode, permissions, bornMs, modifiedMs, givenModifiedNs, extendedAttributes });
   tree.syncAll();
 }
 
 function nodeOf({ content, target, permissions }: NodeImage, tree: FileTree): TreeNode {
   if (content === undefined) return target === undefined ? tree.newDirectory(permissions) : tree.newSymlink(target);
   const file = tree.newFile(permissions);
-  file.content.resize(content.size);
-  if (content.isReserved) tree.allocate(file, { type: "reserve", start: 0, end: content.size, keepsSize: true });
-  for (const [offset, page] of content.pages) file.content.write(offset, page.subarray(0, content.size - offset));
+  const pages = Pages.of(content.size, content.chunks.values());
+  if (content.isReserved) pages.change({ type: "reserve", ...pagesAround({ start: 0, end: content.size }) });
+  file.content.restore(pages);
   return file;
 }

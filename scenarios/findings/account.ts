@@ -21,11 +21,39 @@ export interface TriedPoints {
   readonly name: string;
   readonly runs: number;
   readonly total: number;
+  /** For the power losses of a folder without services. */
+  readonly states?: TriedStates;
+}
+
+/** The states that power losses can leave at the tried points. */
+export interface TriedStates {
+  readonly tried: number;
+  readonly total: number;
+  /** The tried states on which the checks ran. They cannot tell each other one from an earlier state. */
+  readonly runs: number;
+  /** The tried states on which the checks do not pass. Only the first ones of each signature are reported as runs. */
+  readonly failed: number;
+  /** The points with too many states. `total` has each single loss of the first kind, and a sample of the second. */
+  readonly singlesPoints: number;
+  readonly sampledPoints: number;
+}
+
+/** A missing count is 0. */
+export function sumOfStates(all: readonly (Partial<TriedStates> | undefined)[]): TriedStates {
+  const sumOf = (field: keyof TriedStates): number => all.reduce((sum, each) => sum + (each?.[field] ?? 0), 0);
+  return {
+    tried: sumOf("tried"),
+    total: sumOf("total"),
+    runs: sumOf("runs"),
+    failed: sumOf("failed"),
+    singlesPoints: sumOf("singlesPoints"),
+    sampledPoints: sumOf("sampledPoints"),
+  };
 }
 
 /** A search that has made too few runs, or has not tried all points of a folder. */
 export interface Shortfall {
-  readonly unit: "runs" | "points";
+  readonly unit: "runs" | "points" | "states";
   readonly done: number;
   readonly sufficient: number;
   /** In the result of one shard, `done` assumes that this many shards are equally long. */
@@ -136,6 +164,8 @@ function shortfallOf(attempts: Attempts, uncounted: number): Shortfall | undefin
   const sumOf = (field: "runs" | "total") => points?.reduce((sum, row) => sum + row[field], 0) ?? 0;
   if (sumOf("runs") < sumOf("total"))
     return { unit: "points", done: sumOf("runs"), sufficient: sumOf("total"), command };
+  const states = sumOfStates(points?.map((row) => row.states) ?? []);
+  if (states.tried < states.total) return { unit: "states", done: states.tried, sufficient: states.total, command };
   const done = Math.max(0, searchedRuns - uncounted) * shards;
   const sufficient = attempts.neededRuns ?? (points === undefined ? sufficientRuns : 0);
   if (done >= sufficient) return undefined;

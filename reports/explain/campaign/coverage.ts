@@ -2,7 +2,7 @@
  * What the runs of a campaign covered: their scopes, and the coverage points of core. The figures of shards add up.
  */
 import { counted } from "../../../core/text.ts";
-import type { TriedPoints } from "../../../scenarios/findings/account.ts";
+import { sumOfStates, type TriedPoints } from "../../../scenarios/findings/account.ts";
 import { amountText, durationText } from "../../html.ts";
 
 export interface Coverage {
@@ -32,7 +32,7 @@ const namesShownMax = 30;
 export function mergeCoverage(all: readonly Coverage[]): Coverage {
   const tried = addRuns(
     all.flatMap((it) => it.tried ?? []),
-    (a, b) => ({ total: a.total + b.total }),
+    (a, b) => ({ total: a.total + b.total, ...(b.states && { states: sumOfStates([a.states, b.states]) }) }),
   );
   return {
     ...(all.some((it) => it.tried !== undefined) && { tried }),

@@ -2,6 +2,8 @@
  * What a search learns about the points of a run, and in which order it tries them.
  */
 
+import type { CrashStates } from "../../disk/crash-states.ts";
+import type { Range } from "../../disk/extents.ts";
 import type { TreeImage } from "../../disk/tree-image.ts";
 import type { PointFault } from "../../plan/folder-plan.ts";
 import type { Point } from "../run/port.ts";
@@ -14,15 +16,47 @@ export interface MachineState {
   /** The wall clock, from the beginning of a run. */
   readonly wallMs: number;
   readonly disk: TreeImage;
+  /** `disk` lacks the pages that it shares with the state of this hash, which the set-up has left. */
+  readonly baseHash?: string | undefined;
   readonly notes: TreeImage;
   /** The files in memory, such as those of /dev/shm. */
   readonly memory: TreeImage;
 }
 
+/** A crash whose states a run computes. */
+export interface Foresight {
+  readonly fault: PointFault;
+  /** For a power loss: the positions of the wanted states, among all that it can leave. */
+  readonly slice?: { readonly from: number; readonly to: number } | undefined;
+}
+
+/** The answer to a `Foresight`. */
+export interface Foreseen extends Pick<CrashStates, "extent"> {
+  /** Each power loss names its state. `state` is absent if files cannot stand for the machine. */
+  readonly crashes: readonly { readonly fault: PointFault; readonly state?: MachineState | undefined }[];
+  /** The number of states in all slices. */
+  readonly count: number;
+  /** For a kill: the hash of the state without all that is unsynced. */
+  readonly durableHash?: string | undefined;
+}
+
+/** All that the checks have looked at on the disk. The paths are those from before the checks. */
+export type Footprint = readonly {
+  readonly path: string;
+  /** The names that they have looked up in this directory. */
+  readonly found: readonly string[];
+  readonly missing: readonly string[];
+  readonly hasListing: boolean;
+  readonly hasStatus: boolean;
+  /** The whole pages that they have read. */
+  readonly ranges: readonly Range[];
+}[];
+
 /** What a search asks of a run, beyond its plan. */
 export interface Inquiry {
-  /** The run computes the states that these crashes would leave, and makes none of them. */
-  readonly foresees?: readonly PointFault[];
+  /** The run computes the states that these crashes of one phase would leave. It makes none of them, and ends after the last. */
+  readonly foresees?: { readonly crashes: readonly Foresight[]; readonly statesMax: number };
+  readonly wantsLastState?: true;
   /** The state that the faults of the plan leave. The run begins there. */
   readonly shortCut?: MachineState;
 }
@@ -34,13 +68,21 @@ export interface Survey {
   readonly work?: number;
   /** A service has written `antithesis_setup`. */
   readonly reportsSetup: boolean;
-  /** One for each fault of `foresees`. Undefined: the run has not reached its point, or files cannot stand for that state. */
-  readonly states: readonly (MachineState | undefined)[];
+  /** The part of `work` before the checks. Only a folder without services has this field and the next ones. */
+  readonly workOfDrivers?: number | undefined;
+  /** One for each crash of `foresees`. Undefined: the run has not reached its point. */
+  readonly foreseen?: readonly (Foreseen | undefined)[];
+  /** What the drivers have left. */
+  readonly lastState?: MachineState | undefined;
+  readonly footprint?: Footprint | undefined;
 }
 
+/** Leaves out numbers and generated names. */
+export const kindOfName = (name: string): string =>
+  name.replace(/\\[rn]/g, " ").replace(/(?<=tmp[._-]?)\w+|[a-z]*\d[a-z\d]*/gi, "");
+
 /** Equal for steps that differ only in numbers and generated names. */
-const kindOfStep = ({ node, call, subject }: Point): string =>
-  `${node} ${call} ${subject.replace(/\\[rn]/g, " ").replace(/(?<=tmp[._-]?)\w+|[a-z]*\d[a-z\d]*/gi, "")}`;
+export const kindOfStep = ({ node, call, subject }: Point): string => `${node} ${call} ${kindOfName(subject)}`;
 
 /** Equal for recoveries that take the same kinds of steps. */
 export const courseOf = (points: readonly Point[]): string => [...new Set(points.map(kindOfStep))].join("\n");

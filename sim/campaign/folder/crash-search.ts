@@ -1,54 +1,82 @@
 /*
- * The search of a folder. A run without faults lists the points, and each point then gets each of its faults.
+ * The search of a folder without services.
  *
- * Without services, one run of the drivers computes what the crashes at many points would leave, and only the checks run
- * on each different state. If they fail there, the whole plan runs, and only that run is reported.
+ * A branch is a plan that has passed, with the faults that can follow it. The runs without faults give the first branches,
+ * and each crash with a recovery gives another one. The branches wait in lanes, which share the effort. So a search that
+ * ends early has tried something of each kind.
+ *
+ * One run of a branch computes what the crashes of a whole portion would leave. A disk error needs a run of its own.
  */
 
 import { hasExceededBudget } from "../../../scenarios/budget/excess.ts";
-import { causeOf } from "../../../scenarios/findings/causes.ts";
 import { testMachine } from "../../../scenarios/folder/folder.ts";
 import { isCrash } from "../../../scenarios/folder/run/point-faults.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
-import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
+import { Agenda } from "../../../scenarios/folder/search/agenda.ts";
+import { type Attempt, attemptsIn, laterSlicesOf, plainFaultsAt } from "../../../scenarios/folder/search/attempts.ts";
 import { commandsIn, withCommands } from "../../../scenarios/folder/search/plans.ts";
-import { courseOf, differentFirst } from "../../../scenarios/folder/search/points.ts";
+import { courseOf, differentFirst, type Foreseen, type Survey } from "../../../scenarios/folder/search/points.ts";
 import { destructions, type PointFault } from "../../../scenarios/plan/folder-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { FinishedTask } from "../pool.ts";
-import type { RunTask } from "../worker.ts";
-import { effortOf } from "./extent.ts";
-import { type FolderRuns, type Origin, pointsOf, type Runs, undecided } from "./folder-runs.ts";
+import { type Case, CaseRunner, type Outcome } from "./case-runner.ts";
+import { effortOf, effortOfWork } from "./extent.ts";
+import { type FolderRuns, type Origin, pointsOf, type Runs } from "./folder-runs.ts";
 
-/** One fault. It has no task if an earlier run has checked the state that it leaves. */
-interface Case {
-  readonly fault: PointFault;
-  readonly followsNote: boolean;
-  readonly task: RunTask | undefined;
+/** The extent of a default search. */
+export const crashEffort = 36_000;
+/** Costly checks get a longer one, which pays for this many of their runs. */
+const longerExtent = { checks: 100, effortMax: 180_000 };
+/** The states of a portion are in memory together. */
+const portionRuns = { crashesMin: 12, errorsMin: 2, ofRecoveryMax: 32, max: 512 };
+/** After a disk error, a power loss follows each of so many notes. A later sync would hide what the handling lacks. */
+const notesAfterError = 2;
+/** Each lane begins as if it had spent this, so those with small shares begin later. */
+const firstEffort = 500;
+const lastPoint = Number.MAX_SAFE_INTEGER;
+
+/** The estimated effort of a whole run, and of the checks alone. */
+interface Efforts {
+  readonly whole: number;
+  readonly checks: number;
 }
 
-type Portion = Omit<Origin, "finished">;
-/** The extent of a default search. */
-export const crashEffort = 40_000;
-/** The points are tried in portions. The first is small, so that a short search has each kind of fault. */
-const portions = { first: 8, growth: 4, max: 256 };
-/** Without a budget, the similar recoveries get faults at about this many points. */
-const similarPointsMax = 100;
-const lastPoint = Number.MAX_SAFE_INTEGER;
+/** Where further faults can hit a plan. */
+interface Source {
+  readonly plan: Plan;
+  readonly points: readonly Point[];
+  /** That of the run which has shown the points. */
+  readonly survey: Pick<Survey, "points" | "footprint"> | undefined;
+  readonly efforts: Efforts;
+}
+
+interface Branch extends Source {
+  /** Most branches of a large test never begin, so they get their attempts only then. */
+  attempts?: Attempt[];
+}
+
+class Lane {
+  /** They take turns. */
+  readonly branches: Branch[] = [];
+  readonly agenda = new Agenda();
+  readonly share: number;
+  readonly takes: (fault: PointFault) => boolean;
+  /** Follows the name of each fault in the result. */
+  readonly remark: string | undefined;
+  spent = 0;
+
+  constructor(share: number, takes: Lane["takes"], remark?: string) {
+    this.share = share;
+    this.takes = takes;
+    this.remark = remark;
+  }
+}
+
+const isError = (fault: PointFault): boolean => !isCrash(fault);
 
 /** Chooses the runs of one command. */
 export class CrashSearch {
   readonly #runs: FolderRuns;
-  readonly #faults = new WeakMap<Point, PointFault[]>();
-  #usesData = false;
-  /** The hashes of the checked states, each with the mildest fault that has left it. */
-  readonly #states = new Map<string, PointFault["by"]>();
-  readonly #courses = new Set<string>();
-  /** The portions that each recovery has left. They take turns, and most of them follow the points of the drivers. */
-  readonly #recoveries: Portion[][] = [];
-  /** The portions of the recoveries whose course another one has too. */
-  readonly #similar: Portion[][] = [];
-  #canRepeatChecks: boolean | undefined;
 
   constructor(runs: FolderRuns) {
     this.#runs = runs;
@@ -59,150 +87,221 @@ export class CrashSearch {
     for (let seed = seeds.from; seed <= seeds.to; seed++) {
       const origins = yield* this.#runs.baselines(seed);
       if (origins.length === 0) return;
-      for (const { plan, points, finished } of origins) {
-        this.#usesData ||= pointsOf(finished, "drivers").some(isInData);
-        this.#expect(points, finished);
-        yield* this.#tryDestructions(plan);
-      }
-      const turns = origins.flatMap((origin) => portionsOf(origin).map((portion, turn) => ({ portion, turn })));
-      for (const { portion } of turns.sort((a, b) => a.turn - b.turn)) {
-        yield* this.#try(portion);
-        yield* this.#tryRecovery();
-      }
-      yield* this.#finishRecoveries();
+      yield* new SeedSearch(this.#runs).runs(origins);
+    }
+  }
+}
+
+class SeedSearch {
+  readonly #runs: FolderRuns;
+  readonly #cases: CaseRunner;
+  readonly #lanes = {
+    drivers: [new Lane(16, isCrash), new Lane(7, isError)],
+    recoveries: [new Lane(7, isCrash), new Lane(3, isError)],
+    afterErrors: [new Lane(2, ({ by }) => by === "powerLoss", "after a disk error")],
+    /** The recoveries whose course an earlier one has too. */
+    similar: [new Lane(1, isCrash), new Lane(0.25, isError)],
+  };
+  readonly #recovered = new Set<string>();
+  readonly #courses = new Set<string>();
+  #canRepeatChecks: boolean | undefined;
+  /** The drivers keep files in /data, so those that a check has in /tmp are only its own scratch files. */
+  #usesData = false;
+
+  constructor(runs: FolderRuns) {
+    this.#runs = runs;
+    this.#cases = new CaseRunner(runs);
+  }
+
+  async *runs(origins: readonly Origin[]): Runs {
+    const { extent } = this.#runs;
+    for (const { plan, points, finished } of origins) {
+      const survey = finished.feedback?.survey;
+      const checks = effortOfWork((survey?.work ?? 0) - (survey?.workOfDrivers ?? 0));
+      extent.effortOfState = checks;
+      extent.allowAtLeast(Math.min(longerExtent.effortMax, longerExtent.checks * checks));
+      this.#usesData ||= pointsOf(finished, "drivers").some(isInData);
+      this.#add(this.#lanes.drivers, { plan, points, survey, efforts: { whole: effortOf(finished), checks } });
+    }
+    for (const origin of origins) yield* this.#tryDestructions(origin);
+    for (let lane = this.#nextLane(); lane !== undefined && !this.#runs.isAborted; lane = this.#nextLane()) {
+      const before = extent.efforts.spent;
+      yield* this.#tryPortion(lane);
+      lane.spent += extent.efforts.spent - before;
     }
   }
 
-  #expect(points: readonly Point[], finished: FinishedTask): void {
-    for (const point of points) {
-      const faults = faultsAt(point, this.#runs.folder);
-      this.#faults.set(point, faults);
-      this.#runs.extent.expect(faults, () => effortOf(finished));
+  /** However costly the runs are, each driver gets a portion of crashes and one of disk errors. */
+  #nextLane(): Lane | undefined {
+    if (this.#runs.extent.left === 0)
+      return this.#lanes.drivers.find(({ branches }) => branches.some(({ attempts }) => attempts === undefined));
+    const lanes = Object.values(this.#lanes).flat();
+    const dueOf = ({ spent, share }: Lane): number => (spent + firstEffort) / share;
+    return lanes.filter(({ branches }) => branches.length > 0).sort((a, b) => dueOf(a) - dueOf(b))[0];
+  }
+
+  #add(lanes: readonly Lane[], source: Source): void {
+    const { extent, folder } = this.#runs;
+    const all = source.points.map((point) => plainFaultsAt(point, folder));
+    for (const { takes, remark, branches } of lanes) {
+      for (const faults of all) extent.announce(faults.filter(takes), this.#estimateIn(source), remark);
+      if (all.some((faults) => faults.some(takes))) branches.push({ ...source });
     }
   }
 
-  /** Yields an unknown run if the checks notice no kind of destruction. */
-  async *#tryDestructions(plan: Plan): Runs {
-    let finished: FinishedTask | undefined;
-    for (const destruction of destructions) {
-      finished = await this.#runs.one(withCommands(plan, { destruction }));
-      if (finished && (finished.result.verdict === "violated" || hasExceededBudget(finished.result))) return;
-    }
-    if (finished !== undefined) yield finished;
+  #estimateIn({ efforts }: Source): (fault: PointFault) => number {
+    return (fault) => (isCrash(fault) && this.#runs.options.takesShortCuts ? efforts.checks : efforts.whole);
   }
 
-  async *#try(origin: Portion): Runs {
-    const cases = await this.#casesOf(origin);
-    const runs = this.#runs.all(cases.flatMap(({ task }) => task ?? []));
-    for (const { fault, followsNote, task } of cases) {
-      const next = task && (await runs.next());
-      if (next?.done) return;
-      const finished = next && (await this.#confirmed(next.value));
-      if (next && finished === undefined) return;
-      this.#runs.extent.noteTried(fault);
-      if (finished === undefined) continue;
-      this.#noteRecovery({ fault, followsNote }, finished);
-      yield finished;
-    }
-  }
-
-  /** Kills come first, so that a state which needs no power loss is reported without one. */
-  async #casesOf({ plan, points }: Portion): Promise<Case[]> {
-    const all = points.flatMap((point) => this.#faults.get(point) ?? []);
-    const crashes = all.filter(isCrash).sort((a, b) => Number(b.by === "kill") - Number(a.by === "kill"));
-    const isForeseen = this.#runs.options.takesShortCuts;
-    const states = isForeseen
-      ? (await this.#runs.one(plan, { foresees: crashes }))?.feedback?.survey?.states
-      : undefined;
-    const hasRecovery = commandsIn(plan).pointFaults.length === 0 && !this.#runs.folder.except.includes("recovery");
-    const durable = new Map(
-      crashes.flatMap(({ point, loss }, at) => (loss === "all" ? [[point, states?.[at]?.hash]] : [])),
-    );
-    return [...crashes, ...all.filter((fault) => !isCrash(fault))].map((fault, position) => {
-      const pointFaults = [...commandsIn(plan).pointFaults, fault];
-      const shortCut = states?.[position];
-      const followsNote = hasRecovery && points.some((it) => it.point === fault.point && it.followsNote);
-      if (shortCut !== undefined) {
-        // Equal states can need their own recoveries: directly after a note, or if a kill has left other data unsynced.
-        const unsynced = hasRecovery && fault.by === "kill" && durable.get(fault.point);
-        const key = [shortCut.hash, followsNote, unsynced].filter(Boolean).join();
-        const known = this.#states.get(key);
-        const by = pointFaults.every((it) => it.by === "kill") ? "kill" : "powerLoss";
-        if (known === "kill" || known === by) return { fault, followsNote, task: undefined };
-        for (const each of [key, shortCut.hash]) if (this.#states.get(each) !== "kill") this.#states.set(each, by);
-      }
-      return {
-        fault,
-        followsNote,
-        task: this.#runs.taskOf(withCommands(plan, { pointFaults }), shortCut ? { shortCut } : {}),
-      };
+  #begin(branch: Branch, { takes, remark }: Lane): Attempt[] {
+    const { points, survey } = branch;
+    const all = survey?.points.filter(({ during }) => during === points[0]?.during) ?? [];
+    const attemptsAt = attemptsIn(all, survey?.footprint);
+    return points.flatMap((point) => {
+      const faults = plainFaultsAt(point, this.#runs.folder).filter(takes);
+      this.#runs.extent.follow(faults, this.#estimateIn(branch), remark);
+      return faults.flatMap((fault) => attemptsAt(point, fault));
     });
   }
 
-  /** Replaces a failure after a short cut by the run of its whole plan. */
-  async #confirmed(finished: FinishedTask): Promise<FinishedTask | undefined> {
-    const { task, result } = finished;
-    if (task.plan === undefined || task.inquiry?.shortCut === undefined || result.verdict === "holds") return finished;
-    const whole = await this.#runs.one(task.plan);
-    if (whole?.result.verdict !== "holds") return whole;
-    const remedy = "they may depend on process ids or times; --verify runs each plan as a whole";
-    return undecided(
-      whole,
-      `the checks pass after this fault, but did not on a copy of its files (${causeOf(result)}); ${remedy}`,
+  /** Yields an unknown run if the checks notice no kind of destruction. */
+  async *#tryDestructions({ plan, finished: baseline }: Origin): Runs {
+    const shortCut = this.#runs.options.takesShortCuts ? baseline.feedback?.survey?.lastState : undefined;
+    let finished: FinishedTask | undefined;
+    for (const destruction of destructions) {
+      finished = await this.#runs.one(withCommands(plan, { destruction }), shortCut && { shortCut });
+      if (finished && (finished.result.verdict === "violated" || hasExceededBudget(finished.result))) return;
+    }
+    // Only a whole run is reported, because a replay repeats it.
+    if (shortCut !== undefined && finished?.task.plan !== undefined)
+      finished = await this.#runs.one(finished.task.plan);
+    if (finished !== undefined && finished.result.verdict !== "violated") yield finished;
+  }
+
+  async *#tryPortion(lane: Lane): Runs {
+    const branch = lane.branches.shift();
+    if (branch === undefined) return;
+    if (branch.points[0]?.during === "recovery" && !(yield* this.#areChecksRepeatable(branch.plan))) return;
+    const attempts = branch.attempts ?? this.#begin(branch, lane);
+    const [first] = attempts;
+    if (first === undefined) return;
+    const { taken, rest } = lane.agenda.take(attempts, this.#runsOfPortion(branch, first.fault, lane));
+    branch.attempts = rest;
+    yield* this.#cases.run(
+      isCrash(first.fault) ? await this.#crashesOf(branch, taken, lane) : taken.map((it) => this.#errorOf(branch, it)),
     );
+    if (branch.attempts.length > 0) lane.branches.push(branch);
+  }
+
+  /** The portions grow with the search, and the checks of one cost more than the run that computes their states. */
+  #runsOfPortion(branch: Branch, fault: PointFault, { spent }: Lane): number {
+    const { left } = this.#runs.extent;
+    const each = this.#estimateIn(branch)(fault);
+    const worthwhile = isCrash(fault) ? (3 * branch.efforts.whole) / each : 0;
+    // A sample should have many different recoveries.
+    const isSampled = fault.during === "recovery" && !this.#runs.options.isExhaustive;
+    const grown = Math.min(spent / 2 / each, isSampled ? portionRuns.ofRecoveryMax : Infinity);
+    const runs = Math.min(Math.max(worthwhile, grown), left / 2 / each, portionRuns.max);
+    return Math.max(runs, isCrash(fault) ? portionRuns.crashesMin : portionRuns.errorsMin);
+  }
+
+  #errorOf(branch: Branch, { fault }: Attempt): Case {
+    const plan = withFault(branch.plan, fault);
+    const onOutcome = ({ holds, survey, effort }: Outcome): void => {
+      this.#runs.extent.noteTried(fault);
+      if (!holds || fault.during !== "drivers") return;
+      const isLater = (it: Point): boolean => it.during === "drivers" && it.point > fault.point && !it.isInMemory;
+      const points = survey?.points.filter((it) => isLater(it) && it.followsNote).slice(0, notesAfterError) ?? [];
+      const efforts = { ...branch.efforts, whole: effort };
+      this.#add(this.#lanes.afterErrors, { plan, points, survey: undefined, efforts });
+    };
+    return { plan, onOutcome };
+  }
+
+  /** The states of one point lie far apart, so that the run on one can spare the others theirs. */
+  async #crashesOf(branch: Branch, attempts: readonly Attempt[], lane: Lane): Promise<Case[]> {
+    const { extent, options } = this.#runs;
+    const answers = await this.#runs.foresee(
+      branch.plan,
+      attempts.map(({ fault, slice }) => ({ fault, slice })),
+    );
+    if (answers === undefined) return [];
+    const cases = attempts.flatMap((attempt, position) => {
+      const { fault, slice } = attempt;
+      const foreseen = answers[position] ?? unforeseen(attempt);
+      if (slice?.from === 0) {
+        const sampled = {
+          singlesPoints: Number(foreseen.extent === "singles"),
+          sampledPoints: Number(foreseen.extent === "sample"),
+        };
+        extent.addStates(fault, { total: foreseen.count, ...sampled }, lane.remark);
+        branch.attempts?.push(...laterSlicesOf(attempt, foreseen.count));
+      }
+      return foreseen.crashes.map(({ fault: exact, state }, at) => {
+        const plan = withFault(branch.plan, exact);
+        const turn = slice === undefined ? -1 : slice.from + at;
+        const onOutcome = (outcome: Outcome, hasRun: boolean): void => {
+          if (turn <= 0) extent.noteTried(fault);
+          if (turn >= 0)
+            extent.addStates(fault, { tried: 1, runs: Number(hasRun), failed: Number(!outcome.holds) }, lane.remark);
+          const files = state && [state.hash, foreseen.durableHash ?? state.hash].join();
+          this.#noteRecovery({ plan, efforts: branch.efforts, files }, attempt, outcome);
+        };
+        return { plan, state: options.takesShortCuts ? state : undefined, onOutcome, turn };
+      });
+    });
+    const counts = new Map(attempts.map(({ fault }, position) => [fault, answers[position]?.count]));
+    const hasStates = ({ fault, slice }: Attempt): boolean => (slice?.from ?? 0) < (counts.get(fault) ?? Infinity);
+    branch.attempts = branch.attempts?.filter(hasStates) ?? [];
+    return cases.sort((a, b) => a.turn - b.turn);
   }
 
   /**
+   * States that the checks cannot tell apart still have their own recoveries: a second crash can reveal the difference.
+   *
    * The first recovery of each course has priority. After a kill it has unsynced data, so that is another course. Each note
    * begins the courses again: before it, the checks accept a recovery that loses the newest write.
    */
-  #noteRecovery({ fault, followsNote }: Omit<Case, "task">, finished: FinishedTask): void {
-    const { plan } = finished.task;
-    const isWanted = isCrash(fault) && fault.during === "drivers" && !this.#runs.folder.except.includes("recovery");
-    const isState = (it: Point): boolean => it.call === "end" || it.isInMemory || isInData(it) || !this.#usesData;
-    const points = pointsOf(finished, "recovery").filter(isState);
+  #noteRecovery(
+    { plan, efforts, files }: Pick<Source, "plan" | "efforts"> & { readonly files: string | undefined },
+    { fault, point: { followsNote } }: Attempt,
+    { holds, survey }: Outcome,
+  ): void {
+    const { pointFaults, ...commands } = commandsIn(plan);
+    if (!holds || pointFaults.length > 1 || this.#runs.folder.except.includes("recovery")) return;
+    const all = survey?.points.filter(({ during }) => during === "recovery") ?? [];
+    const points = all.filter((it) => it.call === "end" || it.isInMemory || isInData(it) || !this.#usesData);
     // A check that only reads can still note what it has seen, which a power loss must then keep.
-    const hasEffect = points.length > 1 || pointsOf(finished, "recovery").some((it) => it.followsNote);
-    if (!isWanted || plan === undefined || finished.result.verdict !== "holds" || !hasEffect) return;
-    const { first, starts } = commandsIn(plan);
-    const course = JSON.stringify([first, starts, fault.by, followsNote && fault.point, courseOf(points)]);
-    const queue = this.#courses.has(course) ? this.#similar : this.#recoveries;
+    if (points.length <= 1 && !all.some((it) => it.followsNote)) return;
+    // A failure after two kills has its own signature, so the recovery after a power loss cannot stand for it.
+    const keyOf = (by: string): string => JSON.stringify([commands, files, by, followsNote]);
+    if (files !== undefined && [fault.by, "kill"].some((by) => this.#recovered.has(keyOf(by)))) return;
+    this.#recovered.add(keyOf(fault.by));
+    const course = JSON.stringify([commands, fault.by, followsNote && fault.point, courseOf(points)]);
+    const lanes = this.#courses.has(course) ? this.#lanes.similar : this.#lanes.recoveries;
     this.#courses.add(course);
-    queue.push(portionsOf({ plan, points: differentFirst(points) }));
-    this.#expect(points, finished);
-  }
-
-  async *#finishRecoveries(): Runs {
-    while (this.#recoveries.length > 0) yield* this.#tryRecovery();
-    let count = 0;
-    for (const recovery of this.#similar.splice(0)) {
-      if (this.#runs.extent.left === Infinity || count < similarPointsMax) this.#recoveries.push(recovery);
-      count += recovery.flatMap(({ points }) => points).length;
-    }
-    while (this.#recoveries.length > 0) yield* this.#tryRecovery();
+    this.#add(lanes, { plan, points: differentFirst(points), survey, efforts });
   }
 
   /** A fault in the recovery interrupts the checks. That is fair only to checks that can run twice. */
-  async *#tryRecovery(): Runs {
-    const [portion, ...rest] = this.#recoveries.shift() ?? [];
-    if (portion === undefined) return;
-    if (rest.length > 0) this.#recoveries.push(rest);
+  async *#areChecksRepeatable(plan: Plan): Runs<boolean> {
     if (this.#canRepeatChecks === undefined) {
       const kill = { by: "kill", node: testMachine, during: "recovery", point: lastPoint } as const;
-      const twice = await this.#runs.one(withCommands(portion.plan, { pointFaults: [kill] }));
+      const twice = await this.#runs.one(withCommands(plan, { pointFaults: [kill] }));
       this.#canRepeatChecks = twice?.result.verdict === "holds";
       if (!this.#canRepeatChecks && twice !== undefined) yield twice;
     }
-    if (this.#canRepeatChecks) yield* this.#try(portion);
+    return this.#canRepeatChecks;
   }
 }
 
-const isInData = ({ subject }: Point): boolean => /(?:^| )\/data(?:\/|$)/.test(subject);
+const withFault = (plan: Plan, fault: PointFault): Plan =>
+  withCommands(plan, { pointFaults: [...commandsIn(plan).pointFaults, fault] });
 
-function portionsOf({ plan, points }: Portion): Portion[] {
-  const all: Portion[] = [];
-  const rest = [...points];
-  for (let size = portions.first; rest.length > 0; size = Math.min(portions.max, portions.growth * size))
-    all.push({ plan, points: rest.splice(0, size) });
-  return all;
+/** The run has ended before that point. A run of the whole plan shows why. */
+function unforeseen({ fault, slice }: Attempt): Foreseen {
+  const crashes = slice === undefined ? [{ fault }] : [{ fault: { ...fault, loss: "all" as const } }].slice(slice.from);
+  return { crashes, count: 1, extent: "sample" };
 }
+
+const isInData = ({ subject }: Point): boolean => /(?:^| )\/data(?:\/|$)/.test(subject);

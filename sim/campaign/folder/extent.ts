@@ -6,17 +6,20 @@
  */
 
 import { assert } from "../../../core/index.ts";
-import type { TriedPoints } from "../../../scenarios/findings/account.ts";
+import { sumOfStates, type TriedPoints, type TriedStates } from "../../../scenarios/findings/account.ts";
 import type { PointFault } from "../../../scenarios/plan/folder-plan.ts";
 import type { TaskOutcome } from "../worker.ts";
 
 const effortOfAnyRun = 10;
 const callsPerEffort = 12;
 
-/** The task must have had an inquiry. */
-export const effortOf = ({ feedback }: TaskOutcome): number =>
-  effortOfAnyRun + Math.round((feedback?.survey?.work ?? 0) / callsPerEffort);
+/** The effort of a run that does this work, which is counted in usual system calls. */
+export const effortOfWork = (work: number): number => effortOfAnyRun + Math.round(work / callsPerEffort);
 
+/** The task must have had an inquiry. */
+export const effortOf = ({ feedback }: TaskOutcome): number => effortOfWork(feedback?.survey?.work ?? 0);
+
+type Estimate = (fault: PointFault) => number;
 type Row = { -readonly [Field in keyof TriedPoints]: TriedPoints[Field] };
 
 /** One point with one kind of fault, which can have several forms. */
@@ -27,6 +30,8 @@ interface Place {
 
 /** One for each command. */
 export class Extent {
+  /** The estimated effort of the checks on one state. */
+  effortOfState = 0;
   readonly #rows = new Map<string, Row>();
   readonly #expected = new WeakMap<PointFault, { readonly place: Place; readonly effort: number }>();
   readonly #effortOfSeed: number;
@@ -55,9 +60,10 @@ export class Extent {
 
   /** The effort so far, and estimates of the further effort of this search and of all faults that are known. */
   get efforts(): { readonly spent: number; readonly planned: number; readonly untried: number } {
-    const planned = Math.min(this.left, this.#untried);
+    const untried = this.#untried + this.#effortOfStates;
+    const planned = Math.min(this.left, untried);
     const ofLaterSeeds = this.#seedsLeft * (this.#spent - this.#spentBeforeSeed + planned);
-    return { spent: this.#spent, planned: planned + ofLaterSeeds, untried: this.#untried };
+    return { spent: this.#spent, planned: planned + ofLaterSeeds, untried };
   }
 
   /** Each seed gets the whole default effort. */
@@ -72,19 +78,48 @@ export class Extent {
     this.#spent += effort;
   }
 
-  /** Takes all faults of one point, also those that the search will leave out. @param effortOf an estimate */
-  expect(faults: readonly PointFault[], effortOf: (fault: PointFault) => number): void {
+  /** Raises the extent of this seed. */
+  allowAtLeast(effort: number): void {
+    this.#limit = Math.max(this.#limit, this.#spentBeforeSeed + effort);
+  }
+
+  /** Takes all faults of one point, also those that the search will leave out. */
+  expect(faults: readonly PointFault[], estimate: Estimate): void {
+    this.announce(faults, estimate);
+    this.follow(faults, estimate);
+  }
+
+  /** The first half of `expect`, which only counts. @param remark follows the name of the fault */
+  announce(faults: readonly PointFault[], estimate: Estimate, remark?: string): void {
+    for (const fault of faults) this.#untried += estimate(fault);
+    for (const row of new Set(faults.map((fault) => this.#rowOf(fault, remark)))) row.total += 1;
+  }
+
+  /** The second half, which needs memory for each fault. */
+  follow(faults: readonly PointFault[], estimate: Estimate, remark?: string): void {
     const places = new Map<Row, Place>();
     for (const fault of faults) {
-      const row = this.#rowOf(fault);
+      const row = this.#rowOf(fault, remark);
       const place = places.get(row) ?? { row, untriedForms: 0 };
       places.set(row, place);
       place.untriedForms += 1;
-      const effort = effortOf(fault);
-      this.#expected.set(fault, { place, effort });
-      this.#untried += effort;
+      this.#expected.set(fault, { place, effort: estimate(fault) });
     }
-    for (const row of places.keys()) row.total += 1;
+  }
+
+  /** Counts states of power losses. Their point counts as tried after the first of them. */
+  addStates(fault: PointFault, counts: Partial<TriedStates>, remark?: string): void {
+    const row = this.#rowOf(fault, remark);
+    row.states = sumOfStates([row.states, counts]);
+  }
+
+  /** The states so far show how many a point has, and how many of them need a run. */
+  get #effortOfStates(): number {
+    const left = this.tried.map(({ runs, total, states }) => {
+      if (states === undefined || runs === 0) return 0;
+      return (((states.total * total) / runs - states.tried) * states.runs) / states.tried;
+    });
+    return this.effortOfState * left.reduce((sum, runs) => sum + runs, 0);
   }
 
   /** Takes an object that `expect` has got, also if it needed no run. A point counts after the last form of its fault. */
@@ -96,8 +131,8 @@ export class Extent {
     if (--expected.place.untriedForms === 0) expected.place.row.runs += 1;
   }
 
-  #rowOf({ by, during }: PointFault): Row {
-    const name = during === "drivers" ? by : `${by} in the recovery`;
+  #rowOf({ by, during }: PointFault, remark = during === "drivers" ? undefined : "in the recovery"): Row {
+    const name = remark === undefined ? by : `${by} ${remark}`;
     const row = this.#rows.get(name) ?? { name, runs: 0, total: 0 };
     this.#rows.set(name, row);
     return row;

@@ -3,13 +3,14 @@
  */
 
 import { unknownResult } from "../../../scenarios/check/verdict.ts";
+import { crashStatesMax } from "../../../scenarios/disk/crash-states.ts";
 import { testedTooLittle } from "../../../scenarios/findings/judgement.ts";
 import { faultsCheck } from "../../../scenarios/findings/run-verdict.ts";
 import { type TestFolder } from "../../../scenarios/folder/folder.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
 import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
-import { differentFirst, type Inquiry } from "../../../scenarios/folder/search/points.ts";
+import { differentFirst, type Foresight, type Inquiry, type Survey } from "../../../scenarios/folder/search/points.ts";
 import { type PlannedCommands } from "../../../scenarios/plan/folder-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { GuestSubject } from "../../guest/servers/subject.ts";
@@ -48,6 +49,9 @@ export interface Origin {
 /** Yields the runs that count. */
 export type Runs<Result = void> = AsyncGenerator<FinishedTask, Result>;
 
+/** The most states of one power loss, unless the search is exhaustive. */
+const usualStatesMax = 256;
+
 /** Makes the runs of one command, and counts their effort. */
 export class FolderRuns {
   readonly options: PointSearchOptions;
@@ -56,6 +60,8 @@ export class FolderRuns {
   readonly extent: Extent;
   /** What all plans get from the runs without faults. */
   learned: Partial<PlannedCommands> = {};
+  /** The pool makes no more runs, as after Ctrl-C. */
+  isAborted = false;
 
   /** @param defaultEffort the extent of each seed in a default search */
   constructor(options: PointSearchOptions, folder: TestFolder, defaultEffort: number) {
@@ -78,18 +84,34 @@ export class FolderRuns {
 
   /** Keeps the order. The pool takes at least eight tasks ahead, so look at the extent between short lists. */
   async *all(tasks: Iterable<RunTask>): Runs {
+    let [isListed, open] = [false, 0];
     function* batches() {
-      for (const task of tasks) yield [task];
+      for (const task of tasks) {
+        open += 1;
+        yield [task];
+      }
+      isListed = true;
     }
     for await (const finished of this.options.pool.run(batches())) {
+      open -= 1;
       this.extent.spend(effortOf(finished));
       yield finished;
     }
+    this.isAborted ||= !isListed || open > 0;
   }
 
   /** The result has its plan and its history. Returns undefined after Ctrl-C. */
   async one(plan: Plan, inquiry?: Inquiry): Promise<FinishedTask | undefined> {
     for await (const finished of this.all([{ ...this.taskOf(plan, inquiry), keep: true }])) return finished;
+    return undefined;
+  }
+
+  /** Returns one answer for each crash, or undefined after Ctrl-C. */
+  async foresee(plan: Plan, crashes: readonly Foresight[]): Promise<Survey["foreseen"]> {
+    const statesMax = this.options.isExhaustive ? crashStatesMax : usualStatesMax;
+    // The run ends early, so a second one would differ from it.
+    const task = { ...this.taskOf(plan, { foresees: { crashes, statesMax } }), verify: false };
+    for await (const { feedback } of this.all([task])) return feedback?.survey?.foreseen ?? [];
     return undefined;
   }
 
@@ -100,7 +122,7 @@ export class FolderRuns {
 
   /** Runs the plan without faults. Returns the points of this shard, unless faults could show nothing. */
   async *#trial(bare: Plan): Runs<Origin[]> {
-    const baseline = await this.one(bare);
+    const baseline = await this.one(bare, { wantsLastState: true });
     if (baseline === undefined) return [];
     this.options.onBaseline?.(baseline);
     const all = pointsOf(baseline, "drivers");

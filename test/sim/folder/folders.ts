@@ -6,8 +6,9 @@ import assert from "node:assert";
 import { findingsOf } from "../../../scenarios/findings/causes.ts";
 import { judge } from "../../../scenarios/findings/judgement.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { PointSearchOptions } from "../../../sim/campaign/folder/folder-runs.ts";
 import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
-import { PointSearch, type PointSearchOptions } from "../../../sim/campaign/point-search.ts";
+import { PointSearch } from "../../../sim/campaign/point-search.ts";
 import type { FinishedTask } from "../../../sim/campaign/pool.ts";
 import { runBatch } from "../../../sim/campaign/worker.ts";
 import { defaultMode } from "../../../sim/scope.ts";
@@ -25,7 +26,7 @@ const pool: PointSearchOptions["pool"] = {
   },
 };
 
-/** Tries all points of the target. */
+/** Makes the default search of the target. */
 export async function searched(
   target: string,
   {
@@ -36,7 +37,13 @@ export async function searched(
 ) {
   const guest = await guestOfTarget(target);
   assert(guest !== undefined);
-  const usual = { seeds: { from: 1, to: 1 }, shard: { index: 1, count: 1 }, hasBudget: false, takesShortCuts: true };
+  const usual = {
+    seeds: { from: 1, to: 1 },
+    shard: { index: 1, count: 1 },
+    hasBudget: false,
+    isExhaustive: false,
+    takesShortCuts: true,
+  };
   const search = new PointSearch({
     guest: { ...guest, ...(fileSystem && { fileSystem }) },
     pool,

@@ -11,12 +11,13 @@ import type { DirectoryNode, FileTree } from "../../../../scenarios/disk/file-tr
 import { imageOf, pathsBelow } from "../../../../scenarios/disk/tree-image.ts";
 import { atOnce, computed, launch, ready, type Work } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
+import { isExcepted } from "../../../../scenarios/folder/except.ts";
 import { machinesOf, type TestFolder, testMachine, victimsOf } from "../../../../scenarios/folder/folder.ts";
 import { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
 import { isDiskError } from "../../../../scenarios/folder/run/point-faults.ts";
 import type { Point } from "../../../../scenarios/folder/run/port.ts";
 import { type MachineStep, storyOf } from "../../../../scenarios/folder/run/story.ts";
-import type { Inquiry, MachineState } from "../../../../scenarios/folder/search/points.ts";
+import type { Inquiry, MachineState, Survey } from "../../../../scenarios/folder/search/points.ts";
 import type { HistoryEvent } from "../../../../scenarios/history/history.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Destruction, PointFault } from "../../../../scenarios/plan/folder-plan.ts";
@@ -31,7 +32,8 @@ import { writesOf } from "../store/server.ts";
 import type { Shell } from "./commands.ts";
 import { FolderNode, stepOf } from "./node.ts";
 import { Notes } from "./notes.ts";
-import { States } from "./states.ts";
+import { hashedState } from "./states.ts";
+import { Surveyor } from "./surveyor.ts";
 
 /** What a run gets beside its plan. */
 export interface FolderParts extends Inquiry {
@@ -57,17 +59,13 @@ export class GuestFolder implements GuestServer {
   readonly untested: readonly Untested[];
   readonly budgetTerms: BudgetTerms;
   readonly ownLoad: FolderRun;
-  readonly survey: { readonly points: Point[]; readonly states: (MachineState | undefined)[]; reportsSetup: boolean } =
-    {
-      reportsSetup: false,
-      points: [],
-      states: [],
-    };
+  readonly surveyor: Surveyor;
   isSetUp = false;
   readonly #stage: Stage;
   readonly #parts: FolderParts;
   readonly #notes: Notes;
-  readonly #states = new States();
+  readonly #firstState: MachineState | undefined;
+  readonly #survey: { readonly points: Point[]; reportsSetup: boolean } = { points: [], reportsSetup: false };
   readonly #stepsBeforeFaults: MachineStep[] = [];
   #hasNewNote = false;
 
@@ -94,7 +92,7 @@ export class GuestFolder implements GuestServer {
       lacksBudgets: stage.budgets === undefined,
       start: (name, observer) => this.tester.startCommand(join(folder.path, name), observer),
       onSetupReport: () => {
-        this.survey.reportsSetup = true;
+        this.#survey.reportsSetup = true;
       },
       setUp: (first) => this.#setUp(first),
       destroyData: (how) => atOnce(() => this.#destroyData(how)),
@@ -111,6 +109,14 @@ export class GuestFolder implements GuestServer {
       const isVictim = victimsOf(folder).includes(planned.name);
       return new FolderNode(stage, planned, { service, isVictim, shell, notes: this.#notes, run: this.ownLoad });
     });
+    this.surveyor = new Surveyor({
+      ...parts,
+      tester: this.tester,
+      base: parts.setUp?.value,
+      hasKills: !isExcepted(folder, "kill", testMachine),
+      stateAfter: (crash) => this.stateAfter(crash),
+    });
+    this.#firstState = this.surveyor.firstState();
     this.#notes.disk.countIn(this.tester.machine.meter, "notes");
     this.#notes.disk.onChange = (change) => {
       this.#hasNewNote = true;
@@ -120,6 +126,10 @@ export class GuestFolder implements GuestServer {
         this.ownLoad.history?.look(writer);
       };
     };
+  }
+
+  get survey(): Survey {
+    return { ...this.#survey, ...this.surveyor.answers };
   }
 
   /** The machine of the commands. */
@@ -152,7 +162,7 @@ export class GuestFolder implements GuestServer {
     if (!losesPower && guest.kernel.boot.hasObjects) return undefined;
     const tree = losesPower ? machine.disk.tree.copy() : machine.disk.tree;
     if (losesPower) this.tester.losePowerAt(crash, tree);
-    return this.#states.add({
+    return hashedState({
       wallMs: Math.ceil(machine.clock.wallNs / nsPerMs),
       disk: imageOf(tree),
       notes: imageOf(this.#notes.disk.tree),
@@ -187,7 +197,7 @@ export class GuestFolder implements GuestServer {
   }
 
   *#setUp(first: Work): Work {
-    const state = this.#parts.shortCut ?? this.#parts.setUp?.value;
+    const state = this.#firstState;
     if (state === undefined) yield* first;
     else {
       const { machine, guest } = this.tester;
@@ -206,7 +216,7 @@ export class GuestFolder implements GuestServer {
   }
 
   #notePoint(point: Point): void {
-    const { points, states } = this.survey;
+    const { points } = this.#survey;
     points.push(this.#hasNewNote ? { ...point, followsNote: true } : point);
     this.#stage.budgets?.meterOf(point.node).noteWork(eventsOfPoint);
     // A point in memory gets no power loss, so the next point stands in for it.
@@ -220,8 +230,7 @@ export class GuestFolder implements GuestServer {
       (it) => it.during === point.during && isDiskError(it),
     );
     if (point.call === "end" && hasDiskError) this.tester.damaged = this.tester.machine.disk.tree.copy();
-    for (const [position, crash] of this.#parts.foresees?.entries() ?? [])
-      if (crash.point === point.point && crash.during === point.during) states[position] = this.stateAfter(crash);
+    if (this.#parts.folder.services.length === 0) this.surveyor.notePoint(point);
   }
 
   #collectStores(node: FolderNode): void {

@@ -1,47 +1,105 @@
 /*
- * Recognizes equal states of a machine, so that each is checked once.
+ * Recognizes equal states of a machine, and states that look equal to the checks.
+ *
+ * Pages and their chunks never change, and states share them. So each is hashed once, and the cost follows the changes.
  */
 
 import { createHash } from "node:crypto";
-import type { ContentImage, TreeImage } from "../../../../scenarios/disk/tree-image.ts";
-import type { MachineState } from "../../../../scenarios/folder/search/points.ts";
+import type { Range } from "../../../../scenarios/disk/extents.ts";
+import { type PageChunk, pagesPerChunk } from "../../../../scenarios/disk/page-table.ts";
+import { pageBytes } from "../../../../scenarios/disk/pages.ts";
+import type { ContentImage, NodeImage, TreeImage } from "../../../../scenarios/disk/tree-image.ts";
+import type { Footprint, MachineState } from "../../../../scenarios/folder/search/points.ts";
 
 const hashOf = (data: string | Uint8Array): string => createHash("sha256").update(data).digest("base64");
 
-/** The states of one run. They share their equal files, so many states of a large disk fit into memory. */
-export class States {
-  /** A page never changes. */
-  readonly #pageHashes = new WeakMap<Uint8Array, string>();
-  readonly #contents = new Map<string, ContentImage>();
+function remembering<Key extends object>(compute: (key: Key) => string): (key: Key) => string {
+  const known = new WeakMap<Key, string>();
+  return (key) => {
+    const value = known.get(key) ?? compute(key);
+    known.set(key, value);
+    return value;
+  };
+}
 
-  /** The notes count too: the same files can be right before an acknowledgement, and wrong after it. */
-  add(state: Omit<MachineState, "hash">): MachineState {
-    const [disk, notes, memory] = [this.#shared(state.disk), this.#shared(state.notes), this.#shared(state.memory)];
-    const hash = hashOf(JSON.stringify([disk.lines, notes.lines, memory.lines]));
-    return { hash, wallMs: state.wallMs, disk: disk.image, notes: notes.image, memory: memory.image };
+const hashOfPage = remembering<Uint8Array>(hashOf);
+const textOfPages = (pages: Iterable<readonly [number, Uint8Array]>): string =>
+  Array.from(pages, ([index, page]) => `${index} ${hashOfPage(page)}`)
+    .sort()
+    .join();
+const hashOfChunk = remembering<PageChunk>((chunk) => hashOf(textOfPages(chunk)));
+const holesOfChunk = remembering<PageChunk>((chunk) => hashOf([...chunk.keys()].sort().join()));
+
+const attributesOf = ({ permissions, target, content, extendedAttributes = new Map() }: NodeImage) => [
+  permissions,
+  target,
+  content === undefined,
+  Array.from(extendedAttributes, ([name, value]) => [name, hashOf(value)]),
+];
+
+const hashOfImage = remembering<TreeImage>((image) => {
+  const lastNames = new Map(image.map(({ inode, path }) => [inode, path]));
+  const lines = image.map((node) => {
+    const { path, inode, givenModifiedNs, content } = node;
+    const bytes = content && [content.size, ...Array.from(content.chunks.values(), hashOfChunk)];
+    return JSON.stringify([path, lastNames.get(inode), `${givenModifiedNs}`, attributesOf(node), bytes]);
+  });
+  return hashOf(lines.sort().join("\n"));
+});
+
+/** Adds the hash. The notes count too: the same files can be right before an acknowledgement, and wrong after it. */
+export const hashedState = (state: Omit<MachineState, "hash">): MachineState => ({
+  ...state,
+  hash: hashOf([state.disk, state.notes, state.memory].map(hashOfImage).join()),
+});
+
+/**
+ * Returns a function that hashes all that a footprint shows of the state. The notes and the memory always count as a whole.
+ * States without the pages of the same set-up can be compared too, because the inode of a file says what its gaps stand for.
+ */
+export function viewsOf({ disk, notes, memory }: MachineState): (footprint: Footprint) => string {
+  const nodes = new Map(disk.map((node) => [node.path, node]));
+  const listings = new Map<string, string[]>();
+  const links = new Map<number, number>();
+  for (const { path, inode } of disk) {
+    const directory = path.slice(0, path.lastIndexOf("/"));
+    const listing = listings.get(directory) ?? [];
+    listing.push(path);
+    listings.set(directory, listing);
+    links.set(inode, (links.get(inode) ?? 0) + 1);
   }
-
-  #shared(given: TreeImage): { readonly image: TreeImage; readonly lines: readonly string[] } {
-    const lastNames = new Map(given.map(({ inode, path }) => [inode, path]));
-    const lines: string[] = [];
-    const image = given.map((node) => {
-      const { path, inode, permissions, givenModifiedNs, target, content } = node;
-      const hash = content && this.#hashOfContent(content);
-      lines.push([path, lastNames.get(inode), permissions, givenModifiedNs, target, hash].join("\0"));
-      if (content === undefined || hash === undefined) return node;
-      const known = this.#contents.get(hash) ?? content;
-      this.#contents.set(hash, known);
-      return { ...node, content: known };
+  const identityAt = (path: string) => {
+    const node = nodes.get(path);
+    return node && [path, node.inode, attributesOf(node)];
+  };
+  const statusOf = ({ inode, bornMs, modifiedMs, givenModifiedNs, content }: NodeImage) => [
+    [links.get(inode), bornMs, modifiedMs, `${givenModifiedNs}`, content?.size, content?.isReserved],
+    Array.from(content?.chunks ?? [], ([number, chunk]) => [number, holesOfChunk(chunk)]),
+  ];
+  return (footprint) => {
+    const seen = footprint.map(({ path, found, missing, hasListing, hasStatus, ranges }) => {
+      const node = nodes.get(path);
+      return [
+        identityAt(path),
+        [...found, ...missing].map((name) => identityAt(`${path}/${name}`)),
+        hasListing && listings.get(path)?.sort().map(identityAt),
+        hasStatus && node && statusOf(node),
+        ranges.map((range) => node?.content && bytesIn(node.content, range)),
+      ];
     });
-    return { image, lines: lines.sort() };
-  }
+    return hashOf(JSON.stringify([hashOfImage(notes), hashOfImage(memory), seen]));
+  };
+}
 
-  #hashOfContent({ size, pages }: ContentImage): string {
-    const parts = pages.map(([offset, page]) => {
-      const hash = this.#pageHashes.get(page) ?? hashOf(page);
-      this.#pageHashes.set(page, hash);
-      return `${offset} ${hash}`;
-    });
-    return hashOf(`${size} ${parts.join()}`);
+/** @param range whole pages. A read beyond the file shows its size */
+function bytesIn({ size, chunks }: ContentImage, range: Range): string {
+  const [first, end] = [range.start / pageBytes, range.end / pageBytes];
+  let text = `${Math.min(size, range.end)}`;
+  for (const [number, chunk] of chunks) {
+    const [from, to] = [number * pagesPerChunk, (number + 1) * pagesPerChunk];
+    if (to <= first || from >= end) continue;
+    const isWhole = chunk.size === 0 || (from >= first && to <= end);
+    text += ` ${number}:${isWhole ? hashOfChunk(chunk) : textOfPages([...chunk].filter(([at]) => at >= first && at < end))}`;
   }
+  return text;
 }

@@ -89,7 +89,8 @@ function withWorld<Result>(
   const world = new GuestWorld(plan, { name, create: (stage) => new GuestFolder(stage, parts) }, options);
   try {
     world.start();
-    const step = (): boolean => !(options.endsAfterSetUp && world.server.isSetUp) && world.step();
+    const step = (): boolean =>
+      !(options.endsAfterSetUp && world.server.isSetUp) && !world.server.surveyor.isDone && world.step();
     const obstacle = advance({ step, interrupted: () => world.interrupted(), reportProgress: world.reportProgress });
     world.obstacle ??= obstacle;
     return look(world);
@@ -103,12 +104,9 @@ function withWorld<Result>(
  * Runs the set-up, unless the cache has its files and nothing that it has read has changed. Files cannot stand for a
  * set-up that fails, evaluates assertions, leaves processes or uses services. Each run makes such a set-up itself.
  */
-function setUpOf(
-  plan: Plan,
-  { folder, shell, shortCut }: FolderParts & { readonly folder: KeptFolder },
-): FolderParts["setUp"] {
+function setUpOf(plan: Plan, { folder, shell }: FolderParts & { readonly folder: KeptFolder }): FolderParts["setUp"] {
   const { first } = commandsIn(plan);
-  if (first === undefined || folder.services.length > 0 || shortCut !== undefined) return undefined;
+  if (first === undefined || folder.services.length > 0) return undefined;
   const { seed, machine, hazards, fileSystem, syncMs } = plan;
   const inputs = [
     first,
@@ -123,7 +121,7 @@ function setUpOf(
     syncMs,
     folder.buildFiles,
   ];
-  return new Remembered<MachineState | undefined>("set-up", inputs).recallOr(() =>
+  return new Remembered<MachineState | undefined>("set-up-2", inputs).recallOr(() =>
     withWorld(
       withCommands(plan, { largeBudgets: budgetNames }),
       { folder, shell },

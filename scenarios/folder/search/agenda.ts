@@ -1,0 +1,47 @@
+/*
+ * The order of a search that may end early: each kind of step gets each form of fault before any gets it a second time.
+ */
+
+import { assert } from "../../../core/index.ts";
+
+/** Something to try. */
+export interface Item {
+  readonly step: string;
+  readonly form: string;
+  /** With 3, the first item of its step and form is as urgent as the third one of those that have 1. */
+  readonly delay: number;
+  /** The most runs that it needs. */
+  readonly runs: number;
+}
+
+/** Remembers what it has handed out. So a second list, such as that of another recovery, begins with other steps. */
+export class Agenda {
+  readonly #taken = new Map<string, number>();
+
+  /** Returns the most urgent items, until they have that many runs. Equally urgent ones keep their order. */
+  take<Kind extends Item>(items: readonly Kind[], runs: number): { taken: Kind[]; rest: Kind[] } {
+    assert(runs > 0, "a portion is not empty", runs);
+    const counts = new Map<string, number>();
+    const turnOf = (key: string): number => (this.#taken.get(key) ?? 0) + increase(counts, key);
+    const ranked = items
+      .map((item) => ({ item, rank: item.delay * turnOf(keyOf(item)), turnOfForm: turnOf(item.form) }))
+      .sort((a, b) => a.rank - b.rank || a.turnOfForm - b.turnOfForm);
+    const taken = new Set<Kind>();
+    let left = runs;
+    for (const { item } of ranked) {
+      if (left <= 0) break;
+      left -= item.runs;
+      taken.add(item);
+      for (const key of [keyOf(item), item.form]) increase(this.#taken, key);
+    }
+    return { taken: [...taken], rest: items.filter((item) => !taken.has(item)) };
+  }
+}
+
+const keyOf = ({ step, form }: Item): string => `${form}\n${step}`;
+
+function increase(counts: Map<string, number>, key: string): number {
+  const count = (counts.get(key) ?? 0) + 1;
+  counts.set(key, count);
+  return count;
+}
