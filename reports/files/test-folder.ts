@@ -3,20 +3,21 @@
  */
 
 import { constants, existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
-import { delimiter, join, resolve } from "node:path";
+import { delimiter, dirname, join, resolve } from "node:path";
 import { shellWord } from "../../core/text.ts";
 import {
   isDriver,
   kindOf,
   lackOf,
   prefixRemedyOf,
-  readProcfile,
   type Service,
   type TestFolder,
 } from "../../scenarios/folder/folder.ts";
+import { readProcfile } from "../../scenarios/folder/procfile.ts";
 import { readSettings } from "../../scenarios/folder/settings.ts";
 import { UsageError } from "../exit-code.ts";
 import { isExecutable, isReadable, mayAccess } from "../paths.ts";
+import { certificatesIn, type Validity, validitiesBelow, validityOf } from "./certificates.ts";
 import { readEnvFile } from "./env-file.ts";
 import { hashOfTexts } from "./hash.ts";
 import { readTextFile } from "./text-file.ts";
@@ -49,12 +50,19 @@ export function readTestFolder(target: string): TestFolder {
   const scripts = [...texts.filter((text) => text.startsWith("#!")), ...services.map(({ line }) => line)];
   const helpers = helpersOf(path, names, scripts);
   const hash = hashOfTexts([JSON.stringify([commands, services, settings]), ...texts, ...helpers]);
+  const contents = [...scripts, ...Object.values(settings.variables)]
+    .map((text): Buffer => Buffer.from(text))
+    .concat(helpers);
+  const mayReportSetup = services.length > 0 && contents.some((it) => setupWords.some((word) => it.includes(word)));
+  const certificates = certificatesOf(path, contents);
   const folder = {
     ...(scripts.some(checksHistory) && ownHistory),
     ...settings,
     target,
     path: realpathSync(path),
     hash,
+    mayReportSetup,
+    certificates,
     commands,
     services,
   };
@@ -101,6 +109,20 @@ function helpersOf(path: string, names: readonly string[], scripts: readonly str
     for (const other of content.toString().match(namedPath) ?? []) found.add(other);
   }
   return contents;
+}
+
+/** The line itself, and the functions of the SDKs that write it. */
+const setupWords = ["antithesis_setup", "setup_complete", "setupComplete", "SetupComplete"];
+
+/** Looks into the folder, beside the files that it names, and at absolute paths. A certificate of the future stays invalid. */
+function certificatesOf(path: string, contents: readonly Buffer[]): Validity[] {
+  const texts = contents.filter(({ length }) => length <= scriptBytesMax).map(String);
+  const named = texts.flatMap((text) => text.match(namedPath) ?? []).map((name) => join(path, name));
+  const absolute = texts.flatMap((text) => text.match(/(?<![\w./}-])\/[\w./+-]+\.(?:pem|crt|cer|p12|jks)\b/g) ?? []);
+  return [
+    ...validitiesBelow([path, ...absolute, ...named, ...named.filter(isReadable).map((file) => dirname(file))]),
+    ...contents.flatMap(certificatesIn).flatMap(validityOf),
+  ].filter(({ fromMs }) => fromMs <= Date.now());
 }
 
 const searchPathOf = ({ variables }: Pick<TestFolder, "variables">): string[] =>

@@ -2,7 +2,6 @@
  * What a folder of test commands is. The names of its commands follow the test templates of Antithesis.
  */
 
-import { isRole } from "../plan/fault-fields.ts";
 import { didYouMean } from "../similar-names.ts";
 import type { FolderSettings } from "./settings.ts";
 
@@ -27,6 +26,17 @@ export interface Service {
   readonly name: string;
   /** For `sh -c`. */
   readonly line: string;
+  /** It runs until it has once ended with exit code 0, before `first_`. It gets no faults. */
+  readonly isTask?: true;
+  /** Its first start waits for all of these. Never empty. */
+  readonly after?: readonly Dependency[];
+}
+
+/** Another service, and the state that it must reach. */
+export interface Dependency {
+  readonly name: string;
+  /** "up": it has reported its set-up, or has run for `startMs`. "done": it is a task, and has succeeded. */
+  readonly until: "up" | "done";
 }
 
 /** A folder as plain data. */
@@ -40,6 +50,10 @@ export interface TestFolder extends FolderSettings {
   /** The names of their files, sorted. */
   readonly commands: readonly string[];
   readonly services: readonly Service[];
+  /** Its scripts, or the files that they name, mention the report `antithesis_setup`. */
+  readonly mayReportSetup?: boolean;
+  /** When each of its certificates is valid, in milliseconds since 1970. */
+  readonly certificates?: readonly { readonly fromMs: number; readonly toMs: number }[];
 }
 
 /** Returns undefined for a file that is no command. */
@@ -57,7 +71,9 @@ export const machinesOf = ({ services }: TestFolder): string[] => [testMachine, 
 
 /** The machines that get faults. */
 export const victimsOf = ({ services, except }: TestFolder): string[] =>
-  services.length === 0 ? [testMachine] : services.map(({ name }) => name).filter((name) => !except.includes(name));
+  services.length === 0
+    ? [testMachine]
+    : services.flatMap(({ name, isTask }) => (isTask || except.includes(name) ? [] : name));
 
 /** The remedy for an executable file that is neither a command nor a helper. */
 export function prefixRemedyOf(name: string): string {
@@ -78,36 +94,4 @@ export function lackOf(folder: TestFolder): string | undefined {
   if (folder.services.length === 0 && commandsOf(folder, "eventually", "anytime").length === 0)
     return "has no check that runs after a crash; add an executable file such as eventually_intact, which fails if data is lost";
   return victimsOf(folder).length === 0 ? "excludes all its services from faults; remove one from except" : undefined;
-}
-
-const servicesMax = 9;
-
-/** Reads a Procfile. A problem begins with the number of its line. */
-export function readProcfile(text: string): readonly Service[] | { readonly problem: string } {
-  const services: Service[] = [];
-  for (const [position, written] of text.split(/\r\n?|\n/).entries()) {
-    if (/^\s*(?:#|$)/.test(written)) continue;
-    const [, name, line] = /^([^\s:]+)\s*:\s*(.+)$/.exec(written.trim()) ?? [];
-    if (name === undefined || line === undefined)
-      return { problem: `${position + 1}: this is no service; write "name: command" on one line` };
-    const problem = problemOfService({ name, line }, services);
-    if (problem !== undefined) return { problem: `${position + 1}: ${problem}` };
-    services.push({ name, line });
-  }
-  return services.length > 0
-    ? services
-    : { problem: '1: it has no service; add a line "name: command", or remove the file' };
-}
-
-function problemOfService({ name, line }: Service, earlier: readonly Service[]): string | undefined {
-  if (!/^[a-z][\w-]{0,62}$/i.test(name))
-    return `"${name}" is no host name; begin with a letter, and use letters, digits and hyphens`;
-  const host = name.toLowerCase();
-  if (isRole(host) || [testMachine, "all", "self", "localhost", "notes"].includes(host))
-    return `the name ${name} is reserved; choose another`;
-  if (earlier.some((it) => it.name.toLowerCase() === host)) return `the name ${name} is used twice; choose another`;
-  if (line.endsWith("\\"))
-    return "a command cannot continue on the next line; join the lines, or move them to a script";
-  if (line.endsWith("&")) return `${name} must stay in the foreground; remove the &`;
-  return earlier.length < servicesMax ? undefined : `at most ${servicesMax} services are possible; remove one`;
 }

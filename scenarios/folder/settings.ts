@@ -16,11 +16,13 @@ export interface FolderSettings {
   readonly commandMs: number;
   /** The time that the services get for a start. */
   readonly startMs: number;
+  /** The simulated time at the start of a run, since 1970. */
+  readonly dateMs?: number;
   readonly budgets?: StatedBudgets;
   readonly history?: HistorySettings;
 }
 
-const ownNames = ["except", "commandMs", "startMs", ...historySettingNames, ...Object.keys(budgetRanges)];
+const ownNames = ["except", "commandMs", "startMs", "date", ...historySettingNames, ...Object.keys(budgetRanges)];
 const limitMsMax = 86_400_000;
 
 /** @param services their names */
@@ -39,6 +41,12 @@ export function readSettings(
     if (!/^[1-9]\d*$/.test(text) || Number(text) > limitMsMax)
       return { problem: `${name}=${text} is no time; give milliseconds from 1 to ${limitMsMax}` };
   }
+  const { date } = given;
+  const dateMs = date === undefined ? undefined : dateMsOf(date);
+  if (date !== undefined && dateMs === undefined)
+    return {
+      problem: `date=${date} is no date from 2026 to 2099; write it as 2027-03-31, or as 2027-03-31T14:30 in UTC`,
+    };
   const budgets: Record<string, number> = {};
   for (const [name, { min, max }] of Object.entries(budgetRanges)) {
     const text = given[name];
@@ -56,8 +64,26 @@ export function readSettings(
   const all = [...choices, ...services.flatMap((service) => exclusions.map((kind) => `${service}.${kind}`))];
   const wrong = except.find((name) => !all.includes(name));
   if (wrong === undefined)
-    return { variables, except, ...stated, ...ofHistory, commandMs: Number(commandMs), startMs: Number(startMs) };
+    return {
+      variables,
+      except,
+      ...stated,
+      ...(dateMs !== undefined && { dateMs }),
+      ...ofHistory,
+      commandMs: Number(commandMs),
+      startMs: Number(startMs),
+    };
   const ofOne = services.length > 0 ? `, or name one fault of one service, as in ${services[0]}.kill` : "";
   const remedy = didYouMean(wrong, all, `join some of ${choices.join(", ")} with +${ofOne}`);
   return { problem: `except: "${wrong}" is no fault and no service; ${remedy}` };
+}
+
+function dateMsOf(text: string): number | undefined {
+  const match = /^(20\d\d)-(\d\d)-(\d\d)(?:T([01]\d|2[0-3]):([0-5]\d))?$/.exec(text);
+  const [year = 0, month = 0, day = 0, hour = 0, minute = 0] = match?.slice(1).map((it) => Number(it ?? 0)) ?? [];
+  const lengths = [31, year % 4 === 0 ? 29 : 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
+  if (year < 2026 || day < 1 || day > (lengths[month - 1] ?? 0)) return undefined;
+  const daysBeforeYear = 365 * (year - 1970) + Math.floor((year - 1969) / 4);
+  const days = lengths.slice(0, month - 1).reduce((sum, length) => sum + length, daysBeforeYear + day - 1);
+  return ((24 * days + hour) * 60 + minute) * 60_000;
 }

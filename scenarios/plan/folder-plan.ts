@@ -58,6 +58,8 @@ export const plannedCommands = objectOf(
     destruction: oneOfTexts(destructions),
     /** The longest wait for the line `antithesis_setup` of a service. Absent: no service is known to write it. */
     setupMs: milliseconds,
+    /** The simulated time at the start, since 1970. Absent: 1 January 2026. */
+    wallMs: wholeNumber({ min: 1_767_225_600_000, max: 4_102_444_800_000 }),
     /** As in `Baseline`. */
     largeBudgets: listOf(oneOfTexts(budgetNames)),
   },

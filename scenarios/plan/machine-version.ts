@@ -13,6 +13,7 @@
  * 4. A run goes on after the exit of a node, and ends when a node exceeds a budget. A thread that repeats a failed call
  *    sleeps as one that polls. A connection that a client has closed is reset at the first write to it. Stores get the
  *    check `final-writes`, and native ones also `leaks`. Folders get the check `history`.
+ *    A service of a folder starts on its initialized files, and pauses longer after each equal end of its first start.
  */
 export type MachineVersion = 1 | 2 | 3 | 4;
 

@@ -60,7 +60,9 @@ export class SlowRuns {
       this.#runs.delete(report.threadId);
       return;
     }
-    const { lines, ...position } = report.progress;
+    const { lines, remark, ...position } = report.progress;
+    // A terminal may show a line of progress, which the remark replaces.
+    if (remark !== undefined) process.stderr.write(`${process.stderr.isTTY ? "\r\x1b[K" : ""}${remark}\n`);
     if (report.type === "begun") this.#runs.set(report.threadId, { plan: report.plan, lines: [], position });
     const run = this.#runs.get(report.threadId);
     assert(run !== undefined, "a run begins before it advances");

@@ -29,6 +29,7 @@ import { checkRecording } from "../history/history-check.ts";
 import type { Recording } from "../history/recording.ts";
 import { type EndedCommand, outputMax } from "./command.ts";
 import { complaintsIn } from "./complaints.ts";
+import { type ServiceEnd, startRemedyOf } from "./service-ends.ts";
 
 /** The name of the check. */
 export const commandsCheck = commandsRow.name;
@@ -81,15 +82,7 @@ export class CommandCheck {
     if (ending.type === "passed" && !isDriver(name)) this.noteEvidence();
     if (ending.type === "failed" && !ending.isReported)
       this.#noteFailure(command, ending.status, evidenceOf(faults.length > 0 ? command.circumstances : {}, faults));
-    if (ending.type === "hangs") {
-      const text = `${name} does not end within ${this.#folder.commandMs} ms`;
-      this.#add({
-        rule: "command-hangs",
-        identity: name,
-        text,
-        remedy: "if it only needs longer, raise the setting commandMs",
-      });
-    }
+    if (ending.type === "hangs") this.noteHang(name);
     if (ending.type === "floods") {
       const text = `${name} prints more than ${outputMax.characters} characters, or more than ${outputMax.lines} lines or pieces`;
       this.#add({
@@ -101,17 +94,26 @@ export class CommandCheck {
     }
   }
 
+  /** A command or a task has reached its time limit. */
+  noteHang(name: string): void {
+    this.#add({
+      rule: "command-hangs",
+      identity: name,
+      text: `${name} does not end within ${this.#folder.commandMs} ms`,
+      remedy: "if it only needs longer, raise the setting commandMs",
+    });
+  }
+
   /** A service ends again and again, although no fault is in progress. */
-  noteRestartLoop(member: string, log: readonly string[]): void {
+  noteRestartLoop(end: ServiceEnd): void {
+    const { name: member, log } = end;
     const [{ message, identity } = { message: "its log is empty", identity: "no message" }] = complaintsIn(log);
     this.#add({
       rule: "service-keeps-ending",
       member,
       identity: `${member}: ${identity}`,
       text: `${member} ends after each start: ${printable(message)}`,
-      ...(this.#faults.length === 0 && {
-        remedy: "its command in the Procfile must start without an error, and stay in the foreground",
-      }),
+      ...(this.#faults.length === 0 && { remedy: startRemedyOf(end) }),
     });
   }
 

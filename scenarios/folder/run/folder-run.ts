@@ -24,7 +24,8 @@ import { CommandCheck, commandsCheck } from "./command-check.ts";
 import { excerptOf } from "./complaints.ts";
 import { PointFaults, restartMs } from "./point-faults.ts";
 import type { FolderWorld, Step } from "./port.ts";
-import { type ServiceEnd, Services } from "./services.ts";
+import type { ServiceEnd, StartProblem } from "./service-ends.ts";
+import { Services } from "./services.ts";
 
 /** The text of the program `$ANTITHESIS_STOP_FAULTS`. Its line reaches `noteSdkLine`. */
 export const stopFaultsScript = `#!/bin/sh\necho "{\\"faultline_stop_faults\\": $1}" >>"$ANTITHESIS_SDK_LOCAL_OUTPUT"\n`;
@@ -65,7 +66,7 @@ export class FolderRun implements OwnLoad {
     this.#commands = plan.commands;
     this.#world = world;
     this.#check = new CommandCheck(folder, plan);
-    this.#services = new Services(folder, world, (fault) => this.#makeFault(fault));
+    this.#services = new Services(folder, plan, world, (fault) => this.#makeFault(fault));
   }
 
   get untested(): readonly Untested[] {
@@ -92,7 +93,7 @@ export class FolderRun implements OwnLoad {
     this.history = this.#recordingFor(run);
     if (!(yield* this.#areUp(this.#services.awaitStart(setupMs)))) return run.log.drop(faults);
     yield* this.#world.setUp(this.#inTurn(first === undefined ? [] : [first]));
-    if (!this.#haveAllPassed) return run.log.drop(faults);
+    if (!this.#haveAllPassed || !(yield* this.#areUp(this.#services.awaitRest()))) return run.log.drop(faults);
     yield* this.#phase("drivers", all([this.#runDrivers(), this.#makeInTime(faults)]));
     if (destruction !== undefined) yield* this.#whileDown(testMachine, this.#world.destroyData(destruction));
     if (!(yield* this.#areUp(this.#services.awaitRecovery()))) return;
@@ -116,8 +117,13 @@ export class FolderRun implements OwnLoad {
   }
 
   /** A service has ended without a fault's signal. */
-  noteServiceEnd(name: string, log: readonly string[]): void {
-    this.#services.noteEnd({ name, log });
+  noteServiceEnd(end: ServiceEnd): void {
+    this.#services.noteEnd(end);
+  }
+
+  /** Whether the machine of that service runs its line when it starts. */
+  mayRun(name: string): boolean {
+    return this.#services.mayRun(name);
   }
 
   /** Takes each line that a process of that machine writes to the file of the SDKs. */
@@ -154,9 +160,12 @@ export class FolderRun implements OwnLoad {
   }
 
   /** Returns false if a service keeps ending. */
-  *#areUp(services: Work<readonly ServiceEnd[]>): Work<boolean> {
+  *#areUp(services: Work<readonly StartProblem[]>): Work<boolean> {
     const looping = yield* services;
-    for (const { name, log } of looping) this.#check.noteRestartLoop(name, log);
+    for (const problem of looping) {
+      if ("task" in problem) this.#check.noteHang(problem.task);
+      else this.#check.noteRestartLoop(problem);
+    }
     return looping.length === 0;
   }
 

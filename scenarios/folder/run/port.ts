@@ -39,6 +39,10 @@ export interface FolderWorld {
   readonly historyFile?: HistoryFile | undefined;
   /** Starts that command of the folder on the machine "test", which is up. */
   start(name: string, observer: CommandObserver): RunningCommand;
+  /** Starts the line of a service whose machine is up, but for which `FolderRun.mayRun` was false. */
+  runService(name: string): void;
+  /** Receives a text for the user when a service ends for the first time. */
+  onFirstEnd?(text: string): void;
   /** A service has written `antithesis_setup`, so further plans should wait for that. */
   onSetupReport(): void;
   /** Runs `first`, unless the machines have its files already. Then it makes all files durable. */

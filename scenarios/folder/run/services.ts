@@ -2,20 +2,16 @@
  * Starts the services of a run again when they end, as a service manager does, and says when commands may use them.
  */
 
+import { isSuccess } from "../../drive/exit.ts";
 import type { MakeFault } from "../../drive/server.ts";
 import { sleep, type Work } from "../../drive/work.ts";
+import { machineVersionOf } from "../../plan/machine-version.ts";
+import type { Plan } from "../../plan/plan.ts";
 import type { TestFolder } from "../folder.ts";
+import { FirstStart } from "./first-start.ts";
 import { restartMs } from "./point-faults.ts";
 import type { FolderWorld } from "./port.ts";
-
-/** A service has ended without a fault's signal. */
-export interface ServiceEnd {
-  readonly name: string;
-  readonly log: readonly string[];
-}
-
-/** A service may end this many times, because it may be waiting for another service. */
-const restartsMax = 20;
+import { firstEndText, restartsMax, type ServiceEnd, type StartProblem } from "./service-ends.ts";
 
 /** One for each run. Each wait returns the services that keep ending. */
 export class Services {
@@ -28,11 +24,18 @@ export class Services {
   /** The service that has ended with that line. It has only waited for the others, so it may stay down. */
   #finished: string | undefined;
   #haveStarted = false;
+  #isSetUp = false;
+  /** Undefined for a simulated plan before version 4 of the machine, whose first start has the rules of a recovery. */
+  readonly #firstStart: FirstStart | undefined;
+  readonly #haveEnded = new Set<string>();
 
-  constructor(folder: TestFolder, world: FolderWorld, makeFault: MakeFault) {
+  constructor(folder: TestFolder, plan: Plan, world: FolderWorld, makeFault: MakeFault) {
     this.#folder = folder;
     this.#world = world;
     this.#makeFault = makeFault;
+    const isOld = plan.folder?.native !== undefined && machineVersionOf(plan) < 4;
+    const isNeeded = folder.services.some(({ isTask, after }) => !isOld || isTask || after);
+    this.#firstStart = isNeeded ? new FirstStart(folder, world, (name) => this.#restart(name)) : undefined;
   }
 
   /** The time of a report for which the commands have not waited. */
@@ -42,33 +45,60 @@ export class Services {
 
   /** Whether that service has done its work before the first command. */
   hasFinished(name: string): boolean {
-    return name === this.#finished;
+    return this.#firstStart ? this.#firstStart.stateOf(name) === "done" : name === this.#finished;
+  }
+
+  /** False while that service waits for another, and after it has done its work. */
+  mayRun(name: string): boolean {
+    const state = this.#firstStart?.stateOf(name);
+    return state !== "waiting" && state !== "done";
   }
 
   noteReport(name: string): void {
     this.#report ??= { name, atMs: this.#world.nowMs(), isLate: this.#haveStarted };
+    if (!this.#isSetUp) this.#firstStart?.noteReport(name);
     this.#world.onSetupReport();
   }
 
   noteEnd(end: ServiceEnd): void {
     const { name } = end;
     if (!this.#haveStarted && name === this.#report?.name && this.#folder.services.length > 1) this.#finished = name;
+    const manager = this.#isSetUp ? undefined : this.#firstStart;
+    manager?.noteEnd(end, name === this.#finished && isSuccess(end.status));
     if (this.hasFinished(name)) return;
+    if (!this.#haveEnded.has(name)) this.#world.onFirstEnd?.(firstEndText(end));
+    this.#haveEnded.add(name);
+    if (manager !== undefined) return;
     this.#ends.push(end);
-    this.#world.later(restartMs, () => this.#world.launch(this.#makeFault({ fault: "restart", target: name })));
+    this.#world.later(restartMs, () => this.#restart(name));
   }
 
   /** Waits for a report. If none comes within `setupMs`, it waits until the services stay up. */
-  *awaitStart(setupMs = 0): Work<readonly ServiceEnd[]> {
+  *awaitStart(setupMs = 0): Work<readonly StartProblem[]> {
+    const problems = yield* this.#firstStart?.awaitStart(setupMs) ?? this.#awaitOldStart(setupMs);
+    this.#haveStarted = true;
+    return problems;
+  }
+
+  /** Follows `first_`, and waits until the drivers may begin. */
+  *awaitRest(): Work<readonly StartProblem[]> {
+    const problems = this.#firstStart ? yield* this.#firstStart.awaitRest() : [];
+    this.#isSetUp = true;
+    return problems;
+  }
+
+  #restart(target: string): void {
+    this.#world.launch(this.#makeFault({ fault: "restart", target }));
+  }
+
+  *#awaitOldStart(setupMs: number): Work<readonly ServiceEnd[]> {
     const { nowMs, later } = this.#world;
     const mayReport = (): boolean => nowMs() < setupMs && this.#looping.length < this.#folder.services.length;
     while (this.#report === undefined && mayReport()) yield* sleep(later, restartMs);
     const isReported = this.#report !== undefined;
     // Meanwhile, a service that has just ended comes back.
     if (isReported) yield* sleep(later, restartMs);
-    const looping = isReported ? [] : yield* this.#stayUp();
-    this.#haveStarted = true;
-    return looping;
+    return isReported ? [] : yield* this.#stayUp();
   }
 
   /** A service need not report again after a fault, so it gets the time that its first start has taken. */

@@ -54,6 +54,8 @@ export type Footprint = readonly {
 
 /** What a search asks of a run, beyond its plan. */
 export interface Inquiry {
+  /** The user learns of the first end of each service at once. */
+  readonly tellsEnds?: boolean;
   /** The run computes the states that these crashes of one phase would leave. It makes none of them, and ends after the last. */
   readonly foresees?: { readonly crashes: readonly Foresight[]; readonly statesMax: number };
   readonly wantsLastState?: true;

@@ -2,22 +2,18 @@
  * The search of a folder with services. Each fault at a point needs a whole run, and rounds of many faults lie between them.
  */
 
-import { assert } from "../../../core/index.ts";
-import { hasExceededBudget } from "../../../scenarios/budget/excess.ts";
 import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
-import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
+import { withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { thoroughSeedsFrom } from "../../../scenarios/store/search/store-scenario.ts";
-import type { FinishedTask } from "../pool.ts";
 import type { RunTask } from "../worker.ts";
 import { effortOf } from "./extent.ts";
 import { type FolderRuns, type Origin, type Runs } from "./folder-runs.ts";
+import { tryStart } from "./service-start.ts";
 
 /** The extent of a default search. */
 export const serviceEffort = 400_000;
 const pointsPerPortion = 8;
 const roundsPerPortion = 4;
-/** Beyond `startMs`, the services have this time to report their set-up. */
-const setupWaitMs = 120_000;
 
 /** Chooses the runs of one command. */
 export class ServiceSearch {
@@ -30,9 +26,7 @@ export class ServiceSearch {
 
   async *runs(): Runs {
     const { seeds, hasBudget } = this.#runs.options;
-    const first = await this.#listenForSetup();
-    // The baseline would only use up the budget again.
-    if (first !== undefined && hasExceededBudget(first.result)) return yield first;
+    if (!(yield* tryStart(this.#runs))) return;
     for (let seed = seeds.from; seed <= seeds.to; seed++) {
       const origins = yield* this.#runs.baselines(seed);
       if (origins.length === 0) return;
@@ -67,16 +61,6 @@ export class ServiceSearch {
     const { seeds, shard, hasBudget } = this.#runs.options;
     const all = hasBudget ? thoroughSeedsFrom(seeds.from) : [];
     return all.filter((seed) => (seed - seeds.from) % shard.count === shard.index - 1);
-  }
-
-  /** Only a run shows whether a service reports its set-up. If none does, no other run pays for the long wait. */
-  async #listenForSetup(): Promise<FinishedTask | undefined> {
-    const [plan] = baselinesOf(this.#runs.folder, this.#runs.options.seeds.from);
-    assert(plan !== undefined, "each folder has a baseline");
-    const wait = { setupMs: this.#runs.folder.startMs + setupWaitMs };
-    const finished = await this.#runs.one(this.#runs.subject.complete(withCommands(plan, wait)));
-    if (finished?.feedback?.survey?.reportsSetup) this.#runs.learned = wait;
-    return finished;
   }
 
   *#roundsTasks(count: number): Generator<RunTask> {

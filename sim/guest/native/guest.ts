@@ -114,6 +114,12 @@ export class NativeGuest implements GuestProcess {
     machine.disk.attach();
     if (options.onStep !== undefined) machine.disk.onChange = this.#beforeDiskChange;
     this.kernel.files.memory.disk.onChange = options.onStep && this.#beforeMemoryChange;
+    this.start(commands);
+  }
+
+  /** Adds to the `commands` of its options. */
+  start(commands: readonly NativeCommand[]): void {
+    const { machine } = this.kernel;
     const output = new Output((bytes) => machine.timeline.note(`print ${machine.name}`, bytes));
     this.#guarded(() => {
       for (const command of commands) this.#commands.add(startCommand(this.kernel, command, output));

@@ -14,6 +14,8 @@ export interface RunPosition {
 /** The position of a slow run, and its log lines since the previous report. */
 export interface RunProgress extends RunPosition {
   readonly lines: readonly TraceEvent[];
+  /** The user should read it before the run ends. */
+  readonly remark?: string;
 }
 
 const linesMax = 500_000;

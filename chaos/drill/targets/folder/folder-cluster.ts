@@ -2,14 +2,14 @@
  * The machines of a folder during one drill. It is the world of the folder's `FolderRun`.
  */
 
-import { existsSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { watch } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import { setTimeout as pause } from "node:timers/promises";
 import { assert } from "../../../../core/index.ts";
 import type { FileCall } from "../../../../scenarios/disk/call-faults.ts";
-import { isSuccess } from "../../../../scenarios/drive/exit.ts";
+import { type ExitStatus, isSuccess } from "../../../../scenarios/drive/exit.ts";
 import { LineStreams } from "../../../../scenarios/drive/line-streams.ts";
 import type { DrivenRun, Server } from "../../../../scenarios/drive/server.ts";
 import { ready, type Work } from "../../../../scenarios/drive/work.ts";
@@ -22,13 +22,14 @@ import type { PlannedFault } from "../../../../scenarios/plan/faults.ts";
 import { ClusterError, RecurringError } from "../../../cluster/cluster-error.ts";
 import type { Command } from "../../../cluster/link/links.ts";
 import { lastLogLines } from "../../../cluster/process/crash-reason.ts";
+import { statusOf } from "../../../cluster/process/running-command.ts";
 import type { ProcessEnd } from "../../../cluster/process/supervisor.ts";
 import { unsupportedFileText } from "../../disk/unsupported-files.ts";
 import { promiseOf, workOf } from "../../load/promises.ts";
 import { Cluster, type RunContext } from "../../members/cluster.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
 import type { MemberProcesses } from "../../members/member-processes.ts";
-import { prepareBoot, shellLineOf } from "./boot.ts";
+import { controlPath, prepareBoot, shellLineOf } from "./boot.ts";
 import { CommandShell, readOrders } from "./command-shell.ts";
 import { destroyFiles } from "./destruction.ts";
 import { historyFileIn } from "./history-file.ts";
@@ -39,6 +40,7 @@ export interface FolderParts {
   readonly untested: readonly Untested[];
   readonly onPoint: (point: Point) => void;
   readonly onSetupReport: () => void;
+  readonly onFirstEnd: (text: string) => void;
 }
 
 /** The faults that need the drill's file system. */
@@ -58,6 +60,8 @@ export class FolderCluster extends Cluster {
   readonly #readyFiles = new Map<string, string>();
   /** The lines of SDKs from before the plan. */
   readonly #earlyLines: (readonly [node: string, line: string])[] = [];
+  /** The ends of services from before the plan. */
+  readonly #earlyEnds = new Map<string, ExitStatus>();
   #shell: CommandShell | undefined;
   /** Undefined until the plan begins. */
   #load: FolderRun | undefined;
@@ -76,18 +80,26 @@ export class FolderCluster extends Cluster {
   boot(name: string): Command {
     const { folder } = this.#parts;
     const service = folder.services.find((it) => it.name === name);
-    const main = service === undefined ? readOrders : shellLineOf(folder, service.line);
+    const mayRun = service === undefined || (this.#load?.mayRun(name) ?? service.after === undefined);
+    const wait = mayRun ? "" : `until [ -e ${controlPath}/run ]; do sleep 0.2; done && `;
+    const main = service === undefined ? readOrders : wait + shellLineOf(folder, service.line);
     const { control, ...command } = prepareBoot(folder, this.#processes, { name, main });
     this.#readyFiles.set(name, join(control, "ready"));
     if (service === undefined) this.#shell = new CommandShell(folder, control);
     return command;
   }
 
-  noteEnd({ name, expected }: Pick<ProcessEnd, "name" | "expected">): void {
+  noteEnd(end: ProcessEnd): void {
+    const { name, expected } = end;
     if (name === testMachine) this.#shell?.close();
     if (expected) return;
+    if (this.#load === undefined) this.#earlyEnds.set(name, statusOf(end));
+    else this.#passEnd(name, statusOf(end));
+  }
+
+  #passEnd(name: string, status: ExitStatus): void {
     if (name === testMachine || !this.#hasBooted(name)) this.#broken?.(this.#failureOf(name));
-    else this.#load?.noteServiceEnd(name, this.#processes.lastLog(name));
+    else this.#load?.noteServiceEnd({ name, status, log: this.#processes.lastLog(name) });
   }
 
   noteSdkLine(node: string, line: string): void {
@@ -112,7 +124,7 @@ export class FolderCluster extends Cluster {
   }
 
   override serverOf(broken: (error: unknown) => void, { plan, nowMs }: RunContext): Server {
-    const { folder, untested, onPoint, onSetupReport } = this.#parts;
+    const { folder, untested, onPoint, onSetupReport, onFirstEnd } = this.#parts;
     this.#broken = broken;
     const load: FolderRun = new FolderRun(folder, plan, {
       nowMs,
@@ -120,6 +132,8 @@ export class FolderCluster extends Cluster {
       launch: (work) => this.#watch(promiseOf(work)),
       start: (name, observer) => this.#start(name, observer),
       onSetupReport,
+      onFirstEnd,
+      runService: (name) => this.#runService(name),
       historyFile: historyFileIn(this.#notes),
       setUp: (first) => this.#setUp(first),
       destroyData: (how) =>
@@ -155,9 +169,15 @@ export class FolderCluster extends Cluster {
     this.#watch(this.#poll());
     this.#watch(this.#followHistory(load));
     for (const [node, line] of this.#earlyLines) load.noteSdkLine(node, line);
-    for (const name of this.names) if (this.stateOf(name) === "down") this.noteEnd({ name, expected: false });
+    for (const [name, status] of this.#earlyEnds) this.#passEnd(name, status);
     const tracked: DrivenRun["makeFault"] = (fault) => workOf(() => (this.#making = promiseOf(makeFault(fault))));
     yield* load.drive({ log, record, makeFault: tracked }, faults);
+  }
+
+  #runService(name: string): void {
+    const ready = this.#readyFiles.get(name);
+    assert(ready !== undefined, "the machine of a waiting service is up", name);
+    writeFileSync(join(dirname(ready), "run"), "");
   }
 
   async #poll(): Promise<void> {

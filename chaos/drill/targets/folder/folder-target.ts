@@ -43,6 +43,11 @@ export function folderTarget(folder: TestFolder, fileSystem: Plan["fileSystem"])
   const onSetupReport = (): void => {
     reportsSetup = true;
   };
+  /** Only the first run tells of ends, because faults cause those of later runs. */
+  let runs = 0;
+  const onFirstEnd = (text: string): void => {
+    if (runs === 1) process.stderr.write(`${text}\n`);
+  };
   return {
     name,
     shortName: basename(path),
@@ -59,7 +64,8 @@ export function folderTarget(folder: TestFolder, fileSystem: Plan["fileSystem"])
       surveyFolder(folder, async (plan) => ({ ...(await drill(plan)), points, reportsSetup }), world),
     open(options) {
       points = [];
-      return open({ folder, onSetupReport, onPoint: (point) => points.push(point) }, options);
+      runs += 1;
+      return open({ folder, onSetupReport, onFirstEnd, onPoint: (point) => points.push(point) }, options);
     },
   };
 }

@@ -8,6 +8,7 @@ import { testedTooLittle } from "../../../../scenarios/findings/judgement.ts";
 import { isDriver, type TestFolder, testMachine } from "../../../../scenarios/folder/folder.ts";
 import { restartMs } from "../../../../scenarios/folder/run/point-faults.ts";
 import type { Point } from "../../../../scenarios/folder/run/port.ts";
+import { keepsEnding } from "../../../../scenarios/folder/run/service-ends.ts";
 import { faultsAt } from "../../../../scenarios/folder/search/faults-at.ts";
 import { baselinesOf, withCommands } from "../../../../scenarios/folder/search/plans.ts";
 import { type Survey } from "../../../../scenarios/folder/search/points.ts";
@@ -60,6 +61,7 @@ async function surveyServices(folder: TestFolder, drill: Drill, world: WorldProf
   let waits = false;
   for (const baseline of baselinesOf(folder, 0)) {
     let run: Awaited<ReturnType<Drill>> | undefined = waits ? undefined : await drill(baseline);
+    if (run !== undefined && keepsEnding(run) && !folder.mayReportSetup) return undefined;
     if (run === undefined || !testedTooLittle(run)) {
       run = await drill(waiting(baseline));
       if (!testedTooLittle(run)) return undefined;

@@ -4,7 +4,7 @@
 
 import { basename } from "node:path";
 import { pathVariablesOf } from "../../../../reports/paths.ts";
-import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
+import type { Service, TestFolder } from "../../../../scenarios/folder/folder.ts";
 import { variablesOf } from "../../../../scenarios/folder/variables.ts";
 import type { NativeCommand } from "../../native/command.ts";
 import { Project } from "../../native/files/project.ts";
@@ -23,3 +23,9 @@ export function shellOf(folder: TestFolder): Shell {
     project: Project.around(path),
   };
 }
+
+/** The command that runs the line of a service. */
+export const commandOf = ({ line }: Service, shell: Shell): NativeCommand => ({
+  ...shell,
+  words: ["/bin/sh", "-c", line],
+});

@@ -29,7 +29,8 @@ import type { Stage } from "../../world/stage.ts";
 import { setUpMachine } from "../store/first-start.ts";
 import { logLineOf } from "../store/node.ts";
 import { ipOf } from "../store/preparation.ts";
-import type { Shell } from "./commands.ts";
+import { commandOf, type Shell } from "./commands.ts";
+import type { Initialization } from "./initialization.ts";
 import type { Notes } from "./notes.ts";
 import { routeOf } from "./sends.ts";
 import { stepText, Trail } from "./trail.ts";
@@ -40,6 +41,7 @@ const firstStepsAfterError = 6;
 interface NodeParts {
   /** Undefined for the machine of the commands. */
   readonly service: Service | undefined;
+  readonly initialization: Initialization | undefined;
   readonly isVictim: boolean;
   readonly shell: Shell;
   readonly notes: Notes;
@@ -58,6 +60,9 @@ export class FolderNode extends GuestNode {
   /** Its files after its last crash. */
   damaged: FileTree | undefined;
   readonly #parts: NodeParts;
+  /** Undefined after the first start of its service. */
+  #initialization: Initialization | undefined;
+  #onLine: Launch["onLine"] | undefined;
   readonly #hostFiles: HostFiles[] = [];
   readonly #commands = new Set<CommandObserver>();
   /** The step that it is about to take, and the fault that is about to hit it. */
@@ -67,12 +72,16 @@ export class FolderNode extends GuestNode {
   constructor(stage: Stage, planned: PlannedMember, parts: NodeParts) {
     const ended: Stage["ended"] = (name, end) => {
       stage.ended(name, end);
-      if (end.reason !== "killed" && !end.wasAsked) parts.run.noteServiceEnd(name, end.log);
+      if (end.reason !== "killed" && !end.wasAsked)
+        parts.run.noteServiceEnd({ name, status: end.status, log: end.log });
+      // No repair starts a task again.
+      if (parts.service !== undefined && !parts.run.mayRun(name)) this.membership = "nevermore";
     };
     super({ ...stage, ended }, planned, { ip: ipOf(stage.plan.members.indexOf(planned)), isOwn: () => true });
     this.isSupervised = true;
     this.#parts = parts;
-    setUpMachine(this.machine, []);
+    this.#initialization = parts.initialization;
+    setUpMachine(this.machine, [], stage.plan.commands?.wallMs);
   }
 
   /** It must be up. */
@@ -94,6 +103,23 @@ export class FolderNode extends GuestNode {
   /** The files of this computer that it has used so far. */
   get sources(): readonly Source[] {
     return this.#hostFiles.flatMap((host) => host.sources);
+  }
+
+  /** Starts the line of its service. A cached initialization still takes its time, and prints its lines. */
+  runService(guest = this.guest): void {
+    const [{ service, shell }, skipped] = [this.#parts, this.#initialization];
+    assert(service !== undefined, "the machine has a service", this.name);
+    this.#initialization = undefined;
+    if (skipped === undefined) {
+      guest.start([commandOf(service, shell)]);
+      return;
+    }
+    this.machine.disk.restore(skipped.disk);
+    this.stage.diskFaults.noteChange(this.name);
+    this.stage.timeline.later(skipped.durationMs, () => {
+      for (const line of skipped.lines) this.#onLine?.(line);
+      if (this.process === guest) this.runService();
+    });
   }
 
   startCommand(path: string, observer: CommandObserver): RunningCommand {
@@ -171,7 +197,7 @@ export class FolderNode extends GuestNode {
   }
 
   protected launch(options: Launch): GuestProcess {
-    const { service, shell, notes, run, isVictim } = this.#parts;
+    const { service, notes, run, isVictim } = this.#parts;
     // The exit code of a command judges its exceptions and those of its children. But no script can excuse a SIGSEGV.
     const ofCommands: Partial<Launch> = {
       onLine: (line) => this.read(line),
@@ -181,11 +207,13 @@ export class FolderNode extends GuestNode {
       ...options,
       ...(service === undefined && ofCommands),
       ...(isVictim && { onStep: this.#beforeStep }),
-      commands: service === undefined ? [] : [{ ...shell, words: ["/bin/sh", "-c", service.line] }],
+      commands: [],
       spinsSlowly: service === undefined,
       onSdkLine: (line) => run.noteSdkLine(this.name, line),
       giveUp: this.stage.giveUp,
     });
+    this.#onLine = options.onLine;
+    if (service !== undefined && run.mayRun(this.name)) this.runService(guest);
     notes.mountIn(guest.kernel.files);
     this.#memory = guest.kernel.files.memory.disk;
     this.#hostFiles.push(guest.kernel.files.host);

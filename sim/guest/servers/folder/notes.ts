@@ -7,7 +7,7 @@ import { CallFaults } from "../../../../scenarios/disk/call-faults.ts";
 import { type HistoryFile, historyName } from "../../../../scenarios/folder/history/lines.ts";
 import { stopFaultsScript } from "../../../../scenarios/folder/run/folder-run.ts";
 import { stopFaultsPath } from "../../../../scenarios/folder/variables.ts";
-import { Clock } from "../../machine/clock.ts";
+import { Clock, firstWallUs } from "../../machine/clock.ts";
 import { Disk } from "../../machine/disk.ts";
 import { DiskEntry, Volume } from "../../native/files/disk-files.ts";
 import type { FileSystem } from "../../native/files/file-system.ts";
@@ -29,9 +29,10 @@ export class Notes extends Volume {
     },
   };
 
-  constructor({ timeline, random }: Stage) {
+  constructor({ timeline, random, plan }: Stage) {
     const faults = new CallFaults(timeline.later, () => undefined);
     const clock = new Clock(timeline);
+    if (plan.commands?.wallMs !== undefined) clock.jump(plan.commands.wallMs - firstWallUs / 1_000);
     super(
       new Disk({ timeline, clock, name: "notes", faults, syncMs: { min: 0, max: 0 }, random: random.fork("notes") }),
       device,

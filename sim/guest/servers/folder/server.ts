@@ -23,6 +23,7 @@ import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Destruction, PointFault } from "../../../../scenarios/plan/folder-plan.ts";
 import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import type { RunResult, Source, StoryStep } from "../../../../scenarios/run.ts";
+import { firstWallUs } from "../../machine/clock.ts";
 import { nsPerMs } from "../../machine/timeline.ts";
 import { inMemory, sdkDirectory } from "../../native/files/file-system.ts";
 import type { GuestServer } from "../../world/server.ts";
@@ -30,6 +31,7 @@ import type { Stage } from "../../world/stage.ts";
 import { projectFilesOf } from "../store/project-files.ts";
 import { writesOf } from "../store/server.ts";
 import type { Shell } from "./commands.ts";
+import type { Initializations } from "./initialization.ts";
 import { FolderNode, stepOf } from "./node.ts";
 import { Notes } from "./notes.ts";
 import { hashedState } from "./states.ts";
@@ -39,6 +41,9 @@ import { Surveyor } from "./surveyor.ts";
 export interface FolderParts extends Inquiry {
   readonly folder: TestFolder;
   readonly shell: Shell;
+  readonly initializations?: Initializations;
+  /** Shows a text to the user while the run goes on. */
+  readonly tell?: (text: string, atMs: number) => void;
   /** What the set-up has left in an earlier run, and what it has read. Absent: it runs now. */
   readonly setUp?: { readonly value: MachineState | undefined; readonly sources: readonly Source[] } | undefined;
 }
@@ -91,6 +96,8 @@ export class GuestFolder implements GuestServer {
       historyFile: machineVersionOf(stage.plan) >= 4 ? this.#notes.historyFile : undefined,
       lacksBudgets: stage.budgets === undefined,
       start: (name, observer) => this.tester.startCommand(join(folder.path, name), observer),
+      runService: (name) => this.#node(name).runService(),
+      onFirstEnd: (text) => parts.tellsEnds && parts.tell?.(text, stage.nowMs()),
       onSetupReport: () => {
         this.#survey.reportsSetup = true;
       },
@@ -107,7 +114,15 @@ export class GuestFolder implements GuestServer {
     this.nodes = stage.plan.members.map((planned) => {
       const service = folder.services.find(({ name }) => name === planned.name);
       const isVictim = victimsOf(folder).includes(planned.name);
-      return new FolderNode(stage, planned, { service, isVictim, shell, notes: this.#notes, run: this.ownLoad });
+      const initialization = parts.initializations?.get(planned.name)?.value;
+      return new FolderNode(stage, planned, {
+        service,
+        initialization,
+        isVictim,
+        shell,
+        notes: this.#notes,
+        run: this.ownLoad,
+      });
     });
     this.surveyor = new Surveyor({
       ...parts,
@@ -175,7 +190,9 @@ export class GuestFolder implements GuestServer {
   filesRead(): Pick<RunResult, "projectFiles"> {
     const { shell, setUp, shortCut } = this.#parts;
     if (shell.project === undefined || shortCut !== undefined) return {};
-    const sources = [...(setUp?.sources ?? []), ...this.nodes.flatMap((node) => node.sources)];
+    const sources = [setUp, ...(this.#parts.initializations?.values() ?? []), ...this.nodes].flatMap(
+      (it) => it?.sources ?? [],
+    );
     // A folder often tests an installed program, such as sqlite3.
     return { projectFiles: projectFilesOf(shell.project, sources, isExecutable) };
   }
@@ -201,7 +218,9 @@ export class GuestFolder implements GuestServer {
     if (state === undefined) yield* first;
     else {
       const { machine, guest } = this.tester;
-      machine.clock.jump(state.wallMs);
+      const { wallMs = firstWallUs / 1_000 } = this.#stage.plan.commands ?? {};
+      // The clock has the plan's date already.
+      machine.clock.jump(state.wallMs - (wallMs - firstWallUs / 1_000));
       machine.disk.restore(state.disk);
       guest.kernel.files.memory.disk.restore(state.memory);
       this.#notes.disk.restore(state.notes);

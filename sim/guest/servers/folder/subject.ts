@@ -3,17 +3,18 @@
  */
 
 import { resolve } from "node:path";
-
+import { timeWithin } from "../../../../reports/files/certificates.ts";
 import { budgetNames } from "../../../../scenarios/budget/limits.ts";
 import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
 import { commandsIn, misfitOf, withCommands } from "../../../../scenarios/folder/search/plans.ts";
 import type { MachineState } from "../../../../scenarios/folder/search/points.ts";
 import { roundsPlanOf, roundsScenarioOf } from "../../../../scenarios/folder/search/rounds.ts";
-import { newestMachine } from "../../../../scenarios/plan/machine-version.ts";
+import { machineVersionOf, newestMachine } from "../../../../scenarios/plan/machine-version.ts";
 import type { Plan, PlannedFolder } from "../../../../scenarios/plan/plan.ts";
 import { SimRandom } from "../../../random.ts";
 import { hashOf } from "../../compile/cache.ts";
 import { BuildError } from "../../compile/go/build-error.ts";
+import { firstWallUs } from "../../machine/clock.ts";
 import { usedAs } from "../../native/files/host-files.ts";
 import { profileWith } from "../../world/profile.ts";
 import { resultOfWorld } from "../../world/result.ts";
@@ -25,6 +26,7 @@ import { processorName } from "../store/native-programs.ts";
 import { Remembered } from "../store/remembered.ts";
 import type { GuestSubject } from "../subject.ts";
 import { shellOf } from "./commands.ts";
+import { initializationsOf } from "./initialization.ts";
 import { type FolderParts, GuestFolder } from "./server.ts";
 
 interface KeptFolder extends TestFolder {
@@ -54,11 +56,14 @@ export function folderSubject(planned: PlannedFolder, fileSystem: Plan["fileSyst
   const folder = keptFolder(planned);
   const profile = profileWith();
   const searched = roundsScenarioOf(folder);
+  const wallMs = folder.dateMs ?? timeWithin(folder.certificates ?? [], firstWallUs / 1_000);
   const adopt = (plan: Plan): Plan => {
     const misfit = misfitOf(plan, folder);
     if (misfit !== undefined)
       throw new BuildError(`${folder.target} does not fit: ${misfit}; give the target on which it ran`);
-    return { ...plan, builds: [], folder: planned };
+    // A plan keeps its date, unless the folder has changed: it may have new certificates then.
+    const isDated = wallMs !== undefined && machineVersionOf(plan) >= 4 && plan.folder?.hash !== planned.hash;
+    return { ...(isDated ? withCommands(plan, { wallMs }) : plan), builds: [], folder: planned };
   };
   const hazards = ["tornAppends", "narrowSyncs", "hashedListings"] as const;
   const complete = (plan: Plan): Plan =>
@@ -73,7 +78,9 @@ export function folderSubject(planned: PlannedFolder, fileSystem: Plan["fileSyst
     adopt,
     run(plan, options, look) {
       const parts = { folder, shell: shellOf(folder), ...options.inquiry };
-      return withWorld(plan, { ...parts, setUp: setUpOf(plan, parts) }, options, look);
+      const initializations = initializationsOf(plan, folder, parts.shell);
+      const tell = (remark: string, atMs: number) => options.onProgress?.({ phase: "start", atMs, lines: [], remark });
+      return withWorld(plan, { ...parts, initializations, tell, setUp: setUpOf(plan, parts) }, options, look);
     },
   };
 }
@@ -105,11 +112,12 @@ function withWorld<Result>(
  * set-up that fails, evaluates assertions, leaves processes or uses services. Each run makes such a set-up itself.
  */
 function setUpOf(plan: Plan, { folder, shell }: FolderParts & { readonly folder: KeptFolder }): FolderParts["setUp"] {
-  const { first } = commandsIn(plan);
+  const { first, wallMs } = commandsIn(plan);
   if (first === undefined || folder.services.length > 0) return undefined;
   const { seed, machine, hazards, fileSystem, syncMs } = plan;
   const inputs = [
     first,
+    wallMs,
     [...(shell.variables ?? [])],
     shell.project?.root,
     folder.commandMs,

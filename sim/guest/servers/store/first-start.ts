@@ -4,8 +4,8 @@
  */
 
 import { isUtf8 } from "node:buffer";
-import { X509Certificate } from "node:crypto";
 import { shellWord } from "../../../../core/text.ts";
+import { certificatesIn, timeWithin, validityOf } from "../../../../reports/files/certificates.ts";
 import { Budgets } from "../../../../scenarios/budget/budgets.ts";
 import { largeBudgets, simulatedBudgets } from "../../../../scenarios/budget/limits.ts";
 import { type DirectoryNode, nodeAt } from "../../../../scenarios/disk/file-tree.ts";
@@ -30,8 +30,6 @@ interface InitializedNode extends PreparedNode {
 
 const initializeMsMax = 600_000;
 const shownLinesMax = 15;
-/** A fault may set a clock back, so a run begins well after the start of a certificate. */
-const certificateAgeMs = 12 * 3_600_000;
 
 /** The files count as synced. */
 export function setUpMachine({ disk: { tree }, clock }: Machine, files: readonly DataFile[], wallMs?: number): void {
@@ -52,14 +50,7 @@ export function setUpMachine({ disk: { tree }, clock }: Machine, files: readonly
 }
 
 const certificatesOf = (nodes: readonly PreparedNode[]): readonly string[] =>
-  nodes
-    .flatMap(({ files }) => files)
-    .flatMap(
-      ({ bytes }) =>
-        Buffer.from(bytes ?? [])
-          .toString("latin1")
-          .match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [],
-    );
+  nodes.flatMap(({ files }) => files).flatMap(({ bytes }) => certificatesIn(Buffer.from(bytes ?? [])));
 
 /** Whether `prepare` has written a certificate in the format PEM. */
 export const hasCertificates = (nodes: readonly PreparedNode[]): boolean => certificatesOf(nodes).length > 0;
@@ -76,22 +67,7 @@ export function firstOf(
 
 /** The wall clock at the start of a run. Undefined: no certificate is newer than the usual date. */
 export function wallMsFor(nodes: readonly PreparedNode[]): number | undefined {
-  const [newest] = certificatesOf(nodes)
-    .flatMap(validityOf)
-    .sort((a, b) => b.fromMs - a.fromMs);
-  if (newest === undefined || newest.fromMs <= firstWallUs / 1_000) return undefined;
-  return newest.fromMs + Math.min(certificateAgeMs, (newest.toMs - newest.fromMs) / 2);
-}
-
-/** A file may test what its server does with a damaged certificate. */
-function validityOf(text: string): readonly { readonly fromMs: number; readonly toMs: number }[] {
-  try {
-    const { validFrom, validTo } = new X509Certificate(text);
-    return [{ fromMs: Date.parse(validFrom), toMs: Date.parse(validTo) }];
-  } catch (error) {
-    if (!`${Object(error).code}`.startsWith("ERR_OSSL")) throw error;
-    return [];
-  }
+  return timeWithin(certificatesOf(nodes).flatMap(validityOf), firstWallUs / 1_000);
 }
 
 /** Runs commands on a copy of that node's machine, which reaches no other one. */

@@ -1,0 +1,39 @@
+/*
+ * The ends of services that no fault has caused, and how a user learns of them.
+ */
+
+import { type ExitStatus, isSuccess, statusText } from "../../drive/exit.ts";
+import { shortened } from "../../drive/logs/crash-log.ts";
+import { printable } from "../../log/identity.ts";
+import type { RunResult } from "../../run.ts";
+import { excerptOf } from "./complaints.ts";
+
+/** A service has ended without a fault's signal. */
+export interface ServiceEnd {
+  readonly name: string;
+  readonly status: ExitStatus;
+  readonly log: readonly string[];
+}
+
+/** The last end of a service that keeps ending, or the name of a task that never ends. */
+export type StartProblem = ServiceEnd | { readonly task: string };
+
+/** A service may end this many times, because it may be waiting for another service. */
+export const restartsMax = 20;
+
+/** The lines that a command prints at the first end of a service. */
+export const firstEndText = ({ name, status, log }: ServiceEnd): string =>
+  [
+    `service  ${name} has ended with ${statusText(status)}; Faultline starts it again, in case it waits for another service`,
+    ...excerptOf(log).map((line) => `  ${name}: ${printable(shortened(line))}`),
+  ].join("\n");
+
+/** The remedy for a service that keeps ending before any fault. */
+export const startRemedyOf = ({ name, status }: ServiceEnd): string =>
+  isSuccess(status)
+    ? `keep it in the foreground; if it should run only once, begin its line in the Procfile with "${name} (task):"`
+    : "correct its command in the Procfile; if it only waits for a slow service, raise the setting startMs";
+
+/** Whether the run has failed because a service does not stay up. */
+export const keepsEnding = ({ checks }: Pick<RunResult, "checks">): boolean =>
+  checks.some(({ violations }) => violations.some(({ rule }) => rule === "service-keeps-ending"));

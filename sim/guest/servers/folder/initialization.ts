@@ -1,0 +1,97 @@
+/*
+ * Caches the files that the line of a service creates before it starts its server, as `initdb` does.
+ *
+ * The files after `first_` cannot stand for a running server, because its memory may have more: a key in Redis, or a
+ * changed setting. So the cache ends before the server begins. The line runs alone twice, first on an empty disk and then
+ * on the files of that attempt. Those files are used only if the server begins in the same state both times.
+ */
+
+import { isDeepStrictEqual } from "node:util";
+import { Budgets } from "../../../../scenarios/budget/budgets.ts";
+import { largeBudgets, simulatedBudgets, termsOfFolder } from "../../../../scenarios/budget/limits.ts";
+import type { TreeImage } from "../../../../scenarios/disk/tree-image.ts";
+import { machinesOf, type Service, type TestFolder, testMachine } from "../../../../scenarios/folder/folder.ts";
+import { commandsIn } from "../../../../scenarios/folder/search/plans.ts";
+import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
+import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import { SimRandom } from "../../../random.ts";
+import type { Machine } from "../../machine/machine.ts";
+import { machineWithData } from "../../native/alone.ts";
+import { usedAs } from "../../native/files/host-files.ts";
+import { setUpMachine } from "../store/first-start.ts";
+import { ipOf } from "../store/preparation.ts";
+import { type Derived, Remembered } from "../store/remembered.ts";
+import { commandOf, type Shell } from "./commands.ts";
+import { costlyCalls, LoneStart } from "./lone-start.ts";
+
+/** The work that the first start of a service can skip. */
+export interface Initialization {
+  readonly disk: TreeImage;
+  readonly durationMs: number;
+  /** Its output. */
+  readonly lines: readonly string[];
+}
+
+/** By the names of the services. A value is undefined if files cannot stand for that work, or would save little. */
+export type Initializations = ReadonlyMap<string, Derived<Initialization | undefined>>;
+
+/** A run starts from these files also if the cache was empty, so the cache changes no digest. */
+export function initializationsOf(
+  plan: Plan,
+  folder: TestFolder & { readonly buildFiles: readonly string[] },
+  shell: Shell,
+): Initializations {
+  const { budgets, startMs, buildFiles } = folder;
+  const { wallMs, setupMs = startMs } = commandsIn(plan);
+  const common = [[...(shell.variables ?? [])], shell.project?.root, machinesOf(folder), budgets, startMs, setupMs];
+  const services = machineVersionOf(plan) >= 4 ? folder.services.filter(({ isTask }) => !isTask) : [];
+  return new Map(
+    services.map((service) => {
+      const inputs = [service, common, wallMs, plan.machine, buildFiles];
+      const derived = new Remembered<Initialization | undefined>("initialization", inputs).recallOr(() => {
+        const sources = [...usedAs("read", buildFiles)];
+        const value = initialize((disk) => {
+          const machine = machineOf(service, folder, plan);
+          if (disk !== undefined) machine.disk.restore(disk);
+          const random = new SimRandom(disk === undefined ? 0 : 1).fork(service.name);
+          const start = new LoneStart(machine, commandOf(service, shell), {
+            random,
+            limitMs: setupMs,
+            stayMs: startMs,
+          });
+          sources.push(...start.sources);
+          return start;
+        });
+        return { value, sources };
+      });
+      return [service.name, derived];
+    }),
+  );
+}
+
+function initialize(startOn: (disk?: TreeImage) => LoneStart): Initialization | undefined {
+  const cold = startOn().server;
+  if (cold === undefined || cold.calls < costlyCalls) return undefined;
+  // A line may append to a configuration file at each start. Only the earlier files then lead to the same state.
+  for (const disk of new Set([cold.disk, cold.diskAfterWork ?? cold.disk])) {
+    const warm = startOn(disk).server;
+    if (warm === undefined || cold.calls - warm.calls < costlyCalls) return undefined;
+    if (!isDeepStrictEqual(warm.state(), cold.state())) continue;
+    const lines = cold.lines.filter((line) => !warm.lines.includes(line));
+    return { disk, lines, durationMs: Math.max(0, cold.atMs - warm.atMs) };
+  }
+  return undefined;
+}
+
+function machineOf({ name }: Service, folder: TestFolder, plan: Plan): Machine {
+  const names = machinesOf(folder);
+  const lone = machineWithData({ name, ip: ipOf(names.indexOf(name)) }, machineVersionOf(plan));
+  for (const [position, other] of names.entries()) if (other !== name) lone.network.addHost(other, ipOf(position));
+  const budgets = new Budgets({ defaults: simulatedBudgets, large: largeBudgets, nowMs: () => lone.timeline.nowMs });
+  budgets.terms = termsOfFolder(testMachine, folder.budgets);
+  const machine = { ...lone, meter: budgets.meterOf(name) };
+  setUpMachine(machine, [], commandsIn(plan).wallMs);
+  machine.disk.countIn(machine.meter, "disk");
+  machine.meter.noteStart();
+  return machine;
+}
