@@ -148,8 +148,8 @@ function undoneEntries(undone: readonly EntryChange[]): readonly string[] {
 function lostContents(files: PowerLoss["files"]): readonly string[] {
   const pathsWith = (flag: "isReordered" | "losesLayout" | "hasZeros"): readonly string[] =>
     [...files].flatMap(([path, loss]) => (loss[flag] ? [path] : []));
-  const bytes = [...files].flatMap(([path, { lostBytes }]) =>
-    lostBytes > 0 ? [`${lostBytes} unsynced bytes of ${path}`] : [],
+  const bytes = [...files].flatMap(([path, { lostBytes, lost = [], kept = [] }]) =>
+    lostBytes > 0 ? [`${lostBytes} unsynced bytes of ${path}${placeText(lost, kept)}`] : [],
   );
   const lost = [
     ...listed("", bytes),
@@ -160,6 +160,16 @@ function lostContents(files: PowerLoss["files"]): readonly string[] {
   const zeros = listed("which leaves zeros in ", pathsWith("hasZeros"));
   return [[`${lost.join(" and ")} are lost`, ...zeros, ...kept].join(", ")];
 }
+
+const placeText = (lost: readonly Range[], kept: readonly Range[]): string =>
+  lost.length === 0 ? "" : ` [${rangesText(lost)}${kept.length === 0 ? "" : `, but not ${rangesText(kept)}`}]`;
+
+/** For example "bytes 0-4095 and 8192-12287". Both ends belong to a range. */
+export const rangesText = (ranges: readonly Range[]): string =>
+  listed(
+    "bytes ",
+    ranges.map(({ start, end }) => `${start}-${end - 1}`),
+  ).join();
 
 /** One phrase, or none for an empty list. */
 function listed(introduction: string, items: readonly string[]): readonly string[] {

@@ -3,7 +3,7 @@
  */
 
 import { counted } from "../../../core/text.ts";
-import type { PowerLoss } from "../../disk/power-loss.ts";
+import { type FileLoss, type PowerLoss, rangesText } from "../../disk/power-loss.ts";
 import type { TreeImage } from "../../disk/tree-image.ts";
 import type { HistoryEvent, ProgramEvent } from "../../history/history.ts";
 import { faultText } from "../../plan/fault-text.ts";
@@ -12,6 +12,8 @@ import type { StoryStep } from "../../run.ts";
 
 /** A change of a file, or a send. The history has none of them. */
 export interface MachineStep {
+  /** "send": it goes to another machine, so a recorded run has it as a message too. */
+  readonly kind: "step" | "send";
   readonly text: string;
   readonly atMs: number;
   /** The number of commands that had started. Many steps have the same time. */
@@ -31,7 +33,7 @@ export function storyOf(history: readonly HistoryEvent[], plan: Plan, unrecorded
       ? step.programEvent === (startEvents[starts - 1] ?? 0)
       : step === recorded.find(({ kind, atMs = 0 }) => kind === "fault" && atMs >= errorAtMs);
   const after = (step: StoryStep): StoryStep[] =>
-    unrecorded.filter((it) => follows(it, step)).map(({ atMs, text }) => ({ atMs, kind: "step", text }));
+    unrecorded.filter((it) => follows(it, step)).map(({ atMs, kind, text }) => ({ atMs, kind, text }));
   return recorded.flatMap((step) => [step, ...after(step)]).sort((a, b) => (a.atMs ?? 0) - (b.atMs ?? 0));
 }
 
@@ -41,12 +43,13 @@ const withoutLoops = (steps: readonly StoryStep[]): StoryStep[] =>
 
 /** The commands, the faults and the ends of services. */
 function stepsOf(history: readonly HistoryEvent[], { faults }: Plan): StoryStep[] {
+  const isReal = history.some((event) => event.type === "meta" && event.world === "real");
   let programEvents = 0;
   return history.flatMap((event): StoryStep | [] => {
     if (event.type === "meta") return [];
     const { atMs } = event;
     if (event.type === "program") {
-      const evidence = event.kind === "output" && { isEvidence: true as const };
+      const evidence = (event.kind === "output" || event.text.includes(missingSync)) && { isEvidence: true as const };
       return {
         atMs,
         kind: "event",
@@ -64,7 +67,12 @@ function stepsOf(history: readonly HistoryEvent[], { faults }: Plan): StoryStep[
     const text = isDiskError
       ? `at ${event.members.join()}, ${event.detail}`
       : faultText(event, faults[event.planned ?? -1]?.fault);
-    return { atMs, kind: "fault", text };
+    // The simulator tells a loss in steps of its own.
+    return {
+      atMs,
+      kind: "fault",
+      text: isReal && event.powerLoss && event.detail ? `${text} (${event.detail})` : text,
+    };
   });
 }
 
@@ -74,6 +82,7 @@ function textOf({ caller, kind, text }: ProgramEvent): string {
 }
 
 const pathsMax = 4;
+const missingSync = ", because no fsync of ";
 
 const someOf = (texts: readonly string[], rest: string): readonly string[] =>
   texts.length <= pathsMax + 1 ? texts : [...texts.slice(0, pathsMax), `${texts.length - pathsMax} more ${rest}`];
@@ -83,17 +92,32 @@ export function lossTexts(
   loss: PowerLoss,
   { before, after }: { readonly before: TreeImage; readonly after: TreeImage },
 ): string[] {
-  const ofFiles = [...loss.files].map(([path, { lostBytes, isReordered }]) => {
-    const lost = lostBytes > 0 ? counted(lostBytes, "written byte") : "the change of its size";
-    return `${path} loses ${lost}${isReordered ? " but keeps later ones" : ""}, because no fsync of the file had followed`;
-  });
+  const ofFiles = [...loss.files].map(([path, it]) => `${path} ${fileLossText(it)}${missingSync}the file had followed`);
   const ofNames = loss.lostNames.flatMap((path) => {
     const [old, present] = [before, after].map((image) => image.find((it) => it.path === path)?.inode);
     if (old === present) return [];
     const fate = old === undefined ? "is back" : present === undefined ? "is gone" : "is the older file again";
-    return `${path} ${fate}, because no fsync of the directory ${path.replace(/\/[^/]*$/, "")} had followed`;
+    return `${path} ${fate}${missingSync}the directory ${path.replace(/\/[^/]*$/, "") || "/"} had followed`;
   });
-  return [...someOf(ofFiles, "files lose writes"), ...someOf(ofNames, "changes of directories are undone")];
+  const ofAttributes = new Set(
+    loss.undone.flatMap(({ kind, paths }) => (kind === "change of attributes" ? paths : [])),
+  );
+  return [
+    ...someOf(ofFiles, "files lose writes"),
+    ...someOf(ofNames, "changes of directories are undone"),
+    ...someOf(
+      [...ofAttributes].map((path) => `${path} has its older attributes again${missingSync}it had followed`),
+      "files lose attributes",
+    ),
+    ...(loss.needsPosix ? ["this loss needs --file-system posix: POSIX allows it, but ext4 does not"] : []),
+  ];
+}
+
+function fileLossText({ lostBytes, isReordered, hasZeros, lost = [], kept = [] }: FileLoss): string {
+  const amount = lostBytes > 0 ? counted(lostBytes, "written byte") : "the change of its size";
+  const gone = lost.length > 0 ? `the new ${rangesText(lost)}` : amount;
+  const rest = kept.length > 0 ? ` but keeps ${rangesText(kept)}` : isReordered ? " but keeps later ones" : "";
+  return `loses ${gone}${hasZeros ? " (which leaves zeros)" : ""}${rest}`;
 }
 
 /** Lists the files of a disk, the newest first. */

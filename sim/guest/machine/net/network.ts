@@ -57,7 +57,7 @@ export interface NetworkOptions {
    * packets. Free ports then differ between all machines.
    */
   readonly sharesLoopback?: boolean;
-  /** Returns the observers of a new connection, if it has any. */
+  /** Returns the observers of a new connection or of a datagram, if it has any. */
   readonly tapsOf?: (client: Address, server: Address) => { readonly request: Tap; readonly response: Tap } | undefined;
 }
 
@@ -202,8 +202,11 @@ export class Network {
     const { from, to, bytes } = datagram;
     const target = this.#machineOf(this.datagramPorts, machine, to);
     this.#options.timeline.note(`${from.ip}:${from.port} to ${to.ip}:${to.port}`, bytes, { from: machine, to: target });
+    const tap = this.#options.tapsOf?.(from, to)?.request;
+    tap?.sent(bytes);
     this.#carryDatagram(this.#linkOf(machine, target), bytes.length, () => {
       const receive = this.datagramPorts.find(target, to)?.owner;
+      if (receive !== undefined) tap?.arrived(bytes.length);
       if (receive !== undefined) receive(datagram);
       else if (onRefused !== undefined) this.#carryDatagram(this.#linkOf(target, machine), 0, onRefused);
     });

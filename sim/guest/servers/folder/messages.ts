@@ -27,6 +27,8 @@ export const messagesOf: Decoder = function* (_, inOrder = []) {
   }
 };
 
-/** Reads only the beginning of a long message. */
-export const printedTextOf = (bytes: Uint8Array): MessageText =>
-  messageTextOf(new StringDecoder().write(Buffer.from(bytes.subarray(0, readBytesMax))), bytes.length);
+/** The subject of a step. Each run needs it for each send, so it reads less. */
+export const quotedStartOf = (bytes: Uint8Array): string => `"${printedTextOf(bytes, 400).label}"`;
+
+const printedTextOf = (bytes: Uint8Array, bytesMax = readBytesMax): MessageText =>
+  messageTextOf(new StringDecoder().write(Buffer.from(bytes.subarray(0, bytesMax))), bytes.length);

@@ -24,13 +24,13 @@ import type { HostFiles } from "../../native/files/host-files.ts";
 import { type GuestStep, NativeGuest } from "../../native/guest.ts";
 import type { Sending } from "../../native/sockets/socket-file.ts";
 import { circumstancesOf, GuestNode } from "../../world/node.ts";
-import { bytesText } from "../../world/repetition.ts";
 import type { Stage } from "../../world/stage.ts";
 import { setUpMachine } from "../store/first-start.ts";
 import { logLineOf } from "../store/node.ts";
 import { ipOf } from "../store/preparation.ts";
 import { commandOf, type Shell } from "./commands.ts";
 import type { Initialization } from "./initialization.ts";
+import { quotedStartOf } from "./messages.ts";
 import type { Notes } from "./notes.ts";
 import { routeOf } from "./sends.ts";
 import { stepText, Trail } from "./trail.ts";
@@ -47,8 +47,6 @@ interface NodeParts {
   readonly notes: Notes;
   readonly run: FolderRun;
 }
-
-const shownBytesMax = 60;
 
 /** The machine of the commands is up while it has no process. */
 export class FolderNode extends GuestNode {
@@ -152,7 +150,7 @@ export class FolderNode extends GuestNode {
   noteStep(step: Step, failure?: string): void {
     const [now, error] = [this.#now(), this.#errors.at(-1)];
     const trail = this.#isAfterError && error?.starts === now.starts ? error.trail : this.trail;
-    trail.add({ ...now, text: `${stepText(step)}${failure === undefined ? "" : ` fails with ${failure}`}` });
+    trail.add({ ...now, step, failure });
   }
 
   /** The fault follows at once. Returns the steps that have led to it. */
@@ -228,7 +226,7 @@ export class FolderNode extends GuestNode {
     const isSend = !("call" in made);
     if (isSend && this.#parts.service === undefined) return () => undefined;
     const step: Step = isSend
-      ? { call: "send", subject: bytesText(made.bytes, shownBytesMax), ...routeOf(made, this.name, this.stage.plan) }
+      ? { call: "send", subject: quotedStartOf(made.bytes), ...routeOf(made, this.name, this.stage.plan) }
       : stepOf(made);
     this.#step = step;
     this.#parts.run.reach(this.name, step);

@@ -29,9 +29,9 @@ import { inMemory, sdkDirectory } from "../../native/files/file-system.ts";
 import type { GuestServer } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
 import { projectFilesOf } from "../store/project-files.ts";
-import { writesOf } from "../store/server.ts";
 import type { Shell } from "./commands.ts";
 import type { Initializations } from "./initialization.ts";
+import { messagesOf } from "./messages.ts";
 import { FolderNode, stepOf } from "./node.ts";
 import { Notes } from "./notes.ts";
 import { hashedState } from "./states.ts";
@@ -159,7 +159,7 @@ export class GuestFolder implements GuestServer {
 
   clientsOf = () => [];
   allServe = () => ready(true);
-  decoderOf = () => writesOf;
+  decoderOf = () => messagesOf;
 
   /** The history begins at once, because a service may end while it waits for another. */
   start(): Work<undefined> {

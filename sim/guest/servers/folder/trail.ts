@@ -25,15 +25,56 @@ const verbs: { readonly [Call in Step["call"]]: string } = {
   end: "end",
 };
 
-/** For example "write to /data/log". */
-export const stepText = ({ call, subject, sizeBytes }: Step): string =>
-  sizeBytes === undefined ? `${verbs[call]} ${subject}` : `truncate ${subject} to ${counted(sizeBytes, "byte")}`;
+/** A step that has ended. */
+export interface TakenStep extends Pick<MachineStep, "atMs" | "starts"> {
+  readonly step: Step;
+  /** The name of its error. */
+  readonly failure: string | undefined;
+}
 
-/** Equal steps in a row count as one. */
+/** Steps in a row that differ only in their part of the file. */
+interface Series {
+  last: TakenStep;
+  count: number;
+  /** The last parts. Adjacent ones are joined. */
+  readonly parts: { readonly offset: number; lengthBytes: number }[];
+}
+
+const partsShownMax = 3;
+
+/** For example "write to /data/log (pwrite64, 512 bytes at 4096)". */
+export const stepText = (step: Step): string => textOf(step, partsOf(step));
+
+const partsOf = ({ offset, lengthBytes }: Step): Series["parts"] =>
+  offset === undefined || lengthBytes === undefined ? [] : [{ offset, lengthBytes }];
+
+function textOf(
+  { call, subject, sizeBytes, receiver, systemCall = "" }: Step,
+  parts: Series["parts"],
+  count = 1,
+): string {
+  // A write with O_SYNC is a sync too.
+  const verb = verbs[call].replace("fsync", systemCall.includes("sync") ? systemCall : systemCall ? "sync" : "fsync");
+  const act = sizeBytes === undefined ? `${verb} ${subject}` : `truncate ${subject} to ${counted(sizeBytes, "byte")}`;
+  const details = [
+    !act.split(" ").includes(systemCall) && systemCall,
+    count > 1 && `${count} times`,
+    ...parts.map(({ offset, lengthBytes }, at) =>
+      at < parts.length - partsShownMax ? "…" : `${counted(lengthBytes, "byte")} at ${offset}`,
+    ),
+  ].filter(Boolean);
+  return `${act}${receiver === undefined ? "" : ` to ${receiver}`}${details.length > 0 ? ` (${details.join(", ")})` : ""}`;
+}
+
+const isAlike = (one: TakenStep, other: TakenStep): boolean =>
+  one.failure === other.failure &&
+  (["call", "subject", "systemCall", "sizeBytes", "receiver"] as const).every((it) => one.step[it] === other.step[it]);
+
+/** A series counts as one step. Most runs pass, so the texts are made only on request. */
 export class Trail {
   readonly #machine: string;
   readonly #firstCount: number;
-  readonly #steps: (MachineStep & { readonly count: number })[] = [];
+  readonly #steps: Series[] = [];
   #omitted = 0;
 
   /** @param firstCount it keeps this number of first steps, beside the last ones */
@@ -44,20 +85,22 @@ export class Trail {
 
   /** The oldest first. A line stands in place of those that it has dropped. */
   get steps(): MachineStep[] {
-    return this.#steps.flatMap(({ text, count, ...when }, position) => {
+    const kindOf = (all: readonly Series[]) => (all.every(({ last }) => last.step.receiver) ? "send" : "step");
+    return this.#steps.flatMap((series, position) => {
+      const { step, failure, ...when } = series.last;
+      const told = (kind: MachineStep["kind"], text: string) => ({ ...when, kind, text: `${this.#machine}: ${text}` });
       const gap = position === this.#firstCount && this.#omitted > 0;
-      const texts = [
-        ...(gap ? [`${counted(this.#omitted, "step")} not shown`] : []),
-        count === 1 ? text : `${text} (${count} times)`,
+      return [
+        ...(gap ? [told(kindOf(this.#steps), `${counted(this.#omitted, "step")} not shown`)] : []),
+        told(kindOf([series]), `${textOf(step, series.parts, series.count)}${failure ? ` fails with ${failure}` : ""}`),
       ];
-      return texts.map((each) => ({ ...when, text: `${this.#machine}: ${each}` }));
     });
   }
 
-  add(step: MachineStep): void {
-    const last = this.#steps.at(-1);
-    if (last?.text === step.text) this.#steps.splice(-1, 1, { ...step, count: last.count + 1 });
-    else if (this.#steps.push({ ...step, count: 1 }) > this.#firstCount + stepsMax)
+  add(taken: TakenStep): void {
+    const series = this.#steps.at(-1);
+    if (series !== undefined && isAlike(series.last, taken)) extend(series, taken);
+    else if (this.#steps.push({ last: taken, count: 1, parts: partsOf(taken.step) }) > this.#firstCount + stepsMax)
       for (const { count } of this.#steps.splice(this.#firstCount, 1)) this.#omitted += count;
   }
 
@@ -68,4 +111,13 @@ export class Trail {
     this.#omitted = 0;
     return steps;
   }
+}
+
+function extend(series: Series, taken: TakenStep): void {
+  const [[part], last] = [partsOf(taken.step), series.parts.at(-1)];
+  series.last = taken;
+  series.count += 1;
+  if (part === undefined) return;
+  if (last !== undefined && last.offset + last.lengthBytes === part.offset) last.lengthBytes += part.lengthBytes;
+  else if (series.parts.push(part) > partsShownMax + 1) series.parts.shift();
 }

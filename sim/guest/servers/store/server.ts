@@ -157,7 +157,7 @@ function testedOf(program: string, plan: Plan): GuestServer["origin"]["tested"] 
 const shownBytesMax = 300;
 
 /** The protocol is unknown, so each write counts as a message. Only `replay --trace` shows them. */
-export const writesOf: Decoder = function* (writes) {
+const writesOf: Decoder = function* (writes) {
   for (const direction of ["request", "response"] as const) {
     let end = 0;
     for (const bytes of writes[direction]) {
