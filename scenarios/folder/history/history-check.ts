@@ -33,13 +33,13 @@ const unknown = (detail: string): CheckResult => unknownResult(historyCheck, 0, 
 /** Returns undefined if the folder has no history. A folder without settings may use the file for something else. */
 export function checkRecording(recording: Recording, context: HistoryContext): CheckResult | undefined {
   const isStated = context.folder.history !== undefined;
-  recording.end();
-  if (recording.error === undefined && recording.clients.calls.length === 0) {
+  recording.lines.end();
+  if (recording.lines.error === undefined && recording.clients.calls.length === 0) {
     if (!isStated || context.hasFaults) return undefined;
     return unknown(`the commands append no call to ${path}; let a driver do that, or set workload=none`);
   }
   try {
-    if (recording.error !== undefined) throw recording.error;
+    if (recording.lines.error !== undefined) throw recording.lines.error;
     return judged(recording, context);
   } catch (error) {
     if (!(error instanceof FormatError || error instanceof UnreadableHistory)) throw error;

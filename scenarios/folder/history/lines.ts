@@ -4,6 +4,7 @@
  */
 
 import { compareBytes } from "../../../core/index.ts";
+import { isJepsenObject } from "../../check/jepsen/events.ts";
 import { isUnclosedObject, JsonRecords, type JsonSink } from "../../history/text/json-records.ts";
 import { FormatError, UnreadableHistory } from "../../history/text/records.ts";
 
@@ -28,11 +29,12 @@ const overlapBytes = 256;
 /** Bounds the work for a long broken line. */
 const cutPlacesMax = 1_000;
 
-/** Its methods throw FormatError or UnreadableHistory. */
+/** It passes on nothing after the first error. */
 export class HistoryLines {
   /** Counts the looks that have found new bytes. */
   pieces = 0;
   sizeBytes = 0;
+  error: FormatError | UnreadableHistory | undefined;
   /** The file was meant as a history of Jepsen, even if its lines are broken. */
   resemblesHistory = false;
   readonly #file: HistoryFile;
@@ -53,8 +55,8 @@ export class HistoryLines {
     const known = this.#tail.length;
     const bytes = this.#file.readFrom(this.sizeBytes - known);
     if (compareBytes(bytes.subarray(0, known), this.#tail) !== 0)
-      throw new UnreadableHistory("was overwritten or removed; let each command open it for appending");
-    if (bytes.length === known) return;
+      this.error ??= new UnreadableHistory("was overwritten or removed; let each command open it for appending");
+    if (bytes.length <= known) return;
     this.pieces += 1;
     this.sizeBytes += bytes.length - known;
     this.#tail = bytes.slice(-overlapBytes);
@@ -62,7 +64,8 @@ export class HistoryLines {
     // A careful process ends the line of a killed one before it appends its own.
     if (writer !== this.#writer && /^\r?\n/.test(piece)) this.end();
     this.#writer = writer;
-    const lines = (this.#rest + piece).split("\n");
+    const [first, ...others] = piece.split("\n");
+    const lines = [this.#rest + first, ...others];
     this.#rest = lines.pop() ?? "";
     this.resemblesHistory ||= lines.some(resemblesCall);
     for (const text of lines) {
@@ -80,10 +83,16 @@ export class HistoryLines {
   }
 
   #read(text: string): void {
+    if (this.error !== undefined) return;
     const whole = this.#recordsOf(text);
-    const records = whole instanceof FormatError ? this.#recordsAfterCut(text) : whole;
-    if (records === undefined) throw whole;
-    for (const record of records) this.#sink(...record);
+    const records = whole instanceof FormatError ? (this.#recordsAfterCut(text) ?? whole) : whole;
+    try {
+      if (records instanceof FormatError) this.error = records;
+      else for (const record of records) this.#sink(...record);
+    } catch (error) {
+      if (!(error instanceof FormatError)) throw error;
+      this.error = error;
+    }
   }
 
   /** A later process continues the line that a kill has cut off. */
@@ -91,7 +100,7 @@ export class HistoryLines {
     for (const { index } of [...text.matchAll(/\{/g)].slice(-cutPlacesMax)) {
       if (!isUnclosedObject(text.slice(0, index).trim())) continue;
       const records = this.#recordsOf(text.slice(index));
-      if (Array.isArray(records) && records.every(([fields]) => "type" in fields && "f" in fields)) return records;
+      if (Array.isArray(records) && records.every(([fields]) => isJepsenObject(fields))) return records;
     }
     return undefined;
   }

@@ -8,7 +8,7 @@ import { jsonEvents } from "../../check/jepsen/events.ts";
 import type { HistoryEvent } from "../../history/history.ts";
 import { unreported } from "../../history/operations.ts";
 import type { Fields } from "../../history/text/json-records.ts";
-import { FormatError, shorten, UnreadableHistory } from "../../history/text/records.ts";
+import { shorten } from "../../history/text/records.ts";
 import { kindOf } from "../folder.ts";
 import { Clients, type NotedCall } from "./clients.ts";
 import { type HistoryFile, HistoryLines, type Writer } from "./lines.ts";
@@ -31,7 +31,6 @@ export class Recording {
   readonly clients = new Clients();
   readonly lines: HistoryLines;
   readonly seesWrites: boolean;
-  error: FormatError | UnreadableHistory | undefined;
   /** The turns of the commands `eventually_` and `finally_`, and whether each has passed. */
   readonly finalTurns = new Map<number, boolean>();
   /** The calls that only read. */
@@ -66,7 +65,7 @@ export class Recording {
     const { sizeBytes } = this.lines;
     const { length } = this.clients.calls;
     this.#writer = writer ?? (this.seesWrites || other !== undefined ? undefined : command);
-    this.#guarded(() => this.lines.look(this.#writer));
+    this.lines.look(this.#writer);
     const isOfDriver = command !== undefined && kindOf(command.name) !== "first" && !this.finalTurns.has(this.#turn);
     const isOpen = this.clients.calls.slice(length).at(-1)?.request.line === this.lastLine;
     this.hasSeenFlush ||= isOfDriver && isOpen && (this.seesWrites || this.lines.sizeBytes - sizeBytes < flushBytesMax);
@@ -86,20 +85,6 @@ export class Recording {
       this.hasLostCommand ||= !hasPassed;
       if (isFinal) this.finalTurns.set(turn, hasPassed);
     };
-  }
-
-  /** No further line follows. */
-  end(): void {
-    this.#guarded(() => this.lines.end());
-  }
-
-  #guarded(read: () => void): void {
-    try {
-      if (this.error === undefined) read();
-    } catch (error) {
-      if (!(error instanceof FormatError || error instanceof UnreadableHistory)) throw error;
-      this.error = error;
-    }
   }
 
   #add(event: JepsenEvent, { f = "txn", key, value = null, error }: Fields): void {

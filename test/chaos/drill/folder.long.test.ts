@@ -9,6 +9,7 @@ import { folderTemplate } from "../../../reports/init/templates.ts";
 import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import type { PointFault } from "../../../scenarios/plan/folder-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { orderService, setOfFiles } from "../../sim/folder/history-folders.ts";
 import { folderWith, reportSetup } from "../../sim/folder/scripts.ts";
 import { whyNoFuse } from "./disk/why.ts";
 import { createFolders, directory, drill, nothingIsLeft, planFile, temporary } from "./drill-process.ts";
@@ -58,6 +59,21 @@ describe.skipIf(lack)(`a drill of a folder${lack ? ` (${lack})` : ""}`, () => {
     ["echo wrong; exit 1", "without any fault"],
   ])("does not hold with the check %s", async (check, reason) => {
     expect(await drilled(folderWith({ ...folderTemplate, eventually_intact: check }))).toEqual(ending(1, reason));
+  });
+
+  test("checks the history of its commands", async () => {
+    expect(await drilled(`${setOfFiles()}:SYNC=sync,except=failedWrite+failedSync+fullDisk`, "--seed", "1")).toEqual(
+      ending(0, "holds"),
+    );
+    expect(await drilledWith(`${setOfFiles()}:SYNC=rm -f 2`, at(99, "kill"))).toEqual(
+      ending(1, "read() → [1] (line 5)"),
+    );
+  });
+
+  test("says that no check of a service without a success was seen to fail", async () => {
+    expect(await drilled(`${orderService()}:REFUSES=yes,commandMs=60000`, "--seed", "1")).toEqual(
+      ending(0, "no check was seen to fail"),
+    );
   });
 
   test("keeps its files and daemons inside its machine", async () => {

@@ -10,6 +10,7 @@ const lack = whyNotNative();
 describe.skipIf(lack).each([
   ["sqlite", "SYNCHRONOUS=EXTRA", "the confirmed order N is missing, after a power loss"],
   ["git", "FSYNC=all", "git cannot read the history, after a power loss"],
+  ["sentinel", "CONFIRM=both", "history: set-lost"],
   ["job-queue", "TAKE=keep", "is not finished after three minutes"],
   ["payment", "CHARGE=once", "the card is charged N times for one order"],
 ])(`the example %s${lack ? ` (${lack})` : ""}`, { timeout: 1_800_000 }, (name, safe, cause) => {
