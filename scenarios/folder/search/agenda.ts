@@ -8,7 +8,7 @@ import { assert } from "../../../core/index.ts";
 export interface Item {
   readonly step: string;
   readonly form: string;
-  /** With 3, the first item of its step and form is as urgent as the third one of those that have 1. */
+  /** At least 1. Below 2, the first item of its step and form precedes all second ones. */
   readonly delay: number;
   /** The most runs that it needs. */
   readonly runs: number;
@@ -24,7 +24,7 @@ export class Agenda {
     const counts = new Map<string, number>();
     const turnOf = (key: string): number => (this.#taken.get(key) ?? 0) + increase(counts, key);
     const ranked = items
-      .map((item) => ({ item, rank: item.delay * turnOf(keyOf(item)), turnOfForm: turnOf(item.form) }))
+      .map((item) => ({ item, rank: rankOf(item, turnOf(keyOf(item))), turnOfForm: turnOf(item.form) }))
       .sort((a, b) => a.rank - b.rank || a.turnOfForm - b.turnOfForm);
     const taken = new Set<Kind>();
     let left = runs;
@@ -37,6 +37,9 @@ export class Agenda {
     return { taken: [...taken], rest: items.filter((item) => !taken.has(item)) };
   }
 }
+
+/** After the first turn, each step and form gets about the same number of runs. */
+const rankOf = ({ delay, runs }: Item, turn: number): number => delay * (turn === 1 ? 1 : 2 + (turn * runs) / 16);
 
 const keyOf = ({ step, form }: Item): string => `${form}\n${step}`;
 

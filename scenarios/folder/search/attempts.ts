@@ -18,7 +18,7 @@ export interface Attempt extends Item, Foresight {
 /** The borders of the slices. The first state loses all, and the second slice has each class of state. */
 const firstBorders = [0, 1, 1 + crashClasses.length];
 const statesPerLaterSlice = 64;
-/** The writes to a file that no check reads wait for this many turns of the other steps. */
+/** The writes to a file that no check reads follow the first two slices of nearly all other points. */
 const scratchDelay = 50;
 
 /** The faults of a point, with one power loss that stands for all its states. */
@@ -64,7 +64,7 @@ function sliceOf(first: Attempt, depth: number, count = Infinity): Attempt {
   const { point, delay } = first;
   const slice = { from: borderOf(depth), to: Math.min(count, borderOf(depth + 1)) };
   const isPeak = isSync(point) || point.call === "end" || point.followsNote;
-  const factor = isPeak ? 1 + depth / 4 : 1 + 0.9 * depth ** 3;
+  const factor = depth === 0 ? 1 : isPeak ? 1.25 * depth ** 2 : 1.9 * depth ** 4;
   return { ...first, slice, form: `powerLoss ${depth}`, delay: delay * factor, runs: slice.to - slice.from };
 }
 

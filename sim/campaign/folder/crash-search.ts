@@ -24,9 +24,9 @@ import { effortOf, effortOfWork } from "./extent.ts";
 import { type FolderRuns, type Origin, pointsOf, type Runs } from "./folder-runs.ts";
 
 /** The extent of a default search. */
-export const crashEffort = 36_000;
+export const crashEffort = 24_000;
 /** Costly checks get a longer one, which pays for this many of their runs. */
-const longerExtent = { checks: 100, effortMax: 180_000 };
+const longerExtent = { checks: 100, effortMax: 120_000 };
 /** The states of a portion are in memory together. */
 const portionRuns = { crashesMin: 12, errorsMin: 2, ofRecoveryMax: 32, max: 512 };
 /** After a disk error, a power loss follows each of so many notes. A later sync would hide what the handling lacks. */

@@ -2,7 +2,7 @@
  * What the search of a folder has tried, what is left, and when a default search ends.
  *
  * Its unit is the effort of a run. That follows from counts, so it does not depend on the machine, the number of threads
- * or a cache. One unit is roughly a millisecond of CPU time.
+ * or a cache. One unit is one or two milliseconds of CPU time.
  */
 
 import { assert } from "../../../core/index.ts";
@@ -12,12 +12,17 @@ import type { TaskOutcome } from "../worker.ts";
 
 const effortOfAnyRun = 10;
 const callsPerEffort = 12;
+const listedStatesPerEffort = 8;
 
 /** The effort of a run that does this work, which is counted in usual system calls. */
 export const effortOfWork = (work: number): number => effortOfAnyRun + Math.round(work / callsPerEffort);
 
 /** The task must have had an inquiry. */
-export const effortOf = ({ feedback }: TaskOutcome): number => effortOfWork(feedback?.survey?.work ?? 0);
+export function effortOf({ feedback }: TaskOutcome): number {
+  const { work = 0, foreseen = [] } = feedback?.survey ?? {};
+  const states = foreseen.reduce((sum, each) => sum + (each?.count ?? 0), 0);
+  return effortOfWork(work) + Math.round(states / listedStatesPerEffort);
+}
 
 type Estimate = (fault: PointFault) => number;
 type Row = { -readonly [Field in keyof TriedPoints]: TriedPoints[Field] };
