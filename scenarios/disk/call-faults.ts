@@ -12,7 +12,7 @@ import type { TreeError } from "./file-tree.ts";
 
 export interface FileCall {
   readonly member: string;
-  readonly call: "write" | "resize" | "sync" | "directorySync" | "create" | "rename" | "remove";
+  readonly call: "write" | "resize" | "sync" | "directorySync" | "create" | "rename" | "remove" | "read";
   readonly file: FileKind | "other";
 }
 
@@ -140,7 +140,8 @@ export class CallFaults {
     if (error !== undefined) fail?.();
     const refusal = error ?? change();
     if (refusal === "EIO" || refusal === "ENOSPC") this.#onUse?.(call.member, "failedAtMs");
-    else if (refusal === undefined && !matches(allSyncs, call)) this.#onUse?.(call.member, "changedAtMs");
+    else if (refusal === undefined && call.call !== "read" && !matches(allSyncs, call))
+      this.#onUse?.(call.member, "changedAtMs");
     return refusal;
   }
 

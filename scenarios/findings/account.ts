@@ -201,7 +201,7 @@ function realGapsOf(untested: readonly Untested[], { skipped, faults, triggers, 
   return untested.filter((entry) => {
     if (entry.isRequired) return true;
     // A page can get the gaps of an earlier account. Those of calls follow from the tally again.
-    if (entry.kind === "call") return false;
+    if (entry.kind === "call") return entry.isLasting === true;
     if (entry.kind !== "fault" || !Object.hasOwn(skipped, skipText(entry))) return applies(entry, possible?.faults);
     const isGap = countsAsFault(entry.name, true) && !hasOccurred(entry.name) && !listed.has(entry.name);
     listed.add(entry.name);

@@ -50,6 +50,13 @@ export interface DiskOptions {
   readonly hazards?: readonly Hazard[] | undefined;
 }
 
+/** A write into the cache that has not begun. */
+export interface Unwritten {
+  readonly file: FileNode;
+  readonly offset: number;
+  readonly bytes: Uint8Array;
+}
+
 export interface Change {
   readonly call: FileCall["call"];
   readonly path: string;
@@ -61,6 +68,8 @@ export interface Change {
   readonly range?: Range | undefined;
   /** For a write: the number of free blocks that it needs. */
   readonly newBlocks?: () => number;
+  /** For a write of which a kill can leave a part. */
+  readonly unwritten?: (() => Unwritten | undefined) | undefined;
   apply(): TreeError | undefined;
   /** Runs instead of `apply` if a fault makes the call fail. */
   readonly fail?: () => void;
@@ -69,7 +78,8 @@ export interface Change {
 }
 
 /** What an observer learns before a `Change`, and before each other call whose effect outlasts its process. */
-export interface ComingChange extends Pick<Change, "path" | "from" | "sizeBytes" | "range" | "newBlocks"> {
+export interface ComingChange
+  extends Pick<Change, "path" | "from" | "sizeBytes" | "range" | "newBlocks" | "unwritten"> {
   readonly call: Change["call"] | InstantCall;
 }
 
@@ -122,6 +132,10 @@ export class Disk {
   underlay: Underlay | undefined;
   /** Runs before each change, and before each further part of a call. It may end the process. */
   onChange: ((change: ComingChange) => AfterChange) | undefined;
+  /** Runs before each read that needs stored bytes. Without it, no read fails. */
+  onRead: ((read: ComingChange, handle: FileHandle) => AfterChange | undefined) | undefined;
+  /** Runs before each rename and each hard link. True: the call fails with EXDEV. */
+  refusesMove: ((move: ComingChange & { readonly from: string }) => boolean) | undefined;
   readonly #options: DiskOptions;
   readonly #syncRandom: Random;
   #meter: Meter | undefined;
@@ -187,6 +201,22 @@ export class Disk {
   read(file: FileNode, offset: number, target: Uint8Array, isDirect = false): number {
     this.mappings?.beforeUse(file, offset, offset + target.length);
     return isDirect ? file.content.readDirectlyInto(target, offset) : file.content.readInto(target, offset);
+  }
+
+  /** Whether a fault makes this read fail with EIO. */
+  failsRead(file: FileNode, range: Range, handle: FileHandle): boolean {
+    const afterRead = this.onRead?.({ call: "read", path: pathOf(file), range }, handle);
+    if (afterRead === undefined) return false;
+    const { faults, name } = this.#options;
+    const error = faults.passAtOnce({ member: name, call: "read", file: "other" }, { change: () => undefined });
+    afterRead(error);
+    return error !== undefined;
+  }
+
+  /** A kill ends the write after so many bytes. A full disk takes none of them. */
+  writePart({ file, offset, bytes }: Unwritten, count: number): void {
+    this.#options.timeline.note(`part of a write ${this.#options.name} ${pathOf(file)} ${count}`);
+    this.write(file, offset, bytes.subarray(0, count));
   }
 
   /** In the order of their creation. With the hazard `hashedListings`, in that of a hash, as on ext4. */

@@ -21,6 +21,8 @@ export interface GuestExit extends Exit {
 
 /** What every kind of guest gets for its start. */
 export interface Launch {
+  /** Gets the name of each call on files that the simulator refuses, although Linux may offer it. */
+  readonly onRefusedFileCall?: (name: string) => void;
   readonly machine: Machine;
   readonly random: Random;
   /** Whether the lines in the file with this absolute path belong to the log. */

@@ -3,6 +3,8 @@
  * their time, sockets, files, signals and threads are those of a simulated machine.
  */
 
+import { pathOf } from "../../../scenarios/disk/file-tree.ts";
+import { killedLengthsOf } from "../../../scenarios/disk/killed-write.ts";
 import type { Calls } from "../../../scenarios/drive/excuses/evidence.ts";
 import { isOrderly } from "../../../scenarios/drive/exit.ts";
 import type { AfterChange, ComingChange } from "../machine/disk.ts";
@@ -108,6 +110,7 @@ export class NativeGuest implements GuestProcess {
         onEnd: this.#onEnd,
       },
     });
+    this.kernel.refusals.onFileCall = options.onRefusedFileCall;
     mountSystemFiles(this.kernel);
     this.#usage = machine.meter && new NativeUsage(machine.meter, this.kernel);
     this.kernel.files.memory.disk.countIn(machine.meter, "memory");
@@ -204,11 +207,29 @@ export class NativeGuest implements GuestProcess {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     timeline.note(`end ${name}`);
+    if (!isSilent) this.#cutWrites();
     disk.detach();
     try {
       this.kernel.halt(isSilent);
     } finally {
       this.#unpin();
+    }
+  }
+
+  /** A kill leaves a part of every second write that is in progress. With `onStep`, the observer decides that. */
+  #cutWrites(): void {
+    const { machine, random, onStep, onRemark } = this.#options;
+    if (machine.version < 4 || onStep !== undefined) return;
+    for (const { id, unwritten } of this.kernel.threads) {
+      const write = unwritten?.();
+      if (write === undefined) continue;
+      const counts = killedLengthsOf({ start: write.offset, end: write.offset + write.bytes.length });
+      const count = counts[random.fork(`killed write/${id}`).below(2 * counts.length || 1)];
+      if (count === undefined) continue;
+      machine.disk.writePart(write, count);
+      onRemark?.(
+        `faultline: the kill ends a write to ${pathOf(write.file)} after ${count} of ${write.bytes.length} bytes`,
+      );
     }
   }
 
@@ -289,16 +310,17 @@ export class NativeGuest implements GuestProcess {
   readonly #beforeDiskChange = (change: ComingChange): AfterChange => {
     const command = this.kernel.current?.process.command;
     if (command !== undefined && change.call !== "mmap") this.#spawned.get(command)?.onChange?.();
-    return this.#beforeStep({ ...change, systemCall: this.#systemCall });
+    return this.#beforeStep({ ...change, systemCall: this.systemCall });
   };
 
   /** A file without a name ends with its processes, and the file of the SDKs is no state of the program. */
   readonly #beforeMemoryChange = (change: ComingChange): AfterChange =>
     change.path === "" || change.path.startsWith(`${sdkDirectory}/`)
       ? ignoreEnd
-      : this.#beforeStep({ ...change, systemCall: this.#systemCall, isInMemory: true });
+      : this.#beforeStep({ ...change, systemCall: this.systemCall, isInMemory: true });
 
-  get #systemCall(): string | undefined {
+  /** The name of the call that a thread is making now. */
+  get systemCall(): string | undefined {
     const number = this.isRunning ? this.kernel.current?.thread.tracee.registers.call : undefined;
     return number === undefined || number < 0 ? undefined : callName(number);
   }

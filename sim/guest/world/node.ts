@@ -47,6 +47,8 @@ export abstract class GuestNode {
   readonly isOwn: Place["isOwn"];
   /** Of all its processes together. */
   readonly activity: Activity = { writes: 0, lines: 0, busyMs: 0 };
+  /** Of all its processes. */
+  readonly refusedFileCalls = new Set<string>();
   membership: "later" | "now" | "nevermore";
   isLearner = false;
   /** A node has applied its removal. It may end then, although the operator learns the outcome later, or never. */
@@ -175,6 +177,7 @@ export abstract class GuestNode {
       onAssertion: (assertion) => {
         stage.emit({ type: "assertion", node: name, assertion, ...circumstancesOf(stage, [name]) });
       },
+      onRefusedFileCall: (call) => this.refusedFileCalls.add(call),
       onRemark: (text) => this.#remark(text),
       onProcessExit: (exit) => {
         stage.logs.ended(name, exit.processId);

@@ -5,6 +5,7 @@
 import { mayBeData, precedesExcess, resultsOfExcess } from "../../../scenarios/budget/excess.ts";
 import { checkRun, prefixBudget } from "../../../scenarios/check/check-run.ts";
 import { type CheckResult, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
+import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { withHistoryCalls } from "../../../scenarios/folder/history/steps.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { isFaultless } from "./limits.ts";
@@ -22,6 +23,7 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
     ofWorld: excess === undefined ? incomplete : resultsOfExcess(excess),
     // The excess is the reason for a lack of evidence, so the advice of such a check would mislead.
     revise: (checks) => checks.filter(({ lacksEvidence }) => !excess || run.isComplete || !lacksEvidence),
+    untested: refusedFileCallsOf(world),
     blockedIn: world.blockedIn,
     installedSnapshots: world.installedSnapshots,
   });
@@ -54,4 +56,13 @@ function checksOfHistory({ plan, run, isStopped, obstacle, budgets }: GuestWorld
   if (budgets?.isExceeded && run.hasBegun) return checkRun(history, plan).filter(precedesExcess);
   const soFar = isStopped && obstacle === undefined ? checkRun(history, plan, prefixBudget) : [];
   return soFar.filter(({ verdict }) => verdict === "violated");
+}
+
+/** Only for the programs of a store file or a folder. */
+function refusedFileCallsOf({ server }: GuestWorld): Untested[] {
+  const nodes = server.store === undefined && server.ownLoad === undefined ? [] : server.nodes;
+  const reason =
+    "the simulator refuses this call, so the code that follows its success has not run; a drill may run it";
+  const names = new Set(nodes.flatMap((node) => [...node.refusedFileCalls]));
+  return Array.from(names, (name) => ({ kind: "call", name, reason, isLasting: true }));
 }

@@ -305,6 +305,27 @@ static void stores(void) {
   SHOW_SIGNAL(map[0] = 1);
 }
 
+static void unnamed(void) {
+  int file = open(".", O_TMPFILE | O_RDWR, 0600), only = open(".", O_TMPFILE | O_RDWR | O_EXCL, 0600);
+#define LINK(from, name) (sprintf(bytes, "/proc/self/fd/%d", from), linkat(AT_FDCWD, bytes, AT_FDCWD, name, AT_SYMLINK_FOLLOW))
+  SHOW(open(".", O_TMPFILE | O_RDONLY, 0600)), SHOW(open("missing", O_TMPFILE | O_RDWR, 0600));
+  SHOW(write(file, "new", 3)), SHOW(fsync(file)), SHOW(LINK(only, "a")), SHOW(LINK(file, "a")), SHOW(LINK(file, "a"));
+  SHOW(read(open("a", O_RDONLY), bytes, 9)), SHOW(open("a", O_TMPFILE | O_RDWR, 0600));
+  unlink("a"), SHOW(LINK(file, "a"));
+}
+
+static void attributes(void) {
+  int file = creat("a", 0600);
+  symlink("a", "link");
+  SHOW(getxattr("a", "user.x", bytes, 9)), SHOW(setxattr("a", "user.x", "1", 1, XATTR_REPLACE));
+  SHOW(setxattr("link", "user.x", "123", 3, XATTR_CREATE)), SHOW(fsetxattr(file, "user.x", "1", 1, XATTR_CREATE));
+  SHOW(fgetxattr(file, "user.x", 0, 0)), SHOW(getxattr("a", "user.x", bytes, 2)), SHOW(getxattr("a", "user.x", bytes, 9));
+  puts(bytes), SHOW(listxattr("a", 0, 0) - llistxattr("link", 0, 0));
+  SHOW(lsetxattr("link", "user.x", "1", 1, 0)), SHOW(setxattr("a", "trusted.x", "1", 1, 0)), SHOW(setxattr("a", "x", "1", 1, 0));
+  SHOW(removexattr("a", "user.x")), SHOW(removexattr("a", "user.x"));
+  chmod("a", 0400), SHOW(setxattr("a", "user.x", "1", 1, 0));
+}
+
 static void edges(void) {
   int counter = eventfd(2, EFD_SEMAPHORE), instance = epoll_create1(0);
   struct epoll_event event = {EPOLLIN | EPOLLET};
@@ -389,7 +410,7 @@ int main(int count, char **given) {
   words = given;
   setvbuf(stdout, 0, _IOLBF, 0);
   TOPIC(watches); TOPIC(semaphores); TOPIC(messages); TOPIC(memory); TOPIC(inheritance); TOPIC(timers); TOPIC(options);
-  TOPIC(handovers); TOPIC(held_files); TOPIC(stores); TOPIC(edges); TOPIC(calibration);
+  TOPIC(handovers); TOPIC(held_files); TOPIC(stores); TOPIC(edges); TOPIC(unnamed); TOPIC(attributes); TOPIC(calibration);
   TOPIC(descriptors); TOPIC(system_files); TOPIC(leftovers); TOPIC(deadline); TOPIC(refused);
   return 2;
 }

@@ -56,6 +56,8 @@ test.for([
   "descriptors",
   "stores",
   "edges",
+  "unnamed",
+  "attributes",
   "system_files",
 ])("a guest gets the results of Linux for %s", (topic) => {
   const words = ["-c", 'mkdir $1 && cd $1 && exec "$0" $1', probe, topic];

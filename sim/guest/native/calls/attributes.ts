@@ -8,7 +8,7 @@ import type { TreeNode } from "../../../../scenarios/disk/file-tree.ts";
 import { DiskEntry } from "../files/disk-files.ts";
 import { type Entry, entryOfOpen, NamedFile, rights } from "../files/entry.ts";
 import { fileType, guestUser } from "../files/open-file.ts";
-import { type Caller, type Calls, each, here } from "../kernel/caller.ts";
+import { type Caller, type Calls, here } from "../kernel/caller.ts";
 import { nsPerSecond } from "../kernel/time.ts";
 import { IN } from "../kernel/watches.ts";
 import { cText, get64, ints, longs, padded, pageBytes, roundUp } from "../linux/bytes.ts";
@@ -21,7 +21,8 @@ const accessFlags = atFlags.noFollow | atFlags.emptyPath | 0x200;
 const diskBytes = 2 ** 36;
 const [ext4, nowNs, omittedNs] = [0xef53, 2 ** 30 - 1, 2 ** 30 - 2];
 
-function entryOfDescriptor(caller: Caller, descriptor: number): Entry {
+/** Also for a pipe or a socket. */
+export function entryOfDescriptor(caller: Caller, descriptor: number): Entry {
   const file = caller.file(descriptor);
   return file instanceof NamedFile ? file.entry : entryOfOpen(file, "");
 }
@@ -72,14 +73,15 @@ function readLink(caller: Caller, from: number, pathAt: number, at: number, room
   return caller.write(at, bytes) || bytes.length;
 }
 
-function setMode({ kernel }: Caller, entry: Entry, mode: number): number {
+/** As chmod(2). */
+export function setMode({ kernel }: Caller, entry: Entry, mode: number): number {
   if (entry.type === fileType.symlink) return E.OPNOTSUPP;
   // A socket or a pipe without a name has a mode that nothing reads.
   if (entry.path === "") return 0;
   const node = ownNode(entry);
   const permissions = (node.permissions & fileType.mask) | (mode & 0o7777);
   if (entry instanceof DiskEntry && permissions !== node.permissions) entry.volume.disk.announce("chmod", entry.path);
-  node.permissions = permissions;
+  if (entry instanceof DiskEntry) entry.volume.disk.tree.changeAttributes(node, { permissions });
   kernel.watches.used(entry, IN.attributes);
   return 0;
 }
@@ -87,6 +89,7 @@ function setMode({ kernel }: Caller, entry: Entry, mode: number): number {
 function setOwner({ kernel }: Caller, entry: Entry, ...ids: readonly number[]): number {
   const given = ids.filter((id) => (id | 0) !== -1);
   if (entry.status().owner !== guestUser || given.some((id) => (id | 0) !== guestUser)) return E.PERM;
+  if (entry instanceof DiskEntry) entry.volume.disk.tree.changeAttributes(entry.node, {});
   if (given.length > 0) kernel.watches.used(entry, IN.attributes);
   return 0;
 }
@@ -97,7 +100,10 @@ function setTimes(caller: Caller, entry: Entry, at: number, unitNs: number): num
   const fieldBytes = unitNs === nsPerSecond ? 8 : 16;
   const fieldAt = (place: number): Buffer => (at === 0 ? longs(0, nowNs) : padded(16, caller.read(place, fieldBytes)));
   const given = Buffer.concat([fieldAt(at), fieldAt(at + fieldBytes)]);
-  if (entry instanceof DiskEntry) entry.volume.disk.announce("utime", entry.path);
+  if (entry instanceof DiskEntry) {
+    entry.volume.disk.announce("utime", entry.path);
+    entry.volume.disk.tree.changeAttributes(node, {});
+  }
   caller.kernel.watches.used(entry, IN.attributes);
   for (const [position, field] of (["givenAccessNs", "givenModifiedNs"] as const).entries()) {
     const rest = get64(given, 16 * position + 8);
@@ -148,12 +154,6 @@ export const attributeCalls: Calls = {
   futimesat: (caller, from, pathAt, at) => setTimes(caller, entryAt(caller, from, pathAt), at, 1_000),
   utime: (caller, pathAt, at) => setTimes(caller, entryAt(caller, here, pathAt), at, nsPerSecond),
   utimes: (caller, pathAt, at) => setTimes(caller, entryAt(caller, here, pathAt), at, 1_000),
-  // Some file systems of Linux have no extended attributes either.
-  ...each(
-    "getxattr lgetxattr fgetxattr setxattr lsetxattr fsetxattr removexattr lremovexattr fremovexattr",
-    () => E.OPNOTSUPP,
-  ),
-  ...each("listxattr llistxattr flistxattr", () => E.OPNOTSUPP),
   chdir: (caller, pathAt) => enter(caller, entryAt(caller, here, pathAt)),
   fchdir: (caller, descriptor) => enter(caller, entryOfDescriptor(caller, descriptor)),
   getcwd(caller, at, room) {

@@ -1,8 +1,8 @@
 /*
  * The calls that create, copy, control and close descriptors. Source: dup(2), fcntl(2), ioctl(2) and pipe(2).
  */
-import { DiskFile } from "../files/disk-files.ts";
-import { O } from "../files/open-file.ts";
+import { DiskFile, diskEntryOf } from "../files/disk-files.ts";
+import { O, type OpenFile } from "../files/open-file.ts";
 import { Counter, Pipe, PipeEnd } from "../files/pipes.ts";
 import type { Call, Caller, Calls } from "../kernel/caller.ts";
 import { ownerOf, setOwner, signalsIo } from "../kernel/io-signals.ts";
@@ -63,6 +63,18 @@ function addCounter(caller: Caller, count: number, flags: number): number {
   return caller.process.add(counter, flags);
 }
 
+/** The second byte of the requests of ioctl(2) that go to a file system, and the names of the usual ones. */
+const fileRequestTypes = [0x58, 0x66, 0x76, 0x94, 0xf5];
+const fileRequests = new Map([
+  [0x4004_9409, "FICLONE"],
+  [0x4020_940d, "FICLONERANGE"],
+  [0x8008_6601, "FS_IOC_GETFLAGS"],
+  [0x4008_6602, "FS_IOC_SETFLAGS"],
+  [0xc020_660b, "FS_IOC_FIEMAP"],
+]);
+
+const isOnDisk = ({ machine }: Caller, file: OpenFile): boolean => diskEntryOf(file)?.volume.disk === machine.disk;
+
 function fcntl(caller: Caller, descriptor: number, given: number, value: number): ReturnType<Call> {
   const { process } = caller;
   const [slot, command] = [process.descriptors.slot(descriptor), given | 0];
@@ -115,7 +127,10 @@ function fcntl(caller: Caller, descriptor: number, given: number, value: number)
       return noLease;
     default:
       // Linux answers like this where leases, seals or dnotify are switched off.
-      return caller.kernel.refusals.refuse(`the command ${command} of fcntl`, E.INVAL);
+      return caller.kernel.refusals[isOnDisk(caller, file) ? "refuseForFile" : "refuse"](
+        `the command ${command} of fcntl`,
+        E.INVAL,
+      );
   }
 }
 
@@ -137,6 +152,11 @@ function ioctl(caller: Caller, descriptor: number, given: number, at: number): n
       return 0;
     default:
       // No file is a terminal, and the disk has no special requests.
+      if (isOnDisk(caller, file) && fileRequestTypes.includes((request >> 8) & 0xff))
+        return caller.kernel.refusals.refuseForFile(
+          `ioctl ${fileRequests.get(request) ?? `0x${request.toString(16)}`}`,
+          E.NOTTY,
+        );
       return file instanceof SocketFile ? socketIoctl(caller, file, request, at) : E.NOTTY;
   }
 }

@@ -69,7 +69,10 @@ export function diskWriteOf(
     if (end > node.content.size || node.content.blocks.gapsIn({ start, end }).length > 0) return E.AGAIN;
   }
   if (appends) disk.looks.noteAppend(node);
+  let isApplied = false;
+  const unwritten = () => (isApplied || isDirect ? undefined : { file: node, offset: startOf(), bytes });
   const apply = () => {
+    isApplied = true;
     start = startOf();
     const written = bytes.subarray(0, disk.fittingBytes(node, start, bytes.length));
     end = start + written.length;
@@ -86,5 +89,14 @@ export function diskWriteOf(
   const newBlocks = (): number =>
     node.content.blocks.gapsIn(pagesAround({ start, end })).reduce((sum, gap) => sum + gap.end - gap.start, 0) /
     pageBytes;
-  return { call: "write", path: pathOf(node), range: { start, end }, apply, next, newBlocks, count: () => end - start };
+  return {
+    call: "write",
+    path: pathOf(node),
+    range: { start, end },
+    apply,
+    next,
+    unwritten,
+    newBlocks,
+    count: () => end - start,
+  };
 }

@@ -5,7 +5,7 @@
 
 import { type FileTree, nodeAt, type Place, pathOf, type TreeNode } from "../../../../scenarios/disk/file-tree.ts";
 import { DiskEntry, DiskFile, type Volume } from "../files/disk-files.ts";
-import { type Entry, rights } from "../files/entry.ts";
+import { type Entry, NamedFile, rights } from "../files/entry.ts";
 import type { Found } from "../files/file-system.ts";
 import { fileType, O, type OpenFile } from "../files/open-file.ts";
 import { PipeEnd } from "../files/pipes.ts";
@@ -48,7 +48,7 @@ function* openAt(caller: Caller, from: number, pathAt: number, flags: number, mo
   const follows = path.endsWith("/") || !(mustCreate || flags & O.noFollow);
   const found = caller.kernel.files.lookUp(caller.startOf(from, path), path, follows);
   const { entry } = found;
-  if (flags & O.temporary) return E.OPNOTSUPP;
+  if (flags & O.temporary) return caller.machine.version >= 4 ? openUnnamed(caller, found, flags, mode) : E.OPNOTSUPP;
   if (entry === undefined && !(flags & O.create)) return E.NOENT;
   if (flags & O.create && found.wantsDirectory) return E.ISDIR;
   const refusal = entry === undefined ? 0 : mustCreate ? E.EXIST : refusalOf(entry, flags);
@@ -72,6 +72,20 @@ function* openAt(caller: Caller, from: number, pathAt: number, flags: number, mo
   const result = yield* awaitOtherEnd(caller, file);
   if (result !== 0) caller.process.descriptors.close(descriptor);
   return result || descriptor;
+}
+
+/** As O_TMPFILE. Reports call the file "#unnamed" until it gets a name. */
+function openUnnamed(caller: Caller, { entry }: Found, flags: number, mode: number): number {
+  if ((flags & (O.directory | O.create)) !== O.directory || (flags & O.access) === O.readOnly) return E.INVAL;
+  if (entry?.type !== fileType.directory) return entry === undefined ? E.NOENT : E.NOTDIR;
+  const { volume, ...place } = placeOf({ directory: entry, name: "#unnamed", entry: undefined, wantsDirectory: false });
+  caller.kernel.beforeEffect();
+  const error = volume.disk.changeAtOnce({ call: "create", path: pathOf({ place }), apply: () => undefined });
+  if (error !== 0) return resultOf(error);
+  const node = volume.disk.tree.newUnnamedFile(permissionsOf(caller, mode));
+  node.place = place;
+  if (!(flags & O.exclusive)) volume.linkable.add(node);
+  return caller.process.add(volume.opened(new DiskFile(new DiskEntry(volume, node), node, flags)), flags);
 }
 
 /** Returns 0 if an existing entry may be opened like that. */
@@ -130,12 +144,19 @@ function makeSymlink(caller: Caller, targetAt: number, from: number, pathAt: num
 }
 
 function link(caller: Caller, from: number, pathAt: number, to: number, newPathAt: number, flags: number): number {
-  const entry = caller.entry(from, caller.path(pathAt), (flags & atFlags.follow) !== 0);
+  const [path, hasUnnamed] = [caller.path(pathAt), caller.machine.version >= 4];
+  const file = hasUnnamed && path === "" && flags & atFlags.emptyPath ? caller.file(from) : undefined;
+  const entry = file instanceof NamedFile ? file.entry : caller.entry(from, path, (flags & atFlags.follow) !== 0);
   const found = caller.lookUp(to, newPathAt);
   if (found.entry !== undefined) return E.EXIST;
   if (!(entry instanceof DiskEntry) || entry.volume !== placeOf(found).volume) return E.XDEV;
   if (entry.type === fileType.directory) return E.PERM;
-  create(caller, found, () => entry.node);
+  const { node, volume } = entry;
+  if (hasUnnamed && node.links === 0 && !volume.linkable.has(node)) return E.NOENT;
+  if (volume.disk.refusesMove?.({ call: "create", from: entry.path, path: pathOf({ place: placeOf(found) }) }))
+    return E.XDEV;
+  create(caller, found, () => node);
+  volume.linkable.delete(node);
   return 0;
 }
 
@@ -173,18 +194,18 @@ function rename(
   flags: number,
 ): number | Waiting {
   const [source, target] = [caller.lookUp(fromDirectory, fromAt), caller.lookUp(toDirectory, toAt)];
-  if (![0, noReplace, exchanges].includes(flags | 0)) return E.INVAL;
+  if (![0, noReplace, exchanges].includes(flags | 0))
+    return caller.kernel.refusals.refuseForFile(`renameat2 with the flags ${flags | 0}`, E.INVAL);
   if (source.entry === undefined) return E.NOENT;
   if (source.name === "" || target.name === "") return E.BUSY;
   if (target.wantsDirectory && source.entry.type !== fileType.directory) return E.NOTDIR;
   if (flags & noReplace && target.entry !== undefined) return E.EXIST;
   const [{ volume, ...from }, { volume: other, ...to }] = [placeOf(source), placeOf(target)];
-  if (volume !== other) return E.XDEV;
+  const move = { call: "rename", path: pathOf({ place: to }), from: pathOf({ place: from }) } as const;
+  if (volume !== other || volume.disk.refusesMove?.(move)) return E.XDEV;
   noteEmptiness(target);
   return caller.change(volume.disk, {
-    call: "rename",
-    path: pathOf({ place: to }),
-    from: pathOf({ place: from }),
+    ...move,
     apply() {
       const [{ tree }, { watches }] = [volume.disk, caller.kernel];
       const [node, replaced] = [nodeAt(from), nodeAt(to)];

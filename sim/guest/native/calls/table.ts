@@ -13,6 +13,7 @@ import { attributeCalls } from "./attributes.ts";
 import { contentCalls } from "./contents.ts";
 import { copyCalls } from "./copies.ts";
 import { descriptorCalls } from "./descriptors.ts";
+import { extendedAttributeCalls } from "./extended-attributes.ts";
 import { futexCalls, isFutexWait } from "./futex.ts";
 import { lockCalls } from "./locks.ts";
 import { memoryCalls } from "./memory.ts";
@@ -53,6 +54,7 @@ const groups = [
   contentCalls,
   copyCalls,
   descriptorCalls,
+  extendedAttributeCalls,
   futexCalls,
   lockCalls,
   memoryCalls,

@@ -147,6 +147,7 @@ export function* readBytes(
 ): Waiting<Uint8Array | number> {
   const refusal = refusalOf(transfer);
   if (refusal !== 0) return refusal;
+  if (file instanceof DiskFile && file.failsRead(transfer.offset, length)) return E.IO;
   if (transfer.offset !== undefined) return file instanceof NamedFile ? file.readAt(transfer.offset, length) : E.SPIPE;
   if (length === 0 && !(file instanceof NamedFile)) return noBytes;
   const flags = messageFlagsOf(transfer);
@@ -182,7 +183,12 @@ export function* writeBytes(caller: Caller, descriptor: number, bytes: Buffer, t
 
 function* writeToDisk(caller: Caller, file: DiskFile, bytes: Buffer, transfer: Transfer): Waiting {
   const change = diskWriteOf(caller, file, bytes, transfer);
-  return typeof change === "number" ? change : (yield* caller.change(file.volume.disk, change)) || change.count();
+  if (typeof change === "number") return change;
+  const { disk } = file.volume;
+  if (disk === caller.machine.disk) caller.thread.unwritten = change.unwritten;
+  const error = yield* caller.change(disk, change);
+  caller.thread.unwritten = undefined;
+  return error || change.count();
 }
 
 /** preadv2(2) takes -1 for the file's own position. */

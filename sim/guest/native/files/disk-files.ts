@@ -29,6 +29,8 @@ export class Volume {
   readonly unlocks = new Watched();
   /** For each lock that a call waits for, a function that returns the lock in its way. */
   readonly awaitedLocks = new Map<Lock, () => Lock | undefined>();
+  /** The files of O_TMPFILE that may still get their first name. */
+  readonly linkable = new WeakSet<TreeNode>();
   readonly #pipes = new Map<TreeNode, Pipe>();
   /** How many of the disk's failed syncs syncfs(2) has reported: to each open file, and to any. */
   readonly #knownFailures = new WeakMap<OpenFile, number>();
@@ -191,6 +193,14 @@ export class DiskFile extends NamedFile {
     if (isDirect && length > 0 && offset < this.node.content.size && offset % sectorBytes !== 0) return E.INVAL;
     const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, this.node.content.size - offset)));
     return bytes.subarray(0, this.volume.disk.read(this.node, offset, bytes, isDirect));
+  }
+
+  /** Call it before each read that a guest has asked for. */
+  failsRead(offset: number | undefined, length: number): boolean {
+    const { node, volume } = this;
+    const start = offset ?? this.position;
+    const end = Math.min(start + length, node.content.size);
+    return end > start && volume.disk.failsRead(node, { start, end }, this.handle);
   }
 
   override mapped(takesStores: boolean): MappedSource {

@@ -1,6 +1,7 @@
 /*
  * Remembers the calls that have failed in the simulator, but may work on the user's Linux. Most programs do without them,
- * so they are shown only when a node fails.
+ * so they are shown only when a node fails. But a refused call on files selects other code than in production, so each
+ * result lists it.
  */
 import { posix } from "node:path";
 import { E, resultText } from "../linux/errors.ts";
@@ -10,6 +11,11 @@ import { callName } from "../linux/x86-64.ts";
 const featureErrors = [E.NOSYS, E.PERM, E.OPNOTSUPP, E.AFNOSUPPORT, E.PROTONOSUPPORT, E.NOPROTOOPT];
 /** The C library tries the first two in each program. The others have these errors only where Linux has them too. */
 const routineCalls = ["rseq", "clone3", "epoll_ctl", "futex", "kill", "setpgid", "setsid", "sigaltstack"];
+/** These calls on files never work. The numbers are those of setxattrat(2) and its relatives. */
+const missingFileCall =
+  /^(?:io_uring_setup|openat2|\w+_handle_at|fanotify_init|cachestat|mount|fsopen|chroot|quotactl\w*|the system call 46[3-9])$/;
+/** These lack some of their modes. */
+const partialFileCall = /^(?:fallocate|p(?:read|write)v2|[lf]?setxattr|madvise)$/;
 /** The guest's own permissions apply there. Python does without its cache. */
 const unremarkablePath = /^\/data(?:\/|$)|\/__pycache__/;
 const systemPath = /^\/(?:proc|sys|dev(?!\/shm))\//;
@@ -31,6 +37,8 @@ interface Lookup {
 
 /** Of all processes of one start. */
 export class Refusals {
+  /** Gets the name of each refused call on files. */
+  onFileCall: ((name: string) => void) | undefined;
   readonly #noted = new Map<string, Set<string>>(Object.values(headings).map((heading) => [heading, new Set()]));
 
   /** One line for each kind that has occurred. */
@@ -45,8 +53,10 @@ export class Refusals {
     if (error === E.NOENT && lastPath !== undefined && systemPath.test(lastPath)) this.#add(headings.file, lastPath);
     const isWrite = error === E.ROFS || (error === E.ACCES && lastPath !== undefined);
     if (!(isWrite || featureErrors.includes(error)) || routineCalls.includes(callName(number))) return;
+    const name = callName(number);
+    if (missingFileCall.test(name) || (error === E.OPNOTSUPP && partialFileCall.test(name))) this.onFileCall?.(name);
     const paths = lastPath === undefined ? [] : [posix.resolve("/", lastStart.path, lastPath)];
-    const what = [callName(number), ...paths].join(" ");
+    const what = [name, ...paths].join(" ");
     if (!isWrite) this.refuse(what, error);
     else if (!paths.some((path) => unremarkablePath.test(path)))
       this.#add(headings.write, `${what} (${resultText(error)})`);
@@ -56,6 +66,12 @@ export class Refusals {
   refuse(what: string, error: number): number {
     this.#add(headings.call, `${what} (${resultText(error)})`);
     return error;
+  }
+
+  /** The same for a call on a file. */
+  refuseForFile(what: string, error: number): number {
+    this.onFileCall?.(what);
+    return this.refuse(what, error);
   }
 
   #add(heading: string, text: string): void {

@@ -1,6 +1,7 @@
 /*
  * A thread of a native guest. Its signals, its mask and its stack for handlers exist only here, and not in the real kernel.
  */
+import type { Change } from "../../machine/disk.ts";
 import type { Tracee } from "../linux/tracee.ts";
 import type { SignalInfo } from "./signals.ts";
 
@@ -26,6 +27,8 @@ export class Thread {
   cpuNs = 0;
   /** Also counts the time for which the simulator has put its loops to sleep. */
   busyNs = 0;
+  /** Of the call in which it writes to the disk. */
+  unwritten: Change["unwritten"];
   /** Another process has stopped it with ptrace(2). */
   isHeld = false;
   /** It has no effect. */

@@ -16,6 +16,7 @@ export const E = {
   TOOBIG: -7,
   NOMSG: -42,
   IDRM: -43,
+  NODATA: -61,
   CANCELED: -125,
   /** Never reaches a guest. The call starts again after a handler with SA_RESTART, and else fails with EINTR. */
   RESTART: -512,

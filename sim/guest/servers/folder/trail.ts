@@ -10,6 +10,7 @@ const stepsMax = 8;
 
 const verbs: { readonly [Call in Step["call"]]: string } = {
   write: "write to",
+  read: "read",
   resize: "resize",
   create: "create",
   rename: "rename",
