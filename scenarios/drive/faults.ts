@@ -198,13 +198,22 @@ const shutDown = onMember<FaultOf<"terminate" | "shutDown">>(function* (name, fa
   // Another fault may have cut the links of the member.
   const peersMs = machines.shutdownMsPerPeer * (machines.names.length - 1);
   const withinMs =
-    fault.fault === "shutDown" ? fault.withinMs + peersMs : Math.max(terminateWithinMs, machines.stopMs ?? 0);
+    fault.fault === "shutDown"
+      ? fault.withinMs + peersMs
+      : Math.max(fault.withinMs ?? terminateWithinMs, machines.stopMs ?? 0);
   run.healed.delete(name);
   const end = yield* machines.shutDown(name, withinMs, fault.fault === "shutDown" ? run.world.missed : undefined);
   // A healing does not wait for the shutdown of an interrupt.
   restartIfHealed(name, run);
   return yield* ifSilent(shutdownResultOf(name, end, { withinMs, target: fault.target }), machines);
 });
+
+const hitConnection: Row<FaultOf<"dropReply" | "delayRequest">> = (fault, { machines }) =>
+  withLink(fault, machines, ({ from, to }) => {
+    if (machines.own.hitConnection === undefined) return lacking();
+    machines.own.hitConnection({ from, to }, fault);
+    return ready({ members: [from, to], detail: `${from} → ${to}, with the client's port ${fault.clientPort}` });
+  });
 
 const slowDisk = onMember<FaultOf<"slowDisk" | "slowFile">>((name, fault, { machines }) =>
   described(machines.slowDisk(name, fault), `each ${callText(fault)} takes ${fault.byMs} ms longer`),
@@ -273,6 +282,8 @@ const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
       return `${percent} % of its open connections hold their data back`;
     }),
   ),
+  dropReply: hitConnection,
+  delayRequest: hitConnection,
   silenceConnections: ifLinked(
     onMember((name, _, { machines }) => machines.own.silenceConnections?.(name) ?? lacking()),
   ),

@@ -123,6 +123,7 @@ export interface Operations {
 export interface OwnFaults {
   delayLink?(link: Link, delayMs: number): void;
   lagConnections?(name: string, percent: number): void;
+  hitConnection?(link: Link, fault: FaultOf<"dropReply" | "delayRequest">): void;
   stall?(name: string, fault: FaultOf<"stall">): void;
   failpoint?(name: string, fault: FaultOf<"failpoint">): Work<FaultResult | undefined>;
   silenceConnections?(name: string): Work<FaultResult>;

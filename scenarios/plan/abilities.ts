@@ -65,6 +65,11 @@ const rows = {
     on: "none",
     because: "only the simulator of stores and stock etcd delays one direction or one connection",
   },
+  connections: {
+    title: "one connection",
+    on: "none",
+    because: "only the simulator of a folder with services hits one connection at one send",
+  },
   goroutines: {
     title: "goroutines",
     on: "none",

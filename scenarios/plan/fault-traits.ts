@@ -17,6 +17,8 @@ export const kindMeanings = {
   slowLinks: "links delay or lose messages",
   lagConnections: "open connections hold their data back",
   silenceConnections: "open connections drop their data",
+  lostReply: "one connection breaks before its reply arrives",
+  lateRequest: "one connection holds a request back",
   dropClient: "a client leaves during a call",
   slowDisk: "calls to a disk take longer",
   failedWrite: "a change of a file fails",

@@ -85,6 +85,7 @@ const stalledPlaces = oneOfTexts(["waiting"]);
 const damageKind = oneOfTexts(damageKinds);
 const seed = wholeNumber({ min: 0, max: 2 ** 32 - 1 });
 const target = naming("target");
+const clientPort = wholeNumber({ min: 1, max: 65_535 });
 const member = naming("member");
 const joiner = naming("joiner");
 
@@ -433,6 +434,7 @@ const rows = {
   terminate: row({
     meaning: "A node is asked to shut down (SIGTERM), and is killed if it takes too long.",
     fields: { target },
+    optional: { withinMs: milliseconds },
     phrase: ({ members }) => `${members} is shut down`,
     needs: "processes",
     repair: "restart",
@@ -533,6 +535,23 @@ const rows = {
       isDelay: true,
       starts: false,
     },
+  }),
+  /** Only the points of a folder have this fault and the next, because they know the port. */
+  dropReply: row({
+    meaning: "The next reply on one connection is lost, and that connection is reset. Both nodes keep running.",
+    fields: { from: target, to: target, clientPort },
+    phrase: ({ names }) => `the reply from ${names.join(" to ")} is lost, and its connection is reset`,
+    needs: "connections",
+    repair: "healNetwork",
+    traits: { kind: "lostReply", stores: "never", effect: "cut", blame: "cut", isDelay: false, starts: false },
+  }),
+  delayRequest: row({
+    meaning: "One connection holds its requests back until the network heals, so a retry can overtake them.",
+    fields: { from: target, to: target, clientPort },
+    phrase: ({ names }) => `the request from ${names.join(" to ")} is held back, while other connections work`,
+    needs: "connections",
+    repair: "healNetwork",
+    traits: { kind: "lateRequest", stores: "never", effect: "lag", blame: "period", isDelay: true, starts: false },
   }),
   /** Only simulated stores and stock etcd have it. A history has one event for each site at which a goroutine has stalled. */
   stall: row({

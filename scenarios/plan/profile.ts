@@ -76,6 +76,7 @@ const beyondSimulatedCore: readonly Ability[] = [
   "fileCalls",
   "failpoints",
   "oneWayDelay",
+  "connections",
   "goroutines",
   "diskDamage",
   "operations",

@@ -102,8 +102,11 @@ function methodsAt(atMs: number) {
 }
 
 type Methods = ReturnType<typeof methodsAt>;
-/** If a fault has no method, the compiler reports its name as a missing property of `at`. Only phases plan `healCore`. */
-type WithoutMethod = Exclude<FaultName, ReturnType<Methods[keyof Methods]>["fault"]["fault"] | "healCore">;
+/** If a fault has no method, the compiler reports its name as a missing property of `at`. Only phases and points plan the others. */
+type WithoutMethod = Exclude<
+  FaultName,
+  ReturnType<Methods[keyof Methods]>["fault"]["fault"] | "healCore" | "dropReply" | "delayRequest"
+>;
 
 /** The faults that can be planned for one moment. */
 export type Moment = { [Method in keyof Methods]: (...fields: Parameters<Methods[Method]>) => PlannedFault } & {

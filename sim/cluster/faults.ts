@@ -60,6 +60,8 @@ export const unsimulatedFaults = {
   lagConnections: "only simulated stores and stock etcd have this fault",
   stall: "only simulated etcd members have this fault",
   damageDisk: "only the nodes of a store file have this fault",
+  dropReply: "only the services of a folder have this fault",
+  delayRequest: "only the services of a folder have this fault",
   dropClient: "only the client of a store file has this fault",
   operation: "only a store file defines operations",
 } as const;
@@ -150,6 +152,8 @@ export class Faults {
       case "stall":
       case "damageDisk":
       case "dropClient":
+      case "dropReply":
+      case "delayRequest":
       case "operation":
         return skipped(unsimulatedFaults[fault.fault]);
       case "killAll":

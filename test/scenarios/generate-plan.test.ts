@@ -113,6 +113,8 @@ describe("over some seeds mixed-everything", () => {
       "silenceConnections",
       "delayLink",
       "lagConnections",
+      "dropReply",
+      "delayRequest",
       "stall",
       "damageDisk",
       "dropClient",

@@ -115,6 +115,8 @@ test("combined runs make every fault of the table, except those that are listed 
     "changeRelease",
     "enableDowngrade",
     "lagConnections",
+    "dropReply",
+    "delayRequest",
     "damageDisk",
     "dropClient",
     "operation",

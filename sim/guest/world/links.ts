@@ -1,7 +1,7 @@
 /*
  * The faults of the links between members. Only datagrams are repeated and reordered.
  */
-import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
+import type { FaultOf, LinkParameters } from "../../../scenarios/plan/faults.ts";
 import type { Blockage, Link, LinkSettings } from "../machine/net/network.ts";
 import { nsPerMs, nsPerUs } from "../machine/timeline.ts";
 import type { GuestNode } from "./node.ts";
@@ -54,6 +54,10 @@ export class Links {
 
   lag(selection: Selection, percent: number): void {
     for (const link of this.#select(selection)) link.lag(percent);
+  }
+
+  hit(selection: Selection, { fault, clientPort }: FaultOf<"dropReply" | "delayRequest">): void {
+    for (const link of this.#select(selection)) link[fault](clientPort);
   }
 
   set(selection: Selection, settings: Partial<LinkSettings>): void {

@@ -76,6 +76,7 @@ export class GuestMachines implements Machines {
   whyNot(fault: Fault): string | undefined {
     // The table skips these faults if the server lacks them.
     if (fault.fault === "operation" || fault.fault === "dropClient") return undefined;
+    if ("clientPort" in fault && this.#server.ownLoad !== undefined) return undefined;
     if (fault.fault !== "damageDisk") return whyNotSimulated(fault, this.#server.isOwnMember);
     return this.#server.store?.survivesDamage?.includes(fault.how)
       ? undefined
@@ -217,6 +218,7 @@ export class GuestMachines implements Machines {
   readonly own: OwnFaults = {
     delayLink: ({ from, to }, delayMs) => this.#links.delay((a, b) => a === from && b === to, delayMs),
     lagConnections: (name, percent) => this.#links.lag(linksOf([name]), percent),
+    hitConnection: ({ from, to }, fault) => this.#links.hit((a, b) => a === from && b === to, fault),
     stall: (name, fault) => {
       const idle = { fault, name };
       this.#idleStalls.add(idle);
