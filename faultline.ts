@@ -37,6 +37,12 @@ const commands: readonly Command[] = [
     run: async (argv) => (await real()).all(argv),
   },
   {
+    name: "crash",
+    group: "Test",
+    purpose: "test whether a crash or a disk error lets one command damage your files",
+    run: async (argv) => (await simulator()).crash(argv),
+  },
+  {
     name: "init",
     group: "Test",
     purpose: "write a first test: a folder of commands, or a store file",
@@ -132,6 +138,7 @@ const commands: readonly Command[] = [
 ];
 
 const examples = [
+  ["faultline crash -- prettier --write .", "crash-test a command on a copy of this folder"],
   ["faultline sim --search-s 300 --target ./kv.ts", "search for bugs in the server that this file describes"],
   ["faultline drill --search-s 300 --target redis", "search for bugs in an installed store"],
   ["faultline run --checks all -- ./cmd/worker", "test a Go program that uses etcd"],

@@ -8,6 +8,8 @@ import { storeWorkloads } from "../../scenarios/workload/index.ts";
 const rulesByHarm: { readonly [harm: string]: string } = {
   "a test command fails": "command-failed",
   "a test command does not end": "command-hangs command-floods",
+  "a file is damaged": "file-damaged",
+  "a command hides its failure": "false-success",
   "a service does not stay up": "service-keeps-ending",
   "stale read": "stale-read set-stale read-of-deposed-leader",
   "a read can be stale": `read-not-confirmed answer-without-quorum read-during-recovery read-not-requested read-unasked`,

@@ -5,6 +5,7 @@
 import { constants, existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { delimiter, dirname, join, resolve } from "node:path";
 import { shellWord } from "../../core/text.ts";
+import { type CopySettings, copyFileName, copySettings } from "../../scenarios/folder/copy/copy.ts";
 import {
   isDriver,
   kindOf,
@@ -15,12 +16,13 @@ import {
 } from "../../scenarios/folder/folder.ts";
 import { readProcfile } from "../../scenarios/folder/procfile.ts";
 import { readSettings } from "../../scenarios/folder/settings.ts";
+import { issueText } from "../../scenarios/shape.ts";
 import { UsageError } from "../exit-code.ts";
 import { isExecutable, isReadable, mayAccess } from "../paths.ts";
 import { certificatesIn, type Validity, validitiesBelow, validityOf } from "./certificates.ts";
 import { readEnvFile } from "./env-file.ts";
 import { hashOfTexts } from "./hash.ts";
-import { readTextFile } from "./text-file.ts";
+import { readJsonFile, readTextFile } from "./text-file.ts";
 
 const composeFile = /(?:^|\/)(?:docker-)?compose(?:\.[\w-]+)?\.ya?ml$/;
 const composeRemedy =
@@ -58,6 +60,7 @@ export function readTestFolder(target: string): TestFolder {
   const folder = {
     ...(scripts.some(checksHistory) && ownHistory),
     ...settings,
+    ...copyIn(path),
     target,
     path: realpathSync(path),
     hash,
@@ -90,6 +93,19 @@ const subfoldersOf = (path: string): string[] =>
 /** Such a script chooses its own workload and level, so the defaults could fail a correct system. */
 const checksHistory = (script: string): boolean => /^[^#\n]*faultline\S*\s+["']?check\b.*history\.jsonl/m.test(script);
 const ownHistory = { history: { workload: "none" } } as const;
+
+function copyIn(path: string): Pick<TestFolder, "copy"> {
+  const file = join(path, copyFileName);
+  if (!existsSync(file)) return {};
+  const value = readJsonFile(file);
+  const issue = copySettings(value, file);
+  if (issue !== undefined) throw new UsageError(issueText(issue));
+  const copy = value as CopySettings;
+  const from = resolve(realpathSync(path), copy.from);
+  if (!statSync(from, { throwIfNoEntry: false })?.isDirectory())
+    throw new UsageError(`${file}: the directory ${from} does not exist; correct the field "from"`);
+  return { copy: { ...copy, from: realpathSync(from) } };
+}
 
 const scriptBytesMax = 2 ** 20;
 const namedPath =
@@ -213,12 +229,11 @@ function givenSettings(
 const providedVariable = /^(?:PATH|HOME|PWD|OLDPWD|USER|HOSTNAME|LANG|TZ|TEST_DIR|VIRTUAL_ENV|ANTITHESIS_\w+)$/;
 
 /** `SYNC=off faultline sim` would otherwise seem to test that setting. */
-function tellOfShellVariables({ variables }: TestFolder, scripts: readonly string[]): void {
+function tellOfShellVariables({ variables, copy }: TestFolder, scripts: readonly string[]): void {
   const used = new Set(scripts.flatMap((text) => text.match(/(?<=\$\{?|env\S{0,12}["'.])[A-Z][A-Z\d_]*\b/g) ?? []));
   for (const name of used) {
     if (process.env[name] === undefined || name in variables || providedVariable.test(name)) continue;
-    process.stderr.write(
-      `faultline: the commands do not get ${name} from your shell; to pass it, write --target FOLDER:${name}="$${name}"\n`,
-    );
+    const how = copy ? `${name}="$${name}" before the command` : `--target FOLDER:${name}="$${name}"`;
+    process.stderr.write(`faultline: the commands do not get ${name} from your shell; to pass it, write ${how}\n`);
   }
 }

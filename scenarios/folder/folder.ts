@@ -3,6 +3,7 @@
  */
 
 import { didYouMean } from "../similar-names.ts";
+import type { CopySettings } from "./copy/copy.ts";
 import type { FolderSettings } from "./settings.ts";
 
 /** The machine on which the commands run. */
@@ -50,6 +51,8 @@ export interface TestFolder extends FolderSettings {
   /** The names of their files, sorted. */
   readonly commands: readonly string[];
   readonly services: readonly Service[];
+  /** Absent: the commands begin in an empty directory. */
+  readonly copy?: CopySettings;
   /** Its scripts, or the files that they name, mention the report `antithesis_setup`. */
   readonly mayReportSetup?: boolean;
   /** When each of its certificates is valid, in milliseconds since 1970. */
@@ -65,6 +68,10 @@ export const commandsOf = ({ commands }: Pick<TestFolder, "commands">, ...wanted
 
 /** Whether the command makes the load. */
 export const isDriver = (name: string): boolean => kindOf(name)?.endsWith("_driver") === true;
+
+/** Whether Faultline itself compares the files of a copy, because the folder has no check. */
+export const comparesFiles = (folder: TestFolder): boolean =>
+  folder.copy !== undefined && commandsOf(folder, "eventually", "anytime").length === 0;
 
 /** The names of all machines. */
 export const machinesOf = ({ services }: TestFolder): string[] => [testMachine, ...services.map(({ name }) => name)];
@@ -91,6 +98,10 @@ export function prefixRemedyOf(name: string): string {
 export function lackOf(folder: TestFolder): string | undefined {
   if (!folder.commands.some((name) => isDriver(name) || kindOf(name) === "anytime"))
     return "has no driver; add an executable file such as singleton_driver_write, which uses your program";
+  if (folder.copy !== undefined) {
+    const isPlain = folder.services.length === 0 && commandsOf(folder, "first").length === 0;
+    return isPlain ? undefined : "runs on a copy, so it cannot have services or a command first_; remove them";
+  }
   if (folder.services.length === 0 && commandsOf(folder, "eventually", "anytime").length === 0)
     return "has no check that runs after a crash; add an executable file such as eventually_intact, which fails if data is lost";
   return victimsOf(folder).length === 0 ? "excludes all its services from faults; remove one from except" : undefined;

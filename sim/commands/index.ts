@@ -6,6 +6,8 @@ import { plantedModule } from "../../reports/cli/checkout.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 
 export const sim = async (argv: readonly string[]): Promise<number> => (await import("./sim-command.ts")).run(argv);
+export const crash = async (argv: readonly string[]): Promise<number> =>
+  (await import("./crash/crash-command.ts")).run(argv);
 export const replay = async (argv: readonly string[]): Promise<number> =>
   (await import("./replay-command.ts")).run(argv);
 export const shrink = async (argv: readonly string[]): Promise<number> =>

@@ -10,6 +10,7 @@ import { trialStages, type WarnedTrial } from "../../reports/campaign/trial.ts";
 import type { RunSink, Stage } from "../../reports/campaign/world.ts";
 import { defaultOut } from "../../reports/cli/flags.ts";
 import { faultlineLine } from "../../reports/command-line.ts";
+import type { JudgedCampaign } from "../../reports/explain/campaign/campaign.ts";
 import { rarestFirst } from "../../reports/explain/campaign/coverage.ts";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { type KnownFailures, openKnownFailures } from "../../reports/files/known-failures.ts";
@@ -35,10 +36,18 @@ import { tryTarget } from "./simulated-trial.ts";
 import { SimulatedWorld } from "./simulated-world.ts";
 import { replayLine, worldLine } from "./write-run-command.ts";
 
+/** What a command adds to the search of a folder that it has generated. */
+export interface FolderHooks {
+  /** Gets each run without faults, and may refuse it with a UsageError. */
+  onBaseline(result: FinishedTask["result"]): void;
+  /** Returns lines that precede the verdict. */
+  view(campaign: JudgedCampaign): readonly string[];
+}
+
 /** @param argv the arguments of the command @returns the exit code */
-export const simulate = (campaign: Campaign, argv: readonly string[]): Promise<number> =>
+export const simulate = (campaign: Campaign, argv: readonly string[], hooks?: FolderHooks): Promise<number> =>
   withAbortSignal((signal) =>
-    new Simulation(campaign, campaign.time ? new TimeLimit(signal).signal : signal).run(argv),
+    new Simulation(campaign, campaign.time ? new TimeLimit(signal).signal : signal, hooks).run(argv),
   );
 
 class Simulation {
@@ -50,12 +59,14 @@ class Simulation {
   readonly #counter: CoverageCounter;
   readonly #world: SimulatedWorld;
   readonly #pool: Pool;
+  readonly #hooks: FolderHooks | undefined;
   #points: PointSearch | undefined;
 
-  constructor(campaign: Campaign, signal: AbortSignal) {
+  constructor(campaign: Campaign, signal: AbortSignal, hooks?: FolderHooks) {
     const { seeds, scenarios, mode, jobs, known, guest, shrinking, out = defaultOut } = campaign;
     this.#campaign = campaign;
     this.#signal = signal;
+    this.#hooks = hooks;
     this.#known = openKnownFailures({ known });
     const exchange = this.#known && new FailureExchange(this.#known, mode, guest && subjectOf(guest).name);
     this.#exchange = exchange;
@@ -115,6 +126,7 @@ class Simulation {
         activity: slowRuns.activity,
         view: ({ campaign }) => [
           ...this.#linesOfPoints(),
+          ...(this.#hooks?.view(campaign) ?? []),
           ...(campaign.wasInterrupted ? slowRuns.write(out ?? defaultOut) : []),
         ],
       });
@@ -202,7 +214,10 @@ class Simulation {
       hasBudget: Number.isFinite(Math.min(budget.ms, budget.runs)),
       isExhaustive,
       takesShortCuts: !mode.verify,
-      onBaseline: ({ result }) => this.#counter.addFiles(result),
+      onBaseline: ({ result }) => {
+        this.#hooks?.onBaseline(result);
+        this.#counter.addFiles(result);
+      },
     });
     let runs = 0;
     for await (const finished of this.#points.runs()) {

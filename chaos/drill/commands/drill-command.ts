@@ -148,6 +148,8 @@ async function drill(names: readonly string[], given: GivenFlags, argv: readonly
     given.target ?? plan?.folder?.target ?? (plan?.store === undefined ? "faultline" : presentTargetOf(plan.store));
   const storeFiles: string[] = [];
   const folder = namesFolder(text) ? readTestFolder(text) : undefined;
+  if (folder?.copy !== undefined)
+    throw new UsageError(`${text} runs on a copy, which only the simulator makes: use faultline sim`);
   const target = await loadTarget(text, { ...given, folder }, async (name) => {
     const compiled = await compileStore(storePathOf(name));
     storeFiles.push(...compiled.files);

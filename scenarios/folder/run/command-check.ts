@@ -24,6 +24,8 @@ import { printable } from "../../log/identity.ts";
 import type { Fault } from "../../plan/faults.ts";
 import type { Destruction } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
+import { titleOf } from "../copy/copy.ts";
+import type { Compared } from "../copy/old-or-new.ts";
 import { isDriver, kindOf, type TestFolder } from "../folder.ts";
 import { checkRecording } from "../history/history-check.ts";
 import type { Recording } from "../history/recording.ts";
@@ -46,6 +48,7 @@ export class CommandCheck {
   /** The commands whose later steps a fault has kept from running. */
   readonly #unfinished = new Set<string>();
   #evidence = 0;
+  #compared: Compared | undefined;
 
   constructor(folder: TestFolder, { faults }: Pick<Plan, "faults">) {
     this.#hasRounds = folder.services.length > 0 && faults.length > 0;
@@ -55,7 +58,7 @@ export class CommandCheck {
   get untested(): readonly Untested[] {
     const reason = "it gave up after a fault; let it try again, so that its later steps run too";
     const tests = [...this.#unfinished].map((name): Untested => ({ kind: "test", name, reason, isLasting: true }));
-    return [...tests, ...this.ledger.gaps];
+    return [...tests, ...this.ledger.gaps, ...(this.#compared?.untested ?? [])];
   }
 
   get isViolated(): boolean {
@@ -64,6 +67,17 @@ export class CommandCheck {
 
   get hasFaults(): boolean {
     return this.#faults.length > 0;
+  }
+
+  get hasFailedWithoutFault(): boolean {
+    return this.isViolated && this.#faults.length === 0;
+  }
+
+  /** Faultline has compared the files of a copy. */
+  noteCompared(compared: Compared): void {
+    this.#compared = compared;
+    this.noteEvidence();
+    for (const damage of compared.damages) this.#add(damage);
   }
 
   /** Takes no repairs. */
@@ -78,8 +92,9 @@ export class CommandCheck {
 
   /** @param faults those that can have disturbed it. The checks after a phase must pass, so they get none */
   noteEnd(command: EndedCommand, faults: readonly MadeFault[]): void {
-    const { name, ending } = command;
-    if (ending.type === "passed" && !isDriver(name)) this.noteEvidence();
+    const { ending } = command;
+    const name = titleOf(this.#folder, command.name);
+    if (ending.type === "passed" && !isDriver(command.name)) this.noteEvidence();
     if (ending.type === "failed" && !ending.isReported)
       this.#noteFailure(command, ending.status, evidenceOf(faults.length > 0 ? command.circumstances : {}, faults));
     if (ending.type === "hangs") this.noteHang(name);
@@ -134,13 +149,16 @@ export class CommandCheck {
 
   result(destruction: Destruction | undefined, hasCheckedHistory = false): CheckResult {
     if (!this.isViolated && destruction !== undefined) {
-      const remedy = "let a check exit with an error if /data lacks what the driver has recorded in /notes";
+      const remedy = this.#folder.copy
+        ? "let the check read the files that the command changes"
+        : "let a check exit with an error if /data lacks what the driver has recorded in /notes";
       return unknownResult(
         commandsCheck,
         0,
         `the checks pass although all files were ${destruction}, so they cannot fail; ${remedy}`,
       );
     }
+    if (!this.isViolated && this.#compared?.doubt) return unknownResult(commandsCheck, 0, this.#compared.doubt);
     const judged = this.#evidence + Number(hasCheckedHistory) + this.#violations.length;
     if (judged > 0)
       return resultOf(commandsCheck, firstOfEachRule(this.#violations), judged, "each check passed after the faults");
@@ -151,10 +169,11 @@ export class CommandCheck {
     return lackingResult(commandsCheck, lack);
   }
 
-  #noteFailure({ name, lines, hasOnlyRead }: EndedCommand, status: ExitStatus, evidence: Evidence): void {
+  #noteFailure({ name: file, lines, hasOnlyRead }: EndedCommand, status: ExitStatus, evidence: Evidence): void {
+    const name = titleOf(this.#folder, file);
     // A program may give up when its own disk fails. The checks then judge what it has left.
     // A check beside the drivers that only reads has met no error of the disk, unless a daemon has passed it on.
-    const isOnlooker = kindOf(name) === "anytime" && hasOnlyRead === true && this.phase === "drivers";
+    const isOnlooker = kindOf(file) === "anytime" && hasOnlyRead === true && this.phase === "drivers";
     const isAlone = this.#folder.services.length === 0;
     const mayGiveUp = isAlone && !isOnlooker;
     const exception = endingEntryIn(lines)?.exception;

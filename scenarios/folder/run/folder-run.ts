@@ -17,7 +17,9 @@ import type { ProgramEvent } from "../../history/history.ts";
 import { type Fault, faultTable, isRepair, type PlannedFault } from "../../plan/faults.ts";
 import type { PlannedCommands, PointFault } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { commandsOf, isDriver, kindOf, type TestFolder, testMachine, victimsOf } from "../folder.ts";
+import { titleOf } from "../copy/copy.ts";
+import { compareFiles } from "../copy/old-or-new.ts";
+import { commandsOf, comparesFiles, isDriver, kindOf, type TestFolder, testMachine, victimsOf } from "../folder.ts";
 import { Recording } from "../history/recording.ts";
 import { runCommand } from "./command.ts";
 import { CommandCheck, commandsCheck } from "./command-check.ts";
@@ -108,6 +110,7 @@ export class FolderRun implements OwnLoad {
     // These points get no fault, but a search learns of them.
     this.#points = new PointFaults("recovery", [], this.#world, run.makeFault);
     yield* this.#inTurn(checks);
+    this.#compareFiles();
     yield* this.#points.end(this.#victims);
   }
 
@@ -157,6 +160,13 @@ export class FolderRun implements OwnLoad {
 
   get #victims(): readonly string[] {
     return victimsOf(this.#folder).filter((name) => !this.#services.hasFinished(name));
+  }
+
+  #compareFiles(): void {
+    if (!comparesFiles(this.#folder) || this.#check.hasFailedWithoutFault) return;
+    const comparison = this.#world.readCopy?.();
+    assert(comparison !== undefined, "only a world with copies runs such a folder");
+    this.#check.noteCompared(compareFiles(comparison, this.#haveAllPassed));
   }
 
   /** Returns false if a service keeps ending. */
@@ -258,7 +268,7 @@ export class FolderRun implements OwnLoad {
 
   *#perform(name: string): Work {
     const record = (kind: ProgramEvent["kind"], text: string): void =>
-      this.#run.record({ type: "program", atMs: this.#world.nowMs(), caller: name, kind, text });
+      this.#run.record({ type: "program", atMs: this.#world.nowMs(), caller: titleOf(this.#folder, name), kind, text });
     const endTurn = this.history?.noteStart(name);
     record("started", "");
     this.startedCommands += 1;

@@ -8,6 +8,7 @@ import type { ExitStatus } from "../../drive/exit.ts";
 import type { Work } from "../../drive/work.ts";
 import type { Later } from "../../later.ts";
 import type { Destruction, PointFault } from "../../plan/folder-plan.ts";
+import type { Comparison } from "../copy/old-or-new.ts";
 import type { HistoryFile } from "../history/lines.ts";
 
 /** A command that has been started. */
@@ -49,6 +50,8 @@ export interface FolderWorld {
   setUp(first: Work): Work;
   /** Applies to all files of the machine "test", which is down. */
   destroyData(how: Destruction): Work;
+  /** Returns the files of a copy. Absent: the world makes no copies. */
+  readCopy?(): Comparison | undefined;
   /** Absent: the world sees no single steps, so each fault at a point follows its phase. */
   readonly points?: PointWorld;
 }

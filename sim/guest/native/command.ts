@@ -8,6 +8,7 @@ import { sdkVariablesOf } from "../../../scenarios/drive/sdk-output.ts";
 import { stackVariables, withStackOption } from "../../../scenarios/log/runtimes/table.ts";
 import type { MachineVersion } from "../../../scenarios/plan/machine-version.ts";
 import type { Machine } from "../machine/machine.ts";
+import { linkEntry } from "./files/entry.ts";
 import { sdkDirectory } from "./files/file-system.ts";
 import { O, type OpenFile } from "./files/open-file.ts";
 import type { Project } from "./files/project.ts";
@@ -27,6 +28,10 @@ export interface NativeCommand {
   readonly builds?: ReadonlyMap<string, string>;
   /** Further real files, by the paths at which the guest sees them. */
   readonly shown?: ReadonlyMap<string, string>;
+  /** Real paths that it uses, although its words do not have them. */
+  readonly named?: readonly string[];
+  /** Real directories in whose place the guest sees a symbolic link, each with its target. */
+  readonly links?: ReadonlyMap<string, string>;
   /** The working directory. Default: the data directory, or the real one if an argument is a relative path in it. */
   readonly directory?: string;
   /** Absent: the guest sees all files at their real paths. */
@@ -68,7 +73,14 @@ export function surroundingsOf(command: NativeCommand, version: MachineVersion):
 /** Returns the paths in the command that lie in a folder such as /tmp, where a guest normally sees no real files. */
 export function namedPathsOf(command: NativeCommand, surroundings: Surroundings): readonly string[] {
   const { path, directory, searchPath, programs } = surroundings;
-  return [...command.words, searchPath, ...(command.variables?.values() ?? []), directory, ...programs]
+  return [
+    ...command.words,
+    searchPath,
+    ...(command.variables?.values() ?? []),
+    directory,
+    ...programs,
+    ...(command.named ?? []),
+  ]
     .flatMap((text) => (command.project?.rewritten(text) ?? text).match(ownFolders) ?? [])
     .filter((named) => (!named.startsWith(homePath) || path.startsWith(named)) && !command.ownPaths?.includes(named));
 }
@@ -99,6 +111,13 @@ function showFiles({ files }: Kernel, command: NativeCommand, surroundings: Surr
   for (const path of namedPathsOf(command, surroundings)) files.show(path, path);
   for (const [name, path] of builds) files.show(`${buildFolder}/${name}`, path);
   for (const [path, realPath] of shown) files.show(path, realPath);
+  for (const [path, target] of command.links ?? []) {
+    files.show(path, path);
+    files.mount(
+      path,
+      linkEntry(() => target),
+    );
+  }
 }
 
 function variablesOf(command: NativeCommand, { name, version }: Machine, searchPath: string): readonly string[] {

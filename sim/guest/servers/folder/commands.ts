@@ -9,12 +9,14 @@ import { variablesOf } from "../../../../scenarios/folder/variables.ts";
 import type { NativeCommand } from "../../native/command.ts";
 import { Project } from "../../native/files/project.ts";
 import { homePath } from "../../native/kernel/system-files.ts";
+import { shellOfCopy } from "./copy/shell.ts";
 
 /** A command without its words. */
 export type Shell = Omit<NativeCommand, "words">;
 
 /** Reads the user's PATH, because a test may start any program from anywhere in its code. */
 export function shellOf(folder: TestFolder): Shell {
+  if (folder.copy !== undefined) return shellOfCopy(folder, folder.copy);
   const { path, variables } = folder;
   return {
     variables: new Map(Object.entries(variablesOf(folder, pathVariablesOf(variables["PATH"])))),

@@ -1,0 +1,30 @@
+/*
+ * The settings of a folder whose commands run on a copy of real files. `faultline crash` generates such folders.
+ */
+
+import { listOf, name, objectOf, type ValueOf, wholeNumber } from "../../shape.ts";
+
+/** The file of the folder that has these settings. */
+export const copyFileName = "faultline-copy.json";
+
+/** The shape of `CopySettings`. Relative paths begin at `from`. */
+export const copySettings = objectOf({
+  format: wholeNumber({ min: 1, max: 1 }),
+  /** The real working directory of the commands. In the file, it is relative to the folder. */
+  from: name,
+  /** The existing paths that the commands name. Each must be visible, and a file counts even if git ignores it. */
+  named: listOf(name),
+  /** These are copied and compared, even if git ignores them. */
+  include: listOf(name),
+  /** These are visible, but not copied. */
+  readOnly: listOf(name),
+  /** The names of the commands in reports. */
+  titles: listOf(objectOf({ file: name, title: name })),
+});
+
+/** Says which real files the commands get. */
+export type CopySettings = ValueOf<typeof copySettings>;
+
+/** The name of a command in reports. */
+export const titleOf = ({ copy }: { readonly copy?: CopySettings }, command: string): string =>
+  copy?.titles.find(({ file }) => file === command)?.title ?? command;

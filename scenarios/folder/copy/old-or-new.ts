@@ -1,0 +1,182 @@
+/*
+ * The two rules for a copy that has no check of its own: each file is old or new, and exit code 0 means the right
+ * result. entry/manual/crash-command.md has their exceptions.
+ */
+
+import { counted } from "../../../core/text.ts";
+import type { Violation } from "../../check/verdict.ts";
+import { pageBytes } from "../../disk/pages.ts";
+import type { Untested } from "../../findings/untested.ts";
+import { printable } from "../../log/identity.ts";
+import { changedPaths, type Reference, type Version, type Versions } from "./reference.ts";
+
+/** The files that one run compares. */
+export interface Comparison {
+  readonly old: Versions;
+  readonly reference: Reference;
+  /**
+   * The result at another time and with other random numbers. Only a run with a disk error has it: up to a crash, a run
+   * equals its reference byte for byte.
+   */
+  readonly other?: Versions | undefined;
+  readonly now: Versions;
+}
+
+/** A file that breaks a rule. `place` is its path. */
+export type Damage = Required<Pick<Violation, "rule" | "text" | "identity" | "place">> & Pick<Violation, "remedy">;
+
+/** What the rules say about one run. */
+export interface Compared {
+  readonly damages: readonly Damage[];
+  readonly untested: readonly Untested[];
+  /** Why no run can show anything. */
+  readonly doubt?: string;
+}
+
+/** The names of the two rules. */
+export const fileRules = { damaged: "file-damaged", falseSuccess: "false-success" } as const;
+
+/** More files than this with one extension share a signature, because one bug would have an entry for each. */
+const namedFilesMax = 3;
+/** A result that depends on the time or on random numbers can be shorter by this share and these bytes. */
+const variation = { share: 0.1, bytes: 4 };
+
+const gapReasons = {
+  database: "a database changes in place, so give --check a command that opens and verifies it",
+  ignored: "git ignores it, or it belongs to a cache or an installed package; --include compares it too",
+  varying: "its result depends on the time or on random numbers, so only its size counts after a disk error",
+};
+
+/** @param claimsSuccess the command has exited with 0, and no power loss has followed */
+export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Compared {
+  const { old, reference, now, other } = comparison;
+  const rules = new Rules(comparison);
+  const exemptionOf = (path: string) => (old.get(path) ?? reference.files.get(path))?.exemption;
+  const changed = [...changedPaths(old, reference.files), ...reference.successors.keys()];
+  const results = changed.filter((path) => exemptionOf(path) === undefined);
+  const untested = [
+    ...(["database", "ignored"] as const).flatMap((kind) =>
+      gapOf(
+        changed.filter((path) => exemptionOf(path) === kind),
+        gapReasons[kind],
+      ),
+    ),
+    ...gapOf(
+      results.filter((path) => other !== undefined && rules.varies(path)),
+      gapReasons.varying,
+    ),
+  ];
+  const touched = changedPaths(now, old).filter((path) => exemptionOf(path) === undefined);
+  const lost = touched.filter((path) => rules.isLost(path));
+  // A loss makes the result wrong too, and is the same bug.
+  const wrong = claimsSuccess && lost.length === 0 ? results.filter((path) => !rules.isNew(path)) : [];
+  const identityOf = identitiesAmong([...results, ...lost]);
+  const damages = [
+    ...lost.map((path) => ({ path, rule: fileRules.damaged, ...rules.lossOf(path, claimsSuccess) })),
+    ...wrong.map((path) => ({
+      path,
+      rule: fileRules.falseSuccess,
+      text: `the command exits with 0, but ${rules.sizesOf(path)}`,
+    })),
+  ].map(({ path, ...damage }) => ({ ...damage, place: printable(path), identity: printable(identityOf(path)) }));
+  if (results.length > 0) return { damages, untested };
+  const [gap] = untested;
+  return { damages, untested, doubt: gap ? `the command changes only ${gap.name}: ${gap.reason}` : noChange };
+}
+
+/** The reason of the verdict "unknown" for a command without any result. */
+export const noChange =
+  "the command changes no file of the folder; give it work, such as an unformatted file, or a flag such as --write or --yes";
+
+function gapOf([first, ...others]: readonly string[], reason: string): Untested[] {
+  if (first === undefined) return [];
+  const more = others.length === 0 ? "" : ` and ${counted(others.length, "other file")}`;
+  return [{ kind: "file", name: `${printable(first)}${more}`, reason, isLasting: true }];
+}
+
+function identitiesAmong(paths: readonly string[]): (path: string) => string {
+  const patternOf = (path: string): string =>
+    /^(?:.*\/)?\.git\/\w+\/?/.exec(path)?.[0].concat("*") ?? `*${/(?<=[^/])\.[a-z]\w*$/i.exec(path)?.[0] ?? ""}`;
+  const counts = new Map<string, number>();
+  for (const path of new Set(paths)) counts.set(patternOf(path), (counts.get(patternOf(path)) ?? 0) + 1);
+  return (path) => ((counts.get(patternOf(path)) ?? 0) > namedFilesMax ? patternOf(path) : path);
+}
+
+const bytesOf = ({ sizeBytes }: Version): string => counted(sizeBytes, "byte");
+
+class Rules {
+  readonly #files: Comparison;
+  /** The versions that the run has written or moved. */
+  readonly #written: readonly (readonly [path: string, Version])[];
+
+  constructor(files: Comparison) {
+    this.#files = files;
+    this.#written = [...files.now].filter(([path, { hash }]) => files.old.get(path)?.hash !== hash);
+  }
+
+  varies(path: string): boolean {
+    const { reference, other = reference.files } = this.#files;
+    return other.get(path)?.hash !== reference.files.get(path)?.hash;
+  }
+
+  isNew(path: string): boolean {
+    const { old, reference, other, now } = this.#files;
+    const [wanted, second, present] = [reference.files.get(path), other?.get(path), now.get(path)];
+    if (present?.hash === wanted?.hash) return true;
+    if (!this.varies(path)) return false;
+    if (wanted === undefined) return true;
+    // The name varies too, so any unexpected file can be this one.
+    if (present === undefined)
+      return (
+        second === undefined && this.#written.some(([name, it]) => !reference.files.has(name) && isAsLong(it, wanted))
+      );
+    return present.hash !== old.get(path)?.hash && [wanted, second ?? wanted].some((it) => isAsLong(present, it));
+  }
+
+  /** The file must have existed, and must no longer be old. */
+  isLost(path: string): boolean {
+    const { old, reference, now } = this.#files;
+    const [before, wanted, present] = [old.get(path), reference.files.get(path), now.get(path)];
+    const hasBackup = this.#written.some(([, { hash }]) => hash === before?.hash);
+    if (hasBackup || before?.sizeBytes === 0) return false;
+    if (wanted === undefined) return this.#incompleteSuccessorOf(path) !== undefined;
+    if (present === undefined) return true;
+    const isGrowing = wanted.extendsOld === true && present.extendsOld === true;
+    return !(isGrowing || this.isNew(path) || reference.interim.get(path)?.includes(present.hash));
+  }
+
+  lossOf(path: string, claimsSuccess: boolean): Pick<Damage, "text" | "remedy"> {
+    const { old, now } = this.#files;
+    const successor = this.#incompleteSuccessorOf(path);
+    const ending = claimsSuccess ? ", and the command exits with 0" : "";
+    if (successor !== undefined) return { text: `${this.sizesOf(path)}, while ${this.sizesOf(successor)}${ending}` };
+    const isInPlace = (now.get(path)?.sizeBytes ?? 0) >= (old.get(path)?.sizeBytes ?? 0);
+    return {
+      text: `${this.sizesOf(path)}${ending}`,
+      ...(isInPlace && {
+        remedy: "if the program can repair this file, give --check a command that repairs and verifies it",
+      }),
+    };
+  }
+
+  /** For example "a.js has 0 bytes (old: 20 bytes, new: 24 bytes)". */
+  sizesOf(path: string): string {
+    const { old, reference, now } = this.#files;
+    const [before, wanted, present] = [old.get(path), reference.files.get(path), now.get(path)];
+    const isSizeKnown = [before, wanted].some((it) => it?.sizeBytes === present?.sizeBytes);
+    const contents =
+      present?.hash === before?.hash ? " with the old contents" : isSizeKnown ? " with wrong contents" : "";
+    const state = present === undefined ? "is missing" : `has ${bytesOf(present)}${contents}`;
+    return `${printable(path)} ${state} (old: ${before ? bytesOf(before) : "no file"}, new: ${wanted ? bytesOf(wanted) : "no file"})`;
+  }
+
+  #incompleteSuccessorOf(path: string): string | undefined {
+    return this.#files.reference.successors.get(path)?.find((successor) => !this.isNew(successor));
+  }
+}
+
+/** A full disk cuts a file off at the end of a page, which can be very near its real end. */
+function isAsLong({ sizeBytes }: Version, wanted: Version): boolean {
+  if (sizeBytes >= wanted.sizeBytes) return true;
+  return sizeBytes % pageBytes !== 0 && sizeBytes >= (1 - variation.share) * wanted.sizeBytes - variation.bytes;
+}

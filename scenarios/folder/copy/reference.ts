@@ -1,0 +1,84 @@
+/*
+ * What a command does to the copied files when no fault hits it. All paths are relative to its working directory.
+ */
+
+/** The contents of a file, or the target of a symbolic link. */
+export interface Version {
+  readonly hash: string;
+  readonly sizeBytes: number;
+  /** It begins with all that this file had before the command. */
+  readonly extendsOld?: boolean;
+  /** Why the rules do not apply to this file. It can still be the backup of another. */
+  readonly exemption?: Exemption | undefined;
+}
+
+/** "database": its program changes it in place, and repairs it. "scratch": it is no part of any result. */
+export type Exemption = "ignored" | "database" | "scratch";
+
+/** The files at one moment, by their paths. */
+export type Versions = ReadonlyMap<string, Version>;
+
+/** The result of a run without faults. */
+export interface Reference {
+  readonly files: Versions;
+  /** The hashes of the versions that one rename has published, and a later one has replaced. */
+  readonly interim: ReadonlyMap<string, readonly string[]>;
+  /** For each removed file, the outputs that take its place. */
+  readonly successors: ReadonlyMap<string, readonly string[]>;
+}
+
+/** How a run without faults has used its files. */
+export interface FileUse {
+  /** The number of the last point that has changed the file, or 0. */
+  lastChangeOf(path: string): number;
+  wasRead(path: string): boolean;
+}
+
+/** The paths of `after` that have other contents in `before`, or none. */
+export const changedPaths = (before: Versions, after: Versions): string[] =>
+  [...after].flatMap(([path, { hash }]) => (before.get(path)?.hash === hash ? [] : path));
+
+const stemOf = (path: string): string => path.replace(/(?<=[^/])\.[^./]*$/, "");
+
+/**
+ * Finds the outputs into which each removed file has gone. It must not take all outputs: `gzip a b` rightly removes a
+ * before b.gz exists. A file that the command has neither moved nor read has gone into none.
+ */
+export function successorsOf(
+  { old, files }: { readonly old: Versions; readonly files: Versions },
+  { lastChangeOf, wasRead }: FileUse,
+): Map<string, readonly string[]> {
+  const outputs = changedPaths(old, files).filter((path) => files.get(path)?.exemption !== "scratch");
+  const removed = [...old.keys()].filter((path) => !files.has(path));
+  const inputs = new Set(removed.filter(wasRead));
+  const byOrder = neighbouringOutputs(
+    [...outputs, ...inputs].sort((a, b) => lastChangeOf(a) - lastChangeOf(b)),
+    inputs,
+  );
+  const stems = new Map(outputs.map((path) => [path, stemOf(path)]));
+  const successorsOfOne = (path: string): readonly string[] => {
+    const moved = outputs.find((output) => files.get(output)?.hash === old.get(path)?.hash);
+    if (moved !== undefined) return [moved];
+    if (!inputs.has(path)) return [];
+    const stem = stemOf(path);
+    const namesake =
+      outputs.find((output) => stems.get(output) === path || output === stem) ??
+      outputs.find((output) => stems.get(output) === stem);
+    return namesake === undefined ? (byOrder.get(path) ?? []) : [namesake];
+  };
+  return new Map(removed.map((path) => [path, successorsOfOne(path)]));
+}
+
+/** Gives each input the row of outputs before its removal. If there is none, the input gets the first row. */
+function neighbouringOutputs(inOrder: readonly string[], inputs: ReadonlySet<string>): Map<string, readonly string[]> {
+  const rows = new Map<string, readonly string[]>();
+  let row: string[] = [];
+  let isRowOver = false;
+  for (const path of inOrder) {
+    if (inputs.has(path)) rows.set(path, row);
+    else if (isRowOver) row = [path];
+    else row.push(path);
+    isRowOver = inputs.has(path) && row.length > 0;
+  }
+  return rows;
+}

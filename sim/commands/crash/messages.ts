@@ -1,0 +1,66 @@
+/*
+ * What `faultline crash` says beside the report of its search.
+ */
+
+import { UsageError } from "../../../reports/exit-code.ts";
+import type { JudgedCampaign } from "../../../reports/explain/campaign/campaign.ts";
+import { commandsCheck } from "../../../scenarios/folder/run/command-check.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
+import { checkTitle } from "./generated-folder.ts";
+
+const noNetwork = "The simulated machine has no network. Use local files, and a flag such as --offline";
+const noInput =
+  "The command gets no input and no terminal. Give it a flag such as --yes, or write -- sh -c 'COMMAND <FILE'";
+
+/** The first pattern that matches the output gives the remedy. */
+const remedies: readonly (readonly [RegExp, string])[] = [
+  [
+    /read-only|EROFS|EACCES|permission denied|cross-device|EXDEV|EBUSY|resource busy/i,
+    "Only the copy of this folder can change. Large ignored directories and installed packages are read-only, unless you add --include PATH",
+  ],
+  [/network|resolv|resolution|connect|unreachable|getaddrinfo|ECONN|ENOTFOUND|EAI_AGAIN|ENOTCACHED/i, noNetwork],
+  [/\bEOF|tty\b|terminal|stdin|\binput\b|editor|interactive|y\/n/i, noInput],
+];
+const usualRemedy =
+  "The command must exit with 0. It gets no input, no network, an empty home directory, and only PATH of your variables. Set others as in -- NAME=value COMMAND";
+
+/** Takes the run without faults. @throws UsageError if a command has failed in it */
+export function refuseFailure({ checks, history }: Pick<RunResult, "checks" | "history">): void {
+  const [violation] = checks.flatMap(({ violations }) => violations);
+  if (violation === undefined) return;
+  const output = history.flatMap((event) => (event.type === "program" && event.kind === "output" ? event.text : []));
+  const { rule, text, identity } = violation;
+  const fallback = identity?.startsWith(checkTitle) ? "--check must pass on the result of the command" : usualRemedy;
+  const remedy =
+    rule === "command-hangs"
+      ? "It may wait for input or for the network, and the simulated machine has neither. Give it a flag such as --yes or --offline. If it only needs longer, raise --command-s"
+      : (remedies.find(([pattern]) => output.some((line) => pattern.test(line)))?.[1] ?? fallback);
+  const shown = output.every((line) => text.includes(line)) ? [] : output.map((line) => `  ${line}`);
+  throw new UsageError([text, ...shown, `${remedy}.`].join("\n"));
+}
+
+const namesMax = 8;
+
+/** Lists the damaged files. Most tools promise nothing about a power loss, so the files that need one stand apart. */
+export function linesOfDamage({ judgement }: JudgedCampaign): string[] {
+  const found = judgement.failed
+    .flatMap(({ checks }) => checks.find(({ name }) => name === commandsCheck)?.violations ?? [])
+    .map(({ place, trigger, identity = "" }) => ({
+      name: place ?? `${identity.replace(/[:,].*/s, "")} fails`,
+      needsPowerLoss: trigger === "after a power loss",
+    }));
+  const mild = new Set(found.flatMap(({ name, needsPowerLoss }) => (needsPowerLoss ? [] : name)));
+  const severe = new Set(found.flatMap(({ name }) => (mild.has(name) ? [] : name)));
+  const listOf = (names: ReadonlySet<string>): string =>
+    `${[...names].sort().slice(0, namesMax).join(", ")}${names.size > namesMax ? ` and ${names.size - namesMax} more` : ""}`;
+  if (found.length === 0) return [];
+  return [
+    `damage   after a kill or a disk error: ${listOf(mild) || "none found"}`,
+    ...(severe.size === 0
+      ? []
+      : [
+          `damage   only after a power loss: ${listOf(severe)}`,
+          "         Most tools promise nothing about a power loss. --except powerLoss leaves it out.",
+        ]),
+  ];
+}

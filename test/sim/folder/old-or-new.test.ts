@@ -1,0 +1,92 @@
+/*
+ * The rules with which `faultline crash` compares files.
+ */
+import { expect, test } from "vitest";
+import { compareFiles } from "../../../scenarios/folder/copy/old-or-new.ts";
+import { successorsOf, type Versions } from "../../../scenarios/folder/copy/reference.ts";
+
+type Texts = { readonly [path: string]: string };
+
+interface Case {
+  readonly old: Texts;
+  readonly wanted: Texts;
+  readonly other?: Texts;
+  /** The files that the command reads or writes, in the order of their last changes. */
+  readonly order?: readonly string[];
+}
+
+function compared({ old, wanted, other, order = [] }: Case, now: Texts, claimsSuccess = false) {
+  const versionsOf = (texts: Texts): Versions =>
+    new Map(
+      Object.entries(texts).map(([path, hash]) => [
+        path,
+        { hash, sizeBytes: hash.length, extendsOld: hash.startsWith(old[path] ?? "\0") },
+      ]),
+    );
+  const [before, files] = [versionsOf(old), versionsOf(wanted)];
+  const successors = successorsOf(
+    { old: before, files },
+    { lastChangeOf: (path) => order.indexOf(path), wasRead: (path) => order.includes(path) },
+  );
+  const reference = { files, successors, interim: new Map() };
+  return compareFiles(
+    { old: before, reference, other: other && versionsOf(other), now: versionsOf(now) },
+    claimsSuccess,
+  );
+}
+
+const damaged = (...given: Parameters<typeof compared>): string[] =>
+  compared(...given).damages.map(({ rule, identity }) => `${rule} ${identity}`);
+
+const edit = { old: { a: "old", b: "old" }, wanted: { a: "newer", b: "old" } };
+
+test("a file must be old or new, and a twin that existed before is no backup", () => {
+  expect([damaged(edit, edit.old), damaged(edit, edit.wanted)]).toEqual([[], []]);
+  expect(compared(edit, { a: "ne", b: "old" }).damages).toMatchObject([
+    { text: "a has 2 bytes (old: 3 bytes, new: 5 bytes)" },
+  ]);
+  expect(damaged(edit, { a: "newer" })).toEqual(["file-damaged b"]);
+  expect(damaged(edit, { a: "", "a~": "old", b: "old" })).toEqual([]);
+});
+
+test("exit code 0 needs the new contents, and a loss is not reported twice", () => {
+  expect(damaged(edit, edit.old, true)).toEqual(["false-success a"]);
+  expect(damaged(edit, { a: "", b: "old" }, true)).toEqual(["file-damaged a"]);
+});
+
+test("a log must keep its beginning", () => {
+  const log = { old: { log: "one," }, wanted: { log: "one,two," } };
+  expect([damaged(log, { log: "one,t" }), damaged(log, { log: "on" })]).toEqual([[], ["file-damaged log"]]);
+});
+
+test.each([
+  ["a.gz", "b.gz"],
+  ["x", "y"],
+])("a removed input needs only its own output, such as %s", (x, y) => {
+  const pack = { old: { a: "aaa", b: "bbb" }, wanted: { [x]: "3a", [y]: "3b" }, order: [x, "a", y, "b"] };
+  expect([damaged(pack, { [x]: "3a", b: "bbb" }), damaged(pack, { a: "aaa", [y]: "3b" })]).toEqual([[], []]);
+  expect(damaged(pack, { [x]: "3a", [y]: "" })).toEqual(["file-damaged b"]);
+});
+
+test("a removal before the output is a loss only if the file was read or moved", () => {
+  const files = { old: { a: "aaa" }, wanted: { x: "3a" } };
+  expect(damaged({ ...files, order: ["a", "x"] }, {})).toEqual(["file-damaged a"]);
+  expect(damaged({ ...files, wanted: { x: "aaa" } }, {})).toEqual(["file-damaged a"]);
+  expect(damaged(files, {})).toEqual([]);
+});
+
+test("a result with the time in its name or its contents needs only its size", () => {
+  const at = (time: number) => ({ a: `written at ${time}`, [`log${time}`]: "the same text" });
+  const timed = { old: { a: "old" }, wanted: at(1), other: at(2) };
+  expect(compared(timed, at(3), true)).toMatchObject({ damages: [], untested: [{ name: "a and 1 other file" }] });
+  expect(damaged(timed, { ...at(3), a: "wri" })).toEqual(["file-damaged a"]);
+  expect(damaged(timed, { ...at(3), log3: "" }, true)).toEqual(["false-success log1"]);
+});
+
+test("many files of one kind share a signature", () => {
+  const all = (text: string) =>
+    Object.fromEntries(["a.js", "b.js", "c.js", "d/e.js", "f.md"].map((path) => [path, text]));
+  expect(new Set(damaged({ old: all("old"), wanted: all("new") }, all("")))).toEqual(
+    new Set(["file-damaged *.js", "file-damaged f.md"]),
+  );
+});
