@@ -80,7 +80,7 @@ export class Fates {
       } else {
         pages.store(piece.start, piece.end, [tornPage(piece, sectors, pages.pageAt(piece.start))]);
         // ext4 journals the size when it writes a page back.
-        if (!piece.canTear || piece.time < this.#journalEnd) size = Math.max(size, piece.end);
+        if (piece.fillsHole || piece.time < this.#journalEnd) size = Math.max(size, piece.end);
         else if (canEndInPage && sectors !== allSectors)
           size = Math.max(size, Math.min(piece.end, piece.start + (32 - Math.clz32(sectors)) * sectorBytes));
       }

@@ -36,6 +36,8 @@ export interface PageContent {
   /** The disk has no data at this place yet. */
   readonly isNew: boolean;
   readonly canTear: boolean;
+  /** It is new, and lies before the end of the file. Its arrival makes the file at least that long. */
+  readonly fillsHole: boolean;
 }
 
 type Content =
@@ -122,11 +124,12 @@ function piecesOfFile(file: FileNode, firstNumber: number, kind: FileSystemKind)
       // ext4 enters a new block into the file only after its data has arrived, and never after the end of the file.
       const [isNew, canTear] = [before === undefined, before !== undefined || kind === "posix"];
       const size = !canTear && end > pages.size ? last.size : undefined;
+      const fillsHole = isNew && end <= pages.size;
       pages.store(start, end, bytes === undefined ? [] : [bytes]);
       if (bytes === undefined) continue;
       const needs = isNew ? [last.layout, size] : [last.shift, ...(makers.get(start) ?? [])];
       makers.set(start, [
-        add({ type: "page", start, end, bytes, before: before ?? emptyPage, isNew, canTear }, time, needs),
+        add({ type: "page", start, end, bytes, before: before ?? emptyPage, isNew, canTear, fillsHole }, time, needs),
       ]);
       continue;
     }

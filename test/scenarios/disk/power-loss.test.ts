@@ -1,14 +1,16 @@
 /*
- * Checks the random power losses and their report. The oracle for machine 3 keeps a plain copy of all files and names after each call,
+ * Checks the random power losses and their report. The oracle keeps a plain copy of all files and names after each call,
  * and asks which of these copies can explain what a power loss has left.
  */
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { assert } from "../../../core/index.ts";
+import { crashStatesOf } from "../../../scenarios/disk/crash-states.ts";
 import { Extents } from "../../../scenarios/disk/extents.ts";
 import { type FileNode, FileTree, pathOf } from "../../../scenarios/disk/file-tree.ts";
 import { describeLoss } from "../../../scenarios/disk/power-loss.ts";
+import { losesNothing } from "../../../scenarios/plan/crash-state.ts";
 import { type FileSystemKind, fileSystemKinds, type LossKind, lossKinds } from "../../../scenarios/plan/hazards.ts";
 import { SimRandom } from "../../../sim/random.ts";
 import { forAll } from "../../kit/for-all.ts";
@@ -54,9 +56,9 @@ class Recording {
   readonly #bytes = new Map<FileNode, Buffer>();
   readonly #kind: FileSystemKind;
 
-  constructor(kind: FileSystemKind) {
+  constructor(kind: FileSystemKind, version: 3 | 4) {
     this.#kind = kind;
-    this.tree = new FileTree({ kind, version: 3, nowMs: () => 0, nextInode: () => 1 });
+    this.tree = new FileTree({ kind, version, nowMs: () => 0, nextInode: () => 1 });
     this.#note({ did: "other" });
   }
 
@@ -191,7 +193,7 @@ forAll(
 )(
   "on machine 3, a power loss leaves a state that the file system allows, and reports each changed file",
   (system, made, kind, seed) => {
-    const recording = new Recording(system);
+    const recording = new Recording(system, 3);
     for (const call of made) recording.make(call);
     const { tree, moments, namesSyncedAt } = recording;
     const loss = tree.losePower(new SimRandom(seed), kind);
@@ -208,6 +210,49 @@ forAll(
     }
     for (const name of names) {
       if (moments.at(-1)?.names.get(name) !== tree.root.entries.get(name)) expect(loss.lostNames).toContain(`/${name}`);
+    }
+  },
+);
+
+/** Whether each byte is one that its offset has had since its last sync, and whether no such byte is cut off. */
+function keepsSyncedData(recording: Recording, file: FileNode): boolean {
+  const [{ moments }, found] = [recording, bytesOf(file)];
+  return upTo(pagesMax).every((index) => {
+    const syncedAt = moments.findLastIndex((it) => it.file === file && it.synced?.includes(index));
+    const versions = upTo(moments.length)
+      .slice(Math.max(0, syncedAt))
+      .map((time) => recording.bytesAt(time, file));
+    for (let at = index * page; at < (index + 1) * page; at += 7)
+      if (!versions.some((bytes) => (bytes[at] ?? 0) === (found[at] ?? 0))) return false;
+    return true;
+  });
+}
+
+const contentsOf = ({ root }: FileTree): string =>
+  Array.from(root.entries, ([name, node]) => `${name} ${node.type === "file" && bytesOf(node).toString("latin1")}`)
+    .sort()
+    .join();
+
+forAll([fc.constantFrom(...fileSystemKinds), fc.array(calls, { maxLength: 20, size: "max" }), fc.boolean(), fc.nat()], {
+  numRuns: repetitions({ short: 100, full: 3_000 }),
+})(
+  "no named or random power loss takes synced data, and each leaves the same in a copy",
+  (system, made, isNamed, seed) => {
+    const recording = new Recording(system, 4);
+    for (const call of made) recording.make(call);
+    const { tree } = recording;
+    const states = isNamed ? crashStatesOf(tree, 30).states : [];
+    const [state, copy, spared] = [states[seed % states.length], tree.copy(), tree.copy()];
+    spared.losePower(new SimRandom(seed), losesNothing);
+    expect(contentsOf(spared) === contentsOf(tree)).toBe(true);
+    const loss = copy.losePower(new SimRandom(seed), state);
+    expect(tree.losePower(new SimRandom(seed), state)).toEqual(loss);
+    expect(contentsOf(copy) === contentsOf(tree)).toBe(true);
+    expect(crashStatesOf(tree, 1).states).toEqual([]);
+    for (const file of [...tree.root.entries.values()].filter((node) => node.type === "file")) {
+      const [isChanged, reported] = [!bytesOf(file).equals(recording.bytesAt(-1, file)), loss.files.get(pathOf(file))];
+      expect(keepsSyncedData(recording, file)).toBe(true);
+      if (!reported?.losesLayout) expect(reported !== undefined).toBe(isChanged);
     }
   },
 );
