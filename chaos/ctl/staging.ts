@@ -176,7 +176,11 @@ class Staging implements StagedMember {
     const log = this.separateLog;
     if (log !== undefined) {
       // A full disk may refuse a rename. If the removal is interrupted, the remaining files still equal their originals.
-      if (this.#hasPlacedLog()) removeTree(log);
+      if (this.#hasPlacedLog()) {
+        removeTree(log);
+        // Without its original, a copy that a power loss brings back would look like the log of another member.
+        syncDirectory(dirname(log));
+      }
       removeTree(partOf(log));
     }
     for (const name of ["member", "wal"]) removeTree(join(this.path, name));

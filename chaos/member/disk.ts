@@ -37,7 +37,7 @@ import {
   writeSync,
   writev,
 } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
 import type { DoubtfulBytes, LogOperation, WriteId } from "../../core/index.ts";
@@ -268,9 +268,8 @@ export class LogDisk {
     const directory = `${this.#options.directory}-damaged`;
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     // A previous start may have been interrupted after this link was made.
-    if (existsSync(join(directory, name))) return;
-    linkSync(this.#path(name), join(directory, name));
-    syncDirectory(directory);
+    if (!existsSync(join(directory, name))) linkSync(this.#path(name), join(directory, name));
+    for (const changed of [directory, dirname(directory)]) syncDirectory(changed);
   }
 
   async #append(name: string, offset: number, buffers: readonly Uint8Array[]): Promise<void> {

@@ -20,6 +20,7 @@ import { basename, dirname, extname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 import { messageOf } from "../../../core/text.ts";
+import { syncDirectory } from "../disk/sync.ts";
 import { LineFile, writeToStandardError } from "./line-file.ts";
 
 /** 0: unlimited, except for the size, where it means 100 MiB. */
@@ -155,8 +156,9 @@ const partSuffix = ".gz.part";
 async function compress(path: string): Promise<void> {
   const part = `${path}${partSuffix}`;
   try {
-    await pipeline(createReadStream(path), createGzip(), createWriteStream(part, { mode: 0o600 }));
+    await pipeline(createReadStream(path), createGzip(), createWriteStream(part, { mode: 0o600, flush: true }));
     renameSync(part, `${path}.gz`);
+    syncDirectory(dirname(path));
   } catch (error) {
     rmSync(part, { force: true });
     throw error;

@@ -8,6 +8,7 @@ import { isIP } from "node:net";
 import { join } from "node:path";
 import { messageOf } from "../../../core/text.ts";
 import { replaceFile } from "../disk/replace-file.ts";
+import { syncDirectory } from "../disk/sync.ts";
 import type { Log } from "../log/log.ts";
 import { StartError } from "../start-error.ts";
 
@@ -48,6 +49,7 @@ export async function selfSignedPair(
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     // An interruption must not leave a new key beside an old certificate.
     rmSync(pair.certFile, { force: true });
+    syncDirectory(directory);
     replaceFile(pair.keyFile, made.private);
     replaceFile(pair.certFile, made.cert);
   } catch (error) {
