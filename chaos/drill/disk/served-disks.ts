@@ -11,6 +11,7 @@ import type { Random } from "../../../core/index.ts";
 import { allSyncs, type CallRule, type Trap } from "../../../scenarios/disk/call-faults.ts";
 import type { DiskUse } from "../../../scenarios/disk/disk-use.ts";
 import type { Pause } from "../../../scenarios/drive/process-exit.ts";
+import type { CrashState } from "../../../scenarios/plan/crash-state.ts";
 import type { FileSystemKind, LossKind } from "../../../scenarios/plan/hazards.ts";
 import { basicEnvironment, programFile } from "../../cluster/programs.ts";
 import type { Answer } from "../machine/abilities.ts";
@@ -33,6 +34,8 @@ export async function probeServedDisks(): Promise<Answer> {
 export class ServedDisks implements Disks {
   /** The files that the file system has refused to create, oldest first. */
   readonly unsupported: UnsupportedFile[] = [];
+  /** What the next power loss of each member leaves, in place of a random state. */
+  readonly nextStates = new Map<string, CrashState>();
   readonly #mount: Mount;
   readonly #server: ChildProcess;
   /** Resolves with the way in which the server ended. */
@@ -106,9 +109,15 @@ export class ServedDisks implements Disks {
     await Promise.all([this.free(member), this.#ask("repair", member)]);
   }
 
-  losePower = (member: string, random: Random, kind?: LossKind): Promise<string> =>
-    this.#ask("losePower", member, { seed: random.nextUint32(), kind });
+  losePower(member: string, random: Random, kind?: LossKind): Promise<string> {
+    const state = this.nextStates.get(member);
+    this.nextStates.delete(member);
+    return this.#ask("losePower", member, { seed: random.nextUint32(), kind: state ?? kind });
+  }
 
+  /** The most telling states that a power loss could leave now. */
+  crashStatesOf = (member: string, max: number): Promise<readonly CrashState[]> =>
+    this.#ask("crashStatesOf", member, max);
   useOf = (member: string): Promise<DiskUse> => this.#ask("useOf", member);
   /** The path and the size of each file. Empty if the server has ended, which `useOf` reports. */
   async sizesOf(member: string): Promise<ReturnType<DiskCommands["sizesOf"]>> {

@@ -8,9 +8,11 @@
 
 import { read, writevSync } from "node:fs";
 import { CallFaults } from "../../../../scenarios/disk/call-faults.ts";
+import { crashStatesOf } from "../../../../scenarios/disk/crash-states.ts";
 import { DiskUses } from "../../../../scenarios/disk/disk-use.ts";
 import { describeLoss } from "../../../../scenarios/disk/power-loss.ts";
 import { fileSizesOf } from "../../../../scenarios/disk/tree-image.ts";
+import type { CrashState } from "../../../../scenarios/plan/crash-state.ts";
 import type { LossKind } from "../../../../scenarios/plan/hazards.ts";
 import { seededRandom } from "../../../member/random.ts";
 import { FileSystem } from "./file-system.ts";
@@ -70,7 +72,11 @@ const commands = {
     fileSystem.treeOf(member).syncAll();
     uses.note(member, "changedAtMs", undefined);
   },
-  losePower(member: string, { seed, kind }: { readonly seed: number; readonly kind: LossKind | undefined }): string {
+  crashStatesOf: (member: string, max: number) => crashStatesOf(fileSystem.treeOf(member), max).states,
+  losePower(
+    member: string,
+    { seed, kind }: { readonly seed: number; readonly kind: LossKind | CrashState | undefined },
+  ): string {
     fileSystem.dropCaches(member);
     return describeLoss(fileSystem.treeOf(member).losePower(seededRandom(String(seed)), kind));
   },

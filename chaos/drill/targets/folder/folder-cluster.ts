@@ -16,7 +16,7 @@ import { ready, type Work } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import { type TestFolder, testMachine } from "../../../../scenarios/folder/folder.ts";
 import { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
-import type { CommandObserver, Point, RunningCommand } from "../../../../scenarios/folder/run/port.ts";
+import type { CommandObserver, RunningCommand } from "../../../../scenarios/folder/run/port.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { PlannedFault } from "../../../../scenarios/plan/faults.ts";
 import { ClusterError, RecurringError } from "../../../cluster/cluster-error.ts";
@@ -32,13 +32,14 @@ import type { MemberProcesses } from "../../members/member-processes.ts";
 import { controlPath, prepareBoot, shellLineOf } from "./boot.ts";
 import { CommandShell, readOrders } from "./command-shell.ts";
 import { destroyFiles } from "./destruction.ts";
+import { type DrillPoint, drillPointsOf } from "./drill-points.ts";
 import { historyFileIn } from "./history-file.ts";
 
 /** What the cluster gets of its target. */
 export interface FolderParts {
   readonly folder: TestFolder;
   readonly untested: readonly Untested[];
-  readonly onPoint: (point: Point) => void;
+  readonly onPoint: (point: DrillPoint) => void;
   readonly onSetupReport: () => void;
   readonly onFirstEnd: (text: string) => void;
 }
@@ -138,7 +139,9 @@ export class FolderCluster extends Cluster {
       setUp: (first) => this.#setUp(first),
       destroyData: (how) =>
         workOf(() => this.#processes.changeFiles(testMachine, { kills: false }, (path) => destroyFiles(path, how))),
-      ...(this.#seesPoints && { points: { isShortCut: false, onPoint } }),
+      ...(this.#seesPoints && {
+        points: drillPointsOf(plan, this.#processes.servedDisks, { onPoint, watch: (work) => this.#watch(work) }),
+      }),
     });
     return {
       names: this.names,

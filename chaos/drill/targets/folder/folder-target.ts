@@ -9,7 +9,6 @@ import { termsOfFolder } from "../../../../scenarios/budget/limits.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
 import { testMachine } from "../../../../scenarios/folder/folder.ts";
-import type { Point } from "../../../../scenarios/folder/run/port.ts";
 import { commandsIn, misfitOf } from "../../../../scenarios/folder/search/plans.ts";
 import { roundsScenarioOf } from "../../../../scenarios/folder/search/rounds.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
@@ -26,6 +25,7 @@ import { type LocalSetup, openMembers } from "../local.ts";
 import { localAbilities } from "../local-abilities.ts";
 import type { OpenTarget, Problem, Target } from "../target.ts";
 import { ownDirectories } from "./boot.ts";
+import type { DrillPoint } from "./drill-points.ts";
 import { diskFaults, FolderCluster, type FolderParts, withoutDiskFaults } from "./folder-cluster.ts";
 import { surveyFolder } from "./survey.ts";
 
@@ -38,7 +38,7 @@ export function folderTarget(folder: TestFolder, fileSystem: Plan["fileSystem"])
   if (hiding !== undefined)
     throw new OptionError(`${name} is in ${hiding}, but each machine has its own ${hiding}; copy the folder elsewhere`);
   /** Those of the last run. */
-  let points: Point[] = [];
+  let points: DrillPoint[] = [];
   let reportsSetup = false;
   const onSetupReport = (): void => {
     reportsSetup = true;

@@ -7,13 +7,12 @@ import { hasExceededBudget } from "../../../../scenarios/budget/excess.ts";
 import { testedTooLittle } from "../../../../scenarios/findings/judgement.ts";
 import { isDriver, type TestFolder, testMachine } from "../../../../scenarios/folder/folder.ts";
 import { restartMs } from "../../../../scenarios/folder/run/point-faults.ts";
-import type { Point } from "../../../../scenarios/folder/run/port.ts";
 import { keepsEnding } from "../../../../scenarios/folder/run/service-ends.ts";
 import { faultsAt } from "../../../../scenarios/folder/search/faults-at.ts";
 import { baselinesOf, withCommands } from "../../../../scenarios/folder/search/plans.ts";
 import { type Survey } from "../../../../scenarios/folder/search/points.ts";
 import { roundsPlanOf } from "../../../../scenarios/folder/search/rounds.ts";
-import { destructions } from "../../../../scenarios/plan/folder-plan.ts";
+import { destructions, type PointFault } from "../../../../scenarios/plan/folder-plan.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../../scenarios/plan/profile.ts";
 import { shuffled } from "../../../../scenarios/random-values.ts";
@@ -21,6 +20,7 @@ import type { RunResult } from "../../../../scenarios/run.ts";
 import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
 import { seededRandom } from "../../../member/random.ts";
 import type { Planner } from "../target.ts";
+import type { DrillPoint } from "./drill-points.ts";
 
 /** A run has no points if its disks are ordinary directories. */
 type Drill = (plan: Plan) => Promise<RunResult & Omit<Survey, "states">>;
@@ -86,17 +86,32 @@ async function canFail(baseline: Plan, drill: Drill): Promise<boolean> {
   return false;
 }
 
-/** The seed chooses the kind of a power loss, so each point gets as many of them as there are kinds. */
-function plansAtPoints(baseline: Plan, all: readonly Point[], folder: TestFolder): Plan[] {
+function plansAtPoints(baseline: Plan, all: readonly DrillPoint[], folder: TestFolder): Plan[] {
   const points = all.filter(({ during }) => during === "drivers");
   if (points.every(({ call }) => call === "end"))
     throw new ClusterError(
       `the drivers of ${folder.target} change no file in /data, so no fault can hit them; let your program keep its files there`,
     );
   return points
-    .flatMap((point) => faultsAt(point, folder))
+    .flatMap((point) => faultsOf(point, folder))
+    .map((fault) => withCommands(baseline, { pointFaults: [fault] }));
+}
+
+/**
+ * The seed chooses what a power loss without a state takes. A point with states keeps one such loss, because stores into a
+ * mapping reach the disk's process only at the kill.
+ */
+function faultsOf(point: DrillPoint, folder: TestFolder): readonly PointFault[] {
+  const faults = faultsAt(point, folder)
     .filter(({ by, loss }) => by === "powerLoss" || loss === undefined)
-    .map(({ loss: _loss, ...fault }) => withCommands(baseline, { pointFaults: [fault] }));
+    .map(({ loss: _loss, ...fault }) => fault);
+  const random = faults.find(({ by }) => by === "powerLoss");
+  if (random === undefined || point.states === undefined) return faults;
+  return [
+    ...faults.filter(({ by }) => by !== "powerLoss"),
+    random,
+    ...point.states.map((state) => ({ ...random, state })),
+  ];
 }
 
 function timedKills({ plan, history }: RunResult, { except }: TestFolder): Plan[] {
