@@ -14,6 +14,7 @@
  *    sleeps as one that polls. A connection that a client has closed is reset at the first write to it. Stores get the
  *    check `final-writes`, and native ones also `leaks`. Folders get the check `history`.
  *    A service of a folder starts on its initialized files, and pauses longer after each equal end of its first start.
+ *    A power loss follows ../disk/pieces.ts: sizes and renames can overtake their data, and attributes can be undone.
  */
 export type MachineVersion = 1 | 2 | 3 | 4;
 
