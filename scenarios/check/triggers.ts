@@ -6,9 +6,13 @@
 /** The mildest comes first. A fault is mild if it is common in production, and if it destroys little by itself. */
 const triggers = [
   "without any fault",
+  "after SIGTERM",
+  "after a lost reply",
   "after a kill",
+  "after a late request",
   "after a pause",
   "after a partition",
+  "after a clock jump",
   "after a power loss",
   "after a disk error",
   "after rounds of faults",

@@ -11,7 +11,13 @@ export type Exclusion = PointFaultKind | "recovery" | "longOutage";
 export const exclusions: readonly Exclusion[] = [...pointFaultKinds, "recovery", "longOutage"];
 
 /** A list that names the broader kind also leaves out the special one. */
-const broaderKinds: { readonly [Kind in Exclusion]?: PointFaultKind } = {};
+const broaderKinds: { readonly [Kind in Exclusion]?: PointFaultKind } = {
+  lostReply: "partition",
+  lateRequest: "partition",
+  peerPartition: "partition",
+  shutDown: "kill",
+  clockJump: "pause",
+};
 
 /** @param node absent: whether it is left out at all machines */
 export function isExcepted(

@@ -18,11 +18,21 @@ export interface FolderSettings {
   readonly startMs: number;
   /** The simulated time at the start of a run, since 1970. */
   readonly dateMs?: number;
+  /** Further lengths of outages. */
+  readonly outageMs?: readonly number[];
   readonly budgets?: StatedBudgets;
   readonly history?: HistorySettings;
 }
 
-const ownNames = ["except", "commandMs", "startMs", "date", ...historySettingNames, ...Object.keys(budgetRanges)];
+const ownNames = [
+  "except",
+  "commandMs",
+  "startMs",
+  "outageMs",
+  "date",
+  ...historySettingNames,
+  ...Object.keys(budgetRanges),
+];
 const limitMsMax = 86_400_000;
 
 /** @param services their names */
@@ -37,7 +47,9 @@ export function readSettings(
     const remedy = `use ${ownNames.join(", ")}, or a variable in capital letters`;
     return { problem: `${unknown} is no setting; ${didYouMean(unknown, ownNames, remedy)}` };
   }
-  for (const [name, text] of Object.entries({ commandMs, startMs })) {
+  const lengths = given["outageMs"]?.split("+");
+  const times = [...Object.entries({ commandMs, startMs }), ...(lengths ?? []).map((it) => ["outageMs", it] as const)];
+  for (const [name, text] of times) {
     if (!/^[1-9]\d*$/.test(text) || Number(text) > limitMsMax)
       return { problem: `${name}=${text} is no time; give milliseconds from 1 to ${limitMsMax}` };
   }
@@ -68,6 +80,7 @@ export function readSettings(
       variables,
       except,
       ...stated,
+      ...(lengths && { outageMs: lengths.map(Number) }),
       ...(dateMs !== undefined && { dateMs }),
       ...ofHistory,
       commandMs: Number(commandMs),

@@ -5,7 +5,7 @@
 import { budgetNames } from "../budget/limits.ts";
 import { listOf, name, objectOf, oneOfTexts, type ValueOf, wholeNumber } from "../shape.ts";
 import { crashState } from "./crash-state.ts";
-import { milliseconds } from "./fault-fields.ts";
+import { milliseconds, signedMs } from "./fault-fields.ts";
 import { lossKinds } from "./hazards.ts";
 
 /** The faults that can come at a point. A folder can exclude each by this name. */
@@ -17,6 +17,11 @@ export const pointFaultKinds = [
   "fullDisk",
   "partition",
   "pause",
+  "lostReply",
+  "lateRequest",
+  "peerPartition",
+  "shutDown",
+  "clockJump",
 ] as const;
 export type PointFaultKind = (typeof pointFaultKinds)[number];
 
@@ -34,6 +39,10 @@ const pointFault = objectOf(
     loss: oneOfTexts(lossKinds),
     /** What a power loss leaves. It replaces `loss`, and needs the machine's version 4. */
     state: crashState,
+    /** The time until its repair. Absent: one second for the end of a process, and otherwise ten. */
+    forMs: milliseconds,
+    /** The size of a clock's jump. */
+    jumpMs: signedMs,
     /** A full disk still has these, so it cuts a longer write short. */
     freeBlocks: wholeNumber({ min: 1, max: 1_000_000 }),
   },
@@ -60,6 +69,8 @@ export const plannedCommands = objectOf(
     setupMs: milliseconds,
     /** The simulated time at the start, since 1970. Absent: 1 January 2026. */
     wallMs: wholeNumber({ min: 1_767_225_600_000, max: 4_102_444_800_000 }),
+    /** The points of the drivers go on at least until this time of the run, and the checks wait for that. */
+    pointsUntilMs: milliseconds,
     /** As in `Baseline`. */
     largeBudgets: listOf(oneOfTexts(budgetNames)),
   },

@@ -36,6 +36,17 @@ import { type ServiceEnd, startRemedyOf } from "./service-ends.ts";
 /** The name of the check. */
 export const commandsCheck = commandsRow.name;
 
+const triggersOfServices: readonly (readonly [Fault["fault"], Trigger])[] = [
+  ["clockJump", "after a clock jump"],
+  ["isolate", "after a partition"],
+  ["partition", "after a partition"],
+  ["pause", "after a pause"],
+  ["delayRequest", "after a late request"],
+  ["dropReply", "after a lost reply"],
+  ["terminate", "after SIGTERM"],
+];
+const byLongOutage = { type: "unproven", doubt: "it may have stopped waiting during a long outage" } as const;
+
 /** Judges the commands of one run. */
 export class CommandCheck {
   readonly ledger = new Ledger();
@@ -91,12 +102,17 @@ export class CommandCheck {
   }
 
   /** @param faults those that can have disturbed it. The checks after a phase must pass, so they get none */
-  noteEnd(command: EndedCommand, faults: readonly MadeFault[]): void {
+  noteEnd(command: EndedCommand, faults: readonly MadeFault[], isInLongOutage = false): void {
     const { ending } = command;
     const name = titleOf(this.#folder, command.name);
     if (ending.type === "passed" && !isDriver(command.name)) this.noteEvidence();
     if (ending.type === "failed" && !ending.isReported)
-      this.#noteFailure(command, ending.status, evidenceOf(faults.length > 0 ? command.circumstances : {}, faults));
+      this.#noteFailure(
+        command,
+        ending.status,
+        evidenceOf(faults.length > 0 ? command.circumstances : {}, faults),
+        isInLongOutage,
+      );
     if (ending.type === "hangs") this.noteHang(name);
     if (ending.type === "floods") {
       const text = `${name} prints more than ${outputMax.characters} characters, or more than ${outputMax.lines} lines or pieces`;
@@ -169,7 +185,12 @@ export class CommandCheck {
     return lackingResult(commandsCheck, lack);
   }
 
-  #noteFailure({ name: file, lines, hasOnlyRead }: EndedCommand, status: ExitStatus, evidence: Evidence): void {
+  #noteFailure(
+    { name: file, lines, hasOnlyRead }: EndedCommand,
+    status: ExitStatus,
+    evidence: Evidence,
+    isInLongOutage: boolean,
+  ): void {
     const name = titleOf(this.#folder, file);
     // A program may give up when its own disk fails. The checks then judge what it has left.
     // A check beside the drivers that only reads has met no error of the disk, unless a daemon has passed it on.
@@ -183,7 +204,10 @@ export class CommandCheck {
       const message = complaint?.message ?? how;
       const failure: Failure = { status, exception, message, mayGiveUp, isAlone, isOfCommand: true };
       const mayBeExcused = mayGiveUp || !isCrashSignal(status);
-      const ruling = rulingOn(failure, evidence);
+      const byEvidence = rulingOn(failure, evidence);
+      // No driver has to wait for minutes, and it may say so in its own words.
+      const isImpatient = isInLongOutage && isDriver(name) && byEvidence.type === "bug" && !isBug(failure);
+      const ruling = isImpatient ? byLongOutage : byEvidence;
       // A check that a disk error has hit runs again without faults, which settles the doubt.
       const isInDoubt = ruling.type === "unproven" || mayAssertSuccess(failure, evidence);
       const isRepeated = isInDoubt && mayGiveUp && this.phase === "recovery";
@@ -233,8 +257,8 @@ export class CommandCheck {
     if (faults.length === 0) return "without any fault";
     if (this.#hasRounds) return "after rounds of faults";
     if (faults.some((fault) => "powerLoss" in fault && fault.powerLoss)) return "after a power loss";
-    if (faults.some(({ fault }) => fault === "isolate")) return "after a partition";
-    if (faults.some(({ fault }) => fault === "pause")) return "after a pause";
+    const named = triggersOfServices.find(([name]) => faults.some(({ fault }) => fault === name));
+    if (named !== undefined) return named[1];
     return faults.every(({ fault }) => fault === "kill") ? "after a kill" : "after a disk error";
   }
 }

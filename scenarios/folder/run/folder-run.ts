@@ -16,14 +16,25 @@ import type { Untested } from "../../findings/untested.ts";
 import type { ProgramEvent } from "../../history/history.ts";
 import { type Fault, faultTable, isRepair, type PlannedFault } from "../../plan/faults.ts";
 import type { PlannedCommands, PointFault } from "../../plan/folder-plan.ts";
+import { machineVersionOf } from "../../plan/machine-version.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { titleOf } from "../copy/copy.ts";
 import { compareFiles } from "../copy/old-or-new.ts";
-import { commandsOf, comparesFiles, isDriver, kindOf, type TestFolder, testMachine, victimsOf } from "../folder.ts";
+import {
+  commandsOf,
+  comparesFiles,
+  isDriver,
+  kindOf,
+  machinesOf,
+  type TestFolder,
+  testMachine,
+  victimsOf,
+} from "../folder.ts";
 import { Recording } from "../history/recording.ts";
 import { runCommand } from "./command.ts";
 import { CommandCheck, commandsCheck } from "./command-check.ts";
 import { excerptOf } from "./complaints.ts";
+import { delayMsOf } from "./outages.ts";
 import { PointFaults, restartMs } from "./point-faults.ts";
 import type { FolderWorld, Step } from "./port.ts";
 import type { ServiceEnd, StartProblem } from "./service-ends.ts";
@@ -33,7 +44,7 @@ import { Services } from "./services.ts";
 export const stopFaultsScript = `#!/bin/sh\necho "{\\"faultline_stop_faults\\": $1}" >>"$ANTITHESIS_SDK_LOCAL_OUTPUT"\n`;
 
 const parallelDriversMax = 4;
-/** Services may still work for a driver that has ended, so their points go on for this time. */
+/** Services may still work for a driver that has ended, so their points go on at least for this time. */
 const lingerMs = 2_000;
 const endings = {
   passed: outcomeTexts.command.ok,
@@ -154,6 +165,17 @@ export class FolderRun implements OwnLoad {
     return this.#driven;
   }
 
+  /** Whether the services also have points during their outages, and after them. */
+  get #hasLatePoints(): boolean {
+    return this.#folder.services.length > 0 && machineVersionOf(this.#plan) >= 4;
+  }
+
+  /** The outages do not count against the time limit of a command that runs beside them. */
+  get #commandMs(): number {
+    const faults = this.#hasLatePoints && this.#check.phase === "drivers" ? this.#commands.pointFaults : [];
+    return faults.reduce((sum, fault) => sum + delayMsOf(fault), this.#folder.commandMs);
+  }
+
   get #isQuiet(): boolean {
     return this.#world.nowMs() < this.#quietUntilMs;
   }
@@ -183,11 +205,13 @@ export class FolderRun implements OwnLoad {
   *#phase(during: PointFault["during"], work: Work<unknown>): Work {
     const world = this.#world;
     const faults = this.#commands.pointFaults.filter((fault) => fault.during === during);
-    const points = new PointFaults(during, faults, world, (fault) => this.#makeFault(fault));
+    const points = new PointFaults(during, faults, world, (fault) => this.#makeFault(fault), machinesOf(this.#folder));
     this.#points = points;
     if (world.points?.isShortCut !== true) yield* work;
     if (this.#folder.services.length > 0) yield* sleep(world.later, lingerMs);
-    this.#points = undefined;
+    if (this.#hasLatePoints) yield* points.linger(this.#commands.pointsUntilMs);
+    // A search learns of the steps that follow.
+    this.#points = this.#hasLatePoints ? new PointFaults("recovery", [], world, this.#run.makeFault) : undefined;
     yield* points.end(this.#victims);
     for (const fault of faults) if (fault.by === "failedSync") yield* this.#revealLoss(fault);
     this.#disturbance = undefined;
@@ -272,13 +296,17 @@ export class FolderRun implements OwnLoad {
     const endTurn = this.history?.noteStart(name);
     record("started", "");
     this.startedCommands += 1;
-    const ended = yield* runCommand(name, this.#folder.commandMs, this.#world);
+    const ended = yield* runCommand(name, this.#commandMs, this.#world);
     const { ending, lines } = ended;
     endTurn?.(ending.type === "passed");
     const shown = ending.type === "passed" || ending.type === "killed" ? [] : excerptOf(lines);
     for (const line of shown) record("output", shortened(line));
     record("exited", ending.type === "failed" ? statusText(ending.status) : endings[ending.type]);
     this.#haveAllPassed &&= ending.type === "passed";
-    this.#check.noteEnd(ended, this.#disturbance === "errors" ? this.#run.log.outcomes : []);
+    this.#check.noteEnd(
+      ended,
+      this.#disturbance === "errors" ? this.#run.log.outcomes : [],
+      this.#points?.isInLongOutage,
+    );
   }
 }

@@ -2,17 +2,13 @@
  * Counts the steps of each machine, and makes the faults that wait for one of them.
  */
 
-import { unreachable } from "../../../core/index.ts";
 import type { MakeFault } from "../../drive/server.ts";
 import { sleep, Task, type Work } from "../../drive/work.ts";
-import { type Fault, repairOf } from "../../plan/faults.ts";
 import type { PointFault } from "../../plan/folder-plan.ts";
+import { aftermathMsOf, endOf, faultOf, lengthMsOf, shortOutageMs } from "./outages.ts";
 import type { FolderWorld, Step } from "./port.ts";
 
-/** A machine or a service is down for this time. */
-export const restartMs = 1_000;
-/** Each other fault lasts for this time, which exceeds the usual timeouts. */
-const outageMs = 10_000;
+export { restartMs } from "./outages.ts";
 
 /** Whether the fault ends the processes of its machine. */
 export const isCrash = ({ by }: Pick<PointFault, "by">): boolean => by === "kill" || by === "powerLoss";
@@ -29,24 +25,47 @@ export class PointFaults {
   readonly #makeFault: MakeFault;
   readonly #counts = new Map<string, number>();
   readonly #outages: Task[] = [];
+  readonly #machines: readonly string[];
+  /** The parts of the outages that exceed a short one. */
+  readonly #overtimes: { readonly fromMs: number; readonly toMs: number }[] = [];
 
-  constructor(during: PointFault["during"], faults: readonly PointFault[], world: FolderWorld, makeFault: MakeFault) {
+  constructor(
+    during: PointFault["during"],
+    faults: readonly PointFault[],
+    world: FolderWorld,
+    makeFault: MakeFault,
+    machines: readonly string[] = [],
+  ) {
+    this.#machines = machines;
     this.#during = during;
     this.#waiting = new Set(faults);
     this.#world = world;
     this.#makeFault = makeFault;
   }
 
+  /** Whether an outage in progress has already lasted longer than a short one. */
+  get isInLongOutage(): boolean {
+    const nowMs = this.#world.nowMs();
+    return this.#overtimes.some(({ fromMs, toMs }) => fromMs < nowMs && nowMs < toMs);
+  }
+
   /** A fault of this point takes effect before the method returns. */
   reach(node: string, step: Step): void {
     const point = (this.#counts.get(node) ?? 0) + 1;
     this.#counts.set(node, point);
-    this.#world.points?.onPoint({ ...step, node, during: this.#during, point });
+    this.#world.points?.onPoint({ ...step, node, during: this.#during, point, atMs: this.#world.nowMs() });
     for (const fault of this.#waiting) {
       if (fault.node !== node || (fault.point !== point && step.call !== "end")) continue;
       this.#waiting.delete(fault);
-      this.#outages.push(new Task(this.#outage(fault)));
+      this.#outages.push(new Task(this.#outage(fault, step)));
     }
+  }
+
+  /** Waits for that time of the run, and for the end of all outages. */
+  *linger(untilMs = 0): Work {
+    const { nowMs, later } = this.#world;
+    if (untilMs > nowMs()) yield* sleep(later, untilMs - nowMs());
+    yield* Task.join(this.#outages);
   }
 
   /** Reaches the last point of these machines, and waits for all repairs. */
@@ -55,32 +74,19 @@ export class PointFaults {
     return Task.join(this.#outages);
   }
 
-  *#outage(planned: PointFault): Work {
-    const fault = faultOf(planned);
+  *#outage(planned: PointFault, step: Step): Work {
+    const { nowMs, later } = this.#world;
+    const fault = faultOf(planned, step, this.#machines);
+    if (fault === undefined) return;
+    const [lengthMs, aftermathMs, fromMs] = [lengthMsOf(planned), aftermathMsOf(planned), nowMs() + shortOutageMs];
+    const overtime = { fromMs, toMs: Infinity };
+    this.#overtimes.push(overtime);
     this.#world.points?.prepare?.(planned);
     yield* this.#makeFault(fault);
-    yield* sleep(this.#world.later, isCrash(planned) ? restartMs : outageMs);
-    const repair = repairOf(fault);
+    overtime.toMs = nowMs() + lengthMs + Math.abs(planned.jumpMs ?? 0);
+    yield* sleep(later, lengthMs);
+    const repair = endOf(fault);
     if (repair !== undefined) yield* this.#makeFault(repair);
-  }
-}
-
-function faultOf({ by, node: target }: PointFault): Fault {
-  switch (by) {
-    case "kill":
-    case "powerLoss":
-      return { fault: "kill", target, powerLoss: by === "powerLoss" };
-    case "failedWrite":
-      return { fault: "failFile", target, call: "any", file: "any", error: "EIO", persistent: false };
-    case "failedSync":
-      return { fault: "failSync", target, persistent: false };
-    case "fullDisk":
-      return { fault: "fillDisk", target };
-    case "partition":
-      return { fault: "isolate", target };
-    case "pause":
-      return { fault: "pause", target };
-    default:
-      return unreachable(by);
+    if (aftermathMs > 0) yield* sleep(later, aftermathMs);
   }
 }

@@ -7,6 +7,7 @@ import type { Circumstances } from "../../drive/excuses/evidence.ts";
 import type { ExitStatus } from "../../drive/exit.ts";
 import type { Work } from "../../drive/work.ts";
 import type { Later } from "../../later.ts";
+import type { CrashState } from "../../plan/crash-state.ts";
 import type { Destruction, PointFault } from "../../plan/folder-plan.ts";
 import type { Comparison } from "../copy/old-or-new.ts";
 import type { HistoryFile } from "../history/lines.ts";
@@ -97,6 +98,9 @@ export interface Step {
 
 /** A place for a fault. */
 export interface Point extends Step, Pick<PointFault, "node" | "during" | "point"> {
+  readonly atMs: number;
+  /** For a service: the most telling states that a power loss can leave here. Empty if it equals a kill. */
+  readonly losses?: readonly CrashState[];
   /** The notes have changed since the previous point, so a crash here must keep a new promise. */
   readonly followsNote?: true;
 }

@@ -5,7 +5,8 @@
 import type { PointFault, PointFaultKind } from "../../plan/folder-plan.ts";
 import { lossKinds } from "../../plan/hazards.ts";
 import { isExcepted } from "../except.ts";
-import { type TestFolder, testMachine } from "../folder.ts";
+import { type TestFolder, testMachine, victimsOf } from "../folder.ts";
+import { shortOutageMs } from "../run/outages.ts";
 import type { Point, Step } from "../run/port.ts";
 
 /** The faults of each call, beside the crashes. */
@@ -27,15 +28,63 @@ export const furtherFaults: { readonly [Call in Step["call"]]: readonly PointFau
   end: [],
 };
 
-/**
- * Each fault of a service costs a whole run, so only its syncs get every kind of power loss. A change in memory gets only
- * a kill: it cannot fail, and a power loss leaves the same files as at the next other point.
- */
-export function faultsAt(place: Point, folder: TestFolder): PointFault[] {
+/** They outlast the usual timeouts and leases: those of up to a minute, and those of five minutes. */
+const longOutagesMs = [75_000, 330_000] as const;
+
+/** In the order of their kinds. One kind can have several forms, such as lengths. */
+export const faultsAt = (place: Point, folder: TestFolder): PointFault[] =>
+  folder.services.length === 0 ? faultsOfMachine(place, folder) : faultsOfServices(place, folder);
+
+/** The commands get only the faults of their connections. */
+function faultsOfServices(place: Point, folder: TestFolder): PointFault[] {
+  const { node, during, point, call, receiver, isInMemory } = place;
+  const losses = isInMemory ? [] : (place.losses ?? []);
+  const at = { node, during, point };
+  const ofConnection = kindsOfConnection(place, folder).map((by) => ({ by, ...at }));
+  if (node === testMachine) return ofConnection.flatMap((fault) => withLengths(fault, folder));
+  // A power loss also empties the memory, and closes no connection. So the last point gets one in any case.
+  const needsLoss =
+    losses.length === 0 &&
+    !isInMemory &&
+    (place.losses === undefined || call === "end" || isExcepted(folder, "kill", node));
+  const kinds: PointFaultKind[] = ["shutDown"];
+  if (receiver !== undefined) kinds.push("clockJump");
+  if (receiver !== undefined && folder.services.length > 1) kinds.push("peerPartition");
+  const faults: PointFault[] = [
+    ...faultsOfMachine(place, folder).filter(({ by }) => by !== "powerLoss"),
+    ...(needsLoss ? [{ by: "powerLoss", ...at, loss: "all" } as const] : []),
+    ...losses.map((state) => ({ by: "powerLoss", ...at, state }) as const),
+    ...ofConnection,
+    ...kinds.map((by) => ({ by, ...at })),
+  ];
+  const allowed = faults.filter(({ by }) => !isExcepted(folder, by, node));
+  return call === "send" ? allowed.flatMap((fault) => withLengths(fault, folder)) : allowed;
+}
+
+/** A service without faults has no points, so its reply is lost at the point of the request. */
+function kindsOfConnection({ node, receiver, connection }: Point, folder: TestFolder): PointFaultKind[] {
+  if (receiver === undefined || connection === undefined) return [];
+  const hasPoints = victimsOf(folder).includes(receiver);
+  if (node === testMachine && !hasPoints) return [];
+  const ofRequest: PointFaultKind[] = hasPoints ? ["lateRequest"] : ["lostReply", "lateRequest"];
+  const kinds: PointFaultKind[] = connection.isReply ? ["lostReply"] : ofRequest;
+  return kinds.filter((by) => !isExcepted(folder, by, node) && !isExcepted(folder, by, receiver));
+}
+
+function withLengths(fault: PointFault, folder: TestFolder): PointFault[] {
+  const usual = isExcepted(folder, "longOutage", fault.node) ? [] : longOutagesMs;
+  const stated = folder.outageMs ?? [];
+  if (fault.by === "clockJump")
+    return [usual[0] ?? shortOutageMs, ...stated].flatMap((ms) => [ms, -ms].map((jumpMs) => ({ ...fault, jumpMs })));
+  if (!["kill", "pause", "partition", "peerPartition", "lateRequest"].includes(fault.by)) return [fault];
+  return [fault, ...[...new Set([...usual, ...stated])].map((forMs) => ({ ...fault, forMs }))];
+}
+
+/** A change in memory gets only a kill: it cannot fail, and a power loss leaves the same files as at the next other point. */
+function faultsOfMachine(place: Point, folder: TestFolder): PointFault[] {
   const { node, during, point, call, isInMemory, newBlocks = 1 } = place;
-  const losses = node === testMachine || call === "sync" || call === "end" ? lossKinds : (["all"] as const);
   const formsOf = (fault: PointFault): PointFault[] => {
-    if (fault.by === "powerLoss") return losses.map((loss) => ({ ...fault, loss }));
+    if (fault.by === "powerLoss") return lossKinds.map((loss) => ({ ...fault, loss }));
     if (fault.by === "fullDisk" && newBlocks === 0) return [];
     if (fault.by === "fullDisk" && newBlocks > 1) return [fault, { ...fault, freeBlocks: 1 }];
     // Only a power loss shows that a name has not reached the disk.

@@ -119,7 +119,7 @@ export function differentFirst(points: readonly Point[]): Point[] {
 }
 
 /** The first item, the middle one, those at the quarters, and so on. */
-function spread<Item>(items: readonly Item[]): Item[] {
+export function spread<Item>(items: readonly Item[]): Item[] {
   return items
     .map((item, position) => ({ item, stride: position & -position || items.length }))
     .sort((a, b) => b.stride - a.stride)

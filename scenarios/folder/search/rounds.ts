@@ -1,19 +1,21 @@
 /*
- * Gives the services of a folder the rounds of a store's search. Drivers start at the times of some of its calls.
+ * Gives the services of a folder the rounds of a store's search. Drivers start just before some of its faults.
  */
 
 import { assert, type Random } from "../../../core/index.ts";
 import { generatePlan } from "../../generate/generate-plan.ts";
-import type { Possibilities } from "../../plan/counted-faults.ts";
+import { countedKindOf, type Possibilities } from "../../plan/counted-faults.ts";
+import type { CountedKind } from "../../plan/fault-traits.ts";
 import { type Fault, isRepair } from "../../plan/faults.ts";
 import type { PointFaultKind } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
-import { someOf } from "../../random-values.ts";
+import { oneOf, someOf } from "../../random-values.ts";
 import type { StoreFacts } from "../../store/facts.ts";
 import { possibilitiesOfStore } from "../../store/search/repertoire.ts";
 import { storeScenario } from "../../store/search/store-scenario.ts";
 import { planOnStore } from "../../store/store-plan.ts";
+import { type Exclusion, isExcepted } from "../except.ts";
 import { kindOf, machinesOf, type TestFolder, victimsOf } from "../folder.ts";
 import { baselinesOf, commandsIn, folderScenario, withCommands } from "./plans.ts";
 
@@ -24,7 +26,7 @@ const repetitions = 4;
 const patientCommandMs = 300_000;
 
 /** The names under which a store file excludes the same faults. */
-const namesInStores: { readonly [Kind in PointFaultKind]: readonly string[] } = {
+const namesInStores: { readonly [Kind in Exclusion]?: readonly string[] } = {
   kill: ["kill"],
   powerLoss: ["powerLoss"],
   failedWrite: ["failFile"],
@@ -32,7 +34,21 @@ const namesInStores: { readonly [Kind in PointFaultKind]: readonly string[] } = 
   fullDisk: ["fillDisk"],
   partition: ["partition"],
   pause: ["pause", "stall"],
+  shutDown: ["shutDown", "terminate"],
+  longOutage: ["longOutage"],
 };
+
+/** The name in `except` that leaves a fault of the rounds out for one service. */
+const exclusionOf: { readonly [Kind in CountedKind]?: Exclusion } = {
+  ...{ kill: "kill", powerLoss: "powerLoss", shutDown: "shutDown", pause: "pause", stall: "pause" },
+  ...{ failedWrite: "failedWrite", failedSync: "failedSync", fullDisk: "fullDisk" },
+  ...{ partition: "partition", cutOneWay: "partition" },
+};
+
+/** A driver starts one of these times before a fault. */
+const leadsMs = [0, 3, 10, 30, 100, 300] as const;
+/** The faults delay the load, so they go on for this time after its usual end. */
+const delayedLoadMs = 6_000;
 
 /** The scenario of the rounds, under the name that commands show. */
 export const roundsScenarioOf = (folder: TestFolder) => ({
@@ -85,18 +101,37 @@ export function roundsPlanOf(
   const [baseline] = someOf(random, baselinesOf(folder, options.seed), 1);
   assert(baseline !== undefined && !("problem" in rounds), "each folder has a baseline and rounds");
   const { safetyMs } = rounds.phases;
-  const timesMs = rounds.clients
-    .flatMap(({ calls }) => calls.map(({ atMs }) => atMs))
-    .filter((atMs) => atMs < safetyMs);
+  const faults = rounds.faults
+    .flatMap(({ atMs, fault }) => onServices(fault, folder).map((each) => ({ atMs, fault: each })))
+    .filter(({ fault }) => !isSpared(fault, folder));
+  const timesMs = faults.flatMap(({ atMs, fault }) => (countedKindOf(fault) && atMs < safetyMs ? atMs : []));
+  const firstMs = Math.min(safetyMs, ...timesMs);
   const starts = commandsIn(baseline)
     .starts.flatMap(({ name }) =>
-      someOf(random, timesMs, kindOf(name) === "singleton_driver" ? 1 : repetitions).map((atMs) => ({ atMs, name })),
+      [firstMs, ...(kindOf(name) === "singleton_driver" ? [] : someOf(random, timesMs, repetitions - 1))].map(
+        (atMs) => ({ atMs: Math.max(0, atMs - oneOf(random, leadsMs)), name }),
+      ),
     )
     .sort((a, b) => a.atMs - b.atMs);
-  const faults = rounds.faults.flatMap(({ atMs, fault }) =>
-    onServices(fault, folder).map((each) => ({ atMs, fault: each })),
-  );
   return { ...withCommands(baseline, { starts }), faults, phases: { ...baseline.phases, safetyMs } };
+}
+
+/** Ends the rounds soon after the load. @param loadMs the time for which the services work in a run without faults */
+export function withinLoad(plan: Plan, loadMs: number): Plan {
+  const lastStartMs = commandsIn(plan).starts.at(-1)?.atMs ?? 0;
+  const safetyMs = Math.min(plan.phases.safetyMs, Math.ceil(lastStartMs + loadMs + delayedLoadMs));
+  return { ...plan, faults: plan.faults.filter(({ atMs }) => atMs < safetyMs), phases: { ...plan.phases, safetyMs } };
+}
+
+/** Whether `except` names this fault for a service that it would hit. */
+function isSpared(fault: Fault, folder: TestFolder): boolean {
+  const counted = countedKindOf(fault);
+  const kind = counted && exclusionOf[counted];
+  if (kind === undefined) return false;
+  // A failure of any call can hit a sync.
+  const kinds: readonly Exclusion[] = fault.fault === "failFile" ? ["failedWrite", "failedSync"] : [kind];
+  const nodes = "target" in fault ? [fault.target] : "from" in fault ? [fault.from, fault.to] : victimsOf(folder);
+  return nodes.some((node) => kinds.some((each) => isExcepted(folder, each, node)));
 }
 
 /** Replaces the nodes n1, n2 and so on. A machine that is not a victim gets only faults of its links. */

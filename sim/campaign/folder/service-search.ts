@@ -2,57 +2,130 @@
  * The search of a folder with services. Each fault at a point needs a whole run, and rounds of many faults lie between them.
  */
 
-import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
+import { isExcepted } from "../../../scenarios/folder/except.ts";
 import { withCommands } from "../../../scenarios/folder/search/plans.ts";
+import { withinLoad } from "../../../scenarios/folder/search/rounds.ts";
+import {
+  type Attempt,
+  defaultTurns,
+  planOf,
+  type Reference,
+  ServiceAgenda,
+} from "../../../scenarios/folder/search/service-agenda.ts";
+import { reactionsOf } from "../../../scenarios/folder/search/step-kinds.ts";
 import { thoroughSeedsFrom } from "../../../scenarios/store/search/store-scenario.ts";
+import type { FinishedTask } from "../pool.ts";
 import type { RunTask } from "../worker.ts";
 import { effortOf } from "./extent.ts";
 import { type FolderRuns, type Origin, type Runs } from "./folder-runs.ts";
+import { endMsOf, kindsIn, LateSteps } from "./late-steps.ts";
 import { tryStart } from "./service-start.ts";
 
 /** The extent of a default search. */
-export const serviceEffort = 400_000;
-const pointsPerPortion = 8;
-const roundsPerPortion = 4;
+export const serviceEffort = 150_000;
+/** The search learns between two portions. Without the default extent they grow, so that many threads have work. */
+const portions = { first: 16, max: 128 };
+const attemptsPerRound = 16;
+const roundsMin = 4;
 
 /** Chooses the runs of one command. */
 export class ServiceSearch {
   readonly #runs: FolderRuns;
+  readonly #late: LateSteps;
+  /** The kinds of steps that have followed a fault in this seed. */
+  readonly #reactions = new Set<string>();
+  /** The longest time for which the services have worked in a run without faults. */
+  #loadMs = 0;
   #rounds = 0;
 
   constructor(runs: FolderRuns) {
     this.#runs = runs;
+    this.#late = new LateSteps(runs);
   }
 
   async *runs(): Runs {
+    for await (const { result, ...rest } of this.#search())
+      yield { ...rest, result: { ...result, untested: [...(result.untested ?? []), ...this.#late.untested] } };
+  }
+
+  async *#search(): Runs {
     const { seeds, hasBudget } = this.#runs.options;
     if (!(yield* tryStart(this.#runs))) return;
     for (let seed = seeds.from; seed <= seeds.to; seed++) {
       const origins = yield* this.#runs.baselines(seed);
       if (origins.length === 0) return;
-      // The drivers take turns, so that a long one does not use up the budget.
-      const places = origins.flatMap((origin) => this.#placesOf(origin)).sort((a, b) => a.turn - b.turn);
+      const agenda = new ServiceAgenda(this.#runs.folder);
+      this.#reactions.clear();
+      for (const origin of origins) await this.#addBaseline(agenda, origin);
       if (seed === seeds.from) yield* this.#runs.all(this.#firstSeeds.map((it) => this.#roundsOf(it)));
-      for (let portion = 0; places.length > 0 && this.#runs.extent.left > 0; portion++) {
-        yield* this.#try(places.splice(0, pointsPerPortion).flatMap(({ tasks }) => tasks));
-        if (portion % 4 === 0) yield* this.#runs.all(this.#roundsTasks(roundsPerPortion));
-      }
+      yield* this.#follow(agenda);
     }
     if (hasBudget) yield* this.#runs.all(this.#roundsTasks(Infinity));
   }
 
-  #placesOf({ plan, points, finished }: Origin) {
-    return points.map((point, turn) => {
-      const faults = faultsAt(point, this.#runs.folder);
-      this.#runs.extent.expect(faults, () => effortOf(finished));
-      return { turn, tasks: faults.map((fault) => this.#runs.taskOf(withCommands(plan, { pointFaults: [fault] }))) };
-    });
+  async #addBaseline(agenda: ServiceAgenda, { plan, finished }: Origin): Promise<void> {
+    const { index, count } = this.#runs.options.shard;
+    const usual = kindsIn(finished);
+    const kinds = (await this.#late.reach(plan, usual)) ?? usual;
+    const reference: Reference = { plan, kinds, effort: effortOf(finished), endMs: endMsOf(finished) };
+    const work = kinds.filter(({ isRoutine }) => !isRoutine).flatMap(({ points }) => points);
+    for (const { atMs } of work) this.#loadMs = Math.max(this.#loadMs, atMs - (work[0]?.atMs ?? 0));
+    this.#expect(
+      agenda,
+      agenda.add({ reference, earlier: [] }, kinds, (position) => position % count === index - 1),
+    );
   }
 
-  async *#try(tasks: readonly RunTask[]): Runs {
-    for await (const finished of this.#runs.all(tasks)) {
-      for (const fault of finished.task.plan?.commands?.pointFaults ?? []) this.#runs.extent.noteTried(fault);
+  async *#follow(agenda: ServiceAgenda): Runs {
+    const { extent } = this.#runs;
+    const isDefault = Number.isFinite(extent.left);
+    for (let made = 0; ; ) {
+      const count = isDefault ? portions.first : Math.min(portions.max, Math.max(portions.first, made));
+      const attempts = agenda.take({ count, effort: extent.left, turns: isDefault ? defaultTurns : Infinity });
+      if (attempts.length === 0) break;
+      if (made > 0) yield* this.#runs.all(this.#roundsTasks(count / attemptsPerRound));
+      if (!(yield* this.#try(agenda, attempts))) return;
+      made += attempts.length;
+    }
+    yield* this.#runs.all(this.#roundsTasks(Math.max(1, extent.left > 0 ? roundsMin - this.#rounds : 0)));
+  }
+
+  /** Returns false after Ctrl-C. */
+  async *#try(agenda: ServiceAgenda, attempts: readonly Attempt[]): Runs<boolean> {
+    const runs = this.#runs.all(attempts.map((attempt) => this.#runs.taskOf(planOf(attempt))));
+    for (const attempt of attempts) {
+      const { done, value: finished } = await runs.next();
+      if (done) return false;
+      agenda.noteEffort(attempt, effortOf(finished));
+      if (await this.#late.failsByDelay(attempt.reference, finished)) continue;
+      this.#runs.extent.noteTried(attempt.fault);
       yield finished;
+      if (finished.result.verdict === "holds") await this.#addReactions(agenda, attempt, finished);
+    }
+    return true;
+  }
+
+  /** The new kinds of steps after a fault get a second one. */
+  async #addReactions(agenda: ServiceAgenda, attempt: Attempt, finished: FinishedTask): Promise<void> {
+    const { reference, earlier, point, fault } = attempt;
+    // A fault at the last point would move if the points went on. So would the kill that follows a failed sync.
+    if (earlier.length > 0 || point.call === "end" || fault.by === "failedSync") return;
+    const newOf = (all: Reference["kinds"]) =>
+      reactionsOf(all, reference.kinds, point.atMs).filter(
+        ({ name, points, late }) =>
+          !this.#reactions.has(name) && !isExcepted(this.#runs.folder, "recovery", (points[0] ?? late[0])?.node),
+      );
+    const seen = newOf(kindsIn(finished));
+    const later = await this.#late.reach(planOf(attempt), seen);
+    const kinds = later === undefined ? seen : newOf(later).filter(({ points }) => points.length > 0);
+    for (const { name } of [...seen, ...kinds]) this.#reactions.add(name);
+    this.#expect(agenda, agenda.add({ reference, earlier: [fault] }, kinds));
+  }
+
+  #expect(agenda: ServiceAgenda, ofPoints: readonly (readonly Attempt[])[]): void {
+    for (const attempts of ofPoints) {
+      const efforts = new Map(attempts.map((attempt) => [attempt.fault, agenda.effortOf(attempt)]));
+      this.#runs.extent.expect([...efforts.keys()], (fault) => efforts.get(fault) ?? 0);
     }
   }
 
@@ -72,8 +145,8 @@ export class ServiceSearch {
   }
 
   #roundsOf(seed: number): RunTask {
-    return this.#runs.taskOf(
-      withCommands(this.#runs.subject.planOf(this.#runs.subject.searched, seed), this.#runs.learned),
-    );
+    const { subject, learned } = this.#runs;
+    const plan = withCommands(subject.planOf(subject.searched, seed), learned);
+    return this.#runs.taskOf(this.#firstSeeds.includes(seed) ? plan : withinLoad(plan, this.#loadMs));
   }
 }

@@ -205,6 +205,7 @@ export class FolderNode extends GuestNode {
       ...options,
       ...(service === undefined && ofCommands),
       ...(isVictim && { onStep: this.#beforeStep }),
+      ...(!isVictim && service === undefined && this.machine.version >= 4 && { onStep: this.#beforeRequest }),
       commands: [],
       spinsSlowly: service === undefined,
       onSdkLine: (line) => run.noteSdkLine(this.name, line),
@@ -222,9 +223,13 @@ export class FolderNode extends GuestNode {
     this.stage.log(this.name, logLineOf(line));
   }
 
+  /** Beside services, the commands have points only at their sends over TCP. */
+  readonly #beforeRequest = (made: GuestStep): AfterChange =>
+    "call" in made || made.connection === undefined ? () => undefined : this.#beforeStep(made);
+
   readonly #beforeStep = (made: GuestStep): AfterChange => {
     const isSend = !("call" in made);
-    if (isSend && this.#parts.service === undefined) return () => undefined;
+    if (isSend && this.#parts.service === undefined && this.#parts.isVictim) return () => undefined;
     const step: Step = isSend
       ? { call: "send", subject: quotedStartOf(made.bytes), ...routeOf(made, this.name, this.stage.plan) }
       : stepOf(made);

@@ -6,11 +6,11 @@ import { join } from "node:path";
 import { assert } from "../../../../core/index.ts";
 import { isBelow, isExecutable } from "../../../../reports/paths.ts";
 import { type BudgetTerms, termsOfFolder } from "../../../../scenarios/budget/limits.ts";
+import { crashStatesOf } from "../../../../scenarios/disk/crash-states.ts";
 import { wholeFile } from "../../../../scenarios/disk/extents.ts";
 import type { DirectoryNode, FileTree } from "../../../../scenarios/disk/file-tree.ts";
 import { imageOf, pathsBelow } from "../../../../scenarios/disk/tree-image.ts";
 import { atOnce, computed, launch, ready, type Work } from "../../../../scenarios/drive/work.ts";
-import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import { isExcepted } from "../../../../scenarios/folder/except.ts";
 import { machinesOf, type TestFolder, testMachine, victimsOf } from "../../../../scenarios/folder/folder.ts";
 import { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
@@ -26,6 +26,7 @@ import type { RunResult, Source, StoryStep } from "../../../../scenarios/run.ts"
 import { firstWallUs } from "../../machine/clock.ts";
 import { nsPerMs } from "../../machine/timeline.ts";
 import { inMemory, sdkDirectory } from "../../native/files/file-system.ts";
+import { isFaultless } from "../../world/limits.ts";
 import type { GuestServer } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
 import { projectFilesOf } from "../store/project-files.ts";
@@ -52,6 +53,8 @@ export interface FolderParts extends Inquiry {
 const eventsOfPoint = 2;
 /** The search keeps all points of a run in memory. */
 const pointsMax = 200_000;
+/** Each state of a service costs a whole run. A later point gets only the loss of all unsynced changes. */
+const listedLosses = { ofPoint: 4, ofRun: 2_000 };
 
 /** Whether the memory has this directory from the start. */
 const isOfMachine = (path: string): boolean => inMemory.some((own) => isBelow(own, path));
@@ -61,7 +64,6 @@ export class GuestFolder implements GuestServer {
   readonly names: readonly string[];
   readonly nodes: readonly FolderNode[];
   readonly origin: GuestServer["origin"];
-  readonly untested: readonly Untested[];
   readonly budgetTerms: BudgetTerms;
   readonly ownLoad: FolderRun;
   readonly surveyor: Surveyor;
@@ -73,6 +75,7 @@ export class GuestFolder implements GuestServer {
   readonly #survey: { readonly points: Point[]; reportsSetup: boolean } = { points: [], reportsSetup: false };
   readonly #stepsBeforeFaults: MachineStep[] = [];
   #hasNewNote = false;
+  #listedLosses = 0;
 
   constructor(stage: Stage, parts: FolderParts) {
     const { folder, shell, shortCut } = parts;
@@ -81,9 +84,6 @@ export class GuestFolder implements GuestServer {
     this.budgetTerms = termsOfFolder(testMachine, folder.budgets);
     this.#notes = new Notes(stage);
     this.names = machinesOf(folder);
-    const reason = "the start of a service has no points, so only the rounds can hit it";
-    const lacksRecovery = folder.services.length > 0 && !folder.except.includes("recovery");
-    this.untested = lacksRecovery ? [{ kind: "fault", name: "recovery", reason, isLasting: true }] : [];
     this.origin = {
       target: folder.target,
       tested: { program: folder.target, commands: folder.hash, flags: [] },
@@ -105,7 +105,7 @@ export class GuestFolder implements GuestServer {
       destroyData: (how) => atOnce(() => this.#destroyData(how)),
       points: {
         isShortCut: shortCut !== undefined,
-        onPoint: (point) => this.#notePoint(point),
+        onPoint: (point) => this.#notePoint(this.#withLosses(point)),
         prepare: (fault) => this.#stepsBeforeFaults.push(...this.#node(fault.node).prepare(fault)),
         isIdle: () => this.isIdle,
         dropCache: (name) => atOnce(() => this.#dropCache(this.#node(name))),
@@ -232,6 +232,17 @@ export class GuestFolder implements GuestServer {
       node.trail.take();
     }
     this.isSetUp = true;
+  }
+
+  /** A run without faults lists what a power loss can leave of a service. */
+  #withLosses(point: Point): Point {
+    const node = this.#node(point.node);
+    if (point.node === testMachine || point.during !== "drivers" || node.machine.version < 4) return point;
+    this.#collectStores(node);
+    if (!isFaultless(this.#stage.plan) || this.#listedLosses >= listedLosses.ofRun) return point;
+    const { states } = crashStatesOf(node.machine.disk.tree, listedLosses.ofPoint);
+    this.#listedLosses += states.length;
+    return { ...point, losses: states };
   }
 
   #notePoint(point: Point): void {

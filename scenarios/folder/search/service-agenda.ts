@@ -1,0 +1,168 @@
+/*
+ * The order in which the points of services get their faults.
+ *
+ * Each kind of step gets each fault before any kind gets it at a second point. Within such a turn, the forms of faults
+ * share the effort. So a long outage comes early if waiting is cheap, and rarely if heartbeats make it costly.
+ */
+
+import type { PointFault, PointFaultKind } from "../../plan/folder-plan.ts";
+import type { Plan } from "../../plan/plan.ts";
+import type { TestFolder } from "../folder.ts";
+import { delayMsOf, shortOutageMs } from "../run/outages.ts";
+import type { Point } from "../run/port.ts";
+import { faultsAt } from "./faults-at.ts";
+import { commandsIn, withCommands } from "./plans.ts";
+import { spread } from "./points.ts";
+import { isRequest, isWithCommands, type StepKind } from "./step-kinds.ts";
+
+/** A run without faults. */
+export interface Reference {
+  readonly plan: Plan;
+  readonly kinds: readonly StepKind[];
+  readonly effort: number;
+  /** The time of its last point that can get a fault. */
+  readonly endMs: number;
+}
+
+/** One run that a search can make. */
+export interface Attempt {
+  readonly reference: Reference;
+  /** The fault that leads to the point, if the reference lacks it. */
+  readonly earlier: readonly PointFault[];
+  readonly point: Point;
+  readonly fault: PointFault;
+  /** 0 for the first point of its kind. */
+  readonly turn: number;
+  /** Grows with each attempt of the same form, and faster if that form has a small share. */
+  readonly rank: number;
+}
+
+/** A default search samples this many points of each kind. */
+export const defaultTurns = 3;
+/** The first turn has at most this many kinds of steps that need an earlier fault. */
+const firstReactionsMax = 12;
+/** The usual bugs of applications need these faults. Each other one has the share 1. */
+const shares: { readonly [Kind in PointFaultKind]?: number } = {
+  kill: 4,
+  lostReply: 4,
+  pause: 3,
+  peerPartition: 3,
+  lateRequest: 2,
+  powerLoss: 2,
+};
+/** A second fault, and a second state of a power loss, get this part of the share. */
+const minorShare = 0.2;
+
+/** The points go on until that of the fault, so no check runs during an outage. */
+export const planOf = ({ reference, earlier, point, fault }: Attempt): Plan =>
+  withCommands(reference.plan, {
+    pointFaults: [...commandsIn(reference.plan).pointFaults, ...earlier, fault],
+    pointsUntilMs: Math.floor(point.atMs) + (point.call === "end" ? 0 : 1),
+  });
+
+/** The untried faults of one seed. */
+export class ServiceAgenda {
+  readonly #folder: TestFolder;
+  readonly #ranks = new Map<string, number>();
+  #attempts: Attempt[] = [];
+  #reactions = 0;
+  /** What the runs have taken beyond their references. */
+  readonly #waiting = { effort: 0, ms: 0 };
+
+  constructor(folder: TestFolder) {
+    this.#folder = folder;
+  }
+
+  /** Returns the new attempts of each point. @param isOwn chooses the points of a shard */
+  add(
+    origin: Pick<Attempt, "reference" | "earlier">,
+    kinds: readonly StepKind[],
+    isOwn: (position: number) => boolean = () => true,
+  ): Attempt[][] {
+    const isReaction = origin.earlier.length > 0;
+    // The drivers take turns, so that one with many steps does not use up the effort.
+    const ranks = isReaction ? this.#ranks : new Map<string, number>();
+    const places = placesOf(kinds).filter((_, position) => isOwn(position));
+    return places.map(({ point, turn }) => {
+      const delay = isReaction && this.#reactions++ >= firstReactionsMax ? 1 : 0;
+      const forms = new Set<string>();
+      const faults = faultsAt(point, this.#folder).filter(
+        (it) => !isReaction || isSecondFault(it, point, origin.reference),
+      );
+      const attempts = faults.map((fault): Attempt => {
+        const form = [fault.by, fault.forMs, fault.jumpMs].join();
+        const share = this.#shareOf(fault, point) * (isReaction || forms.has(form) ? minorShare : 1);
+        const queue = [form, share, turn + delay].join();
+        const rank = (ranks.get(queue) ?? 0) + 1 / share;
+        forms.add(form);
+        ranks.set(queue, rank);
+        return { ...origin, point, fault, turn: turn + delay, rank };
+      });
+      this.#attempts.push(...attempts);
+      return attempts;
+    });
+  }
+
+  /** Removes the next attempts. The last one may exceed the effort. */
+  take(limits: { readonly count: number; readonly effort: number; readonly turns: number }): Attempt[] {
+    const costOf = (attempt: Attempt): number => attempt.rank * this.effortOf(attempt);
+    this.#attempts.sort((a, b) => a.turn - b.turn || costOf(a) - costOf(b));
+    const taken: Attempt[] = [];
+    let left = limits.effort;
+    for (const attempt of this.#attempts) {
+      if (taken.length === limits.count || left <= 0 || attempt.turn >= limits.turns) break;
+      taken.push(attempt);
+      left -= this.effortOf(attempt);
+    }
+    this.#attempts = this.#attempts.slice(taken.length);
+    return taken;
+  }
+
+  /** An estimate. Until runs show the cost of waiting, a short outage adds a fifth. */
+  effortOf({ reference, earlier, fault }: Attempt): number {
+    const effortPerMs = (Math.max(0, this.#waiting.effort) + reference.effort / 5) / (this.#waiting.ms + shortOutageMs);
+    return earlier.concat(fault).reduce((sum, it) => sum + effortPerMs * delayMsOf(it), reference.effort);
+  }
+
+  /** Takes the real effort of an attempt. A restart has a cost of its own, so only other faults show that of waiting. */
+  noteEffort({ reference, earlier, fault }: Attempt, effort: number): void {
+    if (earlier.length > 0 || ["kill", "powerLoss", "shutDown"].includes(fault.by)) return;
+    this.#waiting.effort += effort - reference.effort;
+    this.#waiting.ms += delayMsOf(fault);
+  }
+
+  #shareOf({ by, forMs }: PointFault, point: Point): number {
+    // A paused holder of a lock sends a stale request, and a deposed primary confirms a write to a client.
+    const fits =
+      by === "pause" ? isRequest(point) : by === "peerPartition" ? isWithCommands(point) : by !== "kill" || !forMs;
+    const isAskedFor = forMs !== undefined && this.#folder.outageMs?.includes(forMs);
+    return (fits ? (shares[by] ?? 1) : 1) * (isAskedFor ? 4 : 1);
+  }
+}
+
+/** A second fault is short. A power loss would equal a kill at a service that has only ever sent data. */
+function isSecondFault({ by, forMs, jumpMs }: PointFault, { node, call }: Point, { kinds }: Reference): boolean {
+  if (by !== "powerLoss") return forMs === undefined && jumpMs === undefined;
+  return call !== "send" || kinds.some(({ points: [first] }) => first?.node === node && first.losses?.length);
+}
+
+/** The machines take turns. Routines and sends within a machine come last, and most of them only in the second turn. */
+function placesOf(kinds: readonly StepKind[]): { readonly point: Point; readonly turn: number }[] {
+  const groups = new Map<string, { readonly points: readonly Point[]; readonly isMinor: boolean }[]>();
+  for (const { points, isRoutine } of kinds) {
+    const [first] = points;
+    if (first === undefined) continue;
+    const isMinor = isRoutine || (first.call === "send" && first.receiver === undefined);
+    const key = [first.node, first.call, isMinor, isWithCommands(first)].join();
+    groups.set(key, [...(groups.get(key) ?? []), { points, isMinor }]);
+  }
+  const places = [...groups.values()].flatMap((group) =>
+    spread(group).flatMap(({ points, isMinor }, position) =>
+      spread(points).map((point, sample) => {
+        const turn = isMinor ? sample * defaultTurns + Math.min(position, 1) : sample;
+        return { point, turn, isMinor, position: point.call === "end" ? 1.5 : position };
+      }),
+    ),
+  );
+  return places.sort((a, b) => a.turn - b.turn || Number(a.isMinor) - Number(b.isMinor) || a.position - b.position);
+}

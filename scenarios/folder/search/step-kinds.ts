@@ -1,0 +1,66 @@
+/*
+ * Groups the steps of services into kinds, so that a search can try each kind before it repeats one.
+ */
+
+import { testMachine } from "../folder.ts";
+import type { Point } from "../run/port.ts";
+import { kindOfStep } from "./points.ts";
+
+/** The points of one run whose steps differ only in numbers and generated names. */
+export interface StepKind {
+  readonly name: string;
+  /** Those that can get a fault, in their order. */
+  readonly points: readonly Point[];
+  /** Those that follow the phase with faults. */
+  readonly late: readonly Point[];
+  /** It goes on without any load, as a heartbeat does. */
+  readonly isRoutine: boolean;
+}
+
+/** A routine occurs in at least this many different seconds. */
+const routineSeconds = 4;
+
+/** In the order of their first steps. Many replies look alike, so the request belongs to the kind of a reply. */
+export function stepKindsOf(all: readonly Point[]): StepKind[] {
+  const requests = new Map<string, string>();
+  const groups = new Map<string, Point[]>();
+  for (const point of all) {
+    const { node, receiver = node, connection, topic } = point;
+    let name = topic === undefined ? kindOfStep(point) : `${node} sends "${topic}" to ${receiver}`;
+    if (connection?.isReply) name += ` in reply to "${requests.get(`${receiver}:${connection.clientPort}`) ?? ""}"`;
+    else if (connection !== undefined) requests.set(`${node}:${connection.clientPort}`, topic ?? "");
+    const group = groups.get(name) ?? [];
+    group.push(point);
+    groups.set(name, group);
+  }
+  return [...groups].map(([name, group]) => {
+    const late = group.filter((it) => it.during === "recovery" && it.call !== "end" && !isWithCommands(it));
+    const seconds = new Set(group.map(({ atMs }) => Math.floor(atMs / 1_000)));
+    const points = group.filter(({ during }) => during === "drivers");
+    return { name, points, late, isRoutine: late.length > 1 && seconds.size >= routineSeconds };
+  });
+}
+
+/** Whether it is a message from or to a command. */
+export const isWithCommands = ({ node, receiver }: Point): boolean => node === testMachine || receiver === testMachine;
+
+/** Whether it is a send on a connection that its machine has opened. */
+export const isRequest = ({ connection }: Point): boolean => connection?.isReply === false;
+
+/**
+ * The steps that a fault has caused: one of each kind that the run without faults lacks, and each request that is sent
+ * more often than there.
+ *
+ * @param faultMs the time of the fault
+ */
+export function reactionsOf(kinds: readonly StepKind[], usual: readonly StepKind[], faultMs: number): StepKind[] {
+  const byName = new Map(usual.map((kind) => [kind.name, kind]));
+  const countOf = ({ points, late }: StepKind): number => points.length + late.length;
+  return kinds.flatMap((kind) => {
+    const known = byName.get(kind.name);
+    const point = [...kind.points, ...kind.late].find(({ atMs }) => atMs > faultMs);
+    if (point === undefined) return [];
+    if (known !== undefined && (known.isRoutine || !isRequest(point) || countOf(kind) <= countOf(known))) return [];
+    return { ...kind, points: [], late: [], [point.during === "drivers" ? "points" : "late"]: [point] };
+  });
+}

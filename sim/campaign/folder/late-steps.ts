@@ -1,0 +1,87 @@
+/*
+ * Gives points to the steps that services take while a check waits: slow jobs, retries and timers.
+ *
+ * A check that ran during an outage could fail without a bug. So the run is repeated with its checks put off until those
+ * steps are over. Some checks cannot be put off, for example because their data expires; a run without faults shows that.
+ */
+
+import { causeOf } from "../../../scenarios/findings/causes.ts";
+import type { Untested } from "../../../scenarios/findings/untested.ts";
+import { commandsCheck } from "../../../scenarios/folder/run/command-check.ts";
+import { withCommands } from "../../../scenarios/folder/search/plans.ts";
+import type { Reference } from "../../../scenarios/folder/search/service-agenda.ts";
+import { type StepKind, stepKindsOf } from "../../../scenarios/folder/search/step-kinds.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { FinishedTask } from "../pool.ts";
+import { type FolderRuns, pointsOf } from "./folder-runs.ts";
+
+/** Without the checks, a step can come a little later. */
+const marginMs = 2_000;
+/** Each check must cope with the delay of a short outage. */
+const usualDelayMs = 15_000;
+const listedStepsMax = 5;
+
+/** The kinds of steps in a finished run. */
+export const kindsIn = ({ feedback }: FinishedTask): StepKind[] => stepKindsOf(feedback?.survey?.points ?? []);
+
+/** The time at which the points of a run have ended. */
+export const endMsOf = (finished: FinishedTask): number => pointsOf(finished, "drivers").at(-1)?.atMs ?? 0;
+
+/** One for each command. */
+export class LateSteps {
+  readonly #runs: FolderRuns;
+  readonly #untested = new Map<string, Untested>();
+  /** The latest end of the points after which the checks have passed without faults, and the earliest for a failure. */
+  readonly #limits = new WeakMap<Reference, { passesMs: number; failsMs: number }>();
+
+  constructor(runs: FolderRuns) {
+    this.#runs = runs;
+  }
+
+  get untested(): readonly Untested[] {
+    return [...this.#untested.values()];
+  }
+
+  /** Runs the plan with points until the late steps of these kinds. Returns undefined if they have none. */
+  async reach(plan: Plan, kinds: readonly StepKind[]): Promise<StepKind[] | undefined> {
+    const timesMs = kinds.flatMap(({ points, late, isRoutine }) => {
+      const last = isRoutine ? (points.length === 0 ? late[0] : undefined) : late.at(-1);
+      return last?.atMs ?? [];
+    });
+    if (timesMs.length === 0) return undefined;
+    const pointsUntilMs = Math.ceil(timesMs.reduce((a, b) => Math.max(a, b))) + marginMs;
+    const finished = await this.#runs.one(withCommands(plan, { pointsUntilMs }));
+    if (finished === undefined) return undefined;
+    const found = kindsIn(finished);
+    const reached = new Set(found.filter(({ points }) => points.length > 0).map(({ name }) => name));
+    for (const { name, late } of kinds) {
+      if (late.length > 0 && !reached.has(name) && this.#untested.size < listedStepsMax)
+        this.#note(name, "it occurs only while a check runs, so it gets no faults; let a driver cause it");
+    }
+    return found;
+  }
+
+  /** Whether the run has only failed because its checks came late: they also do that without any fault. */
+  async failsByDelay(reference: Reference, finished: FinishedTask): Promise<boolean> {
+    const failedIn = ({ result }: FinishedTask) => result.checks.filter(({ verdict }) => verdict === "violated");
+    const failed = failedIn(finished);
+    if (failed.length !== 1 || failed[0]?.name !== commandsCheck) return false;
+    const limits = this.#limits.get(reference) ?? { passesMs: reference.endMs + usualDelayMs, failsMs: Infinity };
+    this.#limits.set(reference, limits);
+    const pointsUntilMs = Math.ceil(endMsOf(finished));
+    if (pointsUntilMs > limits.passesMs && pointsUntilMs < limits.failsMs) {
+      const control = await this.#runs.one(withCommands(reference.plan, { pointsUntilMs }));
+      if (control === undefined || failedIn(control).length === 0) limits.passesMs = pointsUntilMs;
+      else {
+        limits.failsMs = pointsUntilMs;
+        const seconds = Math.round((pointsUntilMs - reference.endMs) / 1_000);
+        this.#note("long outages", `the checks fail if they begin ${seconds} s later (${causeOf(control.result)})`);
+      }
+    }
+    return pointsUntilMs >= limits.failsMs;
+  }
+
+  #note(name: string, reason: string): void {
+    if (!this.#untested.has(name)) this.#untested.set(name, { kind: "point", name, reason, isLasting: true });
+  }
+}
