@@ -22,8 +22,8 @@ export interface Comparison {
   readonly now: Versions;
 }
 
-/** A file that breaks a rule. `place` is its path. */
-export type Damage = Required<Pick<Violation, "rule" | "text" | "identity" | "place">> & Pick<Violation, "remedy">;
+/** A file that breaks a rule. Its identity is its path, or a pattern such as *.js. */
+export type Damage = Required<Pick<Violation, "rule" | "text" | "identity">> & Pick<Violation, "remedy">;
 
 /** What the rules say about one run. */
 export interface Compared {
@@ -70,7 +70,7 @@ export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Co
   const lost = touched.filter((path) => rules.isLost(path));
   // A loss makes the result wrong too, and is the same bug.
   const wrong = claimsSuccess && lost.length === 0 ? results.filter((path) => !rules.isNew(path)) : [];
-  const identityOf = identitiesAmong([...results, ...lost]);
+  const groupOf = groupsAmong([...results, ...lost]);
   const damages = [
     ...lost.map((path) => ({ path, rule: fileRules.damaged, ...rules.lossOf(path, claimsSuccess) })),
     ...wrong.map((path) => ({
@@ -78,14 +78,19 @@ export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Co
       rule: fileRules.falseSuccess,
       text: `the command exits with 0, but ${rules.sizesOf(path)}`,
     })),
-  ].map(({ path, ...damage }) => ({ ...damage, place: printable(path), identity: printable(identityOf(path)) }));
+  ].map(({ path, ...damage }) => {
+    const { pattern, count } = groupOf(path);
+    if (count <= namedFilesMax) return { ...damage, identity: printable(path) };
+    const identity = printable(pattern);
+    return { ...damage, identity, text: `${damage.text}; it is one of ${count} changed files ${identity}` };
+  });
   if (results.length > 0) return { damages, untested };
   const [gap] = untested;
   return { damages, untested, doubt: gap ? `the command changes only ${gap.name}: ${gap.reason}` : noChange };
 }
 
 /** The reason of the verdict "unknown" for a command without any result. */
-export const noChange =
+const noChange =
   "the command changes no file of the folder; give it work, such as an unformatted file, or a flag such as --write or --yes";
 
 function gapOf([first, ...others]: readonly string[], reason: string): Untested[] {
@@ -94,12 +99,12 @@ function gapOf([first, ...others]: readonly string[], reason: string): Untested[
   return [{ kind: "file", name: `${printable(first)}${more}`, reason, isLasting: true }];
 }
 
-function identitiesAmong(paths: readonly string[]): (path: string) => string {
+function groupsAmong(paths: readonly string[]): (path: string) => { pattern: string; count: number } {
   const patternOf = (path: string): string =>
     /^(?:.*\/)?\.git\/\w+\/?/.exec(path)?.[0].concat("*") ?? `*${/(?<=[^/])\.[a-z]\w*$/i.exec(path)?.[0] ?? ""}`;
   const counts = new Map<string, number>();
   for (const path of new Set(paths)) counts.set(patternOf(path), (counts.get(patternOf(path)) ?? 0) + 1);
-  return (path) => ((counts.get(patternOf(path)) ?? 0) > namedFilesMax ? patternOf(path) : path);
+  return (path) => ({ pattern: patternOf(path), count: counts.get(patternOf(path)) ?? 0 });
 }
 
 const bytesOf = ({ sizeBytes }: Version): string => counted(sizeBytes, "byte");

@@ -4,6 +4,7 @@
 
 import { UsageError } from "../../../reports/exit-code.ts";
 import type { JudgedCampaign } from "../../../reports/explain/campaign/campaign.ts";
+import { fileRules } from "../../../scenarios/folder/copy/old-or-new.ts";
 import { commandsCheck } from "../../../scenarios/folder/run/command-check.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { checkTitle } from "./generated-folder.ts";
@@ -45,8 +46,10 @@ const namesMax = 8;
 export function linesOfDamage({ judgement }: JudgedCampaign): string[] {
   const found = judgement.failed
     .flatMap(({ checks }) => checks.find(({ name }) => name === commandsCheck)?.violations ?? [])
-    .map(({ place, trigger, identity = "" }) => ({
-      name: place ?? `${identity.replace(/[:,].*/s, "")} fails`,
+    .map(({ rule, trigger, identity = "" }) => ({
+      name: Object.values<string>(fileRules).includes(rule)
+        ? identity.slice(0, -`, ${trigger}`.length)
+        : `${identity.replace(/[:,].*/s, "")} fails`,
       needsPowerLoss: trigger === "after a power loss",
     }));
   const mild = new Set(found.flatMap(({ name, needsPowerLoss }) => (needsPowerLoss ? [] : name)));

@@ -31,6 +31,8 @@ import type { GuestServer } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
 import { projectFilesOf } from "../store/project-files.ts";
 import type { Shell } from "./commands.ts";
+import { type CopyParts, GuestCopy } from "./copy/guest-copy.ts";
+import { commandsPath } from "./copy/shell.ts";
 import type { Initializations } from "./initialization.ts";
 import { messagesOf } from "./messages.ts";
 import { FolderNode, stepOf } from "./node.ts";
@@ -42,6 +44,7 @@ import { Surveyor } from "./surveyor.ts";
 export interface FolderParts extends Inquiry {
   readonly folder: TestFolder;
   readonly shell: Shell;
+  readonly copy?: CopyParts;
   readonly initializations?: Initializations;
   /** Shows a text to the user while the run goes on. */
   readonly tell?: (text: string, atMs: number) => void;
@@ -67,6 +70,7 @@ export class GuestFolder implements GuestServer {
   readonly budgetTerms: BudgetTerms;
   readonly ownLoad: FolderRun;
   readonly surveyor: Surveyor;
+  readonly copy: GuestCopy | undefined;
   isSetUp = false;
   readonly #stage: Stage;
   readonly #parts: FolderParts;
@@ -95,7 +99,8 @@ export class GuestFolder implements GuestServer {
       launch,
       historyFile: machineVersionOf(stage.plan) >= 4 ? this.#notes.historyFile : undefined,
       lacksBudgets: stage.budgets === undefined,
-      start: (name, observer) => this.tester.startCommand(join(folder.path, name), observer),
+      start: (name, observer) =>
+        this.tester.startCommand(join(parts.copy ? commandsPath : folder.path, name), observer),
       runService: (name) => this.#node(name).runService(),
       onFirstEnd: (text) => parts.tellsEnds && parts.tell?.(text, stage.nowMs()),
       onSetupReport: () => {
@@ -103,6 +108,10 @@ export class GuestFolder implements GuestServer {
       },
       setUp: (first) => this.#setUp(first),
       destroyData: (how) => atOnce(() => this.#destroyData(how)),
+      readCopy: () => {
+        this.#collectStores(this.tester);
+        return this.copy?.compare();
+      },
       points: {
         isShortCut: shortCut !== undefined,
         onPoint: (point) => this.#notePoint(this.#withLosses(point)),
@@ -132,6 +141,7 @@ export class GuestFolder implements GuestServer {
       stateAfter: (crash) => this.stateAfter(crash),
     });
     this.#firstState = this.surveyor.firstState();
+    this.copy = parts.copy && new GuestCopy(parts.copy, this.tester.machine);
     this.#notes.disk.countIn(this.tester.machine.meter, "notes");
     this.#notes.disk.onChange = (change) => {
       this.#hasNewNote = true;
@@ -215,8 +225,10 @@ export class GuestFolder implements GuestServer {
 
   *#setUp(first: Work): Work {
     const state = this.#firstState;
-    if (state === undefined) yield* first;
-    else {
+    if (state === undefined) {
+      this.copy?.write();
+      yield* first;
+    } else {
       const { machine, guest } = this.tester;
       const { wallMs = firstWallUs / 1_000 } = this.#stage.plan.commands ?? {};
       // The clock has the plan's date already.
@@ -231,6 +243,7 @@ export class GuestFolder implements GuestServer {
       node.machine.disk.tree.syncAll();
       node.trail.take();
     }
+    this.copy?.begin();
     this.isSetUp = true;
   }
 
@@ -256,6 +269,7 @@ export class GuestFolder implements GuestServer {
     if (point.node !== testMachine) return;
     // Each run does this, so a foreseen power loss finds the same unsynced writes as a real one.
     this.#collectStores(this.tester);
+    this.copy?.notePoint(point);
     const hasDiskError = this.#stage.plan.commands?.pointFaults.some(
       (it) => it.during === point.during && isDiskError(it),
     );
@@ -279,6 +293,7 @@ export class GuestFolder implements GuestServer {
   }
 
   #destroyData(how: Destruction): void {
+    if (this.copy !== undefined) return void this.copy.destroyResults(how);
     for (const { tree } of this.tester.disks) destroyFiles(tree, how);
     this.tester.tellAfterFault([`all files are ${how}, to see whether the checks can fail`]);
   }

@@ -26,6 +26,8 @@ import { processorName } from "../store/native-programs.ts";
 import { Remembered } from "../store/remembered.ts";
 import type { GuestSubject } from "../subject.ts";
 import { shellOf } from "./commands.ts";
+import { References } from "./copy/references.ts";
+import { type Snapshot, snapshotOf, takeSnapshot } from "./copy/snapshot.ts";
 import { initializationsOf } from "./initialization.ts";
 import { type FolderParts, GuestFolder } from "./server.ts";
 
@@ -38,7 +40,8 @@ const keyOf = ({ target, hash }: Pick<PlannedFolder, "target" | "hash">): string
   `folder-${hashOf(JSON.stringify([resolve(), target, hash]))}`;
 
 /** Puts the folder into the cache, where all threads find it. */
-export function targetOfFolder(folder: KeptFolder): GuestTarget {
+export function targetOfFolder(given: KeptFolder): GuestTarget {
+  const folder = given.copy ? { ...given, hash: hashOf(given.hash + takeSnapshot(given.copy).hash) } : given;
   const { target, hash } = keep(keyOf(folder), folder);
   return { builds: [], folder: { target, hash, native: { files: [], processor: processorName() } } };
 }
@@ -78,6 +81,8 @@ export function folderSubject(planned: PlannedFolder, fileSystem: Plan["fileSyst
     adopt,
     run(plan, options, look) {
       const parts = { folder, shell: shellOf(folder), ...options.inquiry };
+      if (folder.copy !== undefined)
+        return withCopy(plan, { ...parts, snapshot: snapshotOf(folder.copy) }, options, look);
       const initializations = initializationsOf(plan, folder, parts.shell);
       const tell = (remark: string, atMs: number) => options.onProgress?.({ phase: "start", atMs, lines: [], remark });
       return withWorld(plan, { ...parts, initializations, tell, setUp: setUpOf(plan, parts) }, options, look);
@@ -105,6 +110,35 @@ function withWorld<Result>(
     world.close();
     world.server.close();
   }
+}
+
+/** The disk with each copy. All runs of a thread share its pages. */
+const copiedStates = new WeakMap<Snapshot, MachineState | undefined>();
+
+function withCopy<Result>(
+  plan: Plan,
+  { snapshot, ...parts }: FolderParts & { readonly snapshot: Snapshot },
+  options: WorldOptions,
+  look: (world: GuestWorld<GuestFolder>) => Result,
+): Result {
+  const { folder, shell } = parts;
+  if (!copiedStates.has(snapshot)) {
+    const stateOf = ({ server }: GuestWorld<GuestFolder>) => server.stateAfter();
+    const bare = withCommands({ ...plan, seed: 1 }, { pointFaults: [] });
+    copiedStates.set(
+      snapshot,
+      withWorld(bare, { folder, shell, copy: { snapshot } }, { endsAfterSetUp: true }, stateOf),
+    );
+  }
+  const setUp = { value: copiedStates.get(snapshot), sources: [] };
+  const references = new References(plan, folder, snapshot);
+  const copy = references.partsOfRun((baseline, own) =>
+    withWorld(baseline, { folder, shell, setUp, copy: own }, {}, ({ server }) => server.copy?.recorded),
+  );
+  return withWorld(plan, { ...parts, setUp, copy }, options, (world) => {
+    references.keep(world.server.copy?.recorded);
+    return look(world);
+  });
 }
 
 /**
