@@ -18,7 +18,6 @@ const kindsShownMax = 6;
 /** Each line begins with a label of eight columns, as the other lines of a result do. */
 export function linesOfAccount(account: Account): string[] {
   const { never, short, points = [] } = account;
-  const load = Object.keys(account.commands).length > 0 ? "commands" : "calls";
   const tried = points.map(
     ({ name, runs, total }, at) =>
       `${countText(runs)} of ${at === 0 ? amountText(total, "point") : countText(total)} with ${name}`,
@@ -26,7 +25,8 @@ export function linesOfAccount(account: Account): string[] {
   const texts = {
     faults: faultsText(account),
     never: never?.join(", "),
-    [load]: outcomesText(account[load], load),
+    commands: outcomesText(account.commands, "commands"),
+    calls: outcomesText(account.calls, "calls"),
     tried: tried.join(", "),
     states: statesText(account),
     excused: excusedText(account.excused),

@@ -5,7 +5,7 @@
 import { budgetRanges, type StatedBudgets } from "../budget/limits.ts";
 import { didYouMean } from "../similar-names.ts";
 import { exclusions } from "./except.ts";
-import { type HistorySettings, historySettingNames, readHistorySettings } from "./history/settings.ts";
+import { type HistorySettings, historySettingNames, readHistorySettings } from "./history-settings.ts";
 
 /** What `--target FOLDER:name=value` and the folder's file .env say. */
 export interface FolderSettings {

@@ -3,7 +3,7 @@
  */
 
 import { budgetNames } from "../budget/limits.ts";
-import { listOf, name, objectOf, oneOfTexts, type ValueOf, wholeNumber } from "../shape.ts";
+import { listOf, name, objectOf, oneOfTexts, trueOrFalse, type ValueOf, wholeNumber } from "../shape.ts";
 import { crashState } from "./crash-state.ts";
 import { milliseconds, signedMs } from "./fault-fields.ts";
 import { lossKinds } from "./hazards.ts";
@@ -53,7 +53,8 @@ export type PointFault = ValueOf<typeof pointFault>;
 
 /** The ways to destroy all data, which a check must notice. */
 export const destructions = ["overwritten", "removed"] as const;
-export type Destruction = (typeof destructions)[number];
+/** "undone" takes from the services what they have stored since the set-up. */
+export type Destruction = (typeof destructions)[number] | "undone";
 
 /** The shape of `PlannedCommands`. */
 export const plannedCommands = objectOf(
@@ -64,7 +65,11 @@ export const plannedCommands = objectOf(
   },
   {
     first: name,
-    destruction: oneOfTexts(destructions),
+    destruction: oneOfTexts([...destructions, "undone"]),
+    /** Replaces a longer time limit of the folder. */
+    commandMs: milliseconds,
+    /** No check has failed after the destruction "undone". */
+    hasUnprovenChecks: trueOrFalse,
     /** The longest wait for the line `antithesis_setup` of a service. Absent: no service is known to write it. */
     setupMs: milliseconds,
     /** The simulated time at the start, since 1970. Absent: 1 January 2026. */

@@ -11,10 +11,10 @@ import { type CheckResult, unknownResult, untestedResult } from "../../check/ver
 import { FormatError, UnreadableHistory, UnsupportedHistory } from "../../history/text/records.ts";
 import { levelNamed, levels } from "../../workload/transactions/isolation/levels.ts";
 import type { TestFolder } from "../folder.ts";
+import { type HistorySettings, misfitOfSettings, withSettingsForFlags } from "../history-settings.ts";
 import { hasKnownClient, type NotedCall } from "./clients.ts";
 import { historyName } from "./lines.ts";
 import type { Recording } from "./recording.ts";
-import { type HistorySettings, misfitOfSettings, withSettingsForFlags } from "./settings.ts";
 
 /** The name of the check. */
 export const historyCheck = "history";
@@ -48,7 +48,7 @@ export function checkRecording(recording: Recording, context: HistoryContext): C
     if (isStated || !isForeign) return unknown(problem);
     // The faults change the lines, and the result should have this entry only once.
     const reason = `${path} has no history that Faultline can check; the setting workload shows why, and workload=none ignores the file`;
-    return untestedResult(historyCheck, reason);
+    return { ...untestedResult(historyCheck, reason), untestedParts: [{ name: historyCheck, reason }] };
   }
 }
 

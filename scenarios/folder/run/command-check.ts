@@ -47,6 +47,13 @@ const triggersOfServices: readonly (readonly [Fault["fault"], Trigger])[] = [
 ];
 const byLongOutage = { type: "unproven", doubt: "it may have stopped waiting during a long outage" } as const;
 
+/** A result lists this part of the check as not tested, unless one of its runs has a violation. */
+const failingPart = {
+  name: "of lost data",
+  reason:
+    "no check was seen to fail, not even after the services had lost all that the drivers gave them; let a check demand that a request has succeeded and left its effect",
+};
+
 /** Judges the commands of one run. */
 export class CommandCheck {
   readonly ledger = new Ledger();
@@ -54,6 +61,7 @@ export class CommandCheck {
   phase: "drivers" | "recovery" | "repetition" = "drivers";
   readonly #folder: TestFolder;
   readonly #hasRounds: boolean;
+  readonly #isUnproven: boolean;
   readonly #violations: Violation[] = [];
   readonly #faults: Fault[] = [];
   /** The commands whose later steps a fault has kept from running. */
@@ -61,9 +69,10 @@ export class CommandCheck {
   #evidence = 0;
   #compared: Compared | undefined;
 
-  constructor(folder: TestFolder, { faults }: Pick<Plan, "faults">) {
+  constructor(folder: TestFolder, { faults, commands }: Pick<Plan, "faults" | "commands">) {
     this.#hasRounds = folder.services.length > 0 && faults.length > 0;
     this.#folder = folder;
+    this.#isUnproven = commands?.hasUnprovenChecks === true;
   }
 
   get untested(): readonly Untested[] {
@@ -177,7 +186,10 @@ export class CommandCheck {
     if (!this.isViolated && this.#compared?.doubt) return unknownResult(commandsCheck, 0, this.#compared.doubt);
     const judged = this.#evidence + Number(hasCheckedHistory) + this.#violations.length;
     if (judged > 0)
-      return resultOf(commandsCheck, firstOfEachRule(this.#violations), judged, "each check passed after the faults");
+      return {
+        ...resultOf(commandsCheck, firstOfEachRule(this.#violations), judged, "each check passed after the faults"),
+        ...(this.#isUnproven && (this.isViolated ? { parts: [failingPart.name] } : { untestedParts: [failingPart] })),
+      };
     const lack =
       this.#faults.length === 0
         ? "the run had no fault"

@@ -15,7 +15,7 @@ import { outcomeTexts } from "../../findings/run-tally.ts";
 import type { Untested } from "../../findings/untested.ts";
 import type { ProgramEvent } from "../../history/history.ts";
 import { type Fault, faultTable, isRepair, type PlannedFault } from "../../plan/faults.ts";
-import type { PlannedCommands, PointFault } from "../../plan/folder-plan.ts";
+import type { Destruction, PlannedCommands, PointFault } from "../../plan/folder-plan.ts";
 import { machineVersionOf } from "../../plan/machine-version.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { titleOf } from "../copy/copy.ts";
@@ -108,7 +108,7 @@ export class FolderRun implements OwnLoad {
     yield* this.#world.setUp(this.#inTurn(first === undefined ? [] : [first]));
     if (!this.#haveAllPassed || !(yield* this.#areUp(this.#services.awaitRest()))) return run.log.drop(faults);
     yield* this.#phase("drivers", all([this.#runDrivers(), this.#makeInTime(faults)]));
-    if (destruction !== undefined) yield* this.#whileDown(testMachine, this.#world.destroyData(destruction));
+    if (destruction !== undefined) yield* this.#destroy(destruction);
     if (!(yield* this.#areUp(this.#services.awaitRecovery()))) return;
     const finals = this.#haveAllPassed ? commandsOf(this.#folder, "finally") : [];
     const checks = commandsOf(this.#folder, "eventually", "anytime");
@@ -231,6 +231,13 @@ export class FolderRun implements OwnLoad {
     this.#haveAllPassed ||= staysPassed;
   }
 
+  /** All machines are down at once, or a replica could return the data. */
+  *#destroy(how: Destruction): Work {
+    const services = this.#folder.services.map(({ name }) => name).filter((name) => !this.#services.hasFinished(name));
+    const names = how === "undone" ? services : [testMachine];
+    yield* all(names.map((name) => this.#whileDown(name, this.#world.destroyData(name, how))));
+  }
+
   *#whileDown(target: string, work: Work, how = { powerLoss: false }): Work {
     yield* this.#makeFault({ fault: "kill", target, ...how });
     yield* work;
@@ -296,7 +303,8 @@ export class FolderRun implements OwnLoad {
     const endTurn = this.history?.noteStart(name);
     record("started", "");
     this.startedCommands += 1;
-    const ended = yield* runCommand(name, this.#commandMs, this.#world);
+    const limitMs = Math.min(this.#commandMs, this.#commands.commandMs ?? Infinity);
+    const ended = yield* runCommand(name, limitMs, this.#world);
     const { ending, lines } = ended;
     endTurn?.(ending.type === "passed");
     const shown = ending.type === "passed" || ending.type === "killed" ? [] : excerptOf(lines);

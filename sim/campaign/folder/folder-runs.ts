@@ -11,6 +11,7 @@ import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
 import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { differentFirst, type Foresight, type Inquiry, type Survey } from "../../../scenarios/folder/search/points.ts";
+import { hasFailedCheck, withUndoneWork } from "../../../scenarios/folder/search/undone-work.ts";
 import { type PlannedCommands } from "../../../scenarios/plan/folder-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { GuestSubject } from "../../guest/servers/subject.ts";
@@ -79,7 +80,7 @@ export class FolderRuns {
     const origins: Origin[] = [];
     for (const plan of baselinesOf(this.folder, seed))
       origins.push(...(yield* this.#trial(this.subject.complete(withCommands(plan, this.learned)))));
-    return origins;
+    return origins.map((it) => ({ ...it, plan: withCommands(it.plan, this.learned) }));
   }
 
   /** Keeps the order. The pool takes at least eight tasks ahead, so look at the extent between short lists. */
@@ -133,11 +134,20 @@ export class FolderRuns {
     }
     const largeBudgets = [...new Set([this.learned, baseline.result.baseline].flatMap((it) => it?.largeBudgets ?? []))];
     if (largeBudgets.length > 0) this.learned = { ...this.learned, largeBudgets };
+    await this.#tryUndoneWork(bare, baseline);
     const plan = withCommands(bare, this.learned);
     const { index, count } = this.options.shard;
     const points = differentFirst(all).filter((_, position) => position % count === index - 1);
     if (points.length === 0) yield* this.#repeatOne(plan, all);
     return [{ plan, points, finished: baseline }];
+  }
+
+  /** One baseline whose checks can fail is enough. */
+  async #tryUndoneWork(plan: Plan, { result }: FinishedTask): Promise<void> {
+    if (this.folder.services.length === 0 || this.learned.hasUnprovenChecks === false) return;
+    const undone = withUndoneWork(withCommands(plan, this.learned), result);
+    const finished = undone && (await this.one(undone));
+    this.learned = { ...this.learned, hasUnprovenChecks: finished !== undefined && !hasFailedCheck(finished.result) };
   }
 
   /** A shard without a point of its own needs evidence too. The fault counts for the shard that has its point. */

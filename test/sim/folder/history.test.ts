@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { readTestFolder } from "../../../reports/files/test-folder.ts";
 import { checkRecording } from "../../../scenarios/folder/history/history-check.ts";
 import { Recording } from "../../../scenarios/folder/history/recording.ts";
-import type { HistorySettings } from "../../../scenarios/folder/history/settings.ts";
+import type { HistorySettings } from "../../../scenarios/folder/history-settings.ts";
 import { folderWith } from "./scripts.ts";
 
 /** A text is one write of the present process. A number chooses that process. */

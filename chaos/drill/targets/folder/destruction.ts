@@ -10,7 +10,7 @@ import type { Destruction } from "../../../../scenarios/plan/folder-plan.ts";
 export function destroyFiles(directory: string, how: Destruction): void {
   for (const entry of readdirSync(directory, { withFileTypes: true })) {
     const path = join(directory, entry.name);
-    if (how === "removed") rmSync(path, { recursive: true });
+    if (how !== "overwritten") rmSync(path, { recursive: true });
     else if (entry.isDirectory()) destroyFiles(path, how);
     else if (entry.isFile()) invert(path);
   }

@@ -137,8 +137,8 @@ export class FolderCluster extends Cluster {
       runService: (name) => this.#runService(name),
       historyFile: historyFileIn(this.#notes),
       setUp: (first) => this.#setUp(first),
-      destroyData: (how) =>
-        workOf(() => this.#processes.changeFiles(testMachine, { kills: false }, (path) => destroyFiles(path, how))),
+      destroyData: (name, how) =>
+        workOf(() => this.#processes.changeFiles(name, { kills: false }, (path) => destroyFiles(path, how))),
       ...(this.#seesPoints && {
         points: drillPointsOf(plan, this.#processes.servedDisks, { onPoint, watch: (work) => this.#watch(work) }),
       }),

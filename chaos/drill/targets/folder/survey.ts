@@ -12,6 +12,7 @@ import { faultsAt } from "../../../../scenarios/folder/search/faults-at.ts";
 import { baselinesOf, withCommands } from "../../../../scenarios/folder/search/plans.ts";
 import { type Survey } from "../../../../scenarios/folder/search/points.ts";
 import { roundsPlanOf } from "../../../../scenarios/folder/search/rounds.ts";
+import { hasFailedCheck, withUndoneWork } from "../../../../scenarios/folder/search/undone-work.ts";
 import { destructions, type PointFault } from "../../../../scenarios/plan/folder-plan.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../../scenarios/plan/profile.ts";
@@ -59,6 +60,7 @@ export async function surveyFolder(
 async function surveyServices(folder: TestFolder, drill: Drill, world: WorldProfile): Promise<Planner | undefined> {
   const waiting = (plan: Plan): Plan => withCommands(plan, { setupMs: folder.startMs + setupWaitMs });
   let waits = false;
+  let hasUnprovenChecks = true;
   for (const baseline of baselinesOf(folder, 0)) {
     let run: Awaited<ReturnType<Drill>> | undefined = waits ? undefined : await drill(baseline);
     if (run !== undefined && keepsEnding(run) && !folder.mayReportSetup) return undefined;
@@ -71,10 +73,12 @@ async function surveyServices(folder: TestFolder, drill: Drill, world: WorldProf
         );
     }
     waits = run.reportsSetup;
+    const undone = withUndoneWork(waits ? waiting(baseline) : baseline, run);
+    hasUnprovenChecks &&= undone !== undefined && !hasFailedCheck(await drill(undone));
   }
   return (seed) => {
     const plan = roundsPlanOf(folder, { seed, random: seededRandom(String(seed)), world });
-    return waits ? waiting(plan) : plan;
+    return withCommands(waits ? waiting(plan) : plan, { hasUnprovenChecks });
   };
 }
 

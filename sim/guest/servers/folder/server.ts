@@ -9,7 +9,7 @@ import { type BudgetTerms, termsOfFolder } from "../../../../scenarios/budget/li
 import { crashStatesOf } from "../../../../scenarios/disk/crash-states.ts";
 import { wholeFile } from "../../../../scenarios/disk/extents.ts";
 import type { DirectoryNode, FileTree } from "../../../../scenarios/disk/file-tree.ts";
-import { imageOf, pathsBelow } from "../../../../scenarios/disk/tree-image.ts";
+import { imageOf, pathsBelow, type TreeImage } from "../../../../scenarios/disk/tree-image.ts";
 import { atOnce, computed, launch, ready, type Work } from "../../../../scenarios/drive/work.ts";
 import { isExcepted } from "../../../../scenarios/folder/except.ts";
 import { machinesOf, type TestFolder, testMachine, victimsOf } from "../../../../scenarios/folder/folder.ts";
@@ -78,6 +78,8 @@ export class GuestFolder implements GuestServer {
   readonly #firstState: MachineState | undefined;
   readonly #survey: { readonly points: Point[]; reportsSetup: boolean } = { points: [], reportsSetup: false };
   readonly #stepsBeforeFaults: MachineStep[] = [];
+  /** Only a plan with the destruction "undone" needs them. */
+  readonly #disksAfterSetUp = new Map<FolderNode, TreeImage>();
   #hasNewNote = false;
   #listedLosses = 0;
 
@@ -107,7 +109,7 @@ export class GuestFolder implements GuestServer {
         this.#survey.reportsSetup = true;
       },
       setUp: (first) => this.#setUp(first),
-      destroyData: (how) => atOnce(() => this.#destroyData(how)),
+      destroyData: (name, how) => atOnce(() => this.#destroyData(this.#node(name), how)),
       readCopy: () => {
         this.#collectStores(this.tester);
         return this.copy?.compare();
@@ -241,6 +243,8 @@ export class GuestFolder implements GuestServer {
     for (const node of this.nodes) {
       this.#collectStores(node);
       node.machine.disk.tree.syncAll();
+      if (this.#stage.plan.commands?.destruction === "undone")
+        this.#disksAfterSetUp.set(node, imageOf(node.machine.disk.tree));
       node.trail.take();
     }
     this.copy?.begin();
@@ -292,10 +296,12 @@ export class GuestFolder implements GuestServer {
     node.damaged = tree.copy();
   }
 
-  #destroyData(how: Destruction): void {
+  #destroyData(node: FolderNode, how: Destruction): void {
     if (this.copy !== undefined) return void this.copy.destroyResults(how);
-    for (const { tree } of this.tester.disks) destroyFiles(tree, how);
-    this.tester.tellAfterFault([`all files are ${how}, to see whether the checks can fail`]);
+    for (const { tree } of node.disks) destroyFiles(tree, how);
+    const image = this.#disksAfterSetUp.get(node);
+    if (image !== undefined) node.machine.disk.restore(image);
+    node.tellAfterFault([`all files are ${how}, to see whether the checks can fail`]);
   }
 
   #node(name: string): FolderNode {
@@ -307,9 +313,9 @@ export class GuestFolder implements GuestServer {
 
 function destroyFiles(tree: FileTree, how: Destruction): void {
   for (const [path, node] of [...pathsBelow(tree.root)]) {
-    if (how === "removed" && node.type === "directory")
+    if (how !== "overwritten" && node.type === "directory")
       for (const name of node.entries.keys()) if (!isOfMachine(`${path}/${name}`)) node.entries.delete(name);
-    if (node.type !== "file") continue;
+    if (node.type !== "file" || how === "undone") continue;
     for (const [offset, page] of [...node.content.storedPages()])
       tree.store(
         node,

@@ -2,9 +2,9 @@
  * The settings of a folder that say how its history is checked. They mean what the flags of `faultline check` mean.
  */
 
-import { type Workload, workloadNames } from "../../check/jepsen/workload.ts";
-import { didYouMean } from "../../similar-names.ts";
-import { type LevelName, levelNames } from "../../workload/transactions/isolation/levels.ts";
+import { type Workload, workloadNames } from "../check/jepsen/workload.ts";
+import { didYouMean } from "../similar-names.ts";
+import { type LevelName, levelNames } from "../workload/transactions/isolation/levels.ts";
 
 /** A folder that has any of them must write a history, unless its workload is "none". */
 export interface HistorySettings {
