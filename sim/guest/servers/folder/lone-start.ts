@@ -145,7 +145,8 @@ export class LoneStart {
 
   #beginningOf({ processes, boot, files, machine }: Kernel, process: Process): Beginning | undefined {
     const lineage = [process, ...ancestorsOf(process)];
-    if (processes.size > lineage.length || boot.hasObjects) return undefined;
+    const objects = [...boot.segments.values(), ...boot.semaphoreSets.values(), ...boot.messageQueues.values()];
+    if (processes.size > lineage.length || objects.some(({ isRemoved }) => !isRemoved)) return undefined;
     files.collectStores();
     const [disk, memory] = [imageOf(machine.disk.tree), imageOf(files.memory.disk.tree)];
     const inherited = lineage.map(inheritanceOf);
