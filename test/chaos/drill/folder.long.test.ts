@@ -54,6 +54,21 @@ describe.skipIf(lack)(`a drill of a folder${lack ? ` (${lack})` : ""}`, () => {
     expect(await drilledWith(folder, at(3, by))).toEqual(ending(1, `it ends at two, after ${words}`));
   });
 
+  test("plans the crash states of its points, and leaves the one that a plan names", async () => {
+    const folder = folderWith({
+      first_fill: "for name in a b c; do printf o >$name; done",
+      singleton_driver_change: "for name in a b c; do printf N 1<>$name; done",
+      eventually_tell: 'case $(cat a b c) in [oN][oN]o | ooN | ?NN) ;; *) echo "it has $(cat a b c)"; exit 1; esac',
+    });
+    // The four points have 0, 1, 3 and 7 states, and a random power loss each.
+    expect(await drilled(`${folder}:except=kill+failedWrite+fullDisk`, "--seed", "0")).toMatchObject({
+      text: expect.stringContaining("one of 15 planned faults"),
+    });
+    const state = { class: "lostWrite", lost: [{ start: 1, end: 2 }] } as const;
+    const pointFaults = [{ by: "powerLoss", node: "test", during: "drivers", point: 4, state }] as const;
+    expect(await drilledWith(folder, (plan) => withCommands(plan, { pointFaults }))).toEqual(ending(1, "it has NoN"));
+  });
+
   test.each([
     ["true", "so they cannot fail"],
     ["echo wrong; exit 1", "without any fault"],
