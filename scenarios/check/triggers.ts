@@ -6,6 +6,7 @@
 /** The mildest comes first. A fault is mild if it is common in production, and if it destroys little by itself. */
 const triggers = [
   "without any fault",
+  "with /tmp on another file system",
   "after SIGTERM",
   "after a lost reply",
   "after a kill",

@@ -51,7 +51,8 @@ const callsOf: { readonly [Call in Selection["call"]]: CallPattern["calls"] } = 
 };
 
 /** The rule that a fault of a plan adds. */
-export function ruleOf(fault: FaultOf<"slowDisk" | "slowFile" | "failSync" | "failFile">): CallRule {
+export function ruleOf(fault: FaultOf<"slowDisk" | "slowFile" | "failSync" | "failFile" | "failRead">): CallRule {
+  if (fault.fault === "failRead") return { calls: ["read"], file: "any", error: "EIO", once: true };
   const pattern = "call" in fault ? { calls: callsOf[fault.call], file: fault.file } : allSyncs;
   if ("byMs" in fault) return { ...pattern, delayMs: fault.byMs };
   return { ...pattern, error: "error" in fault ? fault.error : "EIO", once: !fault.persistent };

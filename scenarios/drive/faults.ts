@@ -219,8 +219,9 @@ const slowDisk = onMember<FaultOf<"slowDisk" | "slowFile">>((name, fault, { mach
   described(machines.slowDisk(name, fault), `each ${callText(fault)} takes ${fault.byMs} ms longer`),
 );
 
-const failDisk = onMember<FaultOf<"failSync" | "failFile">>((name, fault, run) => {
+const failDisk = onMember<FaultOf<"failSync" | "failFile" | "failRead">>((name, fault, run) => {
   noteFailingDisk(name, run);
+  if (fault.fault === "failRead") return described(run.machines.failDisk(name, fault), "the next read fails with EIO");
   const error = "error" in fault ? ` with ${fault.error}` : "";
   const detail = `${fault.persistent ? "each" : "the next"} ${callText(fault)} fails${error}`;
   return described(run.machines.failDisk(name, fault), detail);
@@ -296,6 +297,7 @@ const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
   slowFile: slowDisk,
   failSync: failDisk,
   failFile: failDisk,
+  failRead: failDisk,
   fillDisk: onMember((name, _, run) => {
     noteFailingDisk(name, run);
     return run.machines.fillDisk(name);

@@ -67,7 +67,7 @@ export interface Machines extends Roster {
   healLinks(among: readonly string[]): Work;
 
   slowDisk(name: string, fault: FaultOf<"slowDisk" | "slowFile">): Work;
-  failDisk(name: string, fault: FaultOf<"failSync" | "failFile">): Work;
+  failDisk(name: string, fault: FaultOf<"failSync" | "failFile" | "failRead">): Work;
   /** Returns how, as a phrase. */
   fillDisk(name: string): Work<string>;
   freeDisk(name: string): Work;

@@ -4,14 +4,16 @@
 
 import { type PointFaultKind, pointFaultKinds } from "../plan/folder-plan.ts";
 
-/** A kind of fault, the faults during a recovery, or the default outages of more than ten seconds. */
-export type Exclusion = PointFaultKind | "recovery" | "longOutage";
+/** A kind of fault, the faults during a recovery, the default outages of more than ten seconds, or EXDEV for /tmp. */
+export type Exclusion = PointFaultKind | "recovery" | "longOutage" | "separateTmp";
 
 /** All that `except` can name for one service, or for all. */
-export const exclusions: readonly Exclusion[] = [...pointFaultKinds, "recovery", "longOutage"];
+export const exclusions: readonly Exclusion[] = [...pointFaultKinds, "recovery", "longOutage", "separateTmp"];
 
 /** A list that names the broader kind also leaves out the special one. */
 const broaderKinds: { readonly [Kind in Exclusion]?: PointFaultKind } = {
+  failedRead: "failedWrite",
+  separateTmp: "failedWrite",
   lostReply: "partition",
   lateRequest: "partition",
   peerPartition: "partition",

@@ -81,6 +81,7 @@ const ofFaults: { readonly [Name in FaultName]?: Partial<ClassRow> | string } = 
   damageDisk: "a store file names the kinds of damage; see disk-damage.ts",
   lagConnections: "only the search of stores has it; see fault-parts.ts",
   dropReply: "only the points of a folder have it",
+  failRead: "only the points of a folder have it",
   delayRequest: "only the points of a folder have it",
   dropClient: "only the search of stores has it; see each-fault.ts",
   operation: "a store file names its operations",

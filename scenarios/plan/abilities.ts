@@ -70,6 +70,7 @@ const rows = {
     on: "none",
     because: "only the simulator of a folder with services hits one connection at one send",
   },
+  reads: { title: "failed reads", on: "none", because: "only the simulator of a folder lets a read fail" },
   goroutines: {
     title: "goroutines",
     on: "none",

@@ -23,6 +23,7 @@ export const kindMeanings = {
   slowDisk: "calls to a disk take longer",
   failedWrite: "a change of a file fails",
   failedSync: "a sync fails",
+  failedRead: "a read of a file fails",
   fullDisk: "a disk is full",
   lostDisk: "a disk is emptied or replaced with an old copy",
   damageDisk: "stored data is damaged",

@@ -484,6 +484,22 @@ const rows = {
     },
     variant: { kind: "failedSync", when: ({ call }) => call === "sync" },
   }),
+  failRead: row({
+    meaning: "A node's next read of a file fails with EIO.",
+    fields: { target },
+    phrase: ({ members }) => `the next read of ${members} fails with EIO`,
+    needs: "reads",
+    repair: "mendDisk",
+    mayStop: true,
+    traits: {
+      kind: "failedRead",
+      stores: "never",
+      effect: "failedCall",
+      blame: "period",
+      isDelay: false,
+      starts: false,
+    },
+  }),
   /** The delay and the limit apply to each link from and to the member. The simulator skips it. */
   slowLinks: row({
     meaning: "The links of a node have a long delay or a limited bandwidth.",

@@ -15,6 +15,7 @@ export const pointFaultKinds = [
   "failedWrite",
   "failedSync",
   "fullDisk",
+  "failedRead",
   "partition",
   "pause",
   "lostReply",
@@ -31,7 +32,10 @@ const pointFault = objectOf(
     node: name,
     /** "recovery" is the first run of the checks. They run again after such a fault. */
     during: oneOfTexts(["drivers", "recovery"]),
-    /** The fault precedes the node's change or send with this number. If the phase has fewer, it follows the phase. */
+    /**
+     * The fault precedes the node's change or send with this number. If the phase has fewer, it follows the phase.
+     * The points of reads have their own numbers.
+     */
     point: wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER }),
   },
   {
@@ -43,6 +47,8 @@ const pointFault = objectOf(
     forMs: milliseconds,
     /** The size of a clock's jump. */
     jumpMs: signedMs,
+    /** A kill comes inside the write of its point, after so many bytes. */
+    writtenBytes: wholeNumber({ min: 1, max: 2 ** 31 }),
     /** A full disk still has these, so it cuts a longer write short. */
     freeBlocks: wholeNumber({ min: 1, max: 1_000_000 }),
   },
@@ -65,6 +71,8 @@ export const plannedCommands = objectOf(
   },
   {
     first: name,
+    /** While the drivers run, a rename or a link from or to /tmp fails with EXDEV. */
+    tmp: oneOfTexts(["separate"]),
     destruction: oneOfTexts([...destructions, "undone"]),
     /** Replaces a longer time limit of the folder. */
     commandMs: milliseconds,

@@ -77,6 +77,7 @@ const beyondSimulatedCore: readonly Ability[] = [
   "failpoints",
   "oneWayDelay",
   "connections",
+  "reads",
   "goroutines",
   "diskDamage",
   "operations",

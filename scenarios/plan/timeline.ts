@@ -105,7 +105,7 @@ type Methods = ReturnType<typeof methodsAt>;
 /** If a fault has no method, the compiler reports its name as a missing property of `at`. Only phases and points plan the others. */
 type WithoutMethod = Exclude<
   FaultName,
-  ReturnType<Methods[keyof Methods]>["fault"]["fault"] | "healCore" | "dropReply" | "delayRequest"
+  ReturnType<Methods[keyof Methods]>["fault"]["fault"] | "healCore" | "dropReply" | "delayRequest" | "failRead"
 >;
 
 /** The faults that can be planned for one moment. */

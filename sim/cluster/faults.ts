@@ -62,6 +62,7 @@ export const unsimulatedFaults = {
   damageDisk: "only the nodes of a store file have this fault",
   dropReply: "only the services of a folder have this fault",
   delayRequest: "only the services of a folder have this fault",
+  failRead: "only the machines of a folder have this fault",
   dropClient: "only the client of a store file has this fault",
   operation: "only a store file defines operations",
 } as const;
@@ -154,6 +155,7 @@ export class Faults {
       case "dropClient":
       case "dropReply":
       case "delayRequest":
+      case "failRead":
       case "operation":
         return skipped(unsimulatedFaults[fault.fault]);
       case "killAll":

@@ -97,6 +97,7 @@ function rowOfScenario(
 
 /** The servers on which the simulator and drills make the fault. */
 export function serversOf(name: FaultName): { readonly simulated: string[]; readonly drilled: string[] } {
+  if (faultTable[name].needs === "reads") return { simulated: ["folders"], drilled: [] };
   if (faultTable[name].needs === "connections") return { simulated: ["services"], drilled: [] };
   const [drilled, ofStores] = [drilledOn(name), appliesToStores(name)];
   const onGuests = etcdProfile.abilities.has(faultTable[name].needs);

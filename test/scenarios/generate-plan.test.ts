@@ -115,6 +115,7 @@ describe("over some seeds mixed-everything", () => {
       "lagConnections",
       "dropReply",
       "delayRequest",
+      "failRead",
       "stall",
       "damageDisk",
       "dropClient",

@@ -117,6 +117,7 @@ test("combined runs make every fault of the table, except those that are listed 
     "lagConnections",
     "dropReply",
     "delayRequest",
+    "failRead",
     "damageDisk",
     "dropClient",
     "operation",

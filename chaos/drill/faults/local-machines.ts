@@ -70,7 +70,7 @@ export function localMachines(
     *failDisk(name, fault) {
       processes.expectDiskFailure(name);
       yield* workOf(() =>
-        "call" in fault ? processes.servedDisks.addRule(name, ruleOf(fault)) : disks.failSyncs(name, fault),
+        fault.fault !== "failSync" ? processes.servedDisks.addRule(name, ruleOf(fault)) : disks.failSyncs(name, fault),
       );
     },
     *fillDisk(name) {

@@ -76,7 +76,7 @@ export interface Evidence extends Pick<Circumstances, "calls"> {
 }
 
 /** The faults that make calls to a disk fail. */
-export const diskErrors: readonly string[] = ["failSync", "failFile", "fillDisk"];
+export const diskErrors: readonly string[] = ["failSync", "failFile", "failRead", "fillDisk"];
 /** These can leave a connection silent for ever. The end of a process closes its connections, so its peers notice it. */
 const silencingKinds: readonly CountedKind[] = ["powerLoss", "partition", "cutOneWay", "silenceConnections"];
 

@@ -53,6 +53,11 @@ const failingPart = {
   reason:
     "no check was seen to fail, not even after the services had lost all that the drivers gave them; let a check demand that a request has succeeded and left its effect",
 };
+const byRefusedMove = {
+  type: "unproven",
+  doubt: "it gives up if /tmp is another file system; if that is intended, set except=separateTmp",
+} as const;
+const refusalWords = /not (?:supported|permitted|implemented)|unsupported|ioctl|\bE(?:NOSYS|PERM|OPNOTSUPP|NOTSUP)\b/i;
 
 /** Judges the commands of one run. */
 export class CommandCheck {
@@ -67,6 +72,8 @@ export class CommandCheck {
   /** The commands whose later steps a fault has kept from running. */
   readonly #unfinished = new Set<string>();
   #evidence = 0;
+  /** The time of the last call that has failed with EXDEV. */
+  #refusedMoveMs: number | undefined;
   #compared: Compared | undefined;
 
   constructor(folder: TestFolder, { faults, commands }: Pick<Plan, "faults" | "commands">) {
@@ -86,11 +93,11 @@ export class CommandCheck {
   }
 
   get hasFaults(): boolean {
-    return this.#faults.length > 0;
+    return this.#faults.length > 0 || this.#refusedMoveMs !== undefined;
   }
 
   get hasFailedWithoutFault(): boolean {
-    return this.isViolated && this.#faults.length === 0;
+    return this.isViolated && !this.hasFaults;
   }
 
   /** Faultline has compared the files of a copy. */
@@ -105,9 +112,13 @@ export class CommandCheck {
     this.#faults.push(fault);
   }
 
+  noteRefusedMove(atMs: number): void {
+    this.#refusedMoveMs = atMs;
+  }
+
   /** A check has passed, or a program has evaluated an assertion. */
   noteEvidence(): void {
-    if (this.#faults.length > 0) this.#evidence += 1;
+    if (this.hasFaults) this.#evidence += 1;
   }
 
   /** @param faults those that can have disturbed it. The checks after a phase must pass, so they get none */
@@ -198,7 +209,7 @@ export class CommandCheck {
   }
 
   #noteFailure(
-    { name: file, lines, hasOnlyRead }: EndedCommand,
+    { name: file, lines, hasOnlyRead, circumstances, refusals = [] }: EndedCommand,
     status: ExitStatus,
     evidence: Evidence,
     isInLongOutage: boolean,
@@ -219,15 +230,20 @@ export class CommandCheck {
       const byEvidence = rulingOn(failure, evidence);
       // No driver has to wait for minutes, and it may say so in its own words.
       const isImpatient = isInLongOutage && isDriver(name) && byEvidence.type === "bug" && !isBug(failure);
-      const ruling = isImpatient ? byLongOutage : byEvidence;
+      // A program may demand one file system. The checks still judge what it has left.
+      const followsMove = (circumstances.atMs ?? 0) - (this.#refusedMoveMs ?? -Infinity) <= faultReachMs;
+      const mayNeedMove = followsMove && mayGiveUp && this.phase === "drivers" && byEvidence.type === "bug";
+      const ruling = isImpatient ? byLongOutage : mayNeedMove ? byRefusedMove : byEvidence;
       // A check that a disk error has hit runs again without faults, which settles the doubt.
-      const isInDoubt = ruling.type === "unproven" || mayAssertSuccess(failure, evidence);
+      const lacksData = evidence.diskAgeMs < Infinity && this.#faults.at(-1)?.fault === "failRead";
+      const isInDoubt = ruling.type === "unproven" || lacksData || mayAssertSuccess(failure, evidence);
       const isRepeated = isInDoubt && mayGiveUp && this.phase === "recovery";
       if (mayBeExcused && this.ledger.admits(isRepeated ? byDisk : ruling, { source: name, message })) {
         if (!mayGiveUp) this.#unfinished.add(name);
         continue;
       }
-      const remedy = this.#remedyFor(failure, evidence);
+      const mayLackCall = refusals.length > 0 && (!this.hasFaults || refusalWords.test(message));
+      const remedy = mayLackCall ? refusals.join("; ") : this.#remedyFor(failure, evidence);
       this.#add({
         rule: "command-failed",
         identity: `${name}: ${complaint?.identity ?? how}`,
@@ -266,7 +282,7 @@ export class CommandCheck {
    */
   get #circumstance(): Trigger {
     const faults = this.#faults;
-    if (faults.length === 0) return "without any fault";
+    if (faults.length === 0) return this.hasFaults ? "with /tmp on another file system" : "without any fault";
     if (this.#hasRounds) return "after rounds of faults";
     if (faults.some((fault) => "powerLoss" in fault && fault.powerLoss)) return "after a power loss";
     const named = triggersOfServices.find(([name]) => faults.some(({ fault }) => fault === name));

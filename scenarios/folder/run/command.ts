@@ -24,6 +24,7 @@ export interface EndedCommand {
   /** Absent: it may have changed files. */
   readonly hasOnlyRead?: boolean;
   readonly circumstances: Circumstances;
+  readonly refusals?: readonly string[] | undefined;
   /** The end of its output. */
   readonly lines: readonly string[];
 }
@@ -58,6 +59,7 @@ export function* runCommand(name: string, limitMs: number, world: FolderWorld): 
     // Without a view of the calls, each disk fault counts as one that has made a call fail.
     circumstances: { atMs: world.nowMs(), hasDiskFailed: true, ...command?.circumstances?.() },
     hasOnlyRead: command?.hasOnlyRead?.() === true,
+    refusals: command?.refusals?.(),
     lines: output.text.slice(-keptCharacters).split(/\r?\n/).map(plainLineOf),
   };
 }

@@ -130,6 +130,19 @@ export class FolderRun implements OwnLoad {
     if (!this.#isQuiet) this.#points?.reach(node, step);
   }
 
+  /** Whether the reads of that command have points now. Beside the drivers, a check must be able to trust its reads. */
+  mayFailReadOf(command: string): boolean {
+    return this.#points !== undefined && !(this.#check.phase === "drivers" && kindOf(command) === "anytime");
+  }
+
+  /** Takes each rename and link from or to /tmp. Returns whether it fails with EXDEV. */
+  refusesMove(): boolean {
+    const isRefused =
+      this.#commands.tmp === "separate" && this.#check.phase === "drivers" && this.#points !== undefined;
+    if (isRefused) this.#check.noteRefusedMove(this.#world.nowMs());
+    return isRefused;
+  }
+
   /** A service has ended without a fault's signal. */
   noteServiceEnd(end: ServiceEnd): void {
     this.#services.noteEnd(end);

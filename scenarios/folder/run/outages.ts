@@ -46,6 +46,8 @@ export function faultOf(planned: PointFault, step: Step, machines: readonly stri
       return { fault: "failFile", target, call: "any", file: "any", error: "EIO", persistent: false };
     case "failedSync":
       return { fault: "failSync", target, persistent: false };
+    case "failedRead":
+      return { fault: "failRead", target };
     case "fullDisk":
       return { fault: "fillDisk", target };
     case "partition":

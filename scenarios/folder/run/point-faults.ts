@@ -15,7 +15,7 @@ export const isCrash = ({ by }: Pick<PointFault, "by">): boolean => by === "kill
 
 /** Whether the fault makes calls to a disk fail. */
 export const isDiskError = ({ by }: Pick<PointFault, "by">): boolean =>
-  by === "failedWrite" || by === "failedSync" || by === "fullDisk";
+  by === "failedWrite" || by === "failedSync" || by === "fullDisk" || by === "failedRead";
 
 /** The points of one phase of a run. */
 export class PointFaults {
@@ -24,6 +24,7 @@ export class PointFaults {
   readonly #world: FolderWorld;
   readonly #makeFault: MakeFault;
   readonly #counts = new Map<string, number>();
+  readonly #readCounts = new Map<string, number>();
   readonly #outages: Task[] = [];
   readonly #machines: readonly string[];
   /** The parts of the outages that exceed a short one. */
@@ -51,11 +52,14 @@ export class PointFaults {
 
   /** A fault of this point takes effect before the method returns. */
   reach(node: string, step: Step): void {
-    const point = (this.#counts.get(node) ?? 0) + 1;
-    this.#counts.set(node, point);
+    const isRead = step.call === "read";
+    const counts = isRead ? this.#readCounts : this.#counts;
+    const point = (counts.get(node) ?? 0) + 1;
+    counts.set(node, point);
     this.#world.points?.onPoint({ ...step, node, during: this.#during, point, atMs: this.#world.nowMs() });
     for (const fault of this.#waiting) {
-      if (fault.node !== node || (fault.point !== point && step.call !== "end")) continue;
+      const isDue = fault.point === point && isRead === (fault.by === "failedRead");
+      if (fault.node !== node || (!isDue && step.call !== "end")) continue;
       this.#waiting.delete(fault);
       this.#outages.push(new Task(this.#outage(fault, step)));
     }

@@ -18,6 +18,8 @@ export interface RunningCommand {
   kill(): void;
   /** Whether neither it nor a descendant has tried to change the disk. Absent: the world cannot tell. */
   hasOnlyRead?(): boolean;
+  /** Sentences about the calls that the world had refused its machine when it failed. */
+  refusals?(): readonly string[];
   /** What it had met at its end. Absent: the world knows only the periods of the faults. */
   circumstances?(): Circumstances;
 }
@@ -84,6 +86,10 @@ export interface Step {
   /** The part of the file that it writes, allocates or syncs. Absent for a sync of the whole file. */
   readonly offset?: number;
   readonly lengthBytes?: number;
+  /** A kill can end this write at the border of a page. */
+  readonly isDivisible?: true;
+  /** It is a rename or a link from or to /tmp. */
+  readonly crossesTmp?: true;
   /** For a truncation: the new size. */
   readonly sizeBytes?: number;
   /** The number of free blocks that a write needs, if the world knows it. */

@@ -2,6 +2,7 @@
  * Which faults a point gets.
  */
 
+import { killedLengthsOf } from "../../disk/killed-write.ts";
 import type { PointFault, PointFaultKind } from "../../plan/folder-plan.ts";
 import { lossKinds } from "../../plan/hazards.ts";
 import { isExcepted } from "../except.ts";
@@ -18,7 +19,7 @@ export const furtherFaults: { readonly [Call in Step["call"]]: readonly PointFau
   remove: ["failedWrite"],
   sync: ["failedSync"],
   directorySync: ["failedSync"],
-  read: [],
+  read: ["failedRead"],
   chmod: [],
   utime: [],
   mmap: ["fullDisk"],
@@ -33,7 +34,9 @@ const longOutagesMs = [75_000, 330_000] as const;
 
 /** In the order of their kinds. One kind can have several forms, such as lengths. */
 export const faultsAt = (place: Point, folder: TestFolder): PointFault[] =>
-  folder.services.length === 0 ? faultsOfMachine(place, folder) : faultsOfServices(place, folder);
+  folder.services.length === 0 || place.call === "read"
+    ? faultsOfMachine(place, folder)
+    : faultsOfServices(place, folder);
 
 /** The commands get only the faults of their connections. */
 function faultsOfServices(place: Point, folder: TestFolder): PointFault[] {
@@ -85,12 +88,22 @@ function faultsOfMachine(place: Point, folder: TestFolder): PointFault[] {
   const { node, during, point, call, isInMemory, newBlocks = 1 } = place;
   const formsOf = (fault: PointFault): PointFault[] => {
     if (fault.by === "powerLoss") return lossKinds.map((loss) => ({ ...fault, loss }));
+    if (fault.by === "kill") return [fault, ...cutsOf(place).map((writtenBytes) => ({ ...fault, writtenBytes }))];
     if (fault.by === "fullDisk" && newBlocks === 0) return [];
     if (fault.by === "fullDisk" && newBlocks > 1) return [fault, { ...fault, freeBlocks: 1 }];
     // Only a power loss shows that a name has not reached the disk.
     const isOfName = fault.by === "failedSync" && call === "directorySync" && !isExcepted(folder, "powerLoss", node);
     return isOfName ? [fault, { ...fault, loss: "all" }] : [fault];
   };
-  const kinds: readonly PointFaultKind[] = isInMemory ? ["kill"] : ["kill", "powerLoss", ...furtherFaults[call]];
+  const crashes = call === "read" ? [] : (["kill", "powerLoss"] as const);
+  const kinds: readonly PointFaultKind[] = isInMemory ? ["kill"] : [...crashes, ...furtherFaults[call]];
   return kinds.filter((by) => !isExcepted(folder, by, node)).flatMap((by) => formsOf({ by, node, during, point }));
+}
+
+/** The most kills inside one write. Each kill of a service costs a whole run. */
+const cutsMax = { ofCommands: 16, ofService: 1 };
+
+function cutsOf({ node, isDivisible, offset = 0, lengthBytes = 0 }: Point): number[] {
+  const countMax = node === testMachine ? cutsMax.ofCommands : cutsMax.ofService;
+  return isDivisible ? killedLengthsOf({ start: offset, end: offset + lengthBytes }, countMax) : [];
 }

@@ -66,6 +66,8 @@ export interface Inquiry {
 /** The answer to an inquiry. */
 export interface Survey {
   readonly points: readonly Point[];
+  /** The points of reads, which have their own numbers. */
+  readonly reads?: readonly Point[];
   /** What all machines have done, counted in usual system calls. */
   readonly work?: number;
   /** A service has written `antithesis_setup`. */

@@ -22,6 +22,7 @@ import type { FinishedTask } from "../pool.ts";
 import { type Case, CaseRunner, type Outcome } from "./case-runner.ts";
 import { effortOf, effortOfWork } from "./extent.ts";
 import { type FolderRuns, type Origin, pointsOf, type Runs } from "./folder-runs.ts";
+import { withSeparateTmp } from "./separate-tmp.ts";
 
 /** The extent of a default search. */
 export const crashEffort = 24_000;
@@ -98,6 +99,7 @@ class SeedSearch {
   readonly #lanes = {
     drivers: [new Lane(16, isCrash), new Lane(7, isError)],
     recoveries: [new Lane(7, isCrash), new Lane(3, isError)],
+    reads: [new Lane(2, isError)],
     afterErrors: [new Lane(2, ({ by }) => by === "powerLoss", "after a disk error")],
     /** The recoveries whose course an earlier one has too. */
     similar: [new Lane(1, isCrash), new Lane(0.25, isError)],
@@ -115,13 +117,19 @@ class SeedSearch {
 
   async *runs(origins: readonly Origin[]): Runs {
     const { extent } = this.#runs;
-    for (const { plan, points, finished } of origins) {
+    for (const { plan, points, finished } of [...origins, ...(yield* withSeparateTmp(this.#runs, origins))]) {
       const survey = finished.feedback?.survey;
       const checks = effortOfWork((survey?.work ?? 0) - (survey?.workOfDrivers ?? 0));
       extent.effortOfState = checks;
       extent.allowAtLeast(Math.min(longerExtent.effortMax, longerExtent.checks * checks));
       this.#usesData ||= pointsOf(finished, "drivers").some(isInData);
-      this.#add(this.#lanes.drivers, { plan, points, survey, efforts: { whole: effortOf(finished), checks } });
+      const source = { plan, points, survey, efforts: { whole: effortOf(finished), checks } };
+      this.#add(this.#lanes.drivers, source);
+      for (const reads of [
+        survey?.reads?.filter(({ during }) => during === "drivers") ?? [],
+        this.#readsOfChecks(survey),
+      ])
+        this.#add(this.#lanes.reads, { ...source, points: this.#runs.ofShard(differentFirst(reads)) });
     }
     for (const origin of origins) yield* this.#tryDestructions(origin);
     for (let lane = this.#nextLane(); lane !== undefined && !this.#runs.isAborted; lane = this.#nextLane()) {
@@ -147,6 +155,13 @@ class SeedSearch {
       for (const faults of all) extent.announce(faults.filter(takes), this.#estimateIn(source), remark);
       if (all.some((faults) => faults.some(takes))) branches.push({ ...source });
     }
+  }
+
+  /** Checks that change only their scratch files are never interrupted, so they need not cope with their own leftovers. */
+  #readsOfChecks(survey: Survey | undefined): Point[] {
+    const changes = survey?.points.filter(({ during, call }) => during === "recovery" && call !== "end") ?? [];
+    if (this.#runs.folder.except.includes("recovery") || (changes.length > 0 && !changes.some(isInData))) return [];
+    return survey?.reads?.filter((it) => it.during === "recovery" && isInData(it)) ?? [];
   }
 
   #estimateIn({ efforts }: Source): (fault: PointFault) => number {
@@ -209,7 +224,7 @@ class SeedSearch {
     const plan = withFault(branch.plan, fault);
     const onOutcome = ({ holds, survey, effort }: Outcome): void => {
       this.#runs.extent.noteTried(fault);
-      if (!holds || fault.during !== "drivers") return;
+      if (!holds || fault.during !== "drivers" || fault.by === "failedRead") return;
       const isLater = (it: Point): boolean => it.during === "drivers" && it.point > fault.point && !it.isInMemory;
       const points = survey?.points.filter((it) => isLater(it) && it.followsNote).slice(0, notesAfterError) ?? [];
       const efforts = { ...branch.efforts, whole: effort };
@@ -269,6 +284,11 @@ class SeedSearch {
   ): void {
     const { pointFaults, ...commands } = commandsIn(plan);
     if (!holds || pointFaults.length > 1 || this.#runs.folder.except.includes("recovery")) return;
+    const reads = this.#readsOfChecks(survey);
+    const courseOfReads = JSON.stringify([commands, followsNote, reads.length, courseOf(reads)]);
+    if (!this.#courses.has(courseOfReads))
+      this.#add(this.#lanes.reads, { plan, points: differentFirst(reads), survey, efforts });
+    this.#courses.add(courseOfReads);
     const all = survey?.points.filter(({ during }) => during === "recovery") ?? [];
     const points = all.filter((it) => it.call === "end" || it.isInMemory || isInData(it) || !this.#usesData);
     // A check that only reads can still note what it has seen, which a power loss must then keep.

@@ -116,6 +116,12 @@ export class FolderRuns {
     return undefined;
   }
 
+  /** The part of these points that this shard tries. */
+  ofShard(points: readonly Point[]): Point[] {
+    const { index, count } = this.options.shard;
+    return points.filter((_, position) => position % count === index - 1);
+  }
+
   taskOf(plan: Plan, inquiry: Inquiry = {}): RunTask {
     const { scenario, seed } = plan;
     return { scope: scenarioScope, scenario, seed, variations: [], guest: this.options.guest, plan, inquiry };
@@ -136,8 +142,7 @@ export class FolderRuns {
     if (largeBudgets.length > 0) this.learned = { ...this.learned, largeBudgets };
     await this.#tryUndoneWork(bare, baseline);
     const plan = withCommands(bare, this.learned);
-    const { index, count } = this.options.shard;
-    const points = differentFirst(all).filter((_, position) => position % count === index - 1);
+    const points = this.ofShard(differentFirst(all));
     if (points.length === 0) yield* this.#repeatOne(plan, all);
     return [{ plan, points, finished: baseline }];
   }

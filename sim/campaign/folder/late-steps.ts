@@ -22,7 +22,10 @@ const usualDelayMs = 15_000;
 const listedStepsMax = 5;
 
 /** The kinds of steps in a finished run. */
-export const kindsIn = ({ feedback }: FinishedTask): StepKind[] => stepKindsOf(feedback?.survey?.points ?? []);
+export const kindsIn = ({ feedback }: FinishedTask): StepKind[] => [
+  ...stepKindsOf(feedback?.survey?.points ?? []),
+  ...stepKindsOf(feedback?.survey?.reads?.filter(({ during }) => during === "drivers") ?? []),
+];
 
 /** The time at which the points of a run have ended. */
 export const endMsOf = (finished: FinishedTask): number => pointsOf(finished, "drivers").at(-1)?.atMs ?? 0;

@@ -76,7 +76,7 @@ export class GuestMachines implements Machines {
   whyNot(fault: Fault): string | undefined {
     // The table skips these faults if the server lacks them.
     if (fault.fault === "operation" || fault.fault === "dropClient") return undefined;
-    if ("clientPort" in fault && this.#server.ownLoad !== undefined) return undefined;
+    if (("clientPort" in fault || fault.fault === "failRead") && this.#server.ownLoad !== undefined) return undefined;
     if (fault.fault !== "damageDisk") return whyNotSimulated(fault, this.#server.isOwnMember);
     return this.#server.store?.survivesDamage?.includes(fault.how)
       ? undefined
@@ -150,7 +150,7 @@ export class GuestMachines implements Machines {
     });
   }
 
-  failDisk(name: string, fault: FaultOf<"failSync" | "failFile">): Work {
+  failDisk(name: string, fault: FaultOf<"failSync" | "failFile" | "failRead">): Work {
     return atOnce(() => {
       this.#stage.diskFaults.addRule(name, ruleOf(fault));
       this.#node(name).times.isDiskRepaired = false;

@@ -106,7 +106,14 @@ function untestedOf({ services, except }: TestFolder, capabilities: Capabilities
   return [
     ...unless(whyNot(capabilities.fileCalls), diskFaults),
     ...unless(whyNot(capabilities.cut), services.length === 0 ? [] : ["partition"]),
-    ...unless("only faultline sim makes it", ["recovery", "in /tmp", "eviction after failedSync", ...ofServices]),
+    ...unless("only faultline sim makes it", [
+      "recovery",
+      "in /tmp",
+      "eviction after failedSync",
+      "failedRead",
+      "kill inside a write",
+      ...ofServices,
+    ]),
   ].filter(({ name }) => !except.includes(name));
 }
 

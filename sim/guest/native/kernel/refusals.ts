@@ -48,6 +48,11 @@ export class Refusals {
     );
   }
 
+  /** The same without the missing files, for which most runtimes look in vain. */
+  get linesOfCalls(): readonly string[] {
+    return this.lines.filter((line) => !line.startsWith(headings.file));
+  }
+
   /** Takes each call that has failed. */
   noteFailure(number: number, error: number, { lastPath, lastStart }: Lookup): void {
     if (error === E.NOENT && lastPath !== undefined && systemPath.test(lastPath)) this.#add(headings.file, lastPath);

@@ -2,12 +2,13 @@
  * A machine of a folder. It runs one service, or the commands.
  */
 
+import { basename } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import { assert } from "../../../../core/index.ts";
 import type { FileTree } from "../../../../scenarios/disk/file-tree.ts";
 import { pageBytes } from "../../../../scenarios/disk/pages.ts";
 import type { LossRandom, PowerLoss } from "../../../../scenarios/disk/power-loss.ts";
-import { imageOf } from "../../../../scenarios/disk/tree-image.ts";
+import { imageOf, pathsBelow } from "../../../../scenarios/disk/tree-image.ts";
 import { type ExitStatus, isFault, isSuccess } from "../../../../scenarios/drive/exit.ts";
 import { killedBy } from "../../../../scenarios/drive/process-ends.ts";
 import type { Service } from "../../../../scenarios/folder/folder.ts";
@@ -18,7 +19,7 @@ import { lossTexts, type MachineStep, survivorsText } from "../../../../scenario
 import type { PointFault } from "../../../../scenarios/plan/folder-plan.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import type { Source } from "../../../../scenarios/run.ts";
-import type { AfterChange, Disk } from "../../machine/disk.ts";
+import type { AfterChange, Disk, Unwritten } from "../../machine/disk.ts";
 import type { GuestExit, GuestProcess, Launch } from "../../machine/process.ts";
 import type { HostFiles } from "../../native/files/host-files.ts";
 import { type GuestStep, NativeGuest } from "../../native/guest.ts";
@@ -32,6 +33,7 @@ import { commandOf, type Shell } from "./commands.ts";
 import type { Initialization } from "./initialization.ts";
 import { quotedStartOf } from "./messages.ts";
 import type { Notes } from "./notes.ts";
+import { ReadSample } from "./read-sample.ts";
 import { routeOf } from "./sends.ts";
 import { stepText, Trail } from "./trail.ts";
 
@@ -66,6 +68,9 @@ export class FolderNode extends GuestNode {
   /** The step that it is about to take, and the fault that is about to hit it. */
   #step: Step | undefined;
   #fault: PointFault | undefined;
+  #unwritten: Unwritten | undefined;
+  #crossesTmp = false;
+  readonly #reads = new ReadSample();
 
   constructor(stage: Stage, planned: PlannedMember, parts: NodeParts) {
     const ended: Stage["ended"] = (name, end) => {
@@ -78,6 +83,10 @@ export class FolderNode extends GuestNode {
     super({ ...stage, ended }, planned, { ip: ipOf(stage.plan.members.indexOf(planned)), isOwn: () => true });
     this.isSupervised = true;
     this.#parts = parts;
+    if (parts.isVictim && this.machine.version >= 4) {
+      this.machine.disk.onRead = this.#beforeRead;
+      this.machine.disk.refusesMove = this.#refusesMove;
+    }
     this.#initialization = parts.initialization;
     setUpMachine(this.machine, [], stage.plan.commands?.wallMs);
   }
@@ -125,6 +134,7 @@ export class FolderNode extends GuestNode {
     this.#commands.add(observer);
     this.machine.meter?.noteStart();
     let hasOnlyRead = true;
+    const { refusals } = this.guest.kernel;
     let lastCalls: GuestExit["calls"];
     const { kill } = this.guest.spawn(
       { ...this.#parts.shell, words: [path] },
@@ -143,7 +153,12 @@ export class FolderNode extends GuestNode {
     );
     // A service passes the errors of its disk on.
     const names = this.stage.plan.members.map(({ name }) => name);
-    return { kill, hasOnlyRead: () => hasOnlyRead, circumstances: () => circumstancesOf(this.stage, names, lastCalls) };
+    return {
+      kill,
+      refusals: () => refusals.linesOfCalls,
+      hasOnlyRead: () => hasOnlyRead,
+      circumstances: () => circumstancesOf(this.stage, names, lastCalls),
+    };
   }
 
   /** Takes a step that has ended. */
@@ -158,12 +173,24 @@ export class FolderNode extends GuestNode {
     this.#fault = fault;
     this.#isAfterError = isDiskError(fault);
     if (this.#isAfterError) this.#errors.push({ ...this.#now(), trail: new Trail(this.name, firstStepsAfterError) });
+    const cut = fault.writtenBytes && this.#unwritten && `, which the kill ends after ${fault.writtenBytes} bytes`;
+    if (fault.writtenBytes && this.#unwritten) this.machine.disk.writePart(this.#unwritten, fault.writtenBytes);
     this.#tell(
       this.#step === undefined
         ? `all points of the ${fault.during} are over`
-        : `point ${fault.point} of the ${fault.during}: about to ${stepText(this.#step)}${fault.freeBlocks ? ", of which only a part fits" : ""}`,
+        : `point ${fault.point} of the ${fault.during}: about to ${stepText(this.#step)}${fault.freeBlocks ? ", of which only a part fits" : cut || ""}`,
     );
     return this.trail.take();
+  }
+
+  /** Its own tree, or a copy with the part of the present write that this kill would leave. */
+  treeAfterKill(kill: PointFault | undefined): FileTree {
+    const [{ tree }, write] = [this.machine.disk, this.#unwritten];
+    if (kill?.writtenBytes === undefined || write === undefined) return tree;
+    const copy = tree.copy();
+    const [, file] = [...pathsBelow(copy.root)].find(([, { inode }]) => inode === write.file.inode) ?? [];
+    if (file?.type === "file") copy.store(file, write.offset, write.bytes.subarray(0, kill.writtenBytes));
+    return copy;
   }
 
   /** Applies the power loss of that fault to its tree, or to a copy of it. */
@@ -227,6 +254,26 @@ export class FolderNode extends GuestNode {
   readonly #beforeRequest = (made: GuestStep): AfterChange =>
     "call" in made || made.connection === undefined ? () => undefined : this.#beforeStep(made);
 
+  /** A report shows a read only if it has failed. */
+  readonly #beforeRead: Disk["onRead"] = (read, openFile) => {
+    const { kernel, systemCall } = this.guest;
+    const command = kernel.current?.process.command;
+    if (command === undefined || !this.#parts.run.mayFailReadOf(basename(command.firstImage.path))) return undefined;
+    if (!this.#reads.takes({ openFile, command })) return undefined;
+    const afterRead = this.#beforeStep({ ...read, systemCall });
+    return (error) => error && afterRead(error);
+  };
+
+  readonly #refusesMove: Disk["refusesMove"] = (move) => {
+    if (move.from.startsWith("/tmp/") === move.path.startsWith("/tmp/")) return false;
+    const isRefused = this.#parts.run.refusesMove();
+    this.#crossesTmp = !isRefused;
+    const verb = move.call === "rename" ? "rename" : "link";
+    if (isRefused)
+      this.#tell(`${verb} ${move.from} to ${move.path} fails with EXDEV, as if /tmp were another file system`);
+    return isRefused;
+  };
+
   readonly #beforeStep = (made: GuestStep): AfterChange => {
     const isSend = !("call" in made);
     if (isSend && this.#parts.service === undefined && this.#parts.isVictim) return () => undefined;
@@ -234,7 +281,15 @@ export class FolderNode extends GuestNode {
       ? { call: "send", subject: quotedStartOf(made.bytes), ...routeOf(made, this.name, this.stage.plan) }
       : stepOf(made);
     this.#step = step;
-    this.#parts.run.reach(this.name, step);
+    this.#unwritten = isSend || made.isInMemory ? undefined : made.unwritten?.();
+    const isDivisible = this.#unwritten !== undefined && this.#unwritten.file.links > 0;
+    this.#parts.run.reach(this.name, {
+      ...step,
+      ...(isDivisible && { isDivisible }),
+      ...(this.#crossesTmp && { crossesTmp: true }),
+    });
+    this.#unwritten = undefined;
+    this.#crossesTmp = false;
     if (this.#fault?.freeBlocks !== undefined) this.machine.disk.tree.freeBytes += this.#fault.freeBlocks * pageBytes;
     this.#step = undefined;
     this.#fault = undefined;

@@ -76,7 +76,11 @@ export class GuestFolder implements GuestServer {
   readonly #parts: FolderParts;
   readonly #notes: Notes;
   readonly #firstState: MachineState | undefined;
-  readonly #survey: { readonly points: Point[]; reportsSetup: boolean } = { points: [], reportsSetup: false };
+  readonly #survey: { readonly points: Point[]; readonly reads: Point[]; reportsSetup: boolean } = {
+    points: [],
+    reads: [],
+    reportsSetup: false,
+  };
   readonly #stepsBeforeFaults: MachineStep[] = [];
   /** Only a plan with the destruction "undone" needs them. */
   readonly #disksAfterSetUp = new Map<FolderNode, TreeImage>();
@@ -116,7 +120,8 @@ export class GuestFolder implements GuestServer {
       },
       points: {
         isShortCut: shortCut !== undefined,
-        onPoint: (point) => this.#notePoint(this.#withLosses(point)),
+        onPoint: (point) =>
+          point.call === "read" ? this.#survey.reads.push(point) : this.#notePoint(this.#withLosses(point)),
         prepare: (fault) => this.#stepsBeforeFaults.push(...this.#node(fault.node).prepare(fault)),
         isIdle: () => this.isIdle,
         dropCache: (name) => atOnce(() => this.#dropCache(this.#node(name))),
@@ -187,7 +192,7 @@ export class GuestFolder implements GuestServer {
     const { memory } = guest.kernel.files;
     const losesPower = crash?.by === "powerLoss";
     if (!losesPower && guest.kernel.boot.hasObjects) return undefined;
-    const tree = losesPower ? machine.disk.tree.copy() : machine.disk.tree;
+    const tree = losesPower ? machine.disk.tree.copy() : this.tester.treeAfterKill(crash);
     if (losesPower) this.tester.losePowerAt(crash, tree);
     return hashedState({
       wallMs: Math.ceil(machine.clock.wallNs / nsPerMs),

@@ -29,7 +29,7 @@ export class References {
   readonly #snapshot: Snapshot;
 
   constructor(plan: Plan, folder: TestFolder, snapshot: Snapshot) {
-    const { destruction: _none, ...commands } = commandsIn(plan);
+    const { destruction: _none, tmp: _joined, ...commands } = commandsIn(plan);
     this.#plan = plan;
     this.#baseline = { ...plan, faults: [], commands: { ...commands, pointFaults: [], largeBudgets: budgetNames } };
     this.#folder = folder;
@@ -38,16 +38,16 @@ export class References {
 
   /** @param record makes a run without faults @throws BuildError */
   partsOfRun(record: (plan: Plan, parts: CopyParts) => Recording): CopyParts {
-    const { pointFaults, destruction } = commandsIn(this.#plan);
+    const { pointFaults, destruction, tmp } = commandsIn(this.#plan);
     const snapshot = this.#snapshot;
-    const hasFault = pointFaults.length + this.#plan.faults.length > 0 || destruction !== undefined;
+    const hasFault = pointFaults.length + this.#plan.faults.length > 0 || (destruction ?? tmp) !== undefined;
     if (!hasFault || !comparesFiles(this.#folder)) return { snapshot };
     const reference = this.#recallOr("same", () => record(this.#baseline, { snapshot }));
     if (reference === undefined)
       throw new BuildError(
         `the command of ${this.#folder.target} now fails without any fault; restore the files on which the plan ran`,
       );
-    if (pointFaults.every(isCrash)) return { snapshot, reference };
+    if (pointFaults.every(isCrash) && tmp === undefined) return { snapshot, reference };
     const otherPlan = { ...this.#baseline, seed: Math.abs(this.#baseline.seed - 1) };
     const other = this.#recallOr("other", () => record(otherPlan, { snapshot, delayMs: otherDelayMs }));
     return { snapshot, reference, other: other?.files };
