@@ -11,6 +11,8 @@ import { type Journal, PageWriteBack } from "./write-back.ts";
 
 /** It knows nothing of free space: `FileTree` checks and counts that. */
 export class FileContent {
+  /** The smallest size to which it was truncated since `restore`. No later byte stems from the restored pages. */
+  truncatedTo = Infinity;
   #cached = new Pages();
   readonly #writeBack: WriteBack;
 
@@ -43,6 +45,7 @@ export class FileContent {
   /** Both the cache and the disk get these pages. It copies no bytes. */
   restore(pages: Pages): void {
     this.#paged.restore(pages);
+    this.truncatedTo = Infinity;
     this.#cached = new Pages(pages);
   }
 
@@ -152,6 +155,7 @@ export class FileContent {
   }
 
   resize(size: number): void {
+    this.truncatedTo = Math.min(this.truncatedTo, size);
     this.changeLayout({ type: "resize", size });
   }
 

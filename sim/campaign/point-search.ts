@@ -11,8 +11,11 @@ import { CrashSearch, crashEffort } from "./folder/crash-search.ts";
 import { FolderRuns, type PointSearchOptions, type Runs } from "./folder/folder-runs.ts";
 import { ServiceSearch, serviceEffort } from "./folder/service-search.ts";
 
-/** Before this effort, the start of the threads would distort an estimate. */
-const effortForEstimate = 4_000;
+const effortForEstimate = 2_000;
+const hourMs = 3_600_000;
+
+const roughText = (ms: number): string =>
+  ms < 2 * hourMs ? durationText(ms) : amountText(Math.round(ms / hourMs), "hour");
 
 /** Chooses and makes the runs of one command. */
 export class PointSearch {
@@ -20,7 +23,8 @@ export class PointSearch {
   readonly #search: CrashSearch | ServiceSearch;
   /** Rounds follow the points until the caller ends the search. */
   readonly #isEndless: boolean;
-  readonly #beganMs = performance.now();
+  /** The pace counts from the first list of points, because the start of the threads and the set-up would distort it. */
+  #start: { readonly atMs: number; readonly spent: number } | undefined;
 
   constructor(options: PointSearchOptions) {
     assert(options.guest.folder !== undefined, "only a folder has points");
@@ -42,13 +46,15 @@ export class PointSearch {
     const sumOf = (field: "runs" | "total"): number => this.tried.reduce((sum, row) => sum + row[field], 0);
     if (sumOf("total") === 0) return undefined;
     const all = amountText(sumOf("total"), "point");
-    const msOf = (effort: number): number => (effort * (performance.now() - this.#beganMs)) / efforts.spent;
-    const isSample = efforts.spent >= effortForEstimate && efforts.untried > 2 * left;
+    this.#start ??= { atMs: performance.now(), spent: efforts.spent };
+    const [tookMs, measured] = [performance.now() - this.#start.atMs, efforts.spent - this.#start.spent];
+    const msOf = (effort: number): number => (measured < effortForEstimate ? Infinity : (effort * tookMs) / measured);
+    const isSample = measured >= effortForEstimate && efforts.untried > 2 * left;
     return {
       done: `${countText(sumOf("runs"))} of ${all}`,
       leftMs: this.#isEndless ? Infinity : msOf(efforts.planned),
       ...(isSample && {
-        notice: `the ${all} that are known so far would take about ${durationText(msOf(efforts.spent + efforts.untried))}, so this search tries a sample; --exhaustive tries all`,
+        notice: `the ${all} that are known so far would take about ${roughText(msOf(efforts.spent + efforts.untried))}, so this search tries a sample; --exhaustive tries all`,
       }),
     };
   }

@@ -19,22 +19,22 @@ export class Agenda {
   readonly #taken = new Map<string, number>();
 
   /** Returns the most urgent items, until they have that many runs. Equally urgent ones keep their order. */
-  take<Kind extends Item>(items: readonly Kind[], runs: number): { taken: Kind[]; rest: Kind[] } {
+  take<Kind extends Item>(items: readonly Kind[], runs: number): Kind[] {
     assert(runs > 0, "a portion is not empty", runs);
     const counts = new Map<string, number>();
     const turnOf = (key: string): number => (this.#taken.get(key) ?? 0) + increase(counts, key);
     const ranked = items
       .map((item) => ({ item, rank: rankOf(item, turnOf(keyOf(item))), turnOfForm: turnOf(item.form) }))
       .sort((a, b) => a.rank - b.rank || a.turnOfForm - b.turnOfForm);
-    const taken = new Set<Kind>();
+    const taken: Kind[] = [];
     let left = runs;
     for (const { item } of ranked) {
       if (left <= 0) break;
       left -= item.runs;
-      taken.add(item);
+      taken.push(item);
       for (const key of [keyOf(item), item.form]) increase(this.#taken, key);
     }
-    return { taken: [...taken], rest: items.filter((item) => !taken.has(item)) };
+    return taken;
   }
 }
 

@@ -8,16 +8,19 @@ import type { TestFolder } from "../folder.ts";
 import type { Point } from "../run/port.ts";
 import type { Item } from "./agenda.ts";
 import { faultsAt } from "./faults-at.ts";
-import { type Footprint, type Foresight, kindOfName, kindOfStep } from "./points.ts";
+import { type Footprint, type Foreseen, type Foresight, kindOfName, kindOfStep } from "./points.ts";
 
 /** One fault at one point. For a power loss, it is a slice of the states. */
 export interface Attempt extends Item, Foresight {
   readonly point: Point;
+  /** The number of slices before this one, and the list of states that they have had. */
+  readonly depth: number;
+  readonly listed?: Pick<Foreseen, "count" | "extent"> | undefined;
 }
 
-/** The borders of the slices. The first state loses all, and the second slice has each class of state. */
-const firstBorders = [0, 1, 1 + crashClasses.length];
-const statesPerLaterSlice = 64;
+/** The first slice is the loss of all, and the second ends here, after each class. A longer list is costly to make. */
+export const firstStates = 1 + crashClasses.length;
+const statesPerLaterSlice = 48;
 /** The writes to a file that no check reads follow the first two slices of nearly all other points. */
 const scratchDelay = 50;
 
@@ -44,28 +47,31 @@ export function attemptsIn(all: readonly Point[], footprint: Footprint | undefin
     const before = previous.get(point);
     const step = [before && kindOfStep(before), kindOfStep(point), point.followsNote].join("\n");
     const form = `${fault.by} ${Object.keys(fault).join()}`;
-    const first = { point, fault, step, form, delay: isScratch(point) ? scratchDelay : 1, runs: 1 };
-    return fault.by === "powerLoss" ? [sliceOf(first, 0), sliceOf(first, 1)] : [first];
+    const first = { point, fault, step, form, delay: isScratch(point) ? scratchDelay : 1, runs: 1, depth: 0 };
+    return fault.by === "powerLoss"
+      ? [sliceOf(first, 0, { from: 0, to: 1 }), sliceOf(first, 1, { from: 1, to: firstStates })]
+      : [first];
   };
 }
 
-/** The slices that follow the first two. @param count the number of states, which only a run shows */
-export function laterSlicesOf(first: Attempt, count: number): Attempt[] {
-  const slices: Attempt[] = [];
-  for (let depth = 2; borderOf(depth) < count; depth++) slices.push(sliceOf(first, depth, count));
-  return slices;
+/** Returns the attempt for the next states of its point, if there can be any. Only a run shows how many there are. */
+export function nextSliceOf(attempt: Attempt, { count, extent }: Foreseen): Attempt[] {
+  const { depth, slice } = attempt;
+  if (slice === undefined || depth === 0 || (count <= slice.to && (depth > 1 || extent === "all"))) return [];
+  const next = { from: Math.min(count, slice.to), to: slice.to + statesPerLaterSlice * Math.min(depth, 4) };
+  return [sliceOf({ ...attempt, listed: { count, extent } }, depth + 1, next)];
 }
 
-const borderOf = (depth: number): number =>
-  firstBorders[depth] ?? statesPerLaterSlice * (depth - firstBorders.length + 1);
+function sliceOf(before: Attempt, depth: number, slice: NonNullable<Attempt["slice"]>): Attempt {
+  const { point, fault, step, listed } = before;
+  const delay = (before.delay / delayOf(point, before.depth)) * delayOf(point, depth);
+  return { point, fault, step, listed, depth, slice, delay, form: `powerLoss ${depth}`, runs: slice.to - slice.from };
+}
 
 /** Most states of a point can also occur before the next sync, where the most is unsynced. So that point gets them first. */
-function sliceOf(first: Attempt, depth: number, count = Infinity): Attempt {
-  const { point, delay } = first;
-  const slice = { from: borderOf(depth), to: Math.min(count, borderOf(depth + 1)) };
-  const isPeak = isSync(point) || point.call === "end" || point.followsNote;
-  const factor = depth === 0 ? 1 : isPeak ? 1.25 * depth ** 2 : 1.9 * depth ** 4;
-  return { ...first, slice, form: `powerLoss ${depth}`, delay: delay * factor, runs: slice.to - slice.from };
+function delayOf(point: Point, depth: number): number {
+  if (depth === 0) return 1;
+  return isSync(point) || point.call === "end" || point.followsNote ? 1.25 * depth ** 2 : 1.875 * depth ** 4;
 }
 
 const isSync = ({ call }: Point): boolean => call === "sync" || call === "directorySync" || call === "msync";

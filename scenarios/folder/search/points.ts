@@ -34,7 +34,7 @@ export interface Foresight {
 export interface Foreseen extends Pick<CrashStates, "extent"> {
   /** Each power loss names its state. `state` is absent if files cannot stand for the machine. */
   readonly crashes: readonly { readonly fault: PointFault; readonly state?: MachineState | undefined }[];
-  /** The number of states in all slices. */
+  /** The number of listed states. A slice within `firstStates` gets only a short list. */
   readonly count: number;
   /** For a kill: the hash of the state without all that is unsynced. */
   readonly durableHash?: string | undefined;
@@ -48,7 +48,7 @@ export type Footprint = readonly {
   readonly missing: readonly string[];
   readonly hasListing: boolean;
   readonly hasStatus: boolean;
-  /** The whole pages that they have read. */
+  /** The pages that they have read, without what they had cut off before. */
   readonly ranges: readonly Range[];
 }[];
 

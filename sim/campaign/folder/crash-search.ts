@@ -9,11 +9,12 @@
  */
 
 import { hasExceededBudget } from "../../../scenarios/budget/excess.ts";
+import type { TriedStates } from "../../../scenarios/findings/account.ts";
 import { testMachine } from "../../../scenarios/folder/folder.ts";
 import { isCrash } from "../../../scenarios/folder/run/point-faults.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { Agenda } from "../../../scenarios/folder/search/agenda.ts";
-import { type Attempt, attemptsIn, laterSlicesOf, plainFaultsAt } from "../../../scenarios/folder/search/attempts.ts";
+import { type Attempt, attemptsIn, nextSliceOf, plainFaultsAt } from "../../../scenarios/folder/search/attempts.ts";
 import { commandsIn, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { courseOf, differentFirst, type Foreseen, type Survey } from "../../../scenarios/folder/search/points.ts";
 import { destructions, type PointFault } from "../../../scenarios/plan/folder-plan.ts";
@@ -26,14 +27,17 @@ import { withSeparateTmp } from "./separate-tmp.ts";
 
 /** The extent of a default search. */
 export const crashEffort = 24_000;
-/** Costly checks get a longer one, which pays for this many of their runs. */
-const longerExtent = { checks: 100, effortMax: 120_000 };
+/** A costly test gets a longer one, which pays for this many runs of its checks, or for this many whole runs. */
+const longerExtent = { checks: 100, wholeRuns: 10, effortMax: 120_000 };
 /** The states of a portion are in memory together. */
-const portionRuns = { crashesMin: 12, errorsMin: 2, ofRecoveryMax: 32, max: 512 };
+const portionRuns = { crashesMin: 12, errorsMin: 2, small: 32, max: 512 };
 /** After a disk error, a power loss follows each of so many notes. A later sync would hide what the handling lacks. */
 const notesAfterError = 2;
 /** Each lane begins as if it had spent this, so those with small shares begin later. */
 const firstEffort = 500;
+/** The first portion of a longer run has only early points. */
+const [longRunEffort, earlyPoints] = [1_000, 200];
+const attemptsPerOpening = 3_000;
 const lastPoint = Number.MAX_SAFE_INTEGER;
 
 /** The estimated effort of a whole run, and of the checks alone. */
@@ -52,8 +56,9 @@ interface Source {
 }
 
 interface Branch extends Source {
-  /** Most branches of a large test never begin, so they get their attempts only then. */
-  attempts?: Attempt[];
+  /** Those of the first `opened` points. A large test never reaches most points, so they get theirs late. */
+  attempts: Attempt[];
+  opened: number;
 }
 
 class Lane {
@@ -121,7 +126,12 @@ class SeedSearch {
       const survey = finished.feedback?.survey;
       const checks = effortOfWork((survey?.work ?? 0) - (survey?.workOfDrivers ?? 0));
       extent.effortOfState = checks;
-      extent.allowAtLeast(Math.min(longerExtent.effortMax, longerExtent.checks * checks));
+      extent.allowAtLeast(
+        Math.min(
+          longerExtent.effortMax,
+          Math.max(longerExtent.checks * checks, longerExtent.wholeRuns * effortOf(finished)),
+        ),
+      );
       this.#usesData ||= pointsOf(finished, "drivers").some(isInData);
       const source = { plan, points, survey, efforts: { whole: effortOf(finished), checks } };
       this.#add(this.#lanes.drivers, source);
@@ -142,7 +152,7 @@ class SeedSearch {
   /** However costly the runs are, each driver gets a portion of crashes and one of disk errors. */
   #nextLane(): Lane | undefined {
     if (this.#runs.extent.left === 0)
-      return this.#lanes.drivers.find(({ branches }) => branches.some(({ attempts }) => attempts === undefined));
+      return this.#lanes.drivers.find(({ branches }) => branches.some(({ opened }) => opened === 0));
     const lanes = Object.values(this.#lanes).flat();
     const dueOf = ({ spent, share }: Lane): number => (spent + firstEffort) / share;
     return lanes.filter(({ branches }) => branches.length > 0).sort((a, b) => dueOf(a) - dueOf(b))[0];
@@ -153,7 +163,7 @@ class SeedSearch {
     const all = source.points.map((point) => plainFaultsAt(point, folder));
     for (const { takes, remark, branches } of lanes) {
       for (const faults of all) extent.announce(faults.filter(takes), this.#estimateIn(source), remark);
-      if (all.some((faults) => faults.some(takes))) branches.push({ ...source });
+      if (all.some((faults) => faults.some(takes))) branches.push({ ...source, attempts: [], opened: 0 });
     }
   }
 
@@ -168,15 +178,19 @@ class SeedSearch {
     return (fault) => (isCrash(fault) && this.#runs.options.takesShortCuts ? efforts.checks : efforts.whole);
   }
 
-  #begin(branch: Branch, { takes, remark }: Lane): Attempt[] {
-    const { points, survey } = branch;
+  /** Gives the next points their attempts. */
+  #open(branch: Branch, { takes, remark }: Lane): void {
+    const { points, survey, attempts } = branch;
+    if (branch.opened === points.length) return;
     const all = survey?.points.filter(({ during }) => during === points[0]?.during) ?? [];
     const attemptsAt = attemptsIn(all, survey?.footprint);
-    return points.flatMap((point) => {
+    const enough = attempts.length + attemptsPerOpening;
+    for (const point of points.slice(branch.opened)) {
       const faults = plainFaultsAt(point, this.#runs.folder).filter(takes);
       this.#runs.extent.follow(faults, this.#estimateIn(branch), remark);
-      return faults.flatMap((fault) => attemptsAt(point, fault));
-    });
+      branch.opened += 1;
+      if (attempts.push(...faults.flatMap((fault) => attemptsAt(point, fault))) >= enough) return;
+    }
   }
 
   /** Yields an unknown run if the checks notice no kind of destruction. */
@@ -197,15 +211,23 @@ class SeedSearch {
     const branch = lane.branches.shift();
     if (branch === undefined) return;
     if (branch.points[0]?.during === "recovery" && !(yield* this.#areChecksRepeatable(branch.plan))) return;
-    const attempts = branch.attempts ?? this.#begin(branch, lane);
-    const [first] = attempts;
+    const isQuick = branch.opened === 0 && branch.efforts.whole > longRunEffort;
+    this.#open(branch, lane);
+    const [first] = branch.attempts;
     if (first === undefined) return;
-    const { taken, rest } = lane.agenda.take(attempts, this.#runsOfPortion(branch, first.fault, lane));
-    branch.attempts = rest;
+    // The run that computes states ends after the last of them, so early points give the first results soonest.
+    const early =
+      isQuick && isCrash(first.fault) ? branch.attempts.filter(({ fault }) => fault.point <= earlyPoints) : [];
+    const taken =
+      early.length > 0
+        ? lane.agenda.take(early, portionRuns.small)
+        : lane.agenda.take(branch.attempts, this.#runsOfPortion(branch, first.fault, lane));
+    const gone = new Set(taken);
+    branch.attempts = branch.attempts.filter((attempt) => !gone.has(attempt));
     yield* this.#cases.run(
       isCrash(first.fault) ? await this.#crashesOf(branch, taken, lane) : taken.map((it) => this.#errorOf(branch, it)),
     );
-    if (branch.attempts.length > 0) lane.branches.push(branch);
+    if (branch.attempts.length > 0 || branch.opened < branch.points.length) lane.branches.push(branch);
   }
 
   /** The portions grow with the search, and the checks of one cost more than the run that computes their states. */
@@ -215,7 +237,7 @@ class SeedSearch {
     const worthwhile = isCrash(fault) ? (3 * branch.efforts.whole) / each : 0;
     // A sample should have many different recoveries.
     const isSampled = fault.during === "recovery" && !this.#runs.options.isExhaustive;
-    const grown = Math.min(spent / 2 / each, isSampled ? portionRuns.ofRecoveryMax : Infinity);
+    const grown = Math.min(spent / 2 / each, isSampled ? portionRuns.small : Infinity);
     const runs = Math.min(Math.max(worthwhile, grown), left / 2 / each, portionRuns.max);
     return Math.max(runs, isCrash(fault) ? portionRuns.crashesMin : portionRuns.errorsMin);
   }
@@ -242,16 +264,10 @@ class SeedSearch {
     );
     if (answers === undefined) return [];
     const cases = attempts.flatMap((attempt, position) => {
-      const { fault, slice } = attempt;
+      const { fault, slice, depth, listed } = attempt;
       const foreseen = answers[position] ?? unforeseen(attempt);
-      if (slice?.from === 0) {
-        const sampled = {
-          singlesPoints: Number(foreseen.extent === "singles"),
-          sampledPoints: Number(foreseen.extent === "sample"),
-        };
-        extent.addStates(fault, { total: foreseen.count, ...sampled }, lane.remark);
-        branch.attempts?.push(...laterSlicesOf(attempt, foreseen.count));
-      }
+      if (slice !== undefined && depth !== 1) extent.addStates(fault, growthOf(foreseen, listed), lane.remark);
+      branch.attempts.push(...nextSliceOf(attempt, foreseen));
       return foreseen.crashes.map(({ fault: exact, state }, at) => {
         const plan = withFault(branch.plan, exact);
         const turn = slice === undefined ? -1 : slice.from + at;
@@ -265,9 +281,11 @@ class SeedSearch {
         return { plan, state: options.takesShortCuts ? state : undefined, onOutcome, turn };
       });
     });
-    const counts = new Map(attempts.map(({ fault }, position) => [fault, answers[position]?.count]));
-    const hasStates = ({ fault, slice }: Attempt): boolean => (slice?.from ?? 0) < (counts.get(fault) ?? Infinity);
-    branch.attempts = branch.attempts?.filter(hasStates) ?? [];
+    // The second slice of these points would be empty.
+    const complete = new Set(
+      attempts.filter((_, at) => answers[at]?.count === 1 && answers[at].extent === "all").map(({ fault }) => fault),
+    );
+    branch.attempts = branch.attempts.filter(({ fault }) => !complete.has(fault));
     return cases.sort((a, b) => a.turn - b.turn);
   }
 
@@ -317,6 +335,16 @@ class SeedSearch {
 
 const withFault = (plan: Plan, fault: PointFault): Plan =>
   withCommands(plan, { pointFaults: [...commandsIn(plan).pointFaults, fault] });
+
+/** What a list of states adds to the counts. @param before the shorter list of the same point */
+function growthOf({ count, extent }: Foreseen, before: Attempt["listed"]): Partial<TriedStates> {
+  const pointsWith = (wanted: typeof extent): number => Number(extent === wanted) - Number(before?.extent === wanted);
+  return {
+    total: count - (before?.count ?? 0),
+    singlesPoints: pointsWith("singles"),
+    sampledPoints: pointsWith("sample"),
+  };
+}
 
 /** The run has ended before that point. A run of the whole plan shows why. */
 function unforeseen({ fault, slice }: Attempt): Foreseen {

@@ -25,8 +25,11 @@ export class FootprintRecorder {
   readonly #paths: ReadonlyMap<number, string>;
   readonly #present: ReadonlySet<string>;
   readonly #seen = new Map<string, Seen>();
+  readonly #isRestored: boolean;
 
-  constructor({ tree, looks }: Disk) {
+  /** @param isRestored no process has used the files since they were restored, so each truncation is one of the checks */
+  constructor({ tree, looks }: Disk, { isRestored }: { readonly isRestored: boolean }) {
+    this.#isRestored = isRestored;
     const nodes = [["", tree.root] as const, ...pathsBelow(tree.root)];
     this.#paths = new Map(nodes.map(([path, { inode }]) => [inode, path]));
     this.#present = new Set(nodes.map(([path]) => path));
@@ -59,7 +62,10 @@ export class FootprintRecorder {
     };
     this.#seen.set(path, seen);
     if (look.at === "name") seen.names.add(look.name);
-    if (look.at === "bytes") seen.pages.add(pagesAround({ start: look.start, end: Math.min(look.end, offsetMax) }));
+    if (look.at === "bytes") {
+      const { start, end } = pagesAround(look);
+      seen.pages.add({ start, end: Math.min(end, offsetMax, this.#isRestored ? look.node.content.truncatedTo : end) });
+    }
     seen.hasListing ||= look.at === "listing";
     seen.hasStatus ||= look.at === "status";
   }

@@ -316,16 +316,18 @@ export class GuestFolder implements GuestServer {
   }
 }
 
+function inverted(page: Uint8Array): Uint8Array {
+  const words = new Int32Array(new Uint8Array(page).buffer);
+  for (let at = 0; at < words.length; at++) words[at] = ~(words[at] ?? 0);
+  return new Uint8Array(words.buffer);
+}
+
 function destroyFiles(tree: FileTree, how: Destruction): void {
   for (const [path, node] of [...pathsBelow(tree.root)]) {
     if (how !== "overwritten" && node.type === "directory")
       for (const name of node.entries.keys()) if (!isOfMachine(`${path}/${name}`)) node.entries.delete(name);
     if (node.type !== "file" || how === "undone") continue;
     for (const [offset, page] of [...node.content.storedPages()])
-      tree.store(
-        node,
-        offset,
-        page.subarray(0, node.content.size - offset).map((byte) => ~byte),
-      );
+      tree.store(node, offset, inverted(page).subarray(0, node.content.size - offset));
   }
 }

@@ -91,10 +91,15 @@ export function viewsOf({ disk, notes, memory }: MachineState): (footprint: Foot
   };
 }
 
-/** @param range whole pages. A read beyond the file shows its size */
+/** @param range begins at the border of a page. A read beyond the file shows its size */
 function bytesIn({ size, chunks }: ContentImage, range: Range): string {
-  const [first, end] = [range.start / pageBytes, range.end / pageBytes];
+  const [first, end] = [range.start / pageBytes, Math.floor(range.end / pageBytes)];
   let text = `${Math.min(size, range.end)}`;
+  if (range.end % pageBytes > 0) {
+    const last = chunks.get(Math.floor(end / pagesPerChunk));
+    const part = last?.get(end)?.subarray(0, range.end % pageBytes);
+    text += ` ${last?.size === 0} ${part && hashOf(part)}`;
+  }
   for (const [number, chunk] of chunks) {
     const [from, to] = [number * pagesPerChunk, (number + 1) * pagesPerChunk];
     if (to <= first || from >= end) continue;

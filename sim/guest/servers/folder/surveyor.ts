@@ -3,9 +3,10 @@
  * checks look at.
  */
 
-import { crashStatesOf } from "../../../../scenarios/disk/crash-states.ts";
+import { type CrashStates, crashStatesOf } from "../../../../scenarios/disk/crash-states.ts";
 import { ImageBase } from "../../../../scenarios/disk/image-base.ts";
 import type { Point } from "../../../../scenarios/folder/run/port.ts";
+import { firstStates } from "../../../../scenarios/folder/search/attempts.ts";
 import type { Foreseen, Foresight, Inquiry, MachineState, Survey } from "../../../../scenarios/folder/search/points.ts";
 import { losesNothing } from "../../../../scenarios/plan/crash-state.ts";
 import type { PointFault } from "../../../../scenarios/plan/folder-plan.ts";
@@ -72,13 +73,14 @@ export class Surveyor {
     if (during !== "drivers" || call !== "end") return;
     const lastState = wantsLastState && this.#reduced(stateAfter());
     this.#afterDrivers = { workOfDrivers: tester.machine.meter?.work, lastState };
-    this.#recorder = new FootprintRecorder(tester.machine.disk);
+    this.#recorder = new FootprintRecorder(tester.machine.disk, { isRestored: this.#run.shortCut !== undefined });
   }
 
   #answer(questions: readonly (readonly [number, Foresight])[], statesMax: number): void {
     const { stateAfter } = this.#run;
     const crashOf = (fault: PointFault) => ({ fault, state: this.#reduced(stateAfter(fault)) });
-    let listed: ReturnType<typeof crashStatesOf> | undefined;
+    let first: CrashStates | undefined;
+    let all: CrashStates | undefined;
     for (const [position, { fault, slice }] of questions) {
       if (slice === undefined) {
         const { node, during, point } = fault;
@@ -86,19 +88,28 @@ export class Surveyor {
         this.#foreseen[position] = { crashes: [crashOf(fault)], count: 1, extent: "all", durableHash };
         continue;
       }
-      listed ??= this.#statesOf(fault, statesMax);
+      first ??= this.#firstStatesOf(fault);
+      if (slice.to > firstStates) all ??= this.#allStatesOf(first, statesMax);
+      const listed = (slice.to > firstStates && all) || first;
       const crashes = listed.states.slice(slice.from, slice.to).map((state) => crashOf({ ...fault, state }));
       this.#foreseen[position] = { crashes, count: listed.states.length, extent: listed.extent };
     }
   }
 
   /** A power loss that takes nothing from the disk still empties the memory, so a kill cannot always stand for it. */
-  #statesOf(fault: PointFault, statesMax: number): ReturnType<typeof crashStatesOf> {
+  #firstStatesOf(fault: PointFault): CrashStates {
     const { tester, hasKills, stateAfter } = this.#run;
-    const { states, extent } = crashStatesOf(tester.machine.disk.tree, statesMax);
+    const { states, extent } = crashStatesOf(tester.machine.disk.tree, firstStates + 1);
     const isLeftToKill =
       hasKills && states.length > 0 && stateAfter()?.hash === stateAfter({ ...fault, state: losesNothing })?.hash;
     return { states: isLeftToKill ? states : states.toSpliced(1, 0, losesNothing), extent };
+  }
+
+  /** The first states keep their positions. */
+  #allStatesOf(first: CrashStates, statesMax: number): CrashStates {
+    const { states, extent } = crashStatesOf(this.#run.tester.machine.disk.tree, statesMax);
+    const byText = new Map([...first.states, ...states].map((state) => [JSON.stringify(state), state]));
+    return { states: [...byText.values()], extent };
   }
 
   #reduced(state: MachineState | undefined): MachineState | undefined {
