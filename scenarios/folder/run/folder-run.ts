@@ -163,6 +163,7 @@ export class FolderRun implements OwnLoad {
     if (seconds === undefined) return;
     this.#quietUntilMs = Math.max(this.#quietUntilMs, nowMs() + 1_000 * Number(seconds));
     later(0, () => launch(this.#makeFault({ fault: "healAll" })));
+    this.#points?.noteHealing();
   }
 
   #recordingFor({ record }: DrivenRun): Recording | undefined {

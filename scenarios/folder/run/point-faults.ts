@@ -3,7 +3,7 @@
  */
 
 import type { MakeFault } from "../../drive/server.ts";
-import { sleep, Task, type Work } from "../../drive/work.ts";
+import { sleep, Task, type Work, waitFor } from "../../drive/work.ts";
 import type { PointFault } from "../../plan/folder-plan.ts";
 import { aftermathMsOf, endOf, faultOf, lengthMsOf, shortOutageMs } from "./outages.ts";
 import type { FolderWorld, Step } from "./port.ts";
@@ -27,6 +27,8 @@ export class PointFaults {
   readonly #readCounts = new Map<string, number>();
   readonly #outages: Task[] = [];
   readonly #machines: readonly string[];
+  /** Each ends the time for which a clock is wrong. */
+  readonly #clockRepairs: (() => void)[] = [];
   /** The parts of the outages that exceed a short one. */
   readonly #overtimes: { readonly fromMs: number; readonly toMs: number }[] = [];
 
@@ -65,6 +67,12 @@ export class PointFaults {
     }
   }
 
+  /** A command has stopped the faults. `healAll` repairs all of them but a wrong clock. */
+  noteHealing(): void {
+    this.#overtimes.length = 0;
+    for (const repair of this.#clockRepairs.splice(0)) this.#world.later(0, repair);
+  }
+
   /** Waits for that time of the run, and for the end of all outages. */
   *linger(untilMs = 0): Work {
     const { nowMs, later } = this.#world;
@@ -88,7 +96,10 @@ export class PointFaults {
     this.#world.points?.prepare?.(planned);
     yield* this.#makeFault(fault);
     overtime.toMs = nowMs() + lengthMs + Math.abs(planned.jumpMs ?? 0);
-    yield* sleep(later, lengthMs);
+    yield* waitFor((done) => {
+      later(lengthMs, done);
+      if (planned.by === "clockJump") this.#clockRepairs.push(done);
+    });
     const repair = endOf(fault);
     if (repair !== undefined) yield* this.#makeFault(repair);
     if (aftermathMs > 0) yield* sleep(later, aftermathMs);

@@ -6,7 +6,7 @@ import { assert, type Random } from "../../../core/index.ts";
 import { generatePlan } from "../../generate/generate-plan.ts";
 import { countedKindOf, type Possibilities } from "../../plan/counted-faults.ts";
 import type { CountedKind } from "../../plan/fault-traits.ts";
-import { type Fault, isRepair } from "../../plan/faults.ts";
+import { type Fault, faultTable, isRepair } from "../../plan/faults.ts";
 import type { PointFaultKind } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
@@ -35,7 +35,6 @@ const namesInStores: { readonly [Kind in Exclusion]?: readonly string[] } = {
   partition: ["partition"],
   pause: ["pause", "stall"],
   shutDown: ["shutDown", "terminate"],
-  longOutage: ["longOutage"],
 };
 
 /** The name in `except` that leaves a fault of the rounds out for one service. */
@@ -77,7 +76,8 @@ function factsOf(folder: TestFolder): StoreFacts {
   const excluded = Object.entries(namesInStores).flatMap(([kind, names]) =>
     folder.except.includes(kind) ? names : [],
   );
-  if (folder.commandMs < patientCommandMs) excluded.push("longOutage");
+  const isImpatient = victimsOf(folder).some((node) => isExcepted(folder, "longOutage", node));
+  if (isImpatient || folder.commandMs < patientCommandMs) excluded.push("longOutage");
   // An interrupt waits at all machines, so it could hit the commands. The faults at points take its place.
   const except = Object.fromEntries([...excluded, "interrupt", "clockJump"].map((name) => [name, "a folder lacks it"]));
   // A sole service has links too: those to the commands.
@@ -104,7 +104,10 @@ export function roundsPlanOf(
   const faults = rounds.faults
     .flatMap(({ atMs, fault }) => onServices(fault, folder).map((each) => ({ atMs, fault: each })))
     .filter(({ fault }) => !isSpared(fault, folder));
-  const timesMs = faults.flatMap(({ atMs, fault }) => (countedKindOf(fault) && atMs < safetyMs ? atMs : []));
+  const hits = faults.filter(({ atMs, fault }) => countedKindOf(fault) && atMs < safetyMs);
+  // A delay mostly prepares the other faults of its round.
+  const outages = hits.filter(({ fault }) => !faultTable[fault.fault].traits.isDelay);
+  const timesMs = (outages.length > 0 ? outages : hits).map(({ atMs }) => atMs);
   const firstMs = Math.min(safetyMs, ...timesMs);
   const starts = commandsIn(baseline)
     .starts.flatMap(({ name }) =>
@@ -116,11 +119,25 @@ export function roundsPlanOf(
   return { ...withCommands(baseline, { starts }), faults, phases: { ...baseline.phases, safetyMs } };
 }
 
-/** Ends the rounds soon after the load. @param loadMs the time for which the services work in a run without faults */
-export function withinLoad(plan: Plan, loadMs: number): Plan {
+/** What the services do in the runs without faults. */
+export interface Load {
+  readonly durationMs: number;
+  /** Those that change a file. */
+  readonly writers: ReadonlySet<string>;
+}
+
+/** Ends the rounds soon after the load, and leaves out the faults of unused disks. */
+export function withinLoad(plan: Plan, { durationMs, writers }: Load): Plan {
   const lastStartMs = commandsIn(plan).starts.at(-1)?.atMs ?? 0;
-  const safetyMs = Math.min(plan.phases.safetyMs, Math.ceil(lastStartMs + loadMs + delayedLoadMs));
-  return { ...plan, faults: plan.faults.filter(({ atMs }) => atMs < safetyMs), phases: { ...plan.phases, safetyMs } };
+  const safetyMs = Math.min(plan.phases.safetyMs, Math.ceil(lastStartMs + durationMs + delayedLoadMs));
+  const isIdle = (fault: Fault): boolean =>
+    [fault.fault, faultTable[fault.fault].repair].includes("mendDisk") &&
+    "target" in fault &&
+    !writers.has(fault.target);
+  const faults = plan.faults.filter(({ atMs, fault }) => atMs < safetyMs && !isIdle(fault));
+  return faults.some(({ fault }) => countedKindOf(fault))
+    ? { ...plan, faults, phases: { ...plan.phases, safetyMs } }
+    : plan;
 }
 
 /** Whether `except` names this fault for a service that it would hit. */

@@ -22,7 +22,7 @@ import { endMsOf, kindsIn, LateSteps } from "./late-steps.ts";
 import { tryStart } from "./service-start.ts";
 
 /** The extent of a default search. */
-export const serviceEffort = 150_000;
+export const serviceEffort = 100_000;
 /** The search learns between two portions. Without the default extent they grow, so that many threads have work. */
 const portions = { first: 16, max: 128 };
 const attemptsPerRound = 16;
@@ -34,8 +34,7 @@ export class ServiceSearch {
   readonly #late: LateSteps;
   /** The kinds of steps that have followed a fault in this seed. */
   readonly #reactions = new Set<string>();
-  /** The longest time for which the services have worked in a run without faults. */
-  #loadMs = 0;
+  readonly #load = { durationMs: 0, writers: new Set<string>() };
   #rounds = 0;
 
   constructor(runs: FolderRuns) {
@@ -69,7 +68,10 @@ export class ServiceSearch {
     const kinds = (await this.#late.reach(plan, usual)) ?? usual;
     const reference: Reference = { plan, kinds, effort: effortOf(finished), endMs: endMsOf(finished) };
     const work = kinds.filter(({ isRoutine }) => !isRoutine).flatMap(({ points }) => points);
-    for (const { atMs } of work) this.#loadMs = Math.max(this.#loadMs, atMs - (work[0]?.atMs ?? 0));
+    const load = this.#load;
+    for (const { atMs } of work) load.durationMs = Math.max(load.durationMs, atMs - (work[0]?.atMs ?? 0));
+    for (const { node, call } of kinds.flatMap(({ points }) => points))
+      if (call !== "send" && call !== "end") load.writers.add(node);
     this.#expect(
       agenda,
       agenda.add({ reference, earlier: [] }, kinds, (position) => position % count === index - 1),
@@ -147,6 +149,6 @@ export class ServiceSearch {
   #roundsOf(seed: number): RunTask {
     const { subject, learned } = this.#runs;
     const plan = withCommands(subject.planOf(subject.searched, seed), learned);
-    return this.#runs.taskOf(this.#firstSeeds.includes(seed) ? plan : withinLoad(plan, this.#loadMs));
+    return this.#runs.taskOf(this.#firstSeeds.includes(seed) ? plan : withinLoad(plan, this.#load));
   }
 }

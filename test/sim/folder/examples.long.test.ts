@@ -12,6 +12,7 @@ describe.skipIf(lack).each([
   ["git", "FSYNC=all", "git cannot read the history, after a power loss"],
   ["sentinel", "CONFIRM=both", "history: set-lost"],
   ["job-queue", "TAKE=keep", "is not finished after three minutes"],
+  ["lock", "FENCING=on", "the seat is sold twice"],
   ["payment", "CHARGE=once", "the card is charged N times for one order"],
 ])(`the example %s${lack ? ` (${lack})` : ""}`, { timeout: 1_800_000 }, (name, safe, cause) => {
   const folder = join(import.meta.dirname, "../../../sim/examples", name);

@@ -102,7 +102,10 @@ function adopt(plan: Plan, folder: TestFolder): Plan | Problem {
 function untestedOf({ services, except }: TestFolder, capabilities: Capabilities): Untested[] {
   const unless = (reason: string | undefined, names: readonly string[]): Untested[] =>
     reason === undefined ? [] : names.map((name) => ({ kind: "fault", name, reason, isLasting: true }));
-  const ofServices = services.length === 0 ? [] : ["at single points", "slow links", "stall"];
+  const ofServices =
+    services.length === 0
+      ? []
+      : ["at single points", "slow links", "stall", "lostReply", "lateRequest", "peerPartition", "clockJump"];
   return [
     ...unless(whyNot(capabilities.fileCalls), diskFaults),
     ...unless(whyNot(capabilities.cut), services.length === 0 ? [] : ["partition"]),
