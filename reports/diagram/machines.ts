@@ -17,6 +17,12 @@ export function onMachines(events: readonly RunEvent[], steps: readonly StorySte
       const isStep = steps.some((it) => it.kind === "member" && it.actor === lane && it.atMs === event.atMs);
       return isStep ? event : { ...event, isRoutine: true };
     }
+    // The calls of a driver's history name no machine. Their messages are the arrows.
+    if (event.call !== undefined) {
+      const step = kind === "request" ? steps.findIndex(({ call }) => call === event.call) : -1;
+      const { position, atMs = 0 } = event;
+      return step < 0 ? [] : { kind: "note", position, atMs, lane: testMachine, text: steps[step]?.text ?? "", step };
+    }
     if (programEvent === undefined) return isRoutine ? [] : event;
     const step = told.get(programEvent);
     return step === undefined
@@ -25,12 +31,10 @@ export function onMachines(events: readonly RunEvent[], steps: readonly StorySte
   });
 }
 
-/** Chooses the steps, the answers to their calls, and the messages and log lines that `onMachines` has kept. */
+/** Chooses the steps, and the messages and log lines that `onMachines` has kept. */
 export function selectOnMachines(events: readonly RunEvent[], steps: readonly StoryStep[]): Selection {
   const stepNumbers = stepNumbersOf(events, steps);
-  const stepAt = (index: number): StoryStep | undefined =>
-    steps[(stepNumbers.get(index) ?? 0) - 1] ??
-    steps.find(({ call }) => call !== undefined && call === events[index]?.call);
+  const stepAt = (index: number): StoryStep | undefined => steps[(stepNumbers.get(index) ?? 0) - 1];
   const shown = events.flatMap(({ kind, isLog }, index) =>
     kind === "receive" || kind === "lose" || isLog || stepAt(index) ? index : [],
   );

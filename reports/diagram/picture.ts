@@ -185,8 +185,10 @@ function fittingDiagram(events: readonly RunEvent[], pictured: Pictured, rowsMax
 /** The story and the trace of services have chosen their events already, so this diagram may be longer than a screen. */
 function machineDiagram(events: readonly RunEvent[], { steps, name }: Explanation): Diagram {
   const { lanes, rows } = diagramOf(events, selectOnMachines(events, steps));
+  // Requests then run from left to right.
+  const order = rows.flatMap(({ event }) => [event.lane, event.to]);
   return {
-    lanes,
+    lanes: lanes.filter((it) => order.includes(it.name)).sort((a, b) => order.indexOf(a.name) - order.indexOf(b.name)),
     rows: rows.map((row) => besideStep(row, steps[(row.stepNumber ?? 0) - 1])),
     failure: { text: name, lanes: [] },
   };
@@ -220,7 +222,7 @@ function legendOf({ rows }: Diagram, explanation: Explanation | undefined): Mark
     "figcaption",
     { class: "legend" },
     roles.map((role) => swatch(role, role)),
-    states.has("running") && swatch("unseen", "role not known"),
+    states.has("running") && !rows.some(({ event }) => event.isOfMember) && swatch("unseen", "role not known"),
     rows.some(({ after }) => after.impaired.size > 0) && swatch("shade", "fault lasts"),
     rows.some(({ isEvidence }) => isEvidence) && swatch("evidence", evidence),
     rows.some(({ event }) => event.isExtra) && element("span", { class: "plus" }, "⊕ the run without faults lacks it "),

@@ -17,6 +17,8 @@ export interface Comparison {
   readonly extras: ReadonlyMap<Output, Extra>;
   /** Heartbeats, and what each start prints or sends. A fault changes their number in a correct system too. */
   readonly routine: ReadonlySet<Output>;
+  /** The run without faults has their very text several times, as it has that of a handshake. */
+  readonly common: ReadonlySet<Output>;
 }
 
 /** @param faultMs the time of the first fault */
@@ -31,16 +33,27 @@ export function compare(outputs: readonly Output[], baseline: RecordedRun, fault
   const periodicWords = new Set(
     [...usual].flatMap(([template, own]) => (isPeriodic(own, { loadMs, endMs }) ? wordsOf(template) : [])),
   );
+  const [countHere, countThere] = [counterOf(outputs), counterOf(all)];
   const [extras, routine] = [new Map<Output, Extra>(), new Set<Output>()];
   for (const [template, own] of grouped(outputs, (it) => it.template)) {
     const known = usual.get(template) ?? [];
     const isOfStart = known.length > 0 && known.every(({ atMs }) => atMs < loadMs);
     if (isOfStart || wordsOf(template).every((it) => periodicWords.has(it))) for (const it of own) routine.add(it);
     else
+      // What a server pushes can look like an answer in only one of the runs.
       for (const [output, extra] of extrasAmong(own.filter(hasArrived), known.filter(hasArrived), faultMs))
-        if (output.atMs < knownMs) extras.set(output, extra);
+        if (output.atMs < knownMs && countHere(output) > countThere(output)) extras.set(output, extra);
   }
-  return { extras, routine };
+  return { extras, routine, common: new Set(outputs.filter((it) => countThere(it) >= commonMin)) };
+}
+
+const commonMin = 3;
+
+/** Counts the outputs that have arrived with the same content. */
+function counterOf(outputs: readonly Output[]): (output: Output) => number {
+  const keyOf = ({ words, event }: Output): string => `${event.checksum} ${words}`;
+  const equal = grouped(outputs.filter(hasArrived), keyOf);
+  return (output) => equal.get(keyOf(output))?.length ?? 0;
 }
 
 const wordsOf = (template: string): string[] => template.split(/[ |]+/);

@@ -5,13 +5,18 @@
 
 import type { HistoryEvent } from "../../history/history.ts";
 import type { TraceEvent } from "../../history/trace.ts";
+import { faultTable, isFaultName } from "../../plan/faults.ts";
 import type { StoryStep } from "../../run.ts";
 import { type Comparison, compare } from "./comparison.ts";
+import { quoted } from "./message-text.ts";
 import { loadMsOf, type Output, outputsOf, type RecordedRun } from "./outputs.ts";
 import { delayMs, type Exchange, ranked } from "./ranking.ts";
 
 /** The number of exchanges that become steps, that the diagram draws, and that the page lists. */
 const exchangesMax = { told: 12, drawn: 18, listed: 200 };
+/** Many messages leave room for only so many changes of files, unless a fault has hit a disk. */
+const fileStepsMin = 2;
+const replyLengthMax = 60;
 
 /**
  * Returns the story with those steps, and the trace for the page. That has all log lines, but only the chosen messages.
@@ -30,8 +35,20 @@ export function effectOf(
   );
   const outputs = outputsOf(run).filter(({ event }) => !told.has(event.text));
   const comparison = compare(outputs, baseline, faults[0]?.atMs ?? Infinity);
-  const exchanges = ranked(outputs, comparison, { faults, loadMs: loadMsOf(run) }).slice(0, exchangesMax.listed);
-  const story = run.story.filter(({ kind }) => kind !== "send");
+  const calls = run.story.flatMap(({ call }) => call ?? []);
+  const evidenceMs = history.flatMap((event) =>
+    event.type === "return" && calls.includes(event.id) ? event.atMs : [],
+  );
+  const exchanges = ranked(outputs, comparison, { faults, evidenceMs, loadMs: loadMsOf(run) }).slice(
+    0,
+    exchangesMax.listed,
+  );
+  const hitsDisk = faults.some(
+    ({ fault, powerLoss }) => powerLoss || (isFaultName(fault) && faultTable[fault].repair === "mendDisk"),
+  );
+  const ofFiles = run.story.filter(({ kind }) => kind === "step");
+  const dropped = hitsDisk || exchanges.length < exchangesMax.told ? [] : ofFiles.slice(0, -fileStepsMin);
+  const story = run.story.filter((step) => step.kind !== "send" && !dropped.includes(step));
   return {
     story: withExchanges({ story, history }, exchanges.slice(0, exchangesMax.told), comparison),
     trace: traceWith(run.trace, exchanges, comparison),
@@ -53,7 +70,7 @@ function traceWith(trace: readonly TraceEvent[], exchanges: readonly Exchange[],
     const { isRoutine: _before, ...rest } = event;
     return {
       ...rest,
-      label: `${output.words}${count > 1 ? ` (${count} times)` : ""}`,
+      label: `${quoted(output.words)}${count > 1 ? ` (${count} times)` : ""}`,
       ...(output.event.kind === "send" && { kind: "lose" }),
       ...(extras.has(output) && { isExtra: true }),
       ...(rank >= exchangesMax.drawn && { isRoutine: true }),
@@ -77,21 +94,19 @@ function withExchanges(
     const { historyLength = 0 } = output.event;
     const isNext = parts[at + 1]?.output === reply && reply?.event.historyLength === historyLength;
     joined = isNext && reply.event.kind === "receive" && reply.atMs - output.atMs < delayMs ? reply : undefined;
-    // Many steps have the same time, so the history decides their order.
-    const next = history[historyLength];
-    const leads = next !== undefined && next.type !== "meta" && next.atMs === output.atMs;
+    // Many steps have the same time. An arrival causes the others, unless the history has an event before it.
     const last = history[historyLength - 1];
     const follows = last !== undefined && last.type !== "meta" && last.atMs === output.atMs;
-    (leads && !follows ? leading : following).push(stepOf({ first: output, reply: joined, count }, comparison));
+    (follows ? following : leading).push(stepOf({ first: output, reply: joined, count }, comparison));
   }
   return [...leading, ...story, ...following].sort((a, b) => (a.atMs ?? 0) - (b.atMs ?? 0));
 }
 
-const timeText = (atMs: number): string => `${(atMs / 1_000).toFixed(3)} s`;
+const timeText = (atMs: number): string => `${(Math.floor(atMs) / 1_000).toFixed(3)} s`;
 
-function stepOf(exchange: Exchange, { extras }: Comparison): StoryStep {
+function stepOf(exchange: Exchange, { extras, routine }: Comparison): StoryStep {
   const { first, reply, count } = exchange;
-  const { event, words, atMs, sentMs, request, values } = first;
+  const { event, atMs, sentMs, request, values } = first;
   const { lane, to, message, position } = event;
   const original = request === undefined && count === 1 ? extras.get(first)?.original : undefined;
   const remarks = [
@@ -100,12 +115,12 @@ function stepOf(exchange: Exchange, { extras }: Comparison): StoryStep {
     original && `${original.values.join() === values.join() ? "again, as" : "like that"} at ${timeText(original.atMs)}`,
     count > 1 && `${count} times`,
   ].filter(Boolean);
-  const act = to === undefined ? "logs" : `${request === undefined ? "to" : "answers"} ${to}`;
+  const act = to === undefined ? "logs" : `${request === undefined || routine.has(request) ? "to" : "answers"} ${to}`;
   return {
     atMs,
     actor: lane,
     ...(message === undefined ? { kind: "log", logLine: position } : { kind: "send", message }),
-    text: `${lane} ${act}: ${words}${reply ? ` → ${reply.words}` : ""}${remarks.length > 0 ? ` (${remarks.join("; ")})` : ""}`,
+    text: `${lane} ${act}: ${quoted(first.words)}${reply ? ` → ${quoted(reply.words, replyLengthMax)}` : ""}${remarks.length > 0 ? ` (${remarks.join("; ")})` : ""}`,
     ...(partsOf(exchange).some((it) => extras.has(it)) && { isExtra: true }),
   };
 }

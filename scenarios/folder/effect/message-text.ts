@@ -3,20 +3,20 @@
  * headers that each HTTP library adds.
  */
 
-import { counted } from "../../../core/text.ts";
+import { counted, firstWords, lastWords } from "../../../core/text.ts";
 import { printable } from "../../log/identity.ts";
 
 /** What a report shows of a message. */
 export interface MessageText {
   /** All its text, up to a bound. */
   readonly text: string;
-  /** A shorter form, in which headers leave room for the body. */
+  /** The same without the usual headers of HTTP. The others follow the body, so that a quotation has room for that. */
   readonly label: string;
   /** Two messages with this text can differ in their other bytes. */
-  readonly isBinary: boolean;
+  readonly isPartial: boolean;
 }
 
-const lengthMax = { text: 1_000, label: 150, headers: 60 };
+const lengthMax = 1_000;
 const separator = " | ";
 const usualHeader =
   /^(?:host|user-agent|accept[\w-]*|content-(?:length|type)|transfer-encoding|connection|keep-alive|date|server|vary|sec-[\w-]+|x-(?:forwarded-\w+|real-ip|powered-by)):/i;
@@ -33,25 +33,35 @@ export function messageTextOf(start: string, sizeBytes: number): MessageText {
   if (!/^HTTP\/1\.\d |^[A-Z]+ \S+ HTTP\/1\.\d$/.test(first)) return textOf(wordsIn(start) || `(${size})`, isBinary);
   const sent = rest.join("\r\n\r\n");
   const body = wordsIn(/^transfer-encoding: chunked/im.test(head) ? sent.replace(/^[\da-f]+\r$/gim, "") : sent);
-  const own = cut(joined(headers.filter((line) => !usualHeader.test(line))), lengthMax.headers);
-  return textOf(joined([first, ...headers, body]), isBinary, joined([first.replace(/ ?HTTP\/1\.\d ?/, ""), own, body]));
+  const own = headers.filter((line) => !usualHeader.test(line));
+  return textOf(
+    joined([first, ...headers, body]),
+    isBinary,
+    joined([first.replace(/ ?HTTP\/1\.\d ?/, ""), body, ...own]),
+  );
 }
 
 /** Whether the label has only the size of its message. */
 export const isOpaque = (label: string): boolean => /^\((?:TLS, )?\d+ bytes?\)$/.test(label);
 
 const textOf = (text: string, isBinary: boolean, label = text): MessageText => ({
-  text: cut(printable(text), lengthMax.text),
-  label: cut(printable(label), lengthMax.label),
-  isBinary,
+  text: bounded(text),
+  label: bounded(label),
+  isPartial: isBinary || label.length > lengthMax,
 });
 
 const joined = (parts: readonly string[]): string =>
   parts.flatMap((part) => part.replace(/\s+/g, " ").trim() || []).join(separator);
 
-/** The values of a statement stand at its end, so a long text loses its middle. */
-const cut = (text: string, max: number): string =>
-  text.length <= max ? text : `${text.slice(0, max * 0.7)}…${text.slice(-max * 0.3)}`.replace(/\p{Cs}/gu, "");
+const bounded = (text: string): string =>
+  printable(text.length <= lengthMax ? text : `${firstWords(text, lengthMax)}…`);
+
+/** Shortens a text for a step. It loses its middle, because the values of a statement stand at its end. */
+export function quoted(whole: string, max = 150): string {
+  // The first digits of a long id are enough to recognize it.
+  const text = whole.replace(/(?<=\b[\da-f]{8})[\da-f]{20,}(?=[\da-f]{4}\b)/g, "…");
+  return text.length <= max ? text : `${firstWords(text, max * 0.7)} … ${lastWords(text, max * 0.3)}`;
+}
 
 function wordsIn(content: string): string {
   const unframed = /^[*$]\d+\r\n/m.test(content)

@@ -32,7 +32,9 @@ export interface Output {
 
 /** Of a longer run, a report reads only the beginning. */
 export const outputsMax = 100_000;
-const lineLengthMax = 300;
+const lineLengthMax = 1_000;
+/** A long text is cut at a place that depends on its values, so all after its first words counts as one value. */
+const firstWords = /^(?:[^a-z\d]*[a-z\d]+){0,60}[^a-z\d]*/i;
 
 const incidental =
   /\b[A-Z][a-z]{2}, \d\d \w{3} \d{4}|\d\d\/\w{3}\/\d{4}:?|\d{4}[-/]\d\d[-/]\d\dT?|\d\d:\d\d:\d\d[.,\d]*Z?|\b\d+(?:\.\d+)? ?(?:[nµum]?s|seconds)\b|(?<=\.\d{1,3}(?::|', )|port[ =])[3-6]\d{4}\b/g;
@@ -62,13 +64,15 @@ export function outputsOf({ trace }: RecordedRun): Output[] {
 function partsOf({ isLog, text, label = text, checksum }: TraceEvent, request: Output | undefined) {
   // The fields of a structured line say which order or key it is about.
   const words = isLog ? ((!hasFields(text) && logLineOf(text).message) || text).slice(0, lineLengthMax) : label;
-  const values = [...(request?.values ?? []), String(checksum ?? "")];
+  const plain = words.replace(incidental, "");
+  const start = firstWords.exec(plain)?.[0] ?? "";
+  const values = [...(request?.values ?? []), `${checksum} ${plain.slice(start.length)}`];
   const take = (found: string): string => {
     if (!value.test(found)) return found;
     values.push(found);
     return "\0";
   };
-  const own = isOpaque(words) ? words : words.replace(incidental, "").replace(word, take);
+  const own = isOpaque(words) ? words : start.replace(word, take);
   return { words, values, template: `${isLog ? "log" : (request?.template ?? "send")} ${own}` };
 }
 

@@ -7,6 +7,7 @@ import type { FaultEvent } from "../../history/history.ts";
 import { isOfNetwork, reportsError } from "../../log/end-reason.ts";
 import { logLineOf } from "../../log/lines.ts";
 import { isRepairName } from "../../plan/faults.ts";
+import { testMachine } from "../folder.ts";
 import type { Comparison } from "./comparison.ts";
 import { grouped, type Output } from "./outputs.ts";
 
@@ -20,8 +21,11 @@ export interface Exchange {
 
 const weights = {
   repeated: 100,
+  ofEvidence: 95,
   beforeFault: 90,
   disturbed: 85,
+  otherAnswer: 80,
+  turningPoint: 80,
   afterFault: 75,
   leadsToRepeat: 72,
   extraMessage: 70,
@@ -29,6 +33,8 @@ const weights = {
   extraLine: 62,
   loop: 55,
   other: 20,
+  /** It is subtracted for a handshake and the like. */
+  common: 40,
   /** These are subtracted for each earlier one of its kind. */
   sameTemplate: 20,
   sameMachine: 4,
@@ -36,16 +42,31 @@ const weights = {
 } as const;
 const neighboursMax = 4;
 const loopMin = 3;
+/** Servers log a change of their role, or a loss of data or of a lease, at their routine level. */
+const turningPoint =
+  /promoted|demoted|switch|\b(?:new|became|becoming) (?:leader|primary|master)|expired|discarding|flushing|truncating|roll(?:ed|ing) back|duplicate|redeliver/i;
 /** A message that travels for longer has waited for a fault. */
 export const delayMs = 200;
 
-/** @param faults with their repairs @param loadMs the time at which the drivers begin */
+/** The moments of a run around which its messages matter. */
+interface Landmarks {
+  /** With their repairs. */
+  readonly faults: readonly FaultEvent[];
+  /** The drivers begin. */
+  readonly loadMs: number;
+  /** The calls of a violated history return. */
+  readonly evidenceMs: readonly number[];
+}
+
+/** The most telling exchange comes first. */
 export function ranked(
   outputs: readonly Output[],
   comparison: Comparison,
-  { faults, loadMs }: { readonly faults: readonly FaultEvent[]; readonly loadMs: number },
+  { faults, loadMs, evidenceMs }: Landmarks,
 ): Exchange[] {
   const exchanges = exchangesOf(outputs, comparison, faults).filter(({ first, reply = first }) => reply.atMs >= loadMs);
+  const isCommon = ({ first, reply = first }: Exchange): boolean =>
+    comparison.common.has(first) && !isNew(reply, comparison);
   const messages = exchanges.filter(({ first }) => !first.event.isLog);
   const centreMs = faults[0]?.atMs ?? outputs.at(-1)?.atMs ?? 0;
   const scores = new Map(
@@ -71,12 +92,18 @@ export function ranked(
     const original = comparison.extras.get(first)?.original;
     if (original === undefined || weight !== weights.repeated || score < weights.leadsToRepeat) continue;
     raise(original, score);
+    if (isCommon(exchange)) continue;
     for (const { event } of [original, first]) {
       const before = messages.filter(
         ({ first: it }) => it.event.lane === event.lane && it.event.position < event.position,
       );
       raiseNearest(before.reverse(), weights.leadsToRepeat);
     }
+  }
+
+  for (const atMs of evidenceMs.slice(-neighboursMax)) {
+    const last = messages.findLast(({ first }) => first.event.lane === testMachine && first.sentMs < atMs);
+    if (last !== undefined) raise(last.first, weights.ofEvidence);
   }
 
   // Most of many faults have nothing to do with the failure.
@@ -90,8 +117,12 @@ export function ranked(
       weights.afterFault - doubt,
     );
   }
+  for (const { first } of exchanges.filter(isCommon)) scores.set(first, scoreOf(first) - weights.common);
   return exchanges.sort((a, b) => scoreOf(b.first) - scoreOf(a.first));
 }
+
+const isNew = (output: Output, { extras }: Comparison): boolean =>
+  extras.has(output) && extras.get(output)?.original === undefined;
 
 /** Leaves out the routine, and keeps only the first turn of each loop. */
 function exchangesOf(outputs: readonly Output[], { extras, routine }: Comparison, faults: readonly FaultEvent[]) {
@@ -99,7 +130,12 @@ function exchangesOf(outputs: readonly Output[], { extras, routine }: Comparison
   const all = outputs
     .filter(({ request }) => request === undefined)
     .map((first): Exchange => ({ first, reply: replies.get(first), count: 1 }))
-    .filter(({ first, reply = first }) => !routine.has(first) || !routine.has(reply));
+    .filter(({ first, reply = first }) => !routine.has(first) || !routine.has(reply))
+    .map(({ first, reply, count }) => {
+      // A message that follows a heartbeat much later is no answer to it.
+      const isPush = reply !== undefined && routine.has(first) && reply.sentMs - first.atMs > delayMs;
+      return isPush ? { first: reply, reply: undefined, count } : { first, reply, count };
+    });
   const equal = grouped(all, ({ first, reply = first }) => {
     const period = faults.findLastIndex(({ atMs }) => atMs <= first.atMs);
     return [
@@ -125,7 +161,9 @@ function weightOf({ first, reply = first, count }: Exchange, { extras }: Compari
   if ([first, reply].some(({ event, atMs, sentMs }) => event.kind === "send" || atMs - sentMs > delayMs))
     return weights.disturbed;
   if (!extras.has(first) && !extras.has(reply)) return undefined;
+  if (!extras.has(first)) return weights.otherAnswer;
   if (!first.event.isLog) return weights.extraMessage;
+  if (turningPoint.test(first.words)) return weights.turningPoint;
   const line = logLineOf(first.event.text);
   return (reportsError(line) || line.level === "warning") && !isOfNetwork(line) ? weights.error : weights.extraLine;
 }

@@ -16,7 +16,7 @@ const sql = "insert into charges (invoice) values ($1)";
 const frame = (type: string, body: string) => `${type}\0\0\0${String.fromCharCode(4 + body.length)}${body}`;
 
 test.for<[string, string]>([
-  ['POST /pay HTTP/1.1\r\nHost: a\r\nIdempotency-Key: k\r\n\r\n{"n":1}', 'POST /pay | Idempotency-Key: k | {"n":1}'],
+  ['POST /pay HTTP/1.1\r\nHost: a\r\nIdempotency-Key: k\r\n\r\n{"n":1}', 'POST /pay | {"n":1} | Idempotency-Key: k'],
   ["HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\npaid\r\n0\r\n\r\n", "200 OK | paid"],
   ["*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\n7\r\n*1\r\n$4\r\nEXEC\r\n", "SET k 7 | EXEC"],
   ["$-1\r\n", "$-1"],
@@ -89,13 +89,19 @@ test.for<[string, Line[], Line[], string[]]>([
     "a retry with a new id goes to another machine",
     [pay(9, "o1", "a1"), pay(11, "o2", "b2")],
     [pay(9, "o1", "a1"), pay(11, "o1", "c3", "spare"), pay(12, "o2", "d4")],
-    ["proxy to spare: POST /pay | Id: c3 | o1 → ok (like that at 9.000 s)"],
+    ["proxy to spare: POST /pay | o1 | Id: c3 → ok (like that at 9.000 s)"],
   ],
   [
     "one of its generated orders comes twice",
     [logs(9, "charge f3a1"), logs(11, "charge 9b77")],
     [logs(9, "charge f3a1"), logs(11, "charge f3a1"), logs(12, "charge 0c5e")],
     ["app logs: charge f3a1 (again, as at 9.000 s)"],
+  ],
+  [
+    "the numbers in a long message have other lengths",
+    [pay(11, "n=77777 ".repeat(400), "x")],
+    [pay(12, "n=1234 ".repeat(400), "x")],
+    [],
   ],
   ["a status differs", [logs(11, "GET / 200")], [logs(11, "GET / 502")], ["app logs: GET / 502"]],
   [

@@ -7,7 +7,9 @@ import { withCommands } from "../../../../scenarios/folder/search/plans.ts";
 import type { TraceEvent } from "../../../../scenarios/history/trace.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../../scenarios/run.ts";
+import { ipText } from "../../machine/net/network.ts";
 import type { GuestWorld } from "../../world/world.ts";
+import { ipOf } from "../store/preparation.ts";
 
 /** Returns nothing for any other run. @param record runs a plan with a trace */
 export async function effectOfFaults(
@@ -17,10 +19,26 @@ export async function effectOfFaults(
 ): Promise<Pick<RunResult, "story" | "trace">> {
   if (plan.commands === undefined || plan.members.length === 1 || story === undefined) return {};
   const failed = { history, trace, story };
-  if (plan.faults.length + plan.commands.pointFaults.length === 0) return effectOf(failed, failed);
+  if (plan.faults.length + plan.commands.pointFaults.length === 0) return withNames(effectOf(failed, failed), plan);
   const baseline = await record(withCommands({ ...plan, faults: [] }, { pointFaults: [] }), ({ run, ending }) =>
     // A run that has ended early lacks messages for another reason.
     run.isComplete ? { history: run.recorder.history, trace: ending.trace } : failed,
   );
-  return effectOf(failed, baseline);
+  return withNames(effectOf(failed, baseline), plan);
+}
+
+/** A reader does not know the simulated addresses, so the first mention of each in a quotation gets its machine's name. */
+function withNames({ story, trace }: ReturnType<typeof effectOf>, { members }: Plan): ReturnType<typeof effectOf> {
+  const machines = members.map(({ name }, position) => ({
+    name,
+    address: new RegExp(String.raw`\b${ipText(ipOf(position)).replaceAll(".", "\\.")}\b(?::\d+)?`),
+  }));
+  const named = (text: string): string =>
+    machines.reduce((it, { name, address }) => it.replace(address, `$& [${name}]`), text);
+  return {
+    story: story.map((step) =>
+      step.kind === "send" || step.kind === "log" ? { ...step, text: named(step.text) } : step,
+    ),
+    trace: trace.map((event) => (event.isRoutine ? event : { ...event, label: named(event.label ?? event.text) })),
+  };
 }

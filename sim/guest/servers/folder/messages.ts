@@ -5,7 +5,7 @@
 
 import { StringDecoder } from "node:string_decoder";
 import { crc32c } from "../../../../core/index.ts";
-import { type MessageText, messageTextOf } from "../../../../scenarios/folder/effect/message-text.ts";
+import { type MessageText, messageTextOf, quoted } from "../../../../scenarios/folder/effect/message-text.ts";
 import type { Decoder, Write } from "../../world/trace-recorder.ts";
 
 const readBytesMax = 4_096;
@@ -20,15 +20,15 @@ export const messagesOf: Decoder = function* (_, inOrder = []) {
     parts.push(bytes);
     if (next?.direction === direction && next.atMs - atMs < gapMs && next.hasArrived === write.hasArrived) continue;
     const whole = Buffer.concat(parts);
-    const { text, label, isBinary } = printedTextOf(whole);
+    const { text, label, isPartial } = printedTextOf(whole);
     const isAnswer = direction === "response" && previous?.direction === "request";
-    yield { direction, end, label, text, isAnswer, isRoutine: true, ...(isBinary && { checksum: crc32c(whole) }) };
+    yield { direction, end, label, text, isAnswer, isRoutine: true, ...(isPartial && { checksum: crc32c(whole) }) };
     [parts, previous] = [[], write];
   }
 };
 
 /** The subject of a step. Each run needs it for each send, so it reads less. */
-export const quotedStartOf = (bytes: Uint8Array): string => `"${printedTextOf(bytes, 400).label}"`;
+export const quotedStartOf = (bytes: Uint8Array): string => `"${quoted(printedTextOf(bytes, 400).label)}"`;
 
 const printedTextOf = (bytes: Uint8Array, bytesMax = readBytesMax): MessageText =>
   messageTextOf(new StringDecoder().write(Buffer.from(bytes.subarray(0, bytesMax))), bytes.length);
