@@ -1,0 +1,20 @@
+/*
+ * The default search of three embedded stores with their safe settings.
+ */
+import { describe, expect, test } from "vitest";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { whyNotNative } from "../native/native.ts";
+import { searched } from "./folders.ts";
+import { buildStoreTest, whyNotBuilt } from "./stores/build.ts";
+
+describe.each(["sqlite3", "lmdb", "leveldb"] as const)("the default search of %s", { timeout: 600_000 }, (name) => {
+  const lack = whyNotNative() || whyNotBuilt(name);
+
+  test.skipIf(lack)(`ends, holds, and has each fault of the driver${lack ? ` (${lack})` : ""}`, async () => {
+    const { verdict, causes, doubts, tried } = await searched(buildStoreTest(name, temporaryFolder({})));
+    expect([verdict, ...causes, ...doubts]).toEqual(["holds"]);
+    expect(tried.filter(({ runs }) => runs > 0).map((row) => row.name)).toEqual(
+      expect.arrayContaining(["kill", "powerLoss", "failedWrite", "failedSync", "fullDisk", "kill in the recovery"]),
+    );
+  });
+});
