@@ -80,6 +80,8 @@ export const powerLossesAfterErrors: FaultClass = {
     const [persistent, lossMs] = [withProbability(random, 70), between(random, { min: fromMs, max: untilMs })];
     return [
       ...targets.map((target) => at(fromMs).failSync(target, { persistent })),
+      // A member that has ended at the error finds the lost pages in the cache, and may take them for durable.
+      ...(persistent ? [] : targets.map((target) => at((fromMs + lossMs) >> 1).restart(target))),
       ...targets.flatMap((target) => [at(lossMs).powerLoss(target), at(lossMs).mendDisk(target)]),
       at(untilMs).restart("all"),
     ];
