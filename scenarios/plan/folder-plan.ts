@@ -49,6 +49,8 @@ const pointFault = objectOf(
     jumpMs: signedMs,
     /** A kill comes inside the write of its point, after so many bytes. */
     writtenBytes: wholeNumber({ min: 1, max: 2 ** 31 }),
+    /** After a failed sync, the checks first run on the page cache, and then again without it. */
+    keepsCache: trueOrFalse,
     /** A full disk still has these, so it cuts a longer write short. */
     freeBlocks: wholeNumber({ min: 1, max: 1_000_000 }),
   },
@@ -84,6 +86,12 @@ export const plannedCommands = objectOf(
     wallMs: wholeNumber({ min: 1_767_225_600_000, max: 4_102_444_800_000 }),
     /** The points of the drivers go on at least until this time of the run, and the checks wait for that. */
     pointsUntilMs: milliseconds,
+    /** The commands anytime_ start after each of these steps of the drivers. */
+    anytimeAt: listOf(wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER })),
+    /** Each final check sees what the earlier ones have left. */
+    sharesFiles: trueOrFalse,
+    /** Only one of the final checks runs. Another number gives another check. */
+    soleCheck: wholeNumber({ min: 0, max: 1_000_000 }),
     /** As in `Baseline`. */
     largeBudgets: listOf(oneOfTexts(budgetNames)),
   },

@@ -34,6 +34,8 @@ import { Recording } from "../history/recording.ts";
 import { runCommand } from "./command.ts";
 import { CommandCheck, commandsCheck } from "./command-check.ts";
 import { excerptOf } from "./complaints.ts";
+import { type CheckRunner, chosenChecks, onOwnCopies, untestedOfChecks } from "./final-checks.ts";
+import { Onlookers } from "./onlookers.ts";
 import { delayMsOf } from "./outages.ts";
 import { PointFaults, restartMs } from "./point-faults.ts";
 import type { FolderWorld, Step } from "./port.ts";
@@ -69,6 +71,7 @@ export class FolderRun implements OwnLoad {
   #points: PointFaults | undefined;
   /** What the faults of the present phase have done. */
   #disturbance: "errors" | "crash" | undefined;
+  #onlookers: Onlookers | undefined;
   #haveAllPassed = true;
   #quietUntilMs = 0;
 
@@ -85,7 +88,7 @@ export class FolderRun implements OwnLoad {
   get untested(): readonly Untested[] {
     const reason = "the setting except names it";
     const excluded = this.#folder.except.map((name): Untested => ({ kind: "fault", name, reason, isLasting: true }));
-    return [...excluded, ...this.#check.untested];
+    return [...excluded, ...untestedOfChecks(this.#commands), ...this.#check.untested];
   }
 
   excused(): Excused {
@@ -101,7 +104,7 @@ export class FolderRun implements OwnLoad {
   }
 
   *drive(run: DrivenRun, faults: readonly PlannedFault[]): Work {
-    const { first, destruction, pointFaults, setupMs } = this.#commands;
+    const { first, destruction, setupMs } = this.#commands;
     this.#driven = run;
     this.history = this.#recordingFor(run);
     if (!(yield* this.#areUp(this.#services.awaitStart(setupMs)))) return run.log.drop(faults);
@@ -110,23 +113,36 @@ export class FolderRun implements OwnLoad {
     yield* this.#phase("drivers", all([this.#runDrivers(), this.#makeInTime(faults)]));
     if (destruction !== undefined) yield* this.#destroy(destruction);
     if (!(yield* this.#areUp(this.#services.awaitRecovery()))) return;
-    const finals = this.#haveAllPassed ? commandsOf(this.#folder, "finally") : [];
-    const checks = commandsOf(this.#folder, "eventually", "anytime");
+    yield* this.#runChecks();
+  }
+
+  *#runChecks(): Work {
+    const { pointFaults } = this.#commands;
+    const due = commandsOf(this.#folder, ...(this.#haveAllPassed ? ["finally" as const] : []), "eventually", "anytime");
+    const chosen = chosenChecks(due, this.#plan);
+    const finals = chosen.filter((name) => kindOf(name) === "finally");
+    const checks = chosen.slice(finals.length);
     this.#check.phase = "recovery";
-    yield* this.#inTurn(finals);
+    const cached = pointFaults.find(({ keepsCache }) => keepsCache);
+    if (cached === undefined) yield* this.#onOwnCopies(finals, checks.length > 0);
+    else {
+      yield* this.#inTurn(checks);
+      yield* this.#revealLoss({ ...cached, keepsCache: false });
+    }
     if (pointFaults.some(({ during }) => during === "recovery")) {
-      yield* this.#phase("recovery", this.#inTurn(checks));
+      yield* this.#phase("recovery", this.#onOwnCopies(checks));
       this.#check.phase = "repetition";
     }
     // These points get no fault, but a search learns of them.
-    this.#points = new PointFaults("recovery", [], this.#world, run.makeFault);
-    yield* this.#inTurn(checks);
+    this.#points = new PointFaults("recovery", [], this.#world, this.#run.makeFault);
+    yield* this.#onOwnCopies(checks);
     this.#compareFiles();
     yield* this.#points.end(this.#victims);
   }
 
   /** A machine that gets faults is about to take this step. It may be down when the method returns. */
   reach(node: string, step: Step): void {
+    if (step.call !== "read") this.#onlookers?.noteStep();
     if (!this.#isQuiet) this.#points?.reach(node, step);
   }
 
@@ -198,6 +214,20 @@ export class FolderRun implements OwnLoad {
     return victimsOf(this.#folder).filter((name) => !this.#services.hasFinished(name));
   }
 
+  #onOwnCopies(names: readonly string[], isFollowed = false): Work {
+    const { points, historyFile } = this.#world;
+    // A history is one timeline, so its calls cannot be undone.
+    const isShared =
+      this.#commands.sharesFiles || this.#folder.services.length > 0 || (historyFile?.readFrom(0).length ?? 0) > 0;
+    const runner: CheckRunner = {
+      save: () => (isShared || machineVersionOf(this.#plan) < 4 ? undefined : points?.saveFiles?.()),
+      reachRestore: () => this.reach(testMachine, { call: "restore", subject: "/data" }),
+      hasCrashed: () => this.#disturbance === "crash",
+      perform: (name) => this.#perform(name),
+    };
+    return onOwnCopies(names, runner, isFollowed);
+  }
+
   #compareFiles(): void {
     if (!comparesFiles(this.#folder) || this.#check.hasFailedWithoutFault) return;
     const comparison = this.#world.readCopy?.();
@@ -241,7 +271,7 @@ export class FolderRun implements OwnLoad {
     }
     // A kill that finds no process is no reason to leave out the commands finally_.
     const staysPassed = this.#haveAllPassed && points.isIdle?.() === true;
-    yield* this.#whileDown(fault.node, points.dropCache(fault.node));
+    yield* this.#whileDown(fault.node, fault.keepsCache ? atOnce() : points.dropCache(fault.node));
     this.#haveAllPassed ||= staysPassed;
   }
 
@@ -265,6 +295,8 @@ export class FolderRun implements OwnLoad {
     const zeroMs = nowMs();
     const drivers: Task[] = [];
     const others: Task[] = [];
+    const onlook = () => all(commandsOf(this.#folder, "anytime").map((name) => this.#inTurn([name])));
+    this.#onlookers = new Onlookers(this.#commands.anytimeAt ?? [], this.#world, onlook);
     let isShared = true;
     for (const { atMs, name } of this.#commands.starts) {
       yield* sleep(later, Math.max(0, zeroMs + atMs - nowMs()));
@@ -277,6 +309,7 @@ export class FolderRun implements OwnLoad {
       (isDriver(name) ? drivers : others).push(new Task(this.#inTurn([name])));
     }
     yield* Task.join([...drivers, ...others]);
+    yield* this.#onlookers.end();
   }
 
   *#makeInTime(faults: readonly PlannedFault[]): Work {

@@ -67,16 +67,27 @@ export interface PointWorld {
   onPoint(point: Point): void;
   /** Lets a power loss take what the fault says. Absent: the world chooses the loss. */
   prepare?(fault: PointFault): void;
+  /** Keeps the thread that takes this step from its next one. Returns the function that lets it go on. */
+  holdThread?(): () => void;
+  /** Remembers the files of the machine "test", and the notes. Undefined: that machine has more state than those. */
+  saveFiles?(): SavedFiles | undefined;
   /** Whether no process runs on the machine "test", which is up. */
   isIdle?(): boolean;
   /** The pages that a failed sync has dropped leave the cache of that machine, which is down. Absent: they stay. */
   dropCache?(node: string): Work;
 }
 
+/** The state that the first of the final checks has found. */
+export interface SavedFiles {
+  hasChanged(): boolean;
+  /** Also ends all processes. */
+  restore(): void;
+}
+
 /** What a machine is about to do. */
 export interface Step {
-  /** "end" stands for the time after the last step of a phase. */
-  readonly call: FileCall["call"] | InstantCall | "send" | "end";
+  /** "end" stands for the time after the last step of a phase, and "restore" for that between two checks. */
+  readonly call: FileCall["call"] | InstantCall | "send" | "restore" | "end";
   /** A path, the name of a call of System V, or the first bytes that are sent. */
   readonly subject: string;
   /** It changes something that a kill keeps, and that a power loss removes. */

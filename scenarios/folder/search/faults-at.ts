@@ -6,7 +6,7 @@ import { killedLengthsOf } from "../../disk/killed-write.ts";
 import type { PointFault, PointFaultKind } from "../../plan/folder-plan.ts";
 import { lossKinds } from "../../plan/hazards.ts";
 import { isExcepted } from "../except.ts";
-import { type TestFolder, testMachine, victimsOf } from "../folder.ts";
+import { comparesFiles, type TestFolder, testMachine, victimsOf } from "../folder.ts";
 import { shortOutageMs } from "../run/outages.ts";
 import type { Point, Step } from "../run/port.ts";
 
@@ -26,6 +26,7 @@ export const furtherFaults: { readonly [Call in Step["call"]]: readonly PointFau
   msync: [],
   ipc: [],
   send: ["partition", "pause"],
+  restore: [],
   end: [],
 };
 
@@ -91,6 +92,11 @@ function faultsOfMachine(place: Point, folder: TestFolder): PointFault[] {
     if (fault.by === "kill") return [fault, ...cutsOf(place).map((writtenBytes) => ({ ...fault, writtenBytes }))];
     if (fault.by === "fullDisk" && newBlocks === 0) return [];
     if (fault.by === "fullDisk" && newBlocks > 1) return [fault, { ...fault, freeBlocks: 1 }];
+    // A service restarts on its cache by itself.
+    if (fault.by === "failedSync" && call === "sync" && node === testMachine && during === "drivers")
+      return isExcepted(folder, "recovery") || comparesFiles(folder)
+        ? [fault]
+        : [fault, { ...fault, keepsCache: true }];
     // Only a power loss shows that a name has not reached the disk.
     const isOfName = fault.by === "failedSync" && call === "directorySync" && !isExcepted(folder, "powerLoss", node);
     return isOfName ? [fault, { ...fault, loss: "all" }] : [fault];

@@ -8,16 +8,16 @@ import { plainLink } from "../../generate/generate-plan.ts";
 import type { PlannedCommands } from "../../plan/folder-plan.ts";
 import { type Plan, planFormat, planVersion } from "../../plan/plan.ts";
 import { commandsOf, machinesOf, type TestFolder } from "../folder.ts";
+import { ordersOfDrivers } from "./orders.ts";
 
 /** The scenario of all plans of folders. */
 export const folderScenario = "folder-faults";
 
-/** One plan for each set-up with each singleton driver, and with all other drivers together. */
+/** One plan for each set-up with each singleton driver, and with each order of all other drivers. */
 export function baselinesOf(folder: TestFolder, seed: number): Plan[] {
-  const twice = (names: readonly string[]): string[] => [...names, ...names];
-  const mixed = [...twice(commandsOf(folder, "parallel_driver")), ...twice(commandsOf(folder, "serial_driver"))];
+  const mixed = ordersOfDrivers(folder, seed);
   const singles = commandsOf(folder, "singleton_driver").map((name) => [name]);
-  const loads = mixed.length > 0 || singles.length === 0 ? [...singles, mixed] : singles;
+  const loads = mixed.flat().length > 0 || singles.length === 0 ? [...singles, ...mixed] : singles;
   const setUps = commandsOf(folder, "first").map((first) => ({ first }));
   return (setUps.length > 0 ? setUps : [{}]).flatMap((setUp) =>
     loads.map((drivers) => ({

@@ -10,7 +10,6 @@
 
 import { hasExceededBudget } from "../../../scenarios/budget/excess.ts";
 import type { TriedStates } from "../../../scenarios/findings/account.ts";
-import { testMachine } from "../../../scenarios/folder/folder.ts";
 import { isCrash } from "../../../scenarios/folder/run/point-faults.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { Agenda } from "../../../scenarios/folder/search/agenda.ts";
@@ -23,6 +22,7 @@ import type { FinishedTask } from "../pool.ts";
 import { type Case, CaseRunner, type Outcome } from "./case-runner.ts";
 import { effortOf, effortOfWork } from "./extent.ts";
 import { type FolderRuns, type Origin, pointsOf, type Runs } from "./folder-runs.ts";
+import { RepeatedChecks } from "./repeated-checks.ts";
 import { withSeparateTmp } from "./separate-tmp.ts";
 
 /** The extent of a default search. */
@@ -38,7 +38,6 @@ const firstEffort = 500;
 /** The first portion of a longer run has only early points. */
 const [longRunEffort, earlyPoints] = [1_000, 200];
 const attemptsPerOpening = 3_000;
-const lastPoint = Number.MAX_SAFE_INTEGER;
 
 /** The estimated effort of a whole run, and of the checks alone. */
 interface Efforts {
@@ -102,7 +101,10 @@ class SeedSearch {
   readonly #runs: FolderRuns;
   readonly #cases: CaseRunner;
   readonly #lanes = {
-    drivers: [new Lane(16, isCrash), new Lane(7, isError)],
+    drivers: [
+      new Lane(16, isCrash),
+      new Lane(7, (fault) => isError(fault) && !(fault.keepsCache && this.#repeats.obstacle)),
+    ],
     recoveries: [new Lane(7, isCrash), new Lane(3, isError)],
     reads: [new Lane(2, isError)],
     afterErrors: [new Lane(2, ({ by }) => by === "powerLoss", "after a disk error")],
@@ -111,17 +113,19 @@ class SeedSearch {
   };
   readonly #recovered = new Set<string>();
   readonly #courses = new Set<string>();
-  #canRepeatChecks: boolean | undefined;
+  readonly #repeats: RepeatedChecks;
   /** The drivers keep files in /data, so those that a check has in /tmp are only its own scratch files. */
   #usesData = false;
 
   constructor(runs: FolderRuns) {
     this.#runs = runs;
     this.#cases = new CaseRunner(runs);
+    this.#repeats = new RepeatedChecks(runs);
   }
 
   async *runs(origins: readonly Origin[]): Runs {
     const { extent } = this.#runs;
+    for (const origin of origins) await this.#repeats.learn(origin);
     for (const { plan, points, finished } of [...origins, ...(yield* withSeparateTmp(this.#runs, origins))]) {
       const survey = finished.feedback?.survey;
       const checks = effortOfWork((survey?.work ?? 0) - (survey?.workOfDrivers ?? 0));
@@ -210,7 +214,7 @@ class SeedSearch {
   async *#tryPortion(lane: Lane): Runs {
     const branch = lane.branches.shift();
     if (branch === undefined) return;
-    if (branch.points[0]?.during === "recovery" && !(yield* this.#areChecksRepeatable(branch.plan))) return;
+    if (branch.points[0]?.during === "recovery" && !(yield* this.#repeats.mayInterrupt(branch.plan))) return;
     const isQuick = branch.opened === 0 && branch.efforts.whole > longRunEffort;
     this.#open(branch, lane);
     const [first] = branch.attempts;
@@ -301,7 +305,13 @@ class SeedSearch {
     { holds, survey }: Outcome,
   ): void {
     const { pointFaults, ...commands } = commandsIn(plan);
-    if (!holds || pointFaults.length > 1 || this.#runs.folder.except.includes("recovery")) return;
+    if (
+      !holds ||
+      pointFaults.length > 1 ||
+      this.#repeats.obstacle === "consumesData" ||
+      this.#runs.folder.except.includes("recovery")
+    )
+      return;
     const reads = this.#readsOfChecks(survey);
     const courseOfReads = JSON.stringify([commands, followsNote, reads.length, courseOf(reads)]);
     if (!this.#courses.has(courseOfReads))
@@ -319,17 +329,6 @@ class SeedSearch {
     const lanes = this.#courses.has(course) ? this.#lanes.similar : this.#lanes.recoveries;
     this.#courses.add(course);
     this.#add(lanes, { plan, points: differentFirst(points), survey, efforts });
-  }
-
-  /** A fault in the recovery interrupts the checks. That is fair only to checks that can run twice. */
-  async *#areChecksRepeatable(plan: Plan): Runs<boolean> {
-    if (this.#canRepeatChecks === undefined) {
-      const kill = { by: "kill", node: testMachine, during: "recovery", point: lastPoint } as const;
-      const twice = await this.#runs.one(withCommands(plan, { pointFaults: [kill] }));
-      this.#canRepeatChecks = twice?.result.verdict === "holds";
-      if (!this.#canRepeatChecks && twice !== undefined) yield twice;
-    }
-    return this.#canRepeatChecks;
   }
 }
 

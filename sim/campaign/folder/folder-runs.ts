@@ -4,12 +4,15 @@
 
 import { unknownResult } from "../../../scenarios/check/verdict.ts";
 import { crashStatesMax } from "../../../scenarios/disk/crash-states.ts";
+import { assertionsCheck } from "../../../scenarios/drive/assertions.ts";
 import { testedTooLittle } from "../../../scenarios/findings/judgement.ts";
 import { faultsCheck } from "../../../scenarios/findings/run-verdict.ts";
+import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { type TestFolder } from "../../../scenarios/folder/folder.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
-import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
+import { arrangementsOf, withOnlookersAt } from "../../../scenarios/folder/search/orders.ts";
+import { baselinesOf, commandsIn, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { differentFirst, type Foresight, type Inquiry, type Survey } from "../../../scenarios/folder/search/points.ts";
 import { hasFailedCheck, withUndoneWork } from "../../../scenarios/folder/search/undone-work.ts";
 import { type PlannedCommands } from "../../../scenarios/plan/folder-plan.ts";
@@ -53,6 +56,9 @@ export type Runs<Result = void> = AsyncGenerator<FinishedTask, Result>;
 /** The most states of one power loss, unless the search is exhaustive. */
 const usualStatesMax = 256;
 
+/** The most points at which the commands anytime_ start, unless the search is exhaustive. */
+const onlookersMax = 32;
+
 /** Makes the runs of one command, and counts their effort. */
 export class FolderRuns {
   readonly options: PointSearchOptions;
@@ -61,6 +67,8 @@ export class FolderRuns {
   readonly extent: Extent;
   /** What all plans get from the runs without faults. */
   learned: Partial<PlannedCommands> = {};
+  /** What the search leaves out. Each later run lists it. */
+  readonly untested: Untested[] = [];
   /** The pool makes no more runs, as after Ctrl-C. */
   isAborted = false;
 
@@ -96,7 +104,8 @@ export class FolderRuns {
     for await (const finished of this.options.pool.run(batches())) {
       open -= 1;
       this.extent.spend(effortOf(finished));
-      yield finished;
+      const untested = [...(finished.result.untested ?? []), ...this.untested];
+      yield { ...finished, result: { ...finished.result, untested } };
     }
     this.isAborted ||= !isListed || open > 0;
   }
@@ -129,7 +138,7 @@ export class FolderRuns {
 
   /** Runs the plan without faults. Returns the points of this shard, unless faults could show nothing. */
   async *#trial(bare: Plan): Runs<Origin[]> {
-    const baseline = await this.one(bare, { wantsLastState: true });
+    const baseline = await this.#baselineOf(bare);
     if (baseline === undefined) return [];
     this.options.onBaseline?.(baseline);
     const all = pointsOf(baseline, "drivers");
@@ -143,7 +152,9 @@ export class FolderRuns {
     await this.#tryUndoneWork(bare, baseline);
     const plan = withCommands(bare, this.learned);
     const points = this.ofShard(differentFirst(all));
-    if (points.length === 0) yield* this.#repeatOne(plan, all);
+    const hasAssertions = baseline.result.checks.some(({ name }) => name === assertionsCheck);
+    if (points.length === 0 || hasAssertions) yield* this.#repeatOne(plan, all);
+    yield* this.#tryOnlookers(plan, all);
     return [{ plan, points, finished: baseline }];
   }
 
@@ -155,7 +166,43 @@ export class FolderRuns {
     this.learned = { ...this.learned, hasUnprovenChecks: finished !== undefined && !hasFailedCheck(finished.result) };
   }
 
-  /** A shard without a point of its own needs evidence too. The fault counts for the shard that has its point. */
+  /** If the checks pass only in another arrangement, all plans get that. */
+  async #baselineOf(plan: Plan): Promise<FinishedTask | undefined> {
+    const run = (changes: Partial<PlannedCommands>) => this.one(withCommands(plan, changes), { wantsLastState: true });
+    const first = await run({});
+    const { shared = [], alone = [] } = (first && arrangementsOf(this.folder, first.result)) ?? {};
+    for (const way of [shared, alone]) {
+      for (const changes of way) {
+        const finished = await run(changes);
+        if (finished === undefined || !testedTooLittle(finished.result)) break;
+        if (changes !== way.at(-1)) continue;
+        this.learned = { ...this.learned, ...changes };
+        return finished;
+      }
+    }
+    return first;
+  }
+
+  /** Starts the commands anytime_ at the points of the drivers. The run has no fault, so only its failure counts. */
+  async *#tryOnlookers(plan: Plan, points: readonly Point[]): Runs {
+    const sample = differentFirst(points).slice(0, this.options.isExhaustive ? undefined : onlookersMax);
+    const changes = withOnlookersAt(
+      sample.map(({ point }) => point),
+      commandsIn(plan),
+    );
+    if (changes === undefined || this.folder.services.length > 0) return;
+    if (sample.length < points.length) {
+      const reason = `they start at ${onlookersMax} points of a driver; --exhaustive starts them at all`;
+      this.untested.push({ kind: "test", name: "anytime_ at each point", reason, isLasting: true });
+    }
+    const finished = await this.one(withCommands(plan, changes));
+    if (finished !== undefined && !testedTooLittle(finished.result)) yield finished;
+  }
+
+  /**
+   * Makes a whole run with a fault after the drivers. A shard without a point of its own needs that evidence, and so do
+   * the assertions of a driver, which short cuts skip. The fault counts for the shard that has its point.
+   */
   #repeatOne(plan: Plan, points: readonly Point[]): Runs {
     const pointFaults = points.flatMap((point) => faultsAt(point, this.folder)).slice(-1);
     return this.all([this.taskOf(withCommands(plan, { pointFaults }))]);

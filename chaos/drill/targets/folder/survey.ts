@@ -9,7 +9,7 @@ import { isDriver, type TestFolder, testMachine } from "../../../../scenarios/fo
 import { restartMs } from "../../../../scenarios/folder/run/point-faults.ts";
 import { keepsEnding } from "../../../../scenarios/folder/run/service-ends.ts";
 import { faultsAt } from "../../../../scenarios/folder/search/faults-at.ts";
-import { baselinesOf, withCommands } from "../../../../scenarios/folder/search/plans.ts";
+import { baselinesOf, commandsIn, withCommands } from "../../../../scenarios/folder/search/plans.ts";
 import { type Survey } from "../../../../scenarios/folder/search/points.ts";
 import { roundsPlanOf } from "../../../../scenarios/folder/search/rounds.ts";
 import { hasFailedCheck, withUndoneWork } from "../../../../scenarios/folder/search/undone-work.ts";
@@ -21,6 +21,7 @@ import type { RunResult } from "../../../../scenarios/run.ts";
 import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
 import { seededRandom } from "../../../member/random.ts";
 import type { Planner } from "../target.ts";
+import { drillBaseline } from "./arranged-checks.ts";
 import type { DrillPoint } from "./drill-points.ts";
 
 /** A run has no points if its disks are ordinary directories. */
@@ -39,8 +40,9 @@ export async function surveyFolder(
 ): Promise<Planner | undefined> {
   if (folder.services.length > 0) return surveyServices(folder, drill, world);
   const plans: Plan[] = [];
-  for (const baseline of baselinesOf(folder, 0)) {
-    const run = await drill(baseline);
+  for (const bare of baselinesOf(folder, 0)) {
+    const run = await drillBaseline(bare, folder, drill);
+    const baseline = withCommands(bare, commandsIn(run.plan));
     if (!testedTooLittle(run)) return undefined;
     plans.push(...(run.points.length > 0 ? plansAtPoints(baseline, run.points, folder) : timedKills(run, folder)));
     if (!(await canFail(baseline, drill))) return undefined;
@@ -60,12 +62,13 @@ export async function surveyFolder(
 async function surveyServices(folder: TestFolder, drill: Drill, world: WorldProfile): Promise<Planner | undefined> {
   const waiting = (plan: Plan): Plan => withCommands(plan, { setupMs: folder.startMs + setupWaitMs });
   let waits = false;
+  let hasSoleCheck = false;
   let hasUnprovenChecks = true;
   for (const baseline of baselinesOf(folder, 0)) {
-    let run: Awaited<ReturnType<Drill>> | undefined = waits ? undefined : await drill(baseline);
+    let run: Awaited<ReturnType<Drill>> | undefined = waits ? undefined : await drillBaseline(baseline, folder, drill);
     if (run !== undefined && keepsEnding(run) && !folder.mayReportSetup) return undefined;
     if (run === undefined || !testedTooLittle(run)) {
-      run = await drill(waiting(baseline));
+      run = await drillBaseline(waiting(baseline), folder, drill);
       if (!testedTooLittle(run)) return undefined;
       if (!run.reportsSetup)
         throw new ClusterError(
@@ -73,12 +76,13 @@ async function surveyServices(folder: TestFolder, drill: Drill, world: WorldProf
         );
     }
     waits = run.reportsSetup;
+    hasSoleCheck ||= commandsIn(run.plan).soleCheck !== undefined;
     const undone = withUndoneWork(waits ? waiting(baseline) : baseline, run);
     hasUnprovenChecks &&= undone !== undefined && !hasFailedCheck(await drill(undone));
   }
   return (seed) => {
     const plan = roundsPlanOf(folder, { seed, random: seededRandom(String(seed)), world });
-    return withCommands(waits ? waiting(plan) : plan, { hasUnprovenChecks });
+    return withCommands(waits ? waiting(plan) : plan, { hasUnprovenChecks, ...(hasSoleCheck && { soleCheck: 0 }) });
   };
 }
 
@@ -108,6 +112,7 @@ function plansAtPoints(baseline: Plan, all: readonly DrillPoint[], folder: TestF
 function faultsOf(point: DrillPoint, folder: TestFolder): readonly PointFault[] {
   const faults = faultsAt(point, folder)
     .filter(({ by, loss }) => by === "powerLoss" || loss === undefined)
+    .filter(({ keepsCache }) => !keepsCache)
     .map(({ loss: _loss, ...fault }) => fault);
   const random = faults.find(({ by }) => by === "powerLoss");
   if (random === undefined || point.states === undefined) return faults;

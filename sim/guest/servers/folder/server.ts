@@ -37,6 +37,7 @@ import type { Initializations } from "./initialization.ts";
 import { messagesOf } from "./messages.ts";
 import { FolderNode, stepOf } from "./node.ts";
 import { Notes } from "./notes.ts";
+import { saveFiles } from "./saved-files.ts";
 import { hashedState } from "./states.ts";
 import { Surveyor } from "./surveyor.ts";
 
@@ -123,6 +124,8 @@ export class GuestFolder implements GuestServer {
         onPoint: (point) =>
           point.call === "read" ? this.#survey.reads.push(point) : this.#notePoint(this.#withLosses(point)),
         prepare: (fault) => this.#stepsBeforeFaults.push(...this.#node(fault.node).prepare(fault)),
+        holdThread: () => this.#holdThread(),
+        saveFiles: () => saveFiles(this.tester, this.#notes),
         isIdle: () => this.isIdle,
         dropCache: (name) => atOnce(() => this.#dropCache(this.#node(name))),
       },
@@ -284,6 +287,12 @@ export class GuestFolder implements GuestServer {
     );
     if (point.call === "end" && hasDiskError) this.tester.damaged = this.tester.machine.disk.tree.copy();
     if (this.#parts.folder.services.length === 0) this.surveyor.notePoint(point);
+  }
+
+  #holdThread(): () => void {
+    const thread = this.tester.guest.kernel.current?.thread;
+    if (thread !== undefined) thread.isHeld = true;
+    return () => thread?.release();
   }
 
   #collectStores(node: FolderNode): void {

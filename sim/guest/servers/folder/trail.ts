@@ -23,6 +23,7 @@ const verbs: { readonly [Call in Step["call"]]: string } = {
   sync: "fsync",
   directorySync: "fsync the directory",
   send: "send",
+  restore: "undo the check's changes of",
   end: "end",
 };
 

@@ -1,0 +1,84 @@
+/*
+ * The order of a folder's commands, and what its checks see of each other.
+ */
+
+import { describe, expect, test } from "vitest";
+import { whyNotNative } from "../native/native.ts";
+import { searched } from "./folders.ts";
+import { folderWith } from "./scripts.ts";
+
+const intact = 'read -r word <a && [ "$word" = old -o "$word" = new ] || { echo "a is lost"; exit 1; }';
+const safe = { first_a: "echo old >a", singleton_driver_a: "echo new >t && mv t a", eventually_intact: intact };
+const onlyKills = "powerLoss+failedWrite+failedSync+fullDisk";
+const search = (files: { readonly [name: string]: string }, except = onlyKills) =>
+  searched(`${folderWith({ ...safe, ...files })}:except=${except}`);
+
+describe.skipIf(whyNotNative !== undefined)("with native guests", () => {
+  test("a parallel driver also runs after a serial one", async () => {
+    const { causes } = await search({
+      parallel_driver_b: '[ ! -e packed ] || { echo "it is packed"; exit 1; }',
+      serial_driver_c: ": >packed",
+    });
+    expect(causes).toEqual([expect.stringContaining("it is packed, without any fault")]);
+  });
+
+  test("a command anytime_ sees the state between two adjacent steps", async () => {
+    const { causes } = await search({
+      singleton_driver_a: "sleep 1; echo new >a",
+      anytime_a: '[ -s a ] || { echo "a is empty"; exit 1; }',
+    });
+    expect(causes).toContainEqual(expect.stringContaining("a is empty, without any fault"));
+  });
+
+  test("a command anytime_ passes at each step of a correct driver", async () => {
+    expect(await search({ anytime_a: intact })).toMatchObject({ verdict: "holds" });
+  });
+
+  test.for(["finally_drain", "eventually_drain"])("%s may destroy the data", async (name) => {
+    const { verdict, untested } = await search({ [name]: `${intact}; rm a` });
+    expect(verdict).toBe("holds");
+    expect(untested.some((it) => it.name === "recovery")).toBe(name === "eventually_drain");
+  });
+
+  test("a check that repairs a file does not hide its loss from the next check", async () => {
+    const files = { singleton_driver_a: "echo new >a", eventually_a: "[ -s a ] || echo old >a" };
+    expect((await search(files)).causes).toEqual([expect.stringContaining("a is lost, after a kill")]);
+  });
+
+  test("checks that need each other's files share them", async () => {
+    expect(await search({ eventually_a: ": >/tmp/b", eventually_b: "[ -e /tmp/b ]" })).toMatchObject({
+      verdict: "holds",
+    });
+  });
+
+  test("beside a daemon, checks that destroy the data take turns", async () => {
+    const files = { singleton_driver_a: "sleep 99 & : >b", finally_drain: `${intact}; rm a` };
+    const { verdict, untested } = await search(files);
+    expect(verdict).toBe("holds");
+    expect(untested.map(({ name }) => name)).toContain("all checks together");
+  });
+
+  test("a restart must not confirm what only the cache of a failed sync has", async () => {
+    const confirms = (repair: string) => ({
+      singleton_driver_a: "echo new 1<>a; sync a",
+      eventually_intact: `${intact}
+        [ $word = new -o ! -e /notes/new ] || { echo "a confirmed word is lost"; exit 1; }
+        [ $word = old ] || { ${repair} sync a && : >/notes/new; }`,
+    });
+    const onlySyncs = "kill+powerLoss+failedWrite+fullDisk";
+    expect((await search(confirms(""), onlySyncs)).causes).toEqual([expect.stringContaining("confirmed word is lost")]);
+    expect(await search(confirms("echo new 1<>a;"), onlySyncs)).toMatchObject({ verdict: "holds" });
+  });
+
+  test("an assertion that only the end of a driver meets is not listed as untested", async () => {
+    const say = (message: string, is: boolean) => {
+      const assertion = { hit: is, condition: is, display_type: "Sometimes", assert_type: "sometimes", message };
+      return `echo '${JSON.stringify({ antithesis_assert: assertion })}' >>$ANTITHESIS_OUTPUT_DIR/sdk.jsonl`;
+    };
+    const { untested } = await search({
+      singleton_driver_a: `: >b; ${say("met", true)}`,
+      eventually_declare: `${say("met", false)}; ${say("missed", false)}`,
+    });
+    expect(untested.flatMap(({ name }) => name.match(/Sometimes.*/) ?? [])).toEqual(["Sometimes: missed"]);
+  });
+});
