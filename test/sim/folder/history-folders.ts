@@ -10,7 +10,7 @@ export const setOfFiles = (): string =>
   folderWith({
     first_add: `${note}; note invoke add 1; : >1; note ok add 1`,
     singleton_driver_add: `${note}; note invoke add 2; : >2; \${SYNC:-:} .; note ok add 2`,
-    eventually_read: `${note}; note invoke read null; for n in 1 2; do [ -e $n ] && all=$all,$n; done; note ok read "[\${all#,}]"`,
+    eventually_read: `${note}; note invoke read null; \${SYNC:-:} .; for n in 1 2; do [ -e $n ] && all=$all,$n; done; note ok read "[\${all#,}]"`,
   });
 
 /** A service stores one order, unless REFUSES is set. The check looks for each confirmed order. */
