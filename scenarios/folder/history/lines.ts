@@ -114,10 +114,13 @@ export class HistoryLines {
       reader.read(`${text.trim()}\n`, true);
       return records;
     } catch (error) {
-      if (error instanceof FormatError) return error;
-      throw error;
+      if (!(error instanceof FormatError)) throw error;
+      error.message += "; append each event as one line of JSON, with one write";
+      return error;
     }
   }
 }
 
-const resemblesCall = (line: string): boolean => /\btype\W+invoke\b/i.test(line) && /\bf\W/i.test(line);
+/** jq spreads an event over several lines by default. */
+const resemblesCall = (line: string): boolean =>
+  /^\s+"type": "invoke",?\s*$/.test(line) || (/\btype\W+invoke\b/i.test(line) && /\bf\W/i.test(line));

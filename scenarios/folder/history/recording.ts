@@ -9,15 +9,13 @@ import type { HistoryEvent } from "../../history/history.ts";
 import { unreported } from "../../history/operations.ts";
 import type { Fields } from "../../history/text/json-records.ts";
 import { shorten } from "../../history/text/records.ts";
-import { kindOf } from "../folder.ts";
+import { kindOf, testMachine } from "../folder.ts";
 import { Clients, type NotedCall } from "./clients.ts";
 import { type HistoryFile, HistoryLines, type Writer } from "./lines.ts";
 
 /** Where the calls go. */
 export interface RecordingOptions {
   readonly file: HistoryFile;
-  /** The lane of the page to which all calls go. The file does not say which service has answered. */
-  readonly member: string;
   readonly hasFaults: () => boolean;
   readonly nowMs: () => number;
   readonly record: (event: HistoryEvent) => void;
@@ -88,7 +86,7 @@ export class Recording {
   }
 
   #add(event: JepsenEvent, { f = "txn", key, value = null, error }: Fields): void {
-    const { member, nowMs, record } = this.#options;
+    const { nowMs, record } = this.#options;
     this.lastLine = Math.max(event.line, this.lastLine + 1);
     const noted = { ...event, line: this.lastLine, writer: this.#writer, turn: this.#turn, piece: this.lines.pieces };
     const call = event.type === "invoke" ? this.clients.begin(noted) : this.clients.end(noted);
@@ -98,7 +96,8 @@ export class Recording {
     const [common, writes] = [{ id: call.request.line, client: call.client, atMs: nowMs() }, !this.reads.has(call)];
     if (event.type === "invoke") {
       const operation = { op: "invoke", name, key: textOf(key ?? ""), input: value, writes } as const;
-      record({ type: "call", ...common, member, operation });
+      // The file does not say which service has answered.
+      record({ type: "call", ...common, member: testMachine, operation });
     } else if (event.type === "ok") {
       this.hasAnswerAfterFault ||= this.#options.hasFaults();
       const answer = { op: "invoke", output: value, writes } as const;

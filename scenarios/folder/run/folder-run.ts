@@ -184,10 +184,8 @@ export class FolderRun implements OwnLoad {
 
   #recordingFor({ record }: DrivenRun): Recording | undefined {
     const { historyFile: file, nowMs } = this.#world;
-    const { history, services } = this.#folder;
-    if (file === undefined || history?.workload === "none") return undefined;
-    const member = services.length > 1 ? "services" : (services[0]?.name ?? testMachine);
-    return new Recording({ file, member, nowMs, record, hasFaults: () => this.#check.hasFaults });
+    if (file === undefined || this.#folder.history?.workload === "none") return undefined;
+    return new Recording({ file, nowMs, record, hasFaults: () => this.#check.hasFaults });
   }
 
   get #run(): DrivenRun {

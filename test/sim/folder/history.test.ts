@@ -22,7 +22,7 @@ interface Options {
 function checked(actions: readonly Action[], { history, isDrill, isAlone, hasFaults = true }: Options = {}): string {
   let bytes = Buffer.alloc(0);
   const file = { seesWrites: !isDrill, decoder: new StringDecoder(), readFrom: (at: number) => bytes.subarray(at) };
-  const recording = new Recording({ file, member: "db", nowMs: () => 0, hasFaults: () => hasFaults, record() {} });
+  const recording = new Recording({ file, nowMs: () => 0, hasFaults: () => hasFaults, record() {} });
   const ends = [recording.noteStart("parallel_driver_a")];
   const processes = [{}, {}, {}];
   let process = 0;
@@ -97,6 +97,11 @@ test.each([
 
 test("a broken first line does not hide a history", () => {
   expect(checked(["starting\n", ...write(1), ...read(1)])).toMatch(/^unknown: .* line 1: expected/);
+});
+
+test("an indented event does not hide a history", () => {
+  const indented = JSON.stringify({ type: "invoke", f: "read" }, null, 2);
+  expect(checked([`${indented}\n`])).toMatch(/^unknown: .* line 1: .*each event as one line/);
 });
 
 test("a byte order mark, empty lines and the line ends of Windows change nothing", () => {
