@@ -13,7 +13,9 @@ const onlyKills = "powerLoss+failedWrite+failedSync+fullDisk";
 const search = (files: { readonly [name: string]: string }, except = onlyKills) =>
   searched(`${folderWith({ ...safe, ...files })}:except=${except}`);
 
-describe.skipIf(whyNotNative !== undefined)("with native guests", () => {
+const lack = whyNotNative();
+
+describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
   test("a parallel driver also runs after a serial one", async () => {
     const { causes } = await search({
       parallel_driver_b: '[ ! -e packed ] || { echo "it is packed"; exit 1; }',
