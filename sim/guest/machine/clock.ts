@@ -38,16 +38,16 @@ export class Clock {
   }
 
   get monotonicNs(): number {
-    return this.#monotonicOffsetNs + this.#ownNs;
+    return this.#monotonicOffsetNs + this.#ownNs();
   }
 
   get wallUs(): number {
-    return firstWallUs + this.#offsetUs + Math.floor(this.#ownNs / nsPerUs);
+    return firstWallUs + this.#offsetUs + Math.floor(this.#ownNs() / nsPerUs);
   }
 
   /** The wall clock of users' programs. It counts from the start of a run, because a number has only 53 bits. */
   get wallNs(): number {
-    return this.#offsetUs * nsPerUs + this.#ownNs + this.#skewNs;
+    return this.#offsetUs * nsPerUs + this.#ownNs() + this.#skewNs;
   }
 
   /** Shifts `wallNs` a little, so that programs that start together take different names and seeds from the time. */
@@ -68,7 +68,7 @@ export class Clock {
   /** The monotonic clock begins again, and the wall clock goes on. No process may run. */
   beginBoot(random: Random): void {
     const { min, spread } = this.boot.id === undefined ? uptimesUs.first : uptimesUs.later;
-    this.#monotonicOffsetNs = firstMonotonicNs + (min + random.below(spread)) * nsPerUs - this.#ownNs;
+    this.#monotonicOffsetNs = firstMonotonicNs + (min + random.below(spread)) * nsPerUs - this.#ownNs();
     this.boot = { id: Array.from({ length: 32 }, () => random.below(16).toString(16)).join("") };
   }
 
@@ -78,11 +78,11 @@ export class Clock {
   }
 
   setDrift(ppm: number): void {
-    this.#changed = { trueNs: this.#timeline.nowNs, ownNs: this.#ownNs };
+    this.#changed = { trueNs: this.#timeline.nowNs, ownNs: this.#ownNs() };
     this.#rate = 1 + ppm / 1e6;
   }
 
-  get #ownNs(): number {
+  #ownNs(): number {
     return this.#changed.ownNs + Math.floor((this.#timeline.nowNs - this.#changed.trueNs) * this.#rate);
   }
 }

@@ -77,7 +77,8 @@ export class NativeUsage {
         this.#noteCall(call);
       },
       after: (call, result) => {
-        const [name, waitedMs] = [callName(call.number), timeline.nowMs - beganMs];
+        const name = callName(call.number);
+        const waitedMs = timeline.nowMs - beganMs;
         if (result > 0 && readingCall.test(name)) this.#meter.noteWork(result / readBytesPerEvent);
         if (call === this.#call && isPoll(call)) return;
         callsSinceSleep += 1;
@@ -89,7 +90,8 @@ export class NativeUsage {
   }
 
   #noteCall(call: MadeCall): void {
-    const [name, [, sizeBytes = 0, newBytes = 0]] = [callName(call.number), call.firstArguments];
+    const name = callName(call.number);
+    const { 1: sizeBytes = 0, 2: newBytes = 0 } = call.firstArguments;
     this.#call = call;
     this.#meter.noteCall(name, eventsOfCall.get(name));
     this.#hasNewThread ||= creatingCalls.has(name);

@@ -51,7 +51,15 @@ export function mapFile({ process, thread }: Caller, request: MapRequest, file: 
 /** The handlers, by the names of their calls. */
 export const memoryCalls: Calls = {
   mmap(caller, at, sizeBytes, rights, flags, descriptor, offset) {
-    const request = { at, sizeBytes, protection: rights | 0, flags: flags | 0, offset };
+    const request = {
+      at,
+      sizeBytes,
+      protection: rights | 0,
+      flags: flags | 0,
+      offset,
+      source: undefined,
+      file: undefined,
+    };
     const file = flags & mapFlags.anonymous ? undefined : caller.file(descriptor);
     if (flags & mapFlags.low && !(flags & (mapFlags.fixed | mapFlags.noReplace)))
       request.at = lowPlaceOf(caller, sizeBytes);

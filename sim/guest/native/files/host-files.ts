@@ -33,19 +33,35 @@ export function unlessRefused<Value>(use: () => Value): Value | undefined {
 export const usedAs = (use: Source["use"], paths: Iterable<string>): readonly Source[] =>
   Array.from(paths, (path) => ({ path, use }));
 
+/** The first bytes of a file, once they have been read. Each start of a program reads those of all its libraries. */
+interface Head {
+  bytes?: Buffer;
+}
+
 class HostFile extends NamedFile {
   readonly #realPath: string;
-  readonly #descriptor: number;
+  readonly #head: Head;
+  /** Undefined while the head has served all reads. */
+  #descriptor: number | undefined;
 
-  constructor(entry: Entry, flags: number, realPath: string) {
+  constructor(entry: Entry, flags: number, realPath: string, head: Head) {
     super(entry, flags);
     this.#realPath = realPath;
-    this.#descriptor = openSync(realPath, "r");
+    this.#head = head;
+    if (head.bytes === undefined) this.#descriptor = openSync(realPath, "r");
   }
 
   override readAt(offset: number, length: number): Uint8Array {
+    if (offset + length > headBytes) return this.#read(offset, length);
+    this.#head.bytes ??= this.#read(0, headBytes);
+    return this.#head.bytes.subarray(offset, offset + length);
+  }
+
+  #read(offset: number, length: number): Buffer {
     const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, this.status().size - offset)));
-    return bytes.length === 0 ? bytes : bytes.subarray(0, readSync(this.#descriptor, bytes, 0, bytes.length, offset));
+    if (bytes.length === 0) return bytes;
+    this.#descriptor ??= openSync(this.#realPath, "r");
+    return bytes.subarray(0, readSync(this.#descriptor, bytes, 0, bytes.length, offset));
   }
 
   override mapped(): MappedSource {
@@ -53,10 +69,11 @@ class HostFile extends NamedFile {
   }
 
   protected override close(): void {
-    closeSync(this.#descriptor);
+    if (this.#descriptor !== undefined) closeSync(this.#descriptor);
   }
 }
 
+const headBytes = 1_024;
 const checkoutSeconds = firstWallUs / 1e6 - 86_400;
 /** 48 bits, so that no two files of a guest get the same number in practice. */
 const inodeOfPath = (path: string): number => (hashName(path) >>> 0) * 2 ** 16 + (hashName(`/${path}`) & 0xffff);
@@ -98,6 +115,8 @@ export class HostFiles {
   /** @param realPath differs from the path for a file that guests see at another place */
   entryAt(path: string, realPath = path): Entry | undefined {
     if (this.#isHidden(path)) return undefined;
+    const known = this.#entries.get(path);
+    if (known !== undefined) return known;
     if (!this.#entries.has(path)) {
       const stats = unlessRefused(() => lstatSync(realPath, { throwIfNoEntry: false }));
       if (stats === undefined) this.#lookedUp.add(realPath);
@@ -109,8 +128,12 @@ export class HostFiles {
 
   #entryOf(path: string, realPath: string, stats: Stats): Entry {
     const status = this.#statusOf(path, stats);
+    const head: Head = {};
+    const allowed: (boolean | undefined)[] = [];
+    let target: string | undefined;
     const allows = (wanted: number): boolean =>
-      !(wanted & rights.write) && unlessRefused(() => accessSync(realPath, wanted) ?? true) === true;
+      (allowed[wanted] ??=
+        !(wanted & rights.write) && unlessRefused(() => accessSync(realPath, wanted) ?? true) === true);
     const entry: Entry = {
       path,
       type: stats.mode & fileType.mask,
@@ -121,9 +144,9 @@ export class HostFiles {
       open: (flags) => {
         if (!stats.isFile() || flags & O.path) return new NamedFile(entry, flags);
         this.opened.add(realPath);
-        return unlessRefused(() => new HostFile(entry, flags, realPath)) ?? E.ACCES;
+        return unlessRefused(() => new HostFile(entry, flags, realPath, head)) ?? E.ACCES;
       },
-      ...(stats.isSymbolicLink() && { target: () => this.#targetOf(path, realPath) }),
+      ...(stats.isSymbolicLink() && { target: () => (target ??= this.#targetOf(path, realPath)) }),
       ...(stats.isDirectory() && {
         child: (name) => this.entryAt(below({ path }, name), below({ path: realPath }, name)),
         names: () => this.#namesOf(path, realPath),

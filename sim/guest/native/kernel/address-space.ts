@@ -116,8 +116,8 @@ export class AddressSpace {
       if (result === E.EXIST) result = this.#place(sizeBytes, (at) => mapAt(at, mapFlags.noReplace));
     }
     if (result < 0) return result;
-    const place = { at: result, end: result + roundUp(sizeBytes), offset };
-    this.traps.noteMapping(tracee, { ...place, protection: request.protection, pages: source?.pages });
+    const end = result + roundUp(sizeBytes);
+    this.traps.noteMapping(tracee, { at: result, end, offset, protection: request.protection, pages: source?.pages });
     if (source !== undefined && !isShared && request.protection & protection.execute && this.#version >= 3) {
       const added = trapRandomInstructions(tracee, { path: source.path, offset, at: result, sizeBytes });
       if (added.length > 0) this.breakpoints = [...new Set([...this.breakpoints, ...added])];
@@ -154,7 +154,9 @@ export class AddressSpace {
     if (end < this.addresses.heapAt || end > this.addresses.heapAt + heapBytesMax) return this.#heapEnd;
     const [from, to] = [roundUp(this.#heapEnd), roundUp(end)];
     const request = {
-      ...{ at: Math.min(from, to), sizeBytes: Math.abs(to - from), flags: privateMemory | mapFlags.fixed },
+      at: Math.min(from, to),
+      sizeBytes: Math.abs(to - from),
+      flags: privateMemory | mapFlags.fixed,
       protection: to > from ? protection.read | protection.write : protection.none,
     };
     if (from === to || this.map(tracee, request) >= 0) this.#heapEnd = end;

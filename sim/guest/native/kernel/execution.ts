@@ -206,7 +206,8 @@ export class Execution {
     caller.thread.tracee.registers.setResult(this.#mayRestart ? E.INTR : result);
     assert(this.#made !== undefined, "a result belongs to a call");
     if (result < 0) caller.kernel.refusals.noteFailure(this.#made.number, result, caller);
-    Object.assign(this.#made, { result, path: caller.lastPath });
+    this.#made.result = result;
+    this.#made.path = caller.lastPath;
     this.#options.onResult?.(this.#made, result);
     this.#restFor(this.#patience?.afterCall(this.#made, result, supervisor().readings >= clockReadingsMax));
   }
@@ -214,8 +215,11 @@ export class Execution {
   #begin(): ReturnType<Call> {
     const caller = this.#caller;
     const { registers } = caller.thread.tracee;
-    const [number, a, b, c] = [registers.call, registers.argument(0), registers.argument(1), registers.argument(2)];
-    this.#made = { threadId: caller.thread.id, number, firstArguments: [a, b, c] };
+    const number = registers.call;
+    const a = registers.argument(0);
+    const b = registers.argument(1);
+    const c = registers.argument(2);
+    this.#made = { threadId: caller.thread.id, number, firstArguments: [a, b, c], path: undefined, result: undefined };
     this.#options.onCall(this.#made);
     caller.lastPath = undefined;
     const call = this.#options.calls[number];

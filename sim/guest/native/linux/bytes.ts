@@ -30,7 +30,7 @@ export function set64(bytes: Buffer, at: number, value: number): void {
 /** A structure whose fields have 64 bits. */
 export function longs(...values: readonly number[]): Buffer {
   const bytes = Buffer.allocUnsafe(8 * values.length);
-  for (const [position, value] of values.entries()) set64(bytes, 8 * position, value);
+  for (let position = 0; position < values.length; position++) set64(bytes, 8 * position, values[position] ?? 0);
   return bytes;
 }
 

@@ -39,6 +39,8 @@ class Supervisor {
   readonly #koffi: typeof Koffi = createRequire(import.meta.url)("koffi");
   readonly #libc = this.#koffi.load(null);
   readonly #syscall = this.#libc.func("long syscall(long, long, long, long, long, long, long)");
+  /** Each argument has a cost, and the calls of each stop need only four. */
+  readonly #shortSyscall = this.#libc.func("long syscall(long, long, long, long, long)");
   readonly #spawn = this.#libc.func("int posix_spawn(long, const char *, long, long, long, long)");
   readonly #shared: Area;
   readonly #clocks: BigInt64Array;
@@ -68,6 +70,12 @@ class Supervisor {
   /** Returns a negative error number, as the kernel does. */
   call(number: number, a = 0, b = 0, c = 0, d: number | bigint = 0, e = 0, f = 0): number {
     const result: number = this.#syscall(number, a, b, c, d, e, f);
+    return result === -1 ? -this.#koffi.errno() : result;
+  }
+
+  /** As `call`, for a call with four arguments. */
+  shortCall(number: number, a: number, b: number, c: number, d: number | bigint): number {
+    const result: number = this.#shortSyscall(number, a, b, c, d);
     return result === -1 ? -this.#koffi.errno() : result;
   }
 

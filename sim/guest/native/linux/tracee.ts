@@ -112,6 +112,7 @@ export class Tracee {
   onTick: (() => void) | undefined;
   guard: PageGuard | undefined;
   readonly #supervisor = supervisor();
+  readonly #loaded = this.#supervisor.scratch.words.subarray(0, registerBytes / 4);
   readonly #setting: Setting;
   readonly #memory: Memory;
   readonly #gate = new Registers();
@@ -145,7 +146,7 @@ export class Tracee {
 
   /** Runs the guest's code up to the next stop. The kernel skips the call at which it stood. */
   run(mode: "resume" | "step" = "resume"): Stop {
-    const guard = this.#activeGuard;
+    const guard = this.#activeGuard();
     const requests = this.#setting.stopsEarly || guard !== undefined ? earlyRequest : request;
     guard?.beforeRun(this);
     this.#store(this.registers);
@@ -260,10 +261,10 @@ export class Tracee {
 
   /** @throws Refusal for a bad address */
   write(at: number, bytes: Uint8Array): void {
-    if (bytes.length > 0) this.#activeGuard?.beforeWrite(this, at, bytes.length);
+    if (bytes.length > 0) this.#activeGuard()?.beforeWrite(this, at, bytes.length);
     for (let done = 0; done < bytes.length; done += transferBytes) {
       const part = bytes.length > transferBytes ? bytes.subarray(done, done + transferBytes) : bytes;
-      this.#transfer.bytes.set(part);
+      this.#transfer().bytes.set(part);
       this.#move("write", at + done, part.length);
     }
   }
@@ -292,27 +293,31 @@ export class Tracee {
   text(at: number): string {
     const parts: Buffer[] = [];
     for (let next = at; next < at + textBytesMax; ) {
-      const part = this.read(next, Math.min(256, pageBytes - (next % pageBytes)));
-      const end = part.indexOf(0);
-      if (end >= 0) return Buffer.concat([...parts, part.subarray(0, end)]).toString();
-      parts.push(part);
-      next += part.length;
+      const length = Math.min(256, pageBytes - (next % pageBytes));
+      const { bytes } = this.#move("read", next, length);
+      let end = 0;
+      while (end < length && bytes[end] !== 0) end++;
+      if (end < length && next === at) return bytes.toString("utf8", 0, end);
+      parts.push(Buffer.from(bytes.subarray(0, end)));
+      if (end < length) return Buffer.concat(parts).toString();
+      next += length;
     }
     throw new Refusal(E.NAMETOOLONG);
   }
 
-  get #activeGuard(): PageGuard | undefined {
+  /** Node 20 makes a slow call into its runtime for a private getter, so this is a method. */
+  #activeGuard(): PageGuard | undefined {
     return this.guard?.isActive ? this.guard : undefined;
   }
 
-  get #transfer(): Area {
+  #transfer(): Area {
     transfer ??= this.#supervisor.allocate(transferBytes);
     return transfer;
   }
 
   #move(direction: Direction, at: number, length: number): Area {
     if (this.#endStatus !== undefined) throw ended;
-    const area = this.#transfer;
+    const area = this.#transfer();
     const moved = this.#memory.move(direction, area.at, at, length);
     if (moved === length) return area;
     if (moved !== E.FAULT) this.#check(moved, "the access to the memory");
@@ -341,7 +346,7 @@ export class Tracee {
     else {
       const [name, values] = [callName(registers.call), [0, 1, 2].map((it) => registers.argument(it))];
       const result = this.call(name, ...values);
-      if (result === 0) this.#activeGuard?.afterFreeCall(this, name, values);
+      if (result === 0) this.#activeGuard()?.afterFreeCall(this, name, values);
       registers.setResult(result);
     }
     return true;
@@ -355,7 +360,7 @@ export class Tracee {
 
   #ptrace(what: number, address: number, data: number | bigint): void {
     if (this.#endStatus !== undefined) throw ended;
-    this.#check(this.#supervisor.call(ptrace, what, this.realId, address, data), "ptrace");
+    this.#check(this.#supervisor.shortCall(ptrace, what, this.realId, address, data), "ptrace");
   }
 
   #check(result: number, what: string): void {
@@ -364,9 +369,8 @@ export class Tracee {
   }
 
   #load(registers: Registers): void {
-    const { at, bytes } = this.#supervisor.scratch;
-    this.#ptrace(request.getRegisters, 0, at);
-    bytes.copy(registers.bytes, 0, 0, registerBytes);
+    this.#ptrace(request.getRegisters, 0, this.#supervisor.scratch.at);
+    registers.words.set(this.#loaded);
   }
 
   #store(registers: Registers): void {
@@ -380,7 +384,7 @@ export class Tracee {
   #nextStop(): number | undefined {
     const { at, words } = this.#supervisor.scratch;
     let result: number;
-    do result = this.#supervisor.call(wait4, this.realId, at, allChildren);
+    do result = this.#supervisor.shortCall(wait4, this.realId, at, allChildren, 0);
     while (result === E.INTR);
     const status = result < 0 ? sigkill : (words[0] ?? 0);
     if ((status & 0xff) === 0x7f) return status >> 8;

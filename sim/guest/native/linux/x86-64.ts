@@ -344,8 +344,18 @@ export interface FileStatus {
 
 /** `struct stat`. */
 export function statusBytes({ device, inode, links, mode, owner, size, space, times }: FileStatus): Buffer {
-  const sizes = longs(0, size, pageBytes, roundUp(space ?? size) / 512);
-  return padded(144, longs(device, inode, links), ints(mode, owner, owner, 0), sizes, ...times);
+  const bytes = Buffer.allocUnsafe(144).fill(0);
+  set64(bytes, 0, device);
+  set64(bytes, 8, inode);
+  set64(bytes, 16, links);
+  bytes.writeInt32LE(mode | 0, 24);
+  bytes.writeInt32LE(owner | 0, 28);
+  bytes.writeInt32LE(owner | 0, 32);
+  set64(bytes, 48, size);
+  set64(bytes, 56, pageBytes);
+  set64(bytes, 64, roundUp(space ?? size) / 512);
+  for (const [position, time] of times.entries()) bytes.set(time, 72 + 16 * position);
+  return bytes;
 }
 
 /** `struct elf_prstatus` of a core file. */
@@ -461,8 +471,12 @@ export function elfHeader(type: number, entryAt: number, segments: readonly Segm
 
 /** Reads a program header. */
 export const segmentOf = (bytes: Buffer): Segment => ({
-  ...{ type: bytes.readUInt32LE(), flags: bytes.readUInt32LE(4), offset: get64(bytes, 8), at: get64(bytes, 16) },
-  ...{ fileBytes: get64(bytes, 32), sizeBytes: get64(bytes, 40) },
+  type: bytes.readUInt32LE(),
+  flags: bytes.readUInt32LE(4),
+  offset: get64(bytes, 8),
+  at: get64(bytes, 16),
+  fileBytes: get64(bytes, 32),
+  sizeBytes: get64(bytes, 40),
 });
 
 /** A shared library whose clocks show the time in the shared page. */
