@@ -15,6 +15,8 @@
  *    check `final-writes`, and native ones also `leaks`. Folders get the check `history`.
  *    A service of a folder starts on its initialized files, and pauses longer after each equal end of its first start.
  *    A power loss follows ../disk/pieces.ts: sizes and renames can overtake their data, and attributes can be undone.
+ *    Native programs have O_TMPFILE and extended attributes, and a store into a mapped hole needs a free block. A kill can
+ *    end a write at a page border, readings of a clock in a row take longer, and a read of an eventfd wakes only writers.
  */
 export type MachineVersion = 1 | 2 | 3 | 4;
 

@@ -10,6 +10,7 @@
 
 import { hasExceededBudget } from "../../../scenarios/budget/excess.ts";
 import type { TriedStates } from "../../../scenarios/findings/account.ts";
+import { sumUntested } from "../../../scenarios/findings/untested.ts";
 import { isCrash } from "../../../scenarios/folder/run/point-faults.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { Agenda } from "../../../scenarios/folder/search/agenda.ts";
@@ -92,7 +93,12 @@ export class CrashSearch {
     for (let seed = seeds.from; seed <= seeds.to; seed++) {
       const origins = yield* this.#runs.baselines(seed);
       if (origins.length === 0) return;
-      yield* new SeedSearch(this.#runs).runs(origins);
+      // With short cuts, no other run may meet the calls that the simulator refuses the drivers.
+      const refused = origins
+        .flatMap(({ finished }) => finished.result.untested ?? [])
+        .filter(({ kind }) => kind === "call");
+      for await (const { result, ...rest } of new SeedSearch(this.#runs).runs(origins))
+        yield { ...rest, result: { ...result, untested: sumUntested([...(result.untested ?? []), ...refused]) } };
     }
   }
 }

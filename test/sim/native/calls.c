@@ -394,6 +394,17 @@ static void calibration(void) {
   printf("%d\n", most);
 }
 
+/* The test fills the disk at the first line. A store of zeros has given the first page its block before that. */
+static void full_disk(void) {
+  int file = open("mapped", O_RDWR | O_CREAT, 0600);
+  signal(SIGBUS, on_fault), ftruncate(file, 4096 * 40), fallocate(file, 0, 4096 * 30, 4096);
+  char *volatile map = mmap(0, 4096 * 40, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+  fill_pages(map, 20, 0), fsync(file), puts("fill");
+  SHOW_SIGNAL(map[0] = 1);
+  SHOW_SIGNAL(map[4096 * 30] = 1);
+  SHOW_SIGNAL(map[4096 * 31] = 1);
+}
+
 static void refused(void) {
   syscall(SYS_mq_open, "name", 0);
   mkdirat(open("/var", O_RDONLY), "kv", 0700);
@@ -411,6 +422,6 @@ int main(int count, char **given) {
   setvbuf(stdout, 0, _IOLBF, 0);
   TOPIC(watches); TOPIC(semaphores); TOPIC(messages); TOPIC(memory); TOPIC(inheritance); TOPIC(timers); TOPIC(options);
   TOPIC(handovers); TOPIC(held_files); TOPIC(stores); TOPIC(edges); TOPIC(unnamed); TOPIC(attributes); TOPIC(calibration);
-  TOPIC(descriptors); TOPIC(system_files); TOPIC(leftovers); TOPIC(deadline); TOPIC(refused);
+  TOPIC(descriptors); TOPIC(system_files); TOPIC(leftovers); TOPIC(deadline); TOPIC(refused); TOPIC(full_disk);
   return 2;
 }

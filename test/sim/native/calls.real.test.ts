@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { at } from "../../../core/assert.ts";
+import { imageOf } from "../../../scenarios/disk/tree-image.ts";
 import { newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import { machineWithData, runAlone } from "../../../sim/guest/native/alone.ts";
 import { callTable } from "../../../sim/guest/native/calls/table.ts";
@@ -112,6 +113,35 @@ test.for([
   { clock: 2, ns: 10_000_000, times: 1 },
 ])("$times calibrations for $ns ns on clock $clock end after few doublings", ({ clock, ns, times }) => {
   expect(Number(run([probe, "calibration", `${clock}`, `${ns}`, `${times}`]).lines[0])).toBeLessThanOrEqual(16);
+});
+
+test("on a full disk, only a store into a hole gets SIGBUS", () => {
+  const [machine, commands] = [machineWithData(), [{ words: [probe, "full_disk"] }]];
+  const lines: string[] = [];
+  const onLine = (line: string): void => {
+    if (lines.push(line) === 1) machine.disk.tree.freeBytes = 0;
+  };
+  runAlone(machine, (start) => new NativeGuest({ ...start, onLine, commands }), 60_000);
+  expect(lines).toEqual(["fill", "map[0] = 1: 0", "map[4096 * 30] = 1: 0", "map[4096 * 31] = 1: 7"]);
+});
+
+test.for([
+  [4, [0, 4_096]],
+  [3, [0]],
+] as const)("on version %i, a kill at a write of two pages leaves %j bytes", ([version, expected]) => {
+  const commands = [{ words: ["dd", "if=/dev/zero", "of=a", "bs=8k", "count=1"] }];
+  const sizes = [1, 2, 3, 4, 5, 6].map((seed) => {
+    const machine = machineWithData(undefined, version);
+    const sizeOf = () => imageOf(machine.disk.tree).find(({ path }) => path === "/data/a")?.content?.size;
+    const launch = (start: Start): NativeGuest => {
+      const onEffect = (): unknown => sizeOf() === 0 && guest.kill(false);
+      const guest = new NativeGuest({ ...start, random: new SimRandom(seed), commands, onEffect });
+      return guest;
+    };
+    runAlone(machine, launch, 1_000);
+    return sizeOf();
+  });
+  expect(new Set(sizes)).toEqual(new Set(expected));
 });
 
 test("a guest lists only the failures that Linux may not have", () => {

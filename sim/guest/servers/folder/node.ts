@@ -70,6 +70,7 @@ export class FolderNode extends GuestNode {
   #fault: PointFault | undefined;
   #unwritten: Unwritten | undefined;
   #crossesTmp = false;
+  #hasRefusedMove = false;
   readonly #reads = new ReadSample();
 
   constructor(stage: Stage, planned: PlannedMember, parts: NodeParts) {
@@ -268,10 +269,14 @@ export class FolderNode extends GuestNode {
     if (move.from.startsWith("/tmp/") === move.path.startsWith("/tmp/")) return false;
     const isRefused = this.#parts.run.refusesMove();
     this.#crossesTmp = !isRefused;
-    const verb = move.call === "rename" ? "rename" : "link";
-    if (isRefused)
-      this.#tell(`${verb} ${move.from} to ${move.path} fails with EXDEV, as if /tmp were another file system`);
-    return isRefused;
+    if (!isRefused) return false;
+    const step = stepOf({ ...move, systemCall: this.guest.systemCall });
+    this.noteStep(step, "EXDEV");
+    // A report shows only the last steps before a fault.
+    if (!this.#hasRefusedMove)
+      this.#tell(`/tmp is another file system in this run, so moving ${step.subject} has failed`);
+    this.#hasRefusedMove = true;
+    return true;
   };
 
   readonly #beforeStep = (made: GuestStep): AfterChange => {
