@@ -147,6 +147,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "native servers": versusGoals("native-servers.ts"),
   "cost of native runs": versusGoals("native-cost.ts"),
   "faults at every point": versusGoals("points.ts"),
+  "runs of services": versusGoals("services.ts"),
   "Go package": versusGoals("go-package.ts"),
   "cost of an event": only(/: total|% of a run/, versusGoals("cost/event.ts")),
   "cost of a request": only(/: total/, versusGoals("cost/request.ts")),

@@ -142,7 +142,10 @@ export class FirstStart {
     const triedMs = Math.min(...failing.map(({ sinceMs }) => sinceMs));
     const isSettled = (it: Progress): boolean =>
       failing.includes(it) || it.state === "waiting" || (this.#isUp(it) && it.sinceMs + startMs <= triedMs);
-    const isEndless = tasks.length === 0 && failing.some(({ ends }) => ends.length > restartsMax);
+    const doneMs = Math.max(...this.#all.map(({ state, sinceMs }) => (state === "done" ? sinceMs : 0)));
+    // Several broken services may never be down at the same time.
+    const isEndless =
+      tasks.length === 0 && failing.some(({ ends }) => ends.filter(({ atMs }) => atMs >= doneMs).length > restartsMax);
     if (hanging.length === 0 && (mayReport || !(isEndless || this.#all.every(isSettled)))) return [];
     return [
       ...failing.flatMap(({ ends }) => ends.slice(-1)),

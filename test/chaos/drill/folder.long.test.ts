@@ -103,6 +103,22 @@ describe.skipIf(lack)(`a drill of a folder${lack ? ` (${lack})` : ""}`, () => {
     expect(readFileSync(join(folder, "mine"), "utf8")).toBe("unchanged");
   });
 
+  test("runs a task once and in its turn, and prints its first failure", async () => {
+    const folder = folderWith({
+      Procfile: [
+        "job (task): mkdir began && echo too early && exit 1; echo job >>/notes/starts",
+        "web (after job): echo web >>/notes/starts; exec sleep 600",
+      ].join("\n"),
+      first_wait: "until grep -q web /notes/starts; do sleep 0.1; done",
+      singleton_driver_none: "",
+      eventually_tell: "echo the order is $(uniq /notes/starts), and no more; exit 1",
+    });
+    const faults = [{ atMs: 0, fault: { fault: "kill", target: "web", powerLoss: false } }] as const;
+    const { text } = await drilledWith(`${folder}:startMs=1000`, (plan) => ({ ...plan, faults }));
+    expect(text).toContain("  job: too early");
+    expect(text).toContain("the order is job web, and no more");
+  });
+
   test("gives a service its name and its disk, and starts it again after its own end and after a kill", async () => {
     const folder = folderWith({
       Procfile: "db: mkdir began && exit 1; hostname >>/notes/starts; exec sleep 600\n",
