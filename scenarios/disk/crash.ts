@@ -10,7 +10,7 @@ import { Fates } from "./fates.ts";
 import type { FileNode, NameChange } from "./file-tree.ts";
 import { Outcomes } from "./outcomes.ts";
 import { type Pages, pageBytes, sectorBytes } from "./pages.ts";
-import { type Piece, type Pieces, piecesOf, type UnsyncedDisk } from "./pieces.ts";
+import { type Piece, type Pieces, piecesOf, type UnsyncedDisk, withNeeds } from "./pieces.ts";
 import {
   allSectors,
   type FileLoss,
@@ -95,19 +95,22 @@ function isPossibleOnExt4(fates: Fates): boolean {
   const outcomes = new Outcomes(pieces);
   const key = outcomes.keyOf(fates);
   const journal = new Set(pieces.journal);
-  const [lost, afterLastKept] = [
-    pieces.journal.filter((piece) => !fates.keeps(piece)),
-    pieces.journal[pieces.journal.findLastIndex(fates.keeps) + 1],
-  ];
-  const sizes = new Map(Array.from(pieces.files.keys(), (file) => [file, fates.contentOf(file).size]));
-  const visibleSectors = (piece: Piece): number =>
-    piece.type === "page" && piece.isNew && piece.end > (sizes.get(piece.file) ?? 0) ? 0 : fates.sectorsOf(piece);
-  return [...new Set([afterLastKept, ...lost.slice(0, journalEndsMax), undefined])].some((end) =>
-    [fates.sectorsOf, visibleSectors].some((sectorsOf) => {
-      const wish = (piece: Piece): number => (piece === end ? 0 : journal.has(piece) ? allSectors : sectorsOf(piece));
-      return outcomes.keyOf(new Fates(pieces, wish)) === key;
-    }),
-  );
+  const first = Math.max(0, pieces.journal.findIndex((piece) => !fates.keeps(piece)) - journalEndsMax / 2);
+  const aroundFirstLost = pieces.journal.slice(first, first + journalEndsMax);
+  const afterLastKept = pieces.journal[pieces.journal.findLastIndex(fates.keeps) + 1];
+  const contents = new Map(Array.from(pieces.files.keys(), (file) => [file, fates.contentOf(file)]));
+  const isVisible = (piece: Piece): boolean =>
+    piece.type === "page" && fates.sectorsOf(piece) > 0 && contents.get(piece.file)?.pageAt(piece.start) !== undefined;
+  const isLastSize = (piece: Piece): boolean => piece.type === "size" && piece.end === contents.get(piece.file)?.size;
+  return [...new Set([afterLastKept, ...aroundFirstLost, undefined])].some((end) => {
+    const isInTime = ({ time }: Piece): boolean => end === undefined || time < end.time;
+    const wanted = withNeeds(
+      pieces.all.filter((it) => isVisible(it) || (isInTime(it) && (journal.has(it) || isLastSize(it)))),
+    );
+    const wish = (piece: Piece): number =>
+      piece !== end && wanted.has(piece) ? fates.sectorsOf(piece) || allSectors : 0;
+    return outcomes.keyOf(new Fates(pieces, wish)) === key;
+  });
 }
 
 function lossOf(file: FileNode, fates: Fates, after: Pages): FileLoss {

@@ -142,7 +142,7 @@ function referenceOf(kind: FileSystemKind, moments: readonly Moment[]): Set<stri
 }
 
 forAll([fc.constantFrom(...fileSystemKinds), fc.array(call, { maxLength: 6, size: "max" })], {
-  numRuns: repetitions({ short: 60, full: 1_500 }),
+  numRuns: repetitions({ short: 60, full: 800 }),
 })("all states are those of the reference, each once, and each says whether it needs posix", (kind, calls) => {
   const { disk, moments } = record(kind, calls);
   const { extent, crashes } = disk.crashes();

@@ -34,7 +34,7 @@ describe.skipIf(whyNoFuse !== undefined)(`a served disk ${whyNoFuse ?? ""}`, () 
     await writeFile(join(data, "new"), "");
     await readFile(join(data, "kept"));
     expect(await disks.losePower("n1", random, "all")).toBe(
-      "9 unsynced bytes of /data/kept are lost, and the creation of /data/new is undone, because /data was not synced",
+      "9 unsynced bytes of /data/kept [bytes 6-14] are lost, and the creation of /data/new is undone, because /data was not synced",
     );
     expect([await readdir(data), await readFile(join(data, "kept"), "utf8")]).toEqual([["kept"], "synced"]);
   });
