@@ -4,12 +4,13 @@
  */
 
 import { roleText } from "../../scenarios/history/beliefs.ts";
-import type { HistoryMeta, RoleEvent } from "../../scenarios/history/history.ts";
+import type { FaultEvent, HistoryMeta, RoleEvent } from "../../scenarios/history/history.ts";
 import { watchText } from "../../scenarios/history/operation-text.ts";
 import type { Belief, TraceEvent } from "../../scenarios/history/trace.ts";
 import { faultText } from "../../scenarios/plan/fault-text.ts";
 import { endOfProgram } from "../../scenarios/program/program-failure.ts";
 import { idleFaultsOf } from "../explain/history/idle-faults.ts";
+import { endsPause } from "../explain/history/members.ts";
 import { isPolled, startsAsFollower } from "../explain/history/polled-roles.ts";
 import { callerOf, programText, type ShownEvent, watcherOf, watchReplyText } from "../explain/history/shown-history.ts";
 
@@ -143,12 +144,15 @@ class HistoryDescriber {
         // The end of all pauses lists all members.
         const resumed = name === "resume" ? members.filter((member) => this.#paused.delete(member)) : [];
         if (name === "healAll") this.#paused.clear();
-        return {
-          kind: "fault",
-          lane: "",
-          text: faultText(resumed.length > 0 ? { ...event, members: resumed } : event),
-          fault: { name, members },
-        };
+        return [
+          {
+            kind: "fault",
+            lane: "",
+            text: faultText(resumed.length > 0 ? { ...event, members: resumed } : event),
+            fault: { name, members },
+          },
+          ...this.#describeAwakened(event),
+        ];
       }
       case "role":
         if (isPolled(event, this.#meta)) return this.#describePoll(event);
@@ -207,6 +211,16 @@ class HistoryDescriber {
     if (event.type === "watchAsk") return { kind: "request", lane: client, to: member, text: "progress?", watch };
     const revisions = event.events.length === 0 ? [event.revision] : event.events.map(({ kv }) => kv.modRevision);
     return { kind: "reply", lane: member, to: client, text: watchReplyText(event), watch, revisions };
+  }
+
+  /** A server without roles records none when its pause ends. */
+  #describeAwakened(event: FaultEvent): Described[] {
+    if (startsAsFollower(this.#meta)) return [];
+    const lanes = [...this.#roles].flatMap(([lane, role]) =>
+      role.startsWith("paused") && endsPause(event, lane) ? lane : [],
+    );
+    for (const lane of lanes) this.#roles.set(lane, "running");
+    return lanes.map((lane) => ({ kind: "state", lane, text: "runs", isRoleUnknown: true, isRoutine: true }));
   }
 
   /** A drill can record the first role of a process before its start. */

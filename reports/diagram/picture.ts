@@ -212,8 +212,9 @@ function legendOf({ rows }: Diagram, explanation: Explanation | undefined): Mark
   const states = new Set(rows.flatMap(({ before, after }) => [...before.states.values(), ...after.states.values()]));
   const roles = (["leader", "candidate", "follower", "down", "paused"] as const).filter((role) => states.has(role));
   const swatch = (look: string, text: string) => element("span", {}, element("i", { class: look }), `${text} `);
+  const hasRoles = !rows.some(({ event }) => event.isOfMember);
   const notes = [
-    rows.some(({ event }) => /\d\/\d/.test(event.label ?? "")) && "2/5: term 2, index 5",
+    hasRoles && rows.some(({ event }) => /\d\/\d/.test(event.label ?? "")) && "2/5: term 2, index 5",
     rows.some(({ event }) => event.kind === "lose") && "× lost",
     rows.some(({ event }) => event.kind === "send") && "dashed: still in flight",
     rows.some(({ followsGap }) => followsGap) && "dotted line: events left out",
@@ -222,7 +223,7 @@ function legendOf({ rows }: Diagram, explanation: Explanation | undefined): Mark
     "figcaption",
     { class: "legend" },
     roles.map((role) => swatch(role, role)),
-    states.has("running") && !rows.some(({ event }) => event.isOfMember) && swatch("unseen", "role not known"),
+    states.has("running") && hasRoles && swatch("unseen", "role not known"),
     rows.some(({ after }) => after.impaired.size > 0) && swatch("shade", "fault lasts"),
     rows.some(({ isEvidence }) => isEvidence) && swatch("evidence", evidence),
     rows.some(({ event }) => event.isExtra) && element("span", { class: "plus" }, "⊕ the run without faults lacks it "),

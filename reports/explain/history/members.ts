@@ -3,7 +3,7 @@
  * member is "unseen" until its first event. Where roles are polled, it is also "unseen" from the start of its process until
  * it has answered, and for the time in which it can have changed its role unnoticed.
  */
-import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import type { FaultEvent, HistoryEvent } from "../../../scenarios/history/history.ts";
 import { isPolled, pollLagMsMax, startsAsFollower } from "./polled-roles.ts";
 import type { ShownEvent } from "./shown-history.ts";
 
@@ -28,6 +28,10 @@ export interface MemberLane {
   readonly name: string;
   readonly spans: readonly MemberSpan[];
 }
+
+/** Whether that member runs again after the event, if it was paused. */
+export const endsPause = ({ fault, members, result }: FaultEvent, member: string): boolean =>
+  result === "done" && (fault === "healAll" || (fault === "resume" && members.includes(member)));
 
 /** In the order of the member list of the history; members added later follow in order of their first event. */
 export function memberLanes(history: readonly (HistoryEvent | ShownEvent)[], endMs: number): MemberLane[] {
@@ -70,6 +74,11 @@ export function memberLanes(history: readonly (HistoryEvent | ShownEvent)[], end
         else if (startsAsFollower(meta)) become(event.member, event.atMs, "follower", undefined);
         // The process may have answered before its start was recorded.
         else if (laneOf(event.member).state === "down") become(event.member, event.atMs, "unseen", undefined);
+        break;
+      case "fault":
+        // A server without roles records none when its pause ends.
+        for (const [name, { state }] of lanes)
+          if (state === "paused" && endsPause(event, name)) become(name, event.atMs, "unseen", undefined);
         break;
       default:
         // All other events do not concern a member's state.

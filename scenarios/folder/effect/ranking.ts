@@ -22,6 +22,7 @@ export interface Exchange {
 const weights = {
   repeated: 100,
   ofEvidence: 95,
+  afterPause: 95,
   beforeFault: 90,
   disturbed: 85,
   otherAnswer: 80,
@@ -64,7 +65,16 @@ export function ranked(
   comparison: Comparison,
   { faults, loadMs, evidenceMs }: Landmarks,
 ): Exchange[] {
-  const exchanges = exchangesOf(outputs, comparison, faults).filter(({ first, reply = first }) => reply.atMs >= loadMs);
+  // A machine that has been paused acts on outdated knowledge, even if its message is a usual one.
+  const outdated = faults.flatMap(({ fault, members, atMs }) => {
+    const isNext = ({ event, sentMs }: Output) => !event.isLog && sentMs >= atMs && members.includes(event.lane);
+    const next = fault === "resume" ? outputs.find(isNext) : undefined;
+    return next?.request ?? next ?? [];
+  });
+  const routine = new Set([...comparison.routine].filter((it) => !outdated.includes(it)));
+  const exchanges = exchangesOf(outputs, { ...comparison, routine }, faults).filter(
+    ({ first, reply = first }) => reply.atMs >= loadMs,
+  );
   const isCommon = ({ first, reply = first }: Exchange): boolean =>
     comparison.common.has(first) && !isNew(reply, comparison);
   const messages = exchanges.filter(({ first }) => !first.event.isLog);
@@ -118,6 +128,7 @@ export function ranked(
     );
   }
   for (const { first } of exchanges.filter(isCommon)) scores.set(first, scoreOf(first) - weights.common);
+  for (const output of outdated) raise(output, weights.afterPause - doubt);
   return exchanges.sort((a, b) => scoreOf(b.first) - scoreOf(a.first));
 }
 

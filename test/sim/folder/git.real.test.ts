@@ -23,7 +23,7 @@ describe.skipIf(lack)(`git${lack ? ` (${lack})` : ""}`, () => {
     const out = temporaryFolder({});
     const found = await faultline("sim", "--target", target, "--no-keep-going", "--jobs", "1", "--out", out);
     expect([found.stderr, found.code]).toEqual([
-      expect.stringMatching(/objects\/\S+ loses \d+ written bytes, because no fsync/),
+      expect.stringMatching(/objects\/\S+ loses the new bytes 0-\d+.*, because no fsync/),
       1,
     ]);
     const plan = `${/\S+shrunk\.json/.exec(found.stderr)}`;

@@ -290,7 +290,7 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
     const eventually_a = `[ -s f ] || { echo '${stack}'; exit 1; }`;
     const { finished } = await search({ singleton_driver_a: ": >g; echo x >>f", eventually_a }, only("kill"));
     expect(finished.map(({ result }) => result.story?.map(({ text }) => text).join())).toContainEqual(
-      expect.stringMatching(/^singleton_driver_a starts,test: create \/data\/g,.*prints: Error: gone/),
+      expect.stringMatching(/^singleton_driver_a starts,test: create \/data\/g \(openat\),.*prints: Error: gone/),
     );
   });
 
@@ -309,7 +309,7 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
     const { finished } = await search(files, only("fullDisk"));
     expect(finished.map(({ result }) => result.story?.map(({ text }) => text).join())).toContainEqual(
       expect.stringMatching(
-        /1 step not shown,.*\/data\/f fails with ENOSPC,.*8 steps not shown,.*create \/notes\/done/,
+        /1 step not shown,.*\/data\/f \(4 bytes at \d\) fails with ENOSPC,.*8 steps not shown,.*create \/notes\/done/,
       ),
     );
   });

@@ -1,0 +1,38 @@
+/*
+ * The report of a real run with services: its steps, its arrows and its lanes.
+ */
+
+import { expect, test } from "vitest";
+import { runEventsOf } from "../../../reports/diagram/events.ts";
+import { shownHistoryOf } from "../../../reports/explain/history/shown-history.ts";
+import { timelineOf } from "../../../reports/explain/history/timeline.ts";
+import { readTestFolder } from "../../../reports/files/test-folder.ts";
+import { pageOf } from "../../../reports/page/page.ts";
+import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
+import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
+import { guestScope } from "../../../sim/guest/scope.ts";
+import { subjectOf } from "../../../sim/guest/subject-of.ts";
+
+test("the report of the payment shows the second charge, and the end of the pause that has caused it", async () => {
+  const target = "./sim/examples/payment";
+  const subject = subjectOf((await guestOfTarget(target)) ?? expect.unreachable());
+  const plan = subject.complete(baselinesOf(readTestFolder(target), 1)[0] ?? expect.unreachable());
+  const run = await guestScope.explain(
+    withCommands(plan, { pointFaults: [{ by: "pause", node: "bank", during: "drivers", point: 6 }] }),
+  );
+  expect(run.story?.flatMap(({ isExtra, text }) => (isExtra ? text : []))).toEqual(
+    expect.arrayContaining([
+      expect.stringMatching(/^proxy to bank: charge order-1 \(again/),
+      expect.stringMatching(/^bank logs: charging the card for order-1 \(again/),
+    ]),
+  );
+  const [diagram = ""] = /<svg [^>]*diagram wide.*?<\/svg>/s.exec(pageOf(run)) ?? [];
+  expect(diagram.match(/(?<=class="name[^>]*>)[^<]+/g)).toEqual(["test", "proxy", "bank"]);
+  expect(diagram).toMatch(/class="row receive extra"[^>]*><title>proxy→bank charge order-1/);
+
+  const history = shownHistoryOf(run.history);
+  const { members, processes } = timelineOf(history, run.checks);
+  expect(processes.map(({ label }) => label)).not.toContain("bank");
+  expect(members[1]?.spans.map(({ state }) => state)).toEqual(["unseen", "paused", "unseen"]);
+  expect(runEventsOf(history).findLast(({ kind }) => kind === "state")).toMatchObject({ lane: "bank", text: "runs" });
+});
