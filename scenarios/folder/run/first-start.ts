@@ -74,7 +74,9 @@ export class FirstStart {
     const identity = complaintsIn(end.log)[0]?.identity ?? "";
     const count = progress.ends.push({ ...end, identity, atMs: nowMs(), ranMs: nowMs() - progress.sinceMs });
     progress.state = "down";
-    later(Math.min(pauseMsMax, restartMs * 2 ** (equalEndsOf(progress) - 1)), () => {
+    // Such a line polls the other services, and the commands should begin soon after they are ready.
+    const isProbe = progress.service.line.includes("antithesis_setup");
+    later(isProbe ? restartMs : Math.min(pauseMsMax, restartMs * 2 ** (equalEndsOf(progress) - 1)), () => {
       if (progress.state === "down" && progress.ends.length === count) this.#start(progress);
     });
   }

@@ -114,7 +114,11 @@ describe.skipIf(lack)(`a drill of a folder${lack ? ` (${lack})` : ""}`, () => {
       eventually_tell: "echo the order is $(uniq /notes/starts), and no more; exit 1",
     });
     const faults = [{ atMs: 0, fault: { fault: "kill", target: "web", powerLoss: false } }] as const;
-    const { text } = await drilledWith(`${folder}:startMs=1000`, (plan) => ({ ...plan, faults }));
+    const { text } = await drilledWith(`${folder}:startMs=1000`, (plan) => ({
+      ...plan,
+      faults,
+      phases: { ...plan.phases, safetyMs: 100 },
+    }));
     expect(text).toContain("  job: too early");
     expect(text).toContain("the order is job web, and no more");
   });
