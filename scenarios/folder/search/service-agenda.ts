@@ -52,6 +52,8 @@ const shares: { readonly [Kind in PointFaultKind]?: number } = {
 };
 /** A second fault, and a second state of a power loss, get this part of the share. */
 const minorShare = 0.2;
+/** Even the search of a costly system reaches each kind of fault. */
+const firstRankMax = 0.4;
 
 /** The points go on until that of the fault, so no check runs during an outage. */
 export const planOf = ({ reference, earlier, point, fault }: Attempt): Plan =>
@@ -82,6 +84,7 @@ export class ServiceAgenda {
     const isReaction = origin.earlier.length > 0;
     // The drivers take turns, so that one with many steps does not use up the effort.
     const ranks = isReaction ? this.#ranks : new Map<string, number>();
+    const seen = new Set<PointFaultKind>();
     const places = placesOf(kinds).filter((_, position) => isOwn(position));
     return places.map(({ point, turn }) => {
       const delay = isReaction && this.#reactions++ >= firstReactionsMax ? 1 : 0;
@@ -96,7 +99,9 @@ export class ServiceAgenda {
         const rank = (ranks.get(queue) ?? 0) + 1 / share;
         forms.add(form);
         ranks.set(queue, rank);
-        return { ...origin, point, fault, turn: turn + delay, rank };
+        const isFirst = !isReaction && !seen.has(fault.by);
+        seen.add(fault.by);
+        return { ...origin, point, fault, turn: turn + delay, rank: isFirst ? Math.min(rank, firstRankMax) : rank };
       });
       this.#attempts.push(...attempts);
       return attempts;
@@ -120,13 +125,15 @@ export class ServiceAgenda {
 
   /** An estimate. Until runs show the cost of waiting, a short outage adds a fifth. */
   effortOf({ reference, earlier, fault }: Attempt): number {
-    const effortPerMs = (Math.max(0, this.#waiting.effort) + reference.effort / 5) / (this.#waiting.ms + shortOutageMs);
+    const effortPerMs = (this.#waiting.effort + reference.effort / 5) / (this.#waiting.ms + shortOutageMs);
     return earlier.concat(fault).reduce((sum, it) => sum + effortPerMs * delayMsOf(it), reference.effort);
   }
 
   /** Takes the real effort of an attempt. A restart has a cost of its own, so only other faults show that of waiting. */
   noteEffort({ reference, earlier, fault }: Attempt, effort: number): void {
     if (earlier.length > 0 || ["kill", "powerLoss", "shutDown"].includes(fault.by)) return;
+    // A driver that has given up hides that cost.
+    if (effort < reference.effort) return;
     this.#waiting.effort += effort - reference.effort;
     this.#waiting.ms += delayMsOf(fault);
   }

@@ -64,6 +64,14 @@ export class LateSteps {
     return found;
   }
 
+  /** The search has seen late steps, and does not call `reach` for them. */
+  noteUnreached(): void {
+    this.#note(
+      "late steps after a fault",
+      "the default search gives only some of them a second fault; give --exhaustive",
+    );
+  }
+
   /** Whether the run has only failed because its checks came late: they also do that without any fault. */
   async failsByDelay(reference: Reference, finished: FinishedTask): Promise<boolean> {
     const failedIn = ({ result }: FinishedTask) => result.checks.filter(({ verdict }) => verdict === "violated");

@@ -22,10 +22,12 @@ import { endMsOf, kindsIn, LateSteps } from "./late-steps.ts";
 import { tryStart } from "./service-start.ts";
 
 /** The extent of a default search. */
-export const serviceEffort = 100_000;
+export const serviceEffort = 130_000;
 /** The search learns between two portions. Without the default extent they grow, so that many threads have work. */
 const portions = { first: 16, max: 128 };
 const attemptsPerRound = 16;
+/** A default search repeats at most so many runs to reach the late steps that their faults have caused. */
+const repetitions = { first: 2, perAttempt: 1 / 12 };
 const roundsMin = 4;
 
 /** Chooses the runs of one command. */
@@ -36,6 +38,7 @@ export class ServiceSearch {
   readonly #reactions = new Set<string>();
   readonly #load = { durationMs: 0, writers: new Set<string>() };
   #rounds = 0;
+  #repetitionsLeft = repetitions.first;
 
   constructor(runs: FolderRuns) {
     this.#runs = runs;
@@ -112,13 +115,18 @@ export class ServiceSearch {
     const { reference, earlier, point, fault } = attempt;
     // A fault at the last point would move if the points went on. So would the kill that follows a failed sync.
     if (earlier.length > 0 || point.call === "end" || fault.by === "failedSync") return;
-    const newOf = (all: Reference["kinds"]) =>
-      reactionsOf(all, reference.kinds, point.atMs).filter(
+    const newOf = (kinds: Reference["kinds"]) =>
+      reactionsOf(kinds, reference.kinds, point.atMs).filter(
         ({ name, points, late }) =>
           !this.#reactions.has(name) && !isExcepted(this.#runs.folder, "recovery", (points[0] ?? late[0])?.node),
       );
-    const seen = newOf(kindsIn(finished));
+    this.#repetitionsLeft += repetitions.perAttempt;
+    const mayRepeat = this.#repetitionsLeft >= 1 || !Number.isFinite(this.#runs.extent.left);
+    const all = newOf(kindsIn(finished));
+    const seen = all.filter(({ late }) => mayRepeat || late.length === 0);
+    if (seen.length < all.length) this.#late.noteUnreached();
     const later = await this.#late.reach(planOf(attempt), seen);
+    if (later !== undefined) this.#repetitionsLeft -= 1;
     const kinds = later === undefined ? seen : newOf(later).filter(({ points }) => points.length > 0);
     for (const { name } of [...seen, ...kinds]) this.#reactions.add(name);
     this.#expect(agenda, agenda.add({ reference, earlier: [fault] }, kinds));
