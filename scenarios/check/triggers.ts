@@ -14,8 +14,9 @@ const triggers = [
   "after a pause",
   "after a partition",
   "after a clock jump",
-  "after a power loss",
   "after a disk error",
+  // Many programs promise nothing about it, so it must not stand for a failure that another fault causes too.
+  "after a power loss",
   "after rounds of faults",
 ] as const;
 

@@ -61,6 +61,7 @@ export class Pool {
   readonly #unlessInterrupted: ReturnType<typeof interruptibleSeries>;
   #starting: Promise<Piscina<Batch, BatchOutcome>> | undefined;
   #threads: Piscina<Batch, BatchOutcome> | undefined;
+  #unfinished = 0;
 
   constructor(options: PoolOptions) {
     this.#options = options;
@@ -126,6 +127,11 @@ export class Pool {
     return undefined;
   }
 
+  /** Its threads have started, and no batch runs or waits. */
+  get isIdle(): boolean {
+    return this.#threads !== undefined && this.#unfinished === 0 && !this.#options.signal.aborted;
+  }
+
   async close(): Promise<void> {
     const threads = this.#threads;
     this.#threads = undefined;
@@ -139,7 +145,9 @@ export class Pool {
       return { tasks, outcome, isFinished: () => false };
     }
     let isFinished = false;
+    this.#unfinished += 1;
     const settled = Promise.allSettled([this.#threads.run(batch)]).finally(() => {
+      this.#unfinished -= 1;
       isFinished = !signal.aborted;
     });
     const outcome = async (): Promise<BatchOutcome | undefined> => {

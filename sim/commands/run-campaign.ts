@@ -112,7 +112,7 @@ class Simulation {
               },
             ]),
         // Abandoned runs must not go on beside the shrinking.
-        { world, extent: 0, run: () => this.#pool.close() },
+        { world, extent: 0, run: () => (this.#mayKeepThreads ? world.adopt(this.#pool) : this.#pool.close()) },
       ];
       return await runCampaign({
         ...{ stages, shrinking, out, shard, json, causes, known: this.#known, text: "stderr", signal: this.#signal },
@@ -134,6 +134,11 @@ class Simulation {
       await this.#pool.close();
       await world.close();
     }
+  }
+
+  /** The search of a folder can be as short as the start of a thread. At a time limit, this pool would report cut runs. */
+  get #mayKeepThreads(): boolean {
+    return this.#points !== undefined && this.#campaign.time === undefined && this.#pool.isIdle;
   }
 
   #startTime(): void {

@@ -88,6 +88,12 @@ export class SimulatedWorld implements World {
     return this.#pool;
   };
 
+  /** Takes over idle threads. New ones would need a second to load and compile the simulator. */
+  async adopt(pool: Pool): Promise<void> {
+    await this.close();
+    this.#pool = pool;
+  }
+
   async close(): Promise<void> {
     await this.#pool?.close();
     this.#pool = undefined;

@@ -146,6 +146,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "search of a Go server": versusGoals("go-search.ts"),
   "native servers": versusGoals("native-servers.ts"),
   "cost of native runs": versusGoals("native-cost.ts"),
+  "faultline crash": versusGoals("crash.ts"),
   "faults at every point": versusGoals("points.ts"),
   "runs of services": versusGoals("services.ts"),
   "Go package": versusGoals("go-package.ts"),

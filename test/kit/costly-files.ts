@@ -38,6 +38,7 @@ export const costlyFiles: readonly string[] = [
   "test/reports/time-limit.real.test.ts",
   "test/scenarios/plan-search.test.ts",
   "test/sim/folder/calls.real.test.ts",
+  "test/sim/folder/crash.real.test.ts",
   "test/sim/folder/init.real.test.ts",
   "test/sim/folder/verdicts.real.test.ts",
   "test/sim/guest/build-command.real.test.ts",

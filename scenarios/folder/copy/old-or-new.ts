@@ -89,6 +89,17 @@ export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Co
   return { damages, untested, doubt: gap ? `the command changes only ${gap.name}: ${gap.reason}` : noChange };
 }
 
+/**
+ * The files that the verdict after a crash depends on. As long as no old contents have vanished, that is none of the new
+ * files, so a search need not try their states. Undefined: any file can be a backup or an output.
+ */
+export function decisiveFiles({ old, reference, now }: Comparison): string[] | undefined {
+  const paths = [...old].flatMap(([path, { exemption }]) => (exemption === undefined ? path : []));
+  const isWhole = (path: string): boolean =>
+    now.has(path) && [old, reference.files].some((files) => files.get(path)?.hash === now.get(path)?.hash);
+  return paths.every(isWhole) ? paths : undefined;
+}
+
 /** The reason of the verdict "unknown" for a command without any result. */
 const noChange =
   "the command changes no file of the folder; give it work, such as an unformatted file, or a flag such as --write or --yes";
@@ -127,7 +138,7 @@ class Rules {
   isNew(path: string): boolean {
     const { old, reference, other, now } = this.#files;
     const [wanted, second, present] = [reference.files.get(path), other?.get(path), now.get(path)];
-    if (present?.hash === wanted?.hash) return true;
+    if (present?.hash === wanted?.hash || (wanted?.isSealed && present?.isSealed)) return true;
     if (!this.varies(path)) return false;
     if (wanted === undefined) return true;
     // The name varies too, so any unexpected file can be this one.

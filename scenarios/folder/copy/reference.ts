@@ -8,6 +8,8 @@ export interface Version {
   readonly sizeBytes: number;
   /** It begins with all that this file had before the command. */
   readonly extendsOld?: boolean;
+  /** Its format has a checksum, which is right. A program may then choose other contents after an error. */
+  readonly isSealed?: boolean;
   /** Why the rules do not apply to this file. It can still be the backup of another. */
   readonly exemption?: Exemption | undefined;
 }

@@ -220,6 +220,8 @@ export class CommandCheck {
     const isOnlooker = kindOf(file) === "anytime" && hasOnlyRead === true && this.phase === "drivers";
     const isAlone = this.#folder.services.length === 0;
     const mayGiveUp = isAlone && !isOnlooker;
+    // The command on a copy is no test with assertions, so only its files count after a disk error.
+    const mayFailAnyhow = this.#folder.copy !== undefined && isDriver(file) && evidence.diskAgeMs < Infinity;
     const exception = endingEntryIn(lines)?.exception;
     const complaints = complaintsIn(lines);
     const how = statusText(status);
@@ -238,7 +240,10 @@ export class CommandCheck {
       const lacksData = evidence.diskAgeMs < Infinity && this.#faults.at(-1)?.fault === "failRead";
       const isInDoubt = ruling.type === "unproven" || lacksData || mayAssertSuccess(failure, evidence);
       const isRepeated = isInDoubt && mayGiveUp && this.phase === "recovery";
-      if (mayBeExcused && this.ledger.admits(isRepeated ? byDisk : ruling, { source: name, message })) {
+      if (
+        mayBeExcused &&
+        this.ledger.admits(isRepeated || mayFailAnyhow ? byDisk : ruling, { source: name, message })
+      ) {
         if (!mayGiveUp) this.#unfinished.add(name);
         continue;
       }
@@ -248,6 +253,8 @@ export class CommandCheck {
         rule: "command-failed",
         identity: `${name}: ${complaint?.identity ?? how}`,
         text: `${name} fails with ${how}${complaint ? `: ${printable(message)}` : ", and prints nothing"}`,
+        // A tool such as fsck has many messages for one bug.
+        ...(name !== file && { place: name }),
         ...(complaint ? { message } : { isVague: true }),
         ...(remedy && { remedy }),
       });

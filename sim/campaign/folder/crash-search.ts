@@ -11,6 +11,7 @@
 import { hasExceededBudget } from "../../../scenarios/budget/excess.ts";
 import type { TriedStates } from "../../../scenarios/findings/account.ts";
 import { sumUntested } from "../../../scenarios/findings/untested.ts";
+import { comparesFiles } from "../../../scenarios/folder/folder.ts";
 import { isCrash } from "../../../scenarios/folder/run/point-faults.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { Agenda } from "../../../scenarios/folder/search/agenda.ts";
@@ -205,6 +206,7 @@ class SeedSearch {
 
   /** Yields an unknown run if the checks notice no kind of destruction. */
   async *#tryDestructions({ plan, finished: baseline }: Origin): Runs {
+    if (comparesFiles(this.#runs.folder)) return;
     const shortCut = this.#runs.options.takesShortCuts ? baseline.feedback?.survey?.lastState : undefined;
     let finished: FinishedTask | undefined;
     for (const destruction of destructions) {

@@ -209,6 +209,8 @@ export class FolderRuns {
   }
 
   #obstacleOf({ result }: FinishedTask, points: readonly Point[]): string | undefined {
+    if (this.folder.copy !== undefined && result.verdict === "unknown" && !testedTooLittle(result))
+      return "no fault was tried";
     if (!testedTooLittle(result)) return "no fault was tried, because the test does not pass without faults";
     if (points.every(({ call }) => call === "end")) {
       return this.folder.services.length === 0

@@ -8,6 +8,7 @@ import { deserialize, serialize } from "node:v8";
 import { cacheFolder, unusableCache } from "../../compile/cache.ts";
 
 const unusedMsMax = 7 * 24 * 3_600_000;
+const sweepEveryMs = 3_600_000;
 const folder = (): string => join(cacheFolder(), "stores");
 /** What this thread has read or written. */
 const loaded = new Map<string, unknown>();
@@ -27,6 +28,10 @@ export function keepFile(name: string, content: string | Uint8Array): void {
   // The sandbox of a client replaces the clock, but not the times of files.
   const nowMs = statSync(draft).mtimeMs;
   renameSync(draft, keptPathOf(name));
+  // A look at thousands of files would slow down each short command.
+  const sweep = keptPathOf(".swept");
+  if (Math.abs(nowMs - (statSync(sweep, { throwIfNoEntry: false })?.mtimeMs ?? 0)) < sweepEveryMs) return;
+  writeFileSync(sweep, "");
   for (const path of readdirSync(folder()).map(keptPathOf)) {
     const changedMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? nowMs;
     if (nowMs - changedMs > unusedMsMax) rmSync(path, { force: true });

@@ -5,7 +5,7 @@
 import { basename, dirname, resolve } from "node:path";
 import { assert } from "../../../../../core/index.ts";
 import type { FileTree, TreeNode } from "../../../../../scenarios/disk/file-tree.ts";
-import type { Comparison } from "../../../../../scenarios/folder/copy/old-or-new.ts";
+import { type Comparison, decisiveFiles } from "../../../../../scenarios/folder/copy/old-or-new.ts";
 import { changedPaths, type Reference } from "../../../../../scenarios/folder/copy/reference.ts";
 import type { Point } from "../../../../../scenarios/folder/run/port.ts";
 import type { Destruction } from "../../../../../scenarios/plan/folder-plan.ts";
@@ -92,7 +92,14 @@ export class GuestCopy {
     const { snapshot, other, reference = this.recorded } = this.#parts;
     assert(reference !== undefined, "a run that begins at a crash state has a reference");
     const reader = VersionReader.of(snapshot);
-    return { old: reader.old, reference, other, now: this.recorded?.files ?? reader.read(this.#machine.disk) };
+    const comparison = {
+      old: reader.old,
+      reference,
+      other,
+      now: this.recorded?.files ?? reader.read(this.#machine.disk),
+    };
+    reader.noteLooks(this.#machine.disk, decisiveFiles(comparison));
+    return comparison;
   }
 
   /** Takes only the files that the commands have changed. A check that lies in the copy would otherwise always fail. */

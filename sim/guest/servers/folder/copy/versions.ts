@@ -3,7 +3,7 @@
  */
 
 import { createHash } from "node:crypto";
-import { relative } from "node:path";
+import { relative, resolve } from "node:path";
 import { wholeFile } from "../../../../../scenarios/disk/extents.ts";
 import type { FileContent } from "../../../../../scenarios/disk/file-content.ts";
 import type { DirectoryNode, FileNode, SymlinkNode, TreeNode } from "../../../../../scenarios/disk/file-tree.ts";
@@ -14,6 +14,8 @@ import { type CopiedNode, hashOfBytes, type Snapshot } from "./snapshot.ts";
 
 /** Git writes these in place, and does not need them after a crash. */
 const scratchOfGit = /\/\.git\/(?:.*\/)?(?:[A-Z_]+(?:MSG|_HEAD)|AUTO_MERGE|MERGE_\w+|gc\.(?:log|pid)|logs\/.*)$/;
+/** It has optional parts, which git leaves out after an error. Source: gitformat-index(5). */
+const indexOfGit = /\/\.git\/(?:.*\/)?index$/;
 const cacheFolder = /\/(?:node_modules|__pycache__|\.cache)$/;
 const sqlite = { header: Buffer.from("SQLite format 3\0"), companion: /-(?:wal|shm|journal)$/ };
 
@@ -37,7 +39,7 @@ export function nodeAtPath({ tree, looks }: Disk, path: string): TreeNode | unde
 
 const readers = new WeakMap<Snapshot, VersionReader>();
 
-/** Its methods take the absolute paths of the guest. */
+/** A path is absolute in the guest, and a name is relative to the working directory. */
 export class VersionReader {
   /** The files before any command. */
   readonly old: Versions;
@@ -69,18 +71,31 @@ export class VersionReader {
     return path.startsWith(`${directory}/`) ? path.slice(directory.length + 1) : relative(directory, path);
   }
 
-  /** All present files. A search learns from the looks that the verdict depends on these files, and on no others. */
+  /** Tells a search that the verdict depends on these files. @param names undefined: the whole copy */
+  noteLooks(disk: Disk, names: readonly string[] | undefined): void {
+    const lookAt = (node: TreeNode | undefined): void => {
+      if (node?.type === "file") disk.looks.note({ at: "bytes", node, ...wholeFile });
+      if (node?.type !== "directory") return;
+      disk.looks.note({ at: "listing", node });
+      for (const [name, child] of node.entries) {
+        disk.looks.note({ at: "name", node, name });
+        lookAt(child);
+      }
+    };
+    const root = nodeAtPath(disk, this.#snapshot.root);
+    if (names === undefined) lookAt(root);
+    else for (const name of names) lookAt(nodeAtPath(disk, resolve(this.#snapshot.directory, name)));
+  }
+
+  /** All present files. */
   read(disk: Disk): Versions {
     const versions = new Map<string, Version>();
     const visit = (directory: DirectoryNode, prefix: string, isInIgnored: boolean): void => {
       const isIgnored =
         this.#copied.get(prefix)?.isIgnored ??
         (isInIgnored || cacheFolder.test(prefix) || directory.entries.has("CACHEDIR.TAG"));
-      disk.looks.note({ at: "listing", node: directory });
       for (const [name, node] of directory.entries) {
         const path = `${prefix}/${name}`;
-        disk.looks.note({ at: "name", node: directory, name });
-        if (node.type === "file") disk.looks.note({ at: "bytes", node, ...wholeFile });
         if (node.type === "directory") visit(node, path, isIgnored);
         else versions.set(this.nameOf(path), this.versionOf(node, path, isIgnored));
       }
@@ -101,9 +116,21 @@ export class VersionReader {
     const old = this.#copied.get(path);
     const extendsOld = old?.bytes !== undefined && beginsWith(content, old.bytes);
     const hash = extendsOld && content.size === old.bytes.length ? old.hash : hashOfContent(content);
-    return { hash, sizeBytes: content.size, extendsOld, exemption: exemptionOf(path, content.pageAt(0), isIgnored) };
+    const isSealed = indexOfGit.test(path) && endsWithChecksum(content.read(0, content.size));
+    return {
+      hash,
+      sizeBytes: content.size,
+      extendsOld,
+      isSealed,
+      exemption: exemptionOf(path, content.pageAt(0), isIgnored),
+    };
   }
 }
+
+const endsWithChecksum = (bytes: Uint8Array): boolean =>
+  Object.entries({ sha1: 20, sha256: 32 }).some(([algorithm, length]) =>
+    createHash(algorithm).update(bytes.subarray(0, -length)).digest().equals(bytes.subarray(-length)),
+  );
 
 function beginsWith(content: FileContent, bytes: Uint8Array): boolean {
   if (content.size < bytes.length) return false;

@@ -1,0 +1,52 @@
+/*
+ * Whole searches of `faultline crash`: safe commands must give no noise, and each kind of loss must be found.
+ */
+import { execSync } from "node:child_process";
+import { truncateSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { whyNotNative } from "../native/native.ts";
+import { crashIn, faultlineIn, onlyKills } from "./crash.ts";
+
+const noPowerLoss = ["--except", "powerLoss"];
+
+const lack = whyNotNative();
+describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
+  test.each<[script: string, flags: string[], status: number, shows: RegExp]>([
+    ["date +%s%N >t && sync t && mv t a", [], 0, /^holds/m],
+    ["sed -i s/o/x/ a && sed -i s/l/y/ a", onlyKills, 0, /^holds/m],
+    ["gzip a b", [], 1, /disk error: none found\ndamage +only after a power loss: a, b$/m],
+    ["echo newer >t; mv t a", [], 1, /after a disk error, a has 0 bytes .* exits with 0/],
+    ["echo new >c; true", noPowerLoss, 1, /false-success: c, after a disk error/],
+    ["echo new >/tmp/t && mv /tmp/t a", noPowerLoss, 1, /file-damaged: a, after a kill/],
+    ["echo new >a", [...onlyKills, "--check", "test -s a"], 1, /after a kill, the check fails/],
+    ["echo new >a", [...onlyKills, "--check", "test -s b"], 1, /so they cannot fail/],
+    ["echo 'Go on? [y/n]'; read answer", [], 2, /no input and no terminal/],
+    ["sleep 1000", [], 2, /input or for the network/],
+  ])("%s with %j", (script, flags, status, shows) => {
+    const result = crashIn(temporaryFolder({ a: "old\n", b: "other\n" }), [...flags, "--", "sh", "-c", script]);
+    expect(result).toEqual({ status, text: expect.stringMatching(shows) });
+  });
+
+  test("a commit from a subfolder damages nothing without a power loss", () => {
+    const cwd = temporaryFolder({ a: "a", "sub/b": "b" });
+    execSync(
+      "git init -q && git add . && git -c user.name=a -c user.email=a@example.invalid commit -qm 1 && echo >>a",
+      { cwd },
+    );
+    const result = crashIn(join(cwd, "sub"), [...noPowerLoss, "--", "git", "commit", "-am", "2"]);
+    expect(result).toEqual({ status: 0, text: expect.stringMatching(/^holds/m) });
+  });
+
+  test("an ignored file counts only if the command names it, and sim takes the kept folder", () => {
+    const script = "echo new >build/x; echo new >$1";
+    const cwd = temporaryFolder({ ".gitignore": "build\nbig\n.env", ".env": "old", "build/x": "old", big: "", script });
+    truncateSync(join(cwd, "big"), 200e6);
+    const { text } = crashIn(cwd, [...onlyKills, "--keep", "kept", "--", "sh", "script", ".env"]);
+    expect(text).toMatch(/disk error: \.env$[\s\S]*untested.*build\/x/m);
+    expect(faultlineIn(cwd, ["sim", "--jobs", "1", "--target", "./kept"]).text).toContain(
+      "file-damaged: .env, after a kill",
+    );
+  });
+});

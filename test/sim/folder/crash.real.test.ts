@@ -1,0 +1,65 @@
+/*
+ * `faultline crash` on small projects. crash.long.test.ts has the searches with all faults.
+ */
+import { linkSync, readdirSync, readFileSync, symlinkSync, truncateSync, utimesSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { whyNotNative } from "../native/native.ts";
+import { crashIn, faultlineIn, onlyKills } from "./crash.ts";
+
+const lack = whyNotNative();
+describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
+  test("it names a damaged file with its sizes, leaves the real one alone, and gives a replay", () => {
+    const folder = temporaryFolder({ "a b": "old\n" });
+    const { status, text } = crashIn(folder, [...onlyKills, "--", "sh", "-c", 'echo newer >"$0"', join(folder, "a b")]);
+    const finding = "after a kill, a b has 0 bytes (old: 4 bytes, new: 6 bytes)";
+    expect({ status, text }).toEqual({ status: 1, text: expect.stringContaining(finding) });
+    expect(text).not.toMatch(/singleton_driver|eventually_/);
+    expect([readdirSync(folder), readFileSync(join(folder, "a b"), "utf8")]).toEqual([["a b"], "old\n"]);
+    const run = /faultline replay (\S+)/.exec(text)?.[1] ?? expect.unreachable(text);
+    expect(faultlineIn(folder, ["replay", run]).text).toContain(finding);
+  });
+
+  test("the copy has the links, times and packages of its project, and neither reports nor variables", () => {
+    const root = temporaryFolder({
+      "package.json": "",
+      "node_modules/p/big": "",
+      "src/a": "a",
+      "src/b": "b",
+      "src/reports/out/x": "",
+    });
+    const folder = join(root, "src");
+    truncateSync(join(root, "node_modules/p/big"), 200e6);
+    linkSync(join(folder, "a"), join(folder, "hard"));
+    symlinkSync(join(folder, "a"), join(folder, "soft"));
+    utimesSync(join(folder, "b"), 1_000, 1_000);
+    const facts = [
+      "a -ef hard",
+      "a -ef soft",
+      "b -ot a",
+      "-s ../node_modules/p/big",
+      "! -e reports",
+      "! -e o",
+      '-z "$VITEST"',
+    ];
+    const script = facts.map((fact) => `[ ${fact} ]`).join(";");
+    expect(crashIn(folder, ["--out", "o", "--", "sh", "-exc", script])).toEqual({
+      status: 1,
+      text: expect.stringContaining("unknown commands: the command changes no file"),
+    });
+  });
+
+  test("a missing command and a large folder are refused with a remedy", () => {
+    const folder = temporaryFolder({ "videos/a": "" });
+    truncateSync(join(folder, "videos/a"), 200e6);
+    expect(crashIn(folder, ["--", "sed -i x"])).toEqual({
+      status: 2,
+      text: expect.stringContaining("-- sh -c 'sed -i x'"),
+    });
+    expect(crashIn(folder, ["--", "true"])).toEqual({
+      status: 2,
+      text: expect.stringMatching(/100 MB.*--read-only videos/),
+    });
+  });
+});

@@ -1,0 +1,21 @@
+/*
+ * Starts `faultline crash` in a directory.
+ */
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+
+const program = join(import.meta.dirname, "../../../dist/faultline.js");
+
+/** The flag that leaves only kills. */
+export const onlyKills = ["--except", "powerLoss+failedWrite+failedSync+fullDisk"];
+
+/** Returns the exit code and all output. Its temporary files end with the test. */
+export function faultlineIn(cwd: string, words: readonly string[]) {
+  const env = { ...process.env, TMPDIR: temporaryFolder() };
+  const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...words], { cwd, env, encoding: "utf8" });
+  return { status, text: stderr + stdout };
+}
+
+/** The same for `faultline crash`. */
+export const crashIn = (cwd: string, words: readonly string[]) => faultlineIn(cwd, ["crash", "--jobs", "1", ...words]);
