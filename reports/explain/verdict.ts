@@ -217,8 +217,7 @@ export function linesOfFinding(
     const { parts, partsBefore } = run.shrinking;
     const change =
       parts === partsBefore ? "no part was removed" : `from ${countText(partsBefore)} to ${amountText(parts, "part")}`;
-    // Most plans of a folder have only one fault and one driver.
-    if (parts < partsBefore || !ranCommands(run)) lines.push(`  shrunk   ${change}: ${explanation.repeat}`);
+    lines.push(`  shrunk   ${change}: ${explanation.repeat}`);
   }
   if (run.shrinking?.cause !== undefined) {
     const found = runDirectory === undefined ? repeatLine(run) : faultlineLine(["replay", `${runDirectory}/plan.json`]);

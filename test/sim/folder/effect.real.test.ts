@@ -12,8 +12,11 @@ import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plan
 import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
 import { guestScope } from "../../../sim/guest/scope.ts";
 import { subjectOf } from "../../../sim/guest/subject-of.ts";
+import { whyNotNative } from "../native/native.ts";
 
-test("the report of the payment shows the second charge, and the end of the pause that has caused it", async () => {
+const lack = whyNotNative();
+
+test.skipIf(lack)(`a report shows the second charge, and the end of a pause${lack ? ` (${lack})` : ""}`, async () => {
   const target = "./sim/examples/payment";
   const subject = subjectOf((await guestOfTarget(target)) ?? expect.unreachable());
   const plan = subject.complete(baselinesOf(readTestFolder(target), 1)[0] ?? expect.unreachable());

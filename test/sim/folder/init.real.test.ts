@@ -31,7 +31,7 @@ test.skipIf(lack)("each signature has its own directories, for its first three r
   const folder = folderWith({
     first_a: "echo 0 >f",
     singleton_driver_a: ": >f; : >a; : >b; : >c; echo 1 >f",
-    eventually_a: `[ -s f ] || { echo '${complaint}'; exit 1; }`,
+    eventually_a: `: *; [ -s f ] || { echo '${complaint}'; exit 1; }`,
   });
   const cwd = temporaryFolder();
   const flags = ["--jobs", "1", "--drills", "0", "--no-shrink", "--out", "out"];
