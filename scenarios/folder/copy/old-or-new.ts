@@ -70,7 +70,7 @@ export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Co
   const lost = touched.filter((path) => rules.isLost(path));
   // A loss makes the result wrong too, and is the same bug.
   const wrong = claimsSuccess && lost.length === 0 ? results.filter((path) => !rules.isNew(path)) : [];
-  const groupOf = groupsAmong([...results, ...lost]);
+  const groupOf = groupsAmong(lost.length > 0 ? [...results.filter((path) => old.has(path)), ...lost] : results);
   const damages = [
     ...lost.map((path) => ({ path, rule: fileRules.damaged, ...rules.lossOf(path, claimsSuccess) })),
     ...wrong.map((path) => ({
@@ -101,7 +101,7 @@ export function decisiveFiles({ old, reference, now }: Comparison): string[] | u
 }
 
 /** The reason of the verdict "unknown" for a command without any result. */
-const noChange =
+export const noChange =
   "the command changes no file of the folder; give it work, such as an unformatted file, or a flag such as --write or --yes";
 
 function gapOf([first, ...others]: readonly string[], reason: string): Untested[] {

@@ -8,6 +8,7 @@ import { assertionsCheck } from "../../../scenarios/drive/assertions.ts";
 import { testedTooLittle } from "../../../scenarios/findings/judgement.ts";
 import { faultsCheck } from "../../../scenarios/findings/run-verdict.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
+import { noChange } from "../../../scenarios/folder/copy/old-or-new.ts";
 import { type TestFolder } from "../../../scenarios/folder/folder.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
@@ -213,6 +214,7 @@ export class FolderRuns {
       return "no fault was tried";
     if (!testedTooLittle(result)) return "no fault was tried, because the test does not pass without faults";
     if (points.every(({ call }) => call === "end")) {
+      if (this.folder.copy !== undefined) return noChange;
       return this.folder.services.length === 0
         ? "the drivers change no file, so no fault can hit them; let your program keep its files in /data"
         : "no service sends anything or changes a file while the drivers run; let them call a service by its name";

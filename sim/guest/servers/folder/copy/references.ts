@@ -29,7 +29,7 @@ export class References {
   readonly #snapshot: Snapshot;
 
   constructor(plan: Plan, folder: TestFolder, snapshot: Snapshot) {
-    const { destruction: _none, tmp: _usual, tmp: _joined, ...commands } = commandsIn(plan);
+    const { destruction: _none, tmp: _joined, ...commands } = commandsIn(plan);
     this.#plan = plan;
     this.#baseline = { ...plan, faults: [], commands: { ...commands, pointFaults: [], largeBudgets: budgetNames } };
     this.#folder = folder;
@@ -47,7 +47,7 @@ export class References {
       throw new BuildError(
         `the command of ${this.#folder.target} now fails without any fault; restore the files on which the plan ran`,
       );
-    if (pointFaults.every(isCrash) && tmp === undefined && tmp === undefined) return { snapshot, reference };
+    if (pointFaults.every(isCrash) && tmp === undefined) return { snapshot, reference };
     const otherPlan = { ...this.#baseline, seed: Math.abs(this.#baseline.seed - 1) };
     const other = this.#recallOr("other", () => record(otherPlan, { snapshot, delayMs: otherDelayMs }));
     return { snapshot, reference, other: other?.files };

@@ -10,6 +10,7 @@ import { defaultOut } from "../../../../../reports/cli/flags.ts";
 import { UsageError } from "../../../../../reports/exit-code.ts";
 import { isBelow, mayAccess } from "../../../../../reports/paths.ts";
 import { type CopySettings, copyFileName } from "../../../../../scenarios/folder/copy/copy.ts";
+import { isInstalled as isOfPackage } from "../../../native/files/project.ts";
 import { ignoredBelow } from "./ignored.ts";
 
 /** A file, a directory or a symbolic link that is copied. */
@@ -84,7 +85,7 @@ function remedyFor(copied: readonly Selected[], from: string): string {
     shares.set(top, (shares.get(top) ?? 0) + 1 / copyMax.files + Number(stats.size) / copyMax.bytes);
   }
   const [name, share = 0] = [...shares].sort(([, a], [, b]) => b - a)[0] ?? [];
-  return name && share > 0.1 ? `, or add --read-only ${shellWord(name)}` : "";
+  return name && name !== ".." && share > 0.1 ? `, or add --read-only ${shellWord(name)}` : "";
 }
 
 class Walk {
@@ -101,7 +102,7 @@ class Walk {
     const absolute = (paths: readonly string[]): string[] => paths.map((path) => resolve(settings.from, path));
     const namedFiles = absolute(settings.named).filter((path) => {
       const stats = lstatSync(path, { throwIfNoEntry: false });
-      return stats?.isFile() && (stats.mode & constants.S_IXUSR) === 0;
+      return stats?.isFile() && (stats.mode & constants.S_IXUSR) === 0 && !isOfPackage(path);
     });
     this.#from = settings.from;
     this.#included = [...absolute(settings.include), ...namedFiles];

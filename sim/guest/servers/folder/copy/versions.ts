@@ -17,7 +17,7 @@ const scratchOfGit = /\/\.git\/(?:.*\/)?(?:[A-Z_]+(?:MSG|_HEAD)|AUTO_MERGE|MERGE
 /** It has optional parts, which git leaves out after an error. Source: gitformat-index(5). */
 const indexOfGit = /\/\.git\/(?:.*\/)?index$/;
 const cacheFolder = /\/(?:node_modules|__pycache__|\.cache)$/;
-const sqlite = { header: Buffer.from("SQLite format 3\0"), companion: /-(?:wal|shm|journal)$/ };
+const sqlite = { header: Buffer.from("SQLite format 3\0"), companion: /(?:\.\w+|db)-(?:wal|shm|journal)$/ };
 
 function exemptionOf(path: string, beginning: Uint8Array | undefined, isIgnored: boolean): Exemption | undefined {
   if (scratchOfGit.test(path)) return "scratch";
