@@ -75,6 +75,7 @@ const ofSim: Commands = [
     ...[noShrink, withoutInvariants, out],
   ],
   [
+    { flag: "--exhaustive", refusedOn: allBut(...folders), in: "blob.json", shows: /"config":"[^"]*--exhaustive/ },
     { flag: "--seeds 4..5", in: "blob.json", shows: /"seed":[45]/ },
     { flag: "--shard 2/2", in: "blob.json", shows: /"index":2/ },
     { flag: "--blob DIR/blob.json", in: "blob.json", shows: /faultline-shard/ },
@@ -95,7 +96,7 @@ const ofReplay: Commands = [
 ];
 
 /** Only `sim` on Faultline's core takes these. */
-const ofCore = ["--scope raft", "--exhaustive", "--depth 1", "--states-max 1", "--budget-s 1"].map((flag) => ({
+const ofCore = ["--scope raft", "--depth 1", "--states-max 1", "--budget-s 1"].map((flag) => ({
   flag,
   refusedOn: kinds,
   shows: /^$/,

@@ -259,7 +259,8 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
 
   test("each short cut has the files that its whole plan leaves", async () => {
     const driver = `printf %9000s a >g; printf b 1<>g; mv g f; echo c >>f; ln f h; echo new >f; sync f; ${confirm}`;
-    const { finished } = await search({ singleton_driver_a: driver }, onlyCrashes);
+    // The check looks at the sizes, so that many states need a run.
+    const { finished } = await search({ singleton_driver_a: driver, eventually_a: `[ -s f ]; ${check}` }, onlyCrashes);
     expect(finished.length).toBeGreaterThan(10);
     for (const { guest, plan, inquiry } of finished.map(({ task }) => task)) {
       assert(guest && plan && inquiry?.shortCut);
@@ -318,12 +319,12 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
     const many = "for n in a b c d e g h i; do : >$n$1; done";
     const files = {
       singleton_driver_a: `${many}; ${safe.singleton_driver_a}`,
-      eventually_a: `set x; ${many}; ${check}`,
+      eventually_a: `: *; set x; ${many}; ${check}`,
     };
     const { finished } = await search(files, only("kill", "failedSync", "recovery"));
     const faults = finished.map(({ task }) => task.plan?.commands?.pointFaults.at(-1));
-    expect(faults.slice(0, 9).map((fault) => fault?.by)).toContain("failedSync");
-    expect(faults.map((fault) => fault?.during[0]).join("")).toMatch(/^d+r{1,8}d+r+$/);
+    expect(faults.slice(0, 14).map((fault) => fault?.by)).toContain("failedSync");
+    expect(faults.map((fault) => fault?.during[0]).join("")).toMatch(/^d{10,}(?:r{1,12}d+)?r{50,}$/);
   });
 
   test("the cause of a service names the kind of its single fault", async () => {
