@@ -309,7 +309,7 @@ test("the report says that a commit record has overtaken its data", () => {
   put(1, "D");
   put(0, "R");
   expect(describeLoss(tree.losePower(new SimRandom(1), "allButLast"))).toBe(
-    "4096 unsynced bytes of /db are lost, but the disk has bytes that were written later to /db",
+    "4096 unsynced bytes of /db [bytes 4096-8191, but not bytes 0-4095] are lost, but the disk has bytes that were written later to /db",
   );
 });
 

@@ -38,7 +38,7 @@ describe.skipIf(lack)(`git${lack ? ` (${lack})` : ""}`, () => {
     const { stderr } = spawnSync("git", ["-C", join(out, "damaged/test/data/diary"), "log", "--patch"], {
       encoding: "utf8",
     });
-    expect(stderr).toMatch(/object file .* is empty/);
+    expect(stderr).toMatch(/your current branch appears to be broken/);
   });
 
   test("holds with core.fsync=all", async () => {

@@ -31,10 +31,11 @@ test.skipIf(lack)("each signature has its own directories, for its first three r
   const folder = folderWith({
     first_a: "echo 0 >f",
     singleton_driver_a: ": >f; : >a; : >b; : >c; echo 1 >f",
-    eventually_a: `: *; [ -s f ] || { echo '${complaint}'; exit 1; }`,
+    eventually_a: `[ -s f ] || { echo '${complaint}'; exit 1; }`,
   });
   const cwd = temporaryFolder();
-  const flags = ["--jobs", "1", "--drills", "0", "--no-shrink", "--out", "out"];
+  // With --verify, each crash gets a run, also if its failure is already known.
+  const flags = ["--verify", "--jobs", "1", "--drills", "0", "--no-shrink", "--out", "out"];
   const words = [builtProgram, "sim", "--target", `${folder}:except=failedWrite+failedSync+fullDisk`, ...flags];
   const { status, stderr } = spawnSync(process.execPath, words, { cwd, encoding: "utf8" });
   expect([status, stderr]).toEqual([1, expect.stringContaining(`prints: ${complaint}`)]);
