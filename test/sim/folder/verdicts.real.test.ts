@@ -288,7 +288,7 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
 
   test("a report has the steps of a driver after its start, and a complaint in spite of a long stack", async () => {
     const stack = `Error: gone\n${"    at check (/check.js:1:1)\n".repeat(9)}\nNode.js v20.19.0`;
-    const eventually_a = `[ -s f ] || { echo '${stack}'; exit 1; }`;
+    const eventually_a = `[ -s f ] || [ ! -e g ] || { echo '${stack}'; exit 1; }`;
     const { finished } = await search({ singleton_driver_a: ": >g; echo x >>f", eventually_a }, only("kill"));
     expect(finished.map(({ result }) => result.story?.map(({ text }) => text).join())).toContainEqual(
       expect.stringMatching(/^singleton_driver_a starts,test: create \/data\/g \(openat\),.*prints: Error: gone/),
