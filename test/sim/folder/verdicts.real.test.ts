@@ -330,13 +330,13 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
   test("the cause of a service names the kind of its single fault", async () => {
     const Procfile = `db: [ ! -e began ] || : >/notes/again; : >began; ${reportSetup}; ${serve}`;
     const files = { Procfile, singleton_driver_a: "sleep 3", eventually_a: "[ ! -e /notes/again ]" };
-    const { causes, untested } = await search(files, "except=failedWrite+fullDisk");
+    const { causes } = await search(files, "except=failedWrite+fullDisk");
     expect(causes.map((it) => it.split(", ").at(-1))).toEqual([
       "after a kill",
       "after a power loss",
+      "after SIGTERM",
       "after rounds of faults",
     ]);
-    expect(untested.map(({ name }) => name)).toContain("recovery");
   });
 
   test("a search of services with a limit begins with each fault and a long outage", async () => {
