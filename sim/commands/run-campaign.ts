@@ -218,6 +218,7 @@ class Simulation {
       shard,
       hasBudget: Number.isFinite(Math.min(budget.ms, budget.runs)),
       isExhaustive,
+      isOver: () => sink.isOver(),
       takesShortCuts: !mode.verify,
       onBaseline: ({ result }) => {
         this.#hooks?.onBaseline(result);

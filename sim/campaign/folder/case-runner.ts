@@ -63,6 +63,7 @@ export class CaseRunner {
       if (first.state !== undefined) this.#checkedFor(first.plan).add(first.state, trial, survey?.footprint);
       for (const each of trial.waiting.splice(0)) each.onOutcome(trial.outcome, each === first);
       yield* reported;
+      if (this.#runs.isAborted) return;
     }
   }
 

@@ -153,9 +153,10 @@ class SeedSearch {
         this.#add(this.#lanes.reads, { ...source, points: this.#runs.ofShard(differentFirst(reads)) });
     }
     for (const origin of origins) yield* this.#tryDestructions(origin);
-    for (let lane = this.#nextLane(); lane !== undefined && !this.#runs.isAborted; lane = this.#nextLane()) {
+    for (let lane = this.#nextLane(); lane !== undefined; lane = this.#nextLane()) {
       const before = extent.efforts.spent;
       yield* this.#tryPortion(lane);
+      if (this.#runs.isAborted) return;
       lane.spent += extent.efforts.spent - before;
     }
   }

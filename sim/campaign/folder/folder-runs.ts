@@ -39,6 +39,8 @@ export interface PointSearchOptions {
   /** The default extent does not apply, and no point is left out. */
   readonly isExhaustive: boolean;
   readonly takesShortCuts: boolean;
+  /** Whether the time of the search is up. The caller cannot see to that alone, because many runs are not reported. */
+  isOver?(): boolean;
   /** Receives each run without faults. With short cuts, no other run may start the drivers. */
   onBaseline?(finished: FinishedTask): void;
 }
@@ -70,7 +72,7 @@ export class FolderRuns {
   learned: Partial<PlannedCommands> = {};
   /** What the search leaves out. Each later run lists it. */
   readonly untested: Untested[] = [];
-  /** The pool makes no more runs, as after Ctrl-C. */
+  /** The time is up, or the pool makes no more runs, as after Ctrl-C. */
   isAborted = false;
 
   /** @param defaultEffort the extent of each seed in a default search */
@@ -105,6 +107,7 @@ export class FolderRuns {
     for await (const finished of this.options.pool.run(batches())) {
       open -= 1;
       this.extent.spend(effortOf(finished));
+      this.isAborted ||= this.options.isOver?.() === true;
       const untested = [...(finished.result.untested ?? []), ...this.untested];
       yield { ...finished, result: { ...finished.result, untested } };
     }
