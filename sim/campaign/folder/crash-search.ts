@@ -100,6 +100,7 @@ export class CrashSearch {
         .filter(({ kind }) => kind === "call");
       for await (const { result, ...rest } of new SeedSearch(this.#runs).runs(origins))
         yield { ...rest, result: { ...result, untested: sumUntested([...(result.untested ?? []), ...refused]) } };
+      if (this.#runs.isAborted) return;
     }
   }
 }
