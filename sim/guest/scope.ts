@@ -65,7 +65,10 @@ export async function runOnGuests(
 }
 
 const surveyOf = ({ server: { survey, nodes } }: GuestWorld) =>
-  survey && { ...survey, work: nodes.reduce((sum, { machine }) => sum + (machine.meter?.work ?? 0), 0) };
+  survey && {
+    ...survey,
+    work: nodes.reduce((sum, { machine }) => sum + (machine.meter?.work ?? 0), survey.workOfState ?? 0),
+  };
 
 async function explain(plan: Plan, { onProgress }: Observed<RunMode> = defaultMode): Promise<RunResult> {
   const { result, seen } = await checkedRunOf(

@@ -36,7 +36,7 @@ export function refuseFailure({ checks, history }: Pick<RunResult, "checks" | "h
     rule === "command-hangs"
       ? "It may wait for input or for the network, and the simulated machine has neither. Give it a flag such as --yes or --offline. If it only needs longer, raise --command-s"
       : (remedies.find(([pattern]) => output.some((line) => pattern.test(line)))?.[1] ?? fallback);
-  const shown = output.every((line) => text.includes(line)) ? [] : output.map((line) => `  ${line}`);
+  const shown = output.every((line) => text.includes(line)) ? [] : [...new Set(output)].map((line) => `  ${line}`);
   throw new UsageError([text, ...shown, `${remedy}.`].join("\n"));
 }
 

@@ -164,7 +164,7 @@ export class GuestFolder implements GuestServer {
   }
 
   get survey(): Survey {
-    return { ...this.#survey, ...this.surveyor.answers };
+    return { ...this.#survey, workOfState: this.copy?.workOfState, ...this.surveyor.answers };
   }
 
   /** The machine of the commands. */

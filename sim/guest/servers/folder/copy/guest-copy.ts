@@ -38,6 +38,8 @@ trustctime = false
 [safe]
 directory = *
 `;
+/** A node costs about 0.1 ms in each state. */
+const callsPerNode = 1.2;
 const copiedMs = firstWallUs / 1_000 - 86_400_000;
 
 /** Belongs to the machine of the commands. */
@@ -51,6 +53,11 @@ export class GuestCopy {
   constructor(parts: CopyParts, machine: Machine) {
     this.#parts = parts;
     this.#machine = machine;
+  }
+
+  /** In usual system calls. */
+  get workOfState(): number {
+    return this.#parts.snapshot.nodes.length * callsPerNode;
   }
 
   /** Puts the files on the disk. */

@@ -34,6 +34,7 @@ interface Size {
 
 /** Each run pays for all copied files. Directories count as files. */
 export const copyMax: Size = { files: 5_000, bytes: 100e6 };
+const quickFilesMax = 1_000;
 /** An ignored file or directory up to this size is copied too, so that a command can write its cache or its build. */
 const ignoredMax: Size = { files: 200, bytes: 2e6 };
 /** A directory of reports has this empty file, and no copy includes it. */
@@ -69,6 +70,10 @@ export function selectFiles(settings: CopySettings): Selection {
     copied = walk.copied;
     if (!walk.add(root, copyMax)) continue;
     if (note) process.stderr.write(`faultline: ${note} read-only, because the whole project is too large for a copy\n`);
+    if (copied.length > quickFilesMax)
+      process.stderr.write(
+        `faultline: the copy has ${copied.length} files, which slows each run down; --read-only PATH leaves out those that the command does not change\n`,
+      );
     return { root, copied, readOnly: walk.readOnly };
   }
   throw new UsageError(
