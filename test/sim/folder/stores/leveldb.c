@@ -1,4 +1,4 @@
-/* LevelDB with a sync for each write, and with checksums for each read. */
+/* LevelDB with a sync for each write, and with checksums for each read. PARANOID=1 sets paranoid_checks. */
 #include <leveldb/c.h>
 #include "store.h"
 
