@@ -12,10 +12,9 @@ import type { Dependency, Service, TestFolder } from "../folder.ts";
 import { complaintsIn } from "./complaints.ts";
 import { restartMs } from "./point-faults.ts";
 import type { FolderWorld } from "./port.ts";
-import { restartsMax, type ServiceEnd, type StartProblem } from "./service-ends.ts";
+import { pauseMsMax, restartsMax, type ServiceEnd, type StartProblem } from "./service-ends.ts";
 
 const equalEndsMax = 6;
-const pauseMsMax = 16_000;
 
 interface Progress {
   readonly service: Service;

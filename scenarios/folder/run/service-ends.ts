@@ -20,6 +20,8 @@ export type StartProblem = ServiceEnd | { readonly task: string };
 
 /** A service may end this many times, because it may be waiting for another service. */
 export const restartsMax = 20;
+/** The longest pause before a service that keeps ending starts again. */
+export const pauseMsMax = 16_000;
 
 /** The lines that a command prints at the first end of a service. */
 export const firstEndText = ({ name, status, log }: ServiceEnd): string =>

@@ -11,7 +11,7 @@ import type { TestFolder } from "../folder.ts";
 import { FirstStart } from "./first-start.ts";
 import { restartMs } from "./point-faults.ts";
 import type { FolderWorld } from "./port.ts";
-import { firstEndText, restartsMax, type ServiceEnd, type StartProblem } from "./service-ends.ts";
+import { firstEndText, pauseMsMax, restartsMax, type ServiceEnd, type StartProblem } from "./service-ends.ts";
 
 /** One for each run. Each wait returns the services that keep ending. */
 export class Services {
@@ -27,6 +27,8 @@ export class Services {
   #isSetUp = false;
   /** Undefined for a simulated plan before version 4 of the machine, whose first start has the rules of a recovery. */
   readonly #firstStart: FirstStart | undefined;
+  /** By service: its failures in a row that came soon after their starts, and the time of its next start. */
+  readonly #loops = new Map<string, { readonly failures: number; readonly dueMs: number }>();
   readonly #haveEnded = new Set<string>();
 
   constructor(folder: TestFolder, plan: Plan, world: FolderWorld, makeFault: MakeFault) {
@@ -70,7 +72,17 @@ export class Services {
     this.#haveEnded.add(name);
     if (manager !== undefined) return;
     this.#ends.push(end);
-    this.#world.later(restartMs, () => this.#restart(name));
+    this.#world.later(this.#pauseMsAfter(end), () => this.#restart(name));
+  }
+
+  /** A driver may wait ten minutes for a broken service, and a start in each second would be costly. */
+  #pauseMsAfter({ name, status }: ServiceEnd): number {
+    const [nowMs, last] = [this.#world.nowMs(), this.#loops.get(name)];
+    const goesOn = last !== undefined && !isSuccess(status) && nowMs < last.dueMs + this.#folder.startMs;
+    const failures = goesOn ? last.failures + 1 : 1;
+    const pauseMs = this.#firstStart !== undefined && failures > restartsMax ? pauseMsMax : restartMs;
+    this.#loops.set(name, { failures, dueMs: nowMs + pauseMs });
+    return pauseMs;
   }
 
   /** Waits for a report. If none comes within `setupMs`, it waits until the services stay up. */
@@ -104,6 +116,9 @@ export class Services {
   /** A service need not report again after a fault, so it gets the time that its first start has taken. */
   *awaitRecovery(): Work<readonly ServiceEnd[]> {
     if (this.#report !== undefined) yield* sleep(this.#world.later, this.#report.atMs);
+    // A service in a long pause would seem to stay up.
+    for (const [name, { dueMs }] of this.#loops) if (dueMs > this.#world.nowMs() + restartMs) this.#restart(name);
+    this.#loops.clear();
     this.#ends = [];
     return yield* this.#stayUp();
   }

@@ -59,6 +59,13 @@ describe.skipIf(lack)(`the start of a folder${lack ? ` (${lack})` : ""}`, () => 
     });
   });
 
+  test("a service that breaks under a patient driver gets few starts, and is reported", async () => {
+    const Procfile = "db: [ -e f ] || { : >f; sleep 8; }; echo broken; exit 1";
+    const { lines, problems } = await runOf(folderWith({ ...idle, Procfile, singleton_driver_a: "sleep 120" }));
+    expect(problems).toEqual([expect.stringContaining("db ends after each start: broken")]);
+    expect(lines?.length).toBeLessThan(60);
+  });
+
   const files = {
     ...idle,
     helper_init: 'dd if=/dev/zero of=/dev/null count=1000 status=none; read -r w <"$TEST_DIR/word"; echo $w >made',
