@@ -7,7 +7,7 @@ import { type CrashState, crashClasses } from "../plan/crash-state.ts";
 import type { LossKind } from "../plan/hazards.ts";
 import { Extents, type Range, wholeFile } from "./extents.ts";
 import { Fates } from "./fates.ts";
-import type { FileNode, NameChange } from "./file-tree.ts";
+import type { FileNode, NameChange } from "./nodes.ts";
 import { Outcomes } from "./outcomes.ts";
 import { type Pages, pageBytes, sectorBytes } from "./pages.ts";
 import { type Piece, type Pieces, piecesOf, type UnsyncedDisk, withNeeds } from "./pieces.ts";

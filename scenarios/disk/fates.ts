@@ -4,7 +4,7 @@
 
 import type { CrashClass, CrashState } from "../plan/crash-state.ts";
 import { Extents } from "./extents.ts";
-import type { FileNode } from "./file-tree.ts";
+import type { FileNode } from "./nodes.ts";
 import { emptyPage, Pages, pageBytes, sectorBytes } from "./pages.ts";
 import { type PageContent, type Piece, type Pieces, withNeeds } from "./pieces.ts";
 import { allSectors } from "./power-loss.ts";

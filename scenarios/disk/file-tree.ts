@@ -13,6 +13,16 @@ import { allocate, isPossible } from "./allocation.ts";
 import { type Crash, crashOf } from "./crash.ts";
 import type { Range } from "./extents.ts";
 import { FileContent } from "./file-content.ts";
+import type {
+  Attributes,
+  DirectoryNode,
+  FileNode,
+  NameChange,
+  NodeAttributes,
+  Place,
+  SymlinkNode,
+  TreeNode,
+} from "./nodes.ts";
 import { OrderedWriteBack } from "./ordered-write-back.ts";
 import type { UnsyncedDisk } from "./pieces.ts";
 import {
@@ -26,64 +36,7 @@ import {
 import { type SpaceRules, spaceByBlocks, spaceBySize } from "./space.ts";
 import { type EndSync, type Journal, PageWriteBack } from "./write-back.ts";
 
-/** The attributes that a power loss can undo, if `FileTree.changeAttributes` has changed them. */
-export interface NodeAttributes {
-  /** As for chmod(2). */
-  permissions: number;
-  /** As for setxattr(2). A change replaces the map. */
-  extendedAttributes?: ReadonlyMap<string, Uint8Array> | undefined;
-}
-
-interface Attributes extends NodeAttributes {
-  readonly inode: number;
-  readonly bornMs: number;
-  modifiedMs: number;
-  /** The times that utimensat(2) has set. The next change of the node ends the second. */
-  givenAccessNs?: bigint;
-  givenModifiedNs?: bigint | undefined;
-  /** The number of its names. */
-  links: number;
-  /** The name that it was given last. */
-  place?: Place;
-}
-export interface FileNode extends Attributes {
-  readonly type: "file";
-  content: FileContent;
-  /** The number of its open handles. */
-  handles: number;
-  /** How many of the content's failures a sync has reported. */
-  reportedFailures: number;
-  /** The empty file stands for a Unix socket. */
-  isSocket?: true;
-}
-export interface DirectoryNode extends Attributes {
-  readonly type: "directory";
-  entries: Map<string, TreeNode>;
-  durableEntries: Map<string, TreeNode>;
-}
-/** The target lies in the inode, so it is durable together with the name. */
-export interface SymlinkNode extends Attributes {
-  readonly type: "symlink";
-  readonly target: string;
-}
-export type TreeNode = FileNode | DirectoryNode | SymlinkNode;
-
-export interface Place {
-  readonly directory: DirectoryNode;
-  readonly name: string;
-}
-
-/** Names or attributes that change in one atomic step. */
-export interface NameChange {
-  readonly time: number;
-  /** Without a node, the name is removed. */
-  readonly names: readonly (Place & { readonly node?: TreeNode })[];
-  /** The nodes that had these names before. */
-  readonly replaced?: readonly TreeNode[] | undefined;
-  readonly attributes?: { readonly node: TreeNode; readonly before: NodeAttributes } | undefined;
-  /** Before version 4: the file whose content must reach the disk first, and the function that makes it durable. */
-  readonly syncContent?: { readonly file: FileNode; readonly end: EndSync } | undefined;
-}
+export type { DirectoryNode, FileNode, Place, SymlinkNode, TreeNode };
 
 /** The errno with which the tree refuses a change. */
 export type TreeError = "ENOENT" | "EEXIST" | "EISDIR" | "ENOTDIR" | "ENOTEMPTY" | "EINVAL" | "ENOSPC" | "EIO";

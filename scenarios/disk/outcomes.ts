@@ -3,7 +3,7 @@
  */
 
 import type { Fates } from "./fates.ts";
-import type { DirectoryNode, FileNode, NodeAttributes, TreeNode } from "./file-tree.ts";
+import type { DirectoryNode, FileNode, NodeAttributes, TreeNode } from "./nodes.ts";
 import { emptyPage, type Pages } from "./pages.ts";
 import { type Piece, type Pieces, possibleNodesOf } from "./pieces.ts";
 
@@ -50,7 +50,7 @@ export class Outcomes {
       return [
         this.#ids.get(node),
         permissions,
-        Array.from(extendedAttributes, String).sort(),
+        Array.from(extendedAttributes, String).sort((a, b) => Number(a > b) - Number(a < b)),
         node.type === "file" && this.#pieces.files.has(node) && this.#keyOfContent(node, contentOf(node)),
         [...(entries.get(node) ?? this.#entries.get(node) ?? [])]
           .sort(([a], [b]) => (a < b ? -1 : 1))

@@ -4,7 +4,7 @@
  */
 
 import type { FileSystemKind } from "../plan/hazards.ts";
-import type { DirectoryNode, FileNode, NameChange, TreeNode } from "./file-tree.ts";
+import type { DirectoryNode, FileNode, NameChange, TreeNode } from "./nodes.ts";
 import { emptyPage, type LayoutChange, Pages, pageStartOf } from "./pages.ts";
 
 /** All that decides what a power loss can leave. */

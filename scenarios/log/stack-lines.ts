@@ -11,7 +11,7 @@ const frames = [
   goPlace,
   quotingFrame,
   // The JVM, JavaScript, .NET and Rust
-  /^\s+at (?:\S+ ?\(.*\)|(?:async |new )?\S+ (?:\[as \S+\] )?\(.*\)|(?:async )?\S+:\d+)(?: in .*| ~?\[.*\]| \{)?$/,
+  /^\s+at (?:\S+ ?\(.*\)|(?:[a-z]+ )?\S+ (?:\[as \S+\] )?\(.*\)|\S+:\d+|[a-z]+ \S+:\d+:\d+)(?: in .*| ~?\[.*\]| \{)?$/,
   /^\s+\.\.\. \d+ (?:more|common frames|levels)|^\s*--- End of .*stack trace/,
   /^\s+\d+: +(?:0x[\da-f]+ - |<|\w+::|(?:_\w+|main|rust_begin_unwind|start_thread|clone3?)$)/,
   // gdb, the sanitizers, PHP and Dart

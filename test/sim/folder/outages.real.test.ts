@@ -25,7 +25,7 @@ async function causesOf(fault: First, files: Files): Promise<string[]> {
   const [subject, [plan]] = [subjectOf(guest), baselinesOf(keptFolder(guest.folder), 1)];
   assert(plan !== undefined);
   const pointFaults = [{ ...fault, during: "drivers", point: 1 } as const];
-  const result = subject.run(subject.complete(withCommands(plan, { pointFaults })), {}, resultOfWorld);
+  const result = await subject.run(subject.complete(withCommands(plan, { pointFaults })), {}, resultOfWorld);
   return findingsOf(result).map(({ cause }) => cause.replace(/^.*?_a: /, ""));
 }
 

@@ -142,6 +142,7 @@ test("a rare kind of point comes before the repeats of a frequent one", () => {
   const points = Array.from(
     { length: 100 },
     (_, at): Point => ({
+      atMs: 0,
       node: "test",
       during: "drivers",
       point: at + 1,

@@ -83,7 +83,7 @@ test.each<[string, Change, Footprint, Footprint]>([
 test("each kind of step gets each fault before a second one, and a file that no check reads comes last", () => {
   const place = { node: "test", during: "drivers" } as const;
   const points = ["/log", "/log", "/f", "/f", "/f"].map(
-    (subject, point): Point => ({ ...place, point, call: "write", subject }),
+    (subject, point): Point => ({ ...place, point, atMs: 0, call: "write", subject }),
   );
   const attemptsAt = attemptsIn(points, read(0, 4096));
   const attempts = points.flatMap((it) =>

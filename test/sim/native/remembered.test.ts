@@ -62,7 +62,7 @@ test.each([[[]], [[0xff, 0x0f, 0x6f]]])("a damaged file of the cache counts as n
   memory.store({ value: 7, sources: [] });
   const second = useNewCache();
   mkdirSync(second);
-  writeFileSync(join(second, ...readdirSync(first)), Buffer.from(bytes));
+  writeFileSync(join(second, ...readdirSync(first).filter((name) => name.endsWith(".v8"))), Buffer.from(bytes));
   expect(memory.recallOr(() => ({ value: 8, sources: [] })).value).toBe(8);
 });
 
