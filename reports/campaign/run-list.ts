@@ -127,6 +127,10 @@ export class RunList {
     if (!this.#counter.absorbs(listed.summary)) this.runs.push(listed);
     if (isFailure(run) && plan !== undefined) {
       this.#storeCauses({ ...run, plan });
+      if (isKept && run.verdict === "violated" && world.explainAtOnce && this.#kept.get(keptKeyOf(run)) === 1) {
+        listed = await world.explainAtOnce({ run: { ...run, plan }, listed }, this.#progress);
+        this.runs[this.runs.length - 1] = listed;
+      }
       // An undecided drill is usually one on a busy machine.
       if (run.verdict === "violated" || world.repeatsExactly) this.#printFound(listed);
       if (isKept || world.repeatsExactly)
@@ -187,7 +191,7 @@ export class RunList {
   #decideDirectory(run: Run, { repeatsExactly }: World, isWanted: boolean): boolean {
     if (repeatsExactly && knownCausesOf(run) !== undefined) return false;
     if (run.verdict === "holds" || (repeatsExactly && testedTooLittle(run))) return isWanted;
-    return countUp(this.#kept, `${keyOf(run)} ${severityOf(run.causes?.[0])}`) <= directoriesPerCauseMax || isWanted;
+    return countUp(this.#kept, keptKeyOf(run)) <= directoriesPerCauseMax || isWanted;
   }
 
   #printFound(listed: ListedRun): void {
@@ -225,6 +229,8 @@ function keyOf(run: Pick<Run, "checks" | "scope" | "causes">): string {
   const [first] = run.causes ?? [];
   return first === undefined ? groupOf(run) : groupOfCause(first);
 }
+
+const keptKeyOf = (run: Run): string => `${keyOf(run)} ${severityOf(run.causes?.[0])}`;
 
 function countUp(counts: Map<string, number>, key: string): number {
   const count = (counts.get(key) ?? 0) + 1;

@@ -38,6 +38,8 @@ export interface World<Kind extends AnyPlan = AnyPlan> {
   readonly shrinkJobs: number;
   /** The number of parts that shrinking can remove. */
   sizeOf(plan: Kind): number;
+  /** Completes the directory of a new cause while the search goes on, if its page would otherwise say too little. */
+  explainAtOnce?(failure: Failure<Kind>, progress: Progress): Promise<ListedRun>;
   /** Shrinks the plan within the budget, which may be empty, and rewrites the directory of the run. */
   shrink(failure: Failure<Kind>, budget: Budget, progress: Progress): Promise<ListedRun>;
   /** Follows the shrinking of all failures. @param leftMs the time for shrinking that they have not used */

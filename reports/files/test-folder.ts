@@ -19,7 +19,6 @@ import { readSettings } from "../../scenarios/folder/settings.ts";
 import { issueText } from "../../scenarios/shape.ts";
 import { UsageError } from "../exit-code.ts";
 import { isExecutable, isReadable, mayAccess } from "../paths.ts";
-import { certificatesIn, type Validity, validitiesBelow, validityOf } from "./certificates.ts";
 import { readEnvFile } from "./env-file.ts";
 import { hashOfTexts } from "./hash.ts";
 import { readJsonFile, readTextFile } from "./text-file.ts";
@@ -32,8 +31,14 @@ const sourceFile = /\.(?:c|cc|cpp|go|rs|java)$/;
 /** A larger file is data, and reading it would delay each command. */
 const programBytesMax = 500_000_000;
 
+/** Only the simulator needs the certificates, for its date. */
+type FindCertificates = (
+  paths: readonly string[],
+  contents: readonly Buffer[],
+) => NonNullable<TestFolder["certificates"]>;
+
 /** @param target a path, and optionally `:name=value,name=value` @throws UsageError */
-export function readTestFolder(target: string): TestFolder {
+export function readTestFolder(target: string, findCertificates?: FindCertificates): TestFolder {
   const [, path = target, list] = existsSync(target) ? [] : (/^(.*?):(.*)$/s.exec(target) ?? []);
   if (composeFile.test(path)) throw new UsageError(`${path}: ${composeRemedy}`);
   if (!existsSync(path) || !statSync(path).isDirectory())
@@ -56,7 +61,7 @@ export function readTestFolder(target: string): TestFolder {
     .map((text): Buffer => Buffer.from(text))
     .concat(helpers);
   const mayReportSetup = services.length > 0 && contents.some((it) => setupWords.some((word) => it.includes(word)));
-  const certificates = certificatesOf(path, contents);
+  const certificates = findCertificates?.(certificatePathsOf(path, contents), contents) ?? [];
   const folder = {
     ...(scripts.some(checksHistory) && ownHistory),
     ...settings,
@@ -130,15 +135,12 @@ function helpersOf(path: string, names: readonly string[], scripts: readonly str
 /** The line itself, and the functions of the SDKs that write it. */
 const setupWords = ["antithesis_setup", "setup_complete", "setupComplete", "SetupComplete"];
 
-/** Looks into the folder, beside the files that it names, and at absolute paths. A certificate of the future stays invalid. */
-function certificatesOf(path: string, contents: readonly Buffer[]): Validity[] {
+/** The folder, the paths that it names, and the folders of the files that it names. */
+function certificatePathsOf(path: string, contents: readonly Buffer[]): string[] {
   const texts = contents.filter(({ length }) => length <= scriptBytesMax).map(String);
   const named = texts.flatMap((text) => text.match(namedPath) ?? []).map((name) => join(path, name));
   const absolute = texts.flatMap((text) => text.match(/(?<![\w./}-])\/[\w./+-]+\.(?:pem|crt|cer|p12|jks)\b/g) ?? []);
-  return [
-    ...validitiesBelow([path, ...absolute, ...named, ...named.filter(isReadable).map((file) => dirname(file))]),
-    ...contents.flatMap(certificatesIn).flatMap(validityOf),
-  ].filter(({ fromMs }) => fromMs <= Date.now());
+  return [path, ...absolute, ...named, ...named.filter(isReadable).map((file) => dirname(file))];
 }
 
 const searchPathOf = ({ variables }: Pick<TestFolder, "variables">): string[] =>

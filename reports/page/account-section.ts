@@ -16,7 +16,7 @@ export function accountSection(account: Account, tiles: readonly Tile[] = [], la
   const { faults, longestOutageMs, excused, runs } = account;
   if (runs === 0 && tiles.length === 0) return "";
   const own: Tile[] = [
-    [totalOf(faults), "faults with an effect"],
+    [totalOf(faults), `${totalOf(faults) === 1 ? "fault" : "faults"} with an effect`],
     [longestOutageMs && durationText(longestOutageMs), "longest outage of a node"],
   ];
   return [

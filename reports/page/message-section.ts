@@ -1,8 +1,8 @@
 /*
  * The messages between the machines of a folder with their whole text, and the log lines that the run without faults lacks.
  */
-import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import { printable } from "../../scenarios/log/identity.ts";
+import type { RunResult } from "../../scenarios/run.ts";
 import { escapeHtml, htmlTable, secondsText } from "../html.ts";
 import { quietNote } from "./notes.ts";
 
@@ -11,8 +11,10 @@ const note =
   "These are the messages that most likely explain the failure, without heartbeats. The run without faults lacks the rows with a +. faultline replay --trace prints all messages.";
 
 /** Empty if the trace has neither. */
-export function messageSection(trace: readonly TraceEvent[]): string {
-  const rows = trace
+export function messageSection({ trace, story }: Pick<RunResult, "trace" | "story">): string {
+  if (trace === undefined && story?.some(({ kind }) => kind === "send"))
+    return quietNote("This page lacks most messages and log lines. faultline replay RUN writes a page that has them.");
+  const rows = (trace ?? [])
     .filter(({ kind, isLog, isExtra }) => (isLog ? isExtra : kind !== "send"))
     .map(({ atMs = 0, kind, lane, to, text, isExtra }) => [
       secondsText(atMs),

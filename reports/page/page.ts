@@ -64,7 +64,7 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
   const sections = [
     buttons.length === 0 ? "" : replaySection(buttons),
     testSection([run]),
-    ranCommands(run) ? messageSection(pictured.trace ?? []) : "",
+    ranCommands(run) ? messageSection(pictured) : "",
     ...detailSections({ ...run, shownHistory: history }, extras),
     extras.file === undefined ? aboutSection(run) : "",
     extras.steps === undefined ? "" : eventSection(extras.steps),

@@ -13,8 +13,10 @@ import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { machineVersionOf, newestMachine } from "../../scenarios/plan/machine-version.ts";
 import type { Plan, PlannedStore } from "../../scenarios/plan/plan.ts";
 import { namesStore } from "../../scenarios/store/store-name.ts";
+import { firstWallUs } from "../guest/machine/clock.ts";
 import { whyNoNativeGuests } from "../guest/native/support.ts";
 import { targetOfFolder } from "../guest/servers/folder/subject.ts";
+import { findCertificates, timeWithin } from "../guest/servers/store/certificates.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { afterTrial, type GuestPlan, type GuestTarget, isGuestPlan, nativeOf } from "../guest/world/target.ts";
 import { buildEtcds, buildsOfTarget, etcdSourcesOf } from "./etcd-builds.ts";
@@ -48,9 +50,16 @@ export async function guestOfTarget(target = "faultline", kind?: GuestKind): Pro
 }
 
 function folderTargetOf(target: string, kind?: GuestKind): GuestTarget {
-  const folder = readTestFolder(target);
+  const folder = readTestFolder(target, (paths, contents) => findCertificates(paths, contents, Date.now()));
   const lack = kind === "wasm" ? "--guest wasm is given; leave it out" : whyNoNativeGuests();
   if (lack !== undefined) throw new UsageError(`the commands of ${target} must run as native guests, but ${lack}`);
+  const wallMs = timeWithin(folder.certificates ?? [], firstWallUs / 1_000);
+  if (wallMs !== undefined && folder.dateMs === undefined) {
+    const [day, file] = [new Date(wallMs).toISOString().slice(0, 10), folder.certificates?.[0]?.file ?? target];
+    process.stderr.write(
+      `date     new plans begin on ${day}, for a certificate in ${file}; the setting date chooses another day\n`,
+    );
+  }
   return targetOfFolder({ ...folder, buildFiles: ownBuildFiles() });
 }
 

@@ -3,7 +3,7 @@
  */
 
 import { join } from "node:path";
-import type { Budget } from "../../reports/campaign/budget.ts";
+import { type Budget, isEmpty } from "../../reports/campaign/budget.ts";
 import type { Failure, FailureWork, FinishedRun, World } from "../../reports/campaign/world.ts";
 import type { Progress } from "../../reports/cli/command.ts";
 import { faultlineLine, flagsOfMode } from "../../reports/command-line.ts";
@@ -40,6 +40,7 @@ export class SimulatedWorld implements World {
   readonly repeatsExactly = true;
   readonly shrinkJobs: number;
   readonly #options: WorldOptions;
+  readonly #explained = new WeakSet<ListedRun>();
   #pool: Pool | undefined;
 
   constructor(options: WorldOptions) {
@@ -64,9 +65,20 @@ export class SimulatedWorld implements World {
     return scopeOf(plan).sizeOf(plan);
   }
 
+  /** The bug of a folder with services is in their messages, which only a further run records. */
+  async explainAtOnce(failure: Failure, progress: Progress): Promise<ListedRun> {
+    const { plan } = failure.run;
+    if (!isGuestPlan(plan) || plan.commands === undefined || plan.members.length === 1) return failure.listed;
+    const listed = await this.shrink(failure, { ms: 0, runs: 0 }, progress);
+    this.#explained.add(listed);
+    return listed;
+  }
+
   /** A run on a Go server takes seconds. It gets a thread, so that this one can show progress. */
-  async shrink({ run: failed }: Failure, budget: Budget, progress: Progress): Promise<ListedRun> {
+  async shrink({ run: failed, listed }: Failure, budget: Budget, progress: Progress): Promise<ListedRun> {
     const { mode, signal, known } = this.#options;
+    const isExplained = this.#explained.has(listed) && listed.summary.causes?.[0]?.cause === failed.causes?.[0]?.cause;
+    if (isExplained && (signal.aborted || isEmpty(budget))) return listed;
     const { directory, run } = this.#placed(failed);
     const pool = isGuestPlan(run.plan) ? this.pool() : undefined;
     const summary = await explainRun(directory, run, { mode, budget, progress, signal, pool });

@@ -30,7 +30,14 @@ export type ShownEvent = Exclude<HistoryEvent, CallEvent | ReturnEvent> | ShownC
 /** Each event keeps its position. */
 export function shownHistoryOf(history: readonly HistoryEvent[]): ShownEvent[] {
   return withCredibleTerms(history).map((event) => {
-    if (event.type === "call") return { kind: event.operation.op, request: operationText(event.operation), ...event };
+    if (event.type === "call") {
+      const { operation } = event;
+      return {
+        kind: operation.op === "invoke" ? operation.name : operation.op,
+        request: operationText(operation),
+        ...event,
+      };
+    }
     return event.type === "return" ? { ...event, answer: returnText(event) } : event;
   });
 }

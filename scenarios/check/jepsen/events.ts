@@ -31,6 +31,8 @@ export function jsonEvents(calls: Pick<JepsenCalls, "values" | "add">): JsonSink
       isRounded(rounded["value"]) || isRounded(rounded["key"]) ? withExactIntegers(rounded, text) : rounded;
     const { process = null, time } = fields;
     const [type, value] = [eventTypes.get(fields["type"]), values.ofJson(fields["value"])];
+    if (type === undefined && typeof fields["type"] === "string")
+      throw new FormatError(line, `the type "invoke", "ok", "fail" or "info", got ${shorten(text)}`);
     if (type === undefined || (process !== null && typeof process !== "number" && typeof process !== "string")) {
       throw new FormatError(line, `{"process": N, "type": "invoke", "f": "read", "value": null}, got ${shorten(text)}`);
     }

@@ -137,6 +137,8 @@ export class CrashedProcesses {
   }
 
   #noteAllowed({ node, end, atMs }: Ended): void {
+    // This is how a task of a folder ends.
+    if (isSuccess(end.status) && !this.#isAllowed(end)) return;
     const logged = reasonsOfEnd(end, end.log)[0]?.message;
     const error = { source: node, message: logged ?? statusText(end.status) };
     const by = logged === undefined ? "allowed exit" : `allowed exit "${identityOf(logged).slice(0, 80)}"`;

@@ -29,18 +29,21 @@ export function compare(outputs: readonly Output[], baseline: RecordedRun, fault
   // Nothing is known about the time after the last output that was read.
   const knownMs = all[outputsMax - 1]?.atMs ?? Infinity;
   const endMs = Math.min(knownMs, baseline.history.findLast((event) => event.type === "program")?.atMs ?? 0);
+  const present = grouped(outputs, ({ template }) => template);
   // A client can put several heartbeats into one message, in any combination.
   const periodicWords = new Set(
-    [...usual].flatMap(([template, own]) => (isPeriodic(own, { loadMs, endMs }) ? wordsOf(template) : [])),
+    [...usual].flatMap(([template, own]) =>
+      isPeriodic(own, { loadMs, endMs }) && !areJobs(own, present.get(template) ?? [], loadMs) ? wordsOf(template) : [],
+    ),
   );
   const [countHere, countThere] = [counterOf(outputs), counterOf(all)];
   const [extras, routine] = [new Map<Output, Extra>(), new Set<Output>()];
-  for (const [template, own] of grouped(outputs, (it) => it.template)) {
+  for (const [template, own] of present) {
     const known = usual.get(template) ?? [];
     const isOfStart = known.length > 0 && known.every(({ atMs }) => atMs < loadMs);
     if (isOfStart || wordsOf(template).every((it) => periodicWords.has(it))) for (const it of own) routine.add(it);
+    // What a server pushes can look like an answer in only one of the runs.
     else
-      // What a server pushes can look like an answer in only one of the runs.
       for (const [output, extra] of extrasAmong(own.filter(hasArrived), known.filter(hasArrived), faultMs))
         if (output.atMs < knownMs && countHere(output) > countThere(output)) extras.set(output, extra);
   }
@@ -75,6 +78,20 @@ function isPeriodic(outputs: readonly Output[], { loadMs, endMs }: { loadMs: num
   const isEven = beats.length >= 4 || beats.every((atMs) => Math.min(Math.abs(atMs - loadMs), endMs - atMs) > 100);
   if (firstMs < loadMs) return beats.length >= 2 && isEven;
   return beats.length >= lateBeatsMin && gapMs < (3 * (lastMs - firstMs)) / beats.length;
+}
+
+/** A retry can have a new id. */
+const newJobsMax = 3;
+
+/** Jobs begin with the drivers, and all differ. Unlike numbered heartbeats, they do not multiply in a longer run. */
+function areJobs(known: readonly Output[], own: readonly Output[], loadMs: number): boolean {
+  const countOf = (all: readonly Output[]) =>
+    new Set(all.map(({ event, values }) => `${event.lane} ${event.to} ${values}`)).size;
+  return (
+    known.every(({ atMs }) => atMs >= loadMs) &&
+    countOf(known) === known.length &&
+    countOf(own) <= known.length + newJobsMax
+  );
 }
 
 /** All these outputs have one template. */

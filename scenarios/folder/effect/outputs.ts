@@ -44,7 +44,9 @@ const value = /\d|^[a-f]{6,}$|[a-z][A-Z]{2,}[a-z].*[A-Z]/;
 /** In the order of their events. Messages within one machine are left out. */
 export function outputsOf({ trace }: RecordedRun): Output[] {
   const arrived = new Set(trace.flatMap(({ kind, message }) => (kind === "receive" ? message : [])));
-  const ownLines = new Set(withoutStacks(trace.flatMap(({ isLog, text }) => (isLog ? text : []))));
+  const ownLines = new Set(
+    withoutStacks(trace.flatMap(({ isLog, text }) => (isLog && !text.startsWith("faultline: ") ? text : []))),
+  );
   const sentMs = new Map<number | undefined, number>();
   const messages = new Map<number | undefined, Output>();
   const outputs: Output[] = [];

@@ -71,7 +71,12 @@ export function ranked(
     const next = fault === "resume" ? outputs.find(isNext) : undefined;
     return next?.request ?? next ?? [];
   });
-  const routine = new Set([...comparison.routine].filter((it) => !outdated.includes(it)));
+  const [start] = faults;
+  const hit = outputs.findLast(
+    ({ event, sentMs }) => !event.isLog && start?.members.includes(event.lane) && Math.abs(sentMs - start.atMs) < 1,
+  );
+  const kept = [...outdated, hit?.request ?? hit];
+  const routine = new Set([...comparison.routine].filter((it) => !kept.includes(it)));
   const exchanges = exchangesOf(outputs, { ...comparison, routine }, faults).filter(
     ({ first, reply = first }) => reply.atMs >= loadMs,
   );

@@ -47,7 +47,7 @@ export function checkRecording(recording: Recording, context: HistoryContext): C
     const isForeign = !recording.lines.resemblesHistory || error instanceof UnsupportedHistory;
     if (isStated || !isForeign) return unknown(problem);
     // The faults change the lines, and the result should have this entry only once.
-    const reason = `${path} has no history that Faultline can check; the setting workload shows why, and workload=none ignores the file`;
+    const reason = `${path} has no history that Faultline can check; name its workload, as in workload=set, to see the line that does not fit, or set workload=none`;
     return { ...untestedResult(historyCheck, reason), untestedParts: [{ name: historyCheck, reason }] };
   }
 }

@@ -4,6 +4,7 @@
 
 import { type ExitStatus, isSuccess, statusText } from "../../drive/exit.ts";
 import { shortened } from "../../drive/logs/crash-log.ts";
+import type { Untested } from "../../findings/untested.ts";
 import { printable } from "../../log/identity.ts";
 import type { RunResult } from "../../run.ts";
 import { excerptOf } from "./complaints.ts";
@@ -29,6 +30,19 @@ export const firstEndText = ({ name, status, log }: ServiceEnd): string =>
     `service  ${name} has ended with ${statusText(status)}; Faultline starts it again, in case it waits for another service`,
     ...excerptOf(log).map((line) => `  ${name}: ${printable(shortened(line))}`),
   ].join("\n");
+
+const failingService = "of the failing service ";
+
+/** A service that fails only after `startMs` counts as started, although it may never work. */
+export const untestedOfEnd = ({ name, status }: ServiceEnd): Untested => ({
+  kind: "test",
+  name: `${failingService}${name}`,
+  reason: `it ends with ${statusText(status)} without any fault, so it may never do its work; read its log, or let a check demand that work`,
+  isLasting: true,
+});
+
+/** Whether {@link untestedOfEnd} has made this entry. */
+export const isOfFailingService = ({ name }: Untested): boolean => name.startsWith(failingService);
 
 /** The remedy for a service that keeps ending before any fault. */
 export const startRemedyOf = ({ name, status }: ServiceEnd): string =>

@@ -15,6 +15,8 @@ import { firstEndText, pauseMsMax, restartsMax, type ServiceEnd, type StartProbl
 
 /** One for each run. Each wait returns the services that keep ending. */
 export class Services {
+  /** By service: its last failure between the set-up and the first fault. */
+  readonly calmFailures = new Map<string, ServiceEnd>();
   readonly #folder: TestFolder;
   readonly #world: FolderWorld;
   readonly #makeFault: MakeFault;
@@ -62,7 +64,7 @@ export class Services {
     this.#world.onSetupReport();
   }
 
-  noteEnd(end: ServiceEnd): void {
+  noteEnd(end: ServiceEnd, hasFaults = false): void {
     const { name } = end;
     if (!this.#haveStarted && name === this.#report?.name && this.#folder.services.length > 1) this.#finished = name;
     const manager = this.#isSetUp ? undefined : this.#firstStart;
@@ -71,6 +73,7 @@ export class Services {
     if (!this.#haveEnded.has(name)) this.#world.onFirstEnd?.(firstEndText(end));
     this.#haveEnded.add(name);
     if (manager !== undefined) return;
+    if (this.#isSetUp && !hasFaults && !isSuccess(end.status)) this.calmFailures.set(name, end);
     this.#ends.push(end);
     this.#world.later(this.#pauseMsAfter(end), () => this.#restart(name));
   }

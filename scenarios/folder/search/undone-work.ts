@@ -4,7 +4,6 @@
  * be right, as one that only looks for duplicates is. So the result says it, but the verdict stays.
  */
 
-import { hasEvidence } from "../../check/verdict.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RunResult } from "../../run.ts";
 import { historyCheck } from "../history/history-check.ts";
@@ -13,14 +12,14 @@ import { withCommands } from "./plans.ts";
 /** A check may wait for the lost data. It counts as failed after this time, plus twice that of the run without faults. */
 const waitMs = 10_000;
 
-/** Returns undefined if the baseline has a history with evidence, which only successful calls can give. */
-export function withUndoneWork(plan: Plan, baseline: Pick<RunResult, "checks" | "history">): Plan | undefined {
-  if (baseline.checks.some((check) => check.name === historyCheck && hasEvidence(check))) return undefined;
+/** A history needs this run too, because it may lack a last read. */
+export function withUndoneWork(plan: Plan, baseline: Pick<RunResult, "history">): Plan {
   const timesMs = baseline.history.flatMap((event) => (event.type === "program" ? event.atMs : []));
   const durationMs = Math.ceil((timesMs.at(-1) ?? 0) - (timesMs[0] ?? 0));
   return withCommands(plan, { destruction: "undone", commandMs: waitMs + 2 * durationMs });
 }
 
-/** Whether a command or an assertion has failed. A service that cannot start any more says nothing about the checks. */
+/** Whether a command, an assertion or the history has failed. A service that cannot start any more says nothing about the checks. */
 export const hasFailedCheck = ({ checks }: Pick<RunResult, "checks">): boolean =>
+  checks.some(({ name, verdict }) => name === historyCheck && verdict === "violated") ||
   checks.some(({ violations }) => violations.some(({ rule }) => /^(?:command-|always$|unreachable$)/.test(rule)));

@@ -6,6 +6,7 @@
 import { setFlagsFromString } from "node:v8";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import { type MachineVersion, newestMachine } from "../../../scenarios/plan/machine-version.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { HostError } from "../../../scenarios/program/run-errors.ts";
 import { SimRandom } from "../../random.ts";
 import { Clock } from "../machine/clock.ts";
@@ -124,7 +125,11 @@ export class Program {
   }
 }
 
-export function loneMachine(startMs: number, version: MachineVersion = newestMachine): Machine {
+export function loneMachine(
+  startMs: number,
+  version: MachineVersion = newestMachine,
+  { hazards, fileSystem }: Pick<Plan, "hazards" | "fileSystem"> = {},
+): Machine {
   const [name, timeline, random] = ["lone", new Timeline(), new SimRandom(0)];
   const clock = new Clock(timeline, startMs);
   const faults = new CallFaults(timeline.later, () => undefined);
@@ -136,7 +141,7 @@ export function loneMachine(startMs: number, version: MachineVersion = newestMac
     timeline,
     clock,
     network: new Network({ timeline, random, settings, version }),
-    disk: new Disk({ version, timeline, clock, name, faults, syncMs: { min: 0, max: 0 }, random }),
+    disk: new Disk({ version, timeline, clock, name, faults, syncMs: { min: 0, max: 0 }, random, hazards, fileSystem }),
     stalls: new Stalls(() => false),
   };
 }

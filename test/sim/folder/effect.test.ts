@@ -72,6 +72,7 @@ const pay = (seconds: number, order: string, id: string, to = "app"): Line => [
   "ok",
 ];
 const logs = (seconds: number, text: string): Line => [seconds, "app", undefined, text];
+const steady = Array.from({ length: 12 }, (_, n) => logs(7 + 2 * n, `charge o${n}`));
 
 test.for<[string, Line[], Line[], string[]]>([
   [
@@ -103,6 +104,19 @@ test.for<[string, Line[], Line[], string[]]>([
     [pay(12, "n=1234 ".repeat(400), "x")],
     [],
   ],
+  [
+    "one of its evenly spaced jobs comes twice",
+    steady,
+    [...steady, logs(12, "charge o1")],
+    ["app logs: charge o1 (again, as at 9.000 s)"],
+  ],
+  [
+    "a numbered heartbeat begins late",
+    steady,
+    Array.from({ length: 40 }, (_, n) => logs(7 + 2 * n, `charge o${n}`)),
+    [],
+  ],
+  ["Faultline makes a remark", [], [logs(11, "faultline: the simulated machine lacks a file")], []],
   ["a status differs", [logs(11, "GET / 200")], [logs(11, "GET / 502")], ["app logs: GET / 502"]],
   [
     "an error repeats",

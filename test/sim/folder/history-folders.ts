@@ -14,7 +14,7 @@ export const setOfFiles = (): string =>
   });
 
 /** A service stores one order, unless REFUSES is set. The check looks for each confirmed order. */
-export const orderService = (): string =>
+export const orderService = (files: Readonly<Record<string, string>> = {}): string =>
   folderWith({
     ".env": "startMs=1000",
     Procfile: 'db: exec "$TEST_DIR/helper_db"',
@@ -23,4 +23,12 @@ export const orderService = (): string =>
       : >log; [ "$REFUSES" ] || { : >order; sync .; echo * >/notes/stored; : >/notes/confirmed; }; exec sleep 9999`,
     singleton_driver_order: ": >/notes/asked; sleep 2",
     eventually_kept: "[ ! -e /notes/confirmed ] || grep -q order /notes/stored",
+    ...files,
+  });
+
+/** Its only check is a history, which gets a last read if READS is set. */
+export const recordedOrderService = (): string =>
+  orderService({
+    singleton_driver_order: `${note}; note invoke add 1; : >/notes/asked; sleep 2; note ok add 1; note invoke read null; note ok read [1]`,
+    eventually_kept: `${note}; [ "$READS" ] || exit 0; note invoke read null; note ok read "[$(grep -q order /notes/stored && echo 1)]"`,
   });

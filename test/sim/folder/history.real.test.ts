@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest";
 import { whyNotNative } from "../native/native.ts";
 import { onlyCrashes, searched } from "./folders.ts";
-import { orderService, setOfFiles } from "./history-folders.ts";
+import { orderService, recordedOrderService, setOfFiles } from "./history-folders.ts";
 
 const lack = whyNotNative();
 describe.skipIf(lack)(`a simulated folder${lack ? ` (${lack})` : ""}`, () => {
@@ -25,6 +25,11 @@ describe.skipIf(lack)(`a simulated folder${lack ? ` (${lack})` : ""}`, () => {
   test("has no check that can fail if its history is ignored", async () => {
     const { doubts } = await searched(`${setOfFiles()}:workload=none`, { runsMax: 1 });
     expect(doubts).toEqual([expect.stringContaining("so they cannot fail")]);
+  });
+
+  test.each(["", "yes"])("warns of a history only if it lacks a last read: READS=%s", async (reads) => {
+    const { untested } = await searched(`${recordedOrderService()}:READS=${reads}`, { runsMax: 1 });
+    expect(untested.some(({ reason }) => reason.startsWith("no check was seen to fail"))).toBe(reads === "");
   });
 
   test.each(["", "yes"])("says that no check was seen to fail only without a success: REFUSES=%s", async (refuses) => {

@@ -14,6 +14,7 @@ import { runOnGuests } from "../../../sim/guest/scope.ts";
 import { shellOf } from "../../../sim/guest/servers/folder/commands.ts";
 import { initializationsOf } from "../../../sim/guest/servers/folder/initialization.ts";
 import { keptFolder } from "../../../sim/guest/servers/folder/subject.ts";
+import { findCertificates } from "../../../sim/guest/servers/store/certificates.ts";
 import { subjectOf } from "../../../sim/guest/subject-of.ts";
 import { defaultMode } from "../../../sim/scope.ts";
 import { whyNotNative } from "../native/native.ts";
@@ -32,6 +33,7 @@ async function runOf(target: string, changes: Partial<Plan> = {}) {
   return {
     digest: result.digest,
     remarks,
+    untested: result.untested?.map(({ name }) => name),
     lines: result.logLines?.map(({ text }) => text),
     problems: result.checks.flatMap(({ violations }) => violations.map(({ text, remedy }) => `${text}; ${remedy}`)),
     isCached: initializationsOf(plan, folder, shellOf(folder)).get("db")?.value !== undefined,
@@ -99,11 +101,24 @@ describe.skipIf(lack)(`the start of a folder${lack ? ` (${lack})` : ""}`, () => 
     });
   });
 
+  test("an initialization sees unordered listings, and the time of its start", async () => {
+    const line = `[ -e made ] || { ${init}; touch 1 2 3 4 5 6; echo $(date +%M) $(ls -U -I made); }; ${db}`;
+    const early = await runOf(folderWith({ ...files, Procfile: `db: ${line}` }));
+    expect(early).toMatchObject({ isCached: true, lines: [expect.stringMatching(/^00 (?!1 2 3 4 5 6)\d/), "one"] });
+    const late = await runOf(folderWith({ ...files, Procfile: `job (task): sleep 100\ndb (after job): ${line}` }));
+    expect(late.lines?.[0]).toMatch(/^01 /);
+  });
+
+  test("a service that fails late without a fault counts as not tested", async () => {
+    const { untested } = await runOf(folderWith({ ...idle, Procfile: "worker: sleep 10; exit 1" }));
+    expect(untested).toContain("of the failing service worker");
+  });
+
   test("a new certificate is valid, also after a cached set-up", async () => {
     const folder = folderWith({ ...idle, first_a: ": >f", eventually_a: "date +%s" });
     const words = "req -x509 -newkey ed25519 -nodes -days 1 -subj /CN=a -keyout key.pem -out cert.pem";
     execFileSync("openssl", words.split(" "), { cwd: folder, stdio: "ignore" });
-    const [validity] = readTestFolder(folder).certificates ?? [];
+    const [validity] = findCertificates([folder], [], Date.now());
     assert(validity);
     expect((await runOf(folder)).lines).toEqual([`${(validity.fromMs + validity.toMs) / 2_000}`]);
     expect((await runOf(`${folder}:date=2028-03-01T14:30`)).lines).toEqual([`${Date.UTC(2028, 2, 1, 14, 30) / 1_000}`]);

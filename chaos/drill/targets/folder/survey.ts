@@ -78,7 +78,7 @@ async function surveyServices(folder: TestFolder, drill: Drill, world: WorldProf
     waits = run.reportsSetup;
     hasSoleCheck ||= commandsIn(run.plan).soleCheck !== undefined;
     const undone = withUndoneWork(waits ? waiting(baseline) : baseline, run);
-    hasUnprovenChecks &&= undone !== undefined && !hasFailedCheck(await drill(undone));
+    hasUnprovenChecks &&= !hasFailedCheck(await drill(undone));
   }
   return (seed) => {
     const plan = roundsPlanOf(folder, { seed, random: seededRandom(String(seed)), world });

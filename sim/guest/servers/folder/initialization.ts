@@ -44,10 +44,11 @@ export function initializationsOf(
   const { budgets, startMs, buildFiles } = folder;
   const { wallMs, setupMs = startMs } = commandsIn(plan);
   const common = [[...(shell.variables ?? [])], shell.project?.root, machinesOf(folder), budgets, startMs, setupMs];
-  const services = machineVersionOf(plan) >= 4 ? folder.services.filter(({ isTask }) => !isTask) : [];
+  // Only a run knows the time at which a line with `after` begins, and its files may contain that time.
+  const services = machineVersionOf(plan) >= 4 ? folder.services.filter(({ isTask, after }) => !isTask && !after) : [];
   return new Map(
     services.map((service) => {
-      const inputs = [service, common, wallMs, plan.machine, buildFiles];
+      const inputs = [service, common, wallMs, plan.machine, plan.hazards, plan.fileSystem, buildFiles];
       const derived = new Remembered<Initialization | undefined>("initialization", inputs).recallOr(() => {
         const sources = [...usedAs("read", buildFiles)];
         const value = initialize((disk) => {
@@ -85,7 +86,7 @@ function initialize(startOn: (disk?: TreeImage) => LoneStart): Initialization | 
 
 function machineOf({ name }: Service, folder: TestFolder, plan: Plan): Machine {
   const names = machinesOf(folder);
-  const lone = machineWithData({ name, ip: ipOf(names.indexOf(name)) }, machineVersionOf(plan));
+  const lone = machineWithData({ name, ip: ipOf(names.indexOf(name)) }, machineVersionOf(plan), plan);
   for (const [position, other] of names.entries()) if (other !== name) lone.network.addHost(other, ipOf(position));
   const budgets = new Budgets({ defaults: simulatedBudgets, large: largeBudgets, nowMs: () => lone.timeline.nowMs });
   budgets.terms = termsOfFolder(testMachine, folder.budgets);

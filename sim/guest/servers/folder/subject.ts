@@ -3,7 +3,6 @@
  */
 
 import { resolve } from "node:path";
-import { timeWithin } from "../../../../reports/files/certificates.ts";
 import { budgetNames } from "../../../../scenarios/budget/limits.ts";
 import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
 import { commandsIn, misfitOf, withCommands } from "../../../../scenarios/folder/search/plans.ts";
@@ -21,6 +20,7 @@ import { resultOfWorld } from "../../world/result.ts";
 import type { GuestTarget } from "../../world/target.ts";
 import { advance } from "../../world/watchdog.ts";
 import { GuestWorld, type WorldOptions } from "../../world/world.ts";
+import { timeWithin } from "../store/certificates.ts";
 import { keep, kept } from "../store/kept.ts";
 import { processorName } from "../store/native-programs.ts";
 import { Remembered } from "../store/remembered.ts";

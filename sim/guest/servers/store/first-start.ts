@@ -5,7 +5,6 @@
 
 import { isUtf8 } from "node:buffer";
 import { shellWord } from "../../../../core/text.ts";
-import { certificatesIn, timeWithin, validityOf } from "../../../../reports/files/certificates.ts";
 import { Budgets } from "../../../../scenarios/budget/budgets.ts";
 import { largeBudgets, simulatedBudgets } from "../../../../scenarios/budget/limits.ts";
 import { type DirectoryNode, nodeAt } from "../../../../scenarios/disk/file-tree.ts";
@@ -17,6 +16,7 @@ import { BuildError } from "../../compile/go/build-error.ts";
 import { firstWallUs } from "../../machine/clock.ts";
 import type { Machine } from "../../machine/machine.ts";
 import { type LoneOutcome, machineWithData, runAlone } from "../../native/alone.ts";
+import { certificatesIn, timeWithin, validityOf } from "./certificates.ts";
 import { keep, kept } from "./kept.ts";
 import { type Commands, type DataFile, dataDirectory, ipOf, type PreparedNode } from "./preparation.ts";
 import { inputsOf, type Programs, startCommands } from "./programs.ts";

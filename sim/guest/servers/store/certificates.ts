@@ -5,12 +5,13 @@
 import { X509Certificate } from "node:crypto";
 import { constants, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { isReadable, mayAccess } from "../paths.ts";
+import { isReadable, mayAccess } from "../../../../reports/paths.ts";
 
 /** In milliseconds since 1970. */
 export interface Validity {
   readonly fromMs: number;
   readonly toMs: number;
+  readonly file?: string;
 }
 
 /** A fault may set a clock back, so a run begins well after the start of a certificate. */
@@ -44,8 +45,14 @@ export function timeWithin(all: readonly Validity[], usualMs: number): number | 
   return newest.fromMs + Math.min(certificateAgeMs, (newest.toMs - newest.fromMs) / 2);
 }
 
+/** The newest comes first. A certificate of the future is left out, so it stays invalid. */
+export const findCertificates = (paths: readonly string[], contents: readonly Buffer[], nowMs: number): Validity[] =>
+  [...validitiesBelow(paths), ...contents.flatMap(certificatesIn).flatMap(validityOf)]
+    .filter(({ fromMs }) => fromMs <= nowMs)
+    .sort((a, b) => b.fromMs - a.fromMs);
+
 /** Looks at these files and folders, and at the nearest entries below them. */
-export function validitiesBelow(paths: readonly string[]): Validity[] {
+function validitiesBelow(paths: readonly string[]): Validity[] {
   const found = new Set(paths);
   for (const path of found) {
     if (found.size > entriesMax) break;
@@ -53,7 +60,7 @@ export function validitiesBelow(paths: readonly string[]): Validity[] {
     for (const name of readdirSync(path).sort())
       if (!/^(?:\.git|\.?venv|node_modules|reports)$/.test(name)) found.add(join(path, name));
   }
-  return [...found].flatMap(validitiesOfFile);
+  return [...found].flatMap((file) => validitiesOfFile(file).map((it) => ({ ...it, file })));
 }
 
 function validitiesOfFile(path: string): readonly Validity[] {
