@@ -4,11 +4,20 @@
 
 import { type PointFaultKind, pointFaultKinds } from "../plan/folder-plan.ts";
 
-/** A kind of fault, the faults during a recovery, the default outages of more than ten seconds, or EXDEV for /tmp. */
-export type Exclusion = PointFaultKind | "recovery" | "longOutage" | "separateTmp";
+/**
+ * A kind of fault, the faults during a recovery, the default outages of more than ten seconds, EXDEV for /tmp, or the
+ * copy of the files that each check gets.
+ */
+export type Exclusion = PointFaultKind | "recovery" | "longOutage" | "separateTmp" | "separateChecks";
 
 /** All that `except` can name for one service, or for all. */
-export const exclusions: readonly Exclusion[] = [...pointFaultKinds, "recovery", "longOutage", "separateTmp"];
+export const exclusions: readonly Exclusion[] = [
+  ...pointFaultKinds,
+  "recovery",
+  "longOutage",
+  "separateTmp",
+  "separateChecks",
+];
 
 /** A list that names the broader kind also leaves out the special one. */
 const broaderKinds: { readonly [Kind in Exclusion]?: PointFaultKind } = {

@@ -90,7 +90,9 @@ export const plannedCommands = objectOf(
     anytimeAt: listOf(wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER })),
     /** Each final check sees what the earlier ones have left. */
     sharesFiles: trueOrFalse,
-    /** Only one of the final checks runs. Another number gives another check. */
+    /** This command precedes the other commands eventually_ and anytime_ at the end. */
+    firstCheck: name,
+    /** If their files cannot be copied, only one of the final checks runs. Another number gives another check. */
     soleCheck: wholeNumber({ min: 0, max: 1_000_000 }),
     /** As in `Baseline`. */
     largeBudgets: listOf(oneOfTexts(budgetNames)),

@@ -64,6 +64,8 @@ export class CommandCheck {
   readonly ledger = new Ledger();
   /** "repetition": the checks run for the second time, after a fault in the recovery. */
   phase: "drivers" | "recovery" | "repetition" = "drivers";
+  /** The last check whose changes were undone. */
+  undoneCheck: string | undefined;
   readonly #folder: TestFolder;
   readonly #hasRounds: boolean;
   readonly #isUnproven: boolean;
@@ -266,9 +268,12 @@ export class CommandCheck {
       return "a call to the disk had failed; if the assertion only demands that a step succeeds, exit with that step's error instead";
     if (evidence.faultAgeMs <= faultReachMs && !isBug(failure))
       return "if a fault may cause this error, let the command try again or exit with 0";
-    return this.phase === "repetition"
-      ? "the checks ran twice; if they fail only on their own leftovers, let them clean up first, or set except=recovery"
-      : undefined;
+    if (this.phase === "repetition")
+      return "the checks ran twice; if they fail only on their own leftovers, let them clean up first, or set except=recovery";
+    return (
+      this.undoneCheck &&
+      `Faultline had undone the changes of ${this.undoneCheck}; if this check needs them, set except=separateChecks`
+    );
   }
 
   #add({ text, identity, ...rest }: Omit<Violation, "calls" | "watches"> & { readonly identity: string }): void {

@@ -13,8 +13,8 @@ import type { SavedFiles } from "./port.ts";
 export interface CheckRunner {
   /** Returns undefined if files cannot stand for the state of the run. */
   save(): SavedFiles | undefined;
-  /** Gives the files that a check has left their last point. */
-  reachRestore(): void;
+  /** Gives the files that this check has left their last point. */
+  reachRestore(name: string): void;
   hasCrashed(): boolean;
   perform(name: string): Work;
 }
@@ -31,7 +31,7 @@ export function* onOwnCopies(names: readonly string[], runner: CheckRunner, isFo
     if (runner.hasCrashed()) return;
     yield* runner.perform(name);
     if (position === restores || runner.hasCrashed() || !saved?.hasChanged()) continue;
-    runner.reachRestore();
+    runner.reachRestore(name);
     if (!runner.hasCrashed()) saved.restore();
   }
 }
@@ -45,6 +45,7 @@ export function chosenChecks(due: readonly string[], { seed, commands }: Plan): 
 
 /** What a plan with a sole check leaves out. */
 export function untestedOfChecks({ soleCheck }: PlannedCommands): Untested[] {
-  const reason = "they fail after each other even without faults, so each run has only one of them";
+  const reason =
+    "they fail after each other even without faults, so a run that cannot copy their state has only one of them";
   return soleCheck === undefined ? [] : [{ kind: "test", name: "all checks together", reason, isLasting: true }];
 }

@@ -20,6 +20,7 @@ import { machineVersionOf } from "../../plan/machine-version.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { titleOf } from "../copy/copy.ts";
 import { compareFiles } from "../copy/old-or-new.ts";
+import { isExcepted } from "../except.ts";
 import {
   commandsOf,
   comparesFiles,
@@ -38,7 +39,7 @@ import { type CheckRunner, chosenChecks, onOwnCopies, untestedOfChecks } from ".
 import { Onlookers } from "./onlookers.ts";
 import { delayMsOf } from "./outages.ts";
 import { PointFaults, restartMs } from "./point-faults.ts";
-import type { FolderWorld, Step } from "./port.ts";
+import type { FolderWorld, SavedFiles, Step } from "./port.ts";
 import type { ServiceEnd, StartProblem } from "./service-ends.ts";
 import { Services } from "./services.ts";
 
@@ -88,7 +89,12 @@ export class FolderRun implements OwnLoad {
   get untested(): readonly Untested[] {
     const reason = "the setting except names it";
     const excluded = this.#folder.except.map((name): Untested => ({ kind: "fault", name, reason, isLasting: true }));
-    return [...excluded, ...untestedOfChecks(this.#commands), ...this.#check.untested];
+    return [
+      ...excluded,
+      ...untestedOfChecks(this.#commands),
+      ...(this.#onlookers?.untested ?? []),
+      ...this.#check.untested,
+    ];
   }
 
   excused(): Excused {
@@ -117,11 +123,11 @@ export class FolderRun implements OwnLoad {
   }
 
   *#runChecks(): Work {
-    const { pointFaults } = this.#commands;
+    const { pointFaults, soleCheck, firstCheck } = this.#commands;
     const due = commandsOf(this.#folder, ...(this.#haveAllPassed ? ["finally" as const] : []), "eventually", "anytime");
-    const chosen = chosenChecks(due, this.#plan);
+    const chosen = soleCheck !== undefined && this.#saveFiles() ? due : chosenChecks(due, this.#plan);
     const finals = chosen.filter((name) => kindOf(name) === "finally");
-    const checks = chosen.slice(finals.length);
+    const checks = chosen.slice(finals.length).sort((a, b) => Number(b === firstCheck) - Number(a === firstCheck));
     this.#check.phase = "recovery";
     const cached = pointFaults.find(({ keepsCache }) => keepsCache);
     if (cached === undefined) yield* this.#onOwnCopies(finals, checks.length > 0);
@@ -212,14 +218,22 @@ export class FolderRun implements OwnLoad {
     return victimsOf(this.#folder).filter((name) => !this.#services.hasFinished(name));
   }
 
-  #onOwnCopies(names: readonly string[], isFollowed = false): Work {
+  #saveFiles(): SavedFiles | undefined {
     const { points, historyFile } = this.#world;
     // A history is one timeline, so its calls cannot be undone.
     const isShared =
       this.#commands.sharesFiles || this.#folder.services.length > 0 || (historyFile?.readFrom(0).length ?? 0) > 0;
+    if (isShared || isExcepted(this.#folder, "separateChecks") || machineVersionOf(this.#plan) < 4) return undefined;
+    return points?.saveFiles?.();
+  }
+
+  #onOwnCopies(names: readonly string[], isFollowed = false): Work {
     const runner: CheckRunner = {
-      save: () => (isShared || machineVersionOf(this.#plan) < 4 ? undefined : points?.saveFiles?.()),
-      reachRestore: () => this.reach(testMachine, { call: "restore", subject: "/data" }),
+      save: () => this.#saveFiles(),
+      reachRestore: (name) => {
+        this.#check.undoneCheck = name;
+        this.reach(testMachine, { call: "restore", subject: "/data" });
+      },
       hasCrashed: () => this.#disturbance === "crash",
       perform: (name) => this.#perform(name),
     };

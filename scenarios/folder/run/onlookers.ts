@@ -4,13 +4,24 @@
  */
 
 import { sleep, Task, type Work } from "../../drive/work.ts";
+import type { Untested } from "../../findings/untested.ts";
 import type { FolderWorld } from "./port.ts";
 
 /** A check may need a lock of the driver, so the wait is shorter than the usual timeouts of locks. */
 const holdMsMax = 50;
 
+/** What a run or a search lists if it has left out a point. */
+export const missedOnlookers: Untested = {
+  kind: "test",
+  name: "anytime_ at each point",
+  reason: "they started at only some points of a driver; --exhaustive starts them at all",
+  isLasting: true,
+};
+
 /** Follows the steps of the drivers of one run. */
 export class Onlookers {
+  /** A driver that goes on beside a slow check can pass the other points. */
+  untested: readonly Untested[] = [];
   readonly #points: ReadonlySet<number>;
   readonly #world: FolderWorld;
   readonly #check: () => Work<unknown>;
@@ -45,6 +56,7 @@ export class Onlookers {
     later(holdMsMax, () => {
       if (isOver) return;
       this.#state = "checking";
+      if (this.#points.size > 1) this.untested = [missedOnlookers];
       release?.();
     });
     yield* sleep(later, 0);

@@ -94,14 +94,14 @@ export const kindOfStep = ({ node, call, subject }: Point): string => `${node} $
 export const courseOf = (points: readonly Point[]): string => [...new Set(points.map(kindOfStep))].join("\n");
 
 /**
- * Takes one point of each kind, then a second one of each, and so on. The steps before and after a point give its kind.
+ * Takes one point of each kind, then a second one of each, and so on. The steps and notes around a point give its kind.
  * The points of one kind are spread over the run, so a search that ends early has also seen late ones.
  */
 export function differentFirst(points: readonly Point[]): Point[] {
   const lastSteps = new Map<string, string>();
   const groups = new Map<string, Point[]>();
   for (const point of points) {
-    const kind = `${lastSteps.get(point.node)}\n${kindOfStep(point)}`;
+    const kind = `${lastSteps.get(point.node)}\n${kindOfStep(point)}\n${point.followsNote}`;
     lastSteps.set(point.node, kindOfStep(point));
     const group = groups.get(kind) ?? [];
     group.push(point);

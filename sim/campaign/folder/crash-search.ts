@@ -11,7 +11,7 @@
 import { hasExceededBudget } from "../../../scenarios/budget/excess.ts";
 import type { TriedStates } from "../../../scenarios/findings/account.ts";
 import { sumUntested } from "../../../scenarios/findings/untested.ts";
-import { comparesFiles } from "../../../scenarios/folder/folder.ts";
+import { commandsOf, comparesFiles } from "../../../scenarios/folder/folder.ts";
 import { isCrash } from "../../../scenarios/folder/run/point-faults.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { Agenda } from "../../../scenarios/folder/search/agenda.ts";
@@ -121,6 +121,10 @@ class SeedSearch {
   };
   readonly #recovered = new Set<string>();
   readonly #courses = new Set<string>();
+  /** The power losses whose first list of states is counted. Their first two slices share it, and come in any order. */
+  readonly #listed = new WeakSet<PointFault>();
+  /** The kills of the present portion that are tried again with another first check. */
+  readonly #reordered: Case[] = [];
   readonly #repeats: RepeatedChecks;
   /** The drivers keep files in /data, so those that a check has in /tmp are only its own scratch files. */
   #usesData = false;
@@ -241,6 +245,7 @@ class SeedSearch {
     yield* this.#cases.run(
       isCrash(first.fault) ? await this.#crashesOf(branch, taken, lane) : taken.map((it) => this.#errorOf(branch, it)),
     );
+    if (this.#reordered.length > 0 && !this.#runs.isAborted) yield* this.#cases.run(this.#reordered.splice(0));
     if (branch.attempts.length > 0 || branch.opened < branch.points.length) lane.branches.push(branch);
   }
 
@@ -280,27 +285,49 @@ class SeedSearch {
     const cases = attempts.flatMap((attempt, position) => {
       const { fault, slice, depth, listed } = attempt;
       const foreseen = answers[position] ?? unforeseen(attempt);
-      if (slice !== undefined && depth !== 1) extent.addStates(fault, growthOf(foreseen, listed), lane.remark);
+      if (slice !== undefined && (depth > 1 || !this.#listed.has(fault)))
+        extent.addStates(fault, growthOf(foreseen, listed), lane.remark);
+      this.#listed.add(fault);
       branch.attempts.push(...nextSliceOf(attempt, foreseen));
       return foreseen.crashes.map(({ fault: exact, state }, at) => {
         const plan = withFault(branch.plan, exact);
+        const shortCut = options.takesShortCuts ? state : undefined;
         const turn = slice === undefined ? -1 : slice.from + at;
         const onOutcome = (outcome: Outcome, hasRun: boolean): void => {
           if (turn <= 0) extent.noteTried(fault);
           if (turn >= 0)
             extent.addStates(fault, { tried: 1, runs: Number(hasRun), failed: Number(!outcome.holds) }, lane.remark);
           const files = state && [state.hash, foreseen.durableHash ?? state.hash].join();
-          this.#noteRecovery({ plan, efforts: branch.efforts, files }, attempt, outcome);
+          const recoveryOf = (plan: Plan) => (it: Outcome) =>
+            this.#noteRecovery({ plan, efforts: branch.efforts, files }, attempt, it);
+          recoveryOf(plan)(outcome);
+          for (const other of this.#otherOrdersOf(plan, outcome))
+            this.#reordered.push({ plan: other, state: shortCut, onOutcome: recoveryOf(other) });
         };
-        return { plan, state: options.takesShortCuts ? state : undefined, onOutcome, turn };
+        return { plan, state: shortCut, onOutcome, turn };
       });
     });
     // The second slice of these points would be empty.
     const complete = new Set(
       attempts.filter((_, at) => answers[at]?.count === 1 && answers[at].extent === "all").map(({ fault }) => fault),
     );
-    branch.attempts = branch.attempts.filter(({ fault }) => !complete.has(fault));
+    branch.attempts = branch.attempts.filter(({ fault, depth }) => depth === 0 || !complete.has(fault));
     return cases.sort((a, b) => a.turn - b.turn);
+  }
+
+  /** Restored files are synced. So each check must once be the first, to meet the unsynced data that a kill has left. */
+  #otherOrdersOf(plan: Plan, outcome: Outcome): Plan[] {
+    const isRestored = outcome.survey?.points.some(({ call }) => call === "restore");
+    if (!isRestored || commandsIn(plan).pointFaults[0]?.by !== "kill" || !this.#mayHitRecovery(plan, outcome))
+      return [];
+    return commandsOf(this.#runs.folder, "eventually", "anytime")
+      .slice(1)
+      .map((firstCheck) => withCommands(plan, { firstCheck }));
+  }
+
+  #mayHitRecovery(plan: Plan, { holds }: Outcome): boolean {
+    const isLeftOut = this.#repeats.obstacle === "consumesData" || this.#runs.folder.except.includes("recovery");
+    return holds && commandsIn(plan).pointFaults.length === 1 && !isLeftOut;
   }
 
   /**
@@ -312,16 +339,11 @@ class SeedSearch {
   #noteRecovery(
     { plan, efforts, files }: Pick<Source, "plan" | "efforts"> & { readonly files: string | undefined },
     { fault, point: { followsNote } }: Attempt,
-    { holds, survey }: Outcome,
+    outcome: Outcome,
   ): void {
-    const { pointFaults, ...commands } = commandsIn(plan);
-    if (
-      !holds ||
-      pointFaults.length > 1 ||
-      this.#repeats.obstacle === "consumesData" ||
-      this.#runs.folder.except.includes("recovery")
-    )
-      return;
+    if (!this.#mayHitRecovery(plan, outcome)) return;
+    const { survey } = outcome;
+    const commands = { ...commandsIn(plan), pointFaults: [] };
     const reads = this.#readsOfChecks(survey);
     const courseOfReads = JSON.stringify([commands, followsNote, reads.length, courseOf(reads)]);
     if (!this.#courses.has(courseOfReads))

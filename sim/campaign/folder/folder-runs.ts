@@ -10,6 +10,7 @@ import { faultsCheck } from "../../../scenarios/findings/run-verdict.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { noChange } from "../../../scenarios/folder/copy/old-or-new.ts";
 import { type TestFolder } from "../../../scenarios/folder/folder.ts";
+import { missedOnlookers } from "../../../scenarios/folder/run/onlookers.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
 import { arrangementsOf, withOnlookersAt } from "../../../scenarios/folder/search/orders.ts";
@@ -61,6 +62,8 @@ const usualStatesMax = 256;
 
 /** The most points at which the commands anytime_ start, unless the search is exhaustive. */
 const onlookersMax = 32;
+/** The part of the remaining extent that their runs may take. */
+const onlookersShare = 0.2;
 
 /** Makes the runs of one command, and counts their effort. */
 export class FolderRuns {
@@ -187,7 +190,7 @@ export class FolderRuns {
     return first;
   }
 
-  /** Starts the commands anytime_ at the points of the drivers. The run has no fault, so only its failure counts. */
+  /** Starts the commands anytime_ at the points of the drivers. The runs have no fault, so only a failure counts. */
   async *#tryOnlookers(plan: Plan, points: readonly Point[]): Runs {
     const sample = differentFirst(points).slice(0, this.options.isExhaustive ? undefined : onlookersMax);
     const changes = withOnlookersAt(
@@ -195,12 +198,19 @@ export class FolderRuns {
       commandsIn(plan),
     );
     if (changes === undefined || this.folder.services.length > 0) return;
-    if (sample.length < points.length) {
-      const reason = `they start at ${onlookersMax} points of a driver; --exhaustive starts them at all`;
-      this.untested.push({ kind: "test", name: "anytime_ at each point", reason, isLasting: true });
+    const together = await this.one(withCommands(plan, changes));
+    if (together === undefined) return;
+    if (!testedTooLittle(together.result)) return yield together;
+    // A slow check needs one run for each point.
+    const countIn = (list: readonly Untested[] = []) => list.filter(({ name }) => name === missedOnlookers.name).length;
+    const isSlow = countIn(together.result.untested) > countIn(this.untested);
+    const tried = isSlow ? sample.slice(0, (onlookersShare * this.extent.left) / effortOf(together)) : sample;
+    if (tried.length < points.length) this.untested.push(missedOnlookers);
+    for (const { point } of isSlow ? tried : []) {
+      const finished = await this.one(withCommands(plan, { ...changes, anytimeAt: [point] }));
+      if (finished !== undefined && !testedTooLittle(finished.result)) return yield finished;
+      if (this.isAborted) return;
     }
-    const finished = await this.one(withCommands(plan, changes));
-    if (finished !== undefined && !testedTooLittle(finished.result)) yield finished;
   }
 
   /**

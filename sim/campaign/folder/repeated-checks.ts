@@ -4,7 +4,7 @@
  */
 
 import { isExcepted } from "../../../scenarios/folder/except.ts";
-import { testMachine } from "../../../scenarios/folder/folder.ts";
+import { commandsOf, testMachine } from "../../../scenarios/folder/folder.ts";
 import { withCommands } from "../../../scenarios/folder/search/plans.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { type FolderRuns, type Origin, pointsOf, type Runs } from "./folder-runs.ts";
@@ -43,10 +43,15 @@ export class RepeatedChecks {
     const pointFaults = [{ by: "failedSync", during: "drivers", keepsCache: true, ...atLastPoint } as const];
     const twice = await this.#runs.one(withCommands(plan, { pointFaults }), shortCut && { shortCut });
     if (twice?.result.verdict !== "violated") return;
-    // A check may destroy the data. One that also writes may contain a recovery, whose failure must be reported.
+    // One of several checks may destroy the data. If it writes, or spares a part, it may contain a broken recovery.
     const changes = points.filter(({ subject }) => subject.includes("/data/"));
     const onlyRemoves = changes.every(({ call, sizeBytes }) => call === "remove" || sizeBytes === 0);
-    this.obstacle = changes.length > 0 && onlyRemoves ? "consumesData" : "leftovers";
+    const removed = new Set(changes.map(({ subject }) => subject));
+    const removesAll = finished.feedback?.survey?.footprint?.every(
+      ({ path, ranges }) => ranges.length === 0 || !path.startsWith("/data/") || removed.has(path),
+    );
+    const hasSeveral = commandsOf(this.#runs.folder, "eventually", "anytime").length > 1;
+    this.obstacle = hasSeveral && removed.size > 0 && onlyRemoves && removesAll ? "consumesData" : "leftovers";
     this.#runs.untested.push({ kind: "fault", ...gaps[this.obstacle], isLasting: true });
   }
 
@@ -54,7 +59,7 @@ export class RepeatedChecks {
   async *mayInterrupt(plan: Plan): Runs<boolean> {
     if (this.#mayInterrupt === undefined) {
       const pointFaults = [{ by: "kill", during: "recovery", ...atLastPoint } as const];
-      const twice = await this.#runs.one(withCommands(plan, { pointFaults, sharesFiles: true }));
+      const twice = await this.#runs.one(withCommands(plan, { pointFaults }));
       this.#mayInterrupt = twice?.result.verdict === "holds";
       if (!this.#mayInterrupt && twice !== undefined) yield twice;
     }

@@ -179,3 +179,13 @@ test.for(['"$(dirname "$0")"', "/opt/antithesis/test/v1/kv", "$TEST_DIR"])(
     expect(new Set(["1", "1", "2"].map(hashWith)).size).toBe(2);
   },
 );
+
+test("the only write that follows a note is among the first points", () => {
+  const write = { node: "test", during: "drivers", call: "write", subject: "/data/log" } as const;
+  const points = Array.from({ length: 100 }, (_, point) => ({
+    ...write,
+    point,
+    ...(point === 77 && { followsNote: true as const }),
+  }));
+  expect(differentFirst(points).slice(0, 3)).toContain(points[77]);
+});

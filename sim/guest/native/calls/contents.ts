@@ -28,6 +28,7 @@ function truncate(caller: Caller, entry: DiskEntry | undefined, size: number): n
     call: "resize",
     path: pathOf(node),
     sizeBytes: size,
+    newBlocks: () => 0,
     apply: () => disk.resize(node, size),
   });
 }

@@ -109,6 +109,7 @@ function truncate(caller: Caller, file: OpenFile): number {
       call: "resize",
       path: pathOf(node),
       sizeBytes: 0,
+      newBlocks: () => 0,
       apply: () => volume.disk.resize(node, 0),
     }),
   );

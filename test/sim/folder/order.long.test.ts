@@ -24,10 +24,10 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
     expect(causes).toEqual([expect.stringContaining("it is packed, without any fault")]);
   });
 
-  test("a command anytime_ sees the state between two adjacent steps", async () => {
+  test.for([0, 0.1])("a command anytime_ of %d s sees the state between two adjacent steps", async (seconds) => {
     const { causes } = await search({
-      singleton_driver_a: "sleep 1; echo new >a",
-      anytime_a: '[ -s a ] || { echo "a is empty"; exit 1; }',
+      singleton_driver_a: "sleep 1; : >b; echo new >a",
+      anytime_a: `[ -s a ] || { echo "a is empty"; exit 1; }; sleep ${seconds}`,
     });
     expect(causes).toContainEqual(expect.stringContaining("a is empty, without any fault"));
   });
@@ -37,7 +37,7 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
   });
 
   test.for(["finally_drain", "eventually_drain"])("%s may destroy the data", async (name) => {
-    const { verdict, untested } = await search({ [name]: `${intact}; rm a` });
+    const { verdict, untested } = await search({ [name]: `${intact}; rm a` }, "powerLoss");
     expect(verdict).toBe("holds");
     expect(untested.some((it) => it.name === "recovery")).toBe(name === "eventually_drain");
   });
@@ -45,6 +45,40 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
   test("a check that repairs a file does not hide its loss from the next check", async () => {
     const files = { singleton_driver_a: "echo new >a", eventually_a: "[ -s a ] || echo old >a" };
     expect((await search(files)).causes).toEqual([expect.stringContaining("a is lost, after a kill")]);
+    expect(await search(files, `${onlyKills}+separateChecks`)).toMatchObject({ verdict: "holds" });
+  });
+
+  test.for([{}, { eventually_other: ":" }])(
+    "a recovery must not remove a log that it still needs: %o",
+    async (more) => {
+      const { causes } = await search({
+        singleton_driver_a: ": >log; : >/notes/logged",
+        eventually_intact: `${intact}; rm log 2>/dev/null || [ ! -e /notes/logged ] || { echo "the log is lost"; exit 1; }`,
+        ...more,
+      });
+      expect(causes).toEqual([expect.stringContaining("the log is lost")]);
+    },
+  );
+
+  test("the scratch file of one check does not make the data durable for the next", async () => {
+    const files = {
+      singleton_driver_a: "echo new 1<>a; sync a",
+      eventually_a: ": >/tmp/b",
+      eventually_intact: `${intact}; : >/notes/$word
+        [ $word = new -o ! -e /notes/new ] || { echo "a served word is lost"; exit 1; }`,
+    };
+    const { causes } = await search(files, "failedWrite+failedSync+fullDisk");
+    expect(causes).toEqual([expect.stringContaining("a served word is lost")]);
+  });
+
+  test.for(["", ": >b;"])("all checks follow a crash that has ended the daemon: %s", async (step) => {
+    const files = {
+      first_a: "echo old >a; sleep 99 &",
+      singleton_driver_a: `${step} echo new >a`,
+      eventually_drain: "rm a",
+    };
+    const { causes } = await search(files, `${onlyKills}+recovery`);
+    expect(causes).toEqual([expect.stringContaining("a is lost, after a kill")]);
   });
 
   test("checks that need each other's files share them", async () => {
@@ -70,6 +104,9 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
     const onlySyncs = "kill+powerLoss+failedWrite+fullDisk";
     expect((await search(confirms(""), onlySyncs)).causes).toEqual([expect.stringContaining("confirmed word is lost")]);
     expect(await search(confirms("echo new 1<>a;"), onlySyncs)).toMatchObject({ verdict: "holds" });
+    const { tried } = await searched(folderWith({ ...safe, ...confirms("") }), { isExhaustive: true });
+    expect(tried.map(({ name }) => name)).toContain("powerLoss in the recovery");
+    expect(tried.filter(({ runs, total }) => runs !== total)).toEqual([]);
   });
 
   test("an assertion that only the end of a driver meets is not listed as untested", async () => {
