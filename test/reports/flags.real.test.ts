@@ -108,7 +108,7 @@ test.each([
 ])("%s is refused with the remedy", expectRefusal);
 
 test.each([
-  ["sim", "--exhaustive"],
+  ["sim", "--without-invariants"],
   ["replay", "--without-invariants"],
   ["drill", "--known"],
 ])("only the full help of %s has %s", async (name, rare) => {
