@@ -5,6 +5,9 @@
 import { accessSync, closeSync, constants, existsSync, fsyncSync, openSync, realpathSync, statSync } from "node:fs";
 import { delimiter, dirname, join, resolve } from "node:path";
 
+/** The directory of reports, unless `--out` names another. */
+export const defaultOut = join("reports", "out");
+
 /** Whether the POSIX path is that directory or lies below it. It follows no links. */
 export const isBelow = (path: string, directory: string): boolean =>
   path === directory || path.startsWith(`${directory}/`);

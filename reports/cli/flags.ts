@@ -3,14 +3,13 @@
  * values in all of them. A command adds a note with its default, or with what the flag does there in particular.
  */
 import { existsSync } from "node:fs";
-import { join } from "node:path";
 import { Option } from "commander";
 import { UsageError } from "../exit-code.ts";
 import { marginText } from "../time-limit.ts";
 import { repeated, wholeNumber } from "./command.ts";
 import { parseSeeds, type SeedRange } from "./seeds.ts";
 
-export const defaultOut = join("reports", "out");
+export { defaultOut } from "../paths.ts";
 
 /** Defines the terms that the options of `sim` and `drill` use. */
 export const termsHelp = `

@@ -44,7 +44,8 @@ const variation = { share: 0.1, bytes: 4 };
 const gapReasons = {
   database: "a database changes in place, so give --check a command that opens and verifies it",
   ignored: "git ignores it, or it belongs to a cache or an installed package; --include compares it too",
-  varying: "its result depends on the time or on random numbers, so only its size counts after a disk error",
+  varying:
+    "its result depends on the time or on random numbers, so only its rough size and its end count after a disk error",
 };
 
 /** @param claimsSuccess the command has exited with 0, and no power loss has followed */
@@ -52,7 +53,7 @@ export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Co
   const { old, reference, now, other } = comparison;
   const rules = new Rules(comparison);
   const exemptionOf = (path: string) => (old.get(path) ?? reference.files.get(path))?.exemption;
-  const changed = [...changedPaths(old, reference.files), ...reference.successors.keys()];
+  const changed = [...new Set([...changedPaths(old, reference.files), ...reference.successors.keys()])];
   const results = changed.filter((path) => exemptionOf(path) === undefined);
   const untested = [
     ...(["database", "ignored"] as const).flatMap((kind) =>
@@ -96,13 +97,16 @@ export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Co
 export function decisiveFiles({ old, reference, now }: Comparison): string[] | undefined {
   const paths = [...old].flatMap(([path, { exemption }]) => (exemption === undefined ? path : []));
   const isWhole = (path: string): boolean =>
-    now.has(path) && [old, reference.files].some((files) => files.get(path)?.hash === now.get(path)?.hash);
+    now.has(path) &&
+    (reference.successors.has(path) ? [old] : [old, reference.files]).some(
+      (files) => files.get(path)?.hash === now.get(path)?.hash,
+    );
   return paths.every(isWhole) ? paths : undefined;
 }
 
 /** The reason of the verdict "unknown" for a command without any result. */
 export const noChange =
-  "the command changes no file of the folder; give it work, such as an unformatted file, or a flag such as --write or --yes";
+  "the command changes no file of the folder; give it work, such as an unformatted file, or a flag such as --write or --yes; if it changes its home directory, write -- HOME=$PWD COMMAND";
 
 function gapOf([first, ...others]: readonly string[], reason: string): Untested[] {
   if (first === undefined) return [];
@@ -119,6 +123,11 @@ function groupsAmong(paths: readonly string[]): (path: string) => { pattern: str
 }
 
 const bytesOf = ({ sizeBytes }: Version): string => counted(sizeBytes, "byte");
+
+const lastNameOf = (path: string): string => path.slice(path.lastIndexOf("/") + 1);
+/** As a.txt.bak, a.txt~ and old/a.txt are named after a.txt. */
+const isNamedAfter = (backup: string, path: string): boolean =>
+  [lastNameOf(backup), lastNameOf(backup).replace(/~$|\.[^.]*$/, "")].includes(lastNameOf(path));
 
 class Rules {
   readonly #files: Comparison;
@@ -146,6 +155,8 @@ class Rules {
       return (
         second === undefined && this.#written.some(([name, it]) => !reference.files.has(name) && isAsLong(it, wanted))
       );
+    const isShorter = present.sizeBytes < Math.min(wanted.sizeBytes, second?.sizeBytes ?? 0);
+    if (isShorter && wanted.ending === second?.ending && present.ending !== wanted.ending) return false;
     return present.hash !== old.get(path)?.hash && [wanted, second ?? wanted].some((it) => isAsLong(present, it));
   }
 
@@ -153,19 +164,24 @@ class Rules {
   isLost(path: string): boolean {
     const { old, reference, now } = this.#files;
     const [before, wanted, present] = [old.get(path), reference.files.get(path), now.get(path)];
-    const hasBackup = this.#written.some(([, { hash }]) => hash === before?.hash);
-    if (hasBackup || before?.sizeBytes === 0) return false;
-    if (wanted === undefined) return this.#incompleteSuccessorOf(path) !== undefined;
+    if (before?.sizeBytes === 0 || this.#hasBackup(path)) return false;
+    if (this.#incompleteSuccessorOf(path) !== undefined) return true;
+    if (wanted === undefined || (present === undefined && reference.successors.get(path)?.length)) return false;
     if (present === undefined) return true;
     const isGrowing = wanted.extendsOld === true && present.extendsOld === true;
     return !(isGrowing || this.isNew(path) || reference.interim.get(path)?.includes(present.hash));
   }
 
   lossOf(path: string, claimsSuccess: boolean): Pick<Damage, "text" | "remedy"> {
-    const { old, now } = this.#files;
+    const { old, reference, now } = this.#files;
     const successor = this.#incompleteSuccessorOf(path);
     const ending = claimsSuccess ? ", and the command exits with 0" : "";
     if (successor !== undefined) return { text: `${this.sizesOf(path)}, while ${this.sizesOf(successor)}${ending}` };
+    if (reference.published?.has(path) && now.has(path))
+      return {
+        text: `${this.sizesOf(path)}${ending}`,
+        remedy: "sync the temporary file, and rename it only if each write and the sync have succeeded",
+      };
     const isInPlace = (now.get(path)?.sizeBytes ?? 0) >= (old.get(path)?.sizeBytes ?? 0);
     return {
       text: `${this.sizesOf(path)}${ending}`,
@@ -184,6 +200,21 @@ class Rules {
       present?.hash === before?.hash ? " with the old contents" : isSizeKnown ? " with wrong contents" : "";
     const state = present === undefined ? "is missing" : `has ${bytesOf(present)}${contents}`;
     return `${printable(path)} ${state} (old: ${before ? bytesOf(before) : "no file"}, new: ${wanted ? bytesOf(wanted) : "no file"})`;
+  }
+
+  #hasBackup(path: string): boolean {
+    const { old, reference, now } = this.#files;
+    const hash = old.get(path)?.hash;
+    if (this.#written.some(([, it]) => reference.intermediates?.get(path)?.includes(it.hash))) return true;
+    const hasOld = (files: Versions, name: string): boolean => files.get(name)?.hash === hash;
+    // The backup of an earlier command can have the same contents already.
+    const renewed = hasOld(reference.files, path)
+      ? []
+      : [...(reference.overwritten ?? [])].filter((name) => hasOld(reference.files, name));
+    const isOfTwin = (backup: string): boolean =>
+      !isNamedAfter(backup, path) &&
+      [...old.keys()].some((twin) => hasOld(old, twin) && !hasOld(now, twin) && isNamedAfter(backup, twin));
+    return [...this.#written.map(([name]) => name), ...renewed].some((name) => hasOld(now, name) && !isOfTwin(name));
   }
 
   #incompleteSuccessorOf(path: string): string | undefined {

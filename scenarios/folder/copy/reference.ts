@@ -10,6 +10,8 @@ export interface Version {
   readonly extendsOld?: boolean;
   /** Its format has a checksum, which is right. A program may then choose other contents after an error. */
   readonly isSealed?: boolean;
+  /** The hash of its last few bytes. */
+  readonly ending?: string | undefined;
   /** Why the rules do not apply to this file. It can still be the backup of another. */
   readonly exemption?: Exemption | undefined;
 }
@@ -25,15 +27,24 @@ export interface Reference {
   readonly files: Versions;
   /** The hashes of the versions that one rename has published, and a later one has replaced. */
   readonly interim: ReadonlyMap<string, readonly string[]>;
-  /** For each removed file, the outputs that take its place. */
+  /** For each removed or emptied file, the outputs that take its place. */
   readonly successors: ReadonlyMap<string, readonly string[]>;
+  /** For each such file, the hashes of the temporary files through which its contents reach the successors. */
+  readonly intermediates?: ReadonlyMap<string, readonly string[]>;
+  /** The files that have arrived by a rename. */
+  readonly published?: ReadonlySet<string>;
+  /** The old files that the command changes without reading them. */
+  readonly overwritten?: ReadonlySet<string>;
 }
 
 /** How a run without faults has used its files. */
 export interface FileUse {
   /** The number of the last point that has changed the file, or 0. */
   lastChangeOf(path: string): number;
+  /** The command has read the old file, under any name. */
   wasRead(path: string): boolean;
+  /** It has read the old file only after the new one was complete, as the rotation of a log does. */
+  wasReplacedUnread?(path: string): boolean;
 }
 
 /** The paths of `after` that have other contents in `before`, or none. */
@@ -48,10 +59,14 @@ const stemOf = (path: string): string => path.replace(/(?<=[^/])\.[^./]*$/, "");
  */
 export function successorsOf(
   { old, files }: { readonly old: Versions; readonly files: Versions },
-  { lastChangeOf, wasRead }: FileUse,
+  { lastChangeOf, wasRead, wasReplacedUnread }: FileUse,
 ): Map<string, readonly string[]> {
-  const outputs = changedPaths(old, files).filter((path) => files.get(path)?.exemption !== "scratch");
-  const removed = [...old.keys()].filter((path) => !files.has(path));
+  const changed = changedPaths(old, files).filter((path) => files.get(path)?.exemption !== "scratch");
+  const emptied = new Set(
+    changed.filter((path) => old.has(path) && (files.get(path)?.sizeBytes === 0 || wasReplacedUnread?.(path))),
+  );
+  const outputs = changed.filter((path) => !emptied.has(path));
+  const removed = [...old.keys()].filter((path) => !files.has(path) || emptied.has(path));
   const inputs = new Set(removed.filter(wasRead));
   const byOrder = neighbouringOutputs(
     [...outputs, ...inputs].sort((a, b) => lastChangeOf(a) - lastChangeOf(b)),
@@ -66,7 +81,11 @@ export function successorsOf(
     const namesake =
       outputs.find((output) => stems.get(output) === path || output === stem) ??
       outputs.find((output) => stems.get(output) === stem);
-    return namesake === undefined ? (byOrder.get(path) ?? []) : [namesake];
+    const found = namesake === undefined ? (byOrder.get(path) ?? []) : [namesake];
+    // A formatter empties a blank file, and that has not gone into the other files which it edits.
+    return emptied.has(path)
+      ? found.filter((it) => !old.has(it) || it.startsWith(path) || files.get(it)?.extendsOld)
+      : found;
   };
   return new Map(removed.map((path) => [path, successorsOfOne(path)]));
 }

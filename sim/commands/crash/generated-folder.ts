@@ -2,7 +2,7 @@
  * Writes the folder of commands that `faultline crash` searches.
  */
 
-import { chmodSync, existsSync, readdirSync, realpathSync, rmSync } from "node:fs";
+import { chmodSync, existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { basename, delimiter, join, relative, resolve } from "node:path";
 import { shellWord } from "../../../core/text.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
@@ -10,6 +10,8 @@ import { createDirectory, replaceTextFile } from "../../../reports/files/output.
 import { isExecutable } from "../../../reports/paths.ts";
 import { type CopySettings, copyFileName } from "../../../scenarios/folder/copy/copy.ts";
 import { readSettings } from "../../../scenarios/folder/settings.ts";
+import { ignoredAmong } from "../../guest/servers/folder/copy/ignored.ts";
+import { projectAround } from "../../guest/servers/folder/copy/selection.ts";
 
 /** The flags that enter the folder. */
 export interface FolderFlags {
@@ -42,7 +44,7 @@ export function generateFolder(words: readonly string[], flags: FolderFlags): Ge
     ["--include", include],
     ["--read-only", readOnly],
   ] as const) {
-    const missing = paths.find((path) => !existsSync(path));
+    const missing = paths.find((path) => !existsSync(path) && !(name === "--include" && isIgnored(path)));
     if (missing !== undefined)
       throw new UsageError(`${name} ${missing}: this path does not exist; give a file or a directory of your project`);
   }
@@ -62,7 +64,7 @@ export function generateFolder(words: readonly string[], flags: FolderFlags): Ge
     copy: {
       format: 1,
       named: [...new Set([pathOfProgram(program), ...pathsIn([...words, check ?? ""])])],
-      include,
+      include: include.map((path) => relative(".", path) || "."),
       readOnly,
       titles: [
         { file: driverName, title: basename(tool) },
@@ -72,14 +74,24 @@ export function generateFolder(words: readonly string[], flags: FolderFlags): Ge
   };
 }
 
-/** Replaces only a folder that it has generated. @throws UsageError */
+/** The command may create such a path, as a file or as a directory. */
+const isIgnored = (path: string): boolean =>
+  ignoredAmong(projectAround(process.cwd()), [resolve(path), `${resolve(path)}/`]).size > 0;
+
+/** Replaces only a folder that it has generated, and no script that the user may have edited. @throws UsageError */
 export function writeFolder(path: string, { files, copy }: GeneratedFolder): void {
   createDirectory(path);
   if (readdirSync(path).length > 0 && !existsSync(join(path, copyFileName)))
     throw new UsageError(`${path} has other files: give --keep a new or empty directory`);
+  const edited = [...Object.keys(files), checkName].find(
+    (name) => existsSync(join(path, name)) && readFileSync(join(path, name), "utf8") !== files[name],
+  );
+  if (edited !== undefined)
+    throw new UsageError(
+      `${join(path, edited)} has other contents than this command needs: remove it, or give --keep a new directory`,
+    );
   const from = relative(realpathSync(path), process.cwd());
   replaceTextFile(join(path, copyFileName), `${JSON.stringify({ ...copy, from }, undefined, 2)}\n`);
-  rmSync(join(path, checkName), { force: true });
   for (const [name, text] of Object.entries(files)) {
     replaceTextFile(join(path, name), text);
     if (text.startsWith("#!")) chmodSync(join(path, name), 0o755);

@@ -23,10 +23,27 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     ["echo new >a", [...onlyKills, "--check", "test -s a"], 1, /after a kill, the check fails/],
     ["echo new >a", [...onlyKills, "--check", "test -s b"], 1, /so they cannot fail/],
     ["echo 'Go on? [y/n]'; read answer", [], 2, /no input and no terminal/],
+    ["mv a w; x=$(sort w); rm w; echo $x >out", onlyKills, 1, /file-damaged: a, after a kill/],
+    ["x=$(cat a); : >a; echo $x >a.1", onlyKills, 1, /file-damaged: a, after a kill/],
+    ["set -e; mv a a.1; echo head >a; gzip a.1", [], 1, /none found\ndamage +only after a power loss: a$/m],
+    ["for f in a b; do mv $f t; sed s/o/x/ t >$f; rm t; done", onlyKills, 0, /^holds/m],
+    ["tar cf x.tar a; rm a; gzip x.tar", onlyKills, 0, /^holds/m],
+    ["set -e; date +%s%N >t; echo end >>t || true; mv t a", noPowerLoss, 1, /file-damaged: a, after a disk error/],
+    ["sed -i s/o/xx/ a", [], 1, /ync the temporary file/],
     ["sleep 1000", [], 2, /input or for the network/],
   ])("%s with %j", (script, flags, status, shows) => {
     const result = crashIn(temporaryFolder({ a: "old\n", b: "other\n" }), [...flags, "--", "sh", "-c", script]);
     expect(result).toEqual({ status, text: expect.stringMatching(shows) });
+  });
+
+  test.each<[script: string, flags: string[], status: number, shows: RegExp]>([
+    ["echo x >x.log; sed -i s/o/x/ a", noPowerLoss, 0, /untested.*x\.log/],
+    ["echo x >x.log; true", [...noPowerLoss, "--include", "x.log"], 1, /false-success: x\.log/],
+    ["sed -i.bak s/o/x/ a; echo new >b", onlyKills, 1, /file-damaged: b, after a kill/],
+    ["cp a t; mv t b; echo new >a", onlyKills, 0, /^holds/m],
+  ])("with equal files and ignored logs: %s", (script, flags, status, shows) => {
+    const cwd = temporaryFolder({ a: "old\n", b: "old\n", ".gitignore": "*.log" });
+    expect(crashIn(cwd, [...flags, "--", "sh", "-c", script])).toEqual({ status, text: expect.stringMatching(shows) });
   });
 
   test("a commit from a subfolder damages nothing without a power loss", () => {

@@ -8,39 +8,43 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 
 /** Returns absolute paths below the folder. A directory stands for all its files. If git fails, it warns and returns none. */
-export function ignoredBelow(folder: string, { isInRepository }: { readonly isInRepository: boolean }): Set<string> {
-  if (isInRepository) return ask(folder, []);
-  if (!existsSync(join(folder, ".gitignore"))) return new Set();
+export const ignoredBelow = (project: string): Set<string> =>
+  ask(project, ["ls-files", "-z", "--others", "--ignored", "--exclude-standard", "--directory"]);
+
+/** Takes absolute paths, which need not exist. */
+export function ignoredAmong(project: string, paths: readonly string[]): Set<string> {
+  const asked = paths.filter((path) => path.startsWith(`${project}/`) && !path.includes("/.git/"));
+  return asked.length === 0
+    ? new Set()
+    : ask(project, ["check-ignore", "-z", "--stdin", "--no-index"], asked.join("\0"));
+}
+
+function ask(project: string, words: readonly string[], input = ""): Set<string> {
+  const listWith = (...options: string[]): Set<string> => {
+    const lines = git(project, [...options, ...words], input)?.split("\0");
+    return new Set(lines?.flatMap((line) => (line === "" ? [] : resolve(project, line))));
+  };
+  if (existsSync(join(project, ".git"))) return listWith();
+  if (!existsSync(join(project, ".gitignore"))) return new Set();
   const repository = mkdtempSync(join(tmpdir(), "faultline-git-"));
   try {
     const isMade = git(repository, ["--git-dir=.", "init", "--bare", "--template="]) !== undefined;
-    return isMade ? ask(folder, [`--git-dir=${repository}`, "--work-tree=."]) : new Set();
+    return isMade ? listWith(`--git-dir=${repository}`, "--work-tree=.") : new Set();
   } finally {
     rmSync(repository, { recursive: true });
   }
 }
 
-function ask(folder: string, options: readonly string[]): Set<string> {
-  const listing = git(folder, [
-    ...options,
-    "ls-files",
-    "-z",
-    "--others",
-    "--ignored",
-    "--exclude-standard",
-    "--directory",
-  ]);
-  return new Set(listing?.split("\0").flatMap((line) => (line === "" ? [] : resolve(folder, line))));
-}
-
 /** The option keeps git from starting a daemon in the real repository. */
-function git(cwd: string, words: readonly string[]): string | undefined {
+function git(cwd: string, words: readonly string[], input = ""): string | undefined {
   const { status, stdout, stderr, error } = spawnSync("git", ["-c", "core.fsmonitor=false", ...words], {
     cwd,
+    input,
     encoding: "utf8",
     maxBuffer: 2 ** 28,
   });
-  if (status === 0) return stdout;
+  // check-ignore exits with 1 if no path matches.
+  if (status === 0 || (status === 1 && words.includes("check-ignore"))) return stdout;
   const reason = error?.message ?? stderr.split("\n")[0];
   process.stderr.write(`faultline: .gitignore has no effect on the copy, because git fails: ${reason}\n`);
   return undefined;

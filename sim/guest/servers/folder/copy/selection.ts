@@ -6,10 +6,9 @@ import { type BigIntStats, constants, existsSync, lstatSync, readdirSync } from 
 import { homedir } from "node:os";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { shellWord } from "../../../../../core/text.ts";
-import { defaultOut } from "../../../../../reports/cli/flags.ts";
-import { UsageError } from "../../../../../reports/exit-code.ts";
-import { isBelow, mayAccess } from "../../../../../reports/paths.ts";
+import { defaultOut, isBelow, mayAccess } from "../../../../../reports/paths.ts";
 import { type CopySettings, copyFileName } from "../../../../../scenarios/folder/copy/copy.ts";
+import { BuildError } from "../../../compile/go/build-error.ts";
 import { isInstalled as isOfPackage } from "../../../native/files/project.ts";
 import { ignoredBelow } from "./ignored.ts";
 
@@ -43,21 +42,25 @@ export const reportsMarker = ".faultline-reports";
 const has = (folder: string, ...names: string[]): boolean => names.some((name) => existsSync(join(folder, name)));
 const ancestorsOf = (path: string): string[] => (path === "/" ? [] : [path, ...ancestorsOf(dirname(path))]);
 
-/** Takes the whole project if it fits, and otherwise the working directory. @throws UsageError if that is too large too */
+/** The repository or the package that contains a folder, or else that folder. */
+export function projectAround(from: string): string {
+  const above = ancestorsOf(from).filter((folder) => folder === from || folder !== homedir());
+  const nearestWith = (...names: string[]) => above.find((folder) => has(folder, ...names));
+  return nearestWith(".git") ?? nearestWith("package.json", "go.mod", "Cargo.toml", "pyproject.toml") ?? from;
+}
+
+/** Takes the whole project if it fits, and otherwise the working directory. @throws BuildError if that is too large too */
 export function selectFiles(settings: CopySettings): Selection {
   const { from, named } = settings;
-  if (from === "/") throw new UsageError("the folder / cannot be copied: change to the folder that has your files");
-  const above = ancestorsOf(from).filter((folder) => folder === from || folder !== homedir());
-  const repository = above.find((folder) => has(folder, ".git"));
-  const project =
-    repository ?? above.find((folder) => has(folder, "package.json", "go.mod", "Cargo.toml", "pyproject.toml")) ?? from;
+  if (from === "/") throw new BuildError("the folder / cannot be copied: change to the folder that has your files");
+  const project = projectAround(from);
   // A path such as ../tool.py must lead to the same file in the copy.
   const reached = [
     project,
     ...[...named, ...settings.include].map((path) => resolve(from, /^(?:\.\.(?:\/|$))*/.exec(path)?.[0] ?? "")),
   ];
   const root = ancestorsOf(from).findLast((folder) => reached.includes(folder)) ?? from;
-  const ignored = ignoredBelow(project, { isInRepository: repository !== undefined });
+  const ignored = ignoredBelow(project);
   const git = join(project, ".git");
   const attempts = [
     { scope: [project], without: [], note: undefined },
@@ -76,7 +79,7 @@ export function selectFiles(settings: CopySettings): Selection {
       );
     return { root, copied, readOnly: walk.readOnly };
   }
-  throw new UsageError(
+  throw new BuildError(
     `${from} has more than ${copyMax.files} files or ${copyMax.bytes / 1e6} MB, which is too much for a copy: ` +
       `run the command in a folder with a few sample files${remedyFor(copied, from)}`,
   );

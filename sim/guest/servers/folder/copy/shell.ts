@@ -17,8 +17,8 @@ import { snapshotOf } from "./snapshot.ts";
 export const commandsPath = "/opt/antithesis/test/v1/crash";
 /** The guest has another home, so these variables lead to the programs that are installed in the real one. */
 const installations = { RUSTUP_HOME: ".rustup", PYTHONUSERBASE: ".local", ASDF_DATA_DIR: ".asdf" };
-/** Without these, npm and npx would wait for the network. */
-const offline = { npm_config_offline: "true", npm_config_update_notifier: "false" };
+/** Without these, npm and npx would wait for the network, and their log would get most faults. */
+const offline = { npm_config_offline: "true", npm_config_update_notifier: "false", npm_config_logs_max: "0" };
 
 /** The real path of the project leads to the copy, so absolute paths in arguments and in files need no change. */
 export function shellOfCopy(folder: TestFolder, copy: CopySettings): Omit<NativeCommand, "words"> {

@@ -26,8 +26,9 @@ export interface CopiedNode {
   readonly hash: string;
 }
 
-/** All paths but `realRoot` and the values of `shown` are those of the guest. */
+/** All paths but `settings`, `realRoot` and the values of `shown` are those of the guest. */
 export interface Snapshot {
+  readonly settings: CopySettings;
   readonly realRoot: string;
   readonly root: string;
   /** The working directory of the commands. */
@@ -51,7 +52,7 @@ const keyOf = (settings: CopySettings): string => `faultline copy ${JSON.stringi
 export const snapshotOf = (settings: CopySettings): Snapshot =>
   (getEnvironmentData(keyOf(settings)) as Snapshot | undefined) ?? takeSnapshot(settings);
 
-/** Reads the files. The threads that start later get them too. @throws UsageError */
+/** Reads the files. The threads that start later get them too. @throws BuildError */
 export function takeSnapshot(settings: CopySettings): Snapshot {
   const { root: realRoot, copied, readOnly } = selectFiles(settings);
   const root = join(homePath, basename(realRoot));
@@ -59,7 +60,16 @@ export function takeSnapshot(settings: CopySettings): Snapshot {
   const nodes = inSharedMemory(copied.map((entry) => ({ ...read(entry, realRoot), path: inGuest(entry.path) })));
   const shown = new Map(readOnly.map((path) => [inGuest(path), path]));
   const hash = hashOfBytes(JSON.stringify(nodes.map((it) => [it.path, it.hash, it.isIgnored])));
-  const snapshot = { realRoot, root, directory: inGuest(settings.from), nodes, shown, hash, id: randomUUID() };
+  const snapshot = {
+    settings,
+    realRoot,
+    root,
+    directory: inGuest(settings.from),
+    nodes,
+    shown,
+    hash,
+    id: randomUUID(),
+  };
   setEnvironmentData(keyOf(settings), snapshot);
   return snapshot;
 }
