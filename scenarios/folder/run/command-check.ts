@@ -49,9 +49,9 @@ const byLongOutage = { type: "unproven", doubt: "it may have stopped waiting dur
 
 /** A result lists this part of the check as not tested, unless one of its runs has a violation. */
 const failingPart = {
-  name: "of lost data",
+  name: "of lost data, never seen to fail",
   reason:
-    "no check was seen to fail, not even after the services had lost all that the drivers gave them; let a check demand that a request has succeeded and left its effect",
+    "no check was seen to fail, not even after the services had lost all that the drivers gave them; let a check demand that a request has succeeded and left its effect, or let an eventually_ command append a last read to the history",
 };
 const byRefusedMove = {
   type: "unproven",
@@ -161,11 +161,12 @@ export class CommandCheck {
   noteRestartLoop(end: ServiceEnd): void {
     const { name: member, log } = end;
     const [{ message, identity } = { message: "its log is empty", identity: "no message" }] = complaintsIn(log);
+    const isTask = this.#folder.services.some((it) => it.name === member && it.isTask);
     this.#add({
       rule: "service-keeps-ending",
       member,
       identity: `${member}: ${identity}`,
-      text: `${member} ends after each start: ${printable(message)}`,
+      text: `${isTask ? `the task ${member} fails each time` : `${member} ends after each start`}: ${printable(message)}`,
       ...(this.#faults.length === 0 && { remedy: startRemedyOf(end) }),
     });
   }
@@ -180,6 +181,8 @@ export class CommandCheck {
     const ofHistory = recording && checkRecording(recording, context);
     if (recording === undefined || ofHistory === undefined) return [this.result(destruction)];
     const own = this.result(destruction, recording.hasAnswerAfterFault && hasEvidence(ofHistory));
+    if (ofHistory.verdict === "violated" && this.#isUnproven)
+      return [{ ...own, parts: [failingPart.name], untestedParts: [] }, ofHistory];
     if (ofHistory.verdict !== "unknown") return [own, ofHistory];
     // A history that destroyed data leaves undecided would not let that loss pass either.
     return [destruction === undefined ? ofHistory : { ...ofHistory, verdict: "violated" }, own];

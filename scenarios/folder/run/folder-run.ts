@@ -40,7 +40,7 @@ import { Onlookers } from "./onlookers.ts";
 import { delayMsOf } from "./outages.ts";
 import { PointFaults, restartMs } from "./point-faults.ts";
 import type { FolderWorld, SavedFiles, Step } from "./port.ts";
-import type { ServiceEnd, StartProblem } from "./service-ends.ts";
+import { type ServiceEnd, type StartProblem, untestedOfEnd } from "./service-ends.ts";
 import { Services } from "./services.ts";
 
 /** The text of the program `$ANTITHESIS_STOP_FAULTS`. Its line reaches `noteSdkLine`. */
@@ -88,8 +88,13 @@ export class FolderRun implements OwnLoad {
 
   get untested(): readonly Untested[] {
     const reason = "the setting except names it";
-    const excluded = this.#folder.except.map((name): Untested => ({ kind: "fault", name, reason, isLasting: true }));
+    const nameOf = (entry: string) =>
+      this.#folder.services.some(({ name }) => name === entry) ? `of the service ${entry}` : entry;
+    const excluded = this.#folder.except.map(
+      (name): Untested => ({ kind: "fault", name: nameOf(name), reason, isLasting: true }),
+    );
     return [
+      ...[...this.#services.calmFailures.values()].map(untestedOfEnd),
       ...excluded,
       ...untestedOfChecks(this.#commands),
       ...(this.#onlookers?.untested ?? []),
@@ -167,7 +172,7 @@ export class FolderRun implements OwnLoad {
 
   /** A service has ended without a fault's signal. */
   noteServiceEnd(end: ServiceEnd): void {
-    this.#services.noteEnd(end);
+    this.#services.noteEnd(end, this.#check.hasFaults);
   }
 
   /** Whether the machine of that service runs its line when it starts. */
