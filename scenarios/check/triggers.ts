@@ -26,3 +26,12 @@ export type Trigger = (typeof triggers)[number];
 /** Is lower for a milder fault. All causes without a trigger have the same value. */
 export const severityOf = (cause: { readonly trigger?: Trigger | undefined } | undefined): number =>
   cause?.trigger === undefined ? triggers.length : triggers.indexOf(cause.trigger);
+
+/** A user who accepts a failure after one of these broader faults also accepts it after the special one. */
+export const broaderTriggers: { readonly [Special in Trigger]?: readonly Trigger[] } = {
+  "with /tmp on another file system": ["after a disk error"],
+  "after SIGTERM": ["after a kill"],
+  "after a lost reply": ["after a partition", "after a kill"],
+  "after a late request": ["after a partition", "after a pause"],
+  "after a clock jump": ["after a pause"],
+};

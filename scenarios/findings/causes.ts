@@ -8,6 +8,7 @@
  */
 
 import { budgetsCheck } from "../budget/excess.ts";
+import { broaderTriggers } from "../check/triggers.ts";
 import { type CheckResult, findsHangs, type Violation, withoutValues } from "../check/verdict.ts";
 import { printable } from "../log/identity.ts";
 import type { RunCause, RunResult } from "../run.ts";
@@ -62,7 +63,9 @@ export function recordableCausesOf(finding: Finding): string[] {
   const former = [formerCircumstance, blockedCircumstance].flatMap((circumstance) =>
     circumstance === undefined || violation.isVague ? [] : causeTextOf({ ...finding, circumstance }),
   );
-  return isVague ? former : [...new Set([cause, ...former])];
+  const { trigger } = violation;
+  const broader = trigger && broaderTriggers[trigger]?.map((it) => cause.replace(`, ${trigger}`, `, ${it}`));
+  return isVague ? former : [...new Set([cause, ...former, ...(broader ?? [])])];
 }
 
 /** All causes of a run, with their circumstances. Those of the stored data come first. */

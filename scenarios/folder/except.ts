@@ -2,6 +2,7 @@
  * What the setting `except` leaves out. An entry is a fault, a service, or one fault of one service, as in `db.failedSync`.
  */
 
+import type { Untested } from "../findings/untested.ts";
 import { type PointFaultKind, pointFaultKinds } from "../plan/folder-plan.ts";
 
 /**
@@ -10,13 +11,21 @@ import { type PointFaultKind, pointFaultKinds } from "../plan/folder-plan.ts";
  */
 export type Exclusion = PointFaultKind | "recovery" | "longOutage" | "separateTmp" | "separateChecks";
 
+/** These names leave out a broad kind without its special ones. */
+const narrowNames: { readonly [Kind in Exclusion]?: string } = {
+  kill: "plainKill",
+  partition: "plainPartition",
+  pause: "plainPause",
+};
+
 /** All that `except` can name for one service, or for all. */
-export const exclusions: readonly Exclusion[] = [
+export const exclusions: readonly string[] = [
   ...pointFaultKinds,
   "recovery",
   "longOutage",
   "separateTmp",
   "separateChecks",
+  ...Object.values(narrowNames),
 ];
 
 /** A list that names the broader kind also leaves out the special one. */
@@ -36,6 +45,14 @@ export function isExcepted(
   kind: Exclusion,
   node?: string,
 ): boolean {
-  const names = [kind, broaderKinds[kind] ?? kind];
+  const names = [kind, broaderKinds[kind] ?? kind, narrowNames[kind] ?? kind];
   return names.some((name) => except.includes(name) || (node !== undefined && except.includes(`${node}.${name}`)));
 }
+
+/** The faults of services that the list leaves out without naming them. */
+export const impliedGapsOf = ({ except }: { readonly except: readonly string[] }): Untested[] =>
+  Object.entries(broaderKinds).flatMap(([name, broad]) => {
+    const narrow = narrowNames[broad];
+    if (narrow === undefined || !except.includes(broad) || except.includes(name)) return [];
+    return { kind: "fault", name, reason: `except=${broad} includes it; except=${narrow} does not`, isLasting: true };
+  });

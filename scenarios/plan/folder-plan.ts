@@ -86,6 +86,8 @@ export const plannedCommands = objectOf(
     wallMs: wholeNumber({ min: 1_767_225_600_000, max: 4_102_444_800_000 }),
     /** The points of the drivers go on at least until this time of the run, and the checks wait for that. */
     pointsUntilMs: milliseconds,
+    /** The time limit of each driver ends at this time of the run. */
+    driversUntilMs: milliseconds,
     /** The commands anytime_ start after each of these steps of the drivers. */
     anytimeAt: listOf(wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER })),
     /** Each final check sees what the earlier ones have left. */

@@ -17,7 +17,7 @@ import { type KnownFailures, openKnownFailures } from "../../reports/files/known
 import { countText } from "../../reports/html.ts";
 import { type CutRun, TimeLimit, timeLimitOf } from "../../reports/time-limit.ts";
 import { hangsBusily, hasExceededBudget } from "../../scenarios/budget/excess.ts";
-import { sufficientRuns, type TriedPoints } from "../../scenarios/findings/account.ts";
+import { sufficientRuns } from "../../scenarios/findings/account.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { CoverageCounter } from "../campaign/coverage-counter.ts";
@@ -25,7 +25,6 @@ import { FailureExchange } from "../campaign/failure-exchange.ts";
 import { PointSearch } from "../campaign/point-search.ts";
 import { type FinishedTask, Pool } from "../campaign/pool.ts";
 import { arePointsRecorded } from "../campaign/search/points.ts";
-import { keptFolder } from "../guest/servers/folder/subject.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import type { GuestTarget } from "../guest/world/target.ts";
 import { scopes } from "../scopes.ts";
@@ -120,7 +119,7 @@ class Simulation {
         neededRuns: neededRunsOf(this.#campaign),
         longerSearch: () =>
           faultlineLine(
-            ["sim", ...withSearchLimit(argv, sufficientLimitOf(guest, this.#points?.tried))],
+            ["sim", ...withSearchLimit(argv, sufficientLimitOf(guest))],
             guest && subjectOf(guest).selection,
           ),
         activity: slowRuns.activity,
@@ -260,21 +259,15 @@ class Simulation {
 const runawaysMax = 2;
 const tellEnd = (reason: string): void => void process.stderr.write(`the search ends early, because ${reason}\n`);
 
-/** Whether the target is a folder without services. */
-const hasOnlyPoints = ({ folder }: GuestTarget): boolean =>
-  folder !== undefined && keptFolder(folder).services.length === 0;
-
-/** A folder needs all its points. With services, a limit adds rounds after them. */
-function sufficientLimitOf(guest: GuestTarget | undefined, points: readonly TriedPoints[] = []): string[] {
+/** A folder needs all its points. */
+function sufficientLimitOf(guest: GuestTarget | undefined): string[] {
   // Most runs on the core are of small scopes, so their number says little.
   if (guest === undefined) return ["--search-s", "600"];
-  return hasOnlyPoints(guest) || points.some(({ runs, total }) => runs < total)
-    ? ["--exhaustive"]
-    : ["--search-runs", String(sufficientRuns)];
+  return guest.folder !== undefined ? ["--exhaustive"] : ["--search-runs", String(sufficientRuns)];
 }
 
-/** A search of only small scopes has no sufficient length, and a folder without services needs only its points. */
+/** A search of only small scopes has no sufficient length, and a folder needs only its points. */
 function neededRunsOf({ guest, search }: Campaign): number {
   if (guest === undefined) return search?.scopes.every((name) => scopes[name].isSmall) ? 0 : sufficientRuns;
-  return hasOnlyPoints(guest) ? 0 : sufficientRuns;
+  return guest.folder !== undefined ? 0 : sufficientRuns;
 }

@@ -9,7 +9,7 @@ import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { type CheckResult, resultOf } from "../../scenarios/check/verdict.ts";
 import { Assertions } from "../../scenarios/drive/assertions.ts";
 import { crashViolation } from "../../scenarios/drive/logs/crash-log.ts";
-import { findingsOf } from "../../scenarios/findings/causes.ts";
+import { findingsOf, recordableCausesOf } from "../../scenarios/findings/causes.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { Holding } from "../../sim/guest/world/inspection/holdings.ts";
 import { violationsOf } from "../../sim/guest/world/inspection/leak-violations.ts";
@@ -76,4 +76,22 @@ test("a cause that other bugs can have too is not recorded, and the command says
     undefined,
     [expect.stringContaining("cannot be accepted")],
   ]);
+});
+
+test.each([
+  ["after SIGTERM", true],
+  ["after a power loss", false],
+] as const)("a failure that is accepted after a kill is accepted %s: %s", (trigger, isAccepted) => {
+  const violation = {
+    rule: "command-failed",
+    identity: `a: lost, ${trigger}`,
+    trigger,
+    text: "",
+    calls: [],
+    watches: [],
+  } as const;
+  const causes = findingsOf({ history: [], checks: [resultOf("commands", [violation], 1, "")] }).flatMap(
+    recordableCausesOf,
+  );
+  expect(causes.includes("commands: command-failed: a: lost, after a kill")).toBe(isAccepted);
 });

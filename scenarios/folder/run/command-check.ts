@@ -22,7 +22,7 @@ import { endingEntryIn } from "../../drive/logs/crash-log.ts";
 import type { Untested } from "../../findings/untested.ts";
 import { printable } from "../../log/identity.ts";
 import type { Fault } from "../../plan/faults.ts";
-import type { Destruction } from "../../plan/folder-plan.ts";
+import type { Destruction, PointFault } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { titleOf } from "../copy/copy.ts";
 import type { Compared } from "../copy/old-or-new.ts";
@@ -31,6 +31,8 @@ import { checkRecording } from "../history/history-check.ts";
 import type { Recording } from "../history/recording.ts";
 import { type EndedCommand, outputMax } from "./command.ts";
 import { complaintsIn } from "./complaints.ts";
+import { isLong } from "./outages.ts";
+import type { LongOutage } from "./point-faults.ts";
 import { type ServiceEnd, startRemedyOf } from "./service-ends.ts";
 
 /** The name of the check. */
@@ -46,6 +48,9 @@ const triggersOfServices: readonly (readonly [Fault["fault"], Trigger])[] = [
   ["terminate", "after SIGTERM"],
 ];
 const byLongOutage = { type: "unproven", doubt: "it may have stopped waiting during a long outage" } as const;
+/** A command that notices wrong data after a long outage uses none of these. */
+const impatientWords =
+  /time[d ]*out|deadline|\b(?:g[ai]ve|giving) up|\b(?:no|not|never)\b.*\b(?:within|in time|after \d+)|too long|(?:session|token).*expired|clock.*back|code 124\b/i;
 
 /** A result lists this part of the check as not tested, unless one of its runs has a violation. */
 const failingPart = {
@@ -69,6 +74,7 @@ export class CommandCheck {
   readonly #folder: TestFolder;
   readonly #hasRounds: boolean;
   readonly #isUnproven: boolean;
+  readonly #pointFaults: readonly PointFault[];
   readonly #violations: Violation[] = [];
   readonly #faults: Fault[] = [];
   /** The commands whose later steps a fault has kept from running. */
@@ -81,6 +87,7 @@ export class CommandCheck {
   constructor(folder: TestFolder, { faults, commands }: Pick<Plan, "faults" | "commands">) {
     this.#hasRounds = folder.services.length > 0 && faults.length > 0;
     this.#folder = folder;
+    this.#pointFaults = commands?.pointFaults ?? [];
     this.#isUnproven = commands?.hasUnprovenChecks === true;
   }
 
@@ -124,7 +131,7 @@ export class CommandCheck {
   }
 
   /** @param faults those that can have disturbed it. The checks after a phase must pass, so they get none */
-  noteEnd(command: EndedCommand, faults: readonly MadeFault[], isInLongOutage = false): void {
+  noteEnd(command: EndedCommand, faults: readonly MadeFault[], longOutage?: LongOutage): void {
     const { ending } = command;
     const name = titleOf(this.#folder, command.name);
     if (ending.type === "passed" && !isDriver(command.name)) this.noteEvidence();
@@ -133,7 +140,7 @@ export class CommandCheck {
         command,
         ending.status,
         evidenceOf(faults.length > 0 ? command.circumstances : {}, faults),
-        isInLongOutage,
+        longOutage,
       );
     if (ending.type === "hangs") this.noteHang(name);
     if (ending.type === "floods") {
@@ -217,7 +224,7 @@ export class CommandCheck {
     { name: file, lines, hasOnlyRead, circumstances, refusals = [] }: EndedCommand,
     status: ExitStatus,
     evidence: Evidence,
-    isInLongOutage: boolean,
+    longOutage: LongOutage | undefined,
   ): void {
     const name = titleOf(this.#folder, file);
     // A program may give up when its own disk fails. The checks then judge what it has left.
@@ -236,7 +243,8 @@ export class CommandCheck {
       const mayBeExcused = mayGiveUp || !isCrashSignal(status);
       const byEvidence = rulingOn(failure, evidence);
       // No driver has to wait for minutes, and it may say so in its own words.
-      const isImpatient = isInLongOutage && isDriver(name) && byEvidence.type === "bug" && !isBug(failure);
+      const mayStop = (longOutage === "overtime" && isDriver(name)) || (longOutage && impatientWords.test(message));
+      const isImpatient = mayStop && byEvidence.type === "bug" && !isBug(failure);
       // A program may demand one file system. The checks still judge what it has left.
       const followsMove = (circumstances.atMs ?? 0) - (this.#refusedMoveMs ?? -Infinity) <= faultReachMs;
       const mayNeedMove = followsMove && mayGiveUp && this.phase === "drivers" && byEvidence.type === "bug";
@@ -269,6 +277,14 @@ export class CommandCheck {
   #remedyFor(failure: Failure, evidence: Evidence): string | undefined {
     if (mayAssertSuccess(failure, evidence))
       return "a call to the disk had failed; if the assertion only demands that a step succeeds, exit with that step's error instead";
+    if (this.#pointFaults.some(({ by }) => by === "clockJump"))
+      return "if your system may rely on its clocks, set except=clockJump";
+    if (this.#pointFaults.some(isLong))
+      return this.#unfinished.size > 0
+        ? "a driver had given up in a long outage; let the checks expect only confirmed work, or set except=longOutage"
+        : "if your system need not survive such a long outage, set except=longOutage";
+    if (this.#folder.services.length > 0 && this.#pointFaults.length > 1)
+      return "if your system need not survive two faults in a row, set except=recovery";
     if (evidence.faultAgeMs <= faultReachMs && !isBug(failure))
       return "if a fault may cause this error, let the command try again or exit with 0";
     if (this.phase === "repetition")

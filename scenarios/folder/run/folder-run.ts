@@ -20,7 +20,7 @@ import { machineVersionOf } from "../../plan/machine-version.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { titleOf } from "../copy/copy.ts";
 import { compareFiles } from "../copy/old-or-new.ts";
-import { isExcepted } from "../except.ts";
+import { impliedGapsOf, isExcepted } from "../except.ts";
 import {
   commandsOf,
   comparesFiles,
@@ -96,6 +96,7 @@ export class FolderRun implements OwnLoad {
     return [
       ...[...this.#services.calmFailures.values()].map(untestedOfEnd),
       ...excluded,
+      ...(this.#hasLatePoints ? impliedGapsOf(this.#folder) : []),
       ...untestedOfChecks(this.#commands),
       ...(this.#onlookers?.untested ?? []),
       ...this.#check.untested,
@@ -367,7 +368,9 @@ export class FolderRun implements OwnLoad {
     const endTurn = this.history?.noteStart(name);
     record("started", "");
     this.startedCommands += 1;
-    const limitMs = Math.min(this.#commandMs, this.#commands.commandMs ?? Infinity);
+    const { commandMs = Infinity, driversUntilMs = Infinity } = this.#commands;
+    const leftMs = isDriver(name) ? Math.max(0, driversUntilMs - this.#world.nowMs()) : Infinity;
+    const limitMs = Math.min(this.#commandMs, commandMs, leftMs);
     const ended = yield* runCommand(name, limitMs, this.#world);
     const { ending, lines } = ended;
     endTurn?.(ending.type === "passed");
@@ -375,10 +378,6 @@ export class FolderRun implements OwnLoad {
     for (const line of shown) record("output", shortened(line));
     record("exited", ending.type === "failed" ? statusText(ending.status) : endings[ending.type]);
     this.#haveAllPassed &&= ending.type === "passed";
-    this.#check.noteEnd(
-      ended,
-      this.#disturbance === "errors" ? this.#run.log.outcomes : [],
-      this.#points?.isInLongOutage,
-    );
+    this.#check.noteEnd(ended, this.#disturbance === "errors" ? this.#run.log.outcomes : [], this.#points?.longOutage);
   }
 }

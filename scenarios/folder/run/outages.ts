@@ -14,7 +14,6 @@ export const restartMs = 1_000;
 export const shortOutageMs = 10_000;
 /** The usual time between SIGTERM and SIGKILL, as in Kubernetes. */
 const graceMs = 30_000;
-const backoffMsMax = 60_000;
 
 /** The time until the repair. */
 export const lengthMsOf = ({ by, forMs }: PointFault): number =>
@@ -25,7 +24,10 @@ export const lengthMsOf = ({ by, forMs }: PointFault): number =>
  * outage, and a deadline from a wrong clock is wrong by the size of the jump.
  */
 export const aftermathMsOf = ({ forMs = 0, jumpMs = 0 }: PointFault): number =>
-  Math.max(Math.abs(jumpMs), forMs > shortOutageMs ? Math.min(forMs, backoffMsMax) : 0);
+  Math.max(Math.abs(jumpMs), forMs > shortOutageMs ? forMs : 0);
+
+/** Whether the outage, or the jump of a clock, exceeds a short outage. */
+export const isLong = (fault: PointFault): boolean => aftermathMsOf(fault) > shortOutageMs;
 
 /** The longest time by which the fault delays a run. */
 export const delayMsOf = (fault: PointFault): number =>

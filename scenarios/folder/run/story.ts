@@ -42,7 +42,9 @@ const withoutLoops = (steps: readonly StoryStep[]): StoryStep[] =>
   steps.filter(({ kind, text }, at) => kind === "event" || [2, 4].some((back) => steps[at - back]?.text !== text));
 
 /** The commands, the faults and the ends of services. */
-function stepsOf(history: readonly HistoryEvent[], { faults }: Plan): StoryStep[] {
+function stepsOf(history: readonly HistoryEvent[], { faults, commands }: Plan): StoryStep[] {
+  const jumpMs = commands?.pointFaults.find(({ by }) => by === "clockJump")?.jumpMs;
+  let jumps = 0;
   const isReal = history.some((event) => event.type === "meta" && event.world === "real");
   let programEvents = 0;
   return history.flatMap((event): StoryStep | [] => {
@@ -63,6 +65,11 @@ function stepsOf(history: readonly HistoryEvent[], { faults }: Plan): StoryStep[
       return { atMs, kind: "member", actor: event.member, text: `${event.member} ends by itself (${event.detail})` };
     if (event.type !== "fault" || event.result !== "done") return [];
     if (event.members.length === 0 && (event.fault === "restart" || event.fault === "resume")) return [];
+    if (event.fault === "clockJump" && jumpMs !== undefined) {
+      const target = event.members.join();
+      const jump = faultText(event, { fault: "clockJump", target, byMs: jumpMs });
+      return { atMs, kind: "fault", text: jumps++ === 0 ? jump : `the clock of ${target} is set right` };
+    }
     const isDiskError = event.fault === "failFile" || event.fault === "failSync";
     const text = isDiskError
       ? `at ${event.members.join()}, ${event.detail}`

@@ -7,7 +7,7 @@ import { generatePlan } from "../../generate/generate-plan.ts";
 import { countedKindOf, type Possibilities } from "../../plan/counted-faults.ts";
 import type { CountedKind } from "../../plan/fault-traits.ts";
 import { type Fault, faultTable, isRepair } from "../../plan/faults.ts";
-import type { PointFaultKind } from "../../plan/folder-plan.ts";
+import { type PointFaultKind, pointFaultKinds } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
 import { oneOf, someOf } from "../../random-values.ts";
@@ -69,13 +69,14 @@ function possibilitiesOfFolder(folder: TestFolder, profile: WorldProfile): Possi
   const kindsOf = (of: TestFolder) => possibilitiesOfStore(factsOf(of), profile).faults;
   const atPoints = kindsOf({ ...folder, except: [] }).filter((kind) => kindsWithoutServices.includes(kind));
   const all = new Set([...atPoints, ...(folder.services.length === 0 ? [] : kindsOf(folder))]);
-  return { faults: [...all].filter((kind) => !folder.except.includes(kind)) };
+  const excepted: readonly string[] = exceptedKindsOf(folder);
+  return { faults: [...all].filter((kind) => !excepted.includes(kind)) };
 }
 
+const exceptedKindsOf = (folder: TestFolder) => pointFaultKinds.filter((kind) => isExcepted(folder, kind));
+
 function factsOf(folder: TestFolder): StoreFacts {
-  const excluded = Object.entries(namesInStores).flatMap(([kind, names]) =>
-    folder.except.includes(kind) ? names : [],
-  );
+  const excluded = exceptedKindsOf(folder).flatMap((kind) => namesInStores[kind] ?? []);
   const isImpatient = victimsOf(folder).some((node) => isExcepted(folder, "longOutage", node));
   if (isImpatient || folder.commandMs < patientCommandMs) excluded.push("longOutage");
   // An interrupt waits at all machines, so it could hit the commands. The faults at points take its place.
@@ -142,6 +143,7 @@ export function withinLoad(plan: Plan, { durationMs, writers }: Load): Plan {
 
 /** Whether `except` names this fault for a service that it would hit. */
 function isSpared(fault: Fault, folder: TestFolder): boolean {
+  if (fault.fault === "partition" && isExcepted(folder, "peerPartition")) return true;
   const counted = countedKindOf(fault);
   const kind = counted && exclusionOf[counted];
   if (kind === undefined) return false;

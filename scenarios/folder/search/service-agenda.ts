@@ -8,7 +8,7 @@
 import type { PointFault, PointFaultKind } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { TestFolder } from "../folder.ts";
-import { delayMsOf, shortOutageMs } from "../run/outages.ts";
+import { delayMsOf, isLong, shortOutageMs } from "../run/outages.ts";
 import type { Point } from "../run/port.ts";
 import { faultsAt } from "./faults-at.ts";
 import { commandsIn, withCommands } from "./plans.ts";
@@ -33,11 +33,13 @@ export interface Attempt {
   readonly fault: PointFault;
   /** 0 for the first point of its kind. */
   readonly turn: number;
+  /** No limit of turns applies to it, because steps of one kind can still differ in their meaning. */
+  readonly isBasic: boolean;
   /** Grows with each attempt of the same form, and faster if that form has a small share. */
   readonly rank: number;
 }
 
-/** A default search samples this many points of each kind. */
+/** A default search gives all faults to this many points of each kind. */
 export const defaultTurns = 3;
 /** The first turn has at most this many kinds of steps that need an earlier fault. */
 const firstReactionsMax = 12;
@@ -70,6 +72,8 @@ export class ServiceAgenda {
   #reactions = 0;
   /** What the runs have taken beyond their references. */
   readonly #waiting = { effort: 0, ms: 0 };
+  /** The effort for each millisecond of a long outage. It is high if a client polls the missing service. */
+  readonly #rates = new Map<string, number>();
 
   constructor(folder: TestFolder) {
     this.#folder = folder;
@@ -86,7 +90,7 @@ export class ServiceAgenda {
     const ranks = isReaction ? this.#ranks : new Map<string, number>();
     const seen = new Set<PointFaultKind>();
     const places = placesOf(kinds).filter((_, position) => isOwn(position));
-    return places.map(({ point, turn }) => {
+    return places.map(({ point, turn, isMinor }) => {
       const delay = isReaction && this.#reactions++ >= firstReactionsMax ? 1 : 0;
       const forms = new Set<string>();
       const faults = faultsAt(point, this.#folder).filter(
@@ -101,7 +105,15 @@ export class ServiceAgenda {
         ranks.set(queue, rank);
         const isFirst = !isReaction && !seen.has(fault.by);
         seen.add(fault.by);
-        return { ...origin, point, fault, turn: turn + delay, rank: isFirst ? Math.min(rank, firstRankMax) : rank };
+        const isBasic = !isMinor && !isLong(fault);
+        return {
+          ...origin,
+          point,
+          fault,
+          isBasic,
+          turn: turn + delay,
+          rank: isFirst ? Math.min(rank, firstRankMax) : rank,
+        };
       });
       this.#attempts.push(...attempts);
       return attempts;
@@ -113,24 +125,33 @@ export class ServiceAgenda {
     const costOf = (attempt: Attempt): number => attempt.rank * this.effortOf(attempt);
     this.#attempts.sort((a, b) => a.turn - b.turn || costOf(a) - costOf(b));
     const taken: Attempt[] = [];
+    const probed = new Set<string | undefined>();
     let left = limits.effort;
     for (const attempt of this.#attempts) {
-      if (taken.length === limits.count || left <= 0 || attempt.turn >= limits.turns) break;
+      if (taken.length === limits.count || left <= 0) break;
+      const outage = longOutageOf(attempt.fault);
+      if ((attempt.turn >= limits.turns && !attempt.isBasic) || probed.has(outage)) continue;
+      // One run shows the cost of such an outage, before further ones can exceed the effort.
+      if (outage !== undefined && !this.#rates.has(outage) && left < Infinity) probed.add(outage);
       taken.push(attempt);
       left -= this.effortOf(attempt);
     }
-    this.#attempts = this.#attempts.slice(taken.length);
+    this.#attempts = this.#attempts.filter((it) => !taken.includes(it));
     return taken;
   }
 
   /** An estimate. Until runs show the cost of waiting, a short outage adds a fifth. */
   effortOf({ reference, earlier, fault }: Attempt): number {
     const effortPerMs = (this.#waiting.effort + reference.effort / 5) / (this.#waiting.ms + shortOutageMs);
-    return earlier.concat(fault).reduce((sum, it) => sum + effortPerMs * delayMsOf(it), reference.effort);
+    const rateOf = (it: PointFault): number => this.#rates.get(longOutageOf(it) ?? "") ?? effortPerMs;
+    return earlier.concat(fault).reduce((sum, it) => sum + rateOf(it) * delayMsOf(it), reference.effort);
   }
 
   /** Takes the real effort of an attempt. A restart has a cost of its own, so only other faults show that of waiting. */
   noteEffort({ reference, earlier, fault }: Attempt, effort: number): void {
+    const outage = longOutageOf(fault);
+    const rate = (effort - reference.effort) / delayMsOf(fault);
+    if (outage !== undefined) this.#rates.set(outage, Math.max(this.#rates.get(outage) ?? 0, rate));
     if (earlier.length > 0 || ["kill", "powerLoss", "shutDown"].includes(fault.by)) return;
     // A driver that has given up hides that cost.
     if (effort < reference.effort) return;
@@ -147,6 +168,10 @@ export class ServiceAgenda {
   }
 }
 
+/** Long outages with the same value cost about the same for each second. */
+const longOutageOf = (fault: PointFault): string | undefined =>
+  isLong(fault) ? `${fault.node}.${fault.by}` : undefined;
+
 /** A second fault is short. A power loss would equal a kill at a service that has only ever sent data. */
 function isSecondFault({ by, forMs, jumpMs }: PointFault, { node, call }: Point, { kinds }: Reference): boolean {
   if (by !== "powerLoss") return forMs === undefined && jumpMs === undefined;
@@ -154,7 +179,9 @@ function isSecondFault({ by, forMs, jumpMs }: PointFault, { node, call }: Point,
 }
 
 /** The machines take turns. Routines and sends within a machine come last, and most of them only in the second turn. */
-function placesOf(kinds: readonly StepKind[]): { readonly point: Point; readonly turn: number }[] {
+function placesOf(
+  kinds: readonly StepKind[],
+): { readonly point: Point; readonly turn: number; readonly isMinor: boolean }[] {
   const groups = new Map<string, { readonly points: readonly Point[]; readonly isMinor: boolean }[]>();
   for (const { points, isRoutine } of kinds) {
     const [first] = points;

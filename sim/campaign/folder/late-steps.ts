@@ -5,11 +5,13 @@
  * steps are over. Some checks cannot be put off, for example because their data expires; a run without faults shows that.
  */
 
-import { causeOf } from "../../../scenarios/findings/causes.ts";
+import { resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
+import { isDriver } from "../../../scenarios/folder/folder.ts";
 import { commandsCheck } from "../../../scenarios/folder/run/command-check.ts";
+import { isLong } from "../../../scenarios/folder/run/outages.ts";
 import { withCommands } from "../../../scenarios/folder/search/plans.ts";
-import type { Reference } from "../../../scenarios/folder/search/service-agenda.ts";
+import type { Attempt, Reference } from "../../../scenarios/folder/search/service-agenda.ts";
 import { type StepKind, stepKindsOf } from "../../../scenarios/folder/search/step-kinds.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { FinishedTask } from "../pool.ts";
@@ -30,12 +32,18 @@ export const kindsIn = ({ feedback }: FinishedTask): StepKind[] => [
 /** The time at which the points of a run have ended. */
 export const endMsOf = (finished: FinishedTask): number => pointsOf(finished, "drivers").at(-1)?.atMs ?? 0;
 
+const failuresIn = (finished: FinishedTask | undefined): readonly Violation[] =>
+  finished?.result.checks.find(({ name }) => name === commandsCheck)?.violations ?? [];
+
+const complaintOf = ({ rule, identity, trigger }: Violation): string =>
+  `${rule}: ${identity?.replace(`, ${trigger}`, "")}`;
+
 /** One for each command. */
 export class LateSteps {
   readonly #runs: FolderRuns;
   readonly #untested = new Map<string, Untested>();
-  /** The latest end of the points after which the checks have passed without faults, and the earliest for a failure. */
-  readonly #limits = new WeakMap<Reference, { passesMs: number; failsMs: number }>();
+  /** The failures without any fault, by the end of the points. */
+  readonly #controls = new WeakMap<Reference, Map<number, readonly Violation[]>>();
 
   constructor(runs: FolderRuns) {
     this.#runs = runs;
@@ -47,10 +55,8 @@ export class LateSteps {
 
   /** Runs the plan with points until the late steps of these kinds. Returns undefined if they have none. */
   async reach(plan: Plan, kinds: readonly StepKind[]): Promise<StepKind[] | undefined> {
-    const timesMs = kinds.flatMap(({ points, late, isRoutine }) => {
-      const last = isRoutine ? (points.length === 0 ? late[0] : undefined) : late.at(-1);
-      return last?.atMs ?? [];
-    });
+    // Only the longer run tells a queue of slow jobs from a heartbeat: the jobs have no late steps there.
+    const timesMs = kinds.flatMap(({ late }) => late.at(-1)?.atMs ?? []);
     if (timesMs.length === 0) return undefined;
     const pointsUntilMs = Math.ceil(timesMs.reduce((a, b) => Math.max(a, b))) + marginMs;
     const finished = await this.#runs.one(withCommands(plan, { pointsUntilMs }));
@@ -72,27 +78,60 @@ export class LateSteps {
     );
   }
 
-  /** Whether the run has only failed because its checks came late: they also do that without any fault. */
-  async failsByDelay(reference: Reference, finished: FinishedTask): Promise<boolean> {
-    const failedIn = ({ result }: FinishedTask) => result.checks.filter(({ verdict }) => verdict === "violated");
-    const failed = failedIn(finished);
-    if (failed.length !== 1 || failed[0]?.name !== commandsCheck) return false;
-    const limits = this.#limits.get(reference) ?? { passesMs: reference.endMs + usualDelayMs, failsMs: Infinity };
-    this.#limits.set(reference, limits);
-    const pointsUntilMs = Math.ceil(endMsOf(finished));
-    if (pointsUntilMs > limits.passesMs && pointsUntilMs < limits.failsMs) {
-      const control = await this.#runs.one(withCommands(reference.plan, { pointsUntilMs }));
-      if (control === undefined || failedIn(control).length === 0) limits.passesMs = pointsUntilMs;
-      else {
-        limits.failsMs = pointsUntilMs;
-        const seconds = Math.round((pointsUntilMs - reference.endMs) / 1_000);
-        this.#note("long outages", `the checks fail if they begin ${seconds} s later (${causeOf(control.result)})`);
-      }
-    }
-    return pointsUntilMs >= limits.failsMs;
+  /** Removes the failures of commands that need no fault. Returns undefined if the run has no other violation. */
+  async withOwnFailures(attempt: Attempt, finished: FinishedTask): Promise<FinishedTask | undefined> {
+    const all = failuresIn(finished);
+    if (all.length === 0) return finished;
+    const ofDelay = (await this.#failuresByDelay(attempt.reference, endMsOf(finished))).map(complaintOf);
+    const rest = all.filter((it) => !ofDelay.includes(complaintOf(it)));
+    const own = rest.length === 0 ? rest : await this.#withoutMissingWork(attempt, finished, rest);
+    if (own.length === all.length) return finished;
+    const checks = finished.result.checks.flatMap((check) => {
+      if (check.name !== commandsCheck) return check;
+      return own.length === 0 ? [] : { ...check, ...resultOf(commandsCheck, own, check.judged, "") };
+    });
+    const isViolated = checks.some(({ verdict }) => verdict === "violated");
+    return isViolated ? { ...finished, result: { ...finished.result, checks } } : undefined;
   }
 
-  #note(name: string, reason: string): void {
-    if (!this.#untested.has(name)) this.#untested.set(name, { kind: "point", name, reason, isLasting: true });
+  async #failuresByDelay(reference: Reference, endMs: number): Promise<readonly Violation[]> {
+    const controls =
+      this.#controls.get(reference) ?? new Map<number, readonly Violation[]>([[reference.endMs + usualDelayMs, []]]);
+    this.#controls.set(reference, controls);
+    if ([...controls].some(([ms, { length }]) => ms >= endMs && length === 0)) return [];
+    const pointsUntilMs = 1_000 * Math.ceil(endMs / 1_000);
+    const failures =
+      controls.get(pointsUntilMs) ?? failuresIn(await this.#runs.one(withCommands(reference.plan, { pointsUntilMs })));
+    controls.set(pointsUntilMs, failures);
+    const seconds = Math.round((pointsUntilMs - reference.endMs) / 1_000);
+    for (const complaint of failures.map(complaintOf)) {
+      const reason = `the checks fail if they begin ${seconds} s later (${complaint}); let their data last 15 minutes`;
+      this.#note("long outages", reason, "test");
+    }
+    return failures;
+  }
+
+  /** A driver may give up in a long outage. A run whose drivers end in place of the fault shows what the checks then miss. */
+  async #withoutMissingWork(
+    { reference, point, fault }: Attempt,
+    { result }: FinishedTask,
+    failures: readonly Violation[],
+  ) {
+    const driver = result.untested?.find(({ kind, name }) => kind === "test" && isDriver(name));
+    if (driver === undefined || !isLong(fault)) return failures;
+    const control = await this.#runs.one(withCommands(reference.plan, { driversUntilMs: Math.floor(point.atMs) }));
+    // The numbers count: a missing payment must not excuse a double one.
+    const keyOf = (it: Violation): string => `${complaintOf(it)} ${it.message}`;
+    const missed = failuresIn(control)
+      .filter(({ identity = "" }) => !isDriver(identity))
+      .map(keyOf);
+    const own = failures.filter((it) => !missed.includes(keyOf(it)));
+    const reason = "it gives up, and a check misses its later work; let the checks expect only confirmed work";
+    if (own.length < failures.length) this.#note(`long outages under ${driver.name}`, reason, "test");
+    return own;
+  }
+
+  #note(name: string, reason: string, kind: Untested["kind"] = "point"): void {
+    if (!this.#untested.has(name)) this.#untested.set(name, { kind, name, reason, isLasting: true });
   }
 }

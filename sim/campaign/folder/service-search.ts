@@ -102,9 +102,10 @@ export class ServiceSearch {
       const { done, value: finished } = await runs.next();
       if (done) return false;
       agenda.noteEffort(attempt, effortOf(finished));
-      if (await this.#late.failsByDelay(attempt.reference, finished)) continue;
+      const judged = await this.#late.withOwnFailures(attempt, finished);
+      if (judged === undefined) continue;
       this.#runs.extent.noteTried(attempt.fault);
-      yield finished;
+      yield judged;
       if (finished.result.verdict === "holds") await this.#addReactions(agenda, attempt, finished);
     }
     return true;

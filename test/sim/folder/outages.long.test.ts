@@ -30,6 +30,37 @@ describe.skipIf(lack)(`a search of services${lack ? ` (${lack})` : ""}`, () => {
     expect([verdict, untested.map(({ name }) => name)]).toEqual(["holds", expect.arrayContaining(["long outages"])]);
   });
 
+  test("keeps another failure beside that of expired data", async () => {
+    const folder = folderWith({
+      ...counterFiles("sleep 7; ask begin; ((SECONDS > 300)) && : >/notes/stale"),
+      singleton_driver_a: client("echo $EPOCHSECONDS >/notes/start"),
+      eventually_a: client("((EPOCHSECONDS < $(</notes/start) + 100))"),
+      eventually_b: client("[ ! -e /notes/stale ]"),
+    });
+    const { finished } = await searched(`${folder}:except=${others}+kill+partition`);
+    const violations = finished.flatMap(({ result }) => result.checks).flatMap((check) => check.violations);
+    expect(violations.map(({ identity }) => identity?.split(":")[0])).toEqual(["eventually_b"]);
+  });
+
+  test("excuses a timeout just after a long outage, and the work that the driver then leaves out", async () => {
+    const folder = folderWith({
+      ...counterFiles("sleep 7; ask begin; : >/notes/done"),
+      singleton_driver_a: client(
+        "until [ -e /notes/done ]; do sleep 9; done; ((SECONDS < 70)) || { echo timed out; exit 1; }; : >/notes/paid",
+      ),
+      eventually_a: client("[ -e /notes/paid ]"),
+    });
+    const { verdict, untested } = await searched(`${folder}:except=${others}+kill+partition`);
+    expect(verdict).toBe("holds");
+    expect(untested.map(({ name }) => name)).toContain("long outages under singleton_driver_a");
+  });
+
+  test("reaches the last job of a slow queue", async () => {
+    const worker = "for i in 1 2 3 4 5 6; do sleep 7; ask job; s=$?; done; echo $s >/notes/last";
+    const { finished } = await search(worker, "sleep 70; exit $(</notes/last)", "kill+pause+plainPartition+longOutage");
+    expect(finished.map(({ result }) => result.verdict)).toContain("violated");
+  });
+
   test("lists a step that only a check causes", async () => {
     const worker = "sleep 7; ask begin; until [ -e /notes/asked ]; do sleep 9; done; ask report";
     const { untested } = await search(worker, ": >/notes/asked; sleep 20", "kill+partition+longOutage");

@@ -33,6 +33,7 @@ const request = (topic: string, point = 1): Point => ({
 
 test.each([
   ["", "clockJump kill lateRequest partition pause peerPartition shutDown"],
+  ["plainKill+powerLoss+plainPartition+plainPause", "clockJump lateRequest peerPartition shutDown"],
   ["partition+pause", "kill shutDown"],
   ["app.kill+app.partition+db.pause", "clockJump pause powerLoss"],
   ["db+pause+shutDown", "kill lateRequest lostReply partition peerPartition"],
@@ -65,11 +66,17 @@ test("each kind of step precedes a second one, and a heartbeat gets one sample",
   agenda.add({ reference: { plan, kinds, effort: 100, endMs: 0 }, earlier: [] }, kinds);
   const attempts = agenda.take({ count: Infinity, effort: Infinity, turns: defaultTurns });
   const ofOneFault = attempts.filter(({ fault }) => fault.by === "shutDown");
-  expect(ofOneFault.map(({ point }) => point.topic)).toEqual(["set", "pay", "ping", "set", "set"]);
+  expect(ofOneFault.map(({ point }) => point.topic)).toEqual(["set", "pay", "ping", ...Array(7).fill("set")]);
+  expect(attempts.filter(({ fault }) => fault.by === "kill" && fault.forMs === 75_000)).toHaveLength(5);
 });
 
 test("a topic has no numbers and no generated names", () => {
   expect(topicOf(Buffer.from("PUT /orders/0b1c2d3e-face-4bad-8123-0123456789ab?try=2 x7f"))).toBe("PUT orders try");
+});
+
+test("the topic of an HTTP request has its path and its body, but no header", () => {
+  const text = 'POST /api/tenants/acme/orders/7/rpc HTTP/1.1\r\nHost: shop\r\n\r\n{"method":"charge"}';
+  expect(topicOf(Buffer.from(text))).toBe("POST api tenants acme orders rpc method charge");
 });
 
 test("rounds begin and end with the load, and spare unused disks and what except names", () => {
