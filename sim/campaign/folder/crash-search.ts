@@ -109,10 +109,15 @@ class SeedSearch {
   readonly #runs: FolderRuns;
   readonly #cases: CaseRunner;
   readonly #lanes = {
-    drivers: [
-      new Lane(16, isCrash),
-      new Lane(7, (fault) => isError(fault) && !(fault.keepsCache && this.#repeats.obstacle)),
+    drivers: [new Lane(16, isCrash), new Lane(7, (fault) => this.#isUsefulError(fault))],
+    /** They replace those of the drivers. Most tools promise nothing about a power loss. */
+    ofCopy: [
+      new Lane(64, ({ by }) => by === "kill"),
+      new Lane(16, ({ by }) => by === "powerLoss"),
+      new Lane(40, (fault) => this.#isUsefulError(fault)),
     ],
+    /** The caches and logs that a command on a copy has in its home directory. */
+    ofHome: [new Lane(1, isCrash), new Lane(1, (fault) => this.#isUsefulError(fault))],
     recoveries: [new Lane(7, isCrash), new Lane(3, isError)],
     reads: [new Lane(2, isError)],
     afterErrors: [new Lane(2, ({ by }) => by === "powerLoss", "after a disk error")],
@@ -150,7 +155,7 @@ class SeedSearch {
       );
       this.#usesData ||= pointsOf(finished, "drivers").some(isInData);
       const source = { plan, points, survey, efforts: { whole: effortOf(finished), checks } };
-      this.#add(this.#lanes.drivers, source);
+      this.#addDrivers(source);
       for (const reads of [
         survey?.reads?.filter(({ during }) => during === "drivers") ?? [],
         this.#readsOfChecks(survey),
@@ -169,10 +174,27 @@ class SeedSearch {
   /** However costly the runs are, each driver gets a portion of crashes and one of disk errors. */
   #nextLane(): Lane | undefined {
     if (this.#runs.extent.left === 0)
-      return this.#lanes.drivers.find(({ branches }) => branches.some(({ opened }) => opened === 0));
+      return [...this.#lanes.drivers, ...this.#lanes.ofCopy].find(({ branches }) =>
+        branches.some(({ opened }) => opened === 0),
+      );
     const lanes = Object.values(this.#lanes).flat();
     const dueOf = ({ spent, share }: Lane): number => (spent + firstEffort) / share;
     return lanes.filter(({ branches }) => branches.length > 0).sort((a, b) => dueOf(a) - dueOf(b))[0];
+  }
+
+  #isUsefulError(fault: PointFault): boolean {
+    return isError(fault) && !(fault.keepsCache && this.#repeats.obstacle);
+  }
+
+  #addDrivers(source: Source): void {
+    const { copy } = this.#runs.folder;
+    if (copy === undefined) return void this.#add(this.#lanes.drivers, source);
+    const isOfHome = ({ subject }: Point): boolean => {
+      const hidden = /^\/data(\/\.[^/]+)/.exec(subject.split(" to ").at(-1) ?? "")?.[1];
+      return hidden !== undefined && !copy.from.includes(hidden);
+    };
+    this.#add(this.#lanes.ofCopy, { ...source, points: source.points.filter((it) => !isOfHome(it)) });
+    this.#add(this.#lanes.ofHome, { ...source, points: source.points.filter(isOfHome) });
   }
 
   #add(lanes: readonly Lane[], source: Source): void {
@@ -186,6 +208,8 @@ class SeedSearch {
 
   /** Checks that change only their scratch files are never interrupted, so they need not cope with their own leftovers. */
   #readsOfChecks(survey: Survey | undefined): Point[] {
+    // On a copy, only the command is under test.
+    if (this.#runs.folder.copy !== undefined) return [];
     const changes = survey?.points.filter(({ during, call }) => during === "recovery" && call !== "end") ?? [];
     if (this.#runs.folder.except.includes("recovery") || (changes.length > 0 && !changes.some(isInData))) return [];
     return survey?.reads?.filter((it) => it.during === "recovery" && isInData(it)) ?? [];
