@@ -181,7 +181,7 @@ test.for(['"$(dirname "$0")"', "/opt/antithesis/test/v1/kv", "$TEST_DIR"])(
 );
 
 test("the only write that follows a note is among the first points", () => {
-  const write = { node: "test", during: "drivers", call: "write", subject: "/data/log" } as const;
+  const write = { node: "test", during: "drivers", call: "write", subject: "/data/log", atMs: 0 } as const;
   const points = Array.from({ length: 100 }, (_, point) => ({
     ...write,
     point,
