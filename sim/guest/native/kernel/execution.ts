@@ -117,7 +117,9 @@ export class Execution {
     const { timeline, clock } = machine;
     if (!this.#deliverSignals()) return false;
     const { pace } = process.space;
-    const mayStall = this.#options.spinsSlowly || clock.monotonicNs - process.startedNs < nsPerSecond;
+    const mayCalibrate = this.#options.spinsSlowly || clock.monotonicNs - process.startedNs < nsPerSecond;
+    // A loop with a deadline may wait for the other thread, which must run before that deadline.
+    const mayStall = mayCalibrate && !kernel.scheduler.isContended;
     supervisor().showTime(clock.monotonicNs, firstWallNs + BigInt(clock.wallNs), pace.table(mayStall));
     thread.tracee.breakAt(process.space.breakpoints);
     const stop = this.#loops.run(this.#onAlarm);

@@ -42,6 +42,11 @@ export class Scheduler {
     this.#schedule();
   }
 
+  /** Whether another thread than the running one is ready. */
+  get isContended(): boolean {
+    return this.#ready.length > 1;
+  }
+
   /** The virtual time of a call. The code between two calls takes none. */
   get callNs(): number {
     return nsPerUs * (1 + Math.floor(this.#busySteps / tiringCalls));
