@@ -155,6 +155,8 @@ func main() {
 	// An earlier process may have left a write that is not durable yet, which a read must not show.
 	must(0, log.Sync())
 	for _, line := range strings.Split(string(must(os.ReadFile(config[1]))), "\n") {
+		// A power loss can leave zeros in place of the next record's beginning, which has the line break.
+		line, _, _ = strings.Cut(line, "\x00")
 		if words := strings.Fields(line); len(words) == 3 {
 			values[words[0]] = words[1]
 			hasRecovered = true
