@@ -54,7 +54,7 @@ const impatientWords =
 
 /** A result lists this part of the check as not tested, unless one of its runs has a violation. */
 const failingPart = {
-  name: "of lost data, never seen to fail",
+  name: "that was never seen to fail",
   reason:
     "no check was seen to fail, not even after the services had lost all that the drivers gave them; let a check demand that a request has succeeded and left its effect, or let an eventually_ command append a last read to the history",
 };
