@@ -180,7 +180,7 @@ class Rules {
     if (reference.published?.has(path) && now.has(path))
       return {
         text: `${this.sizesOf(path)}${ending}`,
-        remedy: "sync the temporary file, and rename it only if each write and the sync have succeeded",
+        remedy: "write and sync the temporary file beside its target, and rename it only if both have succeeded",
       };
     const isInPlace = (now.get(path)?.sizeBytes ?? 0) >= (old.get(path)?.sizeBytes ?? 0);
     return {
