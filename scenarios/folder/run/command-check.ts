@@ -50,7 +50,7 @@ const triggersOfServices: readonly (readonly [Fault["fault"], Trigger])[] = [
 const byLongOutage = { type: "unproven", doubt: "it may have stopped waiting during a long outage" } as const;
 /** A command that notices wrong data after a long outage uses none of these. */
 const impatientWords =
-  /time[d ]*out|deadline|\b(?:g[ai]ve|giving) up|\b(?:no|not|never)\b.*\b(?:within|in time|after \d+)|too long|(?:session|token).*expired|clock.*back|code 124\b/i;
+  /time[d ]*out|deadline|\b(?:g[ai]ve|giving) up|\b(?:no|not|never)\b.*\b(?:within|in time|after \d+ ?(?:m?s|seconds|minutes|tries|attempts))|too long|(?:session|token) (?:has |is )?expired|clock.*back|code 124\b/i;
 
 /** A result lists this part of the check as not tested, unless one of its runs has a violation. */
 const failingPart = {

@@ -44,6 +44,8 @@ export class LateSteps {
   readonly #untested = new Map<string, Untested>();
   /** The failures without any fault, by the end of the points. */
   readonly #controls = new WeakMap<Reference, Map<number, readonly Violation[]>>();
+  /** Ctrl-C has cut off a run that a failure needs for its comparison. */
+  #lacksControl = false;
 
   constructor(runs: FolderRuns) {
     this.#runs = runs;
@@ -84,7 +86,8 @@ export class LateSteps {
     if (all.length === 0) return finished;
     const ofDelay = (await this.#failuresByDelay(attempt.reference, endMsOf(finished))).map(complaintOf);
     const rest = all.filter((it) => !ofDelay.includes(complaintOf(it)));
-    const own = rest.length === 0 ? rest : await this.#withoutMissingWork(attempt, finished, rest);
+    const left = rest.length === 0 ? rest : await this.#withoutMissingWork(attempt, finished, rest);
+    const own = this.#lacksControl ? [] : left;
     if (own.length === all.length) return finished;
     const checks = finished.result.checks.flatMap((check) => {
       if (check.name !== commandsCheck) return check;
@@ -94,6 +97,12 @@ export class LateSteps {
     return isViolated ? { ...finished, result: { ...finished.result, checks } } : undefined;
   }
 
+  async #control(plan: Plan): Promise<FinishedTask | undefined> {
+    const finished = await this.#runs.one(plan);
+    this.#lacksControl ||= finished === undefined;
+    return finished;
+  }
+
   async #failuresByDelay(reference: Reference, endMs: number): Promise<readonly Violation[]> {
     const controls =
       this.#controls.get(reference) ?? new Map<number, readonly Violation[]>([[reference.endMs + usualDelayMs, []]]);
@@ -101,7 +110,7 @@ export class LateSteps {
     if ([...controls].some(([ms, { length }]) => ms >= endMs && length === 0)) return [];
     const pointsUntilMs = 1_000 * Math.ceil(endMs / 1_000);
     const failures =
-      controls.get(pointsUntilMs) ?? failuresIn(await this.#runs.one(withCommands(reference.plan, { pointsUntilMs })));
+      controls.get(pointsUntilMs) ?? failuresIn(await this.#control(withCommands(reference.plan, { pointsUntilMs })));
     controls.set(pointsUntilMs, failures);
     const seconds = Math.round((pointsUntilMs - reference.endMs) / 1_000);
     for (const complaint of failures.map(complaintOf)) {
@@ -119,7 +128,7 @@ export class LateSteps {
   ) {
     const driver = result.untested?.find(({ kind, name }) => kind === "test" && isDriver(name));
     if (driver === undefined || !isLong(fault)) return failures;
-    const control = await this.#runs.one(withCommands(reference.plan, { driversUntilMs: Math.floor(point.atMs) }));
+    const control = await this.#control(withCommands(reference.plan, { driversUntilMs: Math.floor(point.atMs) }));
     // The numbers count: a missing payment must not excuse a double one.
     const keyOf = (it: Violation): string => `${complaintOf(it)} ${it.message}`;
     const missed = failuresIn(control)
