@@ -42,7 +42,6 @@ export const costlyFiles: readonly string[] = [
   "test/sim/folder/git.real.test.ts",
   "test/sim/folder/history.real.test.ts",
   "test/sim/folder/init.real.test.ts",
-  "test/sim/folder/order.real.test.ts",
   "test/sim/folder/outages.real.test.ts",
   "test/sim/folder/verdicts.real.test.ts",
   "test/sim/guest/build-command.real.test.ts",

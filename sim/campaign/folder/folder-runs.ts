@@ -9,7 +9,7 @@ import { testedTooLittle } from "../../../scenarios/findings/judgement.ts";
 import { faultsCheck } from "../../../scenarios/findings/run-verdict.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { noChange } from "../../../scenarios/folder/copy/old-or-new.ts";
-import { type TestFolder } from "../../../scenarios/folder/folder.ts";
+import type { TestFolder } from "../../../scenarios/folder/folder.ts";
 import { missedOnlookers } from "../../../scenarios/folder/run/onlookers.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { isOfFailingService } from "../../../scenarios/folder/run/service-ends.ts";
@@ -18,7 +18,7 @@ import { arrangementsOf, withOnlookersAt } from "../../../scenarios/folder/searc
 import { baselinesOf, commandsIn, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { differentFirst, type Foresight, type Inquiry, type Survey } from "../../../scenarios/folder/search/points.ts";
 import { hasFailedCheck, withUndoneWork } from "../../../scenarios/folder/search/undone-work.ts";
-import { type PlannedCommands } from "../../../scenarios/plan/folder-plan.ts";
+import type { PlannedCommands } from "../../../scenarios/plan/folder-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { GuestSubject } from "../../guest/servers/subject.ts";
 import { subjectOf } from "../../guest/subject-of.ts";

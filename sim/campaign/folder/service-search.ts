@@ -17,7 +17,7 @@ import { thoroughSeedsFrom } from "../../../scenarios/store/search/store-scenari
 import type { FinishedTask } from "../pool.ts";
 import type { RunTask } from "../worker.ts";
 import { effortOf } from "./extent.ts";
-import { type FolderRuns, type Origin, type Runs } from "./folder-runs.ts";
+import type { FolderRuns, Origin, Runs } from "./folder-runs.ts";
 import { endMsOf, kindsIn, LateSteps } from "./late-steps.ts";
 import { tryStart } from "./service-start.ts";
 

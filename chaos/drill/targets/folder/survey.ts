@@ -10,7 +10,7 @@ import { restartMs } from "../../../../scenarios/folder/run/point-faults.ts";
 import { keepsEnding } from "../../../../scenarios/folder/run/service-ends.ts";
 import { faultsAt } from "../../../../scenarios/folder/search/faults-at.ts";
 import { baselinesOf, commandsIn, withCommands } from "../../../../scenarios/folder/search/plans.ts";
-import { type Survey } from "../../../../scenarios/folder/search/points.ts";
+import type { Survey } from "../../../../scenarios/folder/search/points.ts";
 import { roundsPlanOf } from "../../../../scenarios/folder/search/rounds.ts";
 import { hasFailedCheck, withUndoneWork } from "../../../../scenarios/folder/search/undone-work.ts";
 import { destructions, type PointFault } from "../../../../scenarios/plan/folder-plan.ts";
