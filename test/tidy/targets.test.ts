@@ -56,6 +56,7 @@ const askersOfPlans = [
   "sim/commands/replay-command.ts",
   "sim/commands/run-campaign.ts",
   "sim/commands/simulated-trial.ts",
+  "sim/commands/simulated-world.ts",
   "sim/guest/scope.ts",
   "sim/guest/world/limits.ts",
   "sim/guest/world/shrink.ts",
