@@ -106,8 +106,8 @@ describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { ti
   });
 
   test.for<[Mistake, RegExp]>([
-    // Without syncs, a meta page of bbolt can reach the disk before the pages that it names.
-    ["no-sync", /cause .* invalid freelist page/],
+    // Without syncs, a power loss takes whole commits, or keeps a meta page of bbolt without the pages that it names.
+    ["no-sync", /cause .* (?:lost-item after a power loss|invalid freelist page)/],
     ["local-read", /^found +stale read/m],
     ["no-barrier", /^found +stale read/m],
     ["live-snapshot", /^found +(?:a write took effect twice|broken assertion: each entry is applied once)/m],
