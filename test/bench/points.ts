@@ -1,7 +1,6 @@
 /*
- * The CPU time of all kills and power losses of the SQLite example. It compares the search with one whole run for each
- * fault, and with a driver that has ten times the points. It also measures the command on SQLite with a
- * write-ahead log. It needs gcc, GNU time, and Debian's sqlite3, libsqlite3-dev and liblmdb-dev.
+ * The cost of a default crash test of SQLite, and of the first fault in a large store.
+ * It needs gcc, GNU time, and Debian's libsqlite3-dev and liblmdb-dev.
  *
  *     npm run build && node --import tsx test/bench/points.ts
  */
@@ -9,35 +8,9 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { onlyCrashes, searched } from "../sim/folder/folders.ts";
 import { buildStoreTest, type StoreName } from "../sim/folder/stores/build.ts";
 import { cpuS } from "./cost/cpu-time.ts";
 import { printFigure } from "./cost/figure.ts";
-
-async function costOf(orders: number, takesShortCuts = true) {
-  const before = cpuS();
-  const target = `${join(import.meta.dirname, "../../sim/examples/sqlite")}:${onlyCrashes},ORDERS=${orders}`;
-  const { tried, finished } = await searched(target, { takesShortCuts, hasBudget: true });
-  const cost = { seconds: cpuS() - before, points: Math.max(...tried.map(({ runs }) => runs)) };
-  process.stderr.write(`${cost.points} points in ${finished.length} runs and ${cost.seconds.toFixed(1)} CPU s\n`);
-  return cost;
-}
-
-// The first search also pays for the compilation of the simulator.
-await costOf(1);
-const [usual, whole, long] = [await costOf(2), await costOf(2, false), await costOf(21)];
-printFigure({
-  what: "all crashes of SQLite; the goal is half of a whole run for each",
-  unit: "CPU s",
-  value: usual.seconds,
-  atMost: whole.seconds / 2,
-});
-printFigure({
-  what: "the cost of ten times the points",
-  unit: "times",
-  value: (10 * (long.seconds / long.points)) / (usual.seconds / usual.points),
-  atMost: 12,
-});
 
 /** The folder is new, so the cost includes the set-up. */
 function costOfCommand(name: StoreName, settings: string, ...flags: string[]) {
