@@ -13,7 +13,7 @@ import type { SavedFiles } from "./port.ts";
 export interface CheckRunner {
   /** Returns undefined if files cannot stand for the state of the run. */
   save(): SavedFiles | undefined;
-  /** Gives the files that this check has left their last point. */
+  /** Adds a point after this check, before its changes are undone. */
   reachRestore(name: string): void;
   hasCrashed(): boolean;
   perform(name: string): Work;

@@ -1,5 +1,5 @@
 /*
- * What both searches of a folder share: the runs without faults, which list the points, and the way to the pool.
+ * Makes the runs of both searches of a folder. The runs without faults come first, and list the points.
  */
 
 import { unknownResult } from "../../../scenarios/check/verdict.ts";
@@ -41,7 +41,7 @@ export interface PointSearchOptions {
   /** The default extent does not apply, and no point is left out. */
   readonly isExhaustive: boolean;
   readonly takesShortCuts: boolean;
-  /** Whether the time of the search is up. The caller cannot see to that alone, because many runs are not reported. */
+  /** Whether the time of the search is up. The search must ask, because the caller sees only the reported runs. */
   isOver?(): boolean;
   /** Receives each run without faults. With short cuts, no other run may start the drivers. */
   onBaseline?(finished: FinishedTask): void;
@@ -175,7 +175,7 @@ export class FolderRuns {
     this.learned = { ...this.learned, hasUnprovenChecks: finished !== undefined && !hasFailedCheck(finished.result) };
   }
 
-  /** If the checks pass only in another arrangement, all plans get that. */
+  /** If the checks pass only in another arrangement, all further plans use that arrangement. */
   async #baselineOf(plan: Plan): Promise<FinishedTask | undefined> {
     const run = (changes: Partial<PlannedCommands>) => this.one(withCommands(plan, changes), { wantsLastState: true });
     const first = await run({});

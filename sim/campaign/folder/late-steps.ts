@@ -120,7 +120,7 @@ export class LateSteps {
     return failures;
   }
 
-  /** A driver may give up in a long outage. A run whose drivers end in place of the fault shows what the checks then miss. */
+  /** A driver may give up in a long outage. A control run ends the drivers at that time, and shows which checks then fail. */
   async #withoutMissingWork(
     { reference, point, fault }: Attempt,
     { result }: FinishedTask,
