@@ -29,6 +29,7 @@ const isolated = [
   "test/planted/reproductions",
   "test/server/idle-load",
 ].map((name) => `${name}{,.real}.test.ts`);
+const noEngine = `unix://${join(import.meta.dirname, "no-engine.sock")}`;
 const shared = { isolate: false, setupFiles: ["./test/kit/shared-worker.ts"] };
 
 const testFiles = (): string[] =>
@@ -53,6 +54,8 @@ export default defineConfig(({ mode }) => ({
   test: {
     globalSetup: "./test/kit/build.ts",
     setupFiles: ["./test/kit/setup.ts"],
+    // No test may reach a container engine of this computer.
+    env: { DOCKER_HOST: noEngine, CONTAINER_HOST: noEngine },
     testTimeout: 300_000,
     hookTimeout: 300_000,
     expect: { poll: { timeout: waitMsMax } },

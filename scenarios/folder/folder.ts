@@ -3,6 +3,7 @@
  */
 
 import { didYouMean } from "../similar-names.ts";
+import type { Container } from "./container.ts";
 import type { CopySettings } from "./copy/copy.ts";
 import type { FolderSettings } from "./settings.ts";
 
@@ -22,11 +23,12 @@ const kinds = [
 /** The prefix of a command's name, which says when it runs. */
 export type CommandKind = (typeof kinds)[number];
 
-/** One line of a Procfile. */
+/** One line of a Procfile, or one service of a compose file. */
 export interface Service {
   readonly name: string;
-  /** For `sh -c`. */
+  /** For `sh -c`. Empty for a container. */
   readonly line: string;
+  readonly container?: Container;
   /** It runs until it has once ended with exit code 0, before `first_`. It gets no faults. */
   readonly isTask?: true;
   /** Its first start waits for all of these. Never empty. */

@@ -1,0 +1,51 @@
+/*
+ * A service of a compose file as plain data. The defaults of its image are already applied.
+ */
+
+/** The user and the groups with which its processes start. */
+export interface ContainerUser {
+  readonly uid: number;
+  readonly gid: number;
+  readonly groups: readonly number[];
+}
+
+/** What covers a path of the image. `realPath` is absolute. */
+export type Mount = { readonly path: string; readonly isReadOnly: boolean } & (
+  | { readonly type: "bind"; readonly realPath: string }
+  | { readonly type: "volume"; readonly copiesImage: boolean }
+  | { readonly type: "tmpfs" }
+);
+
+/** The fields mean what those of `healthcheck` mean. */
+export interface HealthCheck {
+  readonly words: readonly string[];
+  readonly intervalMs: number;
+  readonly timeoutMs: number;
+  readonly retries: number;
+  readonly startPeriodMs: number;
+  readonly startIntervalMs: number;
+}
+
+/** Its words and variables may contain secrets, so they never enter a plan. */
+export interface Container {
+  /** The digest is that of the image's configuration, which all formats of archives share. */
+  readonly image: { readonly name: string; readonly digest: string };
+  /** The entry point, and then the command. */
+  readonly words: readonly string[];
+  readonly variables: { readonly [name: string]: string };
+  readonly directory: string;
+  readonly user: ContainerUser;
+  /** Process 1 is a small init program, which forwards signals and collects orphans. */
+  readonly hasInit: boolean;
+  readonly isRootReadOnly: boolean;
+  /** Parents come first. */
+  readonly mounts: readonly Mount[];
+  readonly hostname: string;
+  /** Further names of its machine. */
+  readonly aliases: readonly string[];
+  /** Its fixed IPv4 address. */
+  readonly address?: string;
+  readonly healthCheck?: HealthCheck;
+  /** How a shutdown asks it to end, and how long it waits. */
+  readonly stop: { readonly signal: string; readonly graceMs: number };
+}
