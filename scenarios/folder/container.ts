@@ -13,7 +13,15 @@ export interface ContainerUser {
 export type Mount = { readonly path: string; readonly isReadOnly: boolean } & (
   | { readonly type: "bind"; readonly realPath: string }
   | { readonly type: "volume"; readonly copiesImage: boolean }
-  | { readonly type: "tmpfs" }
+  | { readonly type: "tmpfs"; readonly permissions?: number; readonly uid?: number; readonly gid?: number }
+  // A secret or a configuration that is no file of this computer.
+  | {
+      readonly type: "text";
+      readonly text: string;
+      readonly permissions: number;
+      readonly uid: number;
+      readonly gid: number;
+    }
 );
 
 /** The fields mean what those of `healthcheck` mean. */
@@ -37,6 +45,10 @@ export interface Container {
   readonly user: ContainerUser;
   /** Process 1 is a small init program, which forwards signals and collects orphans. */
   readonly hasInit: boolean;
+  /** A read of its standard input waits. */
+  readonly keepsInputOpen?: boolean;
+  /** By the names of `ulimits`, such as "nofile". -1 means no limit. */
+  readonly limits?: { readonly [name: string]: { readonly soft: number; readonly hard: number } };
   readonly isRootReadOnly: boolean;
   /** Parents come first. */
   readonly mounts: readonly Mount[];
@@ -45,6 +57,13 @@ export interface Container {
   readonly aliases: readonly string[];
   /** Its fixed IPv4 address. */
   readonly address?: string;
+  /** Names that only this container resolves: to an IPv4 address, or to the machine of a service. */
+  readonly extraHosts?: readonly ({ readonly name: string } & (
+    | { readonly address: string }
+    | { readonly service: string }
+  ))[];
+  /** Docker starts it again even after exit code 0. */
+  readonly restartsAlways?: boolean;
   readonly healthCheck?: HealthCheck;
   /** How a shutdown asks it to end, and how long it waits. */
   readonly stop: { readonly signal: string; readonly graceMs: number };
