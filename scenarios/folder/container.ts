@@ -55,6 +55,10 @@ export interface Container {
   readonly hostname: string;
   /** Further names of its machine. */
   readonly aliases: readonly string[];
+  /** It reaches only the services with which it shares one of these. Absent: it is in all networks. */
+  readonly networks?: readonly string[];
+  /** The compose file gives it `ports` or `expose`, so it is a server. */
+  readonly hasPorts?: boolean;
   /** Its fixed IPv4 address. */
   readonly address?: string;
   /** Names that only this container resolves: to an IPv4 address, or to the machine of a service. */

@@ -38,8 +38,17 @@ export interface Service {
 /** Another service, and the state that it must reach. */
 export interface Dependency {
   readonly name: string;
-  /** "up": it has reported its set-up, or has run for `startMs`. "done": it is a task, and has succeeded. */
-  readonly until: "up" | "done";
+  /**
+   * "started": its first process has begun. "up": it has reported its set-up, or has run for `startMs`. "healthy": its
+   * health check has passed. "done": it is a task, and has succeeded.
+   */
+  readonly until: "started" | "up" | "healthy" | "done";
+}
+
+/** The file of a command in the container of a service. */
+export interface CommandPlace {
+  readonly service: string;
+  readonly path: string;
 }
 
 /** A folder as plain data. */
@@ -52,6 +61,8 @@ export interface TestFolder extends FolderSettings {
   readonly hash: string;
   /** The names of their files, sorted. */
   readonly commands: readonly string[];
+  /** By command: all containers that have it. Any other command is a file of the folder. */
+  readonly places?: { readonly [command: string]: readonly CommandPlace[] };
   readonly services: readonly Service[];
   /** Absent: the commands begin in an empty directory. */
   readonly copy?: CopySettings;
@@ -78,11 +89,47 @@ export const comparesFiles = (folder: TestFolder): boolean =>
 /** The names of all machines. */
 export const machinesOf = ({ services }: TestFolder): string[] => [testMachine, ...services.map(({ name }) => name)];
 
+/** Whether the compose file shows that this service does more than wait for the commands. */
+const isServer = ({ name, container }: Service, { services }: TestFolder): boolean =>
+  container?.hasPorts === true ||
+  services.some(({ after }) => after?.some((it) => it.name === name)) ||
+  services.every((it) => it.name === name || it.isTask);
+
+/** Where a command runs. Services often share one image, so it chooses the one that looks most like a client. */
+export function placeOf(folder: TestFolder, command: string): CommandPlace | undefined {
+  const rankOf = (place: CommandPlace): number => {
+    const service = folder.services.find(({ name }) => name === place.service);
+    if (service === undefined || service.isTask) return -1;
+    const signs = [
+      !isServer(service, folder),
+      folder.except.includes(service.name),
+      /client|workload|driver|test/i.test(service.name),
+      /sleep (?:inf|\d{4})|tail -f|antithesis_setup/.test(service.container?.words.join(" ") ?? ""),
+    ];
+    return signs.reduce((rank, sign) => 2 * rank + Number(sign), 0);
+  };
+  return folder.places?.[command]?.toSorted((a, b) => rankOf(b) - rankOf(a))[0];
+}
+
+/** Whether a command runs in the container of that service. */
+export const hasCommands = (folder: TestFolder, name: string): boolean =>
+  Object.keys(folder.places ?? {}).some((command) => placeOf(folder, command)?.service === name);
+
+/** The machines that only run commands. Beside services, they get only the faults of their connections. */
+export function clientsOf(folder: TestFolder): string[] {
+  const hosts = Object.keys(folder.places ?? {}).map((command) => placeOf(folder, command)?.service);
+  const clients = folder.services.filter((it) => hosts.includes(it.name) && (it.isTask || !isServer(it, folder)));
+  // If each service has commands, the servers must be among them.
+  const hasOthers = folder.services.some((it) => !it.isTask && !clients.includes(it));
+  return [testMachine, ...clients.flatMap(({ name, isTask }) => (hasOthers || isTask ? name : []))];
+}
+
 /** The machines that get faults. */
-export const victimsOf = ({ services, except }: TestFolder): string[] =>
-  services.length === 0
-    ? [testMachine]
-    : services.flatMap(({ name, isTask }) => (isTask || except.includes(name) ? [] : name));
+export function victimsOf(folder: TestFolder): string[] {
+  if (folder.services.length === 0) return [testMachine];
+  const spared = [...folder.except, ...clientsOf(folder)];
+  return folder.services.flatMap(({ name, isTask }) => (isTask || spared.includes(name) ? [] : name));
+}
 
 /** The remedy for an executable file that is neither a command nor a helper. */
 export function prefixRemedyOf(name: string): string {

@@ -14,7 +14,7 @@ interface Line extends Pick<Service, "name" | "line"> {
   readonly options: readonly string[];
 }
 
-const servicesMax = 9;
+const servicesMax = 32;
 
 const isTask = ({ options }: Line): boolean => options.includes("task");
 const awaitedBy = ({ options }: Line): string[] => options.flatMap((option) => option.split(/[\s+]+/).slice(1));

@@ -44,6 +44,14 @@ interface Membership {
   readonly socket: object;
 }
 
+/** What a machine knows of the network, if that differs between the machines. */
+export interface NetworkView {
+  readonly hostname: string;
+  readonly hostsFile: string;
+  /** The machines with which it shares no network. None of their ports is open for it. */
+  readonly unreachable: ReadonlySet<number>;
+}
+
 export interface NetworkOptions {
   readonly timeline: Timeline;
   readonly random: Random;
@@ -71,6 +79,8 @@ export class Network {
   memberships: readonly Membership[] = [];
   /** In the format of /etc/hosts. No other name exists. */
   hostsFile = "127.0.0.1 localhost\n";
+  /** By the addresses of their machines. */
+  readonly views = new Map<number, NetworkView>();
   readonly #options: NetworkOptions;
   readonly #links = new Map<string, Link>();
   readonly #localListeners = new Ports<Listener>();
@@ -86,6 +96,11 @@ export class Network {
   addHost(name: string, ip: number): void {
     this.hostsFile += `${ipText(ip)} ${name}\n`;
     this.#hosts.add(ip);
+  }
+
+  /** The name and the file /etc/hosts of that machine. */
+  namesOf({ name, ip }: { readonly name: string; readonly ip: number }): Omit<NetworkView, "unreachable"> {
+    return this.views.get(ip) ?? { hostname: name, hostsFile: this.hostsFile };
   }
 
   /** Resets the connections of all clients, and refuses their new ones. */
@@ -217,6 +232,7 @@ export class Network {
     const { from, to, bytes } = datagram;
     this.#options.timeline.note(`${from.ip}:${from.port} to ${to.ip}:${to.port}`, bytes);
     for (const target of [...this.#hosts].filter(reaches)) {
+      if (this.views.get(machine)?.unreachable.has(target)) continue;
       this.#carryDatagram(this.#linkOf(machine, target), bytes.length, () => {
         const receivers = this.datagramPorts.findAll(target, to);
         // As with IP_MULTICAST_ALL, one member opens the group for the other sockets of its machine.
@@ -244,7 +260,7 @@ export class Network {
 
   /** The machine that gets what `machine` sends to that address. */
   #machineOf<Owner>(ports: Ports<Owner>, machine: number, to: Address): number {
-    if (!isLoopback(to.ip)) return to.ip;
+    if (!isLoopback(to.ip)) return this.views.get(machine)?.unreachable.has(to.ip) ? anyIp : to.ip;
     if (!this.#options.sharesLoopback) return machine;
     return (ports.find(machine, to) ?? ports.find(undefined, to))?.binding.machine ?? machine;
   }
