@@ -159,7 +159,7 @@ export class FileTree {
     const before = attributesOf(node);
     Object.assign(node, attributes);
     if (!this.#followsKernel) return;
-    if (before.permissions !== node.permissions || before.extendedAttributes !== node.extendedAttributes)
+    if (attributeNames.some((name) => before[name] !== node[name]))
       this.#changeNames({ names: [], attributes: { node, before } });
     this.#changed.set(node, ++this.#journal.now);
   }
@@ -553,8 +553,11 @@ export const nodeAt = ({ directory, name }: Place): TreeNode | undefined => dire
 const isWithin = (directory: DirectoryNode, node: TreeNode): boolean =>
   directory === node || (directory.place !== undefined && isWithin(directory.place.directory, node));
 
-const attributesOf = ({ permissions, extendedAttributes }: TreeNode): NodeAttributes => ({
+const attributeNames = ["permissions", "owner", "group", "extendedAttributes"] as const;
+const attributesOf = ({ permissions, owner, group, extendedAttributes }: TreeNode): NodeAttributes => ({
   permissions,
+  owner,
+  group,
   extendedAttributes,
 });
 

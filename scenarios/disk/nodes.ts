@@ -9,6 +9,9 @@ import type { EndSync } from "./write-back.ts";
 export interface NodeAttributes {
   /** As for chmod(2). */
   permissions: number;
+  /** Absent: the only user of a machine that is no container. */
+  owner?: number | undefined;
+  group?: number | undefined;
   /** As for setxattr(2). A change replaces the map. */
   extendedAttributes?: ReadonlyMap<string, Uint8Array> | undefined;
 }

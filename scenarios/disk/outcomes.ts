@@ -46,10 +46,10 @@ export class Outcomes {
   keyOf(fates: Fates, contentOf = (file: FileNode) => fates.contentOf(file)): string {
     const { entries, attributes } = this.#namesAfter(fates.keeps);
     const keyOf = (node: TreeNode): unknown => {
-      const { permissions, extendedAttributes = [] } = attributes.get(node) ?? node;
+      const { permissions, owner, group, extendedAttributes = [] } = attributes.get(node) ?? node;
       return [
         this.#ids.get(node),
-        permissions,
+        [permissions, owner, group],
         Array.from(extendedAttributes, String).sort((a, b) => Number(a > b) - Number(a < b)),
         node.type === "file" && this.#pieces.files.has(node) && this.#keyOfContent(node, contentOf(node)),
         [...(entries.get(node) ?? this.#entries.get(node) ?? [])]
