@@ -18,6 +18,7 @@
  *    Native programs have O_TMPFILE and extended attributes, and a store into a mapped hole needs a free block. A kill can
  *    end a write at a page border, readings of a clock in a row take longer, and a read of an eventfd wakes only writers.
  *    A pause holds back the send at which it begins. Services have points during outages, and commands at their requests.
+ *    After a long outage in the rounds of a folder, the checks wait as long again.
  */
 export type MachineVersion = 1 | 2 | 3 | 4;
 

@@ -8,6 +8,8 @@ import { focusedOn } from "../../scenarios/findings/causes.ts";
 import { withPossibilities } from "../../scenarios/findings/run-tally.ts";
 import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { sizeOf } from "../../scenarios/findings/shrink/shrink-plan.ts";
+import { type Course, compareWithControls } from "../../scenarios/folder/run/controls.ts";
+import { FolderRun } from "../../scenarios/folder/run/folder-run.ts";
 import { shrinkFolderPlan, sizeOfFolderPlan } from "../../scenarios/folder/search/plans.ts";
 import type { Inquiry } from "../../scenarios/folder/search/points.ts";
 import { possibilitiesOf } from "../../scenarios/generate/recipe.ts";
@@ -131,11 +133,27 @@ async function checkedRunOf<Seen>(
     };
     const broken = result.checks.flatMap(({ violations }) => violations.map(({ rule }) => rule));
     const missedRule = world.missedRules.find((rule) => broken.includes(rule));
-    return { result, missedRule, seen: look(world, result), isUndecided: inspects && world.leaks?.isUndecided };
+    const { ownLoad } = world.server;
+    const course = world.run.isComplete && ownLoad instanceof FolderRun ? ownLoad.course : undefined;
+    return { result, course, missedRule, seen: look(world, result), isUndecided: inspects && world.leaks?.isUndecided };
   });
-  const decided = first.isUndecided ? await withLeaksDecided(plan, first.result) : first.result;
+  const compared = first.course ? await withControls(plan, first.course, first.result) : first.result;
+  const decided = first.isUndecided ? await withLeaksDecided(plan, compared) : compared;
   const result = runsOn ? withOverrun(decided, await overrunOf(plan, first.missedRule)) : decided;
   return { result: { ...result, wallMs: Math.round(performance.now() - startedMs) }, seen: first.seen };
+}
+
+/** A search, a replay and the shrinker all get the compared result. */
+async function withControls(plan: Plan, course: Course, result: Omit<RunResult, "wallMs">): Promise<typeof result> {
+  const comparison = compareWithControls(plan, course, result.checks);
+  let step = comparison.next();
+  while (!step.done) step = comparison.next((await withWorld(step.value, {}, resultOfWorld)).checks);
+  const { checks, untested } = step.value;
+  if (untested.length === 0) return result;
+  return {
+    ...result,
+    ...verdictOfRun({ ...result, plan, checks, untested: [...(result.untested ?? []), ...untested] }),
+  };
 }
 
 /** Only the limits of a store file can be raised, so the runs of etcd do not pay for this. */

@@ -106,7 +106,7 @@ export const calmSinceMs = (outcomes: readonly MadeFault[]): number =>
   periodsOf(outcomes).reduce((ms, { name, toMs }) => (name === "restart" ? ms : Math.max(ms, toMs)), -Infinity);
 
 /** A fault lasts while it is being made, and then until its repair. A restart also follows an end without a fault. */
-function periodsOf(outcomes: readonly MadeFault[]): FaultPeriod[] {
+export function periodsOf(outcomes: readonly MadeFault[]): FaultPeriod[] {
   const active = new ActiveFaults();
   const makings: FaultPeriod[] = [];
   for (const { fault, result, beganMs, atMs } of outcomes) {

@@ -5,6 +5,8 @@
 
 import type { HistoryEvent } from "../../history/history.ts";
 import type { TraceEvent } from "../../history/trace.ts";
+import { reportsError } from "../../log/end-reason.ts";
+import { logLineOf } from "../../log/lines.ts";
 import { faultTable, isFaultName } from "../../plan/faults.ts";
 import type { StoryStep } from "../../run.ts";
 import { type Comparison, compare } from "./comparison.ts";
@@ -18,6 +20,12 @@ const exchangesMax = { told: 12, drawn: 18, listed: 200 };
 const fileStepsMin = 2;
 const replyLengthMax = 60;
 
+interface FailedRun extends RecordedRun {
+  readonly story: readonly StoryStep[];
+  /** The services that its violations name. */
+  readonly culprits?: readonly string[];
+}
+
 /**
  * Returns the story with those steps, and the trace for the page. That has all log lines, but only the chosen messages.
  * The events that the diagram leaves out are routine.
@@ -25,7 +33,7 @@ const replyLengthMax = 60;
  * @param baseline the run of the same plan without faults. For a run that has none, it is the run itself
  */
 export function effectOf(
-  run: RecordedRun & { readonly story: readonly StoryStep[] },
+  run: FailedRun,
   baseline: RecordedRun,
 ): { readonly story: StoryStep[]; readonly trace: TraceEvent[] } {
   const { history } = run;
@@ -33,7 +41,7 @@ export function effectOf(
   const told = new Set(
     history.flatMap((event) => (event.type === "program" && event.kind === "output" ? event.text : [])),
   );
-  const outputs = outputsOf(run).filter(({ event }) => !told.has(event.text));
+  const outputs = withoutBanners(outputsOf(run), run).filter(({ event }) => !told.has(event.text));
   const comparison = compare(outputs, baseline, faults[0]?.atMs ?? Infinity);
   const calls = run.story.flatMap(({ call }) => call ?? []);
   const evidenceMs = history.flatMap((event) =>
@@ -53,6 +61,18 @@ export function effectOf(
     story: withExchanges({ story, history }, exchanges.slice(0, exchangesMax.told), comparison),
     trace: traceWith(run.trace, exchanges, comparison),
   };
+}
+
+/** If a run ends before its drivers, the other services show only their errors from the time before `first_`. */
+function withoutBanners(outputs: readonly Output[], run: FailedRun): readonly Output[] {
+  const { history, culprits = [] } = run;
+  if (loadMsOf(run) > 0) return outputs;
+  const firstMs =
+    history.filter((event) => event.type === "program").find(({ kind }) => kind === "started")?.atMs ?? Infinity;
+  return outputs.filter(
+    ({ atMs, event: { isLog, lane, text } }) =>
+      !isLog || atMs >= firstMs || culprits.includes(lane) || reportsError(logLineOf(text)),
+  );
 }
 
 const partsOf = ({ first, reply }: Exchange): Output[] => (reply === undefined ? [first] : [first, reply]);

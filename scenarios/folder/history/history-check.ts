@@ -71,7 +71,7 @@ function judged(recording: Recording, context: HistoryContext): CheckResult {
   const remedy = "if your system promises less, choose another workload or level; workload=none ignores the history";
   const violations = result.violations.map((violation) => ({
     ...violation,
-    text: `${circumstance}, ${withSettingsForFlags(violation.text)}`,
+    text: `${circumstance}, ${withSettingsForFlags(violation.text).replace(/\bline \d+/, `$& of ${path}`)}`,
     identity: `${result.name}, ${circumstance}`,
     trigger: circumstance,
     ...(folder.history === undefined && { remedy }),

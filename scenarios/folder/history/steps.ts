@@ -5,6 +5,7 @@
 import { operationText, returnText } from "../../history/operation-text.ts";
 import type { RunResult, StoryStep } from "../../run.ts";
 import { historyCheck } from "./history-check.ts";
+import { historyName } from "./lines.ts";
 
 /** The timeline still marks all calls of a larger violation. */
 const callsMax = 12;
@@ -20,7 +21,7 @@ export function withHistoryCalls(
   for (const event of history) {
     if (event.type !== "call" || !ids.includes(event.id)) continue;
     const { id, client, atMs, operation } = event;
-    const text = `client ${client}: ${operationText(operation)} → ${returnText(returns.find((it) => it.id === id))} (line ${id})`;
+    const text = `client ${client}: ${operationText(operation)} → ${returnText(returns.find((it) => it.id === id))} (line ${id} of /notes/${historyName})`;
     const earlier = history.slice(0, history.indexOf(event)).filter(({ type }) => type === "program").length;
     // Many steps have the same time, so the events of the commands decide too.
     const next = steps.findIndex((step) => (step.atMs ?? 0) > atMs || (step.programEvent ?? -1) >= earlier);

@@ -31,8 +31,9 @@ import { checkRecording } from "../history/history-check.ts";
 import type { Recording } from "../history/recording.ts";
 import { type EndedCommand, outputMax } from "./command.ts";
 import { complaintsIn } from "./complaints.ts";
+import type { Course } from "./controls.ts";
+import { hasGivenUpIn, longOutagesAt } from "./long-outages.ts";
 import { isLong } from "./outages.ts";
-import type { LongOutage } from "./point-faults.ts";
 import { type ServiceEnd, startRemedyOf } from "./service-ends.ts";
 
 /** The name of the check. */
@@ -48,9 +49,6 @@ const triggersOfServices: readonly (readonly [Fault["fault"], Trigger])[] = [
   ["terminate", "after SIGTERM"],
 ];
 const byLongOutage = { type: "unproven", doubt: "it may have stopped waiting during a long outage" } as const;
-/** A command that notices wrong data after a long outage uses none of these. */
-const impatientWords =
-  /time[d ]*out|deadline|\b(?:g[ai]ve|giving) up|\b(?:no|not|never)\b.*\b(?:within|in time|after \d+ ?(?:m?s|seconds|minutes|tries|attempts))|too long|(?:session|token) (?:has |is )?expired|clock.*back|code 124\b/i;
 
 /** A result lists this part of the check as not tested, unless one of its runs has a violation. */
 const failingPart = {
@@ -79,6 +77,7 @@ export class CommandCheck {
   readonly #faults: Fault[] = [];
   /** The commands whose later steps a fault has kept from running. */
   readonly #unfinished = new Set<string>();
+  readonly #givenUp: { readonly name: string; readonly atMs: number }[] = [];
   #evidence = 0;
   /** The time of the last call that has failed with EXDEV. */
   #refusedMoveMs: number | undefined;
@@ -109,6 +108,13 @@ export class CommandCheck {
     return this.isViolated && !this.hasFaults;
   }
 
+  /** A driver can give up before an outage turns out to be long, so this takes all faults of the phase. */
+  givenUpUnder(faults: readonly MadeFault[]): Course["givenUp"] {
+    return this.#givenUp.flatMap(({ name, atMs }) =>
+      longOutagesAt(atMs, faults).map(({ fromMs }) => ({ name, atMs: fromMs })),
+    )[0];
+  }
+
   /** Faultline has compared the files of a copy. */
   noteCompared(compared: Compared): void {
     this.#compared = compared;
@@ -131,17 +137,11 @@ export class CommandCheck {
   }
 
   /** @param faults those that can have disturbed it. The checks after a phase must pass, so they get none */
-  noteEnd(command: EndedCommand, faults: readonly MadeFault[], longOutage?: LongOutage): void {
+  noteEnd(command: EndedCommand, faults: readonly MadeFault[]): void {
     const { ending } = command;
     const name = titleOf(this.#folder, command.name);
     if (ending.type === "passed" && !isDriver(command.name)) this.noteEvidence();
-    if (ending.type === "failed" && !ending.isReported)
-      this.#noteFailure(
-        command,
-        ending.status,
-        evidenceOf(faults.length > 0 ? command.circumstances : {}, faults),
-        longOutage,
-      );
+    if (ending.type === "failed" && !ending.isReported) this.#noteFailure(command, ending.status, faults);
     if (ending.type === "hangs") this.noteHang(name);
     if (ending.type === "floods") {
       const text = `${name} prints more than ${outputMax.characters} characters, or more than ${outputMax.lines} lines or pieces`;
@@ -158,6 +158,7 @@ export class CommandCheck {
   noteHang(name: string): void {
     this.#add({
       rule: "command-hangs",
+      ...(this.#folder.services.some((it) => it.name === name) && { member: name }),
       identity: name,
       text: `${name} does not end within ${this.#folder.commandMs} ms`,
       remedy: "if it only needs longer, raise the setting commandMs",
@@ -221,11 +222,11 @@ export class CommandCheck {
   }
 
   #noteFailure(
-    { name: file, lines, hasOnlyRead, circumstances, refusals = [] }: EndedCommand,
+    { name: file, lines, hasOnlyRead, circumstances, startedMs = 0, refusals = [] }: EndedCommand,
     status: ExitStatus,
-    evidence: Evidence,
-    longOutage: LongOutage | undefined,
+    faults: readonly MadeFault[],
   ): void {
+    const evidence = evidenceOf(faults.length > 0 ? circumstances : {}, faults);
     const name = titleOf(this.#folder, file);
     // A program may give up when its own disk fails. The checks then judge what it has left.
     // A check beside the drivers that only reads has met no error of the disk, unless a daemon has passed it on.
@@ -237,16 +238,18 @@ export class CommandCheck {
     const exception = endingEntryIn(lines)?.exception;
     const complaints = complaintsIn(lines);
     const how = statusText(status);
+    const { atMs = 0 } = circumstances;
+    const outages = isAlone ? [] : longOutagesAt(atMs, faults);
     for (const complaint of complaints.length > 0 ? complaints : [undefined]) {
       const message = complaint?.message ?? how;
       const failure: Failure = { status, exception, message, mayGiveUp, isAlone, isOfCommand: true };
       const mayBeExcused = mayGiveUp || !isCrashSignal(status);
       const byEvidence = rulingOn(failure, evidence);
-      // No driver has to wait for minutes, and it may say so in its own words.
-      const mayStop = (longOutage === "overtime" && isDriver(name)) || (longOutage && impatientWords.test(message));
+      const failed = { isDriver: isDriver(name), message, startedMs, atMs, calls: evidence.calls };
+      const mayStop = outages.some((outage) => hasGivenUpIn(outage, failed));
       const isImpatient = mayStop && byEvidence.type === "bug" && !isBug(failure);
       // A program may demand one file system. The checks still judge what it has left.
-      const followsMove = (circumstances.atMs ?? 0) - (this.#refusedMoveMs ?? -Infinity) <= faultReachMs;
+      const followsMove = atMs - (this.#refusedMoveMs ?? -Infinity) <= faultReachMs;
       const mayNeedMove = followsMove && mayGiveUp && this.phase === "drivers" && byEvidence.type === "bug";
       const ruling = isImpatient ? byLongOutage : mayNeedMove ? byRefusedMove : byEvidence;
       // A check that a disk error has hit runs again without faults, which settles the doubt.
@@ -258,6 +261,7 @@ export class CommandCheck {
         this.ledger.admits(isRepeated || mayFailAnyhow ? byDisk : ruling, { source: name, message })
       ) {
         if (!mayGiveUp) this.#unfinished.add(name);
+        if (isDriver(name)) this.#givenUp.push({ name, atMs });
         continue;
       }
       const mayLackCall = refusals.length > 0 && (!this.hasFaults || refusalWords.test(message));

@@ -21,6 +21,7 @@ export type Ending =
 export interface EndedCommand {
   readonly name: string;
   readonly ending: Ending;
+  readonly startedMs?: number;
   /** Absent: it may have changed files. */
   readonly hasOnlyRead?: boolean;
   readonly circumstances: Circumstances;
@@ -32,6 +33,7 @@ export interface EndedCommand {
 /** Only a command that passes may leave processes behind. Those of another could hold locks that a check needs. */
 export function* runCommand(name: string, limitMs: number, world: FolderWorld): Work<EndedCommand> {
   const output = { text: "", characters: 0, lines: 0 };
+  const startedMs = world.nowMs();
   let command: RunningCommand | undefined;
   const ending = yield* waitFor<Ending>((done) => {
     world.later(limitMs, () => done({ type: "hangs" }));
@@ -56,6 +58,7 @@ export function* runCommand(name: string, limitMs: number, world: FolderWorld): 
   return {
     name,
     ending,
+    startedMs,
     // Without a view of the calls, each disk fault counts as one that has made a call fail.
     circumstances: { atMs: world.nowMs(), hasDiskFailed: true, ...command?.circumstances?.() },
     hasOnlyRead: command?.hasOnlyRead?.() === true,

@@ -35,12 +35,14 @@ import { Recording } from "../history/recording.ts";
 import { runCommand } from "./command.ts";
 import { CommandCheck, commandsCheck } from "./command-check.ts";
 import { excerptOf } from "./complaints.ts";
+import type { Course } from "./controls.ts";
 import { type CheckRunner, chosenChecks, onOwnCopies, untestedOfChecks } from "./final-checks.ts";
+import { longOutagesAt } from "./long-outages.ts";
 import { Onlookers } from "./onlookers.ts";
 import { delayMsOf } from "./outages.ts";
 import { PointFaults, restartMs } from "./point-faults.ts";
 import type { FolderWorld, SavedFiles, Step } from "./port.ts";
-import { type ServiceEnd, type StartProblem, untestedOfEnd } from "./service-ends.ts";
+import { firstStartGap, type ServiceEnd, type StartProblem, untestedOfEnd } from "./service-ends.ts";
 import { Services } from "./services.ts";
 
 /** The text of the program `$ANTITHESIS_STOP_FAULTS`. Its line reaches `noteSdkLine`. */
@@ -61,6 +63,8 @@ export class FolderRun implements OwnLoad {
   startedCommands = 0;
   /** Undefined until the plan begins, and if no history is checked. */
   history: Recording | undefined;
+  /** Undefined without services, and until the drivers and their faults are over. */
+  course: Course | undefined;
   readonly #folder: TestFolder;
   readonly #plan: Plan;
   readonly #commands: PlannedCommands;
@@ -96,7 +100,7 @@ export class FolderRun implements OwnLoad {
     return [
       ...[...this.#services.calmFailures.values()].map(untestedOfEnd),
       ...excluded,
-      ...(this.#hasLatePoints ? impliedGapsOf(this.#folder) : []),
+      ...(this.#hasLatePoints ? [...impliedGapsOf(this.#folder), firstStartGap] : []),
       ...untestedOfChecks(this.#commands),
       ...(this.#onlookers?.untested ?? []),
       ...this.#check.untested,
@@ -122,7 +126,10 @@ export class FolderRun implements OwnLoad {
     if (!(yield* this.#areUp(this.#services.awaitStart(setupMs)))) return run.log.drop(faults);
     yield* this.#world.setUp(this.#inTurn(first === undefined ? [] : [first]));
     if (!this.#haveAllPassed || !(yield* this.#areUp(this.#services.awaitRest()))) return run.log.drop(faults);
+    const fromMs = this.#world.nowMs();
     yield* this.#phase("drivers", all([this.#runDrivers(), this.#makeInTime(faults)]));
+    if (this.#hasLatePoints)
+      this.course = { fromMs, toMs: this.#world.nowMs(), givenUp: this.#check.givenUpUnder(run.log.outcomes) };
     if (destruction !== undefined) yield* this.#destroy(destruction);
     if (!(yield* this.#areUp(this.#services.awaitRecovery()))) return;
     yield* this.#runChecks();
@@ -341,6 +348,8 @@ export class FolderRun implements OwnLoad {
     }
     yield* sleep(later, Math.max(0, zeroMs + this.#plan.phases.safetyMs - nowMs()));
     yield* this.#makeFault({ fault: "healAll" });
+    for (const { lateUntilMs } of this.#hasLatePoints ? longOutagesAt(nowMs(), this.#run.log.outcomes) : [])
+      if (Number.isFinite(lateUntilMs)) yield* sleep(later, Math.max(0, lateUntilMs - nowMs()));
   }
 
   *#makeFault(fault: Fault): Work {
@@ -378,6 +387,6 @@ export class FolderRun implements OwnLoad {
     for (const line of shown) record("output", shortened(line));
     record("exited", ending.type === "failed" ? statusText(ending.status) : endings[ending.type]);
     this.#haveAllPassed &&= ending.type === "passed";
-    this.#check.noteEnd(ended, this.#disturbance === "errors" ? this.#run.log.outcomes : [], this.#points?.longOutage);
+    this.#check.noteEnd(ended, this.#disturbance === "errors" ? this.#run.log.outcomes : []);
   }
 }

@@ -5,7 +5,7 @@
 import type { MakeFault } from "../../drive/server.ts";
 import { sleep, Task, type Work, waitFor } from "../../drive/work.ts";
 import type { PointFault } from "../../plan/folder-plan.ts";
-import { aftermathMsOf, endOf, faultOf, isLong, lengthMsOf, shortOutageMs } from "./outages.ts";
+import { aftermathMsOf, endOf, faultOf, lengthMsOf } from "./outages.ts";
 import type { FolderWorld, Step } from "./port.ts";
 
 export { restartMs } from "./outages.ts";
@@ -16,9 +16,6 @@ export const isCrash = ({ by }: Pick<PointFault, "by">): boolean => by === "kill
 /** Whether the fault makes calls to a disk fail. */
 export const isDiskError = ({ by }: Pick<PointFault, "by">): boolean =>
   by === "failedWrite" || by === "failedSync" || by === "fullDisk" || by === "failedRead";
-
-/** "overtime": it has already lasted longer than a short one. "near": it is in progress, or services may still be late. */
-export type LongOutage = "overtime" | "near";
 
 /** The points of one phase of a run. */
 export class PointFaults {
@@ -32,9 +29,6 @@ export class PointFaults {
   readonly #machines: readonly string[];
   /** Each ends the time for which a clock is wrong. */
   readonly #clockRepairs: (() => void)[] = [];
-  /** The parts of the outages that exceed a short one. */
-  readonly #overtimes: { readonly fromMs: number; readonly toMs: number }[] = [];
-  #lateUntilMs = 0;
 
   constructor(
     during: PointFault["during"],
@@ -48,12 +42,6 @@ export class PointFaults {
     this.#waiting = new Set(faults);
     this.#world = world;
     this.#makeFault = makeFault;
-  }
-
-  get longOutage(): LongOutage | undefined {
-    const nowMs = this.#world.nowMs();
-    if (this.#overtimes.some(({ fromMs, toMs }) => fromMs < nowMs && nowMs < toMs)) return "overtime";
-    return nowMs < this.#lateUntilMs ? "near" : undefined;
   }
 
   /** A fault of this point takes effect before the method returns. */
@@ -73,8 +61,6 @@ export class PointFaults {
 
   /** A command has stopped the faults. `healAll` repairs all of them but a wrong clock. */
   noteHealing(): void {
-    this.#overtimes.length = 0;
-    this.#lateUntilMs = 0;
     for (const repair of this.#clockRepairs.splice(0)) this.#world.later(0, repair);
   }
 
@@ -92,16 +78,12 @@ export class PointFaults {
   }
 
   *#outage(planned: PointFault, step: Step): Work {
-    const { nowMs, later } = this.#world;
+    const { later } = this.#world;
     const fault = faultOf(planned, step, this.#machines);
     if (fault === undefined) return;
-    const [lengthMs, aftermathMs, fromMs] = [lengthMsOf(planned), aftermathMsOf(planned), nowMs() + shortOutageMs];
-    const overtime = { fromMs, toMs: Infinity };
-    this.#overtimes.push(overtime);
-    if (isLong(planned)) this.#lateUntilMs = nowMs() + lengthMs + aftermathMs;
+    const [lengthMs, aftermathMs] = [lengthMsOf(planned), aftermathMsOf(planned)];
     this.#world.points?.prepare?.(planned);
     yield* this.#makeFault(fault);
-    overtime.toMs = nowMs() + lengthMs + Math.abs(planned.jumpMs ?? 0);
     yield* waitFor((done) => {
       later(lengthMs, done);
       if (planned.by === "clockJump") this.#clockRepairs.push(done);

@@ -51,7 +51,7 @@ export interface FolderWorld {
   onSetupReport(): void;
   /** Runs `first`, unless the machines have its files already. Then it makes all files durable. */
   setUp(first: Work): Work;
-  /** Applies to all files of that machine, which is down. A world may remove the files whose changes it cannot undo. */
+  /** Applies to all files of that machine, which is down. */
   destroyData(node: string, how: Destruction): Work;
   /** Returns the files of a copy. Absent: the world makes no copies. */
   readCopy?(): Comparison | undefined;

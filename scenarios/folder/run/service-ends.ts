@@ -7,7 +7,7 @@ import { shortened } from "../../drive/logs/crash-log.ts";
 import type { Untested } from "../../findings/untested.ts";
 import { printable } from "../../log/identity.ts";
 import type { RunResult } from "../../run.ts";
-import { excerptOf } from "./complaints.ts";
+import { complaintsIn, excerptOf } from "./complaints.ts";
 
 /** A service has ended without a fault's signal. */
 export interface ServiceEnd {
@@ -34,15 +34,25 @@ export const firstEndText = ({ name, status, log }: ServiceEnd): string =>
 const failingService = "of the failing service ";
 
 /** A service that fails only after `startMs` counts as started, although it may never work. */
-export const untestedOfEnd = ({ name, status }: ServiceEnd): Untested => ({
+export const untestedOfEnd = ({ name, status, log }: ServiceEnd): Untested => ({
   kind: "test",
   name: `${failingService}${name}`,
-  reason: `it ends with ${statusText(status)} without any fault, so it may never do its work; read its log, or let a check demand that work`,
+  reason: `it ends with ${statusText(status)} without any fault (${complaintsIn(log)[0]?.identity ?? "no message"}); correct its command, or let it exit with 0 if that end is intended`,
   isLasting: true,
 });
 
-/** Whether {@link untestedOfEnd} has made this entry. */
-export const isOfFailingService = ({ name }: Untested): boolean => name.startsWith(failingService);
+/** Returns the name of the service if {@link untestedOfEnd} has made this entry. */
+export const failingServiceOf = ({ name }: Untested): string | undefined =>
+  name.startsWith(failingService) ? name.slice(failingService.length) : undefined;
+
+/** In production, the kernel has written the files of a first start long before a fault. */
+export const firstStartGap: Untested = {
+  kind: "fault",
+  name: "in the first start",
+  reason:
+    "the files that the services have written before the drivers count as synced; to test that work, let the driver of a crash test do it",
+  isLasting: true,
+};
 
 /** The remedy for a service that keeps ending before any fault. */
 export const startRemedyOf = ({ name, status }: ServiceEnd): string =>

@@ -47,6 +47,7 @@ function stepsOf(history: readonly HistoryEvent[], { faults, commands }: Plan): 
   let jumps = 0;
   const isReal = history.some((event) => event.type === "meta" && event.world === "real");
   let programEvents = 0;
+  const hasFaults = faults.length + (commands?.pointFaults.length ?? 0) > 0;
   return history.flatMap((event): StoryStep | [] => {
     if (event.type === "meta") return [];
     const { atMs } = event;
@@ -77,7 +78,7 @@ function stepsOf(history: readonly HistoryEvent[], { faults, commands }: Plan): 
     // The simulator tells a loss in steps of its own.
     return {
       atMs,
-      kind: "fault",
+      kind: event.fault === "restart" && !hasFaults ? "member" : "fault",
       text: isReal && event.powerLoss && event.detail ? `${text} (${event.detail})` : text,
     };
   });

@@ -12,7 +12,7 @@ import { noChange } from "../../../scenarios/folder/copy/old-or-new.ts";
 import type { TestFolder } from "../../../scenarios/folder/folder.ts";
 import { missedOnlookers } from "../../../scenarios/folder/run/onlookers.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
-import { isOfFailingService } from "../../../scenarios/folder/run/service-ends.ts";
+import { failingServiceOf } from "../../../scenarios/folder/run/service-ends.ts";
 import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
 import { arrangementsOf, withOnlookersAt } from "../../../scenarios/folder/search/orders.ts";
 import { baselinesOf, commandsIn, withCommands } from "../../../scenarios/folder/search/plans.ts";
@@ -157,7 +157,7 @@ export class FolderRuns {
     }
     const largeBudgets = [...new Set([this.learned, baseline.result.baseline].flatMap((it) => it?.largeBudgets ?? []))];
     if (largeBudgets.length > 0) this.learned = { ...this.learned, largeBudgets };
-    this.untested.push(...(baseline.result.untested ?? []).filter(isOfFailingService));
+    this.untested.push(...(baseline.result.untested ?? []).filter(failingServiceOf));
     await this.#tryUndoneWork(bare, baseline);
     const plan = withCommands(bare, this.learned);
     const points = this.ofShard(differentFirst(all));

@@ -3,6 +3,7 @@
  */
 
 import { isExcepted } from "../../../scenarios/folder/except.ts";
+import { isOfControl } from "../../../scenarios/folder/run/controls.ts";
 import { withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { withinLoad } from "../../../scenarios/folder/search/rounds.ts";
 import {
@@ -17,6 +18,7 @@ import { thoroughSeedsFrom } from "../../../scenarios/store/search/store-scenari
 import type { FinishedTask } from "../pool.ts";
 import type { RunTask } from "../worker.ts";
 import { effortOf } from "./extent.ts";
+import { FailingServices } from "./failing-services.ts";
 import type { FolderRuns, Origin, Runs } from "./folder-runs.ts";
 import { endMsOf, kindsIn, LateSteps } from "./late-steps.ts";
 import { tryStart } from "./service-start.ts";
@@ -34,6 +36,7 @@ const roundsMin = 4;
 export class ServiceSearch {
   readonly #runs: FolderRuns;
   readonly #late: LateSteps;
+  readonly #failing: FailingServices;
   /** The kinds of steps that have followed a fault in this seed. */
   readonly #reactions = new Set<string>();
   readonly #load = { durationMs: 0, writers: new Set<string>() };
@@ -43,11 +46,14 @@ export class ServiceSearch {
   constructor(runs: FolderRuns) {
     this.#runs = runs;
     this.#late = new LateSteps(runs);
+    this.#failing = new FailingServices(runs);
   }
 
   async *runs(): Runs {
-    for await (const { result, ...rest } of this.#search())
+    for await (const finished of this.#search()) {
+      const { result, ...rest } = await this.#failing.judge(finished);
       yield { ...rest, result: { ...result, untested: [...(result.untested ?? []), ...this.#late.untested] } };
+    }
   }
 
   async *#search(): Runs {
@@ -67,6 +73,7 @@ export class ServiceSearch {
 
   async #addBaseline(agenda: ServiceAgenda, { plan, finished }: Origin): Promise<void> {
     const { index, count } = this.#runs.options.shard;
+    this.#failing.baseline ??= plan;
     const usual = kindsIn(finished);
     const kinds = (await this.#late.reach(plan, usual)) ?? usual;
     const reference: Reference = { plan, kinds, effort: effortOf(finished), endMs: endMsOf(finished) };
@@ -102,10 +109,8 @@ export class ServiceSearch {
       const { done, value: finished } = await runs.next();
       if (done) return false;
       agenda.noteEffort(attempt, effortOf(finished));
-      const judged = await this.#late.withOwnFailures(attempt, finished);
-      if (judged === undefined) continue;
-      this.#runs.extent.noteTried(attempt.fault);
-      yield judged;
+      if (!finished.result.untested?.some(isOfControl)) this.#runs.extent.noteTried(attempt.fault);
+      yield finished;
       if (finished.result.verdict === "holds") await this.#addReactions(agenda, attempt, finished);
     }
     return true;

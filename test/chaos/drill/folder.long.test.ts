@@ -81,7 +81,7 @@ describe.skipIf(lack)(`a drill of a folder${lack ? ` (${lack})` : ""}`, () => {
       ending(0, "holds"),
     );
     expect(await drilledWith(`${setOfFiles()}:SYNC=rm -f 2`, at(99, "kill"))).toEqual(
-      ending(1, "read() → [1] (line 5)"),
+      ending(1, "read() → [1] (line 5 of /notes/history.jsonl)"),
     );
   });
 
@@ -89,6 +89,18 @@ describe.skipIf(lack)(`a drill of a folder${lack ? ` (${lack})` : ""}`, () => {
     expect(await drilled(`${orderService()}:REFUSES=yes,commandMs=60000`, "--seed", "1")).toEqual(
       ending(0, "no check was seen to fail"),
     );
+  });
+
+  test("undoes the work of the drivers, but not that of the set-up", async () => {
+    const folder = folderWith({
+      Procfile:
+        "db: echo $(ls) $(cat link) >/notes/files; echo kept >schema; ln -s schema link; until [ -e /notes/go ]; do sleep 0.1; done; : >row; exec sleep 600",
+      singleton_driver_go: ": >/notes/go",
+      eventually_tell: 'echo "it has $(cat /notes/files)."; exit 1',
+    });
+    expect(
+      await drilledWith(`${folder}:startMs=1000`, (plan) => withCommands(plan, { destruction: "undone" })),
+    ).toEqual(ending(1, "it has link schema kept."));
   });
 
   test("keeps its files and daemons inside its machine", async () => {

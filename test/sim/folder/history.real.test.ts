@@ -12,7 +12,9 @@ describe.skipIf(lack)(`a simulated folder${lack ? ` (${lack})` : ""}`, () => {
     const { causes, doubts, finished } = await searched(`${setOfFiles()}:${onlyCrashes}`);
     expect([...causes, ...doubts]).toEqual(["history: set-lost: set, after a power loss"]);
     const steps = finished.flatMap(({ result }) => result.story ?? []).map(({ text }) => text);
-    expect(steps.join()).toMatch(/add\(2\) → 2 \(line 3\).*loses power.*read\(\) → \[1\] \(line 5\)/);
+    expect(steps.join()).toMatch(
+      /add\(2\) → 2 \(line 3 of \/notes\/history.jsonl\).*loses power.*read\(\) → \[1\] \(line 5 /,
+    );
   });
 
   test("holds by its history alone, also if its checks are repeated", async () => {

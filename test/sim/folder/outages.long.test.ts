@@ -55,6 +55,18 @@ describe.skipIf(lack)(`a search of services${lack ? ` (${lack})` : ""}`, () => {
     expect(untested.map(({ name }) => name)).toContain("long outages under singleton_driver_a");
   });
 
+  test.each([
+    ["", "unknown"],
+    ["ask job;", "holds"],
+  ])("names a worker that fails after the end of the baseline: %s %s", async (work, expected) => {
+    const folder = folderWith({ ...counterFiles(`sleep 40; ${work} exit 1`), eventually_a: "true" });
+    const { verdict, untested } = await searched(`${folder}:except=powerLoss+kill+partition+clockJump+recovery`);
+    expect([verdict, untested.map(({ name }) => name)]).toEqual([
+      expected,
+      expect.arrayContaining(["of the failing service worker"]),
+    ]);
+  });
+
   test("reaches the last job of a slow queue", async () => {
     const worker = "for i in 1 2 3 4 5 6; do sleep 7; ask job; s=$?; done; echo $s >/notes/last";
     const { finished } = await search(worker, "sleep 70; exit $(</notes/last)", "kill+pause+plainPartition+longOutage");

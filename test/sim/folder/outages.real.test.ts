@@ -4,12 +4,14 @@
 import assert from "node:assert";
 import { describe, expect, test } from "vitest";
 import { findingsOf } from "../../../scenarios/findings/causes.ts";
+import { isOfControl } from "../../../scenarios/folder/run/controls.ts";
 import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import type { PointFault } from "../../../scenarios/plan/folder-plan.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
+import { runOnGuests } from "../../../sim/guest/scope.ts";
 import { keptFolder } from "../../../sim/guest/servers/folder/subject.ts";
 import { subjectOf } from "../../../sim/guest/subject-of.ts";
-import { resultOfWorld } from "../../../sim/guest/world/result.ts";
 import { whyNotNative } from "../native/native.ts";
 import { client, counterFiles } from "./counter-service.ts";
 import { folderWith } from "./scripts.ts";
@@ -17,17 +19,28 @@ import { folderWith } from "./scripts.ts";
 type Files = { readonly [name: string]: string };
 type First = Omit<PointFault, "during" | "point">;
 
-/** The fault hits the first point of its machine. The check fails with the requests that the service has got. */
-async function causesOf(fault: First, files: Files): Promise<string[]> {
+/** The check fails with the requests that the service has got. */
+async function causesUnder(change: (baseline: Plan) => Plan, files: Files): Promise<string[]> {
   const eventually_a = client("echo got $(</notes/log); exit 1");
   const guest = await guestOfTarget(folderWith({ ...counterFiles(), eventually_a, ...files }));
   assert(guest?.folder !== undefined);
-  const [subject, [plan]] = [subjectOf(guest), baselinesOf(keptFolder(guest.folder), 1)];
+  const [plan] = baselinesOf(keptFolder(guest.folder), 1);
   assert(plan !== undefined);
-  const pointFaults = [{ ...fault, during: "drivers", point: 1 } as const];
-  const result = await subject.run(subject.complete(withCommands(plan, { pointFaults })), {}, resultOfWorld);
-  return findingsOf(result).map(({ cause }) => cause.replace(/^.*?_a: /, ""));
+  const { result } = await runOnGuests(subjectOf(guest).complete(change(plan)));
+  const causes =
+    result.verdict === "violated" ? findingsOf(result).map(({ cause }) => cause.replace(/^.*?_a: /, "")) : [];
+  return [...causes, ...(result.untested ?? []).filter(isOfControl).map(({ name }) => `untested: ${name}`)];
 }
+
+/** The fault hits the first point of its machine. */
+const causesOf = (fault: First, files: Files) =>
+  causesUnder((plan) => withCommands(plan, { pointFaults: [{ ...fault, during: "drivers", point: 1 }] }), files);
+
+const withLongRound = (plan: Plan): Plan => ({
+  ...plan,
+  faults: [{ atMs: 500, fault: { fault: "pause", target: "db" } }],
+  phases: { ...plan.phases, safetyMs: 70_000 },
+});
 
 const driver = (text: string): Files => ({ singleton_driver_a: client(text) });
 const skew = "ask now; ((reply - EPOCHSECONDS > 70)) && ask ahead";
@@ -84,8 +97,26 @@ describe.skipIf(lack)(`a fault of a service${lack ? ` (${lack})` : ""}`, () => {
     expect(await causesOf(fault, files)).toEqual([cause]);
   });
 
-  test("a long outage excuses no error after its repair", async () => {
-    const files = { ...driver("ask first; sleep 80; echo sold twice; exit 1"), eventually_a: "true" };
+  test.each([
+    [
+      "expired data is no violation",
+      "echo $EPOCHSECONDS >/notes/t",
+      "((EPOCHSECONDS < $(</notes/t) + 100))",
+      ["untested: long outages"],
+    ],
+    ["a failure that needs no delay stays", ":", "echo wrong; exit 1", ["wrong, after rounds of faults"]],
+    [
+      "a driver without an answer may give up in any words, and leave its work out",
+      "sleep 1; ask a || { sleep 75; echo enough; exit 1; }; : >/notes/paid",
+      "[ -e /notes/paid ]",
+      ["untested: long outages under singleton_driver_a"],
+    ],
+  ])("in a long round, %s", async (_, text, check, causes) => {
+    expect(await causesUnder(withLongRound, { ...driver(text), eventually_a: client(check) })).toEqual(causes);
+  });
+
+  test("a long outage excuses no complaint about an answer after its repair", async () => {
+    const files = { ...driver("ask first; sleep 80; ask again; echo sold twice; exit 1"), eventually_a: "true" };
     expect(await causesOf(longPause, files)).toEqual(["sold twice, after a pause"]);
   });
 });

@@ -10,7 +10,7 @@ import { readTestFolder } from "../../../reports/files/test-folder.ts";
 import { baselinesOf } from "../../../scenarios/folder/search/plans.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
-import { runOnGuests } from "../../../sim/guest/scope.ts";
+import { guestScope, runOnGuests } from "../../../sim/guest/scope.ts";
 import { shellOf } from "../../../sim/guest/servers/folder/commands.ts";
 import { initializationsOf } from "../../../sim/guest/servers/folder/initialization.ts";
 import { keptFolder } from "../../../sim/guest/servers/folder/subject.ts";
@@ -31,6 +31,7 @@ async function runOf(target: string, changes: Partial<Plan> = {}) {
     { tellsEnds: true },
   );
   return {
+    plan,
     digest: result.digest,
     remarks,
     untested: result.untested?.map(({ name }) => name),
@@ -59,6 +60,14 @@ describe.skipIf(lack)(`the start of a folder${lack ? ` (${lack})` : ""}`, () => 
       remarks: [expect.stringMatching(/job has ended with exit code 0.*\n {2}job: migrated$/)],
       problems: [expect.stringContaining('"job (task):"')],
     });
+  });
+
+  test("the report of a failed start has only the errors of the other services", async () => {
+    const Procfile = `db: echo welcome; echo ERROR: wrong password; ${stay}\nweb: echo no login; exit 1`;
+    const { story } = await guestScope.explain((await runOf(folderWith({ ...idle, Procfile }))).plan);
+    const steps = story?.map(({ kind, text }) => `${kind} ${text}`).join();
+    expect(steps).toMatch(/wrong password.*no login|no login.*wrong password/);
+    expect(steps).not.toMatch(/welcome|fault/);
   });
 
   test("a service that breaks under a patient driver gets few starts, and is reported", async () => {

@@ -2,9 +2,15 @@
  * Destroys the files of a machine, to see whether the checks can fail.
  */
 
+import { execFile } from "node:child_process";
 import { closeSync, openSync, readdirSync, readSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import type { Destruction } from "../../../../scenarios/plan/folder-plan.ts";
+
+/** Unlike the function of Node, `cp` keeps sockets, holes and hard links. */
+export const copyFiles = ({ from, to }: { readonly from: string; readonly to: string }): Promise<unknown> =>
+  promisify(execFile)("cp", ["-aT", "--", from, to]);
 
 /** It follows no link, because a link may lead to the user's real files. */
 export function destroyFiles(directory: string, how: Destruction): void {

@@ -19,6 +19,7 @@ import { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
 import type { CommandObserver, RunningCommand } from "../../../../scenarios/folder/run/port.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { PlannedFault } from "../../../../scenarios/plan/faults.ts";
+import type { Destruction } from "../../../../scenarios/plan/folder-plan.ts";
 import { ClusterError, RecurringError } from "../../../cluster/cluster-error.ts";
 import type { Command } from "../../../cluster/link/links.ts";
 import { lastLogLines } from "../../../cluster/process/crash-reason.ts";
@@ -31,7 +32,7 @@ import type { ClusterOptions } from "../../members/cluster-options.ts";
 import type { MemberProcesses } from "../../members/member-processes.ts";
 import { controlPath, prepareBoot, shellLineOf } from "./boot.ts";
 import { CommandShell, readOrders } from "./command-shell.ts";
-import { destroyFiles } from "./destruction.ts";
+import { copyFiles, destroyFiles } from "./destruction.ts";
 import { type DrillPoint, drillPointsOf } from "./drill-points.ts";
 import { historyFileIn } from "./history-file.ts";
 
@@ -136,9 +137,8 @@ export class FolderCluster extends Cluster {
       onFirstEnd,
       runService: (name) => this.#runService(name),
       historyFile: historyFileIn(this.#notes),
-      setUp: (first) => this.#setUp(first),
-      destroyData: (name, how) =>
-        workOf(() => this.#processes.changeFiles(name, { kills: false }, (path) => destroyFiles(path, how))),
+      setUp: (first) => this.#setUp(first, plan.commands?.destruction),
+      destroyData: (name, how) => workOf(() => this.#destroyData(name, how)),
       ...(this.#seesPoints && {
         points: drillPointsOf(plan, this.#processes.servedDisks, { onPoint, watch: (work) => this.#watch(work) }),
       }),
@@ -191,8 +191,29 @@ export class FolderCluster extends Cluster {
     for await (const _ of watch(this.#notes, { signal: this.closing })) load.history?.look();
   }
 
-  *#setUp(first: Work): Work {
+  #savedFilesOf(name: string): string {
+    return join(this.#processes.directory, `.set-up-${name}`);
+  }
+
+  /** The service is stopped meanwhile, so that the copy is consistent. */
+  #saveFiles(name: string): Promise<unknown> {
+    return this.#processes.changeFiles(name, { kills: false }, (from) => {
+      const isPaused = this.#processes.pause(name);
+      return copyFiles({ from, to: this.#savedFilesOf(name) }).finally(() => isPaused && this.#processes.resume(name));
+    });
+  }
+
+  #destroyData(name: string, how: Destruction): Promise<void> {
+    return this.#processes.changeFiles(name, { kills: false }, async (to) => {
+      destroyFiles(to, how);
+      if (how === "undone") await copyFiles({ from: this.#savedFilesOf(name), to });
+    });
+  }
+
+  *#setUp(first: Work, destruction: Destruction | undefined): Work {
     yield* first;
+    if (destruction === "undone")
+      for (const { name } of this.#parts.folder.services) yield* workOf(() => this.#saveFiles(name));
     // After each access of the drill, all files count as synced.
     for (const name of this.names) yield* workOf(() => this.#processes.disks.access(name, () => Promise.resolve()));
     if (this.#seesPoints) yield* workOf(() => Promise.all(fileCalls.map((call) => this.#trap(call))));

@@ -13,12 +13,13 @@ import { ipOf } from "../store/preparation.ts";
 
 /** Returns nothing for any other run. @param record runs a plan with a trace */
 export async function effectOfFaults(
-  { plan, history, story }: RunResult,
+  { plan, history, story, checks }: RunResult,
   trace: readonly TraceEvent[],
   record: <Seen>(plan: Plan, look: (world: GuestWorld) => Seen) => Seen | Promise<Seen>,
 ): Promise<Pick<RunResult, "story" | "trace">> {
   if (plan.commands === undefined || plan.members.length === 1 || story === undefined) return {};
-  const failed = { history, trace, story };
+  const culprits = checks.flatMap(({ violations }) => violations.flatMap(({ member }) => member ?? []));
+  const failed = { history, trace, story, culprits };
   if (plan.faults.length + plan.commands.pointFaults.length === 0) return withNames(effectOf(failed, failed), plan);
   const baseline = await record(withCommands({ ...plan, faults: [] }, { pointFaults: [] }), ({ run, ending }) =>
     // A run that has ended early lacks messages for another reason.

@@ -1,0 +1,67 @@
+/*
+ * Decides whether a command has only stopped waiting in a long outage. It reads the faults that were made, so points,
+ * rounds and drills have the same rule.
+ */
+
+import { type Evidence, type MadeFault, periodsOf } from "../../drive/excuses/evidence.ts";
+import type { Fault } from "../../plan/faults.ts";
+import { shortOutageMs } from "./outages.ts";
+
+/** An outage, or a jump of a clock, that exceeds a short outage. */
+export interface LongOutage {
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** Correct services may be late until then, because the pauses between retries grow. */
+  readonly lateUntilMs: number;
+}
+
+const outageNames: readonly string[] = [
+  "kill",
+  "terminate",
+  "pause",
+  "isolate",
+  "partition",
+  "delayRequest",
+] satisfies Fault["fault"][];
+
+/** Returns those that have an effect at that time, the oldest first. */
+export function longOutagesAt(nowMs: number, faults: readonly MadeFault[]): LongOutage[] {
+  const outages = periodsOf(faults)
+    .filter(
+      ({ name, fromMs, toMs }) =>
+        outageNames.includes(name) && Math.round((toMs === Infinity ? nowMs : toMs) - fromMs) > shortOutageMs,
+    )
+    .map(({ fromMs, toMs }) => ({ fromMs, toMs, lateUntilMs: toMs + (toMs - fromMs) }));
+  const jumps = faults.flatMap(({ fault, atMs }) => {
+    const sizeMs = fault.fault === "clockJump" ? Math.abs(fault.byMs) : 0;
+    return sizeMs > shortOutageMs ? { fromMs: atMs, toMs: atMs + sizeMs, lateUntilMs: atMs + sizeMs } : [];
+  });
+  return [...outages, ...jumps]
+    .filter(({ fromMs, lateUntilMs }) => fromMs <= nowMs && nowMs < lateUntilMs)
+    .sort((a, b) => a.fromMs - b.fromMs);
+}
+
+/** A command that has failed beside the faults. */
+export interface FailedCommand extends Pick<Evidence, "calls"> {
+  readonly isDriver: boolean;
+  readonly message: string;
+  readonly startedMs: number;
+  readonly atMs: number;
+}
+
+/**
+ * After an answer, only words tell a refusal from wrong data. A correct generator refuses an id while its clock is behind,
+ * and a broken one repeats an id. Both drivers make the same calls at the same times, and pass when they run again.
+ */
+const refusalWords =
+  /time[d ]*out|deadline|\b(?:g[ai]ve|giving) up|\b(?:no|not|never)\b.*\b(?:within|in time|after \d+ ?(?:m?s|seconds|minutes|tries|attempts))|too long|(?:session|token) (?:has |is )?expired|clock.*back|code 124\b/i;
+
+/** Whether that outage explains the failure. */
+export function hasGivenUpIn({ fromMs, toMs }: LongOutage, command: FailedCommand): boolean {
+  const { isDriver, message, startedMs, atMs, calls } = command;
+  const hasWaited = isDriver && atMs < toMs && atMs - Math.max(fromMs, startedMs) > shortOutageMs;
+  const { failureAgeMs = Infinity, wait, answerAgeMs = 0 } = calls?.family ?? {};
+  const isUnanswered = Math.min(failureAgeMs, wait?.ageMs ?? Infinity) <= answerAgeMs && answerAgeMs > shortOutageMs;
+  const hasTried = failureAgeMs < Infinity || wait !== undefined;
+  return hasWaited || (hasTried && isUnanswered) || refusalWords.test(message);
+}
