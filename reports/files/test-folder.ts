@@ -5,12 +5,14 @@
 import { constants, existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { delimiter, dirname, join, resolve } from "node:path";
 import { shellWord } from "../../core/text.ts";
+import type { Untested } from "../../scenarios/findings/untested.ts";
 import { type CopySettings, copyFileName, copySettings } from "../../scenarios/folder/copy/copy.ts";
 import {
   isDriver,
   kindOf,
   lackOf,
   prefixRemedyOf,
+  resemblesCommand,
   type Service,
   type TestFolder,
 } from "../../scenarios/folder/folder.ts";
@@ -20,48 +22,95 @@ import { issueText } from "../../scenarios/shape.ts";
 import { UsageError } from "../exit-code.ts";
 import { isExecutable, isReadable, mayAccess } from "../paths.ts";
 import { readEnvFile } from "./env-file.ts";
+import { composeFileName, type FolderTarget, noteOnManifests, parseFolderTarget } from "./folder-target.ts";
 import { hashOfTexts } from "./hash.ts";
 import { readJsonFile, readTextFile } from "./text-file.ts";
 
-const composeFile = /(?:^|\/)(?:docker-)?compose(?:\.[\w-]+)?\.ya?ml$/;
-const composeRemedy =
-  'Faultline runs no containers; give a folder with a Procfile, which has a line "name: command" for each service';
 const backupFile = /(?:~|\.(?:bak|orig|swp))$/;
 const sourceFile = /\.(?:c|cc|cpp|go|rs|java)$/;
 /** A larger file is data, and reading it would delay each command. */
 const programBytesMax = 500_000_000;
 
 /** Only the simulator needs the certificates, for its date. */
-type FindCertificates = (
+export type FindCertificates = (
   paths: readonly string[],
   contents: readonly Buffer[],
 ) => NonNullable<TestFolder["certificates"]>;
 
-/** @param target a path, and optionally `:name=value,name=value` @throws UsageError */
+/** What a Procfile or a compose file adds to the commands of its folder. */
+export interface NamedServices extends Pick<TestFolder, "services" | "places"> {
+  readonly given: { readonly [name: string]: string };
+  /** It stands for the services in the hash. */
+  readonly identity: unknown;
+  /** The lines of the services, or the commands in their containers. */
+  readonly scripts: readonly string[];
+  /** Further texts that can have a certificate, or mention the report of a set-up. */
+  readonly contents: readonly Buffer[];
+  /** The paths of this computer that containers mount, and the files there that are commands of a container. */
+  readonly sources: readonly string[];
+  readonly mounted: readonly string[];
+  readonly untested: readonly Untested[];
+}
+
+/** Reads a folder without containers. @param target see {@link parseFolderTarget} @throws UsageError */
 export function readTestFolder(target: string, findCertificates?: FindCertificates): TestFolder {
-  const [, path = target, list] = existsSync(target) ? [] : (/^(.*?):(.*)$/s.exec(target) ?? []);
-  if (composeFile.test(path)) throw new UsageError(`${path}: ${composeRemedy}`);
-  if (!existsSync(path) || !statSync(path).isDirectory())
-    throw new UsageError(
-      `${path} is no folder here: give --target a folder of test commands, or a store file that ends in .ts`,
-    );
+  const { path, typed, compose } = parseFolderTarget(target);
+  if (compose !== undefined) throw new UsageError(`${join(path, compose.name)}: ${noContainersInDrills}`);
+  const services = servicesIn(path, readdirSync(path).sort());
+  const given = givenSettings(
+    path,
+    typed,
+    services.map(({ name }) => name),
+  );
+  const scripts = services.map(({ line }) => line);
+  return readFolderWith(
+    target,
+    { services, given, scripts, identity: services, contents: [], sources: [], mounted: [], untested: [] },
+    findCertificates,
+  );
+}
+
+/** Why a drill refuses a compose file, with the remedy. */
+export const noContainersInDrills =
+  "only faultline sim runs a compose file; for a drill, start the containers yourself, describe them in a nodes file, and give --target nodes:FILE";
+
+/** Reads the commands and the settings of a folder whose services are known. @throws UsageError */
+export function readFolderWith(target: string, named: NamedServices, findCertificates?: FindCertificates): TestFolder {
+  const [{ path, compose }, { services, places, untested }] = [parseFolderTarget(target), named];
   const names = readdirSync(path).sort();
-  const services = servicesIn(path, names);
-  const commands = names.filter((name) => isCommand(path, name));
-  if (commands.length === 0) refuseParentOfTests(path);
-  const serviceNames = services.map(({ name }) => name);
-  const settings = readSettings(givenSettings(path, list, serviceNames), serviceNames);
+  // The scripts beside a compose file are often entry points, or build its images.
+  const own = names
+    .filter(
+      (name) =>
+        compose === undefined || (resemblesCommand(name) && !named.mounted.includes(join(realpathSync(path), name))),
+    )
+    .filter((name) => isCommand(path, name, names));
+  for (const name of own.filter((it) => places?.[it]))
+    process.stderr.write(
+      `faultline: ${join(path, name)} does not run, because a container has a command of that name\n`,
+    );
+  const commands = own.filter((name) => places?.[name] === undefined);
+  if (commands.length === 0 && compose === undefined) refuseParentOfTests(path);
+  const settings = readSettings(
+    named.given,
+    services.map(({ name }) => name),
+  );
   if ("problem" in settings) throw new UsageError(`${target}: ${settings.problem}`);
   requireExecutable(commands.map((name) => join(path, name)));
   const texts = commands.map((name) => readCommand(join(path, name), searchPathOf(settings)));
-  const scripts = [...texts.filter((text) => text.startsWith("#!")), ...services.map(({ line }) => line)];
+  const scripts = [...texts.filter((text) => text.startsWith("#!")), ...named.scripts];
   const helpers = helpersOf(path, names, scripts);
-  const hash = hashOfTexts([JSON.stringify([commands, services, settings]), ...texts, ...helpers]);
+  const hash = hashOfTexts([JSON.stringify([commands, named.identity, settings]), ...texts, ...helpers]);
   const contents = [...scripts, ...Object.values(settings.variables)]
     .map((text): Buffer => Buffer.from(text))
-    .concat(helpers);
+    .concat(helpers, named.contents);
   const mayReportSetup = services.length > 0 && contents.some((it) => setupWords.some((word) => it.includes(word)));
-  const certificates = findCertificates?.(certificatePathsOf(path, contents), contents) ?? [];
+  // A path in a container means nothing on this computer.
+  const paths = certificatePathsOf(
+    path,
+    contents.filter((it) => !named.contents.includes(it)),
+  );
+  const certificates = findCertificates?.([...named.sources, ...paths], contents) ?? [];
   const folder = {
     ...(scripts.some(checksHistory) && ownHistory),
     ...settings,
@@ -71,19 +120,22 @@ export function readTestFolder(target: string, findCertificates?: FindCertificat
     hash,
     mayReportSetup,
     certificates,
-    commands,
+    commands: [...commands, ...Object.keys(places ?? {})].sort(),
     services,
+    ...(places && { places, untested }),
   };
   const lack = lackOf(folder);
   if (lack !== undefined) throw new UsageError(`${path} ${lack}`);
-  tellOfShellVariables(folder, scripts);
+  tellOfShellVariables(folder, compose ? scripts.filter((it) => !named.scripts.includes(it)) : scripts);
   return folder;
 }
 
 /** A set-up for Antithesis keeps its tests in subfolders, as in test/v1/NAME. */
 function refuseParentOfTests(path: string): void {
   const children = subfoldersOf(path);
-  const tests = [...children, ...children.flatMap(subfoldersOf)].filter((folder) => readdirSync(folder).some(isDriver));
+  const tests = [...children, ...children.flatMap(subfoldersOf)].filter((folder) =>
+    readdirSync(folder).some((name) => isDriver(name) || composeFileName.test(name)),
+  );
   if (tests.length > 0)
     throw new UsageError(`${path} has no commands itself; give --target one of its subfolders: ${tests.join(", ")}`);
 }
@@ -153,19 +205,30 @@ function servicesIn(path: string, names: readonly string[]): readonly Service[] 
     return services;
   }
   for (const name of names) {
-    if (composeFile.test(name)) throw new UsageError(`${join(path, name)}: ${composeRemedy}`);
+    if (composeFileName.test(name))
+      throw new UsageError(`${join(path, name)} would be ignored: name it compose.yaml, or give it to --target`);
     if (/^procfile(?:\.txt)?$/i.test(name))
       throw new UsageError(`${join(path, name)} would be ignored: name it Procfile`);
   }
+  const note = noteOnManifests(path);
+  if (note !== undefined && !names.some(kindOf)) throw new UsageError(note);
+  // A crash test may use such a file as its data.
+  if (note !== undefined) process.stderr.write(`faultline: ${note}\n`);
   return [];
 }
 
+/** Whether it is a helper, a backup, or the source of a compiled command among these names. */
+export const isNoCommand = (name: string, names: readonly string[]): boolean =>
+  /^(?:\.|helper_|Procfile$)/.test(name) ||
+  backupFile.test(name) ||
+  (sourceFile.test(name) && names.includes(name.replace(sourceFile, "")));
+
 /** A check with a mistake in its name must not be left out in silence. */
-function isCommand(path: string, name: string): boolean {
+function isCommand(path: string, name: string, names: readonly string[]): boolean {
   const file = join(path, name);
-  if (/^(?:\.|helper_|Procfile$)/.test(name) || backupFile.test(name)) return false;
+  if (isNoCommand(name, names)) return false;
   if (statSync(file, { throwIfNoEntry: false })?.isDirectory()) return false;
-  if (kindOf(name) !== undefined) return !(sourceFile.test(name) && existsSync(file.replace(sourceFile, "")));
+  if (kindOf(name) !== undefined) return true;
   if (isExecutable(file))
     throw new UsageError(`${file} is executable, but has no known prefix: ${prefixRemedyOf(name)}`);
   return false;
@@ -183,12 +246,18 @@ function readCommand(file: string, searchPath: readonly string[]): string {
   if (!existsSync(file))
     throw new UsageError(`${file} is a link to a missing file: build that file, or correct the link`);
   const text = readFileSync(file, "latin1");
-  const problem = text.startsWith("\x7fELF") ? undefined : problemOfScript(text, searchPath);
+  const problem = problemOfCommand(text, searchPath, isExecutable);
   if (problem !== undefined) throw new UsageError(`${file} ${problem}`);
   return text;
 }
 
-function problemOfScript(text: string, searchPath: readonly string[]): string | undefined {
+/** Says why a file with these bytes cannot run, with the remedy. @param isProgram looks at the files of its machine */
+export function problemOfCommand(
+  text: string,
+  searchPath: readonly string[],
+  isProgram: (path: string) => boolean,
+): string | undefined {
+  if (text.startsWith("\x7fELF")) return undefined;
   if (/^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)/.test(text))
     return "begins with a byte order mark: save it as UTF-8 without one";
   const [, interpreter, rest = ""] = /^#![ \t]*(\S+)(.*)/.exec(text) ?? [];
@@ -197,30 +266,24 @@ function problemOfScript(text: string, searchPath: readonly string[]): string | 
   if (/^.*\r/.test(text) || (/sh\b/.test(interpreter + rest) && text.includes("\r\n")))
     return "has Windows line ends: save it with LF, for example with dos2unix";
   const remedy = "install it, or correct the first line";
-  if (!isExecutable(resolve("/", interpreter)))
+  if (!isProgram(resolve("/", interpreter)))
     return `needs the interpreter ${interpreter}, which does not exist: ${remedy}`;
   const program = interpreter.endsWith("/env") ? /^\s+(?:-S\s*)?(\w[\w.+-]*)(?:\s|$)/.exec(rest)?.[1] : undefined;
-  if (program === undefined || searchPath.some((folder) => isExecutable(join(folder, program)))) return undefined;
+  if (program === undefined || searchPath.some((folder) => isProgram(join(folder, program)))) return undefined;
   return `needs the interpreter ${program}, which is not in PATH: ${remedy}`;
 }
 
-/** The command line overrides the file .env. A comma belongs to a value unless another setting follows it. */
+/** The command line overrides the file .env. */
 function givenSettings(
   path: string,
-  list: string | undefined,
+  typed: FolderTarget["typed"],
   services: readonly string[],
 ): { [name: string]: string } {
-  const given = (list?.split(/,(?=[\w-]+=)/) ?? []).map((pair) => {
-    const [, name, value] = /^([\w-]+)=(.*)$/s.exec(pair) ?? [];
-    if (name === undefined)
-      throw new UsageError(`${path}: "${pair}" is no setting; write ${path}:NAME=value,NAME=value`);
-    return [name, value];
-  });
   const file = join(path, ".env");
   const lines = statSync(file, { throwIfNoEntry: false })?.isFile() ? readEnvFile(file) : [];
   // The order of the variables moves a program's memory, so recorded digests need this one.
   const ofFile = lines.toSorted((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
-  const all = Object.fromEntries([...ofFile.map(({ name, value }) => [name, value]), ...given]);
+  const all = Object.fromEntries([...ofFile.map(({ name, value }) => [name, value]), ...Object.entries(typed)]);
   for (const { name, value, place } of lines.filter((line) => all[line.name] === line.value)) {
     const alone = readSettings({ [name]: value }, services);
     if ("problem" in alone) throw new UsageError(`${place}: ${alone.problem}`);

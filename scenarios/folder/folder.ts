@@ -2,13 +2,19 @@
  * What a folder of test commands is. The names of its commands follow the test templates of Antithesis.
  */
 
-import { didYouMean } from "../similar-names.ts";
+import type { Untested } from "../findings/untested.ts";
+import { isRole } from "../plan/fault-fields.ts";
+import { didYouMean, similarNames } from "../similar-names.ts";
 import type { Container } from "./container.ts";
 import type { CopySettings } from "./copy/copy.ts";
 import type { FolderSettings } from "./settings.ts";
 
 /** The machine on which the commands run. */
 export const testMachine = "test";
+
+/** Whether plans or reports give this name a meaning, so that the machine of a service cannot have it. */
+export const isReservedName = (name: string): boolean =>
+  isRole(name.toLowerCase()) || [testMachine, "all", "self", "localhost", "notes"].includes(name.toLowerCase());
 
 const kinds = [
   "first",
@@ -64,6 +70,8 @@ export interface TestFolder extends FolderSettings {
   /** By command: all containers that have it. Any other command is a file of the folder. */
   readonly places?: { readonly [command: string]: readonly CommandPlace[] };
   readonly services: readonly Service[];
+  /** The parts of its compose file that have no effect. */
+  readonly untested?: readonly Untested[];
   /** Absent: the commands begin in an empty directory. */
   readonly copy?: CopySettings;
   /** Its scripts, or the files that they name, mention the report `antithesis_setup`. */
@@ -74,6 +82,16 @@ export interface TestFolder extends FolderSettings {
 
 /** Returns undefined for a file that is no command. */
 export const kindOf = (name: string): CommandKind | undefined => kinds.find((kind) => name.startsWith(`${kind}_`));
+
+/** Whether the name has the prefix of a command, perhaps with a mistake. */
+export const resemblesCommand = (name: string): boolean =>
+  /^(?:first|frist|driver|singleton|parallel|serial|final)[-_]/i.test(name) ||
+  kinds.some(
+    (kind) =>
+      kind !== "first" &&
+      name.length >= kind.length &&
+      similarNames(name.slice(0, kind.length).toLowerCase(), [kind]).length > 0,
+  );
 
 /** The commands of these kinds. */
 export const commandsOf = ({ commands }: Pick<TestFolder, "commands">, ...wanted: CommandKind[]): string[] =>

@@ -2,9 +2,8 @@
  * Reads a Procfile: the services of a folder, and the order of their first starts.
  */
 
-import { isRole } from "../plan/fault-fields.ts";
 import { didYouMean } from "../similar-names.ts";
-import { type Service, testMachine } from "./folder.ts";
+import { isReservedName, type Service } from "./folder.ts";
 
 type Problem = { readonly problem: string };
 
@@ -53,8 +52,7 @@ function problemOfService({ name, line }: Line, earlier: readonly Line[]): strin
   if (!/^[a-z][\w-]{0,62}$/i.test(name))
     return `"${name}" is no host name; begin with a letter, and use letters, digits and hyphens`;
   const host = name.toLowerCase();
-  if (isRole(host) || [testMachine, "all", "self", "localhost", "notes"].includes(host))
-    return `the name ${name} is reserved; choose another`;
+  if (isReservedName(name)) return `the name ${name} is reserved; choose another`;
   if (earlier.some((it) => it.name.toLowerCase() === host)) return `the name ${name} is used twice; choose another`;
   if (line.endsWith("\\"))
     return "a command cannot continue on the next line; join the lines, or move them to a script";

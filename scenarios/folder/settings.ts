@@ -24,7 +24,8 @@ export interface FolderSettings {
   readonly history?: HistorySettings;
 }
 
-const ownNames = [
+/** The settings that are no variables. */
+export const settingNames = [
   "except",
   "commandMs",
   "startMs",
@@ -35,17 +36,20 @@ const ownNames = [
 ];
 const limitMsMax = 86_400_000;
 
+/** Whether a setting of this name is a variable. */
+export const isVariableName = (name: string): boolean => /^[A-Z_]\w*$/.test(name);
+
 /** @param services their names */
 export function readSettings(
   given: { readonly [name: string]: string },
   services: readonly string[],
 ): FolderSettings | { readonly problem: string } {
   const { except: list, commandMs = "600000", startMs = "5000", ...others } = given;
-  const variables = Object.fromEntries(Object.entries(others).filter(([name]) => !ownNames.includes(name)));
-  const unknown = Object.keys(variables).find((name) => !/^[A-Z_]\w*$/.test(name));
+  const variables = Object.fromEntries(Object.entries(others).filter(([name]) => !settingNames.includes(name)));
+  const unknown = Object.keys(variables).find((name) => !isVariableName(name));
   if (unknown !== undefined) {
-    const remedy = `use ${ownNames.join(", ")}, or a variable in capital letters`;
-    return { problem: `${unknown} is no setting; ${didYouMean(unknown, ownNames, remedy)}` };
+    const remedy = `use ${settingNames.join(", ")}, or a variable in capital letters`;
+    return { problem: `${unknown} is no setting; ${didYouMean(unknown, settingNames, remedy)}` };
   }
   const lengths = given["outageMs"]?.split("+");
   const times = [...Object.entries({ commandMs, startMs }), ...(lengths ?? []).map((it) => ["outageMs", it] as const)];

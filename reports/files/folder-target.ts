@@ -1,0 +1,79 @@
+/*
+ * Splits a target into its folder and its settings, and finds the file that names the folder's services.
+ */
+
+import { constants, existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { UsageError } from "../exit-code.ts";
+import { isReadable, mayAccess } from "../paths.ts";
+
+/** The output of `docker compose config`, for a machine without that tool. */
+export const savedComposeName = "compose.json";
+
+/** Compose prefers them in this order. */
+const composeNames = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
+
+/** The name of any compose file, including an override. */
+export const composeFileName = /^(?:docker-)?compose(?:\.[\w-]+)?\.ya?ml$/;
+
+/** What `--target` says. */
+export interface FolderTarget {
+  readonly path: string;
+  readonly typed: { readonly [name: string]: string };
+  /** The compose file in that folder, and whether the target names it. */
+  readonly compose?: { readonly name: string; readonly isNamed: boolean };
+}
+
+/** @param target a path, and optionally `:name=value,name=value` @throws UsageError */
+export function parseFolderTarget(target: string): FolderTarget {
+  const [, path = target, list] = existsSync(target) ? [] : (/^(.*?):(.*)$/s.exec(target) ?? []);
+  if (/\.ya?ml$|compose[^/]*\.json$/.test(path) && !isFolder(path)) {
+    if (!isReadable(path))
+      throw new UsageError(`${path} is no readable file: give --target a compose file, or its folder`);
+    if (isManifest(path)) throw new UsageError(manifestText(path));
+    return { path: dirname(path), typed: typedSettings(path, list), compose: { name: basename(path), isNamed: true } };
+  }
+  if (!isFolder(path))
+    throw new UsageError(
+      `${path} is no folder here: give --target a folder of test commands, or a store file that ends in .ts`,
+    );
+  const name = existsSync(join(path, "Procfile")) ? undefined : composeNameIn(path);
+  if (name !== undefined && isManifest(join(path, name))) throw new UsageError(manifestText(join(path, name)));
+  return { path, typed: typedSettings(path, list), ...(name !== undefined && { compose: { name, isNamed: false } }) };
+}
+
+const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory();
+
+/** The compose file that a folder has under a usual name. */
+export const composeNameIn = (path: string): string | undefined =>
+  [...composeNames, savedComposeName].find((name) => existsSync(join(path, name)));
+
+/** A comma belongs to a value unless another setting follows it. */
+function typedSettings(path: string, list: string | undefined): FolderTarget["typed"] {
+  const pairs = (list?.split(/,(?=[\w-]+=)/) ?? []).map((pair) => {
+    const [, name, value] = /^([\w-]+)=(.*)$/s.exec(pair) ?? [];
+    if (name === undefined)
+      throw new UsageError(`${path}: "${pair}" is no setting; write ${path}:NAME=value,NAME=value`);
+    return [name, value];
+  });
+  return Object.fromEntries(pairs);
+}
+
+/** Returns a message if the folder describes its services for Kubernetes. */
+export function noteOnManifests(path: string): string | undefined {
+  const manifest = ["", "manifests", "k8s", "kubernetes"]
+    .map((name) => join(path, name))
+    .filter((folder) => isFolder(folder) && mayAccess(folder, constants.R_OK))
+    .flatMap((folder) => readdirSync(folder).map((name) => join(folder, name)))
+    .find(isManifest);
+  return manifest && manifestText(manifest);
+}
+
+const isManifest = (file: string): boolean =>
+  /\.ya?ml$/.test(file) &&
+  isReadable(file) &&
+  statSync(file).size < 2 ** 24 &&
+  /^apiVersion:/m.test(readFileSync(file, "utf8"));
+
+const manifestText = (file: string): string =>
+  `${file} is for Kubernetes, which the simulator does not run; describe the services in compose.yaml, or test a real cluster with faultline drill --target nodes:FILE`;
