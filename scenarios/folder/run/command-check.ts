@@ -34,7 +34,7 @@ import { complaintsIn } from "./complaints.ts";
 import type { Course } from "./controls.ts";
 import { hasGivenUpIn, longOutagesAt } from "./long-outages.ts";
 import { isLong } from "./outages.ts";
-import { type ServiceEnd, startRemedyOf } from "./service-ends.ts";
+import { type ServiceEnd, startRemedyOf, type Unhealthy } from "./service-ends.ts";
 
 /** The name of the check. */
 export const commandsCheck = commandsRow.name;
@@ -165,17 +165,30 @@ export class CommandCheck {
     });
   }
 
+  /** A health check keeps failing, although no fault is in progress. */
+  noteUnhealthy({ unhealthy: member, outcome }: Unhealthy): void {
+    this.#add({
+      rule: "service-unhealthy",
+      member,
+      identity: member,
+      text: `${member} stays unhealthy, because its health check ${outcome}`,
+      remedy: this.hasFaults
+        ? "if it only needs longer to recover, raise the setting commandMs"
+        : "correct the service or its healthcheck; if it only starts slowly, raise its start_period or the setting startMs",
+    });
+  }
+
   /** A service ends again and again, although no fault is in progress. */
   noteRestartLoop(end: ServiceEnd): void {
     const { name: member, log } = end;
     const [{ message, identity } = { message: "its log is empty", identity: "no message" }] = complaintsIn(log);
-    const isTask = this.#folder.services.some((it) => it.name === member && it.isTask);
+    const { isTask, container } = this.#folder.services.find(({ name }) => name === member) ?? {};
     this.#add({
       rule: "service-keeps-ending",
       member,
       identity: `${member}: ${identity}`,
       text: `${isTask ? `the task ${member} fails each time` : `${member} ends after each start`}: ${printable(message)}`,
-      ...(this.#faults.length === 0 && { remedy: startRemedyOf(end) }),
+      ...(this.#faults.length === 0 && { remedy: startRemedyOf(end, container !== undefined) }),
     });
   }
 

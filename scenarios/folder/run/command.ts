@@ -31,7 +31,11 @@ export interface EndedCommand {
 }
 
 /** Only a command that passes may leave processes behind. Those of another could hold locks that a check needs. */
-export function* runCommand(name: string, limitMs: number, world: FolderWorld): Work<EndedCommand> {
+export function* runCommand(
+  name: string,
+  limitMs: number,
+  world: Pick<FolderWorld, "nowMs" | "later" | "start" | "lacksBudgets">,
+): Work<EndedCommand> {
   const output = { text: "", characters: 0, lines: 0 };
   const startedMs = world.nowMs();
   let command: RunningCommand | undefined;

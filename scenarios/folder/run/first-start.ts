@@ -8,13 +8,18 @@
 import { assert } from "../../../core/index.ts";
 import { isSuccess } from "../../drive/exit.ts";
 import { sleep, type Work } from "../../drive/work.ts";
-import type { Dependency, Service, TestFolder } from "../folder.ts";
+import { commandsOf, type Dependency, type Service, type TestFolder } from "../folder.ts";
 import { complaintsIn } from "./complaints.ts";
+import { HealthWatch } from "./health.ts";
 import { restartMs } from "./point-faults.ts";
 import type { FolderWorld } from "./port.ts";
-import { pauseMsMax, restartsMax, type ServiceEnd, type StartProblem } from "./service-ends.ts";
+import { pauseMsMax, restartsMax, type ServiceEnd, type StartProblem, type Unhealthy } from "./service-ends.ts";
 
 const equalEndsMax = 6;
+/** An unhealthy container for which no other one waits gets this time, because Docker sets it no limit. */
+const unhealthyMsMax = 60_000;
+
+type StartWorld = Pick<FolderWorld, "nowMs" | "later" | "runService" | "startHealthCheck">;
 
 interface Progress {
   readonly service: Service;
@@ -22,21 +27,21 @@ interface Progress {
   /** Of its last start. A task that is done has the time of its end. */
   sinceMs: number;
   hasReported: boolean;
+  /** Of its last start, if it has a health check. */
+  health?: HealthWatch | undefined;
   readonly ends: (ServiceEnd & { readonly identity: string; readonly atMs: number; readonly ranMs: number })[];
 }
 
 /** It manages the services until the drivers begin. */
 export class FirstStart {
   readonly #folder: TestFolder;
-  readonly #world: Pick<FolderWorld, "nowMs" | "later" | "runService">;
+  readonly #world: StartWorld;
   readonly #restart: (name: string) => void;
   readonly #all: readonly Progress[];
+  /** The time at which the last container has stopped waiting for others. */
+  #lastBeginMs = 0;
 
-  constructor(
-    folder: TestFolder,
-    world: Pick<FolderWorld, "nowMs" | "later" | "runService">,
-    restart: (name: string) => void,
-  ) {
+  constructor(folder: TestFolder, world: StartWorld, restart: (name: string) => void) {
     this.#folder = folder;
     this.#world = world;
     this.#restart = restart;
@@ -60,11 +65,12 @@ export class FirstStart {
     progress.hasReported = true;
   }
 
-  /** @param isReporter its only job was to report the set-up */
-  noteEnd(end: ServiceEnd, isReporter: boolean): void {
+  /** @param isDone it is no task, but has done its only job */
+  noteEnd(end: ServiceEnd, isDone: boolean): void {
     const { nowMs, later } = this.#world;
     const progress = this.#progressOf(end.name);
-    if (progress.service.isTask ? isSuccess(end.status) : isReporter) {
+    progress.health?.end();
+    if (progress.service.isTask ? isSuccess(end.status) : isDone) {
       progress.state = "done";
       progress.sinceMs = nowMs();
       later(0, () => this.#goOn());
@@ -85,8 +91,12 @@ export class FirstStart {
     const { nowMs, later } = this.#world;
     const isReported = (): boolean => this.#all.some(({ hasReported }) => hasReported);
     // A report may come from a service that knows nothing of the tasks, or of the services that wait for it.
-    const isCovered = ({ service }: Progress): boolean => isReported() && !service.isTask && !service.after;
-    const mayReport = (): boolean => !isReported() && nowMs() < setupMs;
+    // An unhealthy container may be waiting for `first_`.
+    const hasFirst = commandsOf(this.#folder, "first").length > 0;
+    const isCovered = ({ service, health }: Progress): boolean =>
+      health ? hasFirst && health.problem !== undefined : isReported() && !service.isTask && !service.after;
+    for (const progress of this.#all) if (progress.state === "running") this.#watchHealth(progress);
+    const mayReport = (): boolean => !isReported() && nowMs() < this.#lastBeginMs + setupMs;
     const problems = yield* this.#until((it) => !mayReport() && (isCovered(it) || this.#isUp(it)), mayReport);
     if (problems.length === 0) yield* sleep(later, restartMs);
     return problems;
@@ -96,11 +106,16 @@ export class FirstStart {
   awaitRest(): Work<readonly StartProblem[]> {
     this.#goOn();
     const hasStayedUp = ({ ends }: Progress): boolean => ends.every(({ ranMs }) => ranMs > this.#folder.startMs);
-    return this.#until((it) => hasStayedUp(it) || this.#isUp(it));
+    return this.#until((it) => (it.health === undefined && hasStayedUp(it)) || this.#isUp(it));
   }
 
   *#until(isReady: (progress: Progress) => boolean, mayReport = () => false): Work<readonly StartProblem[]> {
+    const fromMs = this.#world.nowMs();
     while (!this.#all.every(isReady)) {
+      const unhealthy = this.#unhealthy(fromMs);
+      // A service that is down is the likely cause.
+      const ends = this.#all.flatMap((it) => (it.state === "down" && it.ends.length > 1 ? it.ends.slice(-1) : []));
+      if (unhealthy.length > 0) return [...ends, ...unhealthy];
       const problems = this.#problems(mayReport() && this.#all.some(({ state }) => state === "running"));
       if (problems.length > 0) return problems;
       yield* sleep(this.#world.later, restartMs);
@@ -117,7 +132,7 @@ export class FirstStart {
 
   #startWaiting(): void {
     const isMet = ({ name, until }: Dependency): boolean =>
-      until === "done" ? this.stateOf(name) === "done" : this.#isUp(this.#progressOf(name));
+      until === "started" ? this.stateOf(name) !== "waiting" : this.#isUp(this.#progressOf(name));
     for (const it of this.#all) if (it.state === "waiting" && it.service.after?.every(isMet)) this.#start(it);
   }
 
@@ -127,10 +142,34 @@ export class FirstStart {
     progress.sinceMs = this.#world.nowMs();
     if (isFirst) this.#world.runService(progress.service.name);
     else this.#restart(progress.service.name);
+    if (isFirst && progress.service.container) this.#lastBeginMs = progress.sinceMs;
+    this.#watchHealth(progress);
   }
 
-  #isUp({ service, state, sinceMs, hasReported, ends }: Progress): boolean {
+  #watchHealth(progress: Progress): void {
+    const { name, container, isTask } = progress.service;
+    if (container?.healthCheck && !isTask)
+      progress.health = new HealthWatch(name, container.healthCheck, this.#world, { isNew: true });
+  }
+
+  /** Docker gives up at once if another container waits for an unhealthy one. @param fromMs the start of this wait */
+  #unhealthy(fromMs: number): Unhealthy[] {
+    const nowMs = this.#world.nowMs();
+    const awaited = this.#all.flatMap(({ state, service }) => (state === "waiting" && service.after) || []);
+    const tasks = this.#all.filter(({ service }) => service.isTask);
+    const taskMs = tasks.map(({ state, sinceMs }) => (state === "running" ? nowMs : state === "done" ? sinceMs : 0));
+    const patientUntilMs = Math.max(fromMs, this.#lastBeginMs, ...taskMs) + unhealthyMsMax;
+    return this.#all.flatMap(({ service, state, sinceMs, health }) => {
+      const isAwaited = awaited.some(({ name, until }) => name === service.name && until === "healthy");
+      const isLate = nowMs >= (isAwaited ? sinceMs : patientUntilMs) + this.#folder.startMs;
+      return (state === "running" && isLate && health?.problem) || [];
+    });
+  }
+
+  #isUp({ service, state, sinceMs, hasReported, ends, health }: Progress): boolean {
     if (state !== "running" || service.isTask) return state === "done";
+    // A container that has failed before must also stay up.
+    if (health !== undefined && (!health.isHealthy || ends.length === 0)) return health.isHealthy;
     return (hasReported && ends.length === 0) || this.#world.nowMs() >= sinceMs + this.#folder.startMs;
   }
 

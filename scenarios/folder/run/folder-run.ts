@@ -22,11 +22,11 @@ import { titleOf } from "../copy/copy.ts";
 import { compareFiles } from "../copy/old-or-new.ts";
 import { impliedGapsOf, isExcepted } from "../except.ts";
 import {
+  clientsOf,
   commandsOf,
   comparesFiles,
   isDriver,
   kindOf,
-  machinesOf,
   type TestFolder,
   testMachine,
   victimsOf,
@@ -39,10 +39,16 @@ import type { Course } from "./controls.ts";
 import { type CheckRunner, chosenChecks, onOwnCopies, untestedOfChecks } from "./final-checks.ts";
 import { longOutagesAt } from "./long-outages.ts";
 import { Onlookers } from "./onlookers.ts";
-import { delayMsOf } from "./outages.ts";
+import { delayMsOf, withOwnGrace } from "./outages.ts";
 import { PointFaults, restartMs } from "./point-faults.ts";
 import type { FolderWorld, SavedFiles, Step } from "./port.ts";
-import { firstStartGap, type ServiceEnd, type StartProblem, untestedOfEnd } from "./service-ends.ts";
+import {
+  firstStartGap,
+  type ServiceEnd,
+  type StartProblem,
+  untestedOfBusyClient,
+  untestedOfEnd,
+} from "./service-ends.ts";
 import { Services } from "./services.ts";
 
 /** The text of the program `$ANTITHESIS_STOP_FAULTS`. Its line reaches `noteSdkLine`. */
@@ -71,6 +77,7 @@ export class FolderRun implements OwnLoad {
   readonly #world: FolderWorld;
   readonly #check: CommandCheck;
   readonly #services: Services;
+  readonly #busyClients = new Set<string>();
   #driven: DrivenRun | undefined;
   /** Undefined between the phases with faults. */
   #points: PointFaults | undefined;
@@ -100,6 +107,7 @@ export class FolderRun implements OwnLoad {
     return [
       ...[...this.#services.calmFailures.values()].map(untestedOfEnd),
       ...excluded,
+      ...[...this.#busyClients].map(untestedOfBusyClient),
       ...(this.#hasLatePoints ? [...impliedGapsOf(this.#folder), firstStartGap] : []),
       ...untestedOfChecks(this.#commands),
       ...(this.#onlookers?.untested ?? []),
@@ -162,7 +170,17 @@ export class FolderRun implements OwnLoad {
   /** A machine that gets faults is about to take this step. It may be down when the method returns. */
   reach(node: string, step: Step): void {
     if (step.call !== "read") this.#onlookers?.noteStep();
-    if (!this.#isQuiet) this.#points?.reach(node, step);
+    if (!this.#isQuiet && !this.#services.isProbing) this.#points?.reach(node, step);
+  }
+
+  /** The entry point of a container that gets no faults because of its commands takes a step. */
+  noteBusyClient(name: string): void {
+    if (this.#points !== undefined && !this.#folder.except.includes(name)) this.#busyClients.add(name);
+  }
+
+  /** Whether a fault of the present phase can explain the end of a container. */
+  get isDisturbed(): boolean {
+    return this.#disturbance !== undefined;
   }
 
   /** Whether the reads of that command have points now. Beside the drivers, a check must be able to trust its reads. */
@@ -265,6 +283,7 @@ export class FolderRun implements OwnLoad {
     const looping = yield* services;
     for (const problem of looping) {
       if ("task" in problem) this.#check.noteHang(problem.task);
+      else if ("unhealthy" in problem) this.#check.noteUnhealthy(problem);
       else this.#check.noteRestartLoop(problem);
     }
     return looping.length === 0;
@@ -274,7 +293,7 @@ export class FolderRun implements OwnLoad {
   *#phase(during: PointFault["during"], work: Work<unknown>): Work {
     const world = this.#world;
     const faults = this.#commands.pointFaults.filter((fault) => fault.during === during);
-    const points = new PointFaults(during, faults, world, (fault) => this.#makeFault(fault), machinesOf(this.#folder));
+    const points = new PointFaults(during, faults, world, (fault) => this.#makeFault(fault), this.#folder);
     this.#points = points;
     if (world.points?.isShortCut !== true) yield* work;
     if (this.#folder.services.length > 0) yield* sleep(world.later, lingerMs);
@@ -303,7 +322,7 @@ export class FolderRun implements OwnLoad {
   /** All machines are down at once, or a replica could return the data. */
   *#destroy(how: Destruction): Work {
     const services = this.#folder.services.map(({ name }) => name).filter((name) => !this.#services.hasFinished(name));
-    const names = how === "undone" ? services : [testMachine];
+    const names = how === "undone" ? services.filter((name) => !clientsOf(this.#folder).includes(name)) : [testMachine];
     yield* all(names.map((name) => this.#whileDown(name, this.#world.destroyData(name, how))));
   }
 
@@ -363,7 +382,7 @@ export class FolderRun implements OwnLoad {
         this.#haveAllPassed = false;
       }
     }
-    yield* this.#run.makeFault(fault);
+    yield* this.#run.makeFault(withOwnGrace(fault, this.#folder));
   }
 
   /** No command starts in the rest of a phase in which its machine has crashed. */

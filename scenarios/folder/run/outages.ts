@@ -5,7 +5,7 @@
 import { unreachable } from "../../../core/index.ts";
 import { type Fault, repairOf } from "../../plan/faults.ts";
 import type { PointFault } from "../../plan/folder-plan.ts";
-import { testMachine } from "../folder.ts";
+import { clientsOf, machinesOf, type TestFolder } from "../folder.ts";
 import type { Step } from "./port.ts";
 
 /** A machine or a service is down for this time, unless the fault has another length. */
@@ -37,8 +37,15 @@ export const delayMsOf = (fault: PointFault): number =>
 export const endOf = (fault: Fault): Fault | undefined =>
   fault.fault === "clockJump" ? { ...fault, byMs: -fault.byMs } : repairOf(fault);
 
+/** A container has its own time for a shutdown. */
+export function withOwnGrace(fault: Fault, { services }: TestFolder): Fault {
+  if (fault.fault !== "terminate") return fault;
+  const stop = services.find(({ name }) => name === fault.target)?.container?.stop;
+  return stop === undefined ? fault : { ...fault, withinMs: stop.graceMs };
+}
+
 /** Returns undefined if the fault needs a connection, and a change of the folder has given its point another step. */
-export function faultOf(planned: PointFault, step: Step, machines: readonly string[]): Fault | undefined {
+export function faultOf(planned: PointFault, step: Step, folder: TestFolder): Fault | undefined {
   const { by, node: target, jumpMs = shortOutageMs } = planned;
   switch (by) {
     case "kill":
@@ -57,7 +64,10 @@ export function faultOf(planned: PointFault, step: Step, machines: readonly stri
     case "pause":
       return { fault: "pause", target };
     case "peerPartition":
-      return { fault: "partition", groups: [[target, testMachine], machines.filter((name) => name !== target)] };
+      return {
+        fault: "partition",
+        groups: [[target, ...clientsOf(folder)], machinesOf(folder).filter((name) => name !== target)],
+      };
     case "shutDown":
       return { fault: "terminate", target, withinMs: graceMs };
     case "clockJump":

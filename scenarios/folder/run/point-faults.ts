@@ -5,6 +5,7 @@
 import type { MakeFault } from "../../drive/server.ts";
 import { sleep, Task, type Work, waitFor } from "../../drive/work.ts";
 import type { PointFault } from "../../plan/folder-plan.ts";
+import type { TestFolder } from "../folder.ts";
 import { aftermathMsOf, endOf, faultOf, lengthMsOf } from "./outages.ts";
 import type { FolderWorld, Step } from "./port.ts";
 
@@ -26,7 +27,7 @@ export class PointFaults {
   readonly #counts = new Map<string, number>();
   readonly #readCounts = new Map<string, number>();
   readonly #outages: Task[] = [];
-  readonly #machines: readonly string[];
+  readonly #folder: TestFolder | undefined;
   /** Each ends the time for which a clock is wrong. */
   readonly #clockRepairs: (() => void)[] = [];
 
@@ -35,9 +36,9 @@ export class PointFaults {
     faults: readonly PointFault[],
     world: FolderWorld,
     makeFault: MakeFault,
-    machines: readonly string[] = [],
+    folder?: TestFolder,
   ) {
-    this.#machines = machines;
+    this.#folder = folder;
     this.#during = during;
     this.#waiting = new Set(faults);
     this.#world = world;
@@ -79,7 +80,7 @@ export class PointFaults {
 
   *#outage(planned: PointFault, step: Step): Work {
     const { later } = this.#world;
-    const fault = faultOf(planned, step, this.#machines);
+    const fault = this.#folder && faultOf(planned, step, this.#folder);
     if (fault === undefined) return;
     const [lengthMs, aftermathMs] = [lengthMsOf(planned), aftermathMsOf(planned)];
     this.#world.points?.prepare?.(planned);

@@ -41,8 +41,10 @@ export interface FolderWorld {
   readonly lacksBudgets?: boolean;
   /** The world calls `history.look` of its `FolderRun` when the file may have changed. Absent: it is not checked. */
   readonly historyFile?: HistoryFile | undefined;
-  /** Starts that command of the folder on the machine "test", which is up. */
+  /** Starts that command on the machine "test", which is up, or in its container as soon as that is up. */
   start(name: string, observer: CommandObserver): RunningCommand;
+  /** Starts one attempt in the container of that service. Absent: the world runs no containers. */
+  readonly startHealthCheck?: (service: string, observer: CommandObserver) => RunningCommand;
   /** Starts the line of a service whose machine is up, but for which `FolderRun.mayRun` was false. */
   runService(name: string): void;
   /** Receives a text for the user when a service ends for the first time. */
@@ -109,6 +111,8 @@ export interface Step {
   readonly receiver?: string;
   /** For a send to another machine over TCP. `isReply`: the sender has accepted the connection. */
   readonly connection?: { readonly clientPort: number; readonly isReply: boolean };
+  /** It goes from or to a container that only runs commands. */
+  readonly isWithClient?: true;
   /** Equal for sends that differ only in numbers and generated names. */
   readonly topic?: string;
 }

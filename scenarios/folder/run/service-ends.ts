@@ -7,6 +7,7 @@ import { shortened } from "../../drive/logs/crash-log.ts";
 import type { Untested } from "../../findings/untested.ts";
 import { printable } from "../../log/identity.ts";
 import type { RunResult } from "../../run.ts";
+import type { Container } from "../container.ts";
 import { complaintsIn, excerptOf } from "./complaints.ts";
 
 /** A service has ended without a fault's signal. */
@@ -16,8 +17,29 @@ export interface ServiceEnd {
   readonly log: readonly string[];
 }
 
-/** The last end of a service that keeps ending, or the name of a task that never ends. */
-export type StartProblem = ServiceEnd | { readonly task: string };
+/** The name of a service whose health check keeps failing, and how its last attempt has ended. */
+export interface Unhealthy {
+  readonly unhealthy: string;
+  readonly outcome: string;
+}
+
+/** The last end of a service that keeps ending, the name of a task that never ends, or an unhealthy service. */
+export type StartProblem = ServiceEnd | { readonly task: string } | Unhealthy;
+
+/** Whether that end leaves a container down, because it has done its work. A server never has. */
+export const isFinal = ({ status }: ServiceEnd, container: Container | undefined): boolean =>
+  container !== undefined &&
+  isSuccess(status) &&
+  !(container.restartsAlways || container.hasPorts || container.healthCheck);
+
+/** What a result lists if the entry point beside the commands does more than wait. */
+export const untestedOfBusyClient = (name: string): Untested => ({
+  kind: "fault",
+  name: `of the service ${name}`,
+  reason:
+    "it runs the commands, but its entry point works too; if it is a server, give it `expose` in the compose file",
+  isLasting: true,
+});
 
 /** A service may end this many times, because it may be waiting for another service. */
 export const restartsMax = 20;
@@ -55,11 +77,18 @@ export const firstStartGap: Untested = {
 };
 
 /** The remedy for a service that keeps ending before any fault. */
-export const startRemedyOf = ({ name, status }: ServiceEnd): string =>
-  isSuccess(status)
+export function startRemedyOf({ name, status }: ServiceEnd, isContainer: boolean): string {
+  if (isContainer)
+    return isSuccess(status)
+      ? "keep it in the foreground; if it should run only once, give it no restart policy, ports or health check"
+      : "correct it in the compose file; if it only waits for a slow service, let it depend on that service's health";
+  return isSuccess(status)
     ? `keep it in the foreground; if it should run only once, begin its line in the Procfile with "${name} (task):"`
     : "correct its command in the Procfile; if it only waits for a slow service, raise the setting startMs";
+}
 
-/** Whether the run has failed because a service does not stay up. */
+/** Whether the run has failed because a service does not stay up, or stays unhealthy. */
 export const keepsEnding = ({ checks }: Pick<RunResult, "checks">): boolean =>
-  checks.some(({ violations }) => violations.some(({ rule }) => rule === "service-keeps-ending"));
+  checks.some(({ violations }) =>
+    violations.some(({ rule }) => ["service-keeps-ending", "service-unhealthy"].includes(rule)),
+  );

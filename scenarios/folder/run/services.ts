@@ -9,9 +9,10 @@ import { machineVersionOf } from "../../plan/machine-version.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { TestFolder } from "../folder.ts";
 import { FirstStart } from "./first-start.ts";
+import { HealthWatch } from "./health.ts";
 import { restartMs } from "./point-faults.ts";
 import type { FolderWorld } from "./port.ts";
-import { firstEndText, pauseMsMax, restartsMax, type ServiceEnd, type StartProblem } from "./service-ends.ts";
+import { firstEndText, isFinal, pauseMsMax, restartsMax, type ServiceEnd, type StartProblem } from "./service-ends.ts";
 
 /** One for each run. Each wait returns the services that keep ending. */
 export class Services {
@@ -32,6 +33,10 @@ export class Services {
   /** By service: its failures in a row that came soon after their starts, and the time of its next start. */
   readonly #loops = new Map<string, { readonly failures: number; readonly dueMs: number }>();
   readonly #haveEnded = new Set<string>();
+  /** The containers that have done their work only after the set-up. */
+  readonly #doneLate = new Set<string>();
+  /** Those of the recovery. */
+  #watches: readonly HealthWatch[] = [];
 
   constructor(folder: TestFolder, plan: Plan, world: FolderWorld, makeFault: MakeFault) {
     this.#folder = folder;
@@ -47,15 +52,21 @@ export class Services {
     return this.#report?.isLate ? this.#report.atMs : undefined;
   }
 
-  /** Whether that service has done its work before the first command. */
+  /** Whether a health check runs after the faults. */
+  get isProbing(): boolean {
+    return this.#watches.some(({ isProbing }) => isProbing);
+  }
+
+  /** Whether that service has done its work, and stays down. */
   hasFinished(name: string): boolean {
+    if (this.#doneLate.has(name)) return true;
     return this.#firstStart ? this.#firstStart.stateOf(name) === "done" : name === this.#finished;
   }
 
   /** False while that service waits for another, and after it has done its work. */
   mayRun(name: string): boolean {
     const state = this.#firstStart?.stateOf(name);
-    return state !== "waiting" && state !== "done";
+    return state !== "waiting" && state !== "done" && !this.#doneLate.has(name);
   }
 
   noteReport(name: string): void {
@@ -68,7 +79,12 @@ export class Services {
     const { name } = end;
     if (!this.#haveStarted && name === this.#report?.name && this.#folder.services.length > 1) this.#finished = name;
     const manager = this.#isSetUp ? undefined : this.#firstStart;
-    manager?.noteEnd(end, name === this.#finished && isSuccess(end.status));
+    const { container, isTask } = this.#folder.services.find((it) => it.name === name) ?? {};
+    const isDone = isFinal(end, container);
+    manager?.noteEnd(end, isDone || (name === this.#finished && isSuccess(end.status)));
+    if (isDone && this.#isSetUp) this.#doneLate.add(name);
+    if (isDone && !isTask)
+      this.#world.onFirstEnd?.(`service  ${name} has ended with exit code 0, so it stays down and gets no more faults`);
     if (this.hasFinished(name)) return;
     if (!this.#haveEnded.has(name)) this.#world.onFirstEnd?.(firstEndText(end));
     this.#haveEnded.add(name);
@@ -117,13 +133,30 @@ export class Services {
   }
 
   /** A service need not report again after a fault, so it gets the time that its first start has taken. */
-  *awaitRecovery(): Work<readonly ServiceEnd[]> {
+  *awaitRecovery(): Work<readonly StartProblem[]> {
     if (this.#report !== undefined) yield* sleep(this.#world.later, this.#report.atMs);
     // A service in a long pause would seem to stay up.
     for (const [name, { dueMs }] of this.#loops) if (dueMs > this.#world.nowMs() + restartMs) this.#restart(name);
     this.#loops.clear();
     this.#ends = [];
-    return yield* this.#stayUp();
+    const looping = yield* this.#stayUp();
+    return looping.length > 0 ? looping : yield* this.#awaitHealth();
+  }
+
+  /** A recovery may take longer than a first start, so an unhealthy container gets as much time as a check. */
+  *#awaitHealth(): Work<readonly StartProblem[]> {
+    const world = this.#world;
+    const untilMs = world.nowMs() + this.#folder.commandMs;
+    this.#watches = this.#folder.services.flatMap(({ name, container }) =>
+      container?.healthCheck && this.mayRun(name)
+        ? new HealthWatch(name, container.healthCheck, world, { isNew: false })
+        : [],
+    );
+    const isOpen = ({ isHealthy, problem }: HealthWatch): boolean =>
+      !isHealthy && (!problem || world.nowMs() < untilMs);
+    while (this.#watches.some(isOpen) && this.#looping.length === 0) yield* sleep(world.later, restartMs);
+    for (const watch of this.#watches) watch.end();
+    return this.#looping.length > 0 ? this.#looping : this.#watches.flatMap(({ problem }) => problem ?? []);
   }
 
   /** Waits until no service has ended for `startMs`. */

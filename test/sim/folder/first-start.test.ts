@@ -27,7 +27,9 @@ function started(Procfile: string, behaviours: Record<string, Behaviour>) {
   const start = new FirstStart(folder, { nowMs: () => timeline.nowMs, later: timeline.later, runService }, runService);
   for (const { name } of folder.services) if (start.stateOf(name) === "running") runService(name);
   launch(start.awaitStart(0), (problems) => {
-    outcome.problems = problems.map((it) => ("task" in it ? `${it.task} hangs` : it.name));
+    outcome.problems = problems.map((it) =>
+      "task" in it ? `${it.task} hangs` : "name" in it ? it.name : it.unhealthy,
+    );
   });
   while (outcome.problems === undefined && timeline.nowMs < 1e6) timeline.step();
   return outcome;

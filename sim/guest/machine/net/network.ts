@@ -23,6 +23,7 @@ import { Flow, loopbackNs, type Tap } from "./flow.ts";
 import { HeldPorts } from "./held-ports.ts";
 import { Link, type LinkSettings } from "./link.ts";
 import { LocalNames } from "./local-names.ts";
+import { nameServer } from "./name-server.ts";
 import { type End, type Listener, readable, Socket } from "./socket.ts";
 
 export type { Blockage, Link, LinkSettings } from "./link.ts";
@@ -50,6 +51,8 @@ export interface NetworkView {
   readonly hostsFile: string;
   /** The machines with which it shares no network. None of their ports is open for it. */
   readonly unreachable: ReadonlySet<number>;
+  /** Takes each datagram that it sends to `nameServer`. */
+  answer(query: Uint8Array): Uint8Array | undefined;
 }
 
 export interface NetworkOptions {
@@ -99,7 +102,7 @@ export class Network {
   }
 
   /** The name and the file /etc/hosts of that machine. */
-  namesOf({ name, ip }: { readonly name: string; readonly ip: number }): Omit<NetworkView, "unreachable"> {
+  namesOf({ name, ip }: { readonly name: string; readonly ip: number }): Pick<NetworkView, "hostname" | "hostsFile"> {
     return this.views.get(ip) ?? { hostname: name, hostsFile: this.hostsFile };
   }
 
@@ -215,6 +218,8 @@ export class Network {
   /** @param onRefused runs when the sender learns that no process has bound the port */
   send(machine: number, datagram: Datagram, onRefused?: () => void): void {
     const { from, to, bytes } = datagram;
+    const answer = to.ip === nameServer.ip && to.port === nameServer.port && this.views.get(machine)?.answer(bytes);
+    if (answer) return void this.send(machine, { from: to, to: { ...from, ip: loopback }, bytes: answer });
     const target = this.#machineOf(this.datagramPorts, machine, to);
     this.#options.timeline.note(`${from.ip}:${from.port} to ${to.ip}:${to.port}`, bytes, { from: machine, to: target });
     const tap = this.#options.tapsOf?.(from, to)?.request;

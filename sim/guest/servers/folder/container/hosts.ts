@@ -1,0 +1,82 @@
+/*
+ * The addresses of a folder's machines, and the names by which they know each other.
+ */
+
+import { assert } from "../../../../../core/index.ts";
+import type { Container } from "../../../../../scenarios/folder/container.ts";
+import { machinesOf, type TestFolder, testMachine } from "../../../../../scenarios/folder/folder.ts";
+import { ipText, loopback } from "../../../machine/net/addresses.ts";
+import { answerTo, type HostRecord } from "../../../machine/net/name-server.ts";
+import type { Network, NetworkView } from "../../../machine/net/network.ts";
+import { ipOf } from "../../store/preparation.ts";
+
+interface Host extends HostRecord {
+  readonly container: Container | undefined;
+}
+
+const ipFrom = (text: string): number => text.split(".").reduce((ip, part) => 256 * ip + Number(part), 0);
+
+/** A machine has one address, also if it is in several networks. */
+export class Hosts {
+  /** In the order of the machines. */
+  readonly all: readonly Host[];
+
+  constructor(folder: TestFolder) {
+    const containers = new Map(folder.services.map(({ name, container }) => [name, container]));
+    const fixed = [...containers.values()].flatMap((it) => (it?.address === undefined ? [] : ipFrom(it.address)));
+    // A server may admit only its own subnet. The first address of a subnet is that of Docker's gateway.
+    let next = fixed[0] === undefined ? ipOf(0) : fixed[0] - (fixed[0] % 256) + 1;
+    this.all = machinesOf(folder).map((name) => {
+      const container = containers.get(name);
+      while (fixed.includes(next)) next += 1;
+      return { name, container, ip: container?.address === undefined ? next++ : ipFrom(container.address) };
+    });
+  }
+
+  ipOf(machine: string): number {
+    const host = this.all.find(({ name }) => name === machine);
+    assert(host !== undefined, "the folder has that machine", machine);
+    return host.ip;
+  }
+
+  /** Gives each machine its own view, if the folder has containers. */
+  describeIn(network: Network): void {
+    if (this.all.some(({ container }) => container !== undefined))
+      for (const host of this.all) network.views.set(host.ip, this.#viewOf(host));
+  }
+
+  #viewOf(own: Host): NetworkView {
+    const { hostname = own.name, extraHosts = [], networks } = own.container ?? {};
+    const isNear = ({ container }: Host): boolean =>
+      networks === undefined || (container?.networks?.some((it) => networks.includes(it)) ?? true);
+    const peers = this.all.filter((host) => host === own || isNear(host));
+    const ofServices = peers.flatMap(({ name, ip, container }) =>
+      [...new Set(container && [container.hostname, name, ...container.aliases])].map((it) => ({ name: it, ip })),
+    );
+    const extra = extraHosts.map((it) => ({
+      name: it.name,
+      ip: "address" in it ? ipFrom(it.address) : this.ipOf(it.service),
+    }));
+    const local = [
+      { name: "localhost", ip: loopback },
+      ...extra,
+      ...(own.container ? [{ name: hostname, ip: own.ip }] : []),
+    ];
+    const records = shadowing(ofServices, [{ name: testMachine, ip: this.ipOf(testMachine) }]);
+    // A resolver may take only the first line of a file, so a container must ask the server for a shared name.
+    const isListed = ({ name, ip }: HostRecord): boolean =>
+      own.container === undefined || records.every((it) => it.name !== name || it.ip === ip);
+    const lines = shadowing(local, records.filter(isListed)).map(({ name, ip }) => `${ipText(ip)}\t${name}\n`);
+    return {
+      hostname,
+      hostsFile: lines.join(""),
+      unreachable: new Set(this.all.flatMap((host) => (peers.includes(host) ? [] : host.ip))),
+      answer: (query) => answerTo(query, records),
+    };
+  }
+}
+
+const shadowing = (upper: readonly HostRecord[], lower: readonly HostRecord[]): HostRecord[] => [
+  ...upper,
+  ...lower.filter(({ name }) => upper.every((it) => it.name !== name)),
+];
