@@ -17,7 +17,7 @@ export interface FileCall {
 }
 
 /** These calls meet no fault of the disk, but a kill keeps their effect. "ipc" stands for those of System V. */
-export type InstantCall = "chmod" | "utime" | "mmap" | "msync" | "ipc";
+export type InstantCall = "chmod" | "chown" | "utime" | "mmap" | "msync" | "ipc";
 
 export interface CallPattern {
   readonly calls: readonly FileCall["call"][];

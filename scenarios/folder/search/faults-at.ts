@@ -21,6 +21,7 @@ export const furtherFaults: { readonly [Call in Step["call"]]: readonly PointFau
   directorySync: ["failedSync"],
   read: ["failedRead"],
   chmod: [],
+  chown: [],
   utime: [],
   mmap: ["fullDisk"],
   msync: [],

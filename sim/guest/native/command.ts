@@ -8,14 +8,16 @@ import { sdkVariablesOf } from "../../../scenarios/drive/sdk-output.ts";
 import { stackVariables, withStackOption } from "../../../scenarios/log/runtimes/table.ts";
 import type { MachineVersion } from "../../../scenarios/plan/machine-version.ts";
 import type { Machine } from "../machine/machine.ts";
+import { type ContainerStart, startInContainer } from "./container-command.ts";
 import { linkEntry } from "./files/entry.ts";
 import { sdkDirectory } from "./files/file-system.ts";
-import { O, type OpenFile } from "./files/open-file.ts";
+import type { OpenFile } from "./files/open-file.ts";
 import type { Project } from "./files/project.ts";
 import type { Kernel } from "./kernel/kernel.ts";
 import { type Image, imageOf } from "./kernel/loader.ts";
 import type { Process } from "./kernel/process.ts";
 import { guestName, homePath } from "./kernel/system-files.ts";
+import { guestCredentials } from "./linux/credentials.ts";
 import { E, Obstacle, Refusal, resultText } from "./linux/errors.ts";
 import { processorVariables } from "./linux/x86-64.ts";
 import { buildFolder, findProgram, searchPathOf } from "./search-path.ts";
@@ -24,6 +26,8 @@ import { buildFolder, findProgram, searchPathOf } from "./search-path.ts";
 export interface NativeCommand {
   readonly words: readonly string[];
   readonly variables?: ReadonlyMap<string, string>;
+  /** It runs in the image of its machine. Of the other fields, only its words, variables and directory then count. */
+  readonly container?: ContainerStart | undefined;
   /** The real paths of programs that Faultline has compiled, by their names. */
   readonly builds?: ReadonlyMap<string, string>;
   /** Further real files, by the paths at which the guest sees them. */
@@ -88,19 +92,28 @@ export function namedPathsOf(command: NativeCommand, surroundings: Surroundings)
 /** @throws Obstacle if the command names no program */
 export function startCommand(kernel: Kernel, command: NativeCommand, output: OpenFile): Process {
   const { files, machine } = kernel;
+  if (command.container !== undefined) {
+    const { container, words, directory = "/" } = command;
+    const variablesWith = (usual: Variables) =>
+      variablesOf(command, machine, { HOSTNAME: machine.network.namesOf(machine).hostname, ...usual });
+    return startInContainer(kernel, { ...container, words, directory, variablesWith }, output);
+  }
   const surroundings = surroundingsOf(command, machine.version);
   const { path, directory, searchPath } = surroundings;
   const inGuest = (text: string): string => command.project?.rewritten(text) ?? text;
   showFiles(kernel, command, surroundings);
   const start = files.entryAt(files.root, command.project?.pathOf(directory) ?? directory);
+  const usual = { HOME: homePath, HOSTNAME: machine.name, USER: guestName, PATH: searchPath, TZ: "UTC" };
   const call = {
     path: inGuest(path),
     words: command.words.map(inGuest),
-    variables: variablesOf(command, machine, searchPath).map(inGuest),
+    variables: variablesOf(command, machine, usual).map(inGuest),
   };
-  const image = imageFor(() => imageOf((each) => files.entryAt(start, each), call), command.words[0] ?? path);
-  const input = files.entryAt(files.root, "/dev/null").open(O.readOnly);
-  return kernel.start(image, start, [typeof input === "number" ? output : input, output, output]);
+  const image = imageFor(
+    () => imageOf((each) => files.entryAt(start, each), call, guestCredentials),
+    command.words[0] ?? path,
+  );
+  return kernel.start({ image, directory: start, credentials: guestCredentials, output });
 }
 
 function showFiles({ files }: Kernel, command: NativeCommand, surroundings: Surroundings): void {
@@ -120,14 +133,12 @@ function showFiles({ files }: Kernel, command: NativeCommand, surroundings: Surr
   }
 }
 
-function variablesOf(command: NativeCommand, { name, version }: Machine, searchPath: string): readonly string[] {
+type Variables = { readonly [name: string]: string };
+
+function variablesOf(command: NativeCommand, { version }: Machine, usual: Variables): readonly string[] {
   const defaults = {
     ...(version >= 3 && { ...stackVariables, ...sdkVariablesOf(sdkDirectory), PYTHONDONTWRITEBYTECODE: "1" }),
-    HOME: homePath,
-    HOSTNAME: name,
-    USER: guestName,
-    PATH: searchPath,
-    TZ: "UTC",
+    ...usual,
     ...processorVariables,
   };
   const all = [...new Map([...Object.entries(defaults), ...(command.variables ?? [])])].map((pair) => pair.join("="));

@@ -41,9 +41,6 @@ function callText({ threadId, number, firstArguments, path, result }: MadeCall):
   return `[${threadId}] ${callName(number)}(${firstArguments.map(numberText).join(", ")})${path === undefined ? "" : ` "${path}"`}${outcome}`;
 }
 
-/** The sender of the signals that the world sends. */
-export const initId = 1;
-
 interface Notes {
   readonly calls: MadeCall[];
   /** By the number of a signal. */
@@ -159,8 +156,8 @@ function runsTool({ image, firstImage, parent }: Process): boolean {
   return isInlineScript || image.program.entry.path !== firstImage.program.entry.path;
 }
 
-function senderOf({ code, sender }: SignalInfo, { id }: Process): SignalSender {
+function senderOf({ code, sender, isFromOutside }: SignalInfo, { id }: Process): SignalSender {
   if (code === origin.kernel || code === origin.timer) return "kernel";
-  if (sender === initId) return "faultline";
+  if (isFromOutside) return "faultline";
   return sender === id ? "itself" : "otherProcess";
 }

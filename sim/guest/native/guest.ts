@@ -13,13 +13,14 @@ import { sigterm } from "../machine/process.ts";
 import { CallEvidence } from "./call-evidence.ts";
 import { callTable } from "./calls/table.ts";
 import { type NativeCommand, startCommand } from "./command.ts";
-import { ExitNotes, initId } from "./exits.ts";
+import { StartFailure } from "./container-command.ts";
+import { ExitNotes } from "./exits.ts";
 import { sdkDirectory } from "./files/file-system.ts";
 import { Output } from "./files/pipes.ts";
 import { Caller } from "./kernel/caller.ts";
 import { Execution, type MadeCall } from "./kernel/execution.ts";
 import { Kernel } from "./kernel/kernel.ts";
-import type { Process } from "./kernel/process.ts";
+import { initId, type Process } from "./kernel/process.ts";
 import { origin, signals } from "./kernel/signals.ts";
 import { mountSystemFiles } from "./kernel/system-files.ts";
 import type { Thread } from "./kernel/thread.ts";
@@ -125,8 +126,31 @@ export class NativeGuest implements GuestProcess {
     const { machine } = this.kernel;
     const output = new Output((bytes) => machine.timeline.note(`print ${machine.name}`, bytes));
     this.#guarded(() => {
-      for (const command of commands) this.#commands.add(startCommand(this.kernel, command, output));
+      for (const command of commands) {
+        const process = this.#launch(command, output, (exit) => {
+          this.kill(false);
+          this.#options.onExit(exit);
+        });
+        if (process !== undefined) this.#commands.add(process);
+      }
     });
+  }
+
+  /** If a container cannot start the program, its command prints the reason, and ends without a process. */
+  #launch(command: NativeCommand, output: Output, onFailure: (exit: GuestExit) => void): Process | undefined {
+    try {
+      return startCommand(this.kernel, command, output);
+    } catch (error) {
+      if (!(error instanceof StartFailure)) throw error;
+      const { message, code } = error;
+      this.kernel.machine.timeline.later(0, () => {
+        if (this.#hasEnded) return;
+        output.write(Buffer.from(`${message}\n`));
+        this.#options.onLine(message);
+        if (!this.#hasEnded) onFailure({ status: { type: "code", code }, code, log: [message] });
+      });
+      return undefined;
+    }
   }
 
   get isPaused(): boolean {
@@ -158,11 +182,16 @@ export class NativeGuest implements GuestProcess {
       machine.timeline.note(`print ${machine.name}`, bytes);
       observer.onOutput(bytes);
     });
-    this.#guarded(() => this.#spawned.set(startCommand(this.kernel, command, output), observer));
+    this.#guarded(() => {
+      const process = this.#launch(command, output, (exit) => observer.onExit(exit));
+      if (process !== undefined) this.#spawned.set(process, observer);
+    });
     return {
       kill: () => {
-        for (const process of [...processes.values()])
-          if (this.#spawned.get(process.command) === observer) this.kernel.end(process, signals.kill);
+        const family = [...processes.values()].filter((it) => this.#spawned.get(it.command) === observer);
+        // Process 1 must not adopt them: PostgreSQL takes the kill of any child for a crash.
+        if (this.kernel.isContainer) for (const it of family) if (it.endStatus === undefined) it.parent = undefined;
+        for (const process of family) this.kernel.end(process, signals.kill);
       },
     };
   }
@@ -196,9 +225,11 @@ export class NativeGuest implements GuestProcess {
   }
 
   #send(signal: number, processes: readonly Process[]): void {
+    const sender = this.kernel.isContainer ? { sender: 0, user: 0 } : { sender: initId };
     // The signal may end the node at once, which its sender does not expect.
     this.#options.machine.timeline.later(0, () => {
-      for (const process of processes) this.kernel.signal(process, { signal, code: origin.user, sender: initId });
+      for (const process of processes)
+        this.kernel.signal(process, { signal, code: origin.user, isFromOutside: true, ...sender });
     });
   }
 
@@ -335,7 +366,7 @@ export class NativeGuest implements GuestProcess {
   readonly #beforeEnd = (process: Process, status: number): void => {
     const { current, processes } = this.kernel;
     if (this.isRunning && current?.process === process) this.#notes.noteLastStep(process, current.thread, status);
-    if (!this.#isShuttingDown || status !== sigterm || !this.#commands.has(process)) return;
+    if (this.kernel.isContainer || !this.#isShuttingDown || status !== sigterm || !this.#commands.has(process)) return;
     // A wrapper such as `sh` dies of SIGTERM without passing it on. Its children take its place, as in a drill.
     const heirs = [...processes.values()].filter((it) => it.parent === process && it.endStatus === undefined);
     for (const heir of heirs) this.#commands.add(heir);

@@ -10,7 +10,8 @@ import type { MachineVersion } from "../../../scenarios/plan/machine-version.ts"
 
 /** A build lies in a cache whose path differs between users, so guests see it here. */
 export const buildFolder = "/usr/local/bin";
-const standardFolders = ["/usr/local/sbin", buildFolder, "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
+/** They are also the default PATH of Docker. */
+export const standardFolders = ["/usr/local/sbin", buildFolder, "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 const scriptBytesMax = 100_000;
 
 /** Where a command finds its programs. */

@@ -7,17 +7,20 @@ import { assert } from "../../../../core/index.ts";
 import type { TreeNode } from "../../../../scenarios/disk/file-tree.ts";
 import { DiskEntry } from "../files/disk-files.ts";
 import { type Entry, entryOfOpen, NamedFile, rights } from "../files/entry.ts";
-import { fileType, guestUser } from "../files/open-file.ts";
+import { fileType } from "../files/open-file.ts";
 import { type Caller, type Calls, here } from "../kernel/caller.ts";
 import { nsPerSecond } from "../kernel/time.ts";
 import { IN } from "../kernel/watches.ts";
 import { cText, get64, ints, longs, padded, pageBytes, roundUp } from "../linux/bytes.ts";
-import { E, Refusal } from "../linux/errors.ts";
+import { actsAsOwner, asRealUser, can, isInGroup, maySetGroupBit, modeBit } from "../linux/credentials.ts";
+import { E, lack, Refusal } from "../linux/errors.ts";
 import { type FileStatus, statusBytes } from "../linux/x86-64.ts";
+import { givenId } from "./identity.ts";
 import { atFlags } from "./names.ts";
 
-/** 0x200 asks for the rights of the effective user, who is the real one here. */
-const accessFlags = atFlags.noFollow | atFlags.emptyPath | 0x200;
+/** AT_EACCESS. */
+const asEffectiveUser = 0x200;
+const accessFlags = atFlags.noFollow | atFlags.emptyPath | asEffectiveUser;
 const diskBytes = 2 ** 36;
 const [ext4, nowNs, omittedNs] = [0xef53, 2 ** 30 - 1, 2 ** 30 - 2];
 
@@ -28,10 +31,10 @@ export function entryOfDescriptor(caller: Caller, descriptor: number): Entry {
 }
 
 /** What a call with a directory, a path and flags means. */
-function entryAt(caller: Caller, from: number, pathAt: number, flags = 0): Entry {
+function entryAt(caller: Caller, from: number, pathAt: number, flags = 0, who = caller.credentials): Entry {
   const mayBeEmpty = flags & atFlags.emptyPath;
   const path = pathAt === 0 && mayBeEmpty ? "" : caller.path(pathAt);
-  if (path !== "" || !mayBeEmpty) return caller.entry(from, path, !(flags & atFlags.noFollow));
+  if (path !== "" || !mayBeEmpty) return caller.entry(from, path, !(flags & atFlags.noFollow), who);
   return (from | 0) === here ? caller.process.directory : entryOfDescriptor(caller, from);
 }
 
@@ -40,20 +43,29 @@ function ownNode(entry: Entry): TreeNode {
   throw new Refusal(E.PERM);
 }
 
+/** Without a recorded owner, a pipe belongs to the caller, and a file of the machine to root. */
+function statusOf({ credentials }: Caller, file: Pick<Entry, "status">): FileStatus {
+  const status = file.status();
+  if (status.owner !== undefined) return status;
+  const isOwn = credentials.isOnlyUser || (status.mode & fileType.mask) === fileType.pipe;
+  return { ...status, owner: isOwn ? credentials.user.file : 0, group: isOwn ? credentials.group.file : 0 };
+}
+
 /** `struct statx`, with the basic fields. */
 function extendedStatusBytes({
   device,
   inode,
   links,
   mode,
-  owner,
+  owner = 0,
+  group = owner,
   size,
   space,
   times: [accessed, modified, changed],
 }: FileStatus): Buffer {
   const sizes = longs(inode, size, roundUp(space ?? size) / 512, 0);
   const times = [accessed, longs(0, 0), changed, modified];
-  return padded(256, ints(0x7ff, pageBytes, 0, 0, links, owner, owner, mode), sizes, ...times, ints(0, 0, 0, device));
+  return padded(256, ints(0x7ff, pageBytes, 0, 0, links, owner, group, mode), sizes, ...times, ints(0, 0, 0, device));
 }
 
 function fileSystemBytes(entry: Entry): Buffer {
@@ -62,8 +74,11 @@ function fileSystemBytes(entry: Entry): Buffer {
   return padded(120, longs(ext4, pageBytes, diskBytes / pageBytes, free, free, 2 ** 22, 2 ** 21, 0, 255, pageBytes));
 }
 
-const access = (entry: Entry, wanted: number): number =>
-  wanted & ~7 ? E.INVAL : entry.allows(wanted & 7) ? 0 : E.ACCES;
+function access(caller: Caller, from: number, pathAt: number, wanted: number, flags = 0): number {
+  const who = flags & asEffectiveUser ? caller.credentials : asRealUser(caller.credentials);
+  const entry = entryAt(caller, from, pathAt, flags, who);
+  return wanted & ~7 ? E.INVAL : entry.allows(wanted & 7, who) ? 0 : E.ACCES;
+}
 
 function readLink(caller: Caller, from: number, pathAt: number, at: number, room: number): number {
   const entry = entryAt(caller, from, pathAt, atFlags.noFollow | ((from | 0) === here ? 0 : atFlags.emptyPath));
@@ -74,23 +89,35 @@ function readLink(caller: Caller, from: number, pathAt: number, at: number, room
 }
 
 /** As chmod(2). */
-export function setMode({ kernel }: Caller, entry: Entry, mode: number): number {
+export function setMode({ kernel, credentials }: Caller, entry: Entry, mode: number): number {
   if (entry.type === fileType.symlink) return E.OPNOTSUPP;
   // A socket or a pipe without a name has a mode that nothing reads.
   if (entry.path === "") return 0;
   const node = ownNode(entry);
-  const permissions = (node.permissions & fileType.mask) | (mode & 0o7777);
+  if (!actsAsOwner(credentials, node)) return E.PERM;
+  const refused = maySetGroupBit(credentials, node.group) ? 0 : modeBit.setGroup;
+  const permissions = (node.permissions & fileType.mask) | (mode & 0o7777 & ~refused);
   if (entry instanceof DiskEntry && permissions !== node.permissions) entry.volume.disk.announce("chmod", entry.path);
   if (entry instanceof DiskEntry) entry.volume.disk.tree.changeAttributes(node, { permissions });
   kernel.watches.used(entry, IN.attributes);
   return 0;
 }
 
-function setOwner({ kernel }: Caller, entry: Entry, ...ids: readonly number[]): number {
-  const given = ids.filter((id) => (id | 0) !== -1);
-  if (entry.status().owner !== guestUser || given.some((id) => (id | 0) !== guestUser)) return E.PERM;
-  if (entry instanceof DiskEntry) entry.volume.disk.tree.changeAttributes(entry.node, {});
-  if (given.length > 0) kernel.watches.used(entry, IN.attributes);
+function setOwner(caller: Caller, entry: Entry, ...ids: readonly number[]): number {
+  const [{ kernel, credentials }, old, given] = [caller, statusOf(caller, entry), ids.map(givenId)];
+  const [owner = old.owner, group = old.group] = given;
+  const staysOwn = old.owner === credentials.user.file && owner === old.owner;
+  if (!(staysOwn && (group === old.group || isInGroup(credentials, group))) && !can(credentials, "chown"))
+    return E.PERM;
+  if (entry instanceof DiskEntry) {
+    const [{ disk }, node] = [entry.volume, ownNode(entry)];
+    // No program may begin to run as another user or group.
+    const cleared = modeBit.setUser | (node.permissions & modeBit.groupExecutes ? modeBit.setGroup : 0);
+    const permissions = node.type === "directory" ? node.permissions : node.permissions & ~cleared;
+    if (owner !== old.owner || group !== old.group) disk.announce("chown", entry.path);
+    disk.tree.changeAttributes(node, credentials.isOnlyUser ? {} : { owner, group, permissions });
+  }
+  if (given.some((id) => id !== undefined)) kernel.watches.used(entry, IN.attributes);
   return 0;
 }
 
@@ -100,6 +127,10 @@ function setTimes(caller: Caller, entry: Entry, at: number, unitNs: number): num
   const fieldBytes = unitNs === nsPerSecond ? 8 : 16;
   const fieldAt = (place: number): Buffer => (at === 0 ? longs(0, nowNs) : padded(16, caller.read(place, fieldBytes)));
   const given = Buffer.concat([fieldAt(at), fieldAt(at + fieldBytes)]);
+  if (!actsAsOwner(caller.credentials, node)) {
+    if (get64(given, 8) !== nowNs || get64(given, 24) !== nowNs) return E.PERM;
+    if (!entry.allows(rights.write, caller.credentials)) return E.ACCES;
+  }
   if (entry instanceof DiskEntry) {
     entry.volume.disk.announce("utime", entry.path);
     entry.volume.disk.tree.changeAttributes(node, {});
@@ -114,9 +145,9 @@ function setTimes(caller: Caller, entry: Entry, at: number, unitNs: number): num
   return 0;
 }
 
-function enter({ process }: Caller, entry: Entry): number {
+function enter({ process, credentials }: Caller, entry: Entry): number {
   if (entry.type !== fileType.directory) return E.NOTDIR;
-  if (!entry.allows(rights.execute)) return E.ACCES;
+  if (!entry.allows(rights.execute, credentials)) return E.ACCES;
   process.directory = entry;
   return 0;
 }
@@ -124,19 +155,19 @@ function enter({ process }: Caller, entry: Entry): number {
 /** The handlers, by the names of their calls. */
 export const attributeCalls: Calls = {
   newfstatat: (caller, from, pathAt, at, flags) =>
-    caller.write(at, statusBytes(entryAt(caller, from, pathAt, flags).status())),
-  stat: (caller, pathAt, at) => caller.write(at, statusBytes(entryAt(caller, here, pathAt).status())),
+    caller.write(at, statusBytes(statusOf(caller, entryAt(caller, from, pathAt, flags)))),
+  stat: (caller, pathAt, at) => caller.write(at, statusBytes(statusOf(caller, entryAt(caller, here, pathAt)))),
   lstat: (caller, pathAt, at) =>
-    caller.write(at, statusBytes(entryAt(caller, here, pathAt, atFlags.noFollow).status())),
-  fstat: (caller, descriptor, at) => caller.write(at, statusBytes(caller.file(descriptor).status())),
+    caller.write(at, statusBytes(statusOf(caller, entryAt(caller, here, pathAt, atFlags.noFollow)))),
+  fstat: (caller, descriptor, at) => caller.write(at, statusBytes(statusOf(caller, caller.file(descriptor)))),
   statx: (caller, from, pathAt, flags, _fields, at) =>
-    caller.write(at, extendedStatusBytes(entryAt(caller, from, pathAt, flags).status())),
+    caller.write(at, extendedStatusBytes(statusOf(caller, entryAt(caller, from, pathAt, flags)))),
   statfs: (caller, pathAt, at) => caller.write(at, fileSystemBytes(entryAt(caller, here, pathAt))),
   fstatfs: (caller, descriptor, at) => caller.write(at, fileSystemBytes(entryOfDescriptor(caller, descriptor))),
-  access: (caller, pathAt, wanted) => access(entryAt(caller, here, pathAt), wanted),
-  faccessat: (caller, from, pathAt, wanted) => access(entryAt(caller, from, pathAt), wanted),
+  access: (caller, pathAt, wanted) => access(caller, here, pathAt, wanted),
+  faccessat: (caller, from, pathAt, wanted) => access(caller, from, pathAt, wanted),
   faccessat2: (caller, from, pathAt, wanted, flags) =>
-    flags & ~accessFlags ? E.INVAL : access(entryAt(caller, from, pathAt, flags), wanted),
+    flags & ~accessFlags ? E.INVAL : access(caller, from, pathAt, wanted, flags),
   readlinkat: readLink,
   readlink: (caller, pathAt, at, room) => readLink(caller, here, pathAt, at, room),
   chmod: (caller, pathAt, mode) => setMode(caller, entryAt(caller, here, pathAt), mode),
@@ -156,6 +187,12 @@ export const attributeCalls: Calls = {
   utimes: (caller, pathAt, at) => setTimes(caller, entryAt(caller, here, pathAt), at, 1_000),
   chdir: (caller, pathAt) => enter(caller, entryAt(caller, here, pathAt)),
   fchdir: (caller, descriptor) => enter(caller, entryOfDescriptor(caller, descriptor)),
+  // Entry points change their user with `chroot --userspec=USER /`.
+  chroot(caller, pathAt) {
+    if (!can(caller.credentials, "sysChroot")) return E.PERM;
+    const { type, path } = entryAt(caller, here, pathAt);
+    return type !== fileType.directory ? E.NOTDIR : path === "/" ? 0 : lack(`chroot to ${path}`);
+  },
   getcwd(caller, at, room) {
     const { directory } = caller.process;
     const bytes = cText(directory.path);

@@ -167,7 +167,7 @@ export const contentCalls: Calls = {
   truncate(caller, pathAt, size) {
     const entry = caller.entry(here, caller.path(pathAt));
     if (entry.type !== fileType.file) return entry.type === fileType.directory ? E.ISDIR : E.INVAL;
-    return entry.allows(rights.write)
+    return entry.allows(rights.write, caller.credentials)
       ? truncate(caller, entry instanceof DiskEntry ? entry : undefined, size)
       : E.ACCES;
   },

@@ -1,9 +1,10 @@
 /*
  * The control messages of sendmsg(2) and recvmsg(2). Source: cmsg(3) and unix(7).
  */
-import { guestUser, type OpenFile } from "../files/open-file.ts";
+import type { OpenFile } from "../files/open-file.ts";
 import type { Caller } from "../kernel/caller.ts";
 import { get64, ints, longs, padded, roundUp } from "../linux/bytes.ts";
+import { mayBecome } from "../linux/credentials.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import {
   type Control,
@@ -16,22 +17,34 @@ import {
 
 /** A length, a level and a type. */
 const headerBytes = 16;
+/** The ids of a process, a user and a group. */
+const credentialsBytes = 12;
 
-/** Checks the control messages that a guest sends, and returns the files of SCM_RIGHTS. Those of IP are only hints. */
-export function filesIn(caller: Caller, socket: SocketFile, control: Buffer): readonly OpenFile[] | undefined {
+const mayClaim = ({ process, credentials }: Caller, ids: Buffer): boolean =>
+  ids.readInt32LE() === process.id &&
+  mayBecome(credentials, "user", ids.readUInt32LE(4)) &&
+  mayBecome(credentials, "group", ids.readUInt32LE(8));
+
+/** Checks the control messages that a guest sends, and returns their content. Those of IP are only hints. */
+export function sentControl(
+  caller: Caller,
+  socket: SocketFile,
+  control: Buffer,
+): Pick<Message, "files" | "credentials"> {
+  let credentials: Buffer | undefined;
   const files: OpenFile[] = [];
   for (let at = 0; at + headerBytes <= control.length; at += roundUp(get64(control, at), 8)) {
     const end = at + get64(control, at);
     if (end < at + headerBytes || end > control.length) throw new Refusal(E.INVAL);
     if (control.readInt32LE(at + 8) !== socketLevel || socket.kind.family !== family.local) continue;
     const [type, data] = [control.readInt32LE(at + 12), control.subarray(at + headerBytes, end)];
-    const own = ints(caller.process.id, guestUser, guestUser);
     if (type === controlTypes.files) {
       for (let next = 0; next + 4 <= data.length; next += 4) files.push(caller.file(data.readInt32LE(next)));
-    } else if (type !== controlTypes.credentials || data.length !== own.length) throw new Refusal(E.INVAL);
-    else if (!data.equals(own)) throw new Refusal(E.PERM);
+    } else if (type !== controlTypes.credentials || data.length !== credentialsBytes) throw new Refusal(E.INVAL);
+    else if (mayClaim(caller, data)) credentials = data;
+    else throw new Refusal(E.PERM);
   }
-  return files.length > 0 ? files : undefined;
+  return { files: files.length > 0 ? files : undefined, credentials };
 }
 
 /**

@@ -43,7 +43,7 @@ function give(caller: Caller, bytes: Uint8Array, at: number, room: number): numb
 
 const get: Handler = (caller, entry, nameAt, at, room) => {
   const name = nameOf(caller, nameAt);
-  if (name.startsWith("user.") && !entry.allows(rights.read)) return E.ACCES;
+  if (name.startsWith("user.") && !entry.allows(rights.read, caller.credentials)) return E.ACCES;
   const value = attributesOf(entry).get(name);
   return value === undefined ? E.NODATA : give(caller, value, at, room);
 };
@@ -78,7 +78,7 @@ function change(
   if (name.startsWith("system.")) return E.OPNOTSUPP;
   if (!name.startsWith("user.") || ![fileType.file, fileType.directory].includes(entry.type)) return E.PERM;
   if (!(entry instanceof DiskEntry)) return E.ROFS;
-  if (!entry.allows(rights.write)) return E.ACCES;
+  if (!entry.allows(rights.write, caller.credentials)) return E.ACCES;
   const exists = attributesOf(entry).has(name);
   if (flags & (exists ? mustCreate : mustReplace)) return exists ? E.EXIST : E.NODATA;
   const changed = (): Attributes => {

@@ -11,6 +11,7 @@ import { fileType, O, type OpenFile } from "../files/open-file.ts";
 import { PipeEnd } from "../files/pipes.ts";
 import { type Caller, type Calls, here, type Waiting } from "../kernel/caller.ts";
 import { IN } from "../kernel/watches.ts";
+import { actsAsOwner, type Credentials, maySetGroupBit, modeBit } from "../linux/credentials.ts";
 import { E, Refusal, resultOf } from "../linux/errors.ts";
 
 /** The flags of the calls whose names end with "at". */
@@ -18,20 +19,33 @@ export const atFlags = { noFollow: 0x100, removeDirectory: 0x200, follow: 0x400,
 const [noReplace, exchanges] = [1, 2];
 
 /** The place of a name that the guest may add or remove. @throws Refusal */
-function placeOf({ directory, name, entry }: Found): Place & { readonly volume: Volume } {
+function placeOf({ credentials }: Caller, { directory, name, entry }: Found): Place & { readonly volume: Volume } {
   const isOwn = entry === undefined || entry instanceof DiskEntry;
   if (!(directory instanceof DiskEntry) || directory.node.type !== "directory" || !isOwn) throw new Refusal(E.ROFS);
   if (directory.node.links === 0) throw new Refusal(E.NOENT);
-  if (!directory.allows(rights.write)) throw new Refusal(E.ACCES);
+  if (!directory.allows(rights.write, credentials)) throw new Refusal(E.ACCES);
+  const isGuarded = entry instanceof DiskEntry && directory.node.permissions & modeBit.sticky;
+  if (isGuarded && ![entry.node, directory.node].some((it) => actsAsOwner(credentials, it))) throw new Refusal(E.PERM);
   return { volume: directory.volume, directory: directory.node, name };
+}
+
+/** A directory with the setgid bit passes its group to a new node, and that bit to a new directory. */
+function setFirstOwner(who: Credentials, node: TreeNode, { directory }: Place): void {
+  if (who.isOnlyUser) return;
+  const inherited = directory.permissions & modeBit.setGroup;
+  node.owner = who.user.file;
+  node.group = inherited ? directory.group : who.group.file;
+  if (node.type === "directory") node.permissions |= inherited;
+  else if (!maySetGroupBit(who, node.group)) node.permissions &= ~modeBit.setGroup;
 }
 
 /** Gives a node the name that was not found. @throws Refusal */
 export function create(caller: Caller, found: Found, nodeOf: (tree: FileTree) => TreeNode): DiskEntry {
   if (found.entry !== undefined) throw new Refusal(E.EXIST);
-  const { volume, ...place } = placeOf(found);
+  const { volume, ...place } = placeOf(caller, found);
   const { disk } = volume;
   const node = nodeOf(disk.tree);
+  if (node.links === 0 && !volume.linkable.has(node)) setFirstOwner(caller.credentials, node, place);
   if (found.wantsDirectory && node.type !== "directory") throw new Refusal(E.NOENT);
   caller.kernel.beforeEffect();
   const error = disk.changeAtOnce({ call: "create", path: pathOf({ place }), apply: () => disk.tree.add(place, node) });
@@ -46,12 +60,12 @@ function* openAt(caller: Caller, from: number, pathAt: number, flags: number, mo
   const path = caller.path(pathAt);
   const mustCreate = flags & O.create && flags & O.exclusive;
   const follows = path.endsWith("/") || !(mustCreate || flags & O.noFollow);
-  const found = caller.kernel.files.lookUp(caller.startOf(from, path), path, follows);
+  const found = caller.kernel.files.lookUp(caller.startOf(from, path), path, follows, caller.credentials);
   const { entry } = found;
   if (flags & O.temporary) return caller.machine.version >= 4 ? openUnnamed(caller, found, flags, mode) : E.OPNOTSUPP;
   if (entry === undefined && !(flags & O.create)) return E.NOENT;
   if (flags & O.create && found.wantsDirectory) return E.ISDIR;
-  const refusal = entry === undefined ? 0 : mustCreate ? E.EXIST : refusalOf(entry, flags);
+  const refusal = entry === undefined ? 0 : mustCreate ? E.EXIST : refusalOf(entry, flags, caller.credentials);
   if (refusal !== 0) return refusal;
   const opened = entry ?? create(caller, found, (tree) => tree.newFile(permissionsOf(caller, mode)));
   const file = opened.open(flags);
@@ -78,18 +92,24 @@ function* openAt(caller: Caller, from: number, pathAt: number, flags: number, mo
 function openUnnamed(caller: Caller, { entry }: Found, flags: number, mode: number): number {
   if ((flags & (O.directory | O.create)) !== O.directory || (flags & O.access) === O.readOnly) return E.INVAL;
   if (entry?.type !== fileType.directory) return entry === undefined ? E.NOENT : E.NOTDIR;
-  const { volume, ...place } = placeOf({ directory: entry, name: "#unnamed", entry: undefined, wantsDirectory: false });
+  const { volume, ...place } = placeOf(caller, {
+    directory: entry,
+    name: "#unnamed",
+    entry: undefined,
+    wantsDirectory: false,
+  });
   caller.kernel.beforeEffect();
   const error = volume.disk.changeAtOnce({ call: "create", path: pathOf({ place }), apply: () => undefined });
   if (error !== 0) return resultOf(error);
   const node = volume.disk.tree.newUnnamedFile(permissionsOf(caller, mode));
   node.place = place;
+  setFirstOwner(caller.credentials, node, place);
   if (!(flags & O.exclusive)) volume.linkable.add(node);
   return caller.process.add(volume.opened(new DiskFile(new DiskEntry(volume, node), node, flags)), flags);
 }
 
 /** Returns 0 if an existing entry may be opened like that. */
-function refusalOf(entry: Entry, flags: number): number {
+function refusalOf(entry: Entry, flags: number, who: Credentials): number {
   const { type } = entry;
   const changes = (flags & O.access) !== O.readOnly || (flags & O.truncate) !== 0;
   if (flags & O.directory && type !== fileType.directory) return E.NOTDIR;
@@ -97,7 +117,7 @@ function refusalOf(entry: Entry, flags: number): number {
   if (type === fileType.symlink) return E.LOOP;
   if (type === fileType.directory && (changes || flags & O.create)) return E.ISDIR;
   const wanted = (changes ? rights.write : 0) | ((flags & O.access) === O.writeOnly ? 0 : rights.read);
-  return entry.allows(wanted) ? 0 : E.ACCES;
+  return entry.allows(wanted, who) ? 0 : E.ACCES;
 }
 
 function truncate(caller: Caller, file: OpenFile): number {
@@ -150,11 +170,11 @@ function link(caller: Caller, from: number, pathAt: number, to: number, newPathA
   const entry = file instanceof NamedFile ? file.entry : caller.entry(from, path, (flags & atFlags.follow) !== 0);
   const found = caller.lookUp(to, newPathAt);
   if (found.entry !== undefined) return E.EXIST;
-  if (!(entry instanceof DiskEntry) || entry.volume !== placeOf(found).volume) return E.XDEV;
+  if (!(entry instanceof DiskEntry) || entry.volume !== placeOf(caller, found).volume) return E.XDEV;
   if (entry.type === fileType.directory) return E.PERM;
   const { node, volume } = entry;
   if (hasUnnamed && node.links === 0 && !volume.linkable.has(node)) return E.NOENT;
-  if (volume.disk.refusesMove?.({ call: "create", from: entry.path, path: pathOf({ place: placeOf(found) }) }))
+  if (volume.disk.refusesMove?.({ call: "create", from: entry.path, path: pathOf({ place: placeOf(caller, found) }) }))
     return E.XDEV;
   create(caller, found, () => node);
   volume.linkable.delete(node);
@@ -173,7 +193,7 @@ function remove(caller: Caller, from: number, pathAt: number, flags: number): nu
   if (found.entry === undefined) return E.NOENT;
   if (wantsDirectory !== (found.entry.type === fileType.directory)) return wantsDirectory ? E.NOTDIR : E.ISDIR;
   if (found.name === "") return caller.lastPath?.endsWith("..") ? E.NOTEMPTY : E.INVAL;
-  const { volume, ...place } = placeOf(found);
+  const { volume, ...place } = placeOf(caller, found);
   noteEmptiness(found);
   return caller.change(volume.disk, {
     call: "remove",
@@ -201,7 +221,7 @@ function rename(
   if (source.name === "" || target.name === "") return E.BUSY;
   if (target.wantsDirectory && source.entry.type !== fileType.directory) return E.NOTDIR;
   if (flags & noReplace && target.entry !== undefined) return E.EXIST;
-  const [{ volume, ...from }, { volume: other, ...to }] = [placeOf(source), placeOf(target)];
+  const [{ volume, ...from }, { volume: other, ...to }] = [placeOf(caller, source), placeOf(caller, target)];
   const move = { call: "rename", path: pathOf({ place: to }), from: pathOf({ place: from }) } as const;
   if (volume !== other || volume.disk.refusesMove?.(move)) return E.XDEV;
   noteEmptiness(target);

@@ -6,6 +6,7 @@ import { nameBytesMax } from "../kernel/kernel.ts";
 import { signals } from "../kernel/signals.ts";
 import { cText, ints, longs, padded } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
+import { controlCredentials } from "./identity.ts";
 
 const options = {
   setDeathSignal: 1,
@@ -13,29 +14,21 @@ const options = {
   setName: 15,
   getName: 16,
   getSeccomp: 21,
-  readBound: 23,
-  dropBound: 24,
-  getSecureBits: 27,
-  setSecureBits: 28,
   setSubreaper: 36,
   getSubreaper: 37,
   getIdAddress: 40,
-  ambientCapability: 47,
   nameMapping: 0x5356_4d41,
   allowTracer: 0x5961_6d61,
 } as const;
 /** A process gets back what it has set, without any other effect. */
 const settings = Object.values({
   dumpable: { get: 3, set: 4, first: 1 },
-  keepsCapabilities: { get: 7, set: 8, first: 0 },
   timerSlackNs: { get: 30, set: 29, first: 50_000 },
-  noNewPrivileges: { get: 39, set: 38, first: 0 },
   noHugePages: { get: 42, set: 41, first: 0 },
 });
-const [lastCapability, raisesCapability] = [40, 2];
 
 /** Carries out the call. */
-export function prctl(caller: Caller, given: number, value: number): number {
+export function prctl(caller: Caller, given: number, value: number, detail = 0): number {
   const [{ thread, process, kernel }, option] = [caller, given | 0];
   switch (option) {
     case options.setDeathSignal:
@@ -56,15 +49,7 @@ export function prctl(caller: Caller, given: number, value: number): number {
       return caller.write(value, ints(Number(process.isSubreaper)));
     case options.getIdAddress:
       return caller.write(value, longs(thread.idAt));
-    case options.readBound:
-      return value >>> 0 > lastCapability ? E.INVAL : 1;
-    case options.ambientCapability:
-      return value === raisesCapability ? E.PERM : 0;
-    case options.dropBound:
-    case options.setSecureBits:
-      return E.PERM;
     case options.getSeccomp:
-    case options.getSecureBits:
     case options.allowTracer:
       return 0;
     // Each Go program tries this once, and many kernels lack it.
@@ -73,7 +58,11 @@ export function prctl(caller: Caller, given: number, value: number): number {
     default: {
       const setting = settings.find(({ get, set }) => option === get || option === set);
       // An older kernel gives this error for an option that it does not know.
-      if (setting === undefined) return kernel.refusals.refuse(`the option ${option} of prctl`, E.INVAL);
+      if (setting === undefined)
+        return (
+          controlCredentials(caller, option, value, detail) ??
+          kernel.refusals.refuse(`the option ${option} of prctl`, E.INVAL)
+        );
       if (option === setting.get) return process.settings.get(option) ?? setting.first;
       process.settings.set(setting.get, value);
       return 0;

@@ -62,6 +62,7 @@ function* clone(
     : fork(caller, flags);
   const { registers } = child.tracee;
   child.mask = thread.mask;
+  child.credentials = thread.credentials;
   registers.setResult(0);
   if (stackAt !== 0) registers.stackAt = stackAt;
   if (flags & cloneFlags.threadPointer) registers.threadPointer = threadPointer;
@@ -89,6 +90,7 @@ function fork({ kernel, process, thread }: Caller, flags: number): Thread {
   );
   if (flags & cloneFlags.sibling) [made.parent, made.exitSignal] = [process.parent, process.exitSignal];
   else if (kernel.machine.version >= 3) made.exitSignal = flags & cloneFlags.exitSignal;
+  made.credentials = thread.credentials;
   made.isBorrowing = (flags & cloneFlags.waits) !== 0;
   const child = kernel.addProcess(made, tracee);
   child.alternateStack = thread.alternateStack;
@@ -132,7 +134,7 @@ function execute(caller: Caller, path: string, wordsAt: number, variablesAt: num
   caller.kernel.exec(
     caller.process,
     caller.thread,
-    imageOf((path) => caller.entry(here, path), call),
+    imageOf((path) => caller.entry(here, path), call, caller.credentials),
   );
 }
 
@@ -141,7 +143,7 @@ function awaitChild(
   caller: Caller,
   isWanted: (child: Process) => boolean,
   flags: number,
-): Waiting<readonly [id: number, status: number] | number> {
+): Waiting<readonly [child: Process, status: number] | number> {
   const { process, kernel } = caller;
   const statusToReport = ({ endStatus, unseenStatus }: Process): number | undefined => {
     if (endStatus !== undefined) return flags & waitFlags.exited ? endStatus : undefined;
@@ -154,7 +156,7 @@ function awaitChild(
     kernel.machine.version < 3 ||
     (flags & waitFlags.all) !== 0 ||
     (exitSignal === signals.child) === !(flags & waitFlags.clones);
-  const attempt = (): readonly [number, number] | number => {
+  const attempt = (): readonly [Process, number] | number => {
     const children = [...kernel.processes.values()].filter(
       (each) => each.parent === process && isWanted(each) && isOfKind(each),
     );
@@ -165,7 +167,7 @@ function awaitChild(
         child.unseenStatus = undefined;
         if (child.endStatus !== undefined) kernel.processes.delete(child.id);
       }
-      return [child.id, status];
+      return [child, status];
     }
     return children.length === 0 ? E.CHILD : flags & waitFlags.noHang ? 0 : E.AGAIN;
   };
@@ -206,7 +208,7 @@ export const processCalls: Calls = {
     return (
       caller.writeIfAsked(statusAt, ints(found[1])) ||
       caller.writeIfAsked(usageAt, Buffer.alloc(usageBytes)) ||
-      found[0]
+      found[0].id
     );
   },
   *waitid(caller, type, id, infoAt, flags, usageAt) {
@@ -219,7 +221,7 @@ export const processCalls: Calls = {
   },
   getpid: ({ process }) => process.id,
   gettid: ({ thread }) => thread.id,
-  getppid: ({ process }) => process.parent?.id ?? 1,
+  getppid: ({ process }) => process.parentId,
   getpgrp: ({ process }) => process.group,
   getpgid: (caller, id) => processOf(caller, id).group,
   getsid: (caller, id) => processOf(caller, id).session,

@@ -7,11 +7,11 @@ import { E } from "../linux/errors.ts";
 
 /** They need a privilege, or Docker's default filter refuses them. */
 const forbidden = `
-  acct add_key bpf chroot clock_settime delete_module fanotify_init finit_module fsconfig fsmount fsopen fspick
+  acct add_key bpf clock_settime delete_module fanotify_init finit_module fsconfig fsmount fsopen fspick
   get_mempolicy init_module io_uring_enter io_uring_register io_uring_setup ioperm iopl kcmp kexec_file_load kexec_load
   keyctl lookup_dcookie mbind migrate_pages mount mount_setattr move_mount move_pages open_by_handle_at open_tree
   perf_event_open pidfd_getfd pivot_root process_madvise process_vm_readv process_vm_writev quotactl quotactl_fd
-  reboot request_key set_mempolicy set_mempolicy_home_node setdomainname setgroups sethostname setns settimeofday swapoff
+  reboot request_key set_mempolicy set_mempolicy_home_node setdomainname sethostname setns settimeofday swapoff
   swapon sysfs syslog umount2 unshare uselib userfaultfd ustat vhangup
   _sysctl afs_syscall create_module get_kernel_syms getpmsg nfsservctl putpmsg query_module security tuxcall vserver`;
 

@@ -1,13 +1,14 @@
 /*
  * The calls for signals. A signal reaches only the guests of the same machine. Source: signal(7) and signalfd(2).
  */
-import { guestUser, O, OpenFile, ready } from "../files/open-file.ts";
+import { O, OpenFile, ready } from "../files/open-file.ts";
 import type { Caller, Calls } from "../kernel/caller.ts";
 import { alternateStackBytes } from "../kernel/execution.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import type { Process } from "../kernel/process.ts";
+import { initId, type Process } from "../kernel/process.ts";
 import { bitOf, effectOf, infoBytes, origin, type SignalInfo, signals, unblockable } from "../kernel/signals.ts";
 import { get64, ints, longs, padded } from "../linux/bytes.ts";
+import { maySignal } from "../linux/credentials.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { selectorOf } from "./processes.ts";
 
@@ -41,10 +42,10 @@ class SignalFile extends OpenFile {
     if (length < recordBytes) return E.INVAL;
     const info = current?.process.takeSignal(current.thread, this.mask);
     if (info === undefined) return E.AGAIN;
-    const { signal, code, sender = 0, value = ints(0) } = info;
+    const { signal, code, sender = 0, user = 0, value = ints(0) } = info;
     return padded(
       recordBytes,
-      padded(40, ints(signal, 0, code, sender, guestUser)),
+      padded(40, ints(signal, 0, code, sender, user)),
       value.subarray(0, 4),
       value.subarray(0, 4),
     );
@@ -55,9 +56,9 @@ class SignalFile extends OpenFile {
   }
 }
 
-function sent({ process }: Caller, signal: number, code: number): SignalInfo {
+function sent({ process, credentials }: Caller, signal: number, code: number): SignalInfo {
   if ((signal | 0) < 0 || (signal | 0) > signals.last) throw new Refusal(E.INVAL);
-  return { signal: signal | 0, code, sender: process.id };
+  return { signal: signal | 0, code, sender: process.id, user: credentials.user.real };
 }
 
 function queued(caller: Caller, signal: number, infoAt: number): SignalInfo {
@@ -65,25 +66,38 @@ function queued(caller: Caller, signal: number, infoAt: number): SignalInfo {
   return { ...sent(caller, signal, given.readInt32LE(8)), value: given.subarray(24) };
 }
 
+const reaches = ({ process, credentials }: Caller, target: Process, { signal }: SignalInfo): boolean =>
+  target === process ||
+  maySignal(credentials, target.credentials.user) ||
+  (signal === signals.resume && target.session === process.session);
+
 function signalProcesses(caller: Caller, given: number, info: SignalInfo): number {
   const { kernel, process, machine } = caller;
-  // The first process belongs to root, and the id of a thread names its process.
-  if (given === 1 && machine.version >= 3) return E.PERM;
+  if (given === initId && kernel.init !== undefined) {
+    if (!reaches(caller, kernel.init.process, info)) return E.PERM;
+    if (!(unblockable & bitOf(info.signal))) kernel.signal(kernel.init.child, { ...info, sender: initId });
+    return 0;
+  }
+  // Outside a container, the first process belongs to root, and the id of a thread names its process.
+  if (given === initId && !kernel.processes.has(initId) && machine.version >= 3) return E.PERM;
   const mayBeThread = machine.version >= 3 && !kernel.processes.has(given);
   const id = (mayBeThread && kernel.threads.find((it) => it.id === given)?.processId) || given;
   const targets = [...kernel.processes.values()]
     .filter(selectorOf(caller, id))
-    .filter((each) => id !== -1 || each !== process);
+    .filter((each) => id !== -1 || (each !== process && each.id !== initId));
+  const reached = targets.filter((each) => reaches(caller, each, info));
   // The signal may end the caller, so it comes last.
-  for (const target of targets.sort((a, b) => Number(a === process) - Number(b === process)))
+  for (const target of reached.sort((a, b) => Number(a === process) - Number(b === process)))
     kernel.signal(target, info);
-  return targets.length === 0 ? E.SRCH : 0;
+  return targets.length === 0 ? E.SRCH : reached.length === 0 && id !== -1 ? E.PERM : 0;
 }
 
-function signalThread({ kernel }: Caller, processId: number, threadId: number, info: SignalInfo): number {
+function signalThread(caller: Caller, processId: number, threadId: number, info: SignalInfo): number {
+  const { kernel } = caller;
   const process = kernel.processes.get(processId | 0);
   const thread = process?.liveThreads.find(({ id }) => id === (threadId | 0));
   if (process === undefined || thread === undefined) return E.SRCH;
+  if (!reaches(caller, process, info)) return E.PERM;
   kernel.signal(process, info, thread);
   return 0;
 }

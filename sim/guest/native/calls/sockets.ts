@@ -2,6 +2,7 @@
  * The calls for sockets. No guest ever gets a real one. Source: socket(2), sendmsg(2), recvmsg(2) and cmsg(3).
  */
 import { DiskEntry } from "../files/disk-files.ts";
+import { rights } from "../files/entry.ts";
 import { fileType, O } from "../files/open-file.ts";
 import { Caller, type Calls, here, type Waiting } from "../kernel/caller.ts";
 import type { Kernel } from "../kernel/kernel.ts";
@@ -14,7 +15,7 @@ import { refusalOfOption } from "../sockets/option-rules.ts";
 import { family, type Message, option, SocketFile, type SocketKind, socketType } from "../sockets/socket-file.ts";
 import { TcpSocket } from "../sockets/tcp.ts";
 import { UdpSocket } from "../sockets/udp.ts";
-import { filesIn, receivedControl } from "./control-messages.ts";
+import { receivedControl, sentControl } from "./control-messages.ts";
 import { create } from "./names.ts";
 import { gather, lengthOf, messageFlags, receive, scatter, send, settled, vectorsAt, waitFor } from "./transfers.ts";
 
@@ -41,15 +42,20 @@ const fastOpen = 0x2000_0000;
 function localNamesOf(kernel: Kernel, callerOf: () => Caller): LocalNames {
   return {
     bound: kernel.localSockets,
-    callerId: () => callerOf().process.id,
+    callerIds(kind) {
+      const { process, credentials } = callerOf();
+      return ints(process.id, credentials.user[kind], credentials.group[kind]);
+    },
     create(path) {
       const caller = callerOf();
-      const found = kernel.files.lookUp(caller.process.directory, path, false);
+      const found = kernel.files.lookUp(caller.process.directory, path, false, caller.credentials);
       if (found.entry !== undefined) throw new Refusal(E.ADDRINUSE);
       return create(caller, found, (tree) => tree.newFile(fileType.socket | (0o777 & ~caller.process.umask))).node;
     },
     find(path) {
       const entry = callerOf().entry(here, path);
+      const { credentials } = callerOf();
+      if (!credentials.isOnlyUser && !entry.allows(rights.write, credentials)) throw new Refusal(E.ACCES);
       return entry instanceof DiskEntry ? entry.node : entry;
     },
   };
@@ -81,6 +87,12 @@ function newSocket(caller: Caller, ownFamily: number, flags: number, protocol: n
   return (isStream ? TcpSocket : UdpSocket).create(machine, own, flags);
 }
 
+function addSocket({ kernel, process, credentials }: Caller, socket: SocketFile, flags: number): number {
+  const { user, group } = credentials;
+  if (kernel.isContainer) socket.identity = { inode: ++kernel.lastSocketInode, owner: user.file, group: group.file };
+  return process.add(socket, flags);
+}
+
 function socketOf(caller: Caller, descriptor: number): SocketFile {
   const file = caller.file(descriptor);
   if (file instanceof SocketFile) return file;
@@ -110,7 +122,7 @@ function* accept(caller: Caller, descriptor: number, at: number, lengthAt: numbe
     waitFor(caller, listener, option.receiveTimeout),
   );
   if (typeof socket === "number") return socket;
-  const accepted = caller.process.add(socket, flags);
+  const accepted = addSocket(caller, socket, flags);
   return giveAddress(caller, at, lengthAt, socket.origin) || accepted;
 }
 
@@ -149,7 +161,7 @@ function sendMessage(caller: Caller, descriptor: number, at: number, flags: numb
   const message = {
     bytes: gather(caller, vectorsAt(caller, get64(given, header.vectors), get64(given, header.vectorCount))),
     address: nameBytes === 0 ? undefined : addressAt(caller, get64(given, header.name), nameBytes),
-    files: filesIn(caller, socket, caller.read(get64(given, header.control), get64(given, header.controlBytes))),
+    ...sentControl(caller, socket, caller.read(get64(given, header.control), get64(given, header.controlBytes))),
   };
   return sendWith(caller, socket, message, flags);
 }
@@ -193,12 +205,12 @@ function* eachMessage(
 /** The handlers, by the names of their calls. */
 export const socketCalls: Calls = {
   socket: (caller, ownFamily, flags, protocol) =>
-    caller.process.add(newSocket(caller, ownFamily, flags, protocol), flags),
+    addSocket(caller, newSocket(caller, ownFamily, flags, protocol), flags),
   socketpair(caller, ownFamily, flags, protocol, at) {
     const [one, other] = [0, 1].map(() => newSocket(caller, ownFamily, flags, protocol));
     if (!(one instanceof LocalSocket && other instanceof LocalSocket)) return E.OPNOTSUPP;
     one.pairWith(other);
-    return caller.write(at, ints(caller.process.add(one, flags), caller.process.add(other, flags)));
+    return caller.write(at, ints(addSocket(caller, one, flags), addSocket(caller, other, flags)));
   },
   bind: (caller, descriptor, at, length) => socketOf(caller, descriptor).bind(addressAt(caller, at, length)),
   listen: (caller, descriptor, backlog) => socketOf(caller, descriptor).listen(Math.min(backlog >>> 0, backlogMax)),

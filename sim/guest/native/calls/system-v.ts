@@ -2,7 +2,8 @@
  * The shared memory, the semaphores and the message queues of System V. Source: sysvipc(7), and the pages that it names.
  */
 import { DiskEntry, DiskFile } from "../files/disk-files.ts";
-import { guestUser, O, Watched } from "../files/open-file.ts";
+import { rights } from "../files/entry.ts";
+import { O, Watched } from "../files/open-file.ts";
 import { mapFlags, protection } from "../kernel/address-space.ts";
 import { type IpcObject, type MessageQueue, type Segment, type Semaphore, semaphoreMax } from "../kernel/boot.ts";
 import type { Call, Caller, Calls, Wait, Waiting } from "../kernel/caller.ts";
@@ -10,6 +11,7 @@ import type { Kernel } from "../kernel/kernel.ts";
 import type { Thread } from "../kernel/thread.ts";
 import { type Deadline, never } from "../kernel/time.ts";
 import { get64, ints, longs, padded, shorts } from "../linux/bytes.ts";
+import { modeGrants, owns } from "../linux/credentials.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { mapFile } from "./memory.ts";
 
@@ -48,24 +50,55 @@ interface Request<Kind> {
 }
 
 /** Returns the id of the object with that key, or of a new one. */
-function get<Kind extends IpcObject>(kernel: Kernel, all: Map<number, Kind>, request: Request<Kind>): number {
+function get<Kind extends IpcObject>(caller: Caller, all: Map<number, Kind>, request: Request<Kind>): number {
   const [key, { flags }] = [request.key | 0, request];
   for (const [id, known] of key === 0 ? [] : all) {
     if (known.key !== key) continue;
     if (flags & ipcFlags.create && flags & ipcFlags.exclusive) return E.EXIST;
+    demand(caller, known, (flags | (flags >> 3) | (flags >> 6)) & 7);
     return request.fits(known) ? id : E.INVAL;
   }
   if (key !== 0 && !(flags & ipcFlags.create)) return E.NOENT;
-  const made = request.create({ key, permissions: flags & 0o777, isRemoved: false, changes: new Watched() });
+  const createdBy = { owner: caller.credentials.user.effective, group: caller.credentials.group.effective };
+  const made = request.create({
+    key,
+    ...createdBy,
+    createdBy,
+    permissions: flags & 0o777,
+    isRemoved: false,
+    changes: new Watched(),
+  });
   if (made === undefined) return E.INVAL;
-  const id = kernel.newId();
+  const id = caller.kernel.newId();
   all.set(id, made);
   return id;
 }
 
-function objectOf<Kind>(all: ReadonlyMap<number, Kind>, id: number): Kind {
+/** The rights of access(2), or those of the owner. */
+type Need = number | "owner";
+
+/** Docker gives root no capability that overrides these permissions. @throws Refusal */
+function demand({ credentials: who }: Caller, object: IpcObject, need: Need): void {
+  if (who.isOnlyUser) return;
+  const views = [object, { ...object.createdBy, permissions: object.permissions }];
+  if (!views.some((it) => (need === "owner" ? owns(who, it) : modeGrants(who, it, need))))
+    throw new Refusal(need === "owner" ? E.PERM : E.ACCES);
+}
+
+function needOf(command: number): Need {
+  if (command === commands.remove || command === commands.set) return "owner";
+  return command === semaphoreCommands.set || command === semaphoreCommands.setAll ? rights.write : rights.read;
+}
+
+function objectOf<Kind extends IpcObject>(
+  caller: Caller,
+  all: ReadonlyMap<number, Kind>,
+  id: number,
+  need: Need,
+): Kind {
   const found = all.get(id | 0);
   if (found === undefined) throw new Refusal(E.INVAL);
+  demand(caller, found, need);
   return found;
 }
 
@@ -79,10 +112,14 @@ function control(caller: Caller, object: IpcObject, command: number, at: number,
       return 0;
     case commands.set:
       object.permissions = caller.read(at + modeOffset, 2).readUInt16LE() & 0o777;
+      if (caller.credentials.isOnlyUser) return 0;
+      object.owner = caller.read(at + 4, 4).readUInt32LE();
+      object.group = caller.read(at + 8, 4).readUInt32LE();
       return 0;
     case commands.status: {
-      const rights = padded(48, ints(object.key, guestUser, guestUser, guestUser, guestUser, object.permissions));
-      return caller.write(at, Buffer.concat([rights, status]));
+      const { key, owner, group, createdBy, permissions } = object;
+      const head = padded(48, ints(key, owner, group, createdBy.owner, createdBy.group, permissions));
+      return caller.write(at, Buffer.concat([head, status]));
     }
     default:
       return E.INVAL;
@@ -145,8 +182,9 @@ function segmentsOf(kernel: Kernel): Map<number, Segment> {
 }
 
 const segmentCalls: Calls = {
-  shmget: ({ kernel, process, machine }, key, sizeBytes, flags) =>
-    get(kernel, segmentsOf(kernel), {
+  shmget(caller, key, sizeBytes, flags) {
+    const { kernel, process, machine } = caller;
+    return get(caller, segmentsOf(kernel), {
       key,
       flags,
       fits: ({ node }) => sizeBytes <= node.content.size || machine.version < 3,
@@ -161,9 +199,15 @@ const segmentCalls: Calls = {
         disk.tree.add({ directory: disk.tree.root, name: `segment-${node.inode}` }, node);
         return segment;
       },
-    }),
+    });
+  },
   shmat(caller, id, at, flags) {
-    const segment = objectOf(segmentsOf(caller.kernel), id);
+    const segment = objectOf(
+      caller,
+      segmentsOf(caller.kernel),
+      id,
+      rights.read | (flags & ipcFlags.readOnly ? 0 : rights.write),
+    );
     const { node } = segment;
     const request = {
       at,
@@ -184,7 +228,7 @@ const segmentCalls: Calls = {
   },
   shmctl(caller, id, given, at) {
     const [{ kernel }, command] = [caller, given & 255];
-    const segment = objectOf(segmentsOf(kernel), id);
+    const segment = objectOf(caller, segmentsOf(kernel), id, needOf(command));
     const { node, creator, isRemoved } = segment;
     if (swapCommands.includes(command)) return 0;
     if (command === commands.remove && !isRemoved && node.place) kernel.files.memory.disk.tree.remove(node.place);
@@ -230,13 +274,14 @@ function tryAll(operations: readonly Operation[], processId: number): Operation 
 function* operate(caller: Caller, id: number, at: number, count: number, deadline: Deadline): Waiting {
   const { kernel, process, thread, machine } = caller;
   if (count === 0 || count > limits.operations) return count === 0 ? E.INVAL : E.TOOBIG;
-  const set = objectOf(kernel.boot.semaphoreSets, id);
+  const set = objectOf(caller, kernel.boot.semaphoreSets, id, 0);
   const operations = Array.from({ length: count }, (_, position): Operation => {
     const record = caller.read(at + operationBytes * position, operationBytes);
     const semaphore = set.semaphores[record.readUInt16LE()];
     if (semaphore === undefined) throw new Refusal(E.FBIG);
     return { semaphore, change: record.readInt16LE(2), flags: record.readInt16LE(4) };
   });
+  demand(caller, set, operations.some(({ change }) => change !== 0) ? rights.write : rights.read);
   const attempt = (): number => {
     blockers.delete(thread);
     const blocker = tryAll(operations, process.id);
@@ -258,7 +303,7 @@ function* operate(caller: Caller, id: number, at: number, count: number, deadlin
 
 function controlSemaphores(caller: Caller, id: number, position: number, given: number, argument: number): number {
   const [{ kernel, process }, command] = [caller, given & 255];
-  const set = objectOf(kernel.boot.semaphoreSets, id);
+  const set = objectOf(caller, kernel.boot.semaphoreSets, id, needOf(command));
   const { semaphores } = set;
   const chosen = (): Semaphore => {
     const semaphore = semaphores[position | 0];
@@ -301,11 +346,11 @@ function controlSemaphores(caller: Caller, id: number, position: number, given: 
 }
 
 const semaphoreCalls: Calls = {
-  semget({ kernel }, key, count, flags) {
+  semget(caller, key, count, flags) {
     const length = count >>> 0;
     if (length > limits.semaphores) return E.INVAL;
     const semaphores = Array.from({ length }, (): Semaphore => ({ value: 0, lastProcessId: 0, undo: new Map() }));
-    return get(kernel, kernel.boot.semaphoreSets, {
+    return get(caller, caller.kernel.boot.semaphoreSets, {
       key,
       flags,
       fits: (known) => length <= known.semaphores.length,
@@ -327,8 +372,8 @@ function nextMessage({ messages }: MessageQueue, type: number, flags: number): B
 }
 
 const messageCalls: Calls = {
-  msgget: ({ kernel }, key, flags) =>
-    get(kernel, kernel.boot.messageQueues, {
+  msgget: (caller, key, flags) =>
+    get(caller, caller.kernel.boot.messageQueues, {
       key,
       flags,
       fits: () => true,
@@ -336,7 +381,10 @@ const messageCalls: Calls = {
     }),
   msgsnd(caller, id, at, length, flags) {
     if (length < 0 || length > limits.messageBytes) return E.INVAL;
-    const [queue, message] = [objectOf(caller.kernel.boot.messageQueues, id), caller.read(at, typeBytes + length)];
+    const [queue, message] = [
+      objectOf(caller, caller.kernel.boot.messageQueues, id, rights.write),
+      caller.read(at, typeBytes + length),
+    ];
     const attempt = (): number => {
       if (Math.max(usedBytesOf(queue) + length, queue.messages.length + 1) > limits.queueBytes) return E.AGAIN;
       queue.messages.push(message);
@@ -346,7 +394,7 @@ const messageCalls: Calls = {
     return get64(message) < 1 ? E.INVAL : until(caller, queue, attempt, { deadline: deadlineOf(flags) });
   },
   msgrcv(caller, id, at, room, type, flags) {
-    const queue = objectOf(caller.kernel.boot.messageQueues, id);
+    const queue = objectOf(caller, caller.kernel.boot.messageQueues, id, rights.read);
     const attempt = (): number => {
       const message = nextMessage(queue, type, flags);
       if (message === undefined) return E.AGAIN;
@@ -359,7 +407,7 @@ const messageCalls: Calls = {
   },
   msgctl(caller, id, given, at) {
     const [{ messageQueues }, command] = [caller.kernel.boot, given & 255];
-    const queue = objectOf(messageQueues, id);
+    const queue = objectOf(caller, messageQueues, id, needOf(command));
     if (command === commands.remove) messageQueues.delete(id | 0);
     return control(
       caller,

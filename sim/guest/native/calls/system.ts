@@ -1,9 +1,8 @@
 /*
- * What a guest learns about its machine and its user. It is an ordinary user of a machine with one processor.
+ * What a guest learns about its machine, which has one processor.
  */
 
-import { guestUser } from "../files/open-file.ts";
-import { type Caller, type Calls, each } from "../kernel/caller.ts";
+import type { Caller, Calls } from "../kernel/caller.ts";
 import { kernelRelease, memoryBytes } from "../kernel/system-files.ts";
 import { nsPerSecond } from "../kernel/time.ts";
 import { cText, ints, longs, padded } from "../linux/bytes.ts";
@@ -12,20 +11,6 @@ import { processor, threadPointerCodes } from "../linux/x86-64.ts";
 import { prctl } from "./process-options.ts";
 
 const [lastResource, randomBytesMax] = [15, 2 ** 25];
-
-/** By the version in the header of capget(2). */
-const capabilityBytes = new Map([
-  [0x1998_0330, 12],
-  [0x2007_1026, 24],
-  [0x2008_0522, 24],
-]);
-
-/** For an unknown version, the header gets the newest one, and the result is undefined. */
-function capabilityBytesOf(caller: Caller, headerAt: number): number | undefined {
-  const sizeBytes = capabilityBytes.get(caller.read(headerAt, 4).readInt32LE());
-  if (sizeBytes === undefined) caller.write(headerAt, ints(Math.max(...capabilityBytes.keys())));
-  return sizeBytes;
-}
 
 function limit(caller: Caller, id: number, resource: number, at: number, oldAt: number): number {
   const limits = ((id | 0) === 0 ? caller.process : caller.kernel.processes.get(id | 0))?.limits;
@@ -39,9 +24,6 @@ function limit(caller: Caller, id: number, resource: number, at: number, oldAt: 
   return caller.writeIfAsked(oldAt, old);
 }
 
-const keepIds = (...ids: readonly number[]): number =>
-  ids.every((id) => (id | 0) === -1 || (id | 0) === guestUser) ? 0 : E.PERM;
-
 /** The handlers, by the names of their calls. */
 export const systemCalls: Calls = {
   getrandom(caller, at, length) {
@@ -49,7 +31,8 @@ export const systemCalls: Calls = {
     return caller.write(at, bytes) || bytes.length;
   },
   uname(caller, at) {
-    const fields = ["Linux", caller.machine.name, kernelRelease, "#1", processor.name, "(none)"];
+    const { hostname } = caller.machine.network.namesOf(caller.machine);
+    const fields = ["Linux", hostname, kernelRelease, "#1", processor.name, "(none)"];
     return caller.write(at, Buffer.concat(fields.map((field) => padded(65, cText(field)))));
   },
   sysinfo(caller, at) {
@@ -70,21 +53,4 @@ export const systemCalls: Calls = {
 
   sched_getaffinity: (caller, _id, room, at) => (room >>> 0 < 8 ? E.INVAL : caller.write(at, longs(1)) || 8),
   getcpu: (caller, coreAt, nodeAt) => caller.writeIfAsked(coreAt, ints(0)) || caller.writeIfAsked(nodeAt, ints(0)),
-
-  ...each("getuid geteuid getgid getegid setfsuid setfsgid", () => guestUser),
-  ...each("getresuid getresgid", (caller, ...places) =>
-    places.slice(0, 3).reduce((_, at) => caller.write(at, ints(guestUser)), 0),
-  ),
-  ...each("setuid setgid", (_caller, id) => keepIds(id)),
-  ...each("setreuid setregid", (_caller, real, effective) => keepIds(real, effective)),
-  ...each("setresuid setresgid", (_caller, real, effective, saved) => keepIds(real, effective, saved)),
-  getgroups: () => 0,
-  capget(caller, headerAt, at) {
-    const sizeBytes = capabilityBytesOf(caller, headerAt);
-    return at === 0 ? 0 : sizeBytes === undefined ? E.INVAL : caller.write(at, Buffer.alloc(sizeBytes));
-  },
-  capset(caller, headerAt, at) {
-    const sizeBytes = capabilityBytesOf(caller, headerAt);
-    return sizeBytes === undefined ? E.INVAL : caller.read(at, sizeBytes).some(Boolean) ? E.PERM : 0;
-  },
 };

@@ -15,6 +15,7 @@ import { copyCalls } from "./copies.ts";
 import { descriptorCalls } from "./descriptors.ts";
 import { extendedAttributeCalls } from "./extended-attributes.ts";
 import { futexCalls, isFutexWait } from "./futex.ts";
+import { identityCalls } from "./identity.ts";
 import { lockCalls } from "./locks.ts";
 import { memoryCalls } from "./memory.ts";
 import { nameCalls } from "./names.ts";
@@ -56,6 +57,7 @@ const groups = [
   descriptorCalls,
   extendedAttributeCalls,
   futexCalls,
+  identityCalls,
   lockCalls,
   memoryCalls,
   nameCalls,

@@ -30,7 +30,7 @@ export const watchCalls: Calls = {
     if ((mask | 0) === 0 || (mask & IN.adds && mask & IN.mustBeNew)) return E.INVAL;
     const entry = caller.entry(here, caller.path(pathAt), !(mask & IN.noFollow));
     if (mask & IN.onlyDirectory && entry.type !== fileType.directory) return E.NOTDIR;
-    return entry.allows(rights.read) ? instance.add(entry, mask | 0) : E.ACCES;
+    return entry.allows(rights.read, caller.credentials) ? instance.add(entry, mask | 0) : E.ACCES;
   },
   inotify_rm_watch: (caller, descriptor, id) => instanceOf(caller, descriptor).remove(id | 0),
 };

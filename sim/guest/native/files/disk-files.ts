@@ -1,5 +1,5 @@
 /*
- * The files of a simulated disk, as a native guest sees them. A guest owns them all, so the owner's permissions apply.
+ * The files of a simulated disk, as a native guest sees them.
  */
 
 import { type Range, wholeFile } from "../../../../scenarios/disk/extents.ts";
@@ -10,11 +10,12 @@ import type { Disk } from "../../machine/disk.ts";
 import type { Lock } from "../../machine/locks.ts";
 import { nsPerMs } from "../../machine/timeline.ts";
 import { longs, pageBytes } from "../linux/bytes.ts";
+import { type Credentials, guestUser, mayAccess } from "../linux/credentials.ts";
 import { E } from "../linux/errors.ts";
 import type { FileStatus } from "../linux/x86-64.ts";
 import { type Entry, type MappedSource, NamedFile } from "./entry.ts";
 import { MappedCopies } from "./mapped-copies.ts";
-import { fileType, guestUser, O, type OpenFile, Watched } from "./open-file.ts";
+import { fileType, O, type OpenFile, Watched } from "./open-file.ts";
 import { Pipe, PipeEnd } from "./pipes.ts";
 
 /** The number of the machine's own disk. Other volumes lie in memory. */
@@ -104,7 +105,8 @@ export class DiskEntry implements Entry {
       device: this.volume.device,
       inode: node.inode,
       mode: this.type | node.permissions,
-      owner: guestUser,
+      owner: node.owner ?? guestUser,
+      group: node.group ?? guestUser,
       links: node.links,
       size: isDirectory ? pageBytes : sizeOf(node),
       space: this.volume.disk.isSimplified ? undefined : this.volume.disk.tree.spaceOf(node),
@@ -116,9 +118,9 @@ export class DiskEntry implements Entry {
     };
   }
 
-  allows(wanted: number): boolean {
+  allows(wanted: number, who: Credentials): boolean {
     this.volume.disk.looks.note({ at: "permissions", node: this.node });
-    return (wanted & ~(this.node.permissions >> 6)) === 0;
+    return mayAccess(who, this.node, wanted);
   }
 
   open(flags: number): OpenFile | number {

@@ -4,6 +4,7 @@
 import { assert } from "../../../../core/index.ts";
 import { hashName } from "../../../random.ts";
 import { noBytes } from "../linux/bytes.ts";
+import type { Credentials } from "../linux/credentials.ts";
 import { E } from "../linux/errors.ts";
 import type { FileStatus } from "../linux/x86-64.ts";
 import { fileType, O, OpenFile, plainStatus } from "./open-file.ts";
@@ -16,8 +17,8 @@ export interface Entry {
   /** A value of `fileType`. */
   readonly type: number;
   status(): FileStatus;
-  /** Whether the guest has these rights of access(2). */
-  allows(rights: number): boolean;
+  /** Whether a thread has these rights of access(2). */
+  allows(rights: number, who: Credentials): boolean;
   /** The caller has checked the type and the rights. */
   open(flags: number): OpenFile | number;
   /** Only a directory has these two. */

@@ -7,6 +7,7 @@ import { CallFaults } from "../../../../scenarios/disk/call-faults.ts";
 import { SimRandom } from "../../../random.ts";
 import { Disk } from "../../machine/disk.ts";
 import type { Machine } from "../../machine/machine.ts";
+import { guestCredentials } from "../linux/credentials.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { DiskEntry, Volume } from "./disk-files.ts";
 import { below, directoryEntry, type Entry, type EntryMaker, rights } from "./entry.ts";
@@ -110,7 +111,7 @@ export class FileSystem {
    * @param follows whether a link in the last name is followed. Earlier ones always are
    * @throws Refusal if the directory of the last name cannot be reached
    */
-  lookUp(start: Entry, path: string, follows: boolean): Found {
+  lookUp(start: Entry, path: string, follows: boolean, who = guestCredentials): Found {
     if (path === "") throw new Refusal(E.NOENT);
     if (path.length > pathBytesMax) throw new Refusal(E.NAMETOOLONG);
     const names = namesIn(path);
@@ -118,7 +119,7 @@ export class FileSystem {
     let [links, wantsDirectory] = [0, path.endsWith("/")];
     for (let name = names.shift(); name !== undefined; name = names.shift()) {
       if (directory.type !== fileType.directory) throw new Refusal(E.NOTDIR);
-      if (!directory.allows(rights.execute)) throw new Refusal(E.ACCES);
+      if (!directory.allows(rights.execute, who)) throw new Refusal(E.ACCES);
       if (Buffer.byteLength(name) > nameBytesMax) throw new Refusal(E.NAMETOOLONG);
       if (name === "..") directory = this.entryAt(this.root, posix.dirname(directory.path));
       if (name === "." || name === "..") continue;
@@ -142,8 +143,8 @@ export class FileSystem {
   }
 
   /** @throws Refusal if the path names nothing */
-  entryAt(start: Entry, path: string, follows = true): Entry {
-    const { entry } = this.lookUp(start, path, follows || path.endsWith("/"));
+  entryAt(start: Entry, path: string, follows = true, who = guestCredentials): Entry {
+    const { entry } = this.lookUp(start, path, follows || path.endsWith("/"), who);
     if (entry === undefined) throw new Refusal(E.NOENT);
     return entry;
   }

@@ -6,9 +6,6 @@ import { longs } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
 import { type FileStatus, ownOpenFlags } from "../linux/x86-64.ts";
 
-/** The id of the user and of the group of all guests. */
-export const guestUser = 1_000;
-
 /** The events of poll(2). */
 export const ready = { in: 1, urgent: 2, out: 4, error: 8, hangUp: 16, invalid: 32, peerEnded: 0x2000 } as const;
 
@@ -30,7 +27,7 @@ const fixedTime = longs(1_767_225_600, 0);
 
 /** The status of something that is on no disk. */
 export const plainStatus = (mode: number, inode = 1): FileStatus => ({
-  ...{ device: 3, inode, links: 1, mode, owner: guestUser, size: 0 },
+  ...{ device: 3, inode, links: 1, mode, size: 0 },
   times: [fixedTime, fixedTime, fixedTime],
 });
 

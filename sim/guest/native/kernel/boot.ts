@@ -14,6 +14,10 @@ export interface IpcObject {
   /** 0: only its id finds it. */
   key: number;
   permissions: number;
+  owner: number;
+  group: number;
+  /** These ids keep the rights of the owner and of the group. */
+  readonly createdBy: { readonly owner: number; readonly group: number };
   isRemoved: boolean;
   readonly changes: Watched;
 }

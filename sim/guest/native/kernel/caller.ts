@@ -8,6 +8,7 @@ import { nsPerMs } from "../../machine/timeline.ts";
 import { type Entry, NamedFile } from "../files/entry.ts";
 import type { Found } from "../files/file-system.ts";
 import type { OpenFile, Watched } from "../files/open-file.ts";
+import type { Credentials } from "../linux/credentials.ts";
 import { E, Refusal, resultOf } from "../linux/errors.ts";
 import type { Kernel } from "./kernel.ts";
 import type { Process } from "./process.ts";
@@ -71,6 +72,15 @@ export class Caller {
     this.lastStart = process.directory;
   }
 
+  get credentials(): Credentials {
+    return this.thread.credentials;
+  }
+
+  set credentials(credentials: Credentials) {
+    this.thread.credentials = credentials;
+    if (this.thread.id === this.process.id) this.process.credentials = credentials;
+  }
+
   /** This and all other readers throw a `Refusal` for a bad argument. */
   read(at: number, length: number): Buffer {
     if (length < 0 || length >= 2 ** 31) throw new Refusal(E.INVAL);
@@ -117,11 +127,11 @@ export class Caller {
   /** For the calls that change a name. It never follows a link in the last name. */
   lookUp(from: number, pathAt: number): Found {
     const path = this.path(pathAt);
-    return this.kernel.files.lookUp(this.startOf(from, path), path, false);
+    return this.kernel.files.lookUp(this.startOf(from, path), path, false, this.credentials);
   }
 
-  entry(from: number, path: string, follows = true): Entry {
-    return this.kernel.files.entryAt(this.startOf(from, path), path, follows);
+  entry(from: number, path: string, follows = true, who = this.credentials): Entry {
+    return this.kernel.files.entryAt(this.startOf(from, path), path, follows, who);
   }
 
   /** Reads a duration. A null pointer means forever. @param unitNs 1,000 reads a `timeval` */

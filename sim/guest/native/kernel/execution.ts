@@ -253,7 +253,7 @@ export class Execution {
       const info = process.takeSignal(thread, ~thread.mask);
       if (info === undefined) break;
       if (effectOf(info.signal, process.actionOf(info.signal)) === "handler") this.#enterHandler(info);
-      else kernel.actByDefault(process, info.signal);
+      else kernel.actByDefault(process, info);
       if (thread.state === "ended" || process.isStopped) return false;
     }
     this.#restartIf(true);

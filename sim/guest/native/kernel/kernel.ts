@@ -6,10 +6,10 @@
 import { assert, type Random } from "../../../../core/index.ts";
 import type { Machine } from "../../machine/machine.ts";
 import { windowed } from "../../machine/windowed-random.ts";
-import type { Entry } from "../files/entry.ts";
 import { FileSystem } from "../files/file-system.ts";
-import { OpenFile } from "../files/open-file.ts";
+import { O, OpenFile } from "../files/open-file.ts";
 import { ints } from "../linux/bytes.ts";
+import { afterExec } from "../linux/credentials.ts";
 import { lack } from "../linux/errors.ts";
 import { Tracee } from "../linux/tracee.ts";
 import type { LocalSocket } from "../sockets/local.ts";
@@ -18,14 +18,13 @@ import { AddressSpace } from "./address-space.ts";
 import { Boot } from "./boot.ts";
 import { Futexes } from "./futexes.ts";
 import { type Image, load } from "./loader.ts";
-import { Process } from "./process.ts";
+import { initId, Process } from "./process.ts";
 import { Refusals } from "./refusals.ts";
 import { Scheduler } from "./scheduler.ts";
 import {
   actionFlags,
   bitOf,
   defaultAction,
-  effectOf,
   firstRealTime,
   handlers,
   origin,
@@ -63,6 +62,18 @@ interface KernelOptions {
   readonly observer: ProcessObserver;
 }
 
+/** What a command starts with. */
+interface FirstProcess extends Pick<Process, "image" | "directory" | "credentials"> {
+  /** Only a command of a container has one. The main command is process 1, unless it runs below an init program. */
+  readonly role?: "main" | "belowInit" | "exec";
+  /** Default: /dev/null. */
+  readonly input?: OpenFile | undefined;
+  readonly output: OpenFile;
+}
+
+/** The threads of Docker's runtime use up the ids up to this one. */
+const lastRuntimeId = 6;
+const initPath = "/sbin/docker-init";
 /** All are real threads of this computer, so a guest that forks without end must not get far, even without budgets. */
 const threadsMax = 2_000;
 /** For the name of a thread. */
@@ -87,6 +98,11 @@ export class Kernel {
   readonly watches = new Watches();
   readonly refusals = new Refusals();
   readonly beforeEffect: KernelOptions["beforeEffect"];
+  /** Its commands run in a container, so its processes see no others. */
+  isContainer = false;
+  /** Docker's init program. It has no thread: the kernel collects the orphans, and passes its signals to its child. */
+  init: { readonly process: Process; readonly child: Process } | undefined;
+  lastSocketInode = 10_000;
   /** The thread that runs, or ran last. */
   current: { readonly thread: Thread; readonly process: Process } | undefined;
   /** The process of `current`, but only during its step. */
@@ -135,11 +151,25 @@ export class Kernel {
     return ++this.boot.lastId;
   }
 
-  /** Starts a process without a parent. @param streams its standard input, output and error */
-  start(image: Image, directory: Entry, streams: readonly OpenFile[]): Process {
-    const id = this.newId();
-    const process = new Process(id, new AddressSpace(id, this.machine.version), { directory, image });
-    for (const stream of streams) process.add(stream, 0);
+  /** Starts a process without a parent. */
+  start(command: FirstProcess): Process {
+    const { role, image, output, input = this.files.entryAt(this.files.root, "/dev/null").open(O.readOnly) } = command;
+    assert(typeof input !== "number", "each machine has /dev/null");
+    const create = (id: number, origin = command): Process => {
+      const made = new Process(id, new AddressSpace(id, this.machine.version), origin);
+      for (const stream of [input, output, output]) made.add(stream, 0);
+      if (role !== undefined) made.group = id;
+      if (role === "exec" || id === initId) [made.session, made.absentParentId] = [id, 0];
+      return made;
+    };
+    const isMain = role === "main" || role === "belowInit";
+    if (isMain && this.processes.size === 0) this.boot.lastId = lastRuntimeId;
+    const process = create(role === "main" ? initId : this.newId());
+    if (role === "belowInit") {
+      const ofInit = { ...image, path: initPath, words: [initPath, "--", ...image.words] };
+      this.init = { process: create(initId, { ...command, image: ofInit }), child: process };
+    }
+    this.isContainer ||= role !== undefined;
     this.#load(process, this.addProcess(process, Tracee.launch(process.space.addresses)));
     return process;
   }
@@ -159,7 +189,10 @@ export class Kernel {
   addThread(process: Process, tracee: Tracee, id: number): Thread {
     const name = this.current?.thread.name ?? "";
     tracee.guard = process.space.traps;
-    const thread = new Thread({ id, processId: process.id, tracee, name }, this.scheduler.add);
+    const thread = new Thread(
+      { id, processId: process.id, tracee, name, credentials: process.credentials },
+      this.scheduler.add,
+    );
     if (this.current !== undefined) thread.priority = this.current.thread.priority;
     process.threads.push(thread);
     this.scheduler.add(thread);
@@ -172,6 +205,7 @@ export class Kernel {
   exec(process: Process, caller: Thread, image: Image): void {
     this.#endThreads(process, false);
     process.image = image;
+    process.credentials = caller.credentials;
     process.exitSignal = signals.child;
     process.unshare();
     process.space = new AddressSpace(this.newId(), this.machine.version);
@@ -199,21 +233,22 @@ export class Kernel {
     this.observer.onSignal(process, info);
     if (signal === signals.resume) this.#resume(process);
     const taker = (thread ? [thread] : process.liveThreads).find(({ mask }) => !(mask & bitOf(signal)));
-    const effect = effectOf(signal, process.actionOf(signal));
+    const effect = process.effectOf(info);
     const waits = taker === undefined || effect === "handler" || (process.isStopped && signal !== signals.kill);
     if (!waits) {
-      this.actByDefault(process, signal);
+      this.actByDefault(process, info);
       return;
     }
     const queue = (taker ?? thread ?? process).pending;
-    if (signal >= firstRealTime || !queue.some((each) => each.signal === signal)) queue.push(info);
+    if (signal >= firstRealTime || !queue.some((each) => each.signal === signal))
+      queue.push({ user: process.credentials.user.real, ...info });
     taker?.wake();
     process.changes.notify();
   }
 
   /** Carries out a signal that has no handler. */
-  actByDefault(process: Process, signal: number): void {
-    const effect = effectOf(signal, process.actionOf(signal));
+  actByDefault(process: Process, info: SignalInfo): void {
+    const [{ signal }, effect] = [info, process.effectOf(info)];
     if (effect === "end") this.end(process, signal);
     if (effect !== "stop") return;
     process.isStopped = true;
@@ -228,6 +263,7 @@ export class Kernel {
     this.#remove(process, status, false);
     let reaper = process.parent;
     while (reaper?.isSubreaper === false) reaper = reaper.parent;
+    if (process.id !== initId) reaper ??= this.processes.get(initId);
     for (const child of this.processes.values()) {
       if (child.parent !== process) continue;
       child.parent = reaper;
@@ -294,7 +330,16 @@ export class Kernel {
 
   #load(process: Process, thread: Thread): void {
     thread.name = process.name.slice(0, nameBytesMax);
-    process.auxiliaryVector = load(process.image, thread.tracee, process.space, this.randomBytes(16));
+    const { owner, group, mode } = process.image.program.entry.status();
+    process.credentials = afterExec(process.credentials, { owner, group, permissions: mode });
+    thread.credentials = process.credentials;
+    process.auxiliaryVector = load(
+      process.image,
+      thread.tracee,
+      process.space,
+      this.randomBytes(16),
+      thread.credentials,
+    );
   }
 
   #remove(process: Process, status: number, isSilent: boolean): void {
@@ -328,21 +373,23 @@ export class Kernel {
     this.#tellParent(process, statusOf.resume);
   }
 
-  #tellParent({ id, parent, endStatus, exitSignal }: Process, status: number): void {
+  #tellParent(child: Process, status: number): void {
+    const { parent, endStatus, exitSignal } = child;
     if (parent === undefined) return;
     const isMuted = endStatus === undefined && parent.actionOf(signals.child).flags & actionFlags.noChildStops;
     const signal = endStatus === undefined ? signals.child : exitSignal;
-    if (!isMuted && signal <= signals.last) this.signal(parent, { ...childInfo(id, status), signal });
+    if (!isMuted && signal <= signals.last) this.signal(parent, { ...childInfo(child, status), signal });
     parent.changes.notify();
   }
 }
 
 /** What SIGCHLD and waitid(2) report about a status of wait(2). */
-export function childInfo(sender: number, status: number): SignalInfo {
+export function childInfo({ id, credentials }: Process, status: number): SignalInfo {
   const info = (code: number, value: number): SignalInfo => ({
     signal: signals.child,
     code,
-    sender,
+    sender: id,
+    user: credentials.user.real,
     value: ints(value),
   });
   if (status === statusOf.resume) return info(origin.continued, signals.resume);

@@ -3,8 +3,9 @@
  * Source: elf(5), and "Process Initialization" in the System V ABI.
  */
 import { type Entry, NamedFile, rights } from "../files/entry.ts";
-import { fileType, guestUser, O } from "../files/open-file.ts";
+import { fileType, O } from "../files/open-file.ts";
 import { cText, get64, longs, pageBytes, roundUp, textIn } from "../linux/bytes.ts";
+import { type Credentials, isSecure } from "../linux/credentials.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { must } from "../linux/supervisor.ts";
 import type { Tracee } from "../linux/tracee.ts";
@@ -35,7 +36,7 @@ const interpreterOffset = 2 ** 36;
 const pageOf = (at: number): number => at - (at % pageBytes);
 
 function withOpen<Result>(entry: Entry, use: (file: NamedFile) => Result): Result {
-  const file = entry.type === fileType.file && entry.allows(rights.execute) ? entry.open(O.readOnly) : E.ACCES;
+  const file = entry.open(O.readOnly);
   if (!(file instanceof NamedFile)) throw new Refusal(E.ACCES);
   file.references += 1;
   try {
@@ -56,7 +57,16 @@ const bytesOf = (entry: Entry, offset: number, length: number): Buffer =>
  *
  * @throws Refusal with the error of execve(2)
  */
-export function imageOf(find: (path: string) => Entry, call: Pick<Image, "path" | "words" | "variables">): Image {
+export function imageOf(
+  entryAt: (path: string) => Entry,
+  call: Pick<Image, "path" | "words" | "variables">,
+  who: Credentials,
+): Image {
+  const find = (path: string): Entry => {
+    const entry = entryAt(path);
+    if (entry.type !== fileType.file || !entry.allows(rights.execute, who)) throw new Refusal(E.ACCES);
+    return entry;
+  };
   let { path, words } = call;
   for (let scripts = 0; scripts <= scriptsMax; scripts++) {
     const entry = find(path);
@@ -93,7 +103,7 @@ function elfOf(entry: Entry): Elf {
  *
  * @param randomBytes the 16 bytes of AT_RANDOM
  */
-export function load(image: Image, tracee: Tracee, space: AddressSpace, randomBytes: Buffer): Buffer {
+export function load(image: Image, tracee: Tracee, space: AddressSpace, randomBytes: Buffer, who: Credentials): Buffer {
   const { program, interpreter } = image;
   const { addresses } = space;
   const shift = mapSegments(program, addresses.programAt, tracee, space);
@@ -115,8 +125,9 @@ export function load(image: Image, tracee: Tracee, space: AddressSpace, randomBy
   const headersAt = shift + (first === undefined ? 0 : first.at - first.offset) + program.headersOffset;
   const facts = [
     ...[3, headersAt, 4, headerBytes, 5, program.segments.length, 6, pageBytes, 7, interpreterShift, 8, 0],
-    ...[9, shift + program.entryAt, ...[11, 12, 13, 14].flatMap((key) => [key, guestUser]), 15, platformAt, 17, 100],
-    ...[23, 0, 25, randomAt, 31, pointers.pop() ?? 0, 33, addresses.codeAt, ...processorFacts, 0, 0],
+    ...[9, shift + program.entryAt, 11, who.user.real, 12, who.user.effective, 13, who.group.real],
+    ...[14, who.group.effective, 15, platformAt, 17, 100, 23, Number(isSecure(who))],
+    ...[25, randomAt, 31, pointers.pop() ?? 0, 33, addresses.codeAt, ...processorFacts, 0, 0],
   ];
   const count = image.words.length;
   const table = Buffer.concat(

@@ -8,6 +8,7 @@ import { noBytes } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
 import { type Kernel, nameBytesMax } from "./kernel.ts";
 import type { Process } from "./process.ts";
+import { socketTablesOf } from "./socket-tables.ts";
 import type { Thread } from "./thread.ts";
 import { queuedEventsMax } from "./watches.ts";
 
@@ -30,7 +31,7 @@ const zeros = (names: string, separator: string): string =>
     .map((name) => `${name}${separator}0`)
     .join("\n");
 
-const networkFiles: Trees = {
+const interfaceFiles: Trees = {
   dev: [
     "Inter-|   Receive                                                |  Transmit",
     " face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets errs drop fifo colls carrier compressed",
@@ -38,8 +39,11 @@ const networkFiles: Trees = {
   ].join("\n"),
 };
 
+const networkFilesOf = (kernel: Kernel): EntryMaker =>
+  directoryEntry(() => childrenOf({ ...interfaceFiles, ...(kernel.isContainer && socketTablesOf(kernel.processes)) }));
+
 /** By their directories. */
-const added: { readonly [directory: string]: Trees } = {
+const addedTo = (kernel: Kernel): { readonly [directory: string]: Trees } => ({
   "/dev": {
     // No guest has a terminal.
     tty: (path) => ({ ...deviceEntry(() => noBytes)(path), open: () => E.NXIO }),
@@ -47,7 +51,7 @@ const added: { readonly [directory: string]: Trees } = {
   "/proc": {
     cmdline: "root=/dev/root ro",
     diskstats: `   8       0 sda${" 0".repeat(17)}`,
-    net: networkFiles,
+    net: networkFilesOf(kernel),
     swaps: "Filename\t\t\t\tType\t\tSize\t\tUsed\t\tPriority",
     vmstat: zeros("nr_dirty nr_writeback pgpgin pgpgout pswpin pswpout pgfault pgmajfault oom_kill", " "),
   },
@@ -105,12 +109,12 @@ const added: { readonly [directory: string]: Trees } = {
       },
     },
   },
-};
+});
 
 /** Call it after the older files are mounted. */
-export function mountMachineFiles({ files }: Kernel): void {
-  for (const [directory, trees] of Object.entries(added))
-    for (const [path, make] of Object.entries(childrenOf(trees, `${directory}/`))) files.mount(path, make);
+export function mountMachineFiles(kernel: Kernel): void {
+  for (const [directory, trees] of Object.entries(addedTo(kernel)))
+    for (const [path, make] of Object.entries(childrenOf(trees, `${directory}/`))) kernel.files.mount(path, make);
 }
 
 /** The names and the units of the resources of getrlimit(2), in their order. */
@@ -129,7 +133,7 @@ function limitsOf({ limits }: Process): string {
 }
 
 /** The files of /proc/PID, or of one of its threads. */
-export const processFilesOf = (process: Process, thread: Thread): Children =>
+export const processFilesOf = (kernel: Kernel, process: Process, thread: Thread): Children =>
   childrenOf({
     auxv: textEntry(() => process.auxiliaryVector),
     // pthread_setname_np(3) names another thread through this file.
@@ -141,7 +145,7 @@ export const processFilesOf = (process: Process, thread: Thread): Children =>
     ),
     io: zeros("rchar wchar syscr syscw read_bytes write_bytes cancelled_write_bytes", ": "),
     limits: textEntry(() => limitsOf(process)),
-    net: networkFiles,
+    net: networkFilesOf(kernel),
     oom_score: 0,
     oom_score_adj: textEntry(
       () => `${process.killPriority}\n`,

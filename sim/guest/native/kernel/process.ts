@@ -6,13 +6,14 @@ import { assert } from "../../../../core/index.ts";
 import type { Entry } from "../files/entry.ts";
 import { O, type OpenFile, Watched } from "../files/open-file.ts";
 import { get64, longs, noBytes } from "../linux/bytes.ts";
+import type { Credentials } from "../linux/credentials.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { layout } from "../linux/x86-64.ts";
 import type { AddressSpace } from "./address-space.ts";
 import type { Segment } from "./boot.ts";
 import { DescriptorTable } from "./descriptor-table.ts";
 import type { Image } from "./loader.ts";
-import { type Action, bitOf, defaultAction, effectOf, type SignalInfo, signals } from "./signals.ts";
+import { type Action, bitOf, defaultAction, effectOf, type SignalInfo, signals, unblockable } from "./signals.ts";
 import type { Thread } from "./thread.ts";
 import type { Timer } from "./time.ts";
 
@@ -24,8 +25,11 @@ const firstLimits: readonly (readonly [number, Buffer])[] = [
   [resources.descriptors, longs(16_384, 16_384)],
 ];
 
+/** Only a container has a process with this id. */
+export const initId = 1;
+
 /** The parent of a fork, or what a command of the node starts with. */
-type Origin = Process | Pick<Process, "directory" | "image">;
+type Origin = Process | Pick<Process, "directory" | "image" | "credentials">;
 
 /** What a child of clone(2) uses together with its parent. It gets a copy of the rest. */
 type Sharing = { readonly [Part in "directory" | "descriptors" | "actions"]?: boolean };
@@ -37,6 +41,10 @@ export class Process {
   parent: Process | undefined;
   /** The command of the node from which it descends. A command has itself. */
   readonly command: Process;
+  /** The id that it sees in place of an absent parent. 0 stands for a process outside its container. */
+  absentParentId = initId;
+  /** Those of its first thread. */
+  credentials: Credentials;
   group: number;
   session: number;
   /** The first one stays in the list after its end. */
@@ -94,6 +102,7 @@ export class Process {
     this.command = parent?.command ?? this;
     this.group = parent?.group ?? 1;
     this.session = parent?.session ?? 1;
+    this.credentials = origin.credentials;
     this.image = origin.image;
     this.firstImage = origin.image;
     this.#paths =
@@ -132,6 +141,10 @@ export class Process {
     return this.image.path.replace(/.*\//, "");
   }
 
+  get parentId(): number {
+    return this.parent?.id ?? this.absentParentId;
+  }
+
   get liveThreads(): readonly Thread[] {
     return this.threads.filter(({ state }) => state !== "ended");
   }
@@ -168,10 +181,20 @@ export class Process {
     return this.actions.get(signal) ?? defaultAction;
   }
 
+  /**
+   * Process 1 ignores a signal without a handler, except for SIGKILL and SIGSTOP from outside. Its own SIGABRT also ends it.
+   * On Linux, abort(3) would go on to a forbidden instruction, whose SIGSEGV hides the cause.
+   */
+  effectOf({ signal, sender, isFromOutside }: SignalInfo): ReturnType<typeof effectOf> {
+    const effect = effectOf(signal, this.actionOf(signal));
+    if (this.id !== initId || effect === "handler") return effect;
+    const isForced = isFromOutside ? unblockable & bitOf(signal) : signal === signals.abort && sender === initId;
+    return isForced ? effect : "ignore";
+  }
+
   /** Whether a signal interrupts the call of that thread. */
   interrupts({ pending, mask }: Thread): boolean {
-    const counts = ({ signal }: SignalInfo): boolean =>
-      !(mask & bitOf(signal)) && effectOf(signal, this.actionOf(signal)) !== "ignore";
+    const counts = (info: SignalInfo): boolean => !(mask & bitOf(info.signal)) && this.effectOf(info) !== "ignore";
     return pending.some(counts) || this.pending.some(counts);
   }
 

@@ -2,11 +2,11 @@
  * The numbers of signals, their default actions, and what a guest learns about one. Source: signal(7).
  */
 import { constants } from "node:os";
-import { guestUser } from "../files/open-file.ts";
 import { ints, longs, padded } from "../linux/bytes.ts";
 
 /** The signals that the simulator itself uses. */
 export const signals = {
+  abort: 6,
   bus: 7,
   kill: 9,
   segv: 11,
@@ -32,6 +32,10 @@ export interface SignalInfo {
   readonly code: number;
   /** The id of a process, or of a timer. */
   readonly sender?: number;
+  /** The real user of the sender. */
+  readonly user?: number;
+  /** Faultline has sent it. */
+  readonly isFromOutside?: true;
   /** The eight bytes of `si_value`, or `si_status`. */
   readonly value?: Buffer;
   /** Only a fault has it. */
@@ -39,9 +43,8 @@ export interface SignalInfo {
 }
 
 /** `siginfo_t`. */
-export function infoBytes({ signal, code, sender = 0, value = ints(0), address }: SignalInfo): Buffer {
-  const details =
-    address === undefined ? [ints(sender, code === origin.timer ? 0 : guestUser), value] : [longs(address)];
+export function infoBytes({ signal, code, sender = 0, user = 0, value = ints(0), address }: SignalInfo): Buffer {
+  const details = address === undefined ? [ints(sender, code === origin.timer ? 0 : user), value] : [longs(address)];
   return padded(128, ints(signal, 0, code, 0), ...details);
 }
 

@@ -13,8 +13,9 @@ import {
   NamedFile,
   textEntry,
 } from "../files/entry.ts";
-import { fileType, guestUser, type OpenFile } from "../files/open-file.ts";
+import { fileType, type OpenFile } from "../files/open-file.ts";
 import { noBytes, pageBytes } from "../linux/bytes.ts";
+import { type Credentials, guestUser, type Ids } from "../linux/credentials.ts";
 import { layout, processor } from "../linux/x86-64.ts";
 import type { Kernel } from "./kernel.ts";
 import { mountMachineFiles, processFilesOf } from "./machine-files.ts";
@@ -108,7 +109,8 @@ function procOf(kernel: Kernel): EntryMaker {
     sys: folder({
       fs: folder({ "file-max": fixed("1048576"), "pipe-max-size": fixed("1048576") }),
       kernel: folder({
-        ...{ hostname: fixed(machine.name), osrelease: fixed(kernelRelease), pid_max: fixed("4194304") },
+        hostname: fixed(machine.network.namesOf(machine).hostname),
+        ...{ osrelease: fixed(kernelRelease), pid_max: fixed("4194304") },
         random: folder({
           boot_id: fixed(uuid(clock.boot.id ?? machine.ip.toString(16).padStart(32, "0"))),
           uuid: textEntry(() => `${uuid(kernel.randomBytes(16).toString("hex"))}\n`),
@@ -123,16 +125,26 @@ function procOf(kernel: Kernel): EntryMaker {
   };
   return directoryEntry(() => {
     const children: { [name: string]: EntryMaker } = { ...ofMachine };
-    for (const [id, process] of processes) children[id] = directoryEntry(() => filesOf(process, isFull));
+    for (const process of [kernel.init?.process, ...processes.values()])
+      if (process !== undefined) children[process.id] = directoryOf(kernel, process);
     return children;
   });
 }
 
+/** ps takes the user of a process from the owner of this directory. */
+const directoryOf =
+  (kernel: Kernel, process: Process, thread?: Thread): EntryMaker =>
+  (path) => {
+    const entry = directoryEntry(() => filesOf(kernel, process, thread))(path);
+    const { user, group } = (thread ?? process).credentials;
+    return { ...entry, status: () => ({ ...entry.status(), owner: user.effective, group: group.effective }) };
+  };
+
 const stateOf = ({ endStatus }: Process): string => (endStatus === undefined ? "S" : "Z");
 
 function statOf(process: Process, { id, name }: Pick<Thread, "id" | "name">, isFull: boolean): string {
-  const { parent, group, session, liveThreads } = process;
-  const relatives = `${id} (${name}) ${stateOf(process)} ${parent?.id ?? 1} ${group} ${session} 0 -1`;
+  const { parentId, group, session, liveThreads } = process;
+  const relatives = `${id} (${name}) ${stateOf(process)} ${parentId} ${group} ${session} 0 -1`;
   const memory = `${pageBytes * residentPages} ${residentPages} 0 0 0 ${process.space.addresses.stackAt + layout.stackBytes - pageBytes}`;
   // The time of the start tells a process from an earlier one with the same id.
   const [used, started] = [process.cpuNs, process.startedNs].map((ns) => (isFull ? Math.floor(ns / nsPerTick) : 0));
@@ -150,24 +162,39 @@ const fixedStatus = {
   nonvoluntary_ctxt_switches: 0,
 };
 
-function statusOf(process: Process, { id, name }: Pick<Thread, "id" | "name">, isFull: boolean): string {
-  const [ids, size] = [Array(4).fill(guestUser).join("\t"), `${(pageBytes * residentPages) / 1_024} kB`];
+const idsText = ({ real, effective, saved, file }: Ids): string => [real, effective, saved, file].join("\t");
+const setText = (capabilities: bigint): string => capabilities.toString(16).padStart(16, "0");
+
+const privilegesOf = (who: Credentials) => ({
+  Groups: `${who.groups.join(" ")} `,
+  CapInh: setText(who.inheritable),
+  CapPrm: setText(who.permitted),
+  CapEff: setText(who.effective),
+  CapBnd: setText(who.bounding),
+  CapAmb: setText(who.ambient),
+  NoNewPrivs: Number(who.hasNoNewPrivileges),
+});
+
+function statusOf(process: Process, { id, name, credentials }: Thread | Process, isFull: boolean): string {
+  const size = `${(pageBytes * residentPages) / 1_024} kB`;
   const fields = {
-    ...{ Name: name, State: stateOf(process), Tgid: process.id, Pid: id, PPid: process.parent?.id ?? 1 },
-    ...{ Uid: ids, Gid: ids, VmSize: size, VmRSS: size, Threads: process.liveThreads.length },
+    ...{ Name: name, State: stateOf(process), Tgid: process.id, Pid: id, PPid: process.parentId },
+    Uid: idsText(credentials.user),
+    Gid: idsText(credentials.group),
+    ...{ VmSize: size, VmRSS: size, Threads: process.liveThreads.length },
     ...(isFull && { VmPeak: size, VmHWM: size, VmData: size, RssAnon: size, ...fixedStatus }),
+    ...(!credentials.isOnlyUser && privilegesOf(credentials)),
   };
   return Object.entries(fields)
     .map(([field, value]) => `${field}:\t${value}\n`)
     .join("");
 }
 
-/** @param isFull it has what version 3 of the machine adds */
-function filesOf(process: Process, isFull: boolean, thread: Thread | undefined = process.threads[0]): Children {
+function filesOf(kernel: Kernel, process: Process, thread: Thread | undefined = process.threads[0]): Children {
   const { image, descriptors, liveThreads } = process;
-  const named = thread ?? process;
+  const [named, isFull] = [thread ?? process, kernel.machine.version >= 3];
   const tasks = (): Children =>
-    Object.fromEntries(liveThreads.map((each) => [each.id, directoryEntry(() => filesOf(process, isFull, each))]));
+    Object.fromEntries(liveThreads.map((each) => [each.id, directoryOf(kernel, process, each)]));
   return {
     cmdline: textEntry(() => `${image.words.join("\0")}\0`),
     environ: textEntry(() => `${image.variables.join("\0")}\0`),
@@ -189,14 +216,18 @@ function filesOf(process: Process, isFull: boolean, thread: Thread | undefined =
     cgroup: fixed("0::/"),
     mounts: fixed("/dev/root / ext4 ro 0 0\n/dev/sda /data ext4 rw 0 0"),
     mountinfo: fixed("1 1 0:4 / / ro - ext4 /dev/root ro\n2 1 0:1 / /data rw - ext4 /dev/sda rw"),
-    ...(isFull && thread && processFilesOf(process, thread)),
+    ...(isFull && thread && processFilesOf(kernel, process, thread)),
   };
 }
 
 function linkTo(file: OpenFile): EntryMaker {
-  const kinds = { [fileType.socket]: "socket:[1]", [fileType.pipe]: "pipe:[1]" };
-  const text = (): string =>
-    file instanceof NamedFile ? file.entry.path : (kinds[file.status().mode & fileType.mask] ?? "anon_inode:[file]");
+  const kinds = { [fileType.socket]: "socket", [fileType.pipe]: "pipe" };
+  const text = (): string => {
+    if (file instanceof NamedFile) return file.entry.path;
+    const { mode, inode } = file.status();
+    const kind = kinds[mode & fileType.mask];
+    return kind === undefined ? "anon_inode:[file]" : `${kind}:[${inode}]`;
+  };
   return (path) => linkEntry(text, file instanceof NamedFile ? file.entry : entryOfOpen(file, path))(path);
 }
 

@@ -2,6 +2,7 @@
  * A thread of a native guest. Its signals, its mask and its stack for handlers exist only here, and not in the real kernel.
  */
 import type { Change } from "../../machine/disk.ts";
+import type { Credentials } from "../linux/credentials.ts";
 import type { Tracee } from "../linux/tracee.ts";
 import type { SignalInfo } from "./signals.ts";
 
@@ -12,6 +13,7 @@ export class Thread {
   /** An exec replaces it. */
   tracee: Tracee;
   name: string;
+  credentials: Credentials;
   state: "ready" | "waiting" | "ended" = "ready";
   mask = 0n;
   /** The mask from before a call such as ppoll, which comes back after the handler that has interrupted that call. */
@@ -36,13 +38,14 @@ export class Thread {
   readonly #onReady: (thread: Thread) => void;
 
   constructor(
-    { id, processId, tracee, name }: Pick<Thread, "id" | "processId" | "tracee" | "name">,
+    { id, processId, tracee, name, credentials }: Pick<Thread, "id" | "processId" | "tracee" | "name" | "credentials">,
     onReady: (thread: Thread) => void,
   ) {
     this.id = id;
     this.processId = processId;
     this.tracee = tracee;
     this.name = name;
+    this.credentials = credentials;
     this.#onReady = onReady;
   }
 

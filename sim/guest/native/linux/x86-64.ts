@@ -334,7 +334,9 @@ export interface FileStatus {
   readonly inode: number;
   readonly links: number;
   readonly mode: number;
-  readonly owner: number;
+  /** Both are absent for something that only the simulator has, such as a device or a pipe. */
+  readonly owner?: number;
+  readonly group?: number;
   readonly size: number;
   /** The bytes of its blocks. Absent: its size, in whole pages. */
   readonly space?: number | undefined;
@@ -343,14 +345,24 @@ export interface FileStatus {
 }
 
 /** `struct stat`. */
-export function statusBytes({ device, inode, links, mode, owner, size, space, times }: FileStatus): Buffer {
+export function statusBytes({
+  device,
+  inode,
+  links,
+  mode,
+  owner = 0,
+  group = owner,
+  size,
+  space,
+  times,
+}: FileStatus): Buffer {
   const bytes = Buffer.allocUnsafe(144).fill(0);
   set64(bytes, 0, device);
   set64(bytes, 8, inode);
   set64(bytes, 16, links);
   bytes.writeInt32LE(mode | 0, 24);
   bytes.writeInt32LE(owner | 0, 28);
-  bytes.writeInt32LE(owner | 0, 32);
+  bytes.writeInt32LE(group | 0, 32);
   set64(bytes, 48, size);
   set64(bytes, 56, pageBytes);
   set64(bytes, 64, roundUp(space ?? size) / 512);

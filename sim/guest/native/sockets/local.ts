@@ -4,7 +4,7 @@
 
 import { assert } from "../../../../core/index.ts";
 import { bufferBytes } from "../../machine/net/guest-socket.ts";
-import { guestUser, ready } from "../files/open-file.ts";
+import { ready } from "../files/open-file.ts";
 import { ints, noBytes, shorts } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
 import {
@@ -22,8 +22,8 @@ import {
 /** Turns the addresses of Unix sockets into the keys of their files. Both methods throw a `Refusal`. */
 export interface LocalNames {
   readonly bound: Map<object | string, LocalSocket>;
-  /** The process that makes the current call. */
-  callerId(): number;
+  /** The `struct ucred` of the thread that makes the current call. */
+  callerIds(kind: "real" | "effective"): Buffer;
   create(path: string): object;
   find(path: string): object;
 }
@@ -34,7 +34,7 @@ const addressBytesMax = 110;
 const recordBytes = 768;
 
 interface Queued extends Message {
-  readonly senderId: number;
+  readonly sender: Buffer;
 }
 
 /** Its bytes take no time. */
@@ -47,7 +47,7 @@ export class LocalSocket extends SocketFile {
   #backlogMax = Number.POSITIVE_INFINITY;
   /** SO_SNDBUF. */
   #bufferBytes = bufferBytes;
-  #processId: number;
+  #credentials: Buffer;
   #inbox: Queued[] = [];
   #usedBytes = 0;
   #isClosed = false;
@@ -58,7 +58,7 @@ export class LocalSocket extends SocketFile {
   constructor(kind: SocketKind, flags: number, names: LocalNames) {
     super(kind, flags);
     this.#names = names;
-    this.#processId = names.callerId();
+    this.#credentials = names.callerIds("effective");
   }
 
   get name(): Buffer {
@@ -105,7 +105,7 @@ export class LocalSocket extends SocketFile {
     this.#backlog ??= [];
     if (!this.kind.isLenient) this.#backlogMax = backlogMax;
     this.#wakeSenders();
-    this.#processId = this.#names.callerId();
+    this.#credentials = this.#names.callerIds("effective");
     return 0;
   }
 
@@ -133,7 +133,11 @@ export class LocalSocket extends SocketFile {
       return E.AGAIN;
     }
     const far = new LocalSocket(this.kind, 0, this.#names);
-    [far.#name, far.#processId, this.#processId] = [target.#name, target.#processId, this.#names.callerId()];
+    [far.#name, far.#credentials, this.#credentials] = [
+      target.#name,
+      target.#credentials,
+      this.#names.callerIds("effective"),
+    ];
     this.pairWith(far);
     target.#backlog.push(far);
     target.notify();
@@ -158,7 +162,7 @@ export class LocalSocket extends SocketFile {
 
   override getOption(name: string): Buffer {
     if (name !== option.credentials) return super.getOption(name);
-    return this.#peer === undefined ? ints(0, -1, -1) : ints(this.#peer.#processId, guestUser, guestUser);
+    return this.#peer === undefined ? ints(0, -1, -1) : this.#peer.#credentials;
   }
 
   override setOption(name: string, value: Buffer): number {
@@ -192,7 +196,7 @@ export class LocalSocket extends SocketFile {
     const whole = Buffer.concat(parts.map(({ bytes }) => bytes));
     const bytes = isStream ? whole.subarray(0, length) : whole;
     const controls = this.#passesCredentials
-      ? [{ level: socketLevel, type: controlTypes.credentials, data: ints(first.senderId, guestUser, guestUser) }]
+      ? [{ level: socketLevel, type: controlTypes.credentials, data: first.sender }]
       : undefined;
     if (peeks) return { bytes, address: first.address, controls };
     const rest = bytes.length < whole.length ? [{ ...last, bytes: whole.subarray(length), files: undefined }] : [];
@@ -203,7 +207,7 @@ export class LocalSocket extends SocketFile {
     return { bytes, address: first.address, files: last.files, controls };
   }
 
-  send({ bytes, address, files }: Message): number {
+  send({ bytes, address, files, credentials }: Message): number {
     const isStream = this.kind.type === socketType.stream;
     if (address !== undefined && isStream) return this.#peer === undefined ? E.OPNOTSUPP : E.ISCONN;
     const target = address !== undefined && this.#isDatagram ? this.#find(address) : (this.#peer ?? E.NOTCONN);
@@ -221,7 +225,7 @@ export class LocalSocket extends SocketFile {
     target.#inbox.push({
       bytes: taken,
       files,
-      senderId: this.#names.callerId(),
+      sender: credentials ?? this.#names.callerIds("real"),
       address: this.#name === unnamed ? undefined : this.#name,
     });
     target.#usedBytes += taken.length + recordBytes;
@@ -266,9 +270,9 @@ export class LocalSocket extends SocketFile {
   /** The writes that one read takes. It ends after a write with descriptors, and before other credentials. */
   #streamParts(length: number): readonly Queued[] {
     let sum = 0;
-    const last = this.#inbox.findIndex(({ bytes, files, senderId }, position) => {
+    const last = this.#inbox.findIndex(({ bytes, files, sender }, position) => {
       sum += bytes.length;
-      const isLastOfSender = this.#passesCredentials && this.#inbox[position + 1]?.senderId !== senderId;
+      const isLastOfSender = this.#passesCredentials && !this.#inbox[position + 1]?.sender.equals(sender);
       return sum >= length || files !== undefined || isLastOfSender;
     });
     return last < 0 ? [...this.#inbox] : this.#inbox.slice(0, last + 1);

@@ -44,6 +44,8 @@ export interface Message {
   readonly address?: Buffer | undefined;
   /** SCM_RIGHTS. The message holds a reference of each. */
   readonly files?: readonly OpenFile[] | undefined;
+  /** SCM_CREDENTIALS, if the sender has chosen among its ids. */
+  readonly credentials?: Buffer | undefined;
   /** The other control messages, for which the receiver has asked with an option. */
   readonly controls?: readonly Control[] | undefined;
   /** MSG_OOB: the last byte is urgent. */
@@ -115,6 +117,8 @@ export const shut = { reading: 1, writing: 2, both: 3 } as const;
 /** A method returns a negative error number if it fails. */
 export abstract class SocketFile extends OpenFile {
   readonly kind: SocketKind;
+  /** Only the sockets of a container differ in these. */
+  identity: Pick<FileStatus, "inode" | "owner" | "group"> | undefined;
   /** Bits of `shut`. */
   protected shutBits = 0;
   /** Most options have no effect. */
@@ -212,7 +216,7 @@ export abstract class SocketFile extends OpenFile {
   }
 
   override status(): FileStatus {
-    return plainStatus(fileType.socket | 0o777);
+    return { ...plainStatus(fileType.socket | 0o777), ...this.identity };
   }
 
   /** An accepted socket has the options of its listener. */

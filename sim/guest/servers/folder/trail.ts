@@ -16,6 +16,7 @@ const verbs: { readonly [Call in Step["call"]]: string } = {
   rename: "rename",
   remove: "remove",
   chmod: "change the mode of",
+  chown: "change the owner of",
   utime: "set the times of",
   mmap: "mmap",
   msync: "msync (MS_ASYNC)",
