@@ -24,6 +24,8 @@ const rules: { readonly [folder: string]: FolderRule } = {
       /^fast-check$/,
       /^piscina$/,
       /^koffi$/,
+      /^fzstd$/,
+      /^tar\/(?:header|pax)$/,
       /^iced-x86$/,
       /^gecko-profiler-demangle\//,
       /^esbuild$/,

@@ -78,16 +78,16 @@ export function hintOnFirstBuild(keyStart: string, kind: "wasm" | "bin"): string
 /** Returns the program, and builds it if necessary. Commands that ask at the same time share one build. */
 export async function cachedOrBuilt(request: CacheRequest): Promise<CachedProgram> {
   const folder = cacheFolder();
-  const lock = join(folder, `${request.key}.building`);
+  const onWait = (): void => request.onNote("another command builds the same program; waiting for it");
   try {
     mkdirSync(folder, { recursive: true });
-    for (let hasTold = false; ; hasTold = true) {
-      const cached = lookUp(folder, request);
-      if (cached !== undefined) return cached;
-      removeAbandonedLocks(folder);
-      if (tryLock(lock)) return await buildLocked(lock, request);
-      if (!hasTold) request.onNote("another command builds the same program; waiting for it");
-      await pause(touchEveryMs, undefined, { signal: request.signal });
+    const cached = lookUp(folder, request);
+    if (cached !== undefined) return cached;
+    const lock = await lockInCache(request.key, request.signal, onWait);
+    try {
+      return lookUp(folder, request) ?? (await buildIn(lock.work, request));
+    } finally {
+      lock.release();
     }
   } catch (error) {
     if (!(error instanceof Error && "syscall" in error) || request.signal.aborted) throw error;
@@ -122,11 +122,14 @@ function lookUp(folder: string, request: CacheRequest): CachedProgram | undefine
 const hasWholeFacts = (key: string): boolean =>
   existsSync(factsPathOf(key)) && readFileSync(factsPathOf(key), "utf8").endsWith("}");
 
-function markAsUsed(path: string): void {
+/** Sets the time by which the cache finds what was unused for longest. */
+export const markAsUsed = (path: string): void => unlessReadOnly(() => utimesSync(path, new Date(), new Date()));
+
+/** Makes an optional change. A cache that this user cannot change still serves its content. */
+export function unlessReadOnly(change: () => void): void {
   try {
-    utimesSync(path, new Date(), new Date());
+    change();
   } catch (error) {
-    // A cache that this user cannot change still serves its programs.
     if (!["EROFS", "EPERM", "EACCES"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
   }
 }
@@ -145,7 +148,7 @@ function removeOldBuilds(series: string): void {
 
 /** Removes the files of all killed builds, because the key of a working tree does not occur again after an edit. */
 function removeAbandonedLocks(folder: string): void {
-  for (const name of readdirSync(folder).filter((each) => /^(?:etcd|go|native)-.+\.building$/.test(each))) {
+  for (const name of readdirSync(folder).filter((each) => /^(?:etcd|go|images|native)-.+\.building$/.test(each))) {
     const touchedMs = statSync(join(folder, name), { throwIfNoEntry: false })?.mtimeMs;
     if (touchedMs !== undefined && Date.now() - touchedMs > abandonedAfterMs) removeLock(join(folder, name));
   }
@@ -174,21 +177,40 @@ function tryLock(lock: string): boolean {
   }
 }
 
-async function buildLocked(lock: string, request: CacheRequest): Promise<CachedProgram> {
-  const touching = setInterval(() => {
-    if (statSync(lock, { throwIfNoEntry: false })) utimesSync(lock, new Date(), new Date());
-  }, touchEveryMs);
-  try {
-    const built = await request.build(mkdtempSync(join(lock, "work-")));
-    const hash = hashOf(readFileSync(built));
-    const path = join(cacheFolder(), `${request.key}-${hash}${extensionOf(request)}`);
-    renameSync(built, path);
-    if (request.series !== undefined) removeOldBuilds(request.series);
-    return { path, hash };
-  } finally {
-    clearInterval(touching);
-    removeFolder(lock);
+export interface CacheLock {
+  /** An empty folder, which is removed with the lock. */
+  readonly work: string;
+  release(): void;
+}
+
+/** Waits until no other command has the lock of this key, and takes it. `onWait` is called at most once. */
+export async function lockInCache(key: string, signal: AbortSignal, onWait: () => void): Promise<CacheLock> {
+  const folder = cacheFolder();
+  const lock = join(folder, `${key}.building`);
+  mkdirSync(folder, { recursive: true });
+  for (let hasTold = false; ; hasTold = true) {
+    removeAbandonedLocks(folder);
+    if (tryLock(lock)) break;
+    if (!hasTold) onWait();
+    await pause(touchEveryMs, undefined, { signal });
   }
+  const work = mkdtempSync(join(lock, "work-"));
+  // A command that was stopped for long has lost its lock and its folder. The lock may now belong to another command.
+  const touching = setInterval(() => existsSync(work) && markAsUsed(lock), touchEveryMs);
+  const release = (): void => {
+    clearInterval(touching);
+    if (existsSync(work)) removeFolder(lock);
+  };
+  return { work, release };
+}
+
+async function buildIn(work: string, request: CacheRequest): Promise<CachedProgram> {
+  const built = await request.build(work);
+  const hash = hashOf(readFileSync(built));
+  const path = join(cacheFolder(), `${request.key}-${hash}${extensionOf(request)}`);
+  renameSync(built, path);
+  if (request.series !== undefined) removeOldBuilds(request.series);
+  return { path, hash };
 }
 
 /** An interrupted compiler may still be writing. */
