@@ -149,6 +149,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "faultline crash": versusGoals("crash.ts"),
   "faults at every point": versusGoals("points.ts"),
   "runs of services": versusGoals("services.ts"),
+  "searches of services": versusGoals("service-searches.ts"),
   "Go package": versusGoals("go-package.ts"),
   "cost of an event": only(/: total|% of a run/, versusGoals("cost/event.ts")),
   "cost of a request": only(/: total/, versusGoals("cost/request.ts")),
