@@ -3,6 +3,8 @@
  * fault that would change nothing, calls one method of the world's `Machines`, and describes the result.
  */
 
+import { testMachine } from "../folder/folder.ts";
+import { peerPartitionText } from "../plan/fault-traits.ts";
 import type { Fault, FaultName, FaultOf, FaultTarget } from "../plan/faults.ts";
 import type { CriticalMoment } from "../plan/moments.ts";
 import { type MembershipFault, memberChangeOf, namesOf } from "../session/operator.ts";
@@ -478,6 +480,9 @@ export function makeCut(fault: Cut, machines: Cutter): Work<FaultResult> {
   const { groups } = fault;
   const links = linksBetween(names, (a, b) => !groups.some((group) => group.includes(a) && group.includes(b)));
   if (links.length === 0) return skip("all members are in one group", names);
+  const [service, bridge] = groups[0] ?? [];
+  if (service !== undefined && bridge === testMachine && groups[1]?.includes(bridge))
+    return made(links, { members: [service], detail: peerPartitionText });
   return made(links, { members: groups.flat(), detail: groups.map((group) => `{${group.join(", ")}}`).join(" | ") });
 }
 

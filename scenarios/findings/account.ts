@@ -145,11 +145,12 @@ const sorted = <Value>(values: { readonly [name: string]: Value }, compare: type
 
 function neverOf({ possible, faults, calls, skipped, longestOutageMs }: Tally, points: readonly TriedPoints[]) {
   if (possible === undefined) return null;
-  // A power loss needs no run of its own if it leaves the same files as a kill.
+  const hasEmptyLoss = Object.keys(skipped).some((text) => text.startsWith("powerLoss:"));
+  // A power loss needs no run of its own if it leaves the same files as a kill. That of a service has no `states`, and
+  // empties its memory even if no file changes.
   const isForeseen = (kind: string): boolean =>
     kind === "powerLoss" &&
-    points.some((it) => it.name === kind && it.runs > 0) &&
-    !Object.keys(skipped).some((text) => text.startsWith(`${kind}:`));
+    points.some(({ name, runs, states }) => name === kind && runs > 0 && (states === undefined || !hasEmptyLoss));
   const hasOccurred = (kind: string): boolean =>
     kind === "longOutage" ? longestOutageMs > 60_000 : Object.hasOwn(faults, kind) || isForeseen(kind);
   return [

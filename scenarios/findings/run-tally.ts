@@ -7,7 +7,7 @@ import type { FaultEvent, HistoryEvent, Operation } from "../history/history.ts"
 import { madeFaults } from "../history/made-faults.ts";
 import { unreported } from "../history/operations.ts";
 import { countedKindOf, type Possibilities } from "../plan/counted-faults.ts";
-import type { CountedKind } from "../plan/fault-traits.ts";
+import { type CountedKind, peerPartitionText } from "../plan/fault-traits.ts";
 import { type Fault, faultTable, isFaultName, traitsOfFault } from "../plan/faults.ts";
 import type { RunResult } from "../run.ts";
 import { faultPeriodsOf } from "./fault-periods.ts";
@@ -41,7 +41,13 @@ export function tallyOfHistory(history: readonly HistoryEvent[], sources: FaultS
     ({ result, fault, planned }) =>
       result === "skipped" && fault !== "setting" && (fault !== "operation" || planned !== undefined),
   );
-  const kinds = made.flatMap((event) => kindOfEvent(event, sources.get(event)) ?? []);
+  // In a folder, each second jump sets the clock right.
+  const repairs = isOfFolder(history)
+    ? made.filter(({ fault }) => fault === "clockJump").filter((_, at) => at % 2)
+    : [];
+  const kinds = made
+    .filter((event) => !repairs.includes(event))
+    .flatMap((event) => kindOfEvent(event, sources.get(event)) ?? []);
   // A power loss that found no data was only a kill.
   let emptyLosses = skipped.filter(({ fault, withdraws }) => fault === "powerLoss" && withdraws === undefined).length;
   return {
@@ -55,7 +61,11 @@ export function tallyOfHistory(history: readonly HistoryEvent[], sources: FaultS
   };
 }
 
-function kindOfEvent({ fault: name, powerLoss }: FaultEvent, source: Fault | undefined): string | undefined {
+const isOfFolder = (history: readonly HistoryEvent[]): boolean =>
+  history.find((event) => event.type === "meta")?.tested?.commands !== undefined;
+
+function kindOfEvent({ fault: name, powerLoss, detail }: FaultEvent, source: Fault | undefined): string | undefined {
+  if (detail === peerPartitionText) return "peerPartition";
   if (source !== undefined) return countedKindOf(source);
   if (!countsAsFault(name, false)) return undefined;
   if (!isFaultName(name)) return name;
@@ -64,7 +74,7 @@ function kindOfEvent({ fault: name, powerLoss }: FaultEvent, source: Fault | und
   return variant === undefined ? traits.kind : name;
 }
 
-const outages: readonly unknown[] = ["partition", "clogLinks"] satisfies CountedKind[];
+const outages: readonly unknown[] = ["partition", "clogLinks", "lateRequest"] satisfies CountedKind[];
 
 /** The start of a process ends a kill or a pause before its repair, for example if a supervisor has started it. */
 function longestOutageMsOf(history: readonly HistoryEvent[], made: readonly FaultEvent[]): number {
@@ -90,7 +100,7 @@ export const outcomeTexts = {
 
 function outcomesIn(history: readonly HistoryEvent[], sources: FaultSources): Pick<Tally, "calls" | "commands"> {
   const meta = history.find((event) => event.type === "meta");
-  const [isStore, isFolder] = [meta?.startRevision === unreported, meta?.tested?.commands !== undefined];
+  const [isStore, isFolder] = [meta?.startRevision === unreported, isOfFolder(history)];
   const [calls, commands] = [new OutcomeCounter(), new OutcomeCounter()];
   const open = new Map<number, string | undefined>();
   const watches = new Set<number>();

@@ -12,6 +12,7 @@ export const kindMeanings = {
   pause: "a node is paused",
   stall: "a thread or goroutine sleeps at one place",
   partition: "nodes cannot reach each other",
+  peerPartition: "only the commands reach a service",
   cutOneWay: "a link works in only one direction",
   clogLinks: "the links of a node hold all messages back",
   slowLinks: "links delay or lose messages",
@@ -37,6 +38,9 @@ export const kindMeanings = {
   failpoint: "a member panics or sleeps at a failpoint",
   operation: "an operator runs an operation of the store file",
 } as const;
+
+/** A history records a `peerPartition` as a partition with this detail. */
+export const peerPartitionText = "is cut off from the other services, but the commands reach all";
 
 /** The name under which a result counts a fault. */
 export type CountedKind = keyof typeof kindMeanings;

@@ -31,7 +31,7 @@ import {
   site,
   version,
 } from "./fault-fields.ts";
-import type { CountedKind, FaultTraits } from "./fault-traits.ts";
+import { type CountedKind, type FaultTraits, peerPartitionText } from "./fault-traits.ts";
 import { abilitiesAt, momentNames } from "./moments.ts";
 
 export type { FaultTarget, LinkParameters } from "./fault-fields.ts";
@@ -161,7 +161,10 @@ const rows = {
   partition: row({
     meaning: "The nodes are split into groups that cannot reach each other.",
     fields: { groups: several(several(member)) },
-    phrase: ({ detail }) => `the members are partitioned${detail && ` into ${detail}`}`,
+    phrase: ({ members, detail }) =>
+      detail === peerPartitionText
+        ? `${members} ${detail}`
+        : `the members are partitioned${detail && ` into ${detail}`}`,
     needs: "cut",
     repair: "healNetwork",
     traits: { kind: "partition", stores: "partition", effect: "cut", blame: "cut", isDelay: false, starts: false },

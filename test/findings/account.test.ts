@@ -43,7 +43,7 @@ const event = (fault: string, more: Partial<FaultEvent> = {}): FaultEvent => ({
 const accountOfHistory = (history: readonly HistoryEvent[]) => accountOfRun({ history, untested: untestedIn(history) });
 
 test("each kind belongs to a row of the table", () => {
-  expect(new Set(faultNames.flatMap(kindsOfFault))).toEqual(new Set(Object.keys(kindMeanings)));
+  expect(new Set([...faultNames.flatMap(kindsOfFault), "peerPartition"])).toEqual(new Set(Object.keys(kindMeanings)));
 });
 
 test("a run counts its effective faults by their values, and names the kinds that it lacks", () => {

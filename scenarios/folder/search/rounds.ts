@@ -12,6 +12,7 @@ import type { Plan } from "../../plan/plan.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
 import { oneOf, someOf } from "../../random-values.ts";
 import type { StoreFacts } from "../../store/facts.ts";
+import { backoffMsOf } from "../../store/search/long-outages.ts";
 import { possibilitiesOfStore } from "../../store/search/repertoire.ts";
 import { storeScenario } from "../../store/search/store-scenario.ts";
 import { planOnStore } from "../../store/store-plan.ts";
@@ -68,17 +69,23 @@ const kindsWithoutServices: readonly string[] = [
 function possibilitiesOfFolder(folder: TestFolder, profile: WorldProfile): Possibilities {
   const kindsOf = (of: TestFolder) => possibilitiesOfStore(factsOf(of), profile).faults;
   const atPoints = kindsOf({ ...folder, except: [] }).filter((kind) => kindsWithoutServices.includes(kind));
-  const all = new Set([...atPoints, ...(folder.services.length === 0 ? [] : kindsOf(folder))]);
+  const all: string[] = [...atPoints, ...(folder.services.length === 0 ? [] : kindsOf(folder))];
+  if (folder.services.length > 0 && profile.abilities.has("connections")) {
+    all.push("shutDown", "lostReply", "lateRequest", ...(folder.services.length > 1 ? ["peerPartition"] : []));
+    if (!isExceptedAtAll(folder, "clockJump")) all.push("clockAhead", "clockBack");
+  }
   const excepted: readonly string[] = exceptedKindsOf(folder);
-  return { faults: [...all].filter((kind) => !excepted.includes(kind)) };
+  return { faults: [...new Set(all)].filter((kind) => !excepted.includes(kind)) };
 }
 
-const exceptedKindsOf = (folder: TestFolder) => pointFaultKinds.filter((kind) => isExcepted(folder, kind));
+const isExceptedAtAll = (folder: TestFolder, kind: Exclusion): boolean =>
+  victimsOf(folder).every((node) => isExcepted(folder, kind, node));
+
+const exceptedKindsOf = (folder: TestFolder) => pointFaultKinds.filter((kind) => isExceptedAtAll(folder, kind));
 
 function factsOf(folder: TestFolder): StoreFacts {
   const excluded = exceptedKindsOf(folder).flatMap((kind) => namesInStores[kind] ?? []);
-  const isImpatient = victimsOf(folder).some((node) => isExcepted(folder, "longOutage", node));
-  if (isImpatient || folder.commandMs < patientCommandMs) excluded.push("longOutage");
+  if (isExceptedAtAll(folder, "longOutage") || folder.commandMs < patientCommandMs) excluded.push("longOutage");
   // An interrupt waits at all machines, so it could hit the commands. The faults at points take its place.
   const except = Object.fromEntries([...excluded, "interrupt", "clockJump"].map((name) => [name, "a folder lacks it"]));
   // A sole service has links too: those to the commands.
@@ -104,7 +111,7 @@ export function roundsPlanOf(
   const { safetyMs } = rounds.phases;
   const faults = rounds.faults
     .flatMap(({ atMs, fault }) => onServices(fault, folder).map((each) => ({ atMs, fault: each })))
-    .filter(({ fault }) => !isSpared(fault, folder));
+    .filter(({ fault }) => !isSpared(fault, folder, backoffMsOf(rounds) > 0));
   const hits = faults.filter(({ atMs, fault }) => countedKindOf(fault) && atMs < safetyMs);
   // A delay mostly prepares the other faults of its round.
   const outages = hits.filter(({ fault }) => !faultTable[fault.fault].traits.isDelay);
@@ -141,16 +148,25 @@ export function withinLoad(plan: Plan, { durationMs, writers }: Load): Plan {
     : plan;
 }
 
-/** Whether `except` names this fault for a service that it would hit. */
-function isSpared(fault: Fault, folder: TestFolder): boolean {
-  if (fault.fault === "partition" && isExcepted(folder, "peerPartition")) return true;
+/** Whether `except` names this fault for a service that it would hit. @param isLong its round has a long outage */
+function isSpared(fault: Fault, folder: TestFolder, isLong: boolean): boolean {
   const counted = countedKindOf(fault);
   const kind = counted && exclusionOf[counted];
   if (kind === undefined) return false;
   // A failure of any call can hit a sync.
-  const kinds: readonly Exclusion[] = fault.fault === "failFile" ? ["failedWrite", "failedSync"] : [kind];
-  const nodes = "target" in fault ? [fault.target] : "from" in fault ? [fault.from, fault.to] : victimsOf(folder);
-  return nodes.some((node) => kinds.some((each) => isExcepted(folder, each, node)));
+  const kinds: Exclusion[] = fault.fault === "failFile" ? ["failedWrite", "failedSync"] : [kind];
+  if (fault.fault === "partition") kinds.push("peerPartition");
+  if (isLong) kinds.push("longOutage");
+  return hitBy(fault, victimsOf(folder)).some((node) => kinds.some((each) => isExcepted(folder, each, node)));
+}
+
+/** A partition into groups hits the services outside its majority. */
+function hitBy(fault: Fault, victims: readonly string[]): readonly string[] {
+  if ("target" in fault) return [fault.target];
+  if ("from" in fault) return [fault.from, fault.to];
+  if (fault.fault !== "partition" || victims.length === 1) return victims;
+  const majority = fault.groups.find((group) => 2 * victims.filter((it) => group.includes(it)).length > victims.length);
+  return victims.filter((it) => !majority?.includes(it));
 }
 
 /** Replaces the nodes n1, n2 and so on. A machine that is not a victim gets only faults of its links. */

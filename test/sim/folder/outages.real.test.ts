@@ -20,21 +20,27 @@ type Files = { readonly [name: string]: string };
 type First = Omit<PointFault, "during" | "point">;
 
 /** The check fails with the requests that the service has got. */
-async function causesUnder(change: (baseline: Plan) => Plan, files: Files): Promise<string[]> {
+async function runOf(change: (baseline: Plan) => Plan, files: Files) {
   const eventually_a = client("echo got $(</notes/log); exit 1");
   const guest = await guestOfTarget(folderWith({ ...counterFiles(), eventually_a, ...files }));
   assert(guest?.folder !== undefined);
   const [plan] = baselinesOf(keptFolder(guest.folder), 1);
   assert(plan !== undefined);
-  const { result } = await runOnGuests(subjectOf(guest).complete(change(plan)));
+  return (await runOnGuests(subjectOf(guest).complete(change(plan)))).result;
+}
+
+async function causesUnder(change: (baseline: Plan) => Plan, files: Files): Promise<string[]> {
+  const result = await runOf(change, files);
   const causes =
     result.verdict === "violated" ? findingsOf(result).map(({ cause }) => cause.replace(/^.*?_a: /, "")) : [];
   return [...causes, ...(result.untested ?? []).filter(isOfControl).map(({ name }) => `untested: ${name}`)];
 }
 
 /** The fault hits the first point of its machine. */
-const causesOf = (fault: First, files: Files) =>
-  causesUnder((plan) => withCommands(plan, { pointFaults: [{ ...fault, during: "drivers", point: 1 }] }), files);
+const withFirst = (fault: First) => (plan: Plan) =>
+  withCommands(plan, { pointFaults: [{ ...fault, during: "drivers", point: 1 }] });
+
+const causesOf = (fault: First, files: Files) => causesUnder(withFirst(fault), files);
 
 const withLongRound = (plan: Plan): Plan => ({
   ...plan,
@@ -113,6 +119,15 @@ describe.skipIf(lack)(`a fault of a service${lack ? ` (${lack})` : ""}`, () => {
     ],
   ])("in a long round, %s", async (_, text, check, causes) => {
     expect(await causesUnder(withLongRound, { ...driver(text), eventually_a: client(check) })).toEqual(causes);
+  });
+
+  test.each<[string, First, number]>([
+    ["clockBack", { by: "clockJump", node: "db", jumpMs: -75_000 }, 0],
+    ["lateRequest", { by: "lateRequest", node: "test", forMs: 75_000 }, 75_000],
+    ["peerPartition", { by: "peerPartition", node: "db" }, 10_000],
+  ])("%s counts once, with its length", async (kind, fault, lengthMs) => {
+    const { tally } = await runOf(withFirst(fault), counterFiles("sleep 7; ask peer"));
+    expect([tally?.faults, tally?.longestOutageMs]).toEqual([{ [kind]: 1 }, lengthMs]);
   });
 
   test("a long outage excuses no complaint about an answer after its repair", async () => {

@@ -5,6 +5,7 @@
 import { assert } from "../../../../core/index.ts";
 import { hasExceededBudget } from "../../../../scenarios/budget/excess.ts";
 import { testedTooLittle } from "../../../../scenarios/findings/judgement.ts";
+import { isExcepted } from "../../../../scenarios/folder/except.ts";
 import { isDriver, type TestFolder, testMachine } from "../../../../scenarios/folder/folder.ts";
 import { restartMs } from "../../../../scenarios/folder/run/point-faults.ts";
 import { keepsEnding } from "../../../../scenarios/folder/run/service-ends.ts";
@@ -123,8 +124,8 @@ function faultsOf(point: DrillPoint, folder: TestFolder): readonly PointFault[] 
   ];
 }
 
-function timedKills({ plan, history }: RunResult, { except }: TestFolder): Plan[] {
-  if (except.includes("kill")) return [];
+function timedKills({ plan, history }: RunResult, folder: TestFolder): Plan[] {
+  if (isExcepted(folder, "kill")) return [];
   const timesMs = history.flatMap((event) => (event.type === "program" && isDriver(event.caller) ? event.atMs : []));
   const durationMs = timesMs.length === 0 ? 0 : Math.max(...timesMs) - Math.min(...timesMs);
   return Array.from({ length: killTimes }, (_, position): Plan => {
