@@ -98,6 +98,7 @@ export interface Step {
   readonly systemCall?: string;
   /** The part of the file that it writes, allocates or syncs. Absent for a sync of the whole file. */
   readonly offset?: number;
+  /** A send to another machine has it too. */
   readonly lengthBytes?: number;
   /** A kill can end this write at the border of a page. */
   readonly isDivisible?: true;
@@ -115,6 +116,8 @@ export interface Step {
   readonly isWithClient?: true;
   /** Equal for sends that differ only in numbers and generated names. */
   readonly topic?: string;
+  /** The byte of a binary send that most likely names its operation. */
+  readonly frameType?: number | undefined;
 }
 
 /** A place for a fault. */

@@ -20,8 +20,6 @@ export interface Reference {
   readonly plan: Plan;
   readonly kinds: readonly StepKind[];
   readonly effort: number;
-  /** The time of its last point that can get a fault. */
-  readonly endMs: number;
 }
 
 /** One run that a search can make. */
@@ -56,6 +54,8 @@ const shares: { readonly [Kind in PointFaultKind]?: number } = {
 const minorShare = 0.2;
 /** Even the search of a costly system reaches each kind of fault. */
 const firstRankMax = 0.4;
+/** An outage that exceeds both limits follows the default turns. It has that cost if a client polls without a pause. */
+const costlyOutage = { effort: 30_000, runs: 10 };
 
 /** The points go on until that of the fault, so no check runs during an outage. */
 export const planOf = ({ reference, earlier, point, fault }: Attempt): Plan =>
@@ -79,18 +79,18 @@ export class ServiceAgenda {
     this.#folder = folder;
   }
 
-  /** Returns the new attempts of each point. @param isOwn chooses the points of a shard */
+  /** Returns the new attempts. @param isOwn chooses the points of a shard */
   add(
     origin: Pick<Attempt, "reference" | "earlier">,
     kinds: readonly StepKind[],
     isOwn: (position: number) => boolean = () => true,
-  ): Attempt[][] {
+  ): Attempt[] {
     const isReaction = origin.earlier.length > 0;
     // The drivers take turns, so that one with many steps does not use up the effort.
     const ranks = isReaction ? this.#ranks : new Map<string, number>();
     const seen = new Set<PointFaultKind>();
     const places = placesOf(kinds).filter((_, position) => isOwn(position));
-    return places.map(({ point, turn, isMinor }) => {
+    return places.flatMap(({ point, turn, isMinor }) => {
       const delay = isReaction && this.#reactions++ >= firstReactionsMax ? 1 : 0;
       const forms = new Set<string>();
       const faults = faultsAt(point, this.#folder).filter(
@@ -120,21 +120,29 @@ export class ServiceAgenda {
     });
   }
 
-  /** Removes the next attempts. The last one may exceed the effort. */
+  /** Removes the next attempts. The last one may exceed the effort, unless it is a costly outage. */
   take(limits: { readonly count: number; readonly effort: number; readonly turns: number }): Attempt[] {
-    const costOf = (attempt: Attempt): number => attempt.rank * this.effortOf(attempt);
-    this.#attempts.sort((a, b) => a.turn - b.turn || costOf(a) - costOf(b));
+    const queue = this.#attempts.map((attempt) => {
+      const effort = this.effortOf(attempt);
+      const runs = effort / attempt.reference.effort;
+      const isCostly = isLong(attempt.fault) && effort > costlyOutage.effort && runs > costlyOutage.runs;
+      // A form that costs as much as five runs gets a fifth of the effort, so the short forms reach more kinds of steps.
+      return { attempt, effort, isCostly, due: attempt.rank * effort * runs };
+    });
+    const turnOf = ({ attempt, isCostly }: (typeof queue)[number]) => attempt.turn + (isCostly ? defaultTurns : 0);
+    queue.sort((a, b) => turnOf(a) - turnOf(b) || a.due - b.due);
     const taken: Attempt[] = [];
     const probed = new Set<string | undefined>();
     let left = limits.effort;
-    for (const attempt of this.#attempts) {
+    for (const { attempt, effort, isCostly } of queue) {
       if (taken.length === limits.count || left <= 0) break;
       const outage = longOutageOf(attempt.fault);
       if ((attempt.turn >= limits.turns && !attempt.isBasic) || probed.has(outage)) continue;
+      if (isCostly && effort > left) continue;
       // One run shows the cost of such an outage, before further ones can exceed the effort.
       if (outage !== undefined && !this.#rates.has(outage) && left < Infinity) probed.add(outage);
       taken.push(attempt);
-      left -= this.effortOf(attempt);
+      left -= effort;
     }
     this.#attempts = this.#attempts.filter((it) => !taken.includes(it));
     return taken;

@@ -19,16 +19,26 @@ export interface StepKind {
 
 /** A routine occurs in at least this many different seconds. */
 const routineSeconds = 4;
+/** A server sends a long reply in parts of at least this size. The first words of a later part mean nothing. */
+const partBytesMin = 4_096;
+/** With more types than this for one topic between two machines, that byte is a counter or a random value. */
+const frameTypesMax = 12;
 
 /** In the order of their first steps. Many replies look alike, so the request belongs to the kind of a reply. */
 export function stepKindsOf(all: readonly Point[]): StepKind[] {
   const requests = new Map<string, string>();
   const groups = new Map<string, Point[]>();
+  const topicOf = topicsIn(all);
+  /** The kind of each reply that may go on, by its connection. */
+  const unfinished = new Map<string, string | undefined>();
   for (const point of all) {
-    const { node, receiver = node, connection, topic } = point;
+    const { node, receiver = node, connection, lengthBytes = 0 } = point;
+    const topic = topicOf(point);
+    const key = `${connection?.isReply ? receiver : node}:${connection?.clientPort}`;
     let name = topic === undefined ? kindOfStep(point) : `${node} sends "${topic}" to ${receiver}`;
-    if (connection?.isReply) name += ` in reply to "${requests.get(`${receiver}:${connection.clientPort}`) ?? ""}"`;
-    else if (connection !== undefined) requests.set(`${node}:${connection.clientPort}`, topic ?? "");
+    if (connection?.isReply) name = unfinished.get(key) ?? `${name} in reply to "${requests.get(key) ?? ""}"`;
+    else if (connection !== undefined) requests.set(key, topic ?? "");
+    unfinished.set(key, connection?.isReply && lengthBytes >= partBytesMin ? name : undefined);
     const group = groups.get(name) ?? [];
     group.push(point);
     groups.set(name, group);
@@ -39,6 +49,18 @@ export function stepKindsOf(all: readonly Point[]): StepKind[] {
     const points = group.filter(({ during }) => during === "drivers");
     return { name, points, late, isRoutine: late.length > 1 && seconds.size >= routineSeconds };
   });
+}
+
+/** Returns the function that adds the type of a binary frame to its topic. */
+function topicsIn(all: readonly Point[]): (point: Point) => string | undefined {
+  const types = new Map<string, Set<number>>();
+  const keyOf = ({ node, receiver, topic }: Point): string => [node, receiver, topic].join();
+  for (const it of all)
+    if (it.frameType !== undefined) types.set(keyOf(it), (types.get(keyOf(it)) ?? new Set<number>()).add(it.frameType));
+  return (it) =>
+    it.frameType === undefined || (types.get(keyOf(it))?.size ?? 0) > frameTypesMax
+      ? it.topic
+      : `${it.topic} (type ${it.frameType})`;
 }
 
 /** Whether it is a message from or to a command. */

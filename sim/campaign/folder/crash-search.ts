@@ -9,6 +9,7 @@
  */
 
 import { hasExceededBudget } from "../../../scenarios/budget/excess.ts";
+import { assertionsCheck } from "../../../scenarios/drive/assertions.ts";
 import type { TriedStates } from "../../../scenarios/findings/account.ts";
 import { sumUntested } from "../../../scenarios/findings/untested.ts";
 import { commandsOf, comparesFiles } from "../../../scenarios/folder/folder.ts";
@@ -26,6 +27,7 @@ import { effortOf, effortOfWork } from "./extent.ts";
 import { type FolderRuns, type Origin, pointsOf, type Runs } from "./folder-runs.ts";
 import { RepeatedChecks } from "./repeated-checks.ts";
 import { withSeparateTmp } from "./separate-tmp.ts";
+import { tryLastFault, tryOnlookers } from "./whole-runs.ts";
 
 /** The extent of a default search. */
 export const crashEffort = 24_000;
@@ -94,6 +96,11 @@ export class CrashSearch {
     for (let seed = seeds.from; seed <= seeds.to; seed++) {
       const origins = yield* this.#runs.baselines(seed);
       if (origins.length === 0) return;
+      for (const origin of origins) {
+        const hasAssertions = origin.finished.result.checks.some(({ name }) => name === assertionsCheck);
+        if (origin.points.length === 0 || hasAssertions) yield* tryLastFault(this.#runs, origin);
+        yield* tryOnlookers(this.#runs, origin);
+      }
       // With short cuts, no other run may meet the calls that the simulator refuses the drivers.
       const refused = origins
         .flatMap(({ finished }) => finished.result.untested ?? [])

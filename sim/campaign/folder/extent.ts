@@ -7,6 +7,7 @@
 
 import { assert } from "../../../core/index.ts";
 import { sumOfStates, type TriedPoints, type TriedStates } from "../../../scenarios/findings/account.ts";
+import { shortOutageMs } from "../../../scenarios/folder/run/outages.ts";
 import type { PointFault } from "../../../scenarios/plan/folder-plan.ts";
 import type { TaskOutcome } from "../worker.ts";
 
@@ -137,8 +138,9 @@ export class Extent {
     if (--expected.place.untriedForms === 0) expected.place.row.runs += 1;
   }
 
-  #rowOf({ by, during }: PointFault, remark = during === "drivers" ? undefined : "in the recovery"): Row {
-    const name = remark === undefined ? by : `${by} ${remark}`;
+  #rowOf({ by, during, forMs = 0 }: PointFault, remark = during === "drivers" ? undefined : "in the recovery"): Row {
+    const kind = forMs > shortOutageMs ? "longOutage" : by;
+    const name = remark === undefined ? kind : `${kind} ${remark}`;
     const row = this.#rows.get(name) ?? { name, runs: 0, total: 0 };
     this.#rows.set(name, row);
     return row;

@@ -4,18 +4,16 @@
 
 import { unknownResult } from "../../../scenarios/check/verdict.ts";
 import { crashStatesMax } from "../../../scenarios/disk/crash-states.ts";
-import { assertionsCheck } from "../../../scenarios/drive/assertions.ts";
 import { testedTooLittle } from "../../../scenarios/findings/judgement.ts";
 import { faultsCheck } from "../../../scenarios/findings/run-verdict.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { noChange } from "../../../scenarios/folder/copy/old-or-new.ts";
 import type { TestFolder } from "../../../scenarios/folder/folder.ts";
-import { missedOnlookers } from "../../../scenarios/folder/run/onlookers.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { failingServiceOf } from "../../../scenarios/folder/run/service-ends.ts";
 import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
-import { arrangementsOf, withOnlookersAt } from "../../../scenarios/folder/search/orders.ts";
-import { baselinesOf, commandsIn, withCommands } from "../../../scenarios/folder/search/plans.ts";
+import { arrangementsOf } from "../../../scenarios/folder/search/orders.ts";
+import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { differentFirst, type Foresight, type Inquiry, type Survey } from "../../../scenarios/folder/search/points.ts";
 import { hasFailedCheck, withUndoneWork } from "../../../scenarios/folder/search/undone-work.ts";
 import type { PlannedCommands } from "../../../scenarios/plan/folder-plan.ts";
@@ -60,11 +58,6 @@ export type Runs<Result = void> = AsyncGenerator<FinishedTask, Result>;
 
 /** The most states of one power loss, unless the search is exhaustive. */
 const usualStatesMax = 256;
-
-/** The most points at which the commands anytime_ start, unless the search is exhaustive. */
-const onlookersMax = 32;
-/** The part of the remaining extent that their runs may take. */
-const onlookersShare = 0.2;
 
 /** Makes the runs of one command, and counts their effort. */
 export class FolderRuns {
@@ -159,12 +152,7 @@ export class FolderRuns {
     if (largeBudgets.length > 0) this.learned = { ...this.learned, largeBudgets };
     this.untested.push(...(baseline.result.untested ?? []).filter(failingServiceOf));
     await this.#tryUndoneWork(bare, baseline);
-    const plan = withCommands(bare, this.learned);
-    const points = this.ofShard(differentFirst(all));
-    const hasAssertions = baseline.result.checks.some(({ name }) => name === assertionsCheck);
-    if (points.length === 0 || hasAssertions) yield* this.#repeatOne(plan, all);
-    yield* this.#tryOnlookers(plan, all);
-    return [{ plan, points, finished: baseline }];
+    return [{ plan: bare, points: this.ofShard(differentFirst(all)), finished: baseline }];
   }
 
   /** One baseline whose checks can fail is enough. */
@@ -190,38 +178,6 @@ export class FolderRuns {
       }
     }
     return first;
-  }
-
-  /** Starts the commands anytime_ at the points of the drivers. The runs have no fault, so only a failure counts. */
-  async *#tryOnlookers(plan: Plan, points: readonly Point[]): Runs {
-    const sample = differentFirst(points).slice(0, this.options.isExhaustive ? undefined : onlookersMax);
-    const changes = withOnlookersAt(
-      sample.map(({ point }) => point),
-      commandsIn(plan),
-    );
-    if (changes === undefined || this.folder.services.length > 0) return;
-    const together = await this.one(withCommands(plan, changes));
-    if (together === undefined) return;
-    if (!testedTooLittle(together.result)) return yield together;
-    // A slow check needs one run for each point.
-    const countIn = (list: readonly Untested[] = []) => list.filter(({ name }) => name === missedOnlookers.name).length;
-    const isSlow = countIn(together.result.untested) > countIn(this.untested);
-    const tried = isSlow ? sample.slice(0, (onlookersShare * this.extent.left) / effortOf(together)) : sample;
-    if (tried.length < points.length) this.untested.push(missedOnlookers);
-    for (const { point } of isSlow ? tried : []) {
-      const finished = await this.one(withCommands(plan, { ...changes, anytimeAt: [point] }));
-      if (finished !== undefined && !testedTooLittle(finished.result)) return yield finished;
-      if (this.isAborted) return;
-    }
-  }
-
-  /**
-   * Makes a whole run with a fault after the drivers. A shard without a point of its own needs that evidence, and so do
-   * the assertions of a driver, which short cuts skip. The fault counts for the shard that has its point.
-   */
-  #repeatOne(plan: Plan, points: readonly Point[]): Runs {
-    const pointFaults = points.flatMap((point) => faultsAt(point, this.folder)).slice(-1);
-    return this.all([this.taskOf(withCommands(plan, { pointFaults }))]);
   }
 
   #obstacleOf({ result }: FinishedTask, points: readonly Point[]): string | undefined {

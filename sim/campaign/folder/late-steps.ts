@@ -5,12 +5,11 @@
  * steps are over.
  */
 
-import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { type StepKind, stepKindsOf } from "../../../scenarios/folder/search/step-kinds.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { FinishedTask } from "../pool.ts";
-import { type FolderRuns, pointsOf } from "./folder-runs.ts";
+import type { FolderRuns } from "./folder-runs.ts";
 
 /** Without the checks, a step can come a little later. */
 const marginMs = 2_000;
@@ -22,20 +21,12 @@ export const kindsIn = ({ feedback }: FinishedTask): StepKind[] => [
   ...stepKindsOf(feedback?.survey?.reads?.filter(({ during }) => during === "drivers") ?? []),
 ];
 
-/** The time at which the points of a run have ended. */
-export const endMsOf = (finished: FinishedTask): number => pointsOf(finished, "drivers").at(-1)?.atMs ?? 0;
-
 /** One for each command. */
 export class LateSteps {
   readonly #runs: FolderRuns;
-  readonly #untested = new Map<string, Untested>();
 
   constructor(runs: FolderRuns) {
     this.#runs = runs;
-  }
-
-  get untested(): readonly Untested[] {
-    return [...this.#untested.values()];
   }
 
   /** Runs the plan with points until the late steps of these kinds. Returns undefined if they have none. */
@@ -49,7 +40,8 @@ export class LateSteps {
     const found = kindsIn(finished);
     const reached = new Set(found.filter(({ points }) => points.length > 0).map(({ name }) => name));
     for (const { name, late } of kinds) {
-      if (late.length > 0 && !reached.has(name) && this.#untested.size < listedStepsMax)
+      const listed = this.#runs.untested.filter(({ kind }) => kind === "point");
+      if (late.length > 0 && !reached.has(name) && listed.length < listedStepsMax)
         this.#note(name, "it occurs only while a check runs, so it gets no faults; let a driver cause it");
     }
     return found;
@@ -64,6 +56,7 @@ export class LateSteps {
   }
 
   #note(name: string, reason: string): void {
-    if (!this.#untested.has(name)) this.#untested.set(name, { kind: "point", name, reason, isLasting: true });
+    const { untested } = this.#runs;
+    if (!untested.some((it) => it.name === name)) untested.push({ kind: "point", name, reason, isLasting: true });
   }
 }

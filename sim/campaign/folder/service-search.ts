@@ -20,11 +20,14 @@ import type { RunTask } from "../worker.ts";
 import { effortOf } from "./extent.ts";
 import { FailingServices } from "./failing-services.ts";
 import type { FolderRuns, Origin, Runs } from "./folder-runs.ts";
-import { endMsOf, kindsIn, LateSteps } from "./late-steps.ts";
+import { kindsIn, LateSteps } from "./late-steps.ts";
 import { tryStart } from "./service-start.ts";
+import { tryLastFault } from "./whole-runs.ts";
 
 /** The extent of a default search. */
 export const serviceEffort = 130_000;
+/** It grows by the effort of so many runs without faults, because a costly system has no fewer kinds of steps. */
+const furtherExtent = { runs: 100, effortMax: 1_000_000 };
 /** The search learns between two portions. Without the default extent they grow, so that many threads have work. */
 const portions = { first: 16, max: 128 };
 const attemptsPerRound = 16;
@@ -50,10 +53,7 @@ export class ServiceSearch {
   }
 
   async *runs(): Runs {
-    for await (const finished of this.#search()) {
-      const { result, ...rest } = await this.#failing.judge(finished);
-      yield { ...rest, result: { ...result, untested: [...(result.untested ?? []), ...this.#late.untested] } };
-    }
+    for await (const finished of this.#search()) yield this.#failing.judge(finished);
   }
 
   async *#search(): Runs {
@@ -64,7 +64,10 @@ export class ServiceSearch {
       if (origins.length === 0) return;
       const agenda = new ServiceAgenda(this.#runs.folder);
       this.#reactions.clear();
-      for (const origin of origins) await this.#addBaseline(agenda, origin);
+      for (const origin of origins) {
+        if (origin.points.length === 0) yield* tryLastFault(this.#runs, origin);
+        await this.#addBaseline(agenda, origin);
+      }
       if (seed === seeds.from) yield* this.#runs.all(this.#firstSeeds.map((it) => this.#roundsOf(it)));
       yield* this.#follow(agenda);
     }
@@ -76,7 +79,9 @@ export class ServiceSearch {
     this.#failing.baseline ??= plan;
     const usual = kindsIn(finished);
     const kinds = (await this.#late.reach(plan, usual)) ?? usual;
-    const reference: Reference = { plan, kinds, effort: effortOf(finished), endMs: endMsOf(finished) };
+    const reference: Reference = { plan, kinds, effort: effortOf(finished) };
+    const further = Math.min(furtherExtent.runs * reference.effort, furtherExtent.effortMax);
+    this.#runs.extent.allowAtLeast(serviceEffort + further);
     const work = kinds.filter(({ isRoutine }) => !isRoutine).flatMap(({ points }) => points);
     const load = this.#load;
     for (const { atMs } of work) load.durationMs = Math.max(load.durationMs, atMs - (work[0]?.atMs ?? 0));
@@ -138,11 +143,9 @@ export class ServiceSearch {
     this.#expect(agenda, agenda.add({ reference, earlier: [fault] }, kinds));
   }
 
-  #expect(agenda: ServiceAgenda, ofPoints: readonly (readonly Attempt[])[]): void {
-    for (const attempts of ofPoints) {
-      const efforts = new Map(attempts.map((attempt) => [attempt.fault, agenda.effortOf(attempt)]));
-      this.#runs.extent.expect([...efforts.keys()], (fault) => efforts.get(fault) ?? 0);
-    }
+  /** Each attempt counts as a point, because a sample rarely has all lengths of a fault at one point. */
+  #expect(agenda: ServiceAgenda, attempts: readonly Attempt[]): void {
+    for (const attempt of attempts) this.#runs.extent.expect([attempt.fault], () => agenda.effortOf(attempt));
   }
 
   /** Their rounds have each kind of fault. They precede the points, which could use up a budget. */

@@ -7,19 +7,18 @@ import type { TestFolder } from "../../../scenarios/folder/folder.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
 import { baselinesOf, commandsIn } from "../../../scenarios/folder/search/plans.ts";
-import { roundsPlanOf, withinLoad } from "../../../scenarios/folder/search/rounds.ts";
+import { roundsPlanOf, roundsScenarioOf, withinLoad } from "../../../scenarios/folder/search/rounds.ts";
 import { defaultTurns, ServiceAgenda } from "../../../scenarios/folder/search/service-agenda.ts";
 import { stepKindsOf } from "../../../scenarios/folder/search/step-kinds.ts";
 import { readSettings } from "../../../scenarios/folder/settings.ts";
 import { countedKindOf } from "../../../scenarios/plan/counted-faults.ts";
 import { faultTable } from "../../../scenarios/plan/faults.ts";
-import { topicOf } from "../../../sim/guest/servers/folder/sends.ts";
+import { routeOf, topicOf } from "../../../sim/guest/servers/folder/sends.ts";
+import { ipOf } from "../../../sim/guest/servers/store/preparation.ts";
 import { profileWith } from "../../../sim/guest/world/profile.ts";
 import { SimRandom } from "../../../sim/random.ts";
 
-const names = ["app", "db"];
-
-function folderOf(given: { readonly [name: string]: string } = {}): TestFolder {
+function folderOf(given: { readonly [name: string]: string } = {}, names = ["app", "db"]): TestFolder {
   const settings = readSettings(given, names);
   assert(!("problem" in settings));
   const services = names.map((name) => ({ name, line: "" }));
@@ -53,7 +52,7 @@ test.each([
   [{ outageMs: "5+2m" }, "outageMs=2m is no time"],
   [{ except: "db.kil" }, "db.kill"],
 ])("the setting %j is refused", (given, text) => {
-  expect(readSettings(given, names)).toEqual({ problem: expect.stringContaining(text) });
+  expect(readSettings(given, ["app", "db"])).toEqual({ problem: expect.stringContaining(text) });
 });
 
 test("each kind of step precedes a second one, and a heartbeat gets one sample", () => {
@@ -63,7 +62,7 @@ test("each kind of step precedes a second one, and a heartbeat gets one sample",
   const kinds = stepKindsOf(topics.map((topic, at) => request(topic, at + 1)));
   const [agenda, [plan]] = [new ServiceAgenda(folderOf()), baselinesOf(folderOf(), 1)];
   assert(plan !== undefined);
-  agenda.add({ reference: { plan, kinds, effort: 100, endMs: 0 }, earlier: [] }, kinds);
+  agenda.add({ reference: { plan, kinds, effort: 100 }, earlier: [] }, kinds);
   const attempts = agenda.take({ count: Infinity, effort: Infinity, turns: defaultTurns });
   const ofOneFault = attempts.filter(({ fault }) => fault.by === "shutDown");
   expect(ofOneFault.map(({ point }) => point.topic)).toEqual(["set", "pay", "ping", ...Array(7).fill("set")]);
@@ -95,4 +94,66 @@ test("rounds begin and end with the load, and spare unused disks and what except
   });
   const watched = ["app.pause", "db.pause", "app.slowDisk", "db.slowDisk"];
   expect(watched.filter((it) => hits.includes(it))).toEqual(["app.pause", "db.slowDisk"]);
+});
+
+/** @param sends in hexadecimal digits; a reply begins with "<" */
+function sizesOfKinds(sends: readonly string[]): number[] {
+  const [plan] = baselinesOf(folderOf(), 1);
+  assert(plan !== undefined);
+  const points = sends.map((text) => {
+    const isReply = text.startsWith("<");
+    const [node, receiver] = isReply ? (["db", "app"] as const) : (["app", "db"] as const);
+    const ip = ipOf(plan.members.findIndex(({ name }) => name === receiver));
+    const sending = { bytes: Buffer.from(text.replace("<", ""), "hex"), ip, connection: { clientPort: 1, isReply } };
+    return { ...request(""), node, ...routeOf(sending, node, plan) };
+  });
+  return stepKindsOf(points).map(({ points }) => points.length);
+}
+
+test.each([
+  ["a leading type", ["01000007", "01000008", "02000007"], [2, 1]],
+  ["a type after a length", ["00000003000507", "00000003000508", "00000003000607"], [2, 1]],
+  ["a type before equal words", ["016a6f6273", "026a6f6273"], [1, 1]],
+  ["their sizes", ["420000000507", "42000000060707"], [1, 1]],
+  ["no leading counter", Array.from({ length: 20 }, (_, at) => `${10 + at}000001`), [20]],
+  ["no later part of a long reply", ["01", `<${"61".repeat(5_000)}`, "<626262", "01", "<636363"], [2, 2, 1]],
+])("the kinds of binary frames follow from %s", (_, sends, sizes) => {
+  expect(sizesOfKinds(sends)).toEqual(sizes);
+});
+
+test("an outage with tight polling follows the cheap attempts, and never exceeds the effort", () => {
+  const kinds = stepKindsOf([request("set", 1), request("set", 2)]);
+  const [agenda, [plan]] = [new ServiceAgenda(folderOf()), baselinesOf(folderOf(), 1)];
+  assert(plan !== undefined);
+  const all = agenda.add({ reference: { plan, kinds, effort: 100 }, earlier: [] }, kinds);
+  for (const it of all) agenda.noteEffort(it, it.fault.by === "kill" ? 100 + (it.fault.forMs ?? 0) / 5 : 100);
+  const taken = agenda.take({ count: Infinity, effort: 130_000, turns: defaultTurns });
+  expect(taken.filter(({ fault }) => fault.by === "kill" && fault.forMs === 330_000)).toEqual(taken.slice(-1));
+});
+
+const roundsOf = (except: string, seed: number) =>
+  roundsPlanOf(folderOf({ except }, ["web", "app", "db"]), { seed, random: new SimRandom(seed), world: profileWith() })
+    .faults.map(({ fault }) => fault)
+    .filter(countedKindOf);
+
+test("db.partition leaves the partitions of rounds that keep db in the majority", () => {
+  const sides = Array.from({ length: 40 }, (_, seed) => roundsOf("db.partition", seed))
+    .flat()
+    .flatMap((it) => (it.fault === "partition" ? it.groups.filter((group) => group.includes("db")) : []));
+  expect(new Set(sides.map((side) => side.filter((name) => name !== "test").length))).toEqual(new Set([2]));
+});
+
+test("db.longOutage leaves the long rounds of the other services", () => {
+  const all = roundsOf("", 10);
+  const others = all.filter((it) => !("target" in it && it.target === "db"));
+  expect(others.length).toBeLessThan(all.length);
+  expect(roundsOf("db.longOutage", 10)).toEqual(others);
+});
+
+test("the faults of points are possible, unless except names them for each service", () => {
+  const { faults } = roundsScenarioOf(folderOf({ except: "app+db.lateRequest" })).possibilitiesIn(
+    profileWith("connections"),
+  );
+  const watched = ["lostReply", "lateRequest", "peerPartition", "clockBack"];
+  expect(watched.filter((it) => !faults.includes(it))).toEqual(["lateRequest"]);
 });

@@ -9,6 +9,7 @@ import { ipOf } from "../store/preparation.ts";
 
 const readBytesMax = 200;
 const headBytesMax = 2_000;
+const headerBytesMax = 8;
 const wordsMax = 5;
 
 /** A send within one machine has only a topic. */
@@ -16,19 +17,48 @@ export function routeOf(
   { bytes, ip, connection }: Sending,
   sender: string,
   { members }: Pick<Plan, "members">,
-): Pick<Step, "receiver" | "connection" | "topic"> {
+): Pick<Step, "receiver" | "connection" | "topic" | "frameType" | "lengthBytes"> {
   const receiver = members.find(({ name }, position) => ipOf(position) === ip && name !== sender)?.name;
-  return { topic: topicOf(bytes), ...(receiver !== undefined && { receiver, ...(connection && { connection }) }) };
+  const topic = topicOf(bytes);
+  if (receiver === undefined) return { topic };
+  return {
+    topic,
+    receiver,
+    frameType: frameTypeOf(bytes),
+    lengthBytes: bytes.length,
+    ...(connection && { connection }),
+  };
 }
 
-/** The first words, without numbers and generated names. Of a TLS record, only the type and the size mean anything. */
+/** The first words, without numbers and generated names. A TLS record, or a frame without words, has its size. */
 export function topicOf(bytes: Uint8Array): string {
-  const [type = 0, major] = bytes;
-  if (type >= 20 && type <= 23 && major === 3) return `TLS ${type} ${bytes.length >> 4}`;
+  if (isTls(bytes)) return `TLS ${bytes[0]} ${bytes.length >> 4}`;
   const text = Buffer.from(bytes.subarray(0, headBytesMax)).toString("latin1");
   // The end of a path, or the body, often names the operation.
   const [, line, body = ""] = /^([A-Z]+ \S+) HTTP\/1(?:.*?\r\n\r\n(.*))?/s.exec(text) ?? [];
-  return (line === undefined ? wordsOf(text) : [...wordsOf(line, 2 * wordsMax), ...wordsOf(body)]).join(" ");
+  const words = line === undefined ? wordsOf(text) : [...wordsOf(line, 2 * wordsMax), ...wordsOf(body)];
+  if (words.length > 0 || !isFrame(bytes)) return words.join(" ");
+  // The size of a longer frame depends more on its values than on its operation.
+  const stepBytes = 2 ** Math.max(0, Math.floor(Math.log2(bytes.length)) - 3);
+  return `about ${bytes.length - (bytes.length % stepBytes)} bytes`;
+}
+
+const isTls = ([type = 0, major]: Uint8Array): boolean => type >= 20 && type <= 23 && major === 3;
+
+const isFrame = (bytes: Uint8Array): boolean =>
+  !isTls(bytes) && bytes.subarray(0, headerBytesMax).some((it) => it < 9 || (it > 13 && it < 32) || it > 126);
+
+/** Most protocols begin a frame with its type, or with its length and then its type. A type can have a leading zero. */
+function frameTypeOf(bytes: Uint8Array): number | undefined {
+  if (!isFrame(bytes)) return undefined;
+  const head = Buffer.from(bytes.subarray(0, headerBytesMax));
+  // A length may leave out itself, or also the type. That of HTTP/2 leaves out nine bytes.
+  const isLength = (size: number): boolean =>
+    [head.readUIntBE(0, size), head.readUIntLE(0, size)].some((value) =>
+      (size === 3 ? [4, 9] : [0, size, size + 1]).includes(bytes.length - value),
+    );
+  const at = [4, 3, 2].find((size) => size < head.length && isLength(size)) ?? 0;
+  return head[at] || head[at + 1];
 }
 
 function wordsOf(whole: string, count = wordsMax): string[] {
