@@ -13,6 +13,7 @@ import { allocate, isPossible } from "./allocation.ts";
 import { type Crash, crashOf } from "./crash.ts";
 import type { Range } from "./extents.ts";
 import { FileContent } from "./file-content.ts";
+import type { LowerEntry } from "./lower-node.ts";
 import type {
   Attributes,
   DirectoryNode,
@@ -24,6 +25,8 @@ import type {
   TreeNode,
 } from "./nodes.ts";
 import { OrderedWriteBack } from "./ordered-write-back.ts";
+import { lowerBytesOf, Overlay, untouchedNamesOf } from "./overlay.ts";
+import { Pages } from "./pages.ts";
 import type { UnsyncedDisk } from "./pieces.ts";
 import {
   type EntryChange,
@@ -96,6 +99,7 @@ export class FileTree {
   /** The machine has at least version 4, whose ext4 does what the kernel does, and not what its manual promises. */
   readonly #followsKernel: boolean;
   readonly #space: SpaceRules;
+  #overlay: Overlay | undefined;
   /** Infinite unless the disk was filled. */
   freeBytes = Number.POSITIVE_INFINITY;
   /** About the memory that its nodes take. Holes and reserved blocks take none. */
@@ -110,6 +114,47 @@ export class FileTree {
     this.#journal = { now: 0, committed: 0, takesEarlySizes: this.#followsKernel };
     this.#space = this.#isOrdered ? spaceBySize(options.blockBytes ?? 1) : spaceByBlocks;
     this.root = this.newDirectory(0o700);
+  }
+
+  /** Shows these files wherever the root has none of its own. */
+  layOver(lower: LowerEntry): void {
+    assert(this.#followsKernel, "only a machine from version 4 on has lower files");
+    this.#overlay = new Overlay(this.root, lower, () => this.#newContent());
+  }
+
+  /** Forgets all files and changes, so that only the lower files remain. No file may be open. */
+  clear(): void {
+    this.syncAll();
+    this.root.entries.clear();
+    this.root.durableEntries.clear();
+    this.heldBytes = 0;
+    if (this.root.lower !== undefined) this.layOver(this.root.lower);
+  }
+
+  /** Unlike `nodeAt`, it also finds untouched lower files. */
+  childOf(place: Place): TreeNode | undefined {
+    return nodeAt(place) ?? this.#overlay?.childOf(place);
+  }
+
+  /** Returns the node of a lower file, which has no name until it is added. Only `restoreImage` needs that. */
+  takeLower(path: string): TreeNode | undefined {
+    const node = this.#overlay?.nodeAt(path);
+    return node && Object.assign(node, { isUntouched: false, links: 0 });
+  }
+
+  /** Call it before a file is changed. Its lower bytes become synced content, also on a full disk. */
+  loadLowerBytes(file: FileNode): void {
+    if (!file.hasLowerBytes || file.lower === undefined) return;
+    const pages = Pages.of(file.content.size, []);
+    for (const [offset, bytes] of lowerBytesOf(file.lower)) pages.write(offset, bytes);
+    this.#adopt(file);
+    file.content.restore(pages);
+    file.hasLowerBytes = false;
+    this.heldBytes += pages.storedBytes;
+  }
+
+  #adopt(node: TreeNode | undefined): void {
+    if (node !== undefined && this.#overlay !== undefined) this.heldBytes += nodeBytes * this.#overlay.adopt(node);
   }
 
   /** The file has no name until it is added. */
@@ -156,6 +201,7 @@ export class FileTree {
 
   /** Without any attribute, it only gives the next fsync of the node a reason to commit, as a change of its times does. */
   changeAttributes(node: TreeNode, attributes: Partial<NodeAttributes>): void {
+    this.#adopt(node);
     const before = attributesOf(node);
     Object.assign(node, attributes);
     if (!this.#followsKernel) return;
@@ -166,7 +212,7 @@ export class FileTree {
 
   /** Gives a name to a new node, or a further name to a file. */
   add(place: Place, node: TreeNode): TreeError | undefined {
-    if (nodeAt(place) !== undefined) return "EEXIST";
+    if (this.childOf(place) !== undefined) return "EEXIST";
     if (node.type === "directory") {
       if (this.#space.directoryBytes > this.freeBytes) return "ENOSPC";
       this.freeBytes -= this.#space.directoryBytes;
@@ -178,21 +224,21 @@ export class FileTree {
 
   /** Removes a file or an empty directory. */
   remove(place: Place): TreeError | undefined {
-    const node = nodeAt(place);
+    const node = this.childOf(place);
     if (node === undefined) return "ENOENT";
-    if (node.type === "directory" && node.entries.size > 0) return "ENOTEMPTY";
+    if (node.type === "directory" && hasNames(node)) return "ENOTEMPTY";
     this.#changeNames({ names: [place] });
     return undefined;
   }
 
   rename({ from, to }: { readonly from: Place; readonly to: Place }): TreeError | undefined {
-    const [node, replaced] = [nodeAt(from), nodeAt(to)];
+    const [node, replaced] = [this.childOf(from), this.childOf(to)];
     if (node === undefined) return "ENOENT";
     if (node === replaced) return undefined;
     if (isWithin(to.directory, node)) return "EINVAL";
     if (replaced?.type === "directory" && node.type !== "directory") return "EISDIR";
     if (replaced !== undefined && replaced.type !== "directory" && node.type === "directory") return "ENOTDIR";
-    if (replaced?.type === "directory" && replaced.entries.size > 0) return "ENOTEMPTY";
+    if (replaced?.type === "directory" && hasNames(replaced)) return "ENOTEMPTY";
     const takesContent = node.type === "file" && replaced !== undefined;
     const syncContent = takesContent ? this.#beginWriteBack(node, "rename") : undefined;
     this.#changeNames({ names: [from, { ...to, node }], syncContent });
@@ -201,7 +247,7 @@ export class FileTree {
 
   /** Swaps two names in one step. Unlike a rename, it writes no content back on ext4. */
   exchange({ from, to }: { readonly from: Place; readonly to: Place }): TreeError | undefined {
-    const [node, other] = [nodeAt(from), nodeAt(to)];
+    const [node, other] = [this.childOf(from), this.childOf(to)];
     if (node === undefined || other === undefined) return "ENOENT";
     if (isWithin(to.directory, node) || isWithin(from.directory, other)) return "EINVAL";
     this.#changeNames({
@@ -214,6 +260,8 @@ export class FileTree {
   }
 
   #changeNames(made: Omit<NameChange, "time">): void {
+    for (const place of made.names)
+      for (const node of [place.directory, this.childOf(place), place.node]) this.#adopt(node);
     const change = { ...made, time: ++this.#journal.now, replaced: made.names.flatMap((place) => nodeAt(place) ?? []) };
     for (const { node } of change.names) if (node !== undefined) node.links += 1;
     for (const { directory, name, node } of change.names) {
@@ -295,7 +343,7 @@ export class FileTree {
   /** The bytes that a node takes on the disk. */
   spaceOf(node: TreeNode): number {
     if (node.type === "file") return this.#space.takenBy(node.content);
-    return node.type === "directory" ? this.#space.directoryBytes : 0;
+    return node.type === "directory" && node.lower === undefined ? this.#space.directoryBytes : 0;
   }
 
   write(file: FileNode, offset: number, bytes: Uint8Array): TreeError | undefined {
@@ -318,6 +366,7 @@ export class FileTree {
 
   resize(file: FileNode, size: number): TreeError | undefined {
     if (!this.#space.hasHoles && !this.#fits(file, { start: 0, end: size })) return "ENOSPC";
+    this.loadLowerBytes(file);
     if (size === 0) this.#emptied.add(file);
     this.#change(file, () => file.content.resize(size));
     return undefined;
@@ -348,6 +397,7 @@ export class FileTree {
 
   /** Takes or frees the space for a change of the content. */
   #change(file: FileNode, change: () => void): void {
+    assert(!file.hasLowerBytes, "a lower file is loaded before it changes", file.inode);
     const [{ size, storedBytes }, takenBytes] = [file.content, this.spaceOf(file)];
     change();
     this.heldBytes += file.content.storedBytes - storedBytes;
@@ -422,7 +472,7 @@ export class FileTree {
     const { kind, version, nowMs } = this.#options;
     const copy = new FileTree({ kind, version, nowMs, nextInode: () => this.root.inode });
     const nodes = new NodeCopies({ from: this.root, to: copy.root }, copy.#journal);
-    Object.assign(copy.root, attributesOf(this.root));
+    Object.assign(copy.root, attributesOf(this.root), { lower: this.root.lower });
     copy.#unsyncedNames = this.#unsyncedNames.map(({ time, names, replaced, attributes, syncContent }) => {
       // The write-back covers what the file had just before this change.
       copy.#journal.now = time - 1;
@@ -537,6 +587,7 @@ class NodeCopies {
     if (node.place !== undefined) copy.place = this.placeOf(node.place);
     if (copy.type === "file") copy.content = copy.content.copy(this.#journal);
     if (node.type !== "directory" || copy.type !== "directory") return copy;
+    if (node.covered !== undefined) copy.covered = new Set(node.covered);
     for (const which of ["entries", "durableEntries"] as const)
       copy[which] = new Map(Array.from(node[which], ([name, child]) => [name, this.of(child)]));
     return copy;
@@ -549,6 +600,9 @@ export function pathOf({ place }: { readonly place?: Place }): string {
 }
 
 export const nodeAt = ({ directory, name }: Place): TreeNode | undefined => directory.entries.get(name);
+
+const hasNames = (directory: DirectoryNode): boolean =>
+  directory.entries.size > 0 || untouchedNamesOf(directory).length > 0;
 
 const isWithin = (directory: DirectoryNode, node: TreeNode): boolean =>
   directory === node || (directory.place !== undefined && isWithin(directory.place.directory, node));

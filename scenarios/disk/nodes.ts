@@ -3,6 +3,7 @@
  */
 
 import type { FileContent } from "./file-content.ts";
+import type { LowerEntry } from "./lower-node.ts";
 import type { EndSync } from "./write-back.ts";
 
 /** The attributes that a power loss can undo, if `FileTree.changeAttributes` has changed them. */
@@ -27,6 +28,10 @@ export interface Attributes extends NodeAttributes {
   links: number;
   /** The name that it was given last. */
   place?: Place;
+  /** What it was at first, if it stems from the lower files. */
+  lower?: LowerEntry;
+  /** See overlay.ts. */
+  isUntouched?: boolean;
 }
 export interface FileNode extends Attributes {
   readonly type: "file";
@@ -37,11 +42,15 @@ export interface FileNode extends Attributes {
   reportedFailures: number;
   /** The empty file stands for a Unix socket. */
   isSocket?: true;
+  /** Its bytes are those of `lower`, and `content` has only their size. */
+  hasLowerBytes?: boolean;
 }
 export interface DirectoryNode extends Attributes {
   readonly type: "directory";
   entries: Map<string, TreeNode>;
   durableEntries: Map<string, TreeNode>;
+  /** The names of `lower` for which only the entries count. */
+  covered?: Set<string> | undefined;
 }
 /** The target lies in the inode, so it is durable together with the name. */
 export interface SymlinkNode extends Attributes {

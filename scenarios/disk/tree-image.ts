@@ -6,6 +6,7 @@
 import { assert } from "../../core/index.ts";
 import type { DirectoryNode, FileTree, TreeNode } from "./file-tree.ts";
 import { heldBytesOf } from "./file-tree.ts";
+import type { NodeAttributes } from "./nodes.ts";
 import { numberOfChunk, type PageChunk } from "./page-table.ts";
 import { Pages, pagesAround } from "./pages.ts";
 
@@ -18,15 +19,29 @@ export interface ContentImage {
   readonly isReserved: boolean;
 }
 
+type KeptAttributes = NodeAttributes & Pick<TreeNode, "inode" | "bornMs" | "modifiedMs" | "givenModifiedNs">;
+
+function keptAttributesOf(node: KeptAttributes): KeptAttributes {
+  const { inode, permissions, owner, group, bornMs, modifiedMs, givenModifiedNs, extendedAttributes } = node;
+  return { inode, permissions, owner, group, bornMs, modifiedMs, givenModifiedNs, extendedAttributes };
+}
+
+/** How a node relates to the lower file from which it stems. The fields are those of the node. */
+interface Origin {
+  readonly path: string;
+  readonly covered: readonly string[];
+  readonly hasLowerBytes: boolean;
+}
+
 /** A file has `content`, a symbolic link has `target`, and a directory has neither. */
-export interface NodeImage
-  extends Pick<TreeNode, "inode" | "permissions" | "bornMs" | "modifiedMs" | "givenModifiedNs" | "extendedAttributes"> {
+export interface NodeImage extends KeptAttributes {
+  readonly origin?: Origin;
   readonly path: string;
   readonly content?: ContentImage;
   readonly target?: string;
 }
 
-/** Each directory precedes its entries. */
+/** Each directory precedes its entries. Above lower files, it has only the root and the nodes that have changed. */
 export type TreeImage = readonly NodeImage[];
 
 /** Yields all that lies below the directory, each with its path. */
@@ -39,9 +54,9 @@ export function* pathsBelow(directory: DirectoryNode, prefix = ""): Generator<re
 
 /** Later changes of the tree leave the image as it is. */
 export function imageOf({ root }: FileTree): TreeImage {
-  return Array.from(pathsBelow(root), ([path, node]) => {
-    const { inode, permissions, bornMs, modifiedMs, givenModifiedNs, extendedAttributes } = node;
-    const common = { path, inode, permissions, bornMs, modifiedMs, givenModifiedNs, extendedAttributes };
+  const top: readonly (readonly [string, TreeNode])[] = root.lower === undefined ? [] : [["", root]];
+  return [...top, ...pathsBelow(root)].map(([path, node]) => {
+    const common = { path, ...keptAttributesOf(node), ...originOf(node) };
     if (node.type !== "file") return node.type === "symlink" ? { ...common, target: node.target } : common;
     const { size, blocks } = node.content;
     const chunks = new Map(
@@ -58,32 +73,41 @@ export function imageOf({ root }: FileTree): TreeImage {
 export const fileSizesOf = ({ root }: FileTree) =>
   Array.from(pathsBelow(root), ([path, node]) => [path, heldBytesOf(node)] as const);
 
-/** Adds the files of the image, and syncs them. The tree must have no files, and must not give out their inodes later. */
+function originOf(node: TreeNode): Pick<NodeImage, "origin"> {
+  if (node.lower === undefined) return {};
+  const covered = node.type === "directory" ? [...(node.covered ?? [])].sort() : [];
+  return { origin: { path: node.lower.path, covered, hasLowerBytes: node.type === "file" && !!node.hasLowerBytes } };
+}
+
+/**
+ * Adds the files of the image, and syncs them. The tree must not give out their inodes later. It must have no files, unless
+ * it lies above lower files: such a tree loses its earlier changes.
+ */
 export function restoreImage(tree: FileTree, image: TreeImage): void {
+  if (tree.root.lower !== undefined) tree.clear();
   const byPath = new Map<string, TreeNode>([["", tree.root], ...pathsBelow(tree.root)]);
-  const byInode = new Map<number, TreeNode>();
+  const byIdentity = new Map<number | string, TreeNode>();
   const restored = image.map((entry) => {
-    const { path, inode } = entry;
+    const { path, inode, origin } = entry;
     const slash = path.lastIndexOf("/");
     const directory = byPath.get(path.slice(0, slash));
     assert(directory?.type === "directory", "a directory precedes its entries", path);
-    const node = byPath.get(path) ?? byInode.get(inode) ?? nodeOf(entry, tree);
+    const node = byPath.get(path) ?? byIdentity.get(origin?.path ?? inode) ?? nodeOf(entry, tree);
+    if (origin !== undefined && node.type === "directory") node.covered = new Set(origin.covered);
     if (!byPath.has(path)) tree.add({ directory, name: path.slice(slash + 1) }, node);
     byPath.set(path, node);
-    byInode.set(inode, node);
+    byIdentity.set(origin?.path ?? inode, node);
     return { node, entry };
   });
-  for (const {
-    node,
-    entry: { inode, permissions, bornMs, modifiedMs, givenModifiedNs, extendedAttributes },
-  } of restored)
-    Object.assign(node, { inode, permissions, bornMs, modifiedMs, givenModifiedNs, extendedAttributes });
+  for (const { node, entry } of restored) Object.assign(node, keptAttributesOf(entry));
   tree.syncAll();
 }
 
-function nodeOf({ content, target, permissions }: NodeImage, tree: FileTree): TreeNode {
+function nodeOf({ content, target, permissions, origin }: NodeImage, tree: FileTree): TreeNode {
+  const lower = origin && tree.takeLower(origin.path);
+  if (lower !== undefined && (content === undefined || origin?.hasLowerBytes)) return lower;
   if (content === undefined) return target === undefined ? tree.newDirectory(permissions) : tree.newSymlink(target);
-  const file = tree.newFile(permissions);
+  const file = lower?.type === "file" ? Object.assign(lower, { hasLowerBytes: false }) : tree.newFile(permissions);
   const pages = Pages.of(content.size, content.chunks.values());
   if (content.isReserved) pages.change({ type: "reserve", ...pagesAround({ start: 0, end: content.size }) });
   file.content.restore(pages);

@@ -119,6 +119,8 @@ export interface MappedFiles {
   afterLastUse?(file: FileNode): void;
 }
 
+const runtimeCache = /\/(?:__pycache__|hsperfdata_[^/]*|node-compile-cache|node_modules\/\.cache)(?:\/|$)/;
+
 export class Disk {
   readonly tree: FileTree;
   /** On the versions 1 and 2 of the machine, files have no holes, O_DIRECT means nothing, and O_SYNC covers the whole file. */
@@ -173,7 +175,7 @@ export class Disk {
   /** Gives a disk that no process has used the files of that image. */
   restore(image: TreeImage): void {
     restoreImage(this.tree, image);
-    for (const { inode } of image) this.#inodes = Math.max(this.#inodes, inode);
+    for (const { inode, origin } of image) if (origin === undefined) this.#inodes = Math.max(this.#inodes, inode);
   }
 
   /** Lets its growth from now on count against a budget. It replaces an earlier disk with that name. */
@@ -236,6 +238,7 @@ export class Disk {
     this.mappings?.beforeUse(file, offset, offset + bytes.length);
     const error = this.tree.write(file, offset, bytes);
     if (error === undefined) this.mappings?.afterWrite(file, offset, bytes);
+    this.#keepIfCache(file);
     return error;
   }
 
@@ -267,6 +270,17 @@ export class Disk {
     faults.noteChange(name);
     this.#meter?.noteFile(pathOf(file));
     this.tree.store(file, offset, bytes);
+    this.#keepIfCache(file);
+  }
+
+  /** Whether the runtime of a service keeps this file for itself. Faults there would test only that runtime. */
+  isCache(path: string): boolean {
+    return this.tree.root.lower !== undefined && runtimeCache.test(path);
+  }
+
+  /** A sync would also commit the journal, and so hide the missing syncs of other files. */
+  #keepIfCache(file: FileNode): void {
+    if (this.tree.root.lower !== undefined && this.isCache(pathOf(file))) file.content.restore(file.content.snapshot());
   }
 
   /** The change that makes durable what the node has now, also from its mappings. */
@@ -286,7 +300,7 @@ export class Disk {
       handle?.takeError();
       if (call === "sync") this.failedSyncs += 1;
     };
-    return { call, path: pathOf(node), range, apply, fail };
+    return { call, path: pathOf(node) || (node.lower ? "/" : ""), range, apply, fail };
   }
 
   /** For a write with O_SYNC, and for other syncs that a simplified disk extends to the whole file. */

@@ -100,7 +100,7 @@ export class CallEvidence {
           last = { socket: file, atMs: nowMs };
           this.#noteSocket(file, owners, role, role === "option" ? this.#errorOfConnect(file, call) : result);
         } else if (file instanceof DiskFile) {
-          if (role === "read" && result === 0) this.#mark(owners, "fileEnd");
+          if (role === "read" && result === 0 && !file.node.hasLowerBytes) this.#mark(owners, "fileEnd");
         } else if (file instanceof PipeEnd) {
           // A pipe can connect a worker with its parent. In a family, each pipeline of a script ends in this way.
           if (result === E.PIPE) this.#mark(owners.slice(0, 2), "failure");

@@ -2,21 +2,24 @@
  * The files of a node, for faults that damage them.
  */
 import { type DirectoryNode, type FileNode, type FileTree, pathOf } from "../../../scenarios/disk/file-tree.ts";
+import { imageOf, restoreImage } from "../../../scenarios/disk/tree-image.ts";
 import type { DataFile, DataFiles } from "../../../scenarios/drive/disk-damage.ts";
 
 /** Remembers the present files as those that the server has not written. */
 export function nodeFilesOf(tree: FileTree): DataFiles {
-  const original = copyOf(tree.root);
+  const [original, image] = [copyOf(tree.root), tree.root.lower && imageOf(tree)];
   const prepared = new Map(filesBelow(tree.root).map((file) => [pathOf(file), bytesOf(file)]));
   const isWritten = (file: FileNode): boolean => {
     const [path, bytes] = [pathOf(file), prepared.get(pathOf(file))];
     // Temporary files are no data, and a drill has them elsewhere.
     if (path.startsWith("/tmp/")) return false;
+    if (file.hasLowerBytes) return false;
     return bytes?.length !== file.content.size || Buffer.compare(bytes, bytesOf(file)) !== 0;
   };
   return {
     written: () => filesBelow(tree.root).filter(isWritten).map(dataFileOf),
     reset: () => {
+      if (image !== undefined) return restoreImage(tree, image);
       empty(tree, tree.root);
       original(tree, tree.root);
     },

@@ -5,7 +5,7 @@
 
 import { assert } from "../../../../core/index.ts";
 import type { TreeNode } from "../../../../scenarios/disk/file-tree.ts";
-import { DiskEntry } from "../files/disk-files.ts";
+import { DiskEntry, requireWritableMount } from "../files/disk-files.ts";
 import { type Entry, entryOfOpen, NamedFile, rights } from "../files/entry.ts";
 import { fileType } from "../files/open-file.ts";
 import { type Caller, type Calls, here } from "../kernel/caller.ts";
@@ -39,6 +39,7 @@ function entryAt(caller: Caller, from: number, pathAt: number, flags = 0, who = 
 }
 
 function ownNode(entry: Entry): TreeNode {
+  requireWritableMount(entry);
   if (entry instanceof DiskEntry) return entry.node;
   throw new Refusal(E.PERM);
 }
@@ -77,6 +78,7 @@ function fileSystemBytes(entry: Entry): Buffer {
 function access(caller: Caller, from: number, pathAt: number, wanted: number, flags = 0): number {
   const who = flags & asEffectiveUser ? caller.credentials : asRealUser(caller.credentials);
   const entry = entryAt(caller, from, pathAt, flags, who);
+  if (wanted & rights.write) requireWritableMount(entry);
   return wanted & ~7 ? E.INVAL : entry.allows(wanted & 7, who) ? 0 : E.ACCES;
 }
 

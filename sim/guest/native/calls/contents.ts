@@ -6,7 +6,7 @@
 import { allocationOf } from "../../../../scenarios/disk/allocation.ts";
 import type { Range } from "../../../../scenarios/disk/extents.ts";
 import { pathOf } from "../../../../scenarios/disk/file-tree.ts";
-import { DiskEntry, DiskFile, diskEntryOf } from "../files/disk-files.ts";
+import { DiskEntry, DiskFile, diskEntryOf, requireWritableMount } from "../files/disk-files.ts";
 import { Device, NamedFile, rights } from "../files/entry.ts";
 import { seekData, seekHole } from "../files/mapped-copies.ts";
 import { fileType, O, type OpenFile } from "../files/open-file.ts";
@@ -23,6 +23,8 @@ const memoryFileFlags = 0x1b;
 function truncate(caller: Caller, entry: DiskEntry | undefined, size: number): number | Waiting {
   if (entry?.node.type !== "file" || size < 0) return E.INVAL;
   if (size > fileBytesMax) return E.FBIG;
+  requireWritableMount(entry);
+  entry.loadLowerBytes();
   const [node, { disk }] = [entry.node, entry.volume];
   return caller.change(disk, {
     call: "resize",
@@ -92,7 +94,8 @@ function* syncFileSystem(caller: Caller, descriptor: number): Waiting {
 /** Syncs each file in turn, so each can meet a fault. */
 function* syncAll(caller: Caller): Waiting {
   const { disk } = caller.machine;
-  const nodes = [...disk.tree.root.entries.values()];
+  const { root } = disk.tree;
+  const nodes = root.lower === undefined ? [...root.entries.values()] : [root];
   let error = 0;
   for (const node of nodes) {
     if (node.type === "directory") nodes.push(...node.entries.values());
@@ -105,7 +108,8 @@ function seek(caller: Caller, descriptor: number, offset: number, whence: number
   const file = caller.file(descriptor);
   if (!(file instanceof NamedFile)) return E.SPIPE;
   if (file instanceof Device) return 0;
-  if ((whence === seekData || whence === seekHole) && file instanceof DiskFile && !file.volume.disk.isSimplified) {
+  const hasHoles = file instanceof DiskFile && !file.volume.disk.isSimplified && !file.node.hasLowerBytes;
+  if ((whence === seekData || whence === seekHole) && hasHoles) {
     file.volume.disk.looks.note({ at: "status", node: file.node });
     file.volume.copies.beforeUse(file.node, Math.max(0, offset), fileBytesMax);
     const found = file.node.content.seek(whence === seekData ? "data" : "hole", offset);

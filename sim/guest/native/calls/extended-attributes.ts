@@ -2,7 +2,7 @@
  * Extended attributes, as ext4 gives them to an ordinary user. Source: xattr(7) and acl(5).
  */
 
-import { DiskEntry } from "../files/disk-files.ts";
+import { DiskEntry, requireWritableMount } from "../files/disk-files.ts";
 import { type Entry, rights } from "../files/entry.ts";
 import { fileType } from "../files/open-file.ts";
 import { type Caller, type Calls, here, type Waiting } from "../kernel/caller.ts";
@@ -78,6 +78,7 @@ function change(
   if (name.startsWith("system.")) return E.OPNOTSUPP;
   if (!name.startsWith("user.") || ![fileType.file, fileType.directory].includes(entry.type)) return E.PERM;
   if (!(entry instanceof DiskEntry)) return E.ROFS;
+  requireWritableMount(entry);
   if (!entry.allows(rights.write, caller.credentials)) return E.ACCES;
   const exists = attributesOf(entry).has(name);
   if (flags & (exists ? mustCreate : mustReplace)) return exists ? E.EXIST : E.NODATA;

@@ -3,7 +3,7 @@
  */
 
 import { pathOf } from "../../../../scenarios/disk/file-tree.ts";
-import { DiskFile } from "../files/disk-files.ts";
+import { DiskFile, diskEntryOf } from "../files/disk-files.ts";
 import { Device, NamedFile } from "../files/entry.ts";
 import { type MapRequest, mapFlags, protection } from "../kernel/address-space.ts";
 import { type Caller, type Calls, each } from "../kernel/caller.ts";
@@ -43,6 +43,9 @@ function announceStores(call: "mmap" | "msync", file: NamedFile | undefined): vo
 export function mapFile({ process, thread }: Caller, request: MapRequest, file: NamedFile): number {
   const isShared = (request.flags & mapFlags.shared) !== 0;
   if (!file.isReadable || (isShared && request.protection & protection.write && !file.isWritable)) return E.ACCES;
+  // A shared mapping in a volume must show later writes. One of an image's root does not, as with overlayfs.
+  const entry = isShared ? diskEntryOf(file) : undefined;
+  if (entry?.mountPoint?.isReadOnly === false && entry.mountPoint.path !== "/") entry.loadLowerBytes();
   // After mprotect(2), a mapping for reading takes stores too.
   const source = file.mapped(isShared && file.isWritable);
   return source === undefined ? E.NODEV : process.space.map(thread.tracee, { ...request, source, file });

@@ -3,8 +3,8 @@
  * Source: open(2), mkdir(2), link(2), rename(2) and unlink(2).
  */
 
-import { type FileTree, nodeAt, type Place, pathOf, type TreeNode } from "../../../../scenarios/disk/file-tree.ts";
-import { DiskEntry, DiskFile, type Volume } from "../files/disk-files.ts";
+import { type FileTree, type Place, pathOf, type TreeNode } from "../../../../scenarios/disk/file-tree.ts";
+import { DiskEntry, DiskFile, requireWritableMount, type Volume } from "../files/disk-files.ts";
 import { type Entry, NamedFile, rights } from "../files/entry.ts";
 import type { Found } from "../files/file-system.ts";
 import { fileType, O, type OpenFile } from "../files/open-file.ts";
@@ -19,13 +19,16 @@ export const atFlags = { noFollow: 0x100, removeDirectory: 0x200, follow: 0x400,
 const [noReplace, exchanges] = [1, 2];
 
 /** The place of a name that the guest may add or remove. @throws Refusal */
-function placeOf({ credentials }: Caller, { directory, name, entry }: Found): Place & { readonly volume: Volume } {
+function placeOf({ credentials, kernel }: Caller, found: Found): Place & { readonly volume: Volume } {
+  const { directory, name, entry } = found;
   const isOwn = entry === undefined || entry instanceof DiskEntry;
   if (!(directory instanceof DiskEntry) || directory.node.type !== "directory" || !isOwn) throw new Refusal(E.ROFS);
   if (directory.node.links === 0) throw new Refusal(E.NOENT);
+  requireWritableMount(directory);
   if (!directory.allows(rights.write, credentials)) throw new Refusal(E.ACCES);
   const isGuarded = entry instanceof DiskEntry && directory.node.permissions & modeBit.sticky;
   if (isGuarded && ![entry.node, directory.node].some((it) => actsAsOwner(credentials, it))) throw new Refusal(E.PERM);
+  if (kernel.files.isBusy(found)) throw new Refusal(E.BUSY);
   return { volume: directory.volume, directory: directory.node, name };
 }
 
@@ -116,6 +119,7 @@ function refusalOf(entry: Entry, flags: number, who: Credentials): number {
   if (flags & O.path) return 0;
   if (type === fileType.symlink) return E.LOOP;
   if (type === fileType.directory && (changes || flags & O.create)) return E.ISDIR;
+  if (changes && type === fileType.file) requireWritableMount(entry);
   const wanted = (changes ? rights.write : 0) | ((flags & O.access) === O.writeOnly ? 0 : rights.read);
   return entry.allows(wanted, who) ? 0 : E.ACCES;
 }
@@ -164,6 +168,12 @@ function makeSymlink(caller: Caller, targetAt: number, from: number, pathAt: num
   return target === "" ? E.NOENT : created(caller, from, pathAt, (tree) => tree.newSymlink(target));
 }
 
+const crossesMounts = (from: Entry, to: Entry): boolean =>
+  from instanceof DiskEntry &&
+  to instanceof DiskEntry &&
+  from.volume === to.volume &&
+  from.mountPoint !== to.mountPoint;
+
 function link(caller: Caller, from: number, pathAt: number, to: number, newPathAt: number, flags: number): number {
   const [path, hasUnnamed] = [caller.path(pathAt), caller.machine.version >= 4];
   const file = hasUnnamed && path === "" && flags & atFlags.emptyPath ? caller.file(from) : undefined;
@@ -171,6 +181,7 @@ function link(caller: Caller, from: number, pathAt: number, to: number, newPathA
   const found = caller.lookUp(to, newPathAt);
   if (found.entry !== undefined) return E.EXIST;
   if (!(entry instanceof DiskEntry) || entry.volume !== placeOf(caller, found).volume) return E.XDEV;
+  if (crossesMounts(entry, found.directory)) return E.XDEV;
   if (entry.type === fileType.directory) return E.PERM;
   const { node, volume } = entry;
   if (hasUnnamed && node.links === 0 && !volume.linkable.has(node)) return E.NOENT;
@@ -199,7 +210,7 @@ function remove(caller: Caller, from: number, pathAt: number, flags: number): nu
     call: "remove",
     path: pathOf({ place }),
     apply() {
-      const [node, error] = [nodeAt(place), volume.disk.tree.remove(place)];
+      const [node, error] = [volume.disk.tree.childOf(place), volume.disk.tree.remove(place)];
       if (node !== undefined && error === undefined) caller.kernel.watches.removed(place, node);
       return error;
     },
@@ -221,6 +232,7 @@ function rename(
   if (source.name === "" || target.name === "") return E.BUSY;
   if (target.wantsDirectory && source.entry.type !== fileType.directory) return E.NOTDIR;
   if (flags & noReplace && target.entry !== undefined) return E.EXIST;
+  if (crossesMounts(source.directory, target.directory)) return E.XDEV;
   const [{ volume, ...from }, { volume: other, ...to }] = [placeOf(caller, source), placeOf(caller, target)];
   const move = { call: "rename", path: pathOf({ place: to }), from: pathOf({ place: from }) } as const;
   if (volume !== other || volume.disk.refusesMove?.(move)) return E.XDEV;
@@ -229,7 +241,7 @@ function rename(
     ...move,
     apply() {
       const [{ tree }, { watches }] = [volume.disk, caller.kernel];
-      const [node, replaced] = [nodeAt(from), nodeAt(to)];
+      const [node, replaced] = [tree.childOf(from), tree.childOf(to)];
       const error = flags & exchanges ? tree.exchange({ from, to }) : tree.rename({ from, to });
       if (error !== undefined || node === undefined || node === replaced) return error;
       watches.moved({ from, to }, node, flags & exchanges ? undefined : replaced);

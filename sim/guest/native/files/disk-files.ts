@@ -3,7 +3,15 @@
  */
 
 import { type Range, wholeFile } from "../../../../scenarios/disk/extents.ts";
-import { type FileHandle, type FileNode, pathOf, type TreeNode } from "../../../../scenarios/disk/file-tree.ts";
+import {
+  type FileHandle,
+  type FileNode,
+  type Place,
+  pathOf,
+  type TreeNode,
+} from "../../../../scenarios/disk/file-tree.ts";
+import type { LowerBytes } from "../../../../scenarios/disk/lower-node.ts";
+import { untouchedNamesOf } from "../../../../scenarios/disk/overlay.ts";
 import { sectorBytes } from "../../../../scenarios/disk/pages.ts";
 import { sizeOf } from "../../machine/descriptors.ts";
 import type { Disk } from "../../machine/disk.ts";
@@ -11,20 +19,23 @@ import type { Lock } from "../../machine/locks.ts";
 import { nsPerMs } from "../../machine/timeline.ts";
 import { longs, pageBytes } from "../linux/bytes.ts";
 import { type Credentials, guestUser, mayAccess } from "../linux/credentials.ts";
-import { E } from "../linux/errors.ts";
+import { E, Obstacle, Refusal } from "../linux/errors.ts";
 import type { FileStatus } from "../linux/x86-64.ts";
 import { type Entry, type MappedSource, NamedFile } from "./entry.ts";
 import { MappedCopies } from "./mapped-copies.ts";
 import { fileType, O, type OpenFile, Watched } from "./open-file.ts";
 import { Pipe, PipeEnd } from "./pipes.ts";
+import { diskDevice, type MountPoint, mountAround } from "./root.ts";
 
-/** The number of the machine's own disk. Other volumes lie in memory. */
-const diskDevice = 1;
+/** A lower file moves into memory before it is changed. */
+const loadedBytesMax = 2 ** 30;
 
 /** A disk, and what the processes of one start keep for its files. */
 export class Volume {
   readonly disk: Disk;
   readonly device: number;
+  /** Its parts that guests see as file systems of their own. */
+  readonly mountPoints: readonly MountPoint[];
   readonly copies: MappedCopies;
   /** Notifies when a lock may have become free. */
   readonly unlocks = new Watched();
@@ -37,7 +48,8 @@ export class Volume {
   readonly #knownFailures = new WeakMap<OpenFile, number>();
   #reportedFailures: number;
 
-  constructor(disk: Disk, device: number) {
+  constructor(disk: Disk, device: number, mountPoints: readonly MountPoint[] = []) {
+    this.mountPoints = mountPoints;
     this.disk = disk;
     this.device = device;
     this.copies = new MappedCopies(disk, { isInMemory: device !== diskDevice });
@@ -83,14 +95,40 @@ const timeOf = (ms: number, givenNs = BigInt(Math.floor(ms)) * BigInt(nsPerMs)):
 export class DiskEntry implements Entry {
   readonly volume: Volume;
   readonly node: TreeNode;
+  /** The name by which a guest has found a lower file that has several. */
+  readonly #place: Place | undefined;
 
-  constructor(volume: Volume, node: TreeNode) {
+  constructor(volume: Volume, node: TreeNode, place?: Place) {
+    this.#place = place;
     this.volume = volume;
     this.node = node;
   }
 
   get path(): string {
-    return pathOf(this.node) || "/";
+    const [{ node, volume }, place] = [this, this.#place];
+    return pathOf(place !== undefined && volume.disk.tree.childOf(place) === node ? { place } : node) || "/";
+  }
+
+  get mountPoint(): MountPoint | undefined {
+    const { mountPoints } = this.volume;
+    return mountPoints.length === 0 ? undefined : mountAround(mountPoints, this.path);
+  }
+
+  get device(): number {
+    return this.mountPoint?.device ?? this.volume.device;
+  }
+
+  noteLookup(): void {
+    this.node.lower?.noteLookup?.();
+  }
+
+  /** Call it before its bytes may change. @throws Obstacle */
+  loadLowerBytes(): void {
+    const { node, volume } = this;
+    if (node.type !== "file" || !node.hasLowerBytes) return;
+    if (node.content.size > loadedBytesMax)
+      throw new Obstacle(`a service may change ${this.path}, which has more than 1 GiB; give it a smaller file`);
+    volume.disk.tree.loadLowerBytes(node);
   }
 
   get type(): number {
@@ -101,15 +139,16 @@ export class DiskEntry implements Entry {
     const { node } = this;
     this.volume.disk.looks.note({ at: "status", node });
     const isDirectory = node.type === "directory";
+    const isLower = node.type === "file" ? node.hasLowerBytes : isDirectory && node.lower !== undefined;
     return {
-      device: this.volume.device,
+      device: this.device,
       inode: node.inode,
       mode: this.type | node.permissions,
       owner: node.owner ?? guestUser,
       group: node.group ?? guestUser,
       links: node.links,
       size: isDirectory ? pageBytes : sizeOf(node),
-      space: this.volume.disk.isSimplified ? undefined : this.volume.disk.tree.spaceOf(node),
+      space: this.volume.disk.isSimplified || isLower ? undefined : this.volume.disk.tree.spaceOf(node),
       times: [
         timeOf(node.bornMs, node.givenAccessNs),
         timeOf(node.modifiedMs, node.givenModifiedNs),
@@ -120,7 +159,8 @@ export class DiskEntry implements Entry {
 
   allows(wanted: number, who: Credentials): boolean {
     this.volume.disk.looks.note({ at: "permissions", node: this.node });
-    return mayAccess(who, this.node, wanted);
+    if (mayAccess(who, this.node, wanted)) return true;
+    return this.mountPoint?.ignoresOwners === true && (wanted & ~(this.node.permissions >> 6)) === 0;
   }
 
   open(flags: number): OpenFile | number {
@@ -130,7 +170,14 @@ export class DiskEntry implements Entry {
       if (node.type === "file") file.afterClose(volume.disk.tree.hold(node));
       return volume.opened(file);
     }
-    if (type === fileType.file) return volume.opened(new DiskFile(this, node, flags));
+    if (type === fileType.file) {
+      const lower = node.hasLowerBytes ? node.lower?.open() : undefined;
+      if (node.hasLowerBytes && lower === undefined) return E.ACCES;
+      if ((flags & O.access) === O.readOnly) return volume.opened(new DiskFile(this, node, flags, lower));
+      lower?.close();
+      this.loadLowerBytes();
+      return volume.opened(new DiskFile(this, node, flags));
+    }
     if (type !== fileType.pipe) return E.NXIO;
     const pipe = volume.pipeOf(node);
     const lacksReader = (flags & O.access) === O.writeOnly && flags & O.nonBlocking && !pipe.hasReader;
@@ -141,15 +188,15 @@ export class DiskEntry implements Entry {
     const { node, volume } = this;
     if (node.type !== "directory") return undefined;
     volume.disk.looks.note({ at: "name", node, name });
-    const child = node.entries.get(name);
-    return child && new DiskEntry(volume, child);
+    const child = volume.disk.tree.childOf({ directory: node, name });
+    return child && new DiskEntry(volume, child, child.lower?.hardLinks && { directory: node, name });
   }
 
   names(): readonly string[] {
     const { node, volume } = this;
     if (node.type !== "directory") return [];
     volume.disk.looks.note({ at: "listing", node });
-    return volume.disk.entriesOf(node).map(([name]) => name);
+    return [...untouchedNamesOf(node), ...volume.disk.entriesOf(node).map(([name]) => name)];
   }
 
   target(): string {
@@ -162,9 +209,12 @@ export class DiskFile extends NamedFile {
   readonly volume: Volume;
   readonly node: FileNode;
   readonly handle: FileHandle;
+  /** Serves its reads until any process opens the file for writing. */
+  readonly #lower: LowerBytes | undefined;
 
-  constructor(entry: DiskEntry, node: FileNode, flags: number) {
+  constructor(entry: DiskEntry, node: FileNode, flags: number, lower?: LowerBytes) {
     super(entry, flags);
+    this.#lower = lower;
     this.volume = entry.volume;
     this.node = node;
     this.handle = entry.volume.disk.tree.open(node);
@@ -186,6 +236,7 @@ export class DiskFile extends NamedFile {
   }
 
   protected override close(isSilent: boolean): void {
+    this.#lower?.close();
     this.handle.close(isSilent);
   }
 
@@ -193,6 +244,7 @@ export class DiskFile extends NamedFile {
     const { isDirect } = this;
     this.volume.disk.looks.note({ at: "bytes", node: this.node, start: offset, end: offset + length });
     if (isDirect && length > 0 && offset < this.node.content.size && offset % sectorBytes !== 0) return E.INVAL;
+    if (this.#lower !== undefined && this.node.hasLowerBytes) return this.#lower.readAt(offset, length);
     const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, this.node.content.size - offset)));
     return bytes.subarray(0, this.volume.disk.read(this.node, offset, bytes, isDirect));
   }
@@ -202,16 +254,24 @@ export class DiskFile extends NamedFile {
     const { node, volume } = this;
     const start = offset ?? this.position;
     const end = Math.min(start + length, node.content.size);
-    return end > start && volume.disk.failsRead(node, { start, end }, this.handle);
+    return end > start && !node.hasLowerBytes && volume.disk.failsRead(node, { start, end }, this.handle);
   }
 
   override mapped(takesStores: boolean): MappedSource {
     const { volume, node } = this;
     volume.disk.looks.note({ at: "bytes", node, ...wholeFile });
-    return { ...volume.copies.sourceOf(node, takesStores), identity: `${volume.device} ${node.inode}` };
+    const [identity, path] = [`${volume.device} ${node.inode}`, this.#lower?.realPath];
+    if (path !== undefined && node.hasLowerBytes) return { path, identity, name: node.place?.name };
+    volume.disk.tree.loadLowerBytes(node);
+    return { ...volume.copies.sourceOf(node, takesStores), identity };
   }
 }
 
 /** Undefined unless the open file or directory lies on a simulated disk. */
 export const diskEntryOf = (file: OpenFile): DiskEntry | undefined =>
   file instanceof NamedFile && file.entry instanceof DiskEntry ? file.entry : undefined;
+
+/** @throws Refusal if the entry lies in a read-only mount */
+export function requireWritableMount(entry: Entry): void {
+  if (entry instanceof DiskEntry && entry.mountPoint?.isReadOnly) throw new Refusal(E.ROFS);
+}

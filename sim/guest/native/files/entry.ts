@@ -43,6 +43,8 @@ export const below = ({ path }: Pick<Entry, "path">, name: string): string =>
 export interface MappedSource {
   /** A real path. */
   readonly path: string;
+  /** The name of the file in the guest, if the real path may not show it. */
+  readonly name?: string | undefined;
   /** Equal for all mappings of the file. */
   readonly identity: string;
   /** Must learn of the stores into this mapping. */

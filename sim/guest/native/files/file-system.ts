@@ -1,9 +1,11 @@
 /*
  * Finds what a path names. A guest sees the files of this computer, and above them those of its own machine:
- * /data and /tmp lie on its disk, and /run, /var/tmp and /dev/shm in its memory. Source: path_resolution(7).
+ * /data and /tmp lie on its disk, and /run, /var/tmp and /dev/shm in its memory. A service has a writable root: see root.ts.
+ * Source: path_resolution(7).
  */
 import { posix } from "node:path";
 import { CallFaults } from "../../../../scenarios/disk/call-faults.ts";
+import type { DirectoryNode } from "../../../../scenarios/disk/file-tree.ts";
 import { SimRandom } from "../../../random.ts";
 import { Disk } from "../../machine/disk.ts";
 import type { Machine } from "../../machine/machine.ts";
@@ -13,6 +15,7 @@ import { DiskEntry, Volume } from "./disk-files.ts";
 import { below, directoryEntry, type Entry, type EntryMaker, rights } from "./entry.ts";
 import { HostFiles } from "./host-files.ts";
 import { fileType } from "./open-file.ts";
+import { diskDevice, type MountPoint, memoryDevice, mountAround, rootOf } from "./root.ts";
 
 /** The result of a lookup. */
 export interface Found {
@@ -41,13 +44,18 @@ export class FileSystem {
   readonly host: HostFiles;
   /** No fault reaches its files, and they end with a power loss. */
   readonly memory: Volume;
+  /** Empty without a writable root. */
+  readonly mountPoints: readonly MountPoint[];
   readonly #disk: Volume;
   /** These replace what their directory has. Undefined hides a name. */
-  readonly #mounts = new Map<string, Entry | undefined>();
+  readonly #mounts = new Map<string, () => Entry | undefined>();
   readonly #unlisted = new Set<string>();
+  /** Those of the paths in both. The lookup of any other name needs no path. */
+  readonly #lastNames = new Set<string>();
 
   /** @param keptMemory the files in memory that an earlier start has left */
-  constructor({ disk, timeline, clock, name, version }: Machine, keptMemory?: Disk) {
+  constructor(machine: Machine, keptMemory?: Disk) {
+    const { disk, timeline, clock, name, version } = machine;
     const faults = new CallFaults(timeline.later, () => undefined);
     const memory =
       keptMemory ??
@@ -60,17 +68,63 @@ export class FileSystem {
         syncMs: { min: 0, max: 0 },
         random: new SimRandom(0),
       });
-    this.#disk = new Volume(disk, 1);
-    this.memory = new Volume(memory, 2);
-    this.host = new HostFiles(version);
-    this.root = this.host.entryAt("/") ?? directoryEntry(() => ({}))("/");
-    for (const [top, node] of disk.tree.root.entries) this.#mounts.set(`/${top}`, new DiskEntry(this.#disk, node));
-    for (const path of inMemory) this.#mounts.set(path, this.#directoryInMemory(path));
+    const root = rootOf(machine);
+    this.mountPoints = root?.mountPoints ?? [];
+    // Only a container has several devices on one disk.
+    const ofContainer = root?.container === undefined ? [] : this.mountPoints;
+    this.#disk = new Volume(disk, diskDevice, ofContainer);
+    this.memory = new Volume(
+      memory,
+      memoryDevice,
+      ofContainer.filter((point) => point.inMemory),
+    );
+    this.host = root?.host ?? new HostFiles(version);
+    if (root === undefined) {
+      this.root = this.host.entryAt("/") ?? directoryEntry(() => ({}))("/");
+      for (const [top, node] of disk.tree.root.entries) this.mount(`/${top}`, () => new DiskEntry(this.#disk, node));
+    } else this.root = new DiskEntry(this.#disk, disk.tree.root);
+    if (root?.container === undefined)
+      for (const path of inMemory) this.mount(path, () => new DiskEntry(this.memory, this.#directoryInMemory(path)));
+    for (const point of ofContainer) this.#mountOfContainer(point);
+  }
+
+  #mountOfContainer({ path, inMemory: attributes }: MountPoint): void {
+    if (attributes !== undefined)
+      this.mount(path, () => new DiskEntry(this.memory, Object.assign(this.#directoryInMemory(path), attributes)));
+    else if (mountAround(this.mountPoints, posix.dirname(path))?.inMemory) {
+      this.#directoryInMemory(posix.dirname(path));
+      // A cached first start replaces the nodes of the disk.
+      this.#setMount(path, () => namesIn(path).reduce<Entry | undefined>((at, name) => at?.child?.(name), this.root));
+    }
+  }
+
+  /** Mounts a file that root may change until the end of this start. */
+  mountText(path: string, text: string): void {
+    const { tree } = this.memory.disk;
+    const file = Object.assign(tree.newFile(0o644), { owner: 0, group: 0 });
+    tree.add({ directory: this.#directoryInMemory(posix.dirname(path)), name: posix.basename(path) }, file);
+    tree.write(file, 0, Buffer.from(text));
+    this.mount(path, () => new DiskEntry(this.memory, file));
+  }
+
+  /** Whether a writable root has a mount at this name or below it. */
+  isBusy({ directory, name, entry }: Found): boolean {
+    if (this.mountPoints.length === 0) return false;
+    const path = below(directory, name);
+    if (this.#mounts.has(path) || this.mountPoints.some((point) => point.path === path)) return true;
+    if (entry?.type !== fileType.directory) return false;
+    return [...this.#mounts.keys(), ...this.mountPoints.map((it) => it.path)].some((it) => it.startsWith(`${path}/`));
+  }
+
+  #setMount(path: string, find: () => Entry | undefined): void {
+    this.#mounts.set(path, find);
+    this.#lastNames.add(posix.basename(path));
   }
 
   /** @param make undefined: guests find nothing at this path */
   mount(path: string, make: EntryMaker | undefined): void {
-    this.#mounts.set(path, make?.(path));
+    const entry = make?.(path);
+    this.#setMount(path, () => entry);
   }
 
   /** Shows a real file or directory at a path, also inside the guest's own directories. Missing parents appear too. */
@@ -87,17 +141,19 @@ export class FileSystem {
         );
       directory = this.entryAt(directory, name);
     }
-    this.#mounts.set(path, entry);
+    this.#setMount(path, () => entry);
   }
 
   /** Shows a real directory only to a guest that asks for it by name, and has none of its own there. */
   showUnlisted(path: string): void {
     this.#unlisted.add(path);
+    this.#lastNames.add(posix.basename(path));
   }
 
   childOf(directory: Entry, name: string): Entry | undefined {
+    if (!this.#lastNames.has(name)) return directory.child?.(name);
     const path = below(directory, name);
-    if (this.#mounts.has(path)) return this.#mounts.get(path);
+    if (this.#mounts.has(path)) return this.#mounts.get(path)?.();
     return directory.child?.(name) ?? (this.#unlisted.has(path) ? this.host.entryAt(path) : undefined);
   }
 
@@ -159,7 +215,7 @@ export class FileSystem {
     for (const { copies } of [this.#disk, this.memory]) copies.close();
   }
 
-  #directoryInMemory(path: string): Entry {
+  #directoryInMemory(path: string): DirectoryNode {
     const { tree } = this.memory.disk;
     let directory = tree.root;
     for (const name of namesIn(path)) {
@@ -168,6 +224,6 @@ export class FileSystem {
       tree.add({ directory, name }, child);
       directory = child;
     }
-    return new DiskEntry(this.memory, directory);
+    return directory;
   }
 }

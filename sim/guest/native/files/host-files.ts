@@ -4,7 +4,7 @@
  * In the user's project, all that differs between two checkouts is hidden too: times, the umask, and Python's caches.
  */
 
-import { accessSync, closeSync, lstatSync, openSync, readdirSync, readlinkSync, readSync, type Stats } from "node:fs";
+import { accessSync, lstatSync, readdirSync, readlinkSync, type Stats } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { isBelow } from "../../../../reports/paths.ts";
 import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
@@ -17,6 +17,7 @@ import type { FileStatus } from "../linux/x86-64.ts";
 import { below, directoryEntry, type Entry, type MappedSource, NamedFile, rights } from "./entry.ts";
 import { fileType, O } from "./open-file.ts";
 import { isInProject, isInstalled, type Project } from "./project.ts";
+import { RealBytes } from "./real-bytes.ts";
 
 /** Returns undefined if the file is missing, or if this user may not use it. */
 export function unlessRefused<Value>(use: () => Value): Value | undefined {
@@ -33,56 +34,46 @@ export function unlessRefused<Value>(use: () => Value): Value | undefined {
 export const usedAs = (use: Source["use"], paths: Iterable<string>): readonly Source[] =>
   Array.from(paths, (path) => ({ path, use }));
 
-/** The first bytes of a file, once they have been read. Each start of a program reads those of all its libraries. */
-interface Head {
-  bytes?: Buffer;
+/** A file, a directory or a link of this computer. */
+export interface HostEntry extends Entry {
+  /** Guests must not see these values. */
+  readonly real?: Pick<Stats, "uid" | "mode">;
+  child?(name: string): HostEntry | undefined;
+  /** Undefined if this user may not read the file. */
+  openBytes?(): RealBytes | undefined;
 }
 
 class HostFile extends NamedFile {
-  readonly #realPath: string;
-  readonly #head: Head;
-  /** Undefined while the head has served all reads. */
-  #descriptor: number | undefined;
+  readonly #bytes: RealBytes;
 
-  constructor(entry: Entry, flags: number, realPath: string, head: Head) {
+  constructor(entry: Entry, flags: number, bytes: RealBytes) {
     super(entry, flags);
-    this.#realPath = realPath;
-    this.#head = head;
-    if (head.bytes === undefined) this.#descriptor = openSync(realPath, "r");
+    this.#bytes = bytes;
   }
 
   override readAt(offset: number, length: number): Uint8Array {
-    if (offset + length > headBytes) return this.#read(offset, length);
-    this.#head.bytes ??= this.#read(0, headBytes);
-    return this.#head.bytes.subarray(offset, offset + length);
-  }
-
-  #read(offset: number, length: number): Buffer {
-    const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, this.status().size - offset)));
-    if (bytes.length === 0) return bytes;
-    this.#descriptor ??= openSync(this.#realPath, "r");
-    return bytes.subarray(0, readSync(this.#descriptor, bytes, 0, bytes.length, offset));
+    return this.#bytes.readAt(offset, length);
   }
 
   override mapped(): MappedSource {
-    return { path: this.#realPath, identity: this.#realPath };
+    return { path: this.#bytes.realPath, identity: this.#bytes.realPath };
   }
 
   protected override close(): void {
-    if (this.#descriptor !== undefined) closeSync(this.#descriptor);
+    this.#bytes.close();
   }
 }
 
-const headBytes = 1_024;
-const checkoutSeconds = firstWallUs / 1e6 - 86_400;
+/** The time of all files of a checkout. */
+export const checkoutSeconds = firstWallUs / 1e6 - 86_400;
 /** 48 bits, so that no two files of a guest get the same number in practice. */
-const inodeOfPath = (path: string): number => (hashName(path) >>> 0) * 2 ** 16 + (hashName(`/${path}`) & 0xffff);
+export const inodeOfPath = (path: string): number => (hashName(path) >>> 0) * 2 ** 16 + (hashName(`/${path}`) & 0xffff);
 
 /** Remembers each entry, so a file does not appear or vanish during one start. */
 export class HostFiles {
   /** The real paths of the files that guests have opened. */
   readonly opened = new Set<string>();
-  readonly #entries = new Map<string, Entry | undefined>();
+  readonly #entries = new Map<string, HostEntry | undefined>();
   readonly #inodes = new Map<string, number>();
   /** These two have real paths. */
   readonly #lookedUp = new Set<string>();
@@ -113,7 +104,7 @@ export class HostFiles {
   }
 
   /** @param realPath differs from the path for a file that guests see at another place */
-  entryAt(path: string, realPath = path): Entry | undefined {
+  entryAt(path: string, realPath = path): HostEntry | undefined {
     if (this.#isHidden(path)) return undefined;
     const known = this.#entries.get(path);
     if (known !== undefined) return known;
@@ -126,16 +117,22 @@ export class HostFiles {
     return this.#entries.get(path);
   }
 
-  #entryOf(path: string, realPath: string, stats: Stats): Entry {
+  #entryOf(path: string, realPath: string, stats: Stats): HostEntry {
     const status = this.#statusOf(path, stats);
-    const head: Head = {};
+    const file = { realPath, sizeBytes: stats.size };
+    const openBytes = (): RealBytes | undefined => {
+      this.opened.add(realPath);
+      return unlessRefused(() => new RealBytes(file));
+    };
     const allowed: (boolean | undefined)[] = [];
     let target: string | undefined;
     const allows = (wanted: number): boolean =>
       (allowed[wanted] ??=
         !(wanted & rights.write) && unlessRefused(() => accessSync(realPath, wanted) ?? true) === true);
-    const entry: Entry = {
+    const entry: HostEntry = {
       path,
+      real: stats,
+      openBytes,
       type: stats.mode & fileType.mask,
       status: () => status,
       noteLookup: () => void this.#lookedUp.add(realPath),
@@ -143,8 +140,8 @@ export class HostFiles {
       allows: (wanted) => (stats.isDirectory() && wanted === rights.execute) || allows(wanted),
       open: (flags) => {
         if (!stats.isFile() || flags & O.path) return new NamedFile(entry, flags);
-        this.opened.add(realPath);
-        return unlessRefused(() => new HostFile(entry, flags, realPath, head)) ?? E.ACCES;
+        const bytes = openBytes();
+        return bytes === undefined ? E.ACCES : new HostFile(entry, flags, bytes);
       },
       ...(stats.isSymbolicLink() && { target: () => (target ??= this.#targetOf(path, realPath)) }),
       ...(stats.isDirectory() && {

@@ -122,6 +122,8 @@ export class AddressSpace {
       const added = trapRandomInstructions(tracee, { path: source.path, offset, at: result, sizeBytes });
       if (added.length > 0) this.breakpoints = [...new Set([...this.breakpoints, ...added])];
     }
+    if (source?.name !== undefined && request.protection & protection.execute)
+      namesOfCode.set(source.path, source.name);
     const identity = source?.identity ?? `memory ${this.id} ${result}`;
     this.#note({ at: result, sizeBytes, identity, offset, file }, isShared);
     return result;
@@ -190,3 +192,6 @@ export class AddressSpace {
     return descriptor;
   }
 }
+
+/** The names of mapped libraries by their real paths. The cache of images gives its files only numbers. */
+export const namesOfCode = new Map<string, string>();

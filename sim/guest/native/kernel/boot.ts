@@ -8,6 +8,7 @@ import type { Clock } from "../../machine/clock.ts";
 import type { Disk } from "../../machine/disk.ts";
 import type { Machine } from "../../machine/machine.ts";
 import type { Watched } from "../files/open-file.ts";
+import { rootOf } from "../files/root.ts";
 
 /** What all objects of System V have. */
 export interface IpcObject {
@@ -64,10 +65,11 @@ export class Boot {
   readonly messageQueues = new Map<number, MessageQueue>();
   lastId = firstId;
 
-  /** Returns the boot in which a node starts. Before version 3, each start has one of its own. */
-  static of({ clock, version }: Machine, random: Random): Boot {
+  /** Returns the boot in which a node starts. In a container and before version 3, each start has one of its own. */
+  static of(machine: Machine, random: Random): Boot {
+    const { clock, version } = machine;
     const boot = boots.get(clock.boot) ?? new Boot();
-    if (version >= 3) boots.set(clock.boot, boot);
+    if (version >= 3 && rootOf(machine)?.container === undefined) boots.set(clock.boot, boot);
     const skippedIds = random.below(skippedIdsMax);
     // Boots often repeat their ids, so the id in an old pid file can belong to the new server itself.
     const isPlain = version >= 3 && boot.lastId === firstId && random.below(2) === 0;

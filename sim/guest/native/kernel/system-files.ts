@@ -14,6 +14,7 @@ import {
   textEntry,
 } from "../files/entry.ts";
 import { fileType, type OpenFile } from "../files/open-file.ts";
+import { rootOf } from "../files/root.ts";
 import { noBytes, pageBytes } from "../linux/bytes.ts";
 import { type Credentials, guestUser, type Ids } from "../linux/credentials.ts";
 import { layout, processor } from "../linux/x86-64.ts";
@@ -55,6 +56,8 @@ export function mountSystemFiles(kernel: Kernel): void {
     }),
     "/proc": procOf(kernel),
     "/sys": folder({ devices: folder({ system: folder({ cpu: folder(cpus) }) }) }),
+  };
+  const ofHost: typeof mounts = {
     "/var/run": link("/run"),
     "/etc/hosts": textEntry(() => machine.network.hostsFile),
     "/etc/hostname": fixed(machine.name),
@@ -67,7 +70,15 @@ export function mountSystemFiles(kernel: Kernel): void {
     "/etc/machine-id": fixed(machine.ip.toString(16).padStart(32, "0")),
     ...{ "/etc/localtime": undefined, "/etc/timezone": undefined, "/etc/ld.so.preload": undefined },
   };
-  for (const [path, make] of Object.entries(mounts)) files.mount(path, make);
+  const isContainer = rootOf(machine)?.container !== undefined;
+  for (const [path, make] of Object.entries({ ...mounts, ...(!isContainer && ofHost) })) files.mount(path, make);
+  if (isContainer) {
+    const { hostname, hostsFile } = machine.network.namesOf(machine);
+    files.mountText("/etc/hosts", hostsFile);
+    files.mountText("/etc/hostname", `${hostname}\n`);
+    files.mountText("/etc/resolv.conf", "nameserver 127.0.0.11\noptions ndots:0\n");
+    files.mount("/etc/mtab", link("/proc/mounts"));
+  }
   if (machine.version >= 3) mountMachineFiles(kernel);
 }
 

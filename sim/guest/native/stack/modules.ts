@@ -5,6 +5,7 @@ import { readdirSync, statSync } from "node:fs";
 import { basename } from "node:path";
 import { CallFrames } from "../elf/call-frames.ts";
 import { readElfTables } from "../elf/elf-tables.ts";
+import { namesOfCode } from "../kernel/address-space.ts";
 import type { Process } from "../kernel/process.ts";
 import { type RealMapping, realMappingsOf } from "../kernel/system-files.ts";
 import type { Thread } from "../kernel/thread.ts";
@@ -53,7 +54,7 @@ export class Modules {
     const shift = address - (segment.at + inFile - segment.offset);
     const { entry, isMovable } = this.#process.image.program;
     const isProgram = shift === (isMovable ? this.#process.space.addresses.programAt : 0);
-    const fileName = path === mapping.path ? basename(path) : "library";
+    const fileName = path === mapping.path ? (namesOfCode.get(path) ?? basename(path)) : "library";
     return {
       // The file of a library has its exact version in its name, which differs between computers.
       name: isProgram ? basename(entry.path) : (tables.libraryName ?? fileName),

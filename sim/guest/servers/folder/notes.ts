@@ -36,6 +36,7 @@ export class Notes extends Volume {
     super(
       new Disk({ timeline, clock, name: "notes", faults, syncMs: { min: 0, max: 0 }, random: random.fork("notes") }),
       device,
+      [{ path: "/", device, isReadOnly: false, ignoresOwners: true }],
     );
     const { tree } = this.disk;
     tree.add({ directory: tree.root, name: "notes" }, this.directory);

@@ -30,8 +30,16 @@ const textOfPages = (pages: Iterable<readonly [number, Uint8Array]>): string =>
 const hashOfChunk = remembering<PageChunk>((chunk) => hashOf(textOfPages(chunk)));
 const holesOfChunk = remembering<PageChunk>((chunk) => hashOf([...chunk.keys()].sort().join()));
 
-const attributesOf = ({ permissions, target, content, extendedAttributes = new Map() }: NodeImage) => [
+const attributesOf = ({
   permissions,
+  owner,
+  group,
+  origin,
+  target,
+  content,
+  extendedAttributes = new Map(),
+}: NodeImage) => [
+  [permissions, owner, group, origin],
   target,
   content === undefined,
   Array.from(extendedAttributes, ([name, value]) => [name, hashOf(value)]),

@@ -1,0 +1,185 @@
+/*
+ * The files with which a container begins: its image, its mounts, and what an engine adds to them.
+ */
+
+import { realpathSync } from "node:fs";
+import { posix } from "node:path";
+import type { LowerDirectory, LowerEntry, LowerFile, LowerNode } from "../../../../scenarios/disk/lower-node.ts";
+import type { Container, Mount } from "../../../../scenarios/folder/container.ts";
+import { stopFaultsPath } from "../../../../scenarios/folder/variables.ts";
+import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
+import { sdkDirectory } from "./file-system.ts";
+import { checkoutSeconds, type HostEntry, HostFiles, inodeOfPath, unlessRefused } from "./host-files.ts";
+import { lowerOfHost } from "./host-root.ts";
+import { RealBytes } from "./real-bytes.ts";
+import { diskDevice, type MountPoint, mountAround, type Root, remembering } from "./root.ts";
+
+const [firstDevice, linksMax] = [32, 40];
+
+/** It reads no file before a guest asks for it. */
+export function containerRootOf(container: Container, image: LowerDirectory, version: MachineVersion): Root {
+  const host = new HostFiles(version);
+  const mountPoints: MountPoint[] = [{ path: "/", device: diskDevice, isReadOnly: container.isRootReadOnly }];
+  const layout = new Layout(imageEntriesOf(image, mountPoints));
+  const inMemory = (path: string): Mount => ({ type: "tmpfs", path, isReadOnly: false });
+  const directoryAt = (path: string): void => layout.put(path, (at, old) => old ?? emptyDirectory(at));
+  const contentOf = (mount: Mount, path: string, old: LowerEntry | undefined): LowerEntry => {
+    if (mount.type === "text") {
+      const { permissions, uid: owner, gid: group } = mount;
+      return { ...textFile(path, mount.text), permissions, owner, group };
+    }
+    if (mount.type === "volume" && mount.copiesImage && old?.type === "directory") return old;
+    const realPath = mount.type === "bind" ? unlessRefused(() => realpathSync(mount.realPath)) : undefined;
+    const source = realPath === undefined ? undefined : host.entryAt(realPath);
+    if (source === undefined) return emptyDirectory(path);
+    return boundEntry(source, path, { container, mount, parent: host.entryAt(posix.dirname(source.path)) });
+  };
+  for (const path of ["/etc", "/dev", "/proc", "/sys", posix.dirname(stopFaultsPath)]) directoryAt(path);
+  layout.put("/.dockerenv", (path) => textFile(path, ""));
+  for (const mount of [inMemory("/dev/shm"), ...container.mounts, inMemory(sdkDirectory)])
+    layout.put(mount.path, (path, old) => {
+      const point = { path, device: firstDevice + mountPoints.length, isReadOnly: mount.isReadOnly };
+      if (mount.type !== "tmpfs") mountPoints.push(point);
+      else {
+        // An engine gives a tmpfs the mode of the directory that it covers.
+        const covered = path.startsWith("/dev/") ? undefined : old?.permissions;
+        const { permissions = covered ?? 0o1777, uid: owner = 0, gid: group = 0 } = mount;
+        mountPoints.push({
+          ...point,
+          inMemory: { permissions, owner, group },
+          ignoresOwners: mount.path === sdkDirectory,
+        });
+      }
+      return { ...contentOf(mount, path, old), isVolume: mount.type === "volume" };
+    });
+  directoryAt(container.directory);
+  return { lower: layout.root, host, mountPoints, container };
+}
+
+/** Replaces single entries of a lower tree. */
+class Layout {
+  root: LowerEntry;
+
+  constructor(root: LowerEntry) {
+    this.root = root;
+  }
+
+  /** Follows the links in the path, and adds its missing parents. */
+  put(path: string, make: (path: string, old: LowerEntry | undefined) => LowerEntry): void {
+    const replaced = (old: LowerEntry | undefined, at: string, [name, ...rest]: readonly string[]): LowerEntry => {
+      if (name === undefined) return make(at, old);
+      const parent = old?.type === "directory" ? old : emptyDirectory(at);
+      const child = replaced(parent.child(name), `${at}/${name}`, rest);
+      return {
+        ...parent,
+        child: remembering((wanted) => (wanted === name ? child : parent.child(wanted))),
+        names: () => [...new Set([...parent.names(), name])],
+      };
+    };
+    this.root = replaced(this.root, "", this.#resolved(path));
+  }
+
+  #resolved(path: string): readonly string[] {
+    const [left, done]: [string[], string[]] = [path.split("/"), []];
+    for (let [name, links] = [left.shift(), 0]; name !== undefined; name = left.shift()) {
+      if (name === "..") done.pop();
+      if (["", ".", ".."].includes(name)) continue;
+      const target = [...done, name].reduce<LowerEntry | undefined>((at, each) => at?.child(each), this.root)?.target;
+      if (target === undefined || ++links > linksMax) done.push(name);
+      else {
+        if (target.startsWith("/")) done.length = 0;
+        left.unshift(...target.split("/"));
+      }
+    }
+    return done;
+  }
+}
+
+const emptyDirectory = (path: string): LowerEntry => ({
+  ...{ path, type: "directory", inode: inodeOfPath(path), permissions: 0o755, owner: 0, group: 0, sizeBytes: 0 },
+  modifiedMs: checkoutSeconds * 1_000,
+  child: () => undefined,
+  names: () => [],
+  open: () => undefined,
+});
+
+function textFile(path: string, text: string): LowerEntry {
+  const bytes = Buffer.from(text);
+  return {
+    ...emptyDirectory(path),
+    type: "file",
+    sizeBytes: bytes.length,
+    open: () => ({ readAt: (offset, length) => bytes.subarray(offset, offset + length), close: () => undefined }),
+  };
+}
+
+/** Returns the root. @param mountPoints hard links do not cross them. The list is complete before a guest starts */
+function imageEntriesOf(image: LowerDirectory, mountPoints: readonly MountPoint[]): LowerEntry {
+  const entryOf = (node: LowerNode, path: string): LowerEntry => {
+    const { type, permissions, owner, group, modifiedMs } = node;
+    const entries = node.type === "directory" ? node.entries : undefined;
+    const mount = mountAround(mountPoints, path);
+    const allNames = node.type === "file" && node.links > 1 ? hardLinksOf(image).get(node) : undefined;
+    const hardLinks = allNames?.filter((name) => mountAround(mountPoints, name) === mount);
+    return {
+      ...{ type, permissions, owner, group, modifiedMs, hardLinks },
+      path: hardLinks?.[0] ?? path,
+      inode: inodeOfPath(hardLinks?.[0] ?? path),
+      sizeBytes: node.type === "file" ? node.sizeBytes : 0,
+      target: node.type === "symlink" ? node.target : undefined,
+      child: remembering((name) => {
+        const child = entries?.get(name);
+        return child && entryOf(child, `${path}/${name}`);
+      }),
+      names: () => [...(entries?.keys() ?? [])],
+      open: () => (node.type === "file" ? new RealBytes(node) : undefined),
+    };
+  };
+  return entryOf(image, "");
+}
+
+const knownLinks = new WeakMap<LowerDirectory, ReadonlyMap<LowerFile, readonly string[]>>();
+
+/** The paths of each file that has several. A thread walks each image once. */
+function hardLinksOf(image: LowerDirectory): ReadonlyMap<LowerFile, readonly string[]> {
+  const known = knownLinks.get(image);
+  if (known !== undefined) return known;
+  const links = new Map<LowerFile, string[]>();
+  const directories: (readonly [string, LowerDirectory])[] = [["", image]];
+  for (const [path, { entries }] of directories)
+    for (const [name, node] of entries) {
+      if (node.type === "directory") directories.push([`${path}/${name}`, node]);
+      if (node.type === "file" && node.links > 1) links.set(node, [...(links.get(node) ?? []), `${path}/${name}`]);
+    }
+  knownLinks.set(image, links);
+  return links;
+}
+
+interface Binding {
+  readonly container: Container;
+  readonly mount: Mount;
+  readonly parent: HostEntry | undefined;
+}
+
+/** Shows only what all checkouts have in common. The files belong to the container's user. */
+function boundEntry(source: HostEntry, path: string, binding: Binding): LowerEntry {
+  const lower = lowerOfHost(
+    source,
+    remembering((name) => {
+      const child = name === "__pycache__" ? undefined : source.child?.(name);
+      return child && boundEntry(child, `${path}/${name}`, { ...binding, parent: source });
+    }),
+  );
+  const { uid: owner, gid: group } = binding.container.user;
+  const permissions = boundPermissionsOf(lower, binding);
+  return { ...lower, path, owner, group, permissions, inode: inodeOfPath(path), modifiedMs: checkoutSeconds * 1_000 };
+}
+
+function boundPermissionsOf({ type, permissions }: LowerEntry, { container, mount, parent }: Binding): number {
+  if (type === "symlink") return 0o777;
+  // An entry point may change from root to any user.
+  if (type === "directory") return container.user.uid === 0 && !mount.isReadOnly ? 0o777 : 0o755;
+  // Servers refuse a key that others can read. A strict umask would have closed the directory too.
+  const isPrivate = !(permissions & 0o077) && parent !== undefined && (parent.status().mode & 0o077) !== 0;
+  return (permissions & 0o100 ? 0o755 : 0o644) & (isPrivate ? 0o700 : 0o777);
+}

@@ -1,0 +1,59 @@
+/*
+ * The writable root of a machine: its disk, above the files of an image or of this computer.
+ */
+
+import type { LowerEntry } from "../../../../scenarios/disk/lower-node.ts";
+import type { Container } from "../../../../scenarios/folder/container.ts";
+import type { Disk } from "../../machine/disk.ts";
+import type { Machine } from "../../machine/machine.ts";
+import type { HostFiles } from "./host-files.ts";
+
+/** A name that cannot be removed or moved. Files move only within one device. */
+export interface MountPoint {
+  /** It has no links. */
+  readonly path: string;
+  readonly device: number;
+  readonly isReadOnly: boolean;
+  /** Each user has the rights of the owner. */
+  readonly ignoresOwners?: boolean;
+  /** The attributes of a directory that lies in memory. */
+  readonly inMemory?: { readonly permissions: number; readonly owner?: number; readonly group?: number };
+}
+
+/** It outlasts all starts of its machine. */
+export interface Root {
+  readonly lower: LowerEntry;
+  /** Parents come first. */
+  readonly mountPoints: readonly MountPoint[];
+  readonly host: HostFiles;
+  readonly container?: Container;
+}
+
+/** The numbers of a machine's own disk, and of its memory. */
+export const [diskDevice, memoryDevice] = [1, 2];
+
+const roots = new WeakMap<Disk, Root>();
+
+/** Call it before the first start. A container keeps none of the disk's present files. */
+export function giveRoot({ disk }: Machine, root: Root): void {
+  if (root.container !== undefined) disk.tree.clear();
+  disk.tree.layOver(root.lower);
+  roots.set(disk, root);
+}
+
+/** Undefined if guests can only read the files of this computer. */
+export const rootOf = ({ disk }: Machine): Root | undefined => roots.get(disk);
+
+/** The innermost one that contains this path. */
+export const mountAround = (points: readonly MountPoint[], path: string): MountPoint | undefined =>
+  points.findLast((point) => point.path === "/" || path === point.path || path.startsWith(`${point.path}/`));
+
+/** Asks for each name once. */
+export function remembering(childOf: LowerEntry["child"]): LowerEntry["child"] {
+  let known: Map<string, LowerEntry | undefined> | undefined;
+  return (name) => {
+    known ??= new Map();
+    if (!known.has(name)) known.set(name, childOf(name));
+    return known.get(name);
+  };
+}
