@@ -274,7 +274,7 @@ export const planShape = objectOf(
         ),
       },
     ),
-    folder: objectOf({ target: name, hash: name }, { native }),
+    folder: objectOf({ target: name, hash: name }, { native, images: namedTexts }),
     commands: plannedCommands,
     digest: name,
     projectFiles: listOf(objectOf({ name, hash: name })),

@@ -179,6 +179,8 @@ export interface PlannedFolder {
   /** As for `--target`, with its settings. */
   readonly target: string;
   readonly hash: string;
+  /** The digest of each service's image. */
+  readonly images?: { readonly [service: string]: string };
   /** Absent in a drill. */
   readonly native?: NativePrograms;
 }

@@ -7,11 +7,13 @@ import { isAbsolute } from "node:path";
 import { ownBuildFiles } from "../../reports/cli/bundles.ts";
 import { namesFolder } from "../../reports/cli/flags.ts";
 import { UsageError } from "../../reports/exit-code.ts";
+import { parseFolderTarget } from "../../reports/files/folder-target.ts";
 import { presentTargetOf } from "../../reports/files/scenario-file/compile-store.ts";
-import { readTestFolder } from "../../reports/files/test-folder.ts";
+import { type FindCertificates, readTestFolder } from "../../reports/files/test-folder.ts";
+import { clientsOf, testMachine } from "../../scenarios/folder/folder.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { machineVersionOf, newestMachine } from "../../scenarios/plan/machine-version.ts";
-import type { Plan, PlannedStore } from "../../scenarios/plan/plan.ts";
+import type { Plan, PlannedFolder, PlannedStore } from "../../scenarios/plan/plan.ts";
 import { namesStore } from "../../scenarios/store/store-name.ts";
 import { firstWallUs } from "../guest/machine/clock.ts";
 import { whyNoNativeGuests } from "../guest/native/support.ts";
@@ -19,6 +21,7 @@ import { targetOfFolder } from "../guest/servers/folder/subject.ts";
 import { findCertificates, timeWithin } from "../guest/servers/store/certificates.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { afterTrial, type GuestPlan, type GuestTarget, isGuestPlan, nativeOf } from "../guest/world/target.ts";
+import { readComposeFolder } from "./compose/compose-folder.ts";
 import { buildEtcds, buildsOfTarget, etcdSourcesOf } from "./etcd-builds.ts";
 import { nativeMembers, presentBuildOf } from "./native-members.ts";
 import { differencesOf } from "./other-system.ts";
@@ -49,10 +52,17 @@ export async function guestOfTarget(target = "faultline", kind?: GuestKind): Pro
   return builds && { builds };
 }
 
-function folderTargetOf(target: string, kind?: GuestKind): GuestTarget {
-  const folder = readTestFolder(target, (paths, contents) => findCertificates(paths, contents, Date.now()));
+async function folderTargetOf(target: string, kind?: GuestKind): Promise<GuestTarget> {
+  const { compose, ...parsed } = parseFolderTarget(target);
   const lack = kind === "wasm" ? "--guest wasm is given; leave it out" : whyNoNativeGuests();
   if (lack !== undefined) throw new UsageError(`the commands of ${target} must run as native guests, but ${lack}`);
+  const find: FindCertificates = (paths, contents) => findCertificates(paths, contents, Date.now());
+  const folder = compose ? await readComposeFolder(target, { ...parsed, compose }, find) : readTestFolder(target, find);
+  const clients = clientsOf(folder).filter((name) => name !== testMachine);
+  if (clients.length > 0)
+    process.stderr.write(
+      `clients  the commands run in ${clients.join(", ")}, where faults hit only their connections\n`,
+    );
   const wallMs = timeWithin(folder.certificates ?? [], firstWallUs / 1_000);
   if (wallMs !== undefined && folder.dateMs === undefined) {
     const [day, file] = [new Date(wallMs).toISOString().slice(0, 10), folder.certificates?.[0]?.file ?? target];
@@ -80,14 +90,26 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise
       `--target ${target} is no folder, but the plan runs the commands of ${plan.folder.target}: give that folder`,
     );
   const { builds: _builds, store: _store, folder: _folder, ...bare } = plan;
-  const guest =
+  const guest: GuestTarget | undefined =
     plan.store !== undefined && namesStore(target)
       ? await storeTargetOf(target, plan.store.native && "native", machineVersionOf(plan))
       : await guestOfTarget(target);
   if (guest === undefined) return bare;
+  tellOtherImages(plan.folder, guest.folder);
   const adopted = asItRan(plan, subjectOf(afterTrial(guest, plan.store?.baseline)).adopt(bare));
   if (plan.store !== undefined) tellOtherChecks(plan, adopted, target);
   return adopted;
+}
+
+/** A replay uses the present images, because it must be able to confirm a fix. */
+function tellOtherImages(recorded: PlannedFolder | undefined, present: PlannedFolder | undefined): void {
+  if (recorded?.images === undefined || recorded.hash === present?.hash) return;
+  const changes = Object.entries(recorded.images).flatMap(([service, before]) => {
+    const now = present?.images?.[service] ?? before;
+    return now === before ? [] : `the image of ${service} is now ${now.slice(0, 19)}, not ${before.slice(0, 19)}`;
+  });
+  const reason = changes.join("; ") || "the compose file, a variable, a mounted file or a command has changed";
+  process.stderr.write(`${reason}, so this run may differ\n`);
 }
 
 /** The checks follow the promises of a store file, which may depend on its settings. */
@@ -110,7 +132,11 @@ function asItRan<Changed extends Plan>(original: Plan, changed: Changed): Change
 
 /** Tells if a build differs, because the run then differs too. @throws UsageError */
 async function withOwnTarget(plan: GuestPlan): Promise<GuestPlan> {
-  if (plan.folder !== undefined) return { ...subjectOf(folderTargetOf(plan.folder.target)).adopt(plan), builds: [] };
+  if (plan.folder !== undefined) {
+    const guest = await folderTargetOf(plan.folder.target);
+    tellOtherImages(plan.folder, guest.folder);
+    return { ...subjectOf(guest).adopt(plan), builds: [] };
+  }
   if (plan.store !== undefined) return asItRan(plan, await withOwnStore(plan, plan.store));
   if (nativeOf(plan) !== undefined) return withOwnMembers(plan);
   const sources = plan.builds.map(({ source }) => source);

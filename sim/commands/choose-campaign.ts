@@ -18,9 +18,11 @@ import {
 } from "../../reports/cli/seeds.ts";
 import { requireRunsInShard, type Shard, shardFileOf, shardOfFlags } from "../../reports/cli/shard.ts";
 import { UsageError } from "../../reports/exit-code.ts";
+import { parseFolderTarget } from "../../reports/files/folder-target.ts";
 import { hashOfTexts } from "../../reports/files/hash.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import { loadScenarioFiles, type ScenarioFile, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
+import { noContainersInDrills } from "../../reports/files/test-folder.ts";
 import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
 import { combined } from "../../scenarios/catalog/search/combined.ts";
 import type { FileSystemKind } from "../../scenarios/plan/hazards.ts";
@@ -213,6 +215,8 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
   }
   if (isGuestTarget(flags)) refuseWithoutInvariants(flags);
   if (flags.drills && isOfFolder(flags)) {
+    if (flags.target !== undefined && parseFolderTarget(flags.target).compose)
+      throw new UsageError(`leave --drills out: ${noContainersInDrills}`);
     throw new UsageError(
       `--drills does not apply to a folder, because real processes have other points: leave it out, and run faultline drill --target ${flags.target}`,
     );

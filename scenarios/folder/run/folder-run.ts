@@ -107,6 +107,7 @@ export class FolderRun implements OwnLoad {
     return [
       ...[...this.#services.calmFailures.values()].map(untestedOfEnd),
       ...excluded,
+      ...(this.#folder.untested ?? []),
       ...[...this.#busyClients].map(untestedOfBusyClient),
       ...(this.#hasLatePoints ? [...impliedGapsOf(this.#folder), firstStartGap] : []),
       ...untestedOfChecks(this.#commands),

@@ -29,7 +29,7 @@ test.each<[{ [name: string]: string }, RegExp]>([
   [{ Procfile: "a: x\na: y\n" }, /Procfile:2: the name a is used twice/],
   [{ Procfile: "test: x\n" }, /Procfile:1: the name test is reserved/],
   [{ Procfile: "a: x &\n" }, /Procfile:1: a must stay in the foreground/],
-  [{ "docker-compose.yaml": "" }, /docker-compose.yaml: .*Procfile/],
+  [{ "docker-compose.yaml": "" }, /docker-compose.yaml: only faultline sim .*nodes:FILE/],
   [{ ".env": "except=powerloss" }, /"powerloss" is no fault and no service; .*powerLoss/],
   [{ ".env": "commandMs=5s" }, /\.env:1: commandMs=5s is no time/],
   [{ ".env": "A='1\n2'\n\nSYNC off" }, /\.env:4: this line is no setting/],

@@ -43,7 +43,9 @@ const keyOf = ({ target, hash }: Pick<PlannedFolder, "target" | "hash">): string
 export function targetOfFolder(given: KeptFolder): GuestTarget {
   const folder = given.copy ? { ...given, hash: hashOf(given.hash + takeSnapshot(given.copy).hash) } : given;
   const { target, hash } = keep(keyOf(folder), folder);
-  return { builds: [], folder: { target, hash, native: { files: [], processor: processorName() } } };
+  const digests = folder.services.flatMap(({ name, container }) => (container ? [[name, container.image.digest]] : []));
+  const images = digests.length > 0 && { images: Object.fromEntries(digests) };
+  return { builds: [], folder: { target, hash, ...images, native: { files: [], processor: processorName() } } };
 }
 
 /** @throws BuildError */

@@ -2,9 +2,10 @@
  * Keeps in the cache what the threads and the commands of one store share. A week without a change removes it.
  */
 import { randomUUID } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { deserialize, serialize } from "node:v8";
+import { isReadable } from "../../../../reports/paths.ts";
 import { cacheFolder, unusableCache } from "../../compile/cache.ts";
 
 const unusedMsMax = 7 * 24 * 3_600_000;
@@ -17,11 +18,11 @@ const loaded = new Map<string, unknown>();
 export const keptPathOf = (name: string): string => join(folder(), name);
 
 /** Writes the file completely or not at all, and removes old ones. @throws BuildError */
-export function keepFile(name: string, content: string | Uint8Array): void {
+export function keepFile(name: string, content: string | Uint8Array, mode = 0o666): void {
   const draft = keptPathOf(randomUUID());
   try {
     mkdirSync(folder(), { recursive: true });
-    writeFileSync(draft, content);
+    writeFileSync(draft, content, { mode });
   } catch (error) {
     throw error instanceof Error && "syscall" in error ? unusableCache(error) : error;
   }
@@ -41,9 +42,9 @@ export function keepFile(name: string, content: string | Uint8Array): void {
 /** Each major version of Node has its own format. */
 const fileOf = (name: string): string => `${name}-${Number.parseInt(process.versions.node, 10)}.v8`;
 
-/** Returns the value. */
+/** Returns the value. Only this user can read the file, because variables and disks may have secrets. */
 export function keep<Value>(name: string, value: Value): Value {
-  keepFile(fileOf(name), serialize(value));
+  keepFile(fileOf(name), serialize(value), 0o600);
   loaded.set(keptPathOf(fileOf(name)), value);
   return value;
 }
@@ -51,7 +52,7 @@ export function keep<Value>(name: string, value: Value): Value {
 /** Returns what `keep` has got under that name, if the cache still has it. A thread reads it once. */
 export function kept<Value>(name: string): Value | undefined {
   const path = keptPathOf(fileOf(name));
-  if (!loaded.has(path) && existsSync(path)) loaded.set(path, unlessDamaged(readFileSync(path)));
+  if (!loaded.has(path) && isReadable(path)) loaded.set(path, unlessDamaged(readFileSync(path)));
   return loaded.get(path) as Value | undefined;
 }
 

@@ -1,0 +1,160 @@
+/*
+ * Reads a folder whose services a compose file names, and applies the defaults of their images.
+ */
+
+import { readdirSync, readFileSync, realpathSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { assert } from "../../../core/index.ts";
+import { UsageError } from "../../../reports/exit-code.ts";
+import { composeFileName, composeNameIn, savedComposeName } from "../../../reports/files/folder-target.ts";
+import { type FindCertificates, type NamedServices, readFolderWith } from "../../../reports/files/test-folder.ts";
+import { isReadable } from "../../../reports/paths.ts";
+import type { Untested } from "../../../scenarios/findings/untested.ts";
+import { kindOf, type TestFolder } from "../../../scenarios/folder/folder.ts";
+import { openImage } from "../../guest/images/image.ts";
+import { prepareImages } from "../../guest/images/prepare.ts";
+import { entryScriptsOf, templateOf } from "./commands.ts";
+import { ContainerFiles } from "./container-files.ts";
+import { projectOf } from "./keys.ts";
+import { type ComposeMachine, hostNamesOf, machinesIn, orderOf } from "./machines.ts";
+import { type ComposeContext, checkSharing, mountsOf } from "./mounts.ts";
+import { processOf } from "./process.ts";
+import { type ComposeTarget, resolveCompose, saveLineOf } from "./resolution.ts";
+import { projectNameOf, readMounted, savedPathsOf } from "./sources.ts";
+import { checkTyped, givenValuesOf, settingsAmong } from "./variables.ts";
+
+/** @param text the target as it was typed @throws UsageError, BuildError */
+export async function readComposeFolder(
+  text: string,
+  target: ComposeTarget,
+  findCertificates?: FindCertificates,
+): Promise<TestFolder> {
+  const { json, file, isSaved } = resolveCompose(target);
+  const [folder, given] = [realpathSync(target.path), givenValuesOf(target, isSaved)];
+  const [ignored, asked] = [new Map<string, Set<string>>(), new Set<string>()];
+  const onIgnored = (key: string, reason: string) =>
+    ignored.set(reason, (ignored.get(reason) ?? new Set<string>()).add(key));
+  const variableOf = (name: string): string | undefined => {
+    asked.add(name);
+    return given[name] ?? process.env[name];
+  };
+  let parts: Omit<NamedServices, "given">;
+  try {
+    const project = { name: projectNameOf(folder), ...projectOf(json, onIgnored) };
+    const pathOf = isSaved
+      ? savedPathsOf(project, folder, saveLineOf(target))
+      : (source: string) => resolve(folder, source);
+    parts = await servicesOf({ project, pathOf, variableOf, onIgnored }, target.path, given["template"]);
+  } catch (error) {
+    throw error instanceof UsageError ? new UsageError(`${file}: ${error.message}`) : error;
+  }
+  const written = textOf(folder, (name) => composeFileName.test(name) || (!isSaved && name === target.compose.name));
+  const isRead = (name: string): boolean =>
+    asked.has(name) ||
+    [...parts.scripts, textOf(folder, (it) => kindOf(it) !== undefined || it.startsWith("helper_"))].some((it) =>
+      it.includes(name),
+    );
+  checkTyped(target, { isSaved, written, isRead });
+  const unread = composeNameIn(folder) ?? savedComposeName;
+  if (isSaved && unread !== savedComposeName)
+    process.stderr.write(
+      `compose  the services come from ${file}; after a change of ${unread} or of its variables, save it again\n`,
+    );
+  const ofKeys = [...ignored].map(
+    ([reason, keys]): Untested => ({ kind: "setting", name: [...keys].sort().join(", "), reason, isLasting: true }),
+  );
+  const untested = [...ofKeys.sort((a, b) => (a.name < b.name ? -1 : 1)), ...parts.untested];
+  return readFolderWith(text, { ...parts, untested, given: settingsAmong(given, target, written) }, findCertificates);
+}
+
+const textOf = (folder: string, isWanted: (name: string) => boolean): string =>
+  readdirSync(folder)
+    .filter(isWanted)
+    .map((name) => join(folder, name))
+    .filter(isReadable)
+    .map((file) => readFileSync(file, "latin1"))
+    .join("\n");
+
+async function servicesOf(
+  context: ComposeContext,
+  path: string,
+  template: string | undefined,
+): Promise<Omit<NamedServices, "given">> {
+  const machines = machinesIn(context.project);
+  const opened = await openContainers(machines, context, path);
+  const sources = [
+    ...new Set(
+      opened.flatMap(({ container }) => container.mounts.flatMap((it) => (it.type === "bind" ? it.realPath : []))),
+    ),
+  ];
+  const mounted = new Map(sources.map((source) => [source, readMounted(source, realpathSync(path))]));
+  const commands = templateOf(opened, template);
+  const contents = opened.flatMap((each) => {
+    const { words, variables, mounts, healthCheck } = each.container;
+    const texts = [
+      words,
+      Object.values(variables),
+      healthCheck?.words ?? [],
+      mounts.flatMap((it) => (it.type === "text" ? it.text : [])),
+    ];
+    return [Buffer.from(texts.flat().join("\n")), ...entryScriptsOf(each)];
+  });
+  const searched = [
+    ...contents,
+    ...commands.scripts,
+    textOf(path, (name) => kindOf(name) !== undefined),
+    ...[...mounted.values()].flatMap((it) => it.contents),
+  ];
+  const services = opened.map(({ machine, name, container }) => {
+    const names = hostNamesOf(machine, machines, context.project, (word) => searched.some((it) => it.includes(word)));
+    return { name, line: "", ...orderOf(machine, machines), container: { ...container, ...names } };
+  });
+  for (const { name, after = [] } of services) {
+    const unchecked = services.find(
+      (it) => !it.container.healthCheck && after.some((wait) => wait.name === it.name && wait.until === "healthy"),
+    );
+    if (unchecked !== undefined)
+      throw new UsageError(
+        `${name} waits until ${unchecked.name} is healthy, but that service has no health check; add one, or use service_started`,
+      );
+  }
+  // The name of an image without the key `image` follows that of the folder.
+  const identity = services.map(({ container: { image, mounts, ...container }, ...service }) => [
+    service,
+    container,
+    image.digest,
+    mounts.map((it) => (it.type === "bind" ? { ...it, realPath: mounted.get(it.realPath)?.hash } : it)),
+  ]);
+  return { ...commands, services, identity: [identity, commands.places], contents, sources };
+}
+
+async function openContainers(machines: readonly ComposeMachine[], context: ComposeContext, folder: string) {
+  const checkedMounts = (declaredBy: (key: string) => readonly string[]) => {
+    const all = new Map(machines.map((machine) => [machine.name, mountsOf(machine, context, declaredBy)]));
+    checkSharing(all, context.onIgnored);
+    return all;
+  };
+  // A wrong mount gets its message before any image is unpacked.
+  checkedMounts(() => []);
+  const wanted = machines.map(({ key, service }) => ({
+    service: key,
+    name: service.image ?? `${context.project.name}-${key}`,
+    isBuilt: service.build !== undefined,
+  }));
+  const digests = await prepareImages({ folder, wanted, onNote: (note) => process.stderr.write(`image    ${note}\n`) });
+  const images = new Map(
+    wanted.map(({ service, name }) => {
+      const digest = digests.get(name);
+      assert(digest !== undefined, "each wanted image is prepared", name);
+      return [service, { ...openImage(digest), image: { name, digest } }];
+    }),
+  );
+  const all = checkedMounts((key) => Object.keys(images.get(key)?.config.Volumes ?? {}));
+  return machines.map((machine) => {
+    const [opened, mounts] = [images.get(machine.key), all.get(machine.name)?.map(({ mount }) => mount)];
+    assert(opened !== undefined && mounts !== undefined, "each machine has an image and mounts", machine.name);
+    const files = new ContainerFiles(opened.root, mounts);
+    const container = { image: opened.image, mounts, ...processOf(machine, opened.config, files, context) };
+    return { machine, name: machine.name, files, container };
+  });
+}

@@ -1,0 +1,72 @@
+/*
+ * The settings of a folder with a compose file. Its file .env belongs to Compose too, so it has that tool's syntax.
+ */
+
+import { join } from "node:path";
+import { UsageError } from "../../../reports/exit-code.ts";
+import { readEnvFile } from "../../../reports/files/env-file.ts";
+import { readTextFile } from "../../../reports/files/text-file.ts";
+import { isReadable } from "../../../reports/paths.ts";
+import { isVariableName, settingNames } from "../../../scenarios/folder/settings.ts";
+import type { Variables } from "../../../scenarios/history/tested.ts";
+import { similarNames } from "../../../scenarios/similar-names.ts";
+import { type ComposeTarget, interpolated } from "./resolution.ts";
+
+const ownNames = [...settingNames, "template"];
+
+/** As in Compose, the shell overrides a variable of the file .env. The target overrides both. @throws UsageError */
+export function givenValuesOf(target: ComposeTarget, isSaved: boolean): Variables {
+  const file = join(target.path, ".env");
+  const text = isReadable(file) ? readTextFile(file) : "";
+  const isPlain = text.split(/\r?\n/).every((line) => /^(?:#.*|\w+=[^$\\#"'`]*|)$/.test(line));
+  const pairs =
+    isPlain || isSaved
+      ? (text === "" ? [] : readEnvFile(file)).map(({ name, value }) => [name, value] as const)
+      : Object.entries(interpolated(target, text.match(/(?<=^[ \t]*(?:export +)?)[a-z_]\w*(?= *[=:])/gim) ?? []));
+  const values = pairs
+    .toSorted(([a], [b]) => Number(a > b) - Number(a < b))
+    .map(([name, value]) => [name, name === "PATH" || ownNames.includes(name) ? value : (process.env[name] ?? value)]);
+  return { ...Object.fromEntries(values), ...target.typed };
+}
+
+/**
+ * Leaves out the names in lower case that are only for Compose. A mistyped setting stays, and so gets its error.
+ *
+ * @param written the text of the compose files
+ */
+export function settingsAmong(given: Variables, { typed }: ComposeTarget, written: string): Variables {
+  const isSetting = (name: string): boolean =>
+    isVariableName(name) ||
+    settingNames.includes(name) ||
+    (!new RegExp(`\\$\\{?${name}\\b`).test(written) &&
+      (name in typed || similarNames(name, ownNames).some((it) => it.length <= name.length + 2 && it[0] === name[0])));
+  return Object.fromEntries(Object.entries(given).filter(([name]) => name !== "template" && isSetting(name)));
+}
+
+/**
+ * A variable in the target that reaches no service would seem to test another configuration.
+ *
+ * @param uses.written the text of the compose files
+ * @param uses.isRead whether a command mentions the name, or a service takes its value as it is
+ * @throws UsageError
+ */
+export function checkTyped(
+  { typed, path }: ComposeTarget,
+  uses: { readonly isSaved: boolean; readonly written: string; isRead(name: string): boolean },
+): void {
+  for (const name of Object.keys(typed).filter((it) => !ownNames.includes(it) && it !== "PATH")) {
+    const isForCompose = name.startsWith("COMPOSE_") || new RegExp(`\\$\\{?${name}\\b`).test(uses.written);
+    if (uses.isSaved && (isForCompose || !uses.isRead(name)))
+      throw new UsageError(
+        `${path}: the setting ${name} cannot change a saved compose file; save it again with that variable, or list ${name} without a value under environment`,
+      );
+    if (!isForCompose && !uses.isRead(name) && !uses.written.includes(name))
+      process.stderr.write(
+        `faultline: the compose file does not mention ${name}; to give it to a service, list it under environment\n`,
+      );
+    if (/PASSW|SECRET|TOKEN|_KEY$/i.test(name))
+      process.stderr.write(
+        `faultline: plans and reports repeat --target with the value of ${name}; set a secret in your shell or in .env\n`,
+      );
+  }
+}
