@@ -59,7 +59,7 @@ export function keptFolder(planned: PlannedFolder): KeptFolder {
 /** @throws BuildError */
 export function folderSubject(planned: PlannedFolder, fileSystem: Plan["fileSystem"]): GuestSubject {
   const folder = keptFolder(planned);
-  const profile = profileWith();
+  const profile = profileWith("connections");
   const searched = roundsScenarioOf(folder);
   const wallMs = folder.dateMs ?? timeWithin(folder.certificates ?? [], firstWallUs / 1_000);
   const adopt = (plan: Plan): Plan => {
