@@ -240,8 +240,9 @@ export class Kernel {
       return;
     }
     const queue = (taker ?? thread ?? process).pending;
-    if (signal >= firstRealTime || !queue.some((each) => each.signal === signal))
-      queue.push({ user: process.credentials.user.real, ...info });
+    // A timer has no user, and looks for this very object in the queues.
+    const queued = info.code === origin.timer ? info : { user: process.credentials.user.real, ...info };
+    if (signal >= firstRealTime || !queue.some((each) => each.signal === signal)) queue.push(queued);
     taker?.wake();
     process.changes.notify();
   }
