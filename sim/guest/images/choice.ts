@@ -3,14 +3,12 @@
  */
 import { basename } from "node:path";
 import { BuildError } from "../compile/go/build-error.ts";
-import type { Listed, Manifest } from "./archive/catalog.ts";
+import { type Listed, type Manifest, ownPlatform } from "./archive/catalog.ts";
 import { BadImage } from "./problem.ts";
 
 /** An image, with the path of its archive or layout. */
 export type Saved = Listed & { readonly path: string };
 
-/** The simulator runs only programs of this platform. */
-export const ownPlatform = "linux/amd64";
 export const archiveEnding = /\.(?:tar(?:\.(?:gz|zstd?|xz|bz2))?|tgz|tzst|oci)$/i;
 
 /** Without a tag, `docker save` writes all images of the repository. */

@@ -25,6 +25,8 @@ interface Reading {
   onBytes(bytes: Buffer): void;
 }
 
+/** The default limit of the program zstd. */
+const zstdWindowBytesMax = 2 ** 27;
 const magicNumbers = { gzip: /^1f8b08/, zstd: /^(?:28b52ffd|5.2a4d18)/, xz: /^fd377a585a00/, bzip2: /^425a683.3141/ };
 
 /** Returns the first bytes. */
@@ -72,6 +74,8 @@ export async function readDecompressed(extent: Extent, { signal, hash, onBytes }
   if (compression === undefined) return deliverAll(stored());
   if (compression !== "gzip" && compression !== "zstd")
     throw new BadImage(`it is compressed with ${compression}, but Faultline reads only gzip and zstd`);
+  if (compression === "zstd" && zstdWindowBytes(readStart(extent, 14)) > zstdWindowBytesMax)
+    throw new BadImage("its zstd window has more than 128 MiB, as after `zstd --long=28`");
   try {
     if (compression === "gzip") await pipeline(stored, createGunzip({ chunkSize: 2 ** 18 }), deliverAll);
     else await decodeZstd(stored(), deliver);
@@ -79,6 +83,14 @@ export async function readDecompressed(extent: Extent, { signal, hash, onBytes }
     signal.throwIfAborted();
     throw refusal ?? new BadImage(`its ${compression} data is cut off or damaged (${messageOf(error)})`);
   }
+}
+
+/** The memory that the decoder needs for the first frame. Source: RFC 8878, section 3.1.1.1. */
+function zstdWindowBytes(start: Buffer): number {
+  if (start.length < 14 || start[0] !== 0x28) return 0;
+  const flags = start.readUInt8(4);
+  const isOneSegment = (flags & 0x20) !== 0;
+  return isOneSegment ? start.readUIntLE(5, Math.min(6, 1 << (flags >> 6))) : 2 ** (10 + (start.readUInt8(5) >> 3));
 }
 
 /** Node 20 has no zstd. */

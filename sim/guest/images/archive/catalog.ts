@@ -26,6 +26,8 @@ interface Labels {
 /** A damaged image is listed with its problem, because it matters only if a service uses it. */
 export type Listed = Labels & ({ readonly manifest: Manifest } | { readonly problem: string });
 
+/** The simulator runs only programs of this platform. */
+export const ownPlatform = "linux/amd64";
 const indexDepthMax = 8;
 const descriptorsMax = 10_000;
 
@@ -89,9 +91,9 @@ function imageOf(members: Members, labels: Labels, config: Blob, layers: readonl
   const { value, digest } = readDocument(members, config);
   // Signatures and other artifacts have no root file system.
   if (fieldsOf(value)["rootfs"] === undefined) return [];
-  const own = platformOf(value) ?? "";
-  // The index may add a variant.
-  const platform = labels.platform?.startsWith(own) ? labels.platform : own || undefined;
+  // The index and the configuration can disagree, and each of them can rule the image out.
+  const stated = [labels.platform, platformOf(value)].filter(isText);
+  const platform = stated.find((each) => !each.startsWith(ownPlatform)) ?? stated[0];
   return [{ ...labels, platform, manifest: { digest, config: { name: config.name, digest }, layers } }];
 }
 
