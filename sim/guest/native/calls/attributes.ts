@@ -90,11 +90,15 @@ function readLink(caller: Caller, from: number, pathAt: number, at: number, room
   return caller.write(at, bytes) || bytes.length;
 }
 
+/** An entry point may prepare a log that is a link to /dev/stdout or /dev/null. Nothing reads those attributes. */
+const ignoresChanges = ({ isContainer }: Caller["kernel"], { type }: Entry): boolean =>
+  isContainer && type === fileType.device;
+
 /** As chmod(2). */
 export function setMode({ kernel, credentials }: Caller, entry: Entry, mode: number): number {
   if (entry.type === fileType.symlink) return E.OPNOTSUPP;
   // A socket or a pipe without a name has a mode that nothing reads.
-  if (entry.path === "") return 0;
+  if (entry.path === "" || ignoresChanges(kernel, entry)) return 0;
   const node = ownNode(entry);
   if (!actsAsOwner(credentials, node)) return E.PERM;
   const refused = maySetGroupBit(credentials, node.group) ? 0 : modeBit.setGroup;
@@ -125,6 +129,7 @@ function setOwner(caller: Caller, entry: Entry, ...ids: readonly number[]): numb
 
 /** @param unitNs 1,000 reads two of `timeval`, and a second reads a `struct utimbuf` */
 function setTimes(caller: Caller, entry: Entry, at: number, unitNs: number): number {
+  if (ignoresChanges(caller.kernel, entry)) return 0;
   const node = ownNode(entry);
   const fieldBytes = unitNs === nsPerSecond ? 8 : 16;
   const fieldAt = (place: number): Buffer => (at === 0 ? longs(0, nowNs) : padded(16, caller.read(place, fieldBytes)));

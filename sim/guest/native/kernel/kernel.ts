@@ -8,6 +8,7 @@ import type { Machine } from "../../machine/machine.ts";
 import { windowed } from "../../machine/windowed-random.ts";
 import { FileSystem } from "../files/file-system.ts";
 import { O, OpenFile } from "../files/open-file.ts";
+import { rootOf } from "../files/root.ts";
 import { ints } from "../linux/bytes.ts";
 import { afterExec } from "../linux/credentials.ts";
 import { lack } from "../linux/errors.ts";
@@ -99,7 +100,7 @@ export class Kernel {
   readonly refusals = new Refusals();
   readonly beforeEffect: KernelOptions["beforeEffect"];
   /** Its commands run in a container, so its processes see no others. */
-  isContainer = false;
+  readonly isContainer: boolean;
   /** Docker's init program. It has no thread: the kernel collects the orphans, and passes its signals to its child. */
   init: { readonly process: Process; readonly child: Process } | undefined;
   lastSocketInode = 10_000;
@@ -113,6 +114,7 @@ export class Kernel {
 
   constructor({ machine, random, step, beforeEffect, observer }: KernelOptions) {
     this.machine = machine;
+    this.isContainer = rootOf(machine)?.container !== undefined;
     this.boot = Boot.of(machine, random.fork("ids"));
     this.files = new FileSystem(machine, this.boot.memory);
     this.boot.memory = this.files.memory.disk;
@@ -169,7 +171,6 @@ export class Kernel {
       const ofInit = { ...image, path: initPath, words: [initPath, "--", ...image.words] };
       this.init = { process: create(initId, { ...command, image: ofInit }), child: process };
     }
-    this.isContainer ||= role !== undefined;
     this.#load(process, this.addProcess(process, Tracee.launch(process.space.addresses)));
     return process;
   }
