@@ -117,7 +117,9 @@ export function ranked(
   }
 
   for (const atMs of evidenceMs.slice(-neighboursMax)) {
-    const last = messages.findLast(({ first }) => first.event.lane === testMachine && first.sentMs < atMs);
+    const before = messages.filter(({ first }) => first.sentMs < atMs);
+    // The commands may run in a container.
+    const last = before.findLast(({ first }) => first.event.lane === testMachine) ?? before.at(-1);
     if (last !== undefined) raise(last.first, weights.ofEvidence);
   }
 

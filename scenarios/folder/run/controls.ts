@@ -7,7 +7,7 @@ import { type CheckResult, lackingResult, resultOf, type Violation } from "../..
 import { assertionsCheck } from "../../drive/assertions.ts";
 import type { Untested } from "../../findings/untested.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { isDriver, testMachine } from "../folder.ts";
+import { isDriver } from "../folder.ts";
 import { historyCheck } from "../history/history-check.ts";
 import { commandsIn, withCommands } from "../search/plans.ts";
 import { shortOutageMs } from "./outages.ts";
@@ -17,6 +17,8 @@ export interface Course {
   /** The phase of the drivers, with the waits after its faults. */
   readonly fromMs: number;
   readonly toMs: number;
+  /** The machines that only run commands. */
+  readonly clients: readonly string[];
   /** The first driver that has given up in a long outage, and the beginning of that outage. */
   readonly givenUp?: { readonly name: string; readonly atMs: number } | undefined;
 }
@@ -46,15 +48,15 @@ export function* compareWithControls(
   const explained = new Map<Violation, Untested>();
   let usual: readonly Violation[] | undefined;
   for (const { plan: control, keyOf, name, reasonOf } of controlsOf(plan, course)) {
-    const open = failuresIn(checks).filter((it) => !explained.has(it));
+    const open = failuresIn(checks, course).filter((it) => !explained.has(it));
     if (open.length === 0) break;
-    const keys = failuresIn(yield control)
+    const keys = failuresIn(yield control, course)
       // A driver that the control has ended only seems to hang.
       .filter(({ rule, identity = "" }) => rule !== "command-hangs" || !isDriver(identity))
       .map(keyOf);
     for (const failure of open.filter((it) => keys.includes(keyOf(it)))) {
       // Rounds repeat the drivers, which can show a bug that needs neither a fault nor a delay.
-      usual ??= failuresIn(yield withoutWaits(plan));
+      usual ??= failuresIn(yield withoutWaits(plan), course);
       if (!usual.map(keyOf).includes(keyOf(failure)))
         explained.set(failure, { kind: "test", name, reason: reasonOf(failure), isLasting: true });
     }
@@ -103,10 +105,12 @@ function withoutWaits(plan: Plan): Plan {
 }
 
 /** No control excuses a crash, or an assertion of a service. */
-const failuresIn = (checks: Checks): Violation[] =>
+const failuresIn = (checks: Checks, { clients }: Course): Violation[] =>
   checks.flatMap(({ name, violations }) =>
     violations.filter(({ rule, member }) =>
-      name === assertionsCheck ? member === testMachine : name === historyCheck || rule.startsWith("command-"),
+      name === assertionsCheck
+        ? clients.some((it) => it === member)
+        : name === historyCheck || rule.startsWith("command-"),
     ),
   );
 

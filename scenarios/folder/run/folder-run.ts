@@ -138,7 +138,12 @@ export class FolderRun implements OwnLoad {
     const fromMs = this.#world.nowMs();
     yield* this.#phase("drivers", all([this.#runDrivers(), this.#makeInTime(faults)]));
     if (this.#hasLatePoints)
-      this.course = { fromMs, toMs: this.#world.nowMs(), givenUp: this.#check.givenUpUnder(run.log.outcomes) };
+      this.course = {
+        clients: clientsOf(this.#folder),
+        fromMs,
+        toMs: this.#world.nowMs(),
+        givenUp: this.#check.givenUpUnder(run.log.outcomes),
+      };
     if (destruction !== undefined) yield* this.#destroy(destruction);
     if (!(yield* this.#areUp(this.#services.awaitRecovery()))) return;
     yield* this.#runChecks();

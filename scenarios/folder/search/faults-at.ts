@@ -6,7 +6,7 @@ import { killedLengthsOf } from "../../disk/killed-write.ts";
 import type { PointFault, PointFaultKind } from "../../plan/folder-plan.ts";
 import { lossKinds } from "../../plan/hazards.ts";
 import { isExcepted } from "../except.ts";
-import { comparesFiles, type TestFolder, testMachine, victimsOf } from "../folder.ts";
+import { clientsOf, comparesFiles, type TestFolder, testMachine, victimsOf } from "../folder.ts";
 import { shortOutageMs } from "../run/outages.ts";
 import type { Point, Step } from "../run/port.ts";
 
@@ -46,7 +46,7 @@ function faultsOfServices(place: Point, folder: TestFolder): PointFault[] {
   const losses = isInMemory ? [] : (place.losses ?? []);
   const at = { node, during, point };
   const ofConnection = kindsOfConnection(place, folder).map((by) => ({ by, ...at }));
-  if (node === testMachine) return ofConnection.flatMap((fault) => withLengths(fault, folder));
+  if (clientsOf(folder).includes(node)) return ofConnection.flatMap((fault) => withLengths(fault, folder));
   // A power loss also empties the memory, and closes no connection. So the last point gets one in any case.
   const needsLoss =
     losses.length === 0 &&
@@ -70,7 +70,7 @@ function faultsOfServices(place: Point, folder: TestFolder): PointFault[] {
 function kindsOfConnection({ node, receiver, connection }: Point, folder: TestFolder): PointFaultKind[] {
   if (receiver === undefined || connection === undefined) return [];
   const hasPoints = victimsOf(folder).includes(receiver);
-  if (node === testMachine && !hasPoints) return [];
+  if (!hasPoints && clientsOf(folder).includes(node)) return [];
   const ofRequest: PointFaultKind[] = hasPoints ? ["lateRequest"] : ["lostReply", "lateRequest"];
   const kinds: PointFaultKind[] = connection.isReply ? ["lostReply"] : ofRequest;
   return kinds.filter((by) => !isExcepted(folder, by, node) && !isExcepted(folder, by, receiver));

@@ -64,7 +64,8 @@ function topicsIn(all: readonly Point[]): (point: Point) => string | undefined {
 }
 
 /** Whether it is a message from or to a command. */
-export const isWithCommands = ({ node, receiver }: Point): boolean => node === testMachine || receiver === testMachine;
+export const isWithCommands = ({ node, receiver, isWithClient }: Point): boolean =>
+  isWithClient || node === testMachine || receiver === testMachine;
 
 /** Whether it is a send on a connection that its machine has opened. */
 export const isRequest = ({ connection }: Point): boolean => connection?.isReply === false;

@@ -58,8 +58,8 @@ export interface NativeOptions extends Start {
   readonly computeMsMax?: number;
 }
 
-/** Learns what a command of `spawn` does. */
-interface SpawnObserver {
+/** Learns what a command of `spawn` does. Its optional handlers take the place of those of the guest. */
+interface SpawnObserver extends Partial<Pick<Launch, "onLine" | "onProcessExit">> {
   /** It or a descendant is about to change the disk. Only a guest with `onStep` reports that. */
   onChange?(): void;
   onOutput(bytes: Uint8Array): void;
@@ -95,7 +95,8 @@ export class NativeGuest implements GuestProcess {
     this.#logs = new ProcessLogs({
       ...options,
       // A line may make the world kill the node.
-      onLine: (line, processId) => this.#hasEnded || options.onLine(line, processId),
+      onLine: (line, { id, command }) =>
+        this.#hasEnded || (this.#spawned.get(command)?.onLine ?? options.onLine)(line, id),
     });
     this.#evidence = new CallEvidence(machine.timeline);
     this.#notes = new ExitNotes(this.#logs, this.#evidence);
@@ -127,7 +128,7 @@ export class NativeGuest implements GuestProcess {
     const output = new Output((bytes) => machine.timeline.note(`print ${machine.name}`, bytes));
     this.#guarded(() => {
       for (const command of commands) {
-        const process = this.#launch(command, output, (exit) => {
+        const process = this.#launch(command, output, this.#options, (exit) => {
           this.kill(false);
           this.#options.onExit(exit);
         });
@@ -137,7 +138,12 @@ export class NativeGuest implements GuestProcess {
   }
 
   /** If a container cannot start the program, its command prints the reason, and ends without a process. */
-  #launch(command: NativeCommand, output: Output, onFailure: (exit: GuestExit) => void): Process | undefined {
+  #launch(
+    command: NativeCommand,
+    output: Output,
+    { onLine = this.#options.onLine }: Pick<SpawnObserver, "onLine">,
+    onFailure: (exit: GuestExit) => void,
+  ): Process | undefined {
     try {
       return startCommand(this.kernel, command, output);
     } catch (error) {
@@ -146,7 +152,7 @@ export class NativeGuest implements GuestProcess {
       this.kernel.machine.timeline.later(0, () => {
         if (this.#hasEnded) return;
         output.write(Buffer.from(`${message}\n`));
-        this.#options.onLine(message);
+        onLine(message);
         if (!this.#hasEnded) onFailure({ status: { type: "code", code }, code, log: [message] });
       });
       return undefined;
@@ -183,7 +189,7 @@ export class NativeGuest implements GuestProcess {
       observer.onOutput(bytes);
     });
     this.#guarded(() => {
-      const process = this.#launch(command, output, (exit) => observer.onExit(exit));
+      const process = this.#launch(command, output, observer, (exit) => observer.onExit(exit));
       if (process !== undefined) this.#spawned.set(process, observer);
     });
     return {
@@ -194,6 +200,12 @@ export class NativeGuest implements GuestProcess {
         for (const process of family) this.kernel.end(process, signals.kill);
       },
     };
+  }
+
+  /** Whether the present step is one of a command of `spawn`, or of its descendants. */
+  get runsSpawned(): boolean {
+    const { current } = this.kernel;
+    return current !== undefined && this.#spawned.has(current.process.command);
   }
 
   callsOf(processId: number | undefined): Calls | undefined {
@@ -383,7 +395,7 @@ export class NativeGuest implements GuestProcess {
     if (!isChild && !isOrderly(exit.status)) this.#failure ??= exit;
     const goesOn = isChild || (this.#isShuttingDown && this.#commands.size > 0);
     const ofNode = goesOn ? undefined : (this.#failure ?? exit);
-    if (exit !== ofNode) onProcessExit?.(exit);
+    if (exit !== ofNode) (this.#spawned.get(process.command)?.onProcessExit ?? onProcessExit)?.(exit);
     this.#spawned.get(process)?.onExit(exit);
     if (ofNode === undefined) return;
     this.kill(false);

@@ -26,7 +26,9 @@ interface Writer {
   hasPrintedHead?: boolean;
 }
 
-type Reader = Pick<Launch, "machine" | "onLine" | "onAssertion" | "onSdkLine" | "isLogFile">;
+type Reader = Pick<Launch, "machine" | "onAssertion" | "onSdkLine" | "isLogFile"> & {
+  onLine(line: string, process: Process): void;
+};
 
 const standardError = 2;
 const sdkPath = `${sdkDirectory}/${sdkFileName}`;
@@ -93,7 +95,7 @@ export class ProcessLogs {
     if (isPiped && this.#piped.push(line) > pipedLinesMax) this.#piped.shift();
     keepLine(this.#writerOf(process).lines, line);
     keepLine(this.#writerOf(process.command).familyLines, line);
-    this.#reader.onLine(line, process.id);
+    this.#reader.onLine(line, process);
   }
 
   #report(lines: readonly string[]): void {

@@ -60,6 +60,8 @@ export abstract class GuestNode {
   process: GuestProcess | undefined;
   /** Undefined while it is down, or has told no role. */
   belief: Belief | undefined;
+  /** It asks the process to shut down. */
+  protected stopSignal = sigterm;
   protected readonly stage: Stage;
   protected readonly planned: PlannedMember;
   #lines: string[] = [];
@@ -229,7 +231,7 @@ export abstract class GuestNode {
         done(end.reason === "killed" ? undefined : end);
       };
       this.resume();
-      process?.signal(sigterm);
+      process?.signal(this.stopSignal);
       const attempt = () => ready(this.process !== process);
       const limit = { rule: "shutdown-late", sinceMs: this.stage.nowMs(), limitMs: withinMs, attempt };
       this.stage.timeline.later(withinMs, () => {

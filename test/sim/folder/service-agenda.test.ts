@@ -13,8 +13,8 @@ import { stepKindsOf } from "../../../scenarios/folder/search/step-kinds.ts";
 import { readSettings } from "../../../scenarios/folder/settings.ts";
 import { countedKindOf } from "../../../scenarios/plan/counted-faults.ts";
 import { faultTable } from "../../../scenarios/plan/faults.ts";
+import { Hosts } from "../../../sim/guest/servers/folder/container/hosts.ts";
 import { routeOf, topicOf } from "../../../sim/guest/servers/folder/sends.ts";
-import { ipOf } from "../../../sim/guest/servers/store/preparation.ts";
 import { profileWith } from "../../../sim/guest/world/profile.ts";
 import { SimRandom } from "../../../sim/random.ts";
 
@@ -98,14 +98,13 @@ test("rounds begin and end with the load, and spare unused disks and what except
 
 /** @param sends in hexadecimal digits; a reply begins with "<" */
 function sizesOfKinds(sends: readonly string[]): number[] {
-  const [plan] = baselinesOf(folderOf(), 1);
-  assert(plan !== undefined);
+  const hosts = new Hosts(folderOf());
   const points = sends.map((text) => {
     const isReply = text.startsWith("<");
     const [node, receiver] = isReply ? (["db", "app"] as const) : (["app", "db"] as const);
-    const ip = ipOf(plan.members.findIndex(({ name }) => name === receiver));
+    const ip = hosts.ipOf(receiver);
     const sending = { bytes: Buffer.from(text.replace("<", ""), "hex"), ip, connection: { clientPort: 1, isReply } };
-    return { ...request(""), node, ...routeOf(sending, node, plan) };
+    return { ...request(""), node, ...routeOf(sending, node, hosts) };
   });
   return stepKindsOf(points).map(({ points }) => points.length);
 }

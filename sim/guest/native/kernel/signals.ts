@@ -82,3 +82,6 @@ export function effectOf(signal: number, { handler }: Action): "handler" | "igno
 /** "SIGSEGV" for 11. */
 export const signalName = (signal: number): string =>
   Object.entries(constants.signals).find(([, number]) => number === signal)?.[0] ?? `signal ${signal}`;
+
+/** 11 for "SIGSEGV". */
+export const signalNamed = (name: string): number | undefined => new Map(Object.entries(constants.signals)).get(name);

@@ -4,12 +4,18 @@
 
 import { basename } from "node:path";
 import { pathVariablesOf } from "../../../../reports/paths.ts";
+import { sdkVariablesOf } from "../../../../scenarios/drive/sdk-output.ts";
+import type { Container } from "../../../../scenarios/folder/container.ts";
 import type { Service, TestFolder } from "../../../../scenarios/folder/folder.ts";
-import { variablesOf } from "../../../../scenarios/folder/variables.ts";
+import { stopFaultsPath, variablesOf } from "../../../../scenarios/folder/variables.ts";
 import type { NativeCommand } from "../../native/command.ts";
+import { sdkDirectory } from "../../native/files/file-system.ts";
 import { Project } from "../../native/files/project.ts";
 import { homePath } from "../../native/kernel/system-files.ts";
 import { shellOfCopy } from "./copy/shell.ts";
+
+/** A compose file may send the output of the SDKs elsewhere for its local runs, where no assertion would count. */
+const reportVariables = { ...sdkVariablesOf(sdkDirectory), ANTITHESIS_STOP_FAULTS: stopFaultsPath };
 
 /** A command without its words. */
 export type Shell = Omit<NativeCommand, "words">;
@@ -26,8 +32,14 @@ export function shellOf(folder: TestFolder): Shell {
   };
 }
 
-/** The command that runs the line of a service. */
-export const commandOf = ({ line }: Service, shell: Shell): NativeCommand => ({
-  ...shell,
-  words: ["/bin/sh", "-c", line],
+/** The command that runs the line of a service, or the entry point of its container. */
+export const commandOf = ({ line, container }: Service, shell: Shell): NativeCommand =>
+  container === undefined ? { ...shell, words: ["/bin/sh", "-c", line] } : commandIn(container, "main");
+
+/** With the role "exec", it starts beside the entry point. */
+export const commandIn = (container: Container, role: "main" | "exec"): NativeCommand => ({
+  words: container.words,
+  variables: new Map(Object.entries({ PYTHONUNBUFFERED: "1", ...container.variables, ...reportVariables })),
+  directory: container.directory,
+  container: { ...container, role },
 });

@@ -9,7 +9,8 @@ import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../../scenarios/run.ts";
 import { ipText } from "../../machine/net/network.ts";
 import type { GuestWorld } from "../../world/world.ts";
-import { ipOf } from "../store/preparation.ts";
+import { Hosts } from "./container/hosts.ts";
+import { keptFolder } from "./subject.ts";
 
 /** Returns nothing for any other run. @param record runs a plan with a trace */
 export async function effectOfFaults(
@@ -29,10 +30,10 @@ export async function effectOfFaults(
 }
 
 /** A reader does not know the simulated addresses, so the first mention of each in a quotation gets its machine's name. */
-function withNames({ story, trace }: ReturnType<typeof effectOf>, { members }: Plan): ReturnType<typeof effectOf> {
-  const machines = members.map(({ name }, position) => ({
+function withNames({ story, trace }: ReturnType<typeof effectOf>, { folder }: Plan): ReturnType<typeof effectOf> {
+  const machines = (folder ? new Hosts(keptFolder(folder)).all : []).map(({ name, ip }) => ({
     name,
-    address: new RegExp(String.raw`\b${ipText(ipOf(position)).replaceAll(".", "\\.")}\b(?::\d+)?`),
+    address: new RegExp(String.raw`\b${ipText(ip).replaceAll(".", "\\.")}\b(?::\d+)?`),
   }));
   const named = (text: string): string =>
     machines.reduce((it, { name, address }) => it.replace(address, `$& [${name}]`), text);

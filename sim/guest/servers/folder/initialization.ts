@@ -10,7 +10,7 @@ import { isDeepStrictEqual } from "node:util";
 import { Budgets } from "../../../../scenarios/budget/budgets.ts";
 import { largeBudgets, simulatedBudgets, termsOfFolder } from "../../../../scenarios/budget/limits.ts";
 import type { TreeImage } from "../../../../scenarios/disk/tree-image.ts";
-import { machinesOf, type Service, type TestFolder, testMachine } from "../../../../scenarios/folder/folder.ts";
+import { type Service, type TestFolder, testMachine } from "../../../../scenarios/folder/folder.ts";
 import { commandsIn } from "../../../../scenarios/folder/search/plans.ts";
 import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
@@ -19,9 +19,9 @@ import type { Machine } from "../../machine/machine.ts";
 import { machineWithData } from "../../native/alone.ts";
 import { usedAs } from "../../native/files/host-files.ts";
 import { setUpMachine } from "../store/first-start.ts";
-import { ipOf } from "../store/preparation.ts";
 import { type Derived, Remembered } from "../store/remembered.ts";
 import { commandOf, type Shell } from "./commands.ts";
+import { Hosts } from "./container/hosts.ts";
 import { costlyCalls, LoneStart } from "./lone-start.ts";
 
 /** The work that the first start of a service can skip. */
@@ -43,7 +43,14 @@ export function initializationsOf(
 ): Initializations {
   const { budgets, startMs, buildFiles } = folder;
   const { wallMs, setupMs = startMs } = commandsIn(plan);
-  const common = [[...(shell.variables ?? [])], shell.project?.root, machinesOf(folder), budgets, startMs, setupMs];
+  const common = [
+    [...(shell.variables ?? [])],
+    shell.project?.root,
+    new Hosts(folder).layout,
+    budgets,
+    startMs,
+    setupMs,
+  ];
   // Only a run knows the time at which a line with `after` begins, and its files may contain that time.
   const services = machineVersionOf(plan) >= 4 ? folder.services.filter(({ isTask, after }) => !isTask && !after) : [];
   return new Map(
@@ -85,9 +92,10 @@ function initialize(startOn: (disk?: TreeImage) => LoneStart): Initialization | 
 }
 
 function machineOf({ name }: Service, folder: TestFolder, plan: Plan): Machine {
-  const names = machinesOf(folder);
-  const lone = machineWithData({ name, ip: ipOf(names.indexOf(name)) }, machineVersionOf(plan), plan);
-  for (const [position, other] of names.entries()) if (other !== name) lone.network.addHost(other, ipOf(position));
+  const hosts = new Hosts(folder);
+  const lone = machineWithData({ name, ip: hosts.ipOf(name) }, machineVersionOf(plan), plan);
+  for (const other of hosts.all) if (other.name !== name) lone.network.addHost(other.name, other.ip);
+  hosts.describeIn(lone.network);
   const budgets = new Budgets({ defaults: simulatedBudgets, large: largeBudgets, nowMs: () => lone.timeline.nowMs });
   budgets.terms = termsOfFolder(testMachine, folder.budgets);
   const machine = { ...lone, meter: budgets.meterOf(name) };

@@ -9,9 +9,9 @@ import type { FileTree } from "../../../../scenarios/disk/file-tree.ts";
 import { pageBytes } from "../../../../scenarios/disk/pages.ts";
 import type { LossRandom, PowerLoss } from "../../../../scenarios/disk/power-loss.ts";
 import { imageOf, pathsBelow } from "../../../../scenarios/disk/tree-image.ts";
-import { type ExitStatus, isFault, isSuccess } from "../../../../scenarios/drive/exit.ts";
+import { type ExitStatus, isFault, isSuccess, statusText } from "../../../../scenarios/drive/exit.ts";
 import { killedBy } from "../../../../scenarios/drive/process-ends.ts";
-import type { Service } from "../../../../scenarios/folder/folder.ts";
+import { type Service, testMachine } from "../../../../scenarios/folder/folder.ts";
 import type { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
 import { isDiskError } from "../../../../scenarios/folder/run/point-faults.ts";
 import type { CommandObserver, RunningCommand, Step } from "../../../../scenarios/folder/run/port.ts";
@@ -21,15 +21,17 @@ import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import type { Source } from "../../../../scenarios/run.ts";
 import type { AfterChange, Disk, Unwritten } from "../../machine/disk.ts";
 import type { GuestExit, GuestProcess, Launch } from "../../machine/process.ts";
+import type { NativeCommand } from "../../native/command.ts";
 import type { HostFiles } from "../../native/files/host-files.ts";
 import { type GuestStep, NativeGuest } from "../../native/guest.ts";
+import { signalNamed } from "../../native/kernel/signals.ts";
 import type { Sending } from "../../native/sockets/socket-file.ts";
 import { circumstancesOf, GuestNode } from "../../world/node.ts";
 import type { Stage } from "../../world/stage.ts";
 import { setUpMachine } from "../store/first-start.ts";
 import { logLineOf } from "../store/node.ts";
-import { ipOf } from "../store/preparation.ts";
-import { commandOf, type Shell } from "./commands.ts";
+import { commandIn, commandOf, type Shell } from "./commands.ts";
+import type { Hosts } from "./container/hosts.ts";
 import type { Initialization } from "./initialization.ts";
 import { quotedStartOf } from "./messages.ts";
 import type { Notes } from "./notes.ts";
@@ -45,6 +47,7 @@ interface NodeParts {
   readonly service: Service | undefined;
   readonly initialization: Initialization | undefined;
   readonly isVictim: boolean;
+  readonly hosts: Hosts;
   readonly shell: Shell;
   readonly notes: Notes;
   readonly run: FolderRun;
@@ -62,7 +65,11 @@ export class FolderNode extends GuestNode {
   readonly #parts: NodeParts;
   /** Undefined after the first start of its service. */
   #initialization: Initialization | undefined;
-  #onLine: Launch["onLine"] | undefined;
+  #launch: Launch | undefined;
+  /** The time of a cached initialization is passing. */
+  #isInitializing = false;
+  /** The starts of the commands that wait for its container. */
+  readonly #waiting = new Set<() => void>();
   readonly #hostFiles: HostFiles[] = [];
   readonly #commands = new Set<CommandObserver>();
   /** The step that it is about to take, and the fault that is about to hit it. */
@@ -78,12 +85,21 @@ export class FolderNode extends GuestNode {
       stage.ended(name, end);
       if (end.reason !== "killed" && !end.wasAsked)
         parts.run.noteServiceEnd({ name, status: end.status, log: end.log });
+      if (end.reason !== "killed")
+        this.#endCommands(
+          end.wasAsked || parts.run.isDisturbed
+            ? undefined
+            : `the entry point of ${name} has ended with ${statusText(end.status)}`,
+        );
       // No repair starts a task again.
       if (parts.service !== undefined && !parts.run.mayRun(name)) this.membership = "nevermore";
     };
-    super({ ...stage, ended }, planned, { ip: ipOf(stage.plan.members.indexOf(planned)), isOwn: () => true });
+    super({ ...stage, ended }, planned, { ip: parts.hosts.ipOf(planned.name), isOwn: () => true });
     this.isSupervised = true;
     this.#parts = parts;
+    const stopSignal = signalNamed(parts.service?.container?.stop.signal ?? "SIGTERM");
+    assert(stopSignal !== undefined, "a container has a known stop signal", this.name);
+    this.stopSignal = stopSignal;
     if (parts.isVictim && this.machine.version >= 4) {
       this.machine.disk.onRead = this.#beforeRead;
       this.machine.disk.refusesMove = this.#refusesMove;
@@ -118,6 +134,7 @@ export class FolderNode extends GuestNode {
     const [{ service, shell }, skipped] = [this.#parts, this.#initialization];
     assert(service !== undefined, "the machine has a service", this.name);
     this.#initialization = undefined;
+    this.#isInitializing = skipped !== undefined;
     if (skipped === undefined) {
       guest.start([commandOf(service, shell)]);
       return;
@@ -125,41 +142,42 @@ export class FolderNode extends GuestNode {
     this.machine.disk.restore(skipped.disk);
     this.stage.diskFaults.noteChange(this.name);
     this.stage.timeline.later(skipped.durationMs, () => {
-      for (const line of skipped.lines) this.#onLine?.(line);
+      for (const line of skipped.lines) this.#launch?.onLine(line);
       if (this.process === guest) this.runService();
     });
   }
 
-  startCommand(path: string, observer: CommandObserver): RunningCommand {
-    const decoder = new StringDecoder();
-    this.#commands.add(observer);
-    this.machine.meter?.noteStart();
-    let hasOnlyRead = true;
-    const { refusals } = this.guest.kernel;
-    let lastCalls: GuestExit["calls"];
-    const { kill } = this.guest.spawn(
-      { ...this.#parts.shell, words: [path] },
-      {
-        onChange: () => {
-          hasOnlyRead = false;
-        },
-        onOutput: (bytes) => observer.onOutput(decoder.write(bytes)),
-        onExit: ({ status, calls }) => {
-          lastCalls = calls;
-          this.#commands.delete(observer);
-          if (!isSuccess(status)) this.reportRefusals();
-          observer.onEnd(status, isOwnFault(status));
-        },
-      },
-    );
-    // A service passes the errors of its disk on.
-    const names = this.stage.plan.members.map(({ name }) => name);
-    return {
-      kill,
-      refusals: () => refusals.linesOfCalls,
-      hasOnlyRead: () => hasOnlyRead,
-      circumstances: () => circumstancesOf(this.stage, names, lastCalls),
+  /** In a container that is down, it waits for the next start. */
+  startCommand(command: NativeCommand, observer: CommandObserver): RunningCommand {
+    // The files of a container that has done its work still serve its commands.
+    if (this.process === undefined && this.membership === "nevermore") this.start();
+    let running: Required<RunningCommand> | undefined;
+    const begin = (): void => {
+      this.machine.meter?.noteStart();
+      running = this.#spawn(command, observer, { isLogged: true });
     };
+    this.#waiting.add(begin);
+    this.#startWaiting();
+    return (
+      running ?? {
+        kill: () => this.#waiting.delete(begin) || running?.kill(),
+        refusals: () => running?.refusals() ?? [],
+        circumstances: () => running?.circumstances() ?? {},
+      }
+    );
+  }
+
+  /** Only its exit code counts, and the log of the service lacks its lines. */
+  startHealthCheck(observer: CommandObserver): RunningCommand {
+    const container = this.#parts.service?.container;
+    assert(container?.healthCheck !== undefined, "the service has a health check", this.name);
+    if (this.process !== undefined && !this.#isInitializing)
+      return this.#spawn(commandIn({ ...container, words: container.healthCheck.words }, "exec"), observer, {
+        isLogged: false,
+      });
+    observer.onOutput("its server has not started");
+    observer.onEnd({ type: "code", code: 1 });
+    return { kill: () => undefined };
   }
 
   /** Takes a step that has ended. */
@@ -203,8 +221,7 @@ export class FolderNode extends GuestNode {
     const loss = super.kill(how);
     this.damaged = this.machine.disk.tree.copy();
     if (this.#parts.service === undefined) this.tellAfterFault([survivorsText(imageOf(this.damaged))]);
-    for (const observer of this.#commands) observer.onEnd(killedBy("SIGKILL").status);
-    this.#commands.clear();
+    this.#endCommands();
     return loss;
   }
 
@@ -224,22 +241,20 @@ export class FolderNode extends GuestNode {
 
   protected launch(options: Launch): GuestProcess {
     const { service, notes, run, isVictim } = this.#parts;
-    // The exit code of a command judges its exceptions and those of its children. But no script can excuse a SIGSEGV.
-    const ofCommands: Partial<Launch> = {
-      onLine: (line) => this.read(line),
-      onProcessExit: (exit) => isOwnFault(exit.status) && options.onProcessExit?.(exit),
-    };
-    const guest = new NativeGuest({
+    const isClient = this.#parts.hosts.all.some((it) => it.name === this.name && it.isClient);
+    const guest: NativeGuest = new NativeGuest({
       ...options,
-      ...(service === undefined && ofCommands),
       ...(isVictim && { onStep: this.#beforeStep }),
-      ...(!isVictim && service === undefined && this.machine.version >= 4 && { onStep: this.#beforeRequest }),
+      ...(!isVictim && isClient && this.machine.version >= 4 && { onStep: this.#beforeRequest }),
       commands: [],
-      spinsSlowly: service === undefined,
-      onSdkLine: (line) => run.noteSdkLine(this.name, line),
+      spinsSlowly: isClient,
+      // A command cannot report the set-up, for which it has waited itself.
+      onSdkLine: (line) =>
+        run.noteSdkLine(guest.runsSpawned && run.startedCommands > 0 ? testMachine : this.name, line),
       giveUp: this.stage.giveUp,
     });
-    this.#onLine = options.onLine;
+    this.#launch = options;
+    if (this.#waiting.size > 0) this.stage.timeline.later(0, () => this.#startWaiting());
     if (service !== undefined && run.mayRun(this.name)) this.runService(guest);
     notes.mountIn(guest.kernel.files);
     this.#memory = guest.kernel.files.memory.disk;
@@ -251,9 +266,59 @@ export class FolderNode extends GuestNode {
     this.stage.log(this.name, logLineOf(line));
   }
 
+  #startWaiting(): void {
+    for (const begin of this.#waiting) if (this.process !== undefined && this.#waiting.delete(begin)) begin();
+  }
+
+  #spawn(
+    command: NativeCommand,
+    observer: CommandObserver,
+    { isLogged }: { readonly isLogged: boolean },
+  ): Required<RunningCommand> {
+    const decoder = new StringDecoder();
+    this.#commands.add(observer);
+    let hasOnlyRead = true;
+    const { refusals } = this.guest.kernel;
+    let lastCalls: GuestExit["calls"];
+    const { kill } = this.guest.spawn(command, {
+      onChange: () => {
+        hasOnlyRead = false;
+      },
+      onOutput: (bytes) => observer.onOutput(decoder.write(bytes)),
+      onLine: (line) => isLogged && this.read(line),
+      // The exit code of a command judges its exceptions and those of its children. But no script can excuse a SIGSEGV.
+      onProcessExit: (exit) => isLogged && isOwnFault(exit.status) && this.#launch?.onProcessExit?.(exit),
+      onExit: ({ status, calls }) => {
+        lastCalls = calls;
+        this.#commands.delete(observer);
+        if (isLogged && !isSuccess(status)) this.reportRefusals();
+        observer.onEnd(status, isOwnFault(status));
+      },
+    });
+    // A service passes the errors of its disk on.
+    const names = this.stage.plan.members.map(({ name }) => name);
+    return {
+      kill,
+      refusals: () => refusals.linesOfCalls,
+      hasOnlyRead: () => hasOnlyRead,
+      circumstances: () => circumstancesOf(this.stage, names, lastCalls),
+    };
+  }
+
+  /** @param error no fault has ended their machine, so they fail as under `docker exec` */
+  #endCommands(error?: string): void {
+    for (const observer of this.#commands) {
+      if (error !== undefined) observer.onOutput(`\nerror: ${error}, and has taken this command with it\n`);
+      observer.onEnd(error === undefined ? killedBy("SIGKILL").status : { type: "code", code: 137 });
+    }
+    this.#commands.clear();
+  }
+
   /** Beside services, the commands have points only at their sends over TCP. */
-  readonly #beforeRequest = (made: GuestStep): AfterChange =>
-    "call" in made || made.connection === undefined ? () => undefined : this.#beforeStep(made);
+  readonly #beforeRequest = (made: GuestStep): AfterChange => {
+    if (this.process?.isRunning && !this.guest.runsSpawned) this.#parts.run.noteBusyClient(this.name);
+    return "call" in made || made.connection === undefined ? () => undefined : this.#beforeStep(made);
+  };
 
   /** A report shows a read only if it has failed. */
   readonly #beforeRead: Disk["onRead"] = (read, openFile) => {
@@ -283,7 +348,7 @@ export class FolderNode extends GuestNode {
     const isSend = !("call" in made);
     if (isSend && this.#parts.service === undefined && this.#parts.isVictim) return () => undefined;
     const step: Step = isSend
-      ? { call: "send", subject: quotedStartOf(made.bytes), ...routeOf(made, this.name, this.stage.plan) }
+      ? { call: "send", subject: quotedStartOf(made.bytes), ...routeOf(made, this.name, this.#parts.hosts) }
       : stepOf(made);
     this.#step = step;
     this.#unwritten = isSend || made.isInMemory ? undefined : made.unwritten?.();

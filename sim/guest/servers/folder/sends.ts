@@ -3,9 +3,8 @@
  */
 
 import type { Step } from "../../../../scenarios/folder/run/port.ts";
-import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { Sending } from "../../native/sockets/socket-file.ts";
-import { ipOf } from "../store/preparation.ts";
+import type { Hosts } from "./container/hosts.ts";
 
 const readBytesMax = 200;
 const headBytesMax = 2_000;
@@ -16,9 +15,10 @@ const wordsMax = 5;
 export function routeOf(
   { bytes, ip, connection }: Sending,
   sender: string,
-  { members }: Pick<Plan, "members">,
-): Pick<Step, "receiver" | "connection" | "topic" | "frameType" | "lengthBytes"> {
-  const receiver = members.find(({ name }, position) => ipOf(position) === ip && name !== sender)?.name;
+  { all }: Hosts,
+): Pick<Step, "receiver" | "connection" | "topic" | "frameType" | "lengthBytes" | "isWithClient"> {
+  const receiver = all.find((it) => it.ip === ip && it.name !== sender)?.name;
+  const isWithClient = all.some((it) => it.container && it.isClient && [sender, receiver].includes(it.name));
   const topic = topicOf(bytes);
   if (receiver === undefined) return { topic };
   return {
@@ -26,6 +26,7 @@ export function routeOf(
     receiver,
     frameType: frameTypeOf(bytes),
     lengthBytes: bytes.length,
+    ...(isWithClient && { isWithClient }),
     ...(connection && { connection }),
   };
 }

@@ -2,7 +2,7 @@
  * A folder of test commands on simulated machines.
  */
 
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { assert } from "../../../../core/index.ts";
 import { isBelow, isExecutable } from "../../../../reports/paths.ts";
 import { type BudgetTerms, termsOfFolder } from "../../../../scenarios/budget/limits.ts";
@@ -12,10 +12,10 @@ import type { DirectoryNode, FileTree } from "../../../../scenarios/disk/file-tr
 import { imageOf, pathsBelow, type TreeImage } from "../../../../scenarios/disk/tree-image.ts";
 import { atOnce, computed, launch, ready, type Work } from "../../../../scenarios/drive/work.ts";
 import { isExcepted } from "../../../../scenarios/folder/except.ts";
-import { machinesOf, type TestFolder, testMachine, victimsOf } from "../../../../scenarios/folder/folder.ts";
+import { machinesOf, placeOf, type TestFolder, testMachine, victimsOf } from "../../../../scenarios/folder/folder.ts";
 import { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
 import { isDiskError } from "../../../../scenarios/folder/run/point-faults.ts";
-import type { Point } from "../../../../scenarios/folder/run/port.ts";
+import type { CommandObserver, Point, RunningCommand } from "../../../../scenarios/folder/run/port.ts";
 import { type MachineStep, storyOf } from "../../../../scenarios/folder/run/story.ts";
 import type { Inquiry, MachineState, Survey } from "../../../../scenarios/folder/search/points.ts";
 import type { HistoryEvent } from "../../../../scenarios/history/history.ts";
@@ -30,7 +30,8 @@ import { isFaultless } from "../../world/limits.ts";
 import type { GuestServer } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
 import { projectFilesOf } from "../store/project-files.ts";
-import type { Shell } from "./commands.ts";
+import { commandIn, type Shell } from "./commands.ts";
+import { Hosts } from "./container/hosts.ts";
 import { type CopyParts, GuestCopy } from "./copy/guest-copy.ts";
 import { commandsPath } from "./copy/shell.ts";
 import type { Initializations } from "./initialization.ts";
@@ -106,8 +107,8 @@ export class GuestFolder implements GuestServer {
       launch,
       historyFile: machineVersionOf(stage.plan) >= 4 ? this.#notes.historyFile : undefined,
       lacksBudgets: stage.budgets === undefined,
-      start: (name, observer) =>
-        this.tester.startCommand(join(parts.copy ? commandsPath : folder.path, name), observer),
+      start: (name, observer) => this.#start(name, observer),
+      startHealthCheck: (name, observer) => this.#node(name).startHealthCheck(observer),
       runService: (name) => this.#node(name).runService(),
       onFirstEnd: (text) => parts.tellsEnds && parts.tell?.(text, stage.nowMs()),
       onSetupReport: () => {
@@ -130,6 +131,8 @@ export class GuestFolder implements GuestServer {
         dropCache: (name) => atOnce(() => this.#dropCache(this.#node(name))),
       },
     });
+    const hosts = new Hosts(folder);
+    hosts.describeIn(stage.network);
     this.nodes = stage.plan.members.map((planned) => {
       const service = folder.services.find(({ name }) => name === planned.name);
       const isVictim = victimsOf(folder).includes(planned.name);
@@ -138,6 +141,7 @@ export class GuestFolder implements GuestServer {
         service,
         initialization,
         isVictim,
+        hosts,
         shell,
         notes: this.#notes,
         run: this.ownLoad,
@@ -231,6 +235,22 @@ export class GuestFolder implements GuestServer {
 
   close(): void {
     this.#notes.copies.close();
+  }
+
+  #start(command: string, observer: CommandObserver): RunningCommand {
+    const { folder, shell, copy } = this.#parts;
+    const place = placeOf(folder, command);
+    const container = folder.services.find(({ name }) => name === place?.service)?.container;
+    if (place === undefined || container === undefined)
+      return this.tester.startCommand(
+        { ...shell, words: [join(copy ? commandsPath : folder.path, command)] },
+        observer,
+      );
+    const variables = { TEST_DIR: dirname(place.path), ...folder.variables, ...container.variables };
+    return this.#node(place.service).startCommand(
+      commandIn({ ...container, words: [place.path], variables }, "exec"),
+      observer,
+    );
   }
 
   *#setUp(first: Work): Work {

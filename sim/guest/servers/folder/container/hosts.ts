@@ -4,7 +4,7 @@
 
 import { assert } from "../../../../../core/index.ts";
 import type { Container } from "../../../../../scenarios/folder/container.ts";
-import { machinesOf, type TestFolder, testMachine } from "../../../../../scenarios/folder/folder.ts";
+import { clientsOf, machinesOf, type TestFolder, testMachine } from "../../../../../scenarios/folder/folder.ts";
 import { ipText, loopback } from "../../../machine/net/addresses.ts";
 import { answerTo, type HostRecord } from "../../../machine/net/name-server.ts";
 import type { Network, NetworkView } from "../../../machine/net/network.ts";
@@ -12,6 +12,8 @@ import { ipOf } from "../../store/preparation.ts";
 
 interface Host extends HostRecord {
   readonly container: Container | undefined;
+  /** It only runs commands. */
+  readonly isClient: boolean;
 }
 
 const ipFrom = (text: string): number => text.split(".").reduce((ip, part) => 256 * ip + Number(part), 0);
@@ -26,11 +28,28 @@ export class Hosts {
     const fixed = [...containers.values()].flatMap((it) => (it?.address === undefined ? [] : ipFrom(it.address)));
     // A server may admit only its own subnet. The first address of a subnet is that of Docker's gateway.
     let next = fixed[0] === undefined ? ipOf(0) : fixed[0] - (fixed[0] % 256) + 1;
+    const clients = clientsOf(folder);
     this.all = machinesOf(folder).map((name) => {
       const container = containers.get(name);
       while (fixed.includes(next)) next += 1;
-      return { name, container, ip: container?.address === undefined ? next++ : ipFrom(container.address) };
+      return {
+        name,
+        container,
+        isClient: clients.includes(name),
+        ip: container?.address === undefined ? next++ : ipFrom(container.address),
+      };
     });
+  }
+
+  /** All that a machine can learn about the others without contact, as plain data. */
+  get layout(): unknown {
+    return this.all.map(({ name, ip, container }) => [
+      name,
+      ip,
+      container?.hostname,
+      container?.aliases,
+      container?.networks,
+    ]);
   }
 
   ipOf(machine: string): number {
