@@ -23,7 +23,10 @@ export function linesOfUntested(untested: readonly Untested[]): string[] {
   const isIdle = ({ kind, isRequired, isLasting }: Untested): boolean => kind === "check" && !isRequired && !isLasting;
   const idle = [...new Set(untested.filter(isIdle).map(({ name }) => name))];
   const others = untested.filter((entry) => !isIdle(entry));
-  const sorted = [...others.filter(({ isRequired }) => isRequired), ...others.filter(({ isRequired }) => !isRequired)];
+  // The user knows the faults that a setting leaves out, so they give way if the lines do not suffice.
+  const rankOf = ({ kind, isRequired }: Untested): number =>
+    isRequired ? 0 : kind === "fault" && others.length > linesMax ? 2 : 1;
+  const sorted = others.toSorted((a, b) => rankOf(a) - rankOf(b));
   return [
     ...sorted.slice(0, linesMax).map(untestedText),
     ...(sorted.length > linesMax ? [`${sorted.length - linesMax} more, which the page and --json list`] : []),

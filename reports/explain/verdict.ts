@@ -147,7 +147,8 @@ function linesOfChecks({ checks, shrinking }: ExplainableRun, explanation: Expla
   const [, ...also] = checks.filter(({ verdict }) => verdict === "violated");
   const undecided = checks.filter(({ verdict }) => verdict === "unknown");
   // A violation leaves other checks without the order of writes that they need.
-  const reasonOf = ({ detail }: CheckResult): string => (explanation === undefined ? detail : "see the report");
+  const reasonOf = ({ name, detail }: CheckResult): string =>
+    explanation === undefined || name === "faults" ? detail : "see the report";
   return [
     ...(explanation === undefined ? [] : linesOfExplanation(explanation)),
     ...also.map(

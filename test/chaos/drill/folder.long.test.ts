@@ -94,13 +94,13 @@ describe.skipIf(lack)(`a drill of a folder${lack ? ` (${lack})` : ""}`, () => {
   test("undoes the work of the drivers, but not that of the set-up", async () => {
     const folder = folderWith({
       Procfile:
-        "db: echo $(ls) $(cat link) >/notes/files; echo kept >schema; ln -s schema link; until [ -e /notes/go ]; do sleep 0.1; done; : >row; exec sleep 600",
+        "db: echo $(ls) $(cat tables/schema) >/notes/files; mkdir -m 700 tables; echo kept >tables/schema; until [ -e /notes/go ]; do sleep 0.1; done; : >row; exec sleep 600",
       singleton_driver_go: ": >/notes/go",
       eventually_tell: 'echo "it has $(cat /notes/files)."; exit 1',
     });
     expect(
       await drilledWith(`${folder}:startMs=1000`, (plan) => withCommands(plan, { destruction: "undone" })),
-    ).toEqual(ending(1, "it has link schema kept."));
+    ).toEqual(ending(1, "it has tables kept."));
   });
 
   test("keeps its files and daemons inside its machine", async () => {
