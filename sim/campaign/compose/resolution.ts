@@ -8,7 +8,9 @@ import { join } from "node:path";
 import { shellWord } from "../../../core/text.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { composeFileName, type FolderTarget, savedComposeName } from "../../../reports/files/folder-target.ts";
-import { readJsonFile } from "../../../reports/files/text-file.ts";
+import { readJsonFile, readTextFile } from "../../../reports/files/text-file.ts";
+import { isReadable } from "../../../reports/paths.ts";
+import { isVariableName } from "../../../scenarios/folder/settings.ts";
 import type { Variables } from "../../../scenarios/history/tested.ts";
 import { parseJson } from "../../../scenarios/plan/plan-format.ts";
 
@@ -41,20 +43,49 @@ export function resolveCompose(target: ComposeTarget): Resolution {
   const [file, saved] = [join(path, compose.name), join(path, savedComposeName)];
   if (file.endsWith(".json")) return { json: readJsonFile(file), file, isSaved: true };
   const json = askCompose(target, compose.isNamed ? ["-f", compose.name] : []);
-  if (json !== undefined) return { json, file, isSaved: false };
+  if (json !== undefined) {
+    const isUsual = !compose.isNamed && !Object.keys(target.typed).some(isVariableName);
+    if (isUsual && existsSync(saved) && !hasServicesOf(saved, json))
+      process.stderr.write(
+        `faultline: ${saved} differs from ${compose.name}; for the machines without Compose, run ${saveLineOf(target)}\n`,
+      );
+    return { json, file, isSaved: false };
+  }
   const remedy = `install Docker Compose 2 or later, which needs no engine for this, or run this on a machine that has it: ${saveLineOf(target)}`;
   if (compose.isNamed || !existsSync(saved))
     throw new UsageError(
       `${file} needs docker compose; ${remedy}${compose.isNamed ? `, and give --target ${saved}` : ""}`,
     );
-  const newer = readdirSync(path)
-    .filter((name) => name === compose.name || (composeFileName.test(name) && name.includes(".override.")))
-    .find((name) => statSync(join(path, name)).mtimeMs > statSync(saved).mtimeMs + copyMs);
+  const newer = inputsOf(target).find((name) => statSync(join(path, name)).mtimeMs > statSync(saved).mtimeMs + copyMs);
   if (newer !== undefined)
     throw new UsageError(
       `${saved} is older than ${newer}; to use it as it is, give --target ${saved}; otherwise ${remedy}`,
     );
   return { json: readJsonFile(saved), file: saved, isSaved: true };
+}
+
+/** Paths and the defaults of mounts depend on the place and the version of the tool, so they do not count. */
+function hasServicesOf(saved: string, json: unknown): boolean {
+  const textOf = (value: unknown) =>
+    JSON.stringify(Object(value).services, (key, each) =>
+      /^(?:source|bind|volume|build|develop|label_file)$/.test(key) ? undefined : (each ?? undefined),
+    );
+  const parsed = parseJson(readTextFile(saved));
+  return parsed.ok && textOf(parsed.value) === textOf(json);
+}
+
+/** The files of the folder on which the output of Compose depends. The file .env may have only Faultline's settings. */
+function inputsOf({ path, compose }: ComposeTarget): string[] {
+  const names = readdirSync(path).filter((name) => isReadable(join(path, name)));
+  const files = names.filter(
+    (name) => name === compose.name || (composeFileName.test(name) && name.includes(".override.")),
+  );
+  const text = files.map((name) => readTextFile(join(path, name))).join("\n");
+  const words = new Set(text.match(/[\w.-]+(?=["']?\s*[\],]?\s*$)/gm));
+  const variables = names.includes(".env") ? readTextFile(join(path, ".env")).match(/\w+(?= *=)/g) : [];
+  if (variables?.some((name) => name.startsWith("COMPOSE_") || new RegExp(`\\$\\{?${name}\\b`).test(text)))
+    words.add(".env");
+  return [...files, ...names.filter((name) => /\.env\b|\.ya?ml$/.test(name) && words.has(name))];
 }
 
 /** The values that Compose gives these variables, after the escapes and references in the file .env. */
