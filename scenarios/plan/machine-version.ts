@@ -19,6 +19,7 @@
  *    end a write at a page border, readings of a clock in a row take longer, and a read of an eventfd wakes only writers.
  *    A pause holds back the send at which it begins. Services have points during outages, and commands at their requests.
  *    After a long outage in the rounds of a folder, the checks wait as long again.
+ *    A service has a writable root, and the caches of its runtime get no points.
  */
 export type MachineVersion = 1 | 2 | 3 | 4;
 

@@ -117,7 +117,7 @@ function textFile(path: string, text: string): LowerEntry {
 function imageEntriesOf(image: LowerDirectory, mountPoints: readonly MountPoint[]): LowerEntry {
   const entryOf = (node: LowerNode, path: string): LowerEntry => {
     const { type, permissions, owner, group, modifiedMs } = node;
-    const entries = node.type === "directory" ? node.entries : undefined;
+    const directory = node.type === "directory" ? node : undefined;
     const mount = mountAround(mountPoints, path);
     const allNames = node.type === "file" && node.links > 1 ? hardLinksOf(image).get(node) : undefined;
     const hardLinks = allNames?.filter((name) => mountAround(mountPoints, name) === mount);
@@ -128,10 +128,10 @@ function imageEntriesOf(image: LowerDirectory, mountPoints: readonly MountPoint[
       sizeBytes: node.type === "file" ? node.sizeBytes : 0,
       target: node.type === "symlink" ? node.target : undefined,
       child: remembering((name) => {
-        const child = entries?.get(name);
+        const child = directory?.entries.get(name);
         return child && entryOf(child, `${path}/${name}`);
       }),
-      names: () => [...(entries?.keys() ?? [])],
+      names: () => [...(directory?.entries.keys() ?? [])],
       open: () => (node.type === "file" ? new RealBytes(node) : undefined),
     };
   };

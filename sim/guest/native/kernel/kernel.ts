@@ -97,7 +97,7 @@ export class Kernel {
   readonly localSockets = new Map<object | string, LocalSocket>();
   readonly boot: Boot;
   readonly watches = new Watches();
-  readonly refusals = new Refusals();
+  readonly refusals: Refusals;
   readonly beforeEffect: KernelOptions["beforeEffect"];
   /** Its commands run in a container, so its processes see no others. */
   readonly isContainer: boolean;
@@ -117,6 +117,7 @@ export class Kernel {
     this.isContainer = rootOf(machine)?.container !== undefined;
     this.boot = Boot.of(machine, random.fork("ids"));
     this.files = new FileSystem(machine, this.boot.memory);
+    this.refusals = new Refusals(rootOf(this.machine));
     this.boot.memory = this.files.memory.disk;
     this.beforeEffect = beforeEffect;
     this.observer = observer;

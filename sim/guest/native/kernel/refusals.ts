@@ -4,6 +4,7 @@
  * result lists it.
  */
 import { posix } from "node:path";
+import type { Root } from "../files/root.ts";
 import { E, resultText } from "../linux/errors.ts";
 import { callName } from "../linux/x86-64.ts";
 
@@ -26,6 +27,7 @@ const headings = {
   call: "the simulator has refused these calls, which Linux may offer",
   write:
     "a guest can change only the files in its node's directory, /tmp, /run and /dev/shm, so these calls have failed",
+  fixed: "a service cannot use these files of its machine in this way",
   file: "the simulated machine lacks these files, which Linux may have",
 } as const;
 
@@ -40,6 +42,13 @@ export class Refusals {
   /** Gets the name of each refused call on files. */
   onFileCall: ((name: string) => void) | undefined;
   readonly #noted = new Map<string, Set<string>>(Object.values(headings).map((heading) => [heading, new Set()]));
+
+  /** Undefined in a container, whose permissions and read-only mounts are its own. */
+  readonly #headingOfWrites: string | undefined;
+
+  constructor(root?: Root) {
+    this.#headingOfWrites = root === undefined ? headings.write : root.container ? undefined : headings.fixed;
+  }
 
   /** One line for each kind that has occurred. */
   get lines(): readonly string[] {
@@ -63,8 +72,8 @@ export class Refusals {
     const paths = lastPath === undefined ? [] : [posix.resolve("/", lastStart.path, lastPath)];
     const what = [name, ...paths].join(" ");
     if (!isWrite) this.refuse(what, error);
-    else if (!paths.some((path) => unremarkablePath.test(path)))
-      this.#add(headings.write, `${what} (${resultText(error)})`);
+    else if (this.#headingOfWrites !== undefined && !paths.some((path) => unremarkablePath.test(path)))
+      this.#add(this.#headingOfWrites, `${what} (${resultText(error)})`);
   }
 
   /** For a refusal whose error also has ordinary reasons, such as EINVAL. Returns that error. */

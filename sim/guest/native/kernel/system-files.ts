@@ -14,7 +14,7 @@ import {
   textEntry,
 } from "../files/entry.ts";
 import { fileType, type OpenFile } from "../files/open-file.ts";
-import { rootOf } from "../files/root.ts";
+import { diskDevice, rootOf } from "../files/root.ts";
 import { noBytes, pageBytes } from "../linux/bytes.ts";
 import { type Credentials, guestUser, type Ids } from "../linux/credentials.ts";
 import { layout, processor } from "../linux/x86-64.ts";
@@ -225,10 +225,30 @@ function filesOf(kernel: Kernel, process: Process, thread: Thread | undefined = 
       `Limit  Soft Limit  Hard Limit  Units\nMax open files  ${process.descriptorsMax}  ${process.descriptorsMax}  files`,
     ),
     cgroup: fixed("0::/"),
-    mounts: fixed("/dev/root / ext4 ro 0 0\n/dev/sda /data ext4 rw 0 0"),
-    mountinfo: fixed("1 1 0:4 / / ro - ext4 /dev/root ro\n2 1 0:1 / /data rw - ext4 /dev/sda rw"),
+    mounts: textEntry(() =>
+      mountsOf(kernel)
+        .map((it) => `${it.source} ${it.path} ${it.type} ${it.mode} 0 0\n`)
+        .join(""),
+    ),
+    mountinfo: textEntry(() =>
+      mountsOf(kernel)
+        .map((it, at) => `${at + 1} 1 0:${it.device} / ${it.path} ${it.mode} - ${it.type} ${it.source} ${it.mode}\n`)
+        .join(""),
+    ),
     ...(isFull && thread && processFilesOf(kernel, process, thread)),
   };
+}
+
+function mountsOf({ machine }: Kernel) {
+  const root = rootOf(machine);
+  const data = { source: "/dev/sda", path: homePath, type: "ext4", mode: "rw", device: diskDevice };
+  if (root === undefined) return [{ ...data, source: "/dev/root", path: "/", mode: "ro", device: 4 }, data];
+  if (root.container === undefined) return [{ ...data, path: "/" }, data];
+  return root.mountPoints.map(({ path, device, isReadOnly, inMemory }) => ({
+    ...data,
+    ...(inMemory && { source: "tmpfs", type: "tmpfs" }),
+    ...{ path: path.replaceAll(" ", "\\040"), device, mode: isReadOnly ? "ro" : "rw" },
+  }));
 }
 
 function linkTo(file: OpenFile): EntryMaker {

@@ -23,6 +23,7 @@ import { type Derived, Remembered } from "../store/remembered.ts";
 import { commandOf, type Shell } from "./commands.ts";
 import { Hosts } from "./container/hosts.ts";
 import { costlyCalls, LoneStart } from "./lone-start.ts";
+import { setUpRoot } from "./root.ts";
 
 /** The work that the first start of a service can skip. */
 export interface Initialization {
@@ -60,6 +61,7 @@ export function initializationsOf(
         const sources = [...usedAs("read", buildFiles)];
         const value = initialize((disk) => {
           const machine = machineOf(service, folder, plan);
+          setUpRoot(machine, service.container, shell);
           if (disk !== undefined) machine.disk.restore(disk);
           const random = new SimRandom(disk === undefined ? 0 : 1).fork(service.name);
           const start = new LoneStart(machine, commandOf(service, shell), {

@@ -36,6 +36,7 @@ import type { Initialization } from "./initialization.ts";
 import { quotedStartOf } from "./messages.ts";
 import type { Notes } from "./notes.ts";
 import { ReadSample } from "./read-sample.ts";
+import { setUpRoot } from "./root.ts";
 import { routeOf } from "./sends.ts";
 import { stepText, Trail } from "./trail.ts";
 
@@ -70,7 +71,7 @@ export class FolderNode extends GuestNode {
   #isInitializing = false;
   /** The starts of the commands that wait for its container. */
   readonly #waiting = new Set<() => void>();
-  readonly #hostFiles: HostFiles[] = [];
+  readonly #hostFiles = new Set<HostFiles>();
   readonly #commands = new Set<CommandObserver>();
   /** The step that it is about to take, and the fault that is about to hit it. */
   #step: Step | undefined;
@@ -102,10 +103,11 @@ export class FolderNode extends GuestNode {
     this.stopSignal = stopSignal;
     if (parts.isVictim && this.machine.version >= 4) {
       this.machine.disk.onRead = this.#beforeRead;
-      this.machine.disk.refusesMove = this.#refusesMove;
+      if (parts.service?.container === undefined) this.machine.disk.refusesMove = this.#refusesMove;
     }
     this.#initialization = parts.initialization;
     setUpMachine(this.machine, [], stage.plan.commands?.wallMs);
+    if (parts.service !== undefined) setUpRoot(this.machine, parts.service.container, parts.shell);
   }
 
   /** It must be up. */
@@ -126,7 +128,7 @@ export class FolderNode extends GuestNode {
 
   /** The files of this computer that it has used so far. */
   get sources(): readonly Source[] {
-    return this.#hostFiles.flatMap((host) => host.sources);
+    return [...this.#hostFiles].flatMap((host) => host.sources);
   }
 
   /** Starts the line of its service. A cached initialization still takes its time, and prints its lines. */
@@ -258,7 +260,7 @@ export class FolderNode extends GuestNode {
     if (service !== undefined && run.mayRun(this.name)) this.runService(guest);
     notes.mountIn(guest.kernel.files);
     this.#memory = guest.kernel.files.memory.disk;
-    this.#hostFiles.push(guest.kernel.files.host);
+    this.#hostFiles.add(guest.kernel.files.host);
     return guest;
   }
 
@@ -347,6 +349,7 @@ export class FolderNode extends GuestNode {
   readonly #beforeStep = (made: GuestStep): AfterChange => {
     const isSend = !("call" in made);
     if (isSend && this.#parts.service === undefined && this.#parts.isVictim) return () => undefined;
+    if (!isSend && this.machine.disk.isCache(made.path)) return () => undefined;
     const step: Step = isSend
       ? { call: "send", subject: quotedStartOf(made.bytes), ...routeOf(made, this.name, this.#parts.hosts) }
       : stepOf(made);
