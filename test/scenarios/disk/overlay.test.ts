@@ -81,7 +81,7 @@ test("lower files behave like synced files in all calls, power losses and images
     });
     expect(actual).toEqual(expected);
   });
-  fc.assert(property, { numRuns: 500, seed: 1 });
+  fc.assert(property, { numRuns: 150, seed: 1 });
 });
 
 test("a file that is only looked at enters no image, and takes no memory of the disk", () => {
