@@ -5,6 +5,7 @@
  */
 import { posix } from "node:path";
 import type { Root } from "../files/root.ts";
+import type { Credentials } from "../linux/credentials.ts";
 import { E, resultText } from "../linux/errors.ts";
 import { callName } from "../linux/x86-64.ts";
 
@@ -15,6 +16,9 @@ const routineCalls = ["rseq", "clone3", "epoll_ctl", "futex", "kill", "setpgid",
 /** These calls on files never work. The numbers are those of setxattrat(2) and its relatives. */
 const missingFileCall =
   /^(?:io_uring_setup|openat2|\w+_handle_at|fanotify_init|cachestat|mount|fsopen|chroot|quotactl\w*|the system call 46[3-9])$/;
+/** In a container, these fail with EPERM only if the user lacks the right, as in Docker. */
+const checkedCall =
+  /ch(?:own|mod|root)|utime|unlink|rmdir|rename|kill|^set\w*[ug]id$|setgroups|capset|^(?:pr|shm|sem|msg)ctl$/;
 /** These lack some of their modes. */
 const partialFileCall = /^(?:fallocate|p(?:read|write)v2|[lf]?setxattr|madvise)$/;
 /** The guest's own permissions apply there. Python does without its cache. */
@@ -31,8 +35,9 @@ const headings = {
   file: "the simulated machine lacks these files, which Linux may have",
 } as const;
 
-/** Where a call has looked for its file. */
+/** Who has made a call, and where it has looked for its file. */
 interface Lookup {
+  readonly credentials: Credentials;
   readonly lastPath: string | undefined;
   readonly lastStart: { readonly path: string };
 }
@@ -63,11 +68,12 @@ export class Refusals {
   }
 
   /** Takes each call that has failed. */
-  noteFailure(number: number, error: number, { lastPath, lastStart }: Lookup): void {
+  noteFailure(number: number, error: number, { lastPath, lastStart, credentials }: Lookup): void {
     if (error === E.NOENT && lastPath !== undefined && systemPath.test(lastPath)) this.#add(headings.file, lastPath);
     const isWrite = error === E.ROFS || (error === E.ACCES && lastPath !== undefined);
     if (!(isWrite || featureErrors.includes(error)) || routineCalls.includes(callName(number))) return;
     const name = callName(number);
+    if (!credentials.isOnlyUser && error === E.PERM && checkedCall.test(name)) return;
     if (missingFileCall.test(name) || (error === E.OPNOTSUPP && partialFileCall.test(name))) this.onFileCall?.(name);
     const paths = lastPath === undefined ? [] : [posix.resolve("/", lastStart.path, lastPath)];
     const what = [name, ...paths].join(" ");

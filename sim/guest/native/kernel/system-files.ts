@@ -70,7 +70,7 @@ export function mountSystemFiles(kernel: Kernel): void {
     "/etc/machine-id": fixed(machine.ip.toString(16).padStart(32, "0")),
     ...{ "/etc/localtime": undefined, "/etc/timezone": undefined, "/etc/ld.so.preload": undefined },
   };
-  const isContainer = rootOf(machine)?.container !== undefined;
+  const { isContainer } = kernel;
   for (const [path, make] of Object.entries({ ...mounts, ...(!isContainer && ofHost) })) files.mount(path, make);
   if (isContainer) {
     const { hostname, hostsFile } = machine.network.namesOf(machine);
