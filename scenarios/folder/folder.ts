@@ -113,29 +113,35 @@ const isServer = ({ name, container }: Service, { services }: TestFolder): boole
   services.some(({ after }) => after?.some((it) => it.name === name)) ||
   services.every((it) => it.name === name || it.isTask);
 
-/** Where a command runs. Services often share one image, so it chooses the one that looks most like a client. */
-export function placeOf(folder: TestFolder, command: string): CommandPlace | undefined {
-  const rankOf = (place: CommandPlace): number => {
-    const service = folder.services.find(({ name }) => name === place.service);
-    if (service === undefined || service.isTask) return -1;
-    const signs = [
-      !isServer(service, folder),
-      folder.except.includes(service.name),
-      /client|workload|driver|test/i.test(service.name),
-      /sleep (?:inf|\d{4})|tail -f|antithesis_setup/.test(service.container?.words.join(" ") ?? ""),
-    ];
-    return signs.reduce((rank, sign) => 2 * rank + Number(sign), 0);
-  };
-  return folder.places?.[command]?.toSorted((a, b) => rankOf(b) - rankOf(a))[0];
+/** How much the service looks like a client. */
+function rankOf(service: Service, folder: TestFolder): number {
+  const signs = [
+    !service.isTask,
+    !isServer(service, folder),
+    folder.except.includes(service.name),
+    /client|workload|driver|test/i.test(service.name),
+    /sleep (?:inf|\d{4})|tail -f|antithesis_setup/.test(service.container?.words.join(" ") ?? ""),
+  ];
+  return signs.reduce((rank, sign) => 2 * rank + Number(sign), 0);
 }
 
-/** Whether a command runs in the container of that service. */
-export const hasCommands = (folder: TestFolder, name: string): boolean =>
-  Object.keys(folder.places ?? {}).some((command) => placeOf(folder, command)?.service === name);
+/** Where each command of a container runs. Services often share one image, so it chooses the most likely client. */
+export function placesOf(folder: TestFolder): ReadonlyMap<string, CommandPlace> {
+  const chosen = new Map<string, CommandPlace>();
+  if (folder.places === undefined) return chosen;
+  const ranks = new Map(folder.services.map((it) => [it.name, rankOf(it, folder)]));
+  const rankAt = ({ service }: CommandPlace): number => ranks.get(service) ?? -1;
+  for (const [command, places] of Object.entries(folder.places))
+    chosen.set(
+      command,
+      places.reduce((best, it) => (rankAt(it) > rankAt(best) ? it : best)),
+    );
+  return chosen;
+}
 
 /** The machines that only run commands. Beside services, they get only the faults of their connections. */
 export function clientsOf(folder: TestFolder): string[] {
-  const hosts = Object.keys(folder.places ?? {}).map((command) => placeOf(folder, command)?.service);
+  const hosts = [...placesOf(folder).values()].map(({ service }) => service);
   const clients = folder.services.filter((it) => hosts.includes(it.name) && (it.isTask || !isServer(it, folder)));
   // If each service has commands, the servers must be among them.
   const hasOthers = folder.services.some((it) => !it.isTask && !clients.includes(it));

@@ -57,7 +57,10 @@ export function initializationsOf(
   return new Map(
     services.map((service) => {
       const inputs = [service, common, wallMs, plan.machine, plan.hazards, plan.fileSystem, buildFiles];
-      const derived = new Remembered<Initialization | undefined>("initialization", inputs).recallOr(() => {
+      const entry = new Remembered<Initialization | undefined>("initialization", inputs, {
+        isSecret: service.container !== undefined,
+      });
+      const derived = entry.recallOr(() => {
         const sources = [...usedAs("read", buildFiles)];
         const value = initialize((disk) => {
           const machine = machineOf(service, folder, plan);

@@ -12,7 +12,7 @@ import type { DirectoryNode, FileTree } from "../../../../scenarios/disk/file-tr
 import { imageOf, pathsBelow, type TreeImage } from "../../../../scenarios/disk/tree-image.ts";
 import { atOnce, computed, launch, ready, type Work } from "../../../../scenarios/drive/work.ts";
 import { isExcepted } from "../../../../scenarios/folder/except.ts";
-import { machinesOf, placeOf, type TestFolder, testMachine, victimsOf } from "../../../../scenarios/folder/folder.ts";
+import { machinesOf, placesOf, type TestFolder, testMachine, victimsOf } from "../../../../scenarios/folder/folder.ts";
 import { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
 import { isDiskError } from "../../../../scenarios/folder/run/point-faults.ts";
 import type { CommandObserver, Point, RunningCommand } from "../../../../scenarios/folder/run/port.ts";
@@ -239,7 +239,7 @@ export class GuestFolder implements GuestServer {
 
   #start(command: string, observer: CommandObserver): RunningCommand {
     const { folder, shell, copy } = this.#parts;
-    const place = placeOf(folder, command);
+    const place = placesOf(folder).get(command);
     const container = folder.services.find(({ name }) => name === place?.service)?.container;
     if (place === undefined || container === undefined)
       return this.tester.startCommand(
