@@ -10,7 +10,14 @@ export interface ContainerUser {
 }
 
 /** What covers a path of the image. `realPath` is absolute. */
-export type Mount = { readonly path: string; readonly isReadOnly: boolean } & (
+export type Mount = {
+  readonly path: string;
+  readonly isReadOnly: boolean;
+  /** It begins with the files that this task has left in its own mount. */
+  readonly preparedBy?: { readonly service: string; readonly path: string };
+  /** The services that would have to see a write. A part is a path within the mount, or empty for all of it. */
+  readonly shares?: readonly { readonly service: string; readonly part: string }[];
+} & (
   | { readonly type: "bind"; readonly realPath: string }
   | { readonly type: "volume"; readonly copiesImage: boolean }
   | { readonly type: "tmpfs"; readonly permissions?: number; readonly uid?: number; readonly gid?: number }

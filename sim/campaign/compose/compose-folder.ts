@@ -17,9 +17,10 @@ import { entryScriptsOf, templateOf } from "./commands.ts";
 import { ContainerFiles } from "./container-files.ts";
 import { projectOf } from "./keys.ts";
 import { type ComposeMachine, hostNamesOf, machinesIn, orderOf } from "./machines.ts";
-import { type ComposeContext, checkSharing, mountsOf } from "./mounts.ts";
+import { type ComposeContext, mountsOf } from "./mounts.ts";
 import { processOf } from "./process.ts";
 import { type ComposeTarget, resolveCompose, saveLineOf } from "./resolution.ts";
+import { sharedMountsOf } from "./sharing.ts";
 import { projectNameOf, readMounted, savedPathsOf } from "./sources.ts";
 import { checkTyped, givenValuesOf, settingsAmong } from "./variables.ts";
 
@@ -129,11 +130,8 @@ async function servicesOf(
 }
 
 async function openContainers(machines: readonly ComposeMachine[], context: ComposeContext, folder: string) {
-  const checkedMounts = (declaredBy: (key: string) => readonly string[]) => {
-    const all = new Map(machines.map((machine) => [machine.name, mountsOf(machine, context, declaredBy)]));
-    checkSharing(all, context.onIgnored);
-    return all;
-  };
+  const checkedMounts = (declaredBy: (key: string) => readonly string[]) =>
+    sharedMountsOf(machines, (machine) => mountsOf(machine, context, declaredBy));
   // A wrong mount gets its message before any image is unpacked.
   checkedMounts(() => []);
   const wanted = machines.map(({ key, service }) => ({
@@ -151,7 +149,7 @@ async function openContainers(machines: readonly ComposeMachine[], context: Comp
   );
   const all = checkedMounts((key) => Object.keys(images.get(key)?.config.Volumes ?? {}));
   return machines.map((machine) => {
-    const [opened, mounts] = [images.get(machine.key), all.get(machine.name)?.map(({ mount }) => mount)];
+    const [opened, mounts] = [images.get(machine.key), all.get(machine.name)];
     assert(opened !== undefined && mounts !== undefined, "each machine has an image and mounts", machine.name);
     const files = new ContainerFiles(opened.root, mounts);
     const container = { image: opened.image, mounts, ...processOf(machine, opened.config, files, context) };

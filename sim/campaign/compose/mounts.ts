@@ -2,10 +2,10 @@
  * The volumes, bind mounts, secrets and configurations of a service, as the mounts of its machine.
  */
 
-import { constants, existsSync, readdirSync, realpathSync, statSync } from "node:fs";
+import { constants, existsSync, realpathSync, statSync } from "node:fs";
 import { posix } from "node:path";
 import { UsageError } from "../../../reports/exit-code.ts";
-import { isBelow, mayAccess } from "../../../reports/paths.ts";
+import { mayAccess } from "../../../reports/paths.ts";
 import type { Mount } from "../../../scenarios/folder/container.ts";
 import { type ComposeProject, type ComposeService, noLimits, type OnIgnored } from "./keys.ts";
 import type { ComposeMachine } from "./machines.ts";
@@ -138,38 +138,3 @@ function grantsOf(service: ComposeService, kind: "secrets" | "configs", context:
     return { ...place, type: "text", text, permissions: permissionsOf(mode), uid: Number(uid), gid: Number(gid) };
   });
 }
-
-/**
- * Each mount has its own files. That is wrong for a source that begins empty, because services share it to exchange
- * data. Shared scripts and settings often only lack `:ro`, so those are listed.
- *
- * @param all by machine @throws UsageError
- */
-export function checkSharing(all: ReadonlyMap<string, readonly SourcedMount[]>, onIgnored: OnIgnored): void {
-  const uses = [...all].flatMap(([name, mounts]) =>
-    mounts.flatMap(({ mount, source }) => (source ? { name, mount, source } : [])),
-  );
-  for (const writer of uses.filter(({ mount }) => !mount.isReadOnly)) {
-    const { name, mount, source } = writer;
-    const others = uses.filter(
-      (it) =>
-        it !== writer &&
-        (it.source === source ||
-          (source.startsWith("/") && (isBelow(source, it.source) || isBelow(it.source, source)))),
-    );
-    const twin = others.find((it) => it.source === source);
-    if (twin !== undefined && beginsEmpty(mount))
-      throw new UsageError(
-        `${name} can write ${source}, which ${twin.name} also mounts at ${twin.mount.path}, but the simulator has no shared volumes; give each its own, or prepare the files in a folder and mount it with :ro`,
-      );
-    if (others.length > 0)
-      onIgnored(
-        `${name}:${mount.path}`,
-        "other mounts of the same files do not show writes there; add :ro if there are none",
-      );
-  }
-}
-
-const beginsEmpty = (mount: Mount): boolean =>
-  mount.type !== "bind" ||
-  (statSync(mount.realPath).isDirectory() && readdirSync(mount.realPath).every((name) => /^\.(?:git|keep)/.test(name)));

@@ -134,6 +134,8 @@ export class Disk {
   underlay: Underlay | undefined;
   /** Runs before each change, and before each further part of a call. It may end the process. */
   onChange: ((change: ComingChange) => AfterChange) | undefined;
+  /** Gets each path whose name or bytes a call has changed. */
+  onWritten: ((path: string) => void) | undefined;
   /** Runs before each read that needs stored bytes. Without it, no read fails. */
   onRead: ((read: ComingChange, handle: FileHandle) => AfterChange | undefined) | undefined;
   /** Runs before each rename and each hard link. True: the call fails with EXDEV. */
@@ -341,7 +343,10 @@ export class Disk {
       faults.pass(made, {
         change: () => {
           timeline.note(`${call} ${name} ${path}`);
-          return apply();
+          const error = apply();
+          if (this.onWritten && error === undefined && !isSync)
+            for (const each of [path, change.from ?? path]) this.onWritten(each);
+          return error;
         },
         fail: () => fail?.(),
         end: (error) => {

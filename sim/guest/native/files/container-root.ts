@@ -38,7 +38,7 @@ export function containerRootOf(container: Container, image: LowerDirectory, ver
   layout.put("/.dockerenv", (path) => textFile(path, ""));
   for (const mount of [inMemory("/dev/shm"), ...container.mounts, inMemory(sdkDirectory)])
     layout.put(mount.path, (path, old) => {
-      const point = { path, device: firstDevice + mountPoints.length, isReadOnly: mount.isReadOnly };
+      const point = { path, mount, device: firstDevice + mountPoints.length, isReadOnly: mount.isReadOnly };
       if (mount.type !== "tmpfs") mountPoints.push(point);
       else {
         // An engine gives a tmpfs the mode of the directory that it covers.

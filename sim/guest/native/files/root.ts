@@ -3,7 +3,7 @@
  */
 
 import type { LowerEntry } from "../../../../scenarios/disk/lower-node.ts";
-import type { Container } from "../../../../scenarios/folder/container.ts";
+import type { Container, Mount } from "../../../../scenarios/folder/container.ts";
 import type { Disk } from "../../machine/disk.ts";
 import type { Machine } from "../../machine/machine.ts";
 import type { HostFiles } from "./host-files.ts";
@@ -13,6 +13,8 @@ export interface MountPoint {
   /** It has no links. */
   readonly path: string;
   readonly device: number;
+  /** Its description in a container. */
+  readonly mount?: Mount;
   readonly isReadOnly: boolean;
   /** Each user has the rights of the owner. */
   readonly ignoresOwners?: boolean;

@@ -20,6 +20,7 @@ import type { PointFault } from "../../../../scenarios/plan/folder-plan.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import type { Source } from "../../../../scenarios/run.ts";
 import type { AfterChange, Disk, Unwritten } from "../../machine/disk.ts";
+import type { Machine } from "../../machine/machine.ts";
 import type { GuestExit, GuestProcess, Launch } from "../../machine/process.ts";
 import type { NativeCommand } from "../../native/command.ts";
 import type { HostFiles } from "../../native/files/host-files.ts";
@@ -32,6 +33,7 @@ import { setUpMachine } from "../store/first-start.ts";
 import { logLineOf } from "../store/node.ts";
 import { commandIn, commandOf, type Shell } from "./commands.ts";
 import type { Hosts } from "./container/hosts.ts";
+import { obstacleOfChange, takePreparedFiles } from "./container/shared-mounts.ts";
 import type { Initialization } from "./initialization.ts";
 import { quotedStartOf } from "./messages.ts";
 import type { Notes } from "./notes.ts";
@@ -52,6 +54,7 @@ interface NodeParts {
   readonly shell: Shell;
   readonly notes: Notes;
   readonly run: FolderRun;
+  readonly machineOf: (service: string) => Machine;
 }
 
 /** The machine of the commands is up while it has no process. */
@@ -60,6 +63,7 @@ export class FolderNode extends GuestNode {
   /** The steps after each disk error, until the next fault or the next start of a command. */
   readonly #errors: { readonly atMs: number; readonly starts: number; readonly trail: Trail }[] = [];
   #isAfterError = false;
+  #hasRunService = false;
   #memory: Disk | undefined;
   /** Its files after its last crash. */
   damaged: FileTree | undefined;
@@ -108,6 +112,11 @@ export class FolderNode extends GuestNode {
     this.#initialization = parts.initialization;
     setUpMachine(this.machine, [], stage.plan.commands?.wallMs);
     if (parts.service !== undefined) setUpRoot(this.machine, parts.service.container, parts.shell);
+    if (parts.service?.container?.mounts.some(({ shares }) => shares))
+      this.machine.disk.onWritten = (path) => {
+        const obstacle = obstacleOfChange(this.machine, path);
+        if (obstacle !== undefined) stage.giveUp(`${this.name} ${obstacle}`);
+      };
   }
 
   /** It must be up. */
@@ -135,6 +144,8 @@ export class FolderNode extends GuestNode {
   runService(guest = this.guest): void {
     const [{ service, shell }, skipped] = [this.#parts, this.#initialization];
     assert(service !== undefined, "the machine has a service", this.name);
+    if (!this.#hasRunService) takePreparedFiles(this.machine, this.#parts.machineOf);
+    this.#hasRunService = true;
     this.#initialization = undefined;
     this.#isInitializing = skipped !== undefined;
     if (skipped === undefined) {
@@ -142,6 +153,8 @@ export class FolderNode extends GuestNode {
       return;
     }
     this.machine.disk.restore(skipped.disk);
+    for (const { path, content, origin } of skipped.disk)
+      if (content && !origin?.hasLowerBytes) this.machine.disk.onWritten?.(path);
     this.stage.diskFaults.noteChange(this.name);
     this.stage.timeline.later(skipped.durationMs, () => {
       for (const line of skipped.lines) this.#launch?.onLine(line);

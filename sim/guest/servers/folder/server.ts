@@ -145,6 +145,7 @@ export class GuestFolder implements GuestServer {
         shell,
         notes: this.#notes,
         run: this.ownLoad,
+        machineOf: (name) => this.#node(name).machine,
       });
     });
     this.surveyor = new Surveyor({

@@ -1,0 +1,57 @@
+/*
+ * Containers that mount the same volume or folder.
+ */
+
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { baselinesOf } from "../../../scenarios/folder/search/plans.ts";
+import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
+import { guestScope } from "../../../sim/guest/scope.ts";
+import { keptFolder } from "../../../sim/guest/servers/folder/subject.ts";
+import { subjectOf } from "../../../sim/guest/subject-of.ts";
+import { defaultMode } from "../../../sim/scope.ts";
+import { whyNoImages, writeBusyBoxImage } from "../../kit/images.ts";
+import { whyNotNative } from "../native/native.ts";
+import { folderWith } from "./scripts.ts";
+
+const serviceOf = (script: string, target: string) => ({
+  image: "app:1",
+  command: ["sh", "-ec", script],
+  environment: { LAST: null },
+  volumes: [
+    { type: "volume", source: "keys", target },
+    { type: "bind", source: "conf", target: "/conf" },
+  ],
+});
+
+test.skipIf(whyNotNative() ?? whyNoImages())(
+  "services get the files of a task, but no writes of each other",
+  async () => {
+    const task = serviceOf(
+      "mkdir /out/d; echo key >/out/d/k; ln -s d/k /out/l; chown 7 /out; cd /conf; rm gone; mv old new; echo 2 >>kept",
+      "/out",
+    );
+    const web = {
+      ...serviceOf(
+        "echo $(cat /in/l /conf/kept /conf/new/a; ls /conf; stat -c %u /in) >/notes/seen; mkdir -p /in/d; $LAST; sleep 999",
+        "/in",
+      ),
+      scale: 2,
+      depends_on: { task: { condition: "service_completed_successfully" } },
+    };
+    const folder = folderWith({
+      ...{ "conf/gone": "", "conf/kept": "1\n", "conf/old/a": "a\n" },
+      "compose.json": JSON.stringify({ services: { task, web } }),
+      singleton_driver_a: "cat /notes/seen; exit 1",
+    });
+    writeBusyBoxImage(join(folder, "images"), "app:1");
+    const detailsWith = async (last: string): Promise<string> => {
+      const guest = (await guestOfTarget(`${folder}:LAST=${last}`)) ?? expect.unreachable();
+      const [plan = expect.unreachable()] = baselinesOf(keptFolder(guest.folder ?? expect.unreachable()), 1);
+      const { checks } = await guestScope.run(subjectOf(guest).complete(plan), defaultMode);
+      return checks.map(({ verdict, detail }) => `${verdict} ${detail}`).join("\n");
+    };
+    expect(await detailsWith("true")).toContain("key 1 2 a kept new 7");
+    expect(await detailsWith("touch /in/x")).toMatch(/unknown .*web-\d changes \/in\/x, which web-\d also mounts/);
+  },
+);
