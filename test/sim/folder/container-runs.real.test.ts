@@ -1,0 +1,158 @@
+/*
+ * Single runs of compose folders with BusyBox: the order of starts, health checks, names, and commands in an image.
+ */
+import assert from "node:assert";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { victimsOf } from "../../../scenarios/folder/folder.ts";
+import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
+import type { PlannedCommands, PointFault } from "../../../scenarios/plan/folder-plan.ts";
+import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
+import { runOnGuests } from "../../../sim/guest/scope.ts";
+import { shellOf } from "../../../sim/guest/servers/folder/commands.ts";
+import { initializationsOf } from "../../../sim/guest/servers/folder/initialization.ts";
+import { keptFolder } from "../../../sim/guest/servers/folder/subject.ts";
+import { keptPathOf } from "../../../sim/guest/servers/store/kept.ts";
+import { subjectOf } from "../../../sim/guest/subject-of.ts";
+import { defaultMode } from "../../../sim/scope.ts";
+import { whyNoImages, writeBusyBoxImage } from "../../kit/images.ts";
+import { whyNotNative } from "../native/native.ts";
+import { folderWith, reportSetup } from "./scripts.ts";
+
+/** The image's commands run the variables DRIVER and CHECK of their service. */
+const files = {
+  "opt/antithesis/test/v1/main/singleton_driver_a": '#!/bin/sh\neval "$DRIVER"\n',
+  "opt/antithesis/test/v1/main/eventually_a": '#!/bin/sh\neval "$CHECK"\n',
+};
+const stay = "exec sleep 9999";
+const sh = (line: string) => ({ image: "app:1", command: ["sh", "-c", line] });
+const probe = (line: string) => ({ test: ["CMD-SHELL", line], interval: "2s", timeout: "1s" });
+const on = (name: string, state: string) => ({ [name]: { condition: `service_${state}` } });
+const at = (by: PointFault["by"], point = 999) => ({
+  pointFaults: [{ by, node: "db", during: "drivers", point } as const],
+});
+
+async function composed(services: object, networks = {}) {
+  const path = folderWith({ "compose.json": JSON.stringify({ services, networks }).replaceAll("$", "$$$$") });
+  writeBusyBoxImage(join(path, "images"), "app:1", { files });
+  const guest = await guestOfTarget(`${path}:commandMs=30000`);
+  assert(guest?.folder);
+  const folder = keptFolder(guest.folder);
+  const [plan] = baselinesOf(folder, 1).map((it) => subjectOf(guest).complete(it));
+  assert(plan);
+  const run = async (changes: Partial<PlannedCommands> = {}) => {
+    const { result, reached } = await runOnGuests(withCommands(plan, changes), defaultMode, {});
+    return {
+      verdict: result.verdict,
+      lines: result.logLines?.map(({ text }) => text),
+      untested: result.untested?.map(({ name }) => name),
+      sends: reached.survey?.points
+        .filter(({ call }) => call === "send")
+        .map((it) => `${it.during} ${it.node}>${it.receiver}`),
+      problems: result.checks.flatMap(({ violations }) => violations.map(({ text }) => text)),
+    };
+  };
+  return { folder, plan, run };
+}
+
+const lack = whyNotNative() ?? whyNoImages();
+
+describe.skipIf(lack)(`runs of containers${lack ? ` (${lack})` : ""}`, () => {
+  test("a client in its image finds the write that a power loss takes from a server", async () => {
+    const { folder, run } = await composed(
+      {
+        db: {
+          ...sh("sleep 3; echo db; exec nc -ll -p 80 -e sh -c 'read it; printf %s $it >>/list; echo =$(cat /list)'"),
+          healthcheck: probe("echo noise; echo | nc localhost 80"),
+          networks: { net: { ipv4_address: "172.20.0.2", aliases: ["store"] } },
+        },
+        seed: { ...sh("echo a | nc store 80"), depends_on: on("db", "healthy"), networks: { net: null } },
+        once: { ...sh("echo once"), depends_on: on("db", "started"), networks: { net: null } },
+        client: {
+          ...sh(`id -u >/tmp/id; ${reportSetup}; ${stay}`),
+          user: "app",
+          depends_on: on("seed", "completed_successfully"),
+          networks: { net: null },
+          environment: {
+            DRIVER: "echo $(id -u) $(cat /tmp/id); echo b | nc 172.20.0.2 80 >/notes/list",
+            CHECK: 'it=$(echo | nc db 80); [ $it = $(cat /notes/list) ] || { echo "list$it"; exit 1; }',
+          },
+        },
+      },
+      { net: { ipam: { config: [{ subnet: "172.20.0.0/24" }] } } },
+    );
+    expect(victimsOf(folder)).toEqual(["db", "once"]);
+    expect(await run(at("kill"))).toMatchObject({
+      verdict: "holds",
+      lines: ["once", "db", "=a", "1000 1000", "db"],
+      sends: ["drivers client>db", "drivers db>client", "recovery client>db", "recovery db>client"],
+    });
+    const pointFaults = at("powerLoss").pointFaults.map((it) => ({ ...it, loss: "all" as const }));
+    for (const changes of [{ pointFaults }, { destruction: "undone" } as const])
+      expect((await run(changes)).problems).toEqual([expect.stringMatching(/eventually_a fails .*: list=a$/)]);
+  });
+
+  test("a health check must pass in its time, at the start and after a fault", async () => {
+    const slow = await composed({
+      db: { ...sh(stay), healthcheck: probe("echo busy; sleep 2") },
+      client: { ...sh(stay), depends_on: on("db", "healthy") },
+    });
+    expect((await slow.run()).problems).toEqual([expect.stringMatching(/db stays unhealthy.*within 1000 ms: busy$/)]);
+    const { run } = await composed({
+      db: { ...sh(`mkdir /lock || rmdir /lock; ${stay}`), healthcheck: probe("ls /lock") },
+    });
+    expect((await run(at("kill"))).problems).toEqual([
+      expect.stringMatching(/^after a kill, db stays unhealthy.*lock/),
+    ]);
+  });
+
+  test("a server with commands gets its own stop signal, which ends the driver without a failure", async () => {
+    const { run } = await composed({
+      db: {
+        ...sh("trap 'echo bye; exit' USR1; sleep 9999 & wait"),
+        stop_signal: "SIGUSR1",
+        environment: { DRIVER: "touch /a; sleep 5; echo late", CHECK: "ls /a" },
+      },
+    });
+    expect(await run(at("shutDown", 1))).toMatchObject({ verdict: "holds", lines: ["bye", "/a"] });
+  });
+
+  test("a container knows the names of its networks, and a busy one without faults is listed", async () => {
+    const server = (net: string) => ({
+      ...sh("exec nc -ll -p 80 -e hostname"),
+      networks: { [net]: { aliases: ["pool"] } },
+    });
+    const DRIVER = "nc extra 80; nslookup -type=a pool | grep -c 10.0.0; nc far 80; nc 10.0.0.5 80; true";
+    const { run } = await composed(
+      {
+        a: { ...server("front"), hostname: "alpha" },
+        b: server("front"),
+        client: {
+          ...sh("while sleep 1; do echo >/beat; done"),
+          networks: { front: null },
+          extra_hosts: ["extra=10.0.0.2"],
+          environment: { DRIVER },
+        },
+        far: server("back"),
+      },
+      { front: {}, back: {} },
+    );
+    expect(await run()).toMatchObject({
+      lines: ["alpha", "2", expect.stringMatching(/bad address/), expect.stringMatching(/refused/)],
+      untested: expect.arrayContaining(["of the service client"]),
+    });
+  });
+
+  test("the cache has the first start of a container, but none of its secrets", async () => {
+    const work = "for i in $(seq 500); do echo $KEY >/key; done; chown app /key; rm /bin/vi";
+    const environment = { KEY: "open-sesame", CHECK: "echo $(cat /key) $(stat -c %U /key) $(which vi)" };
+    const { folder, plan, run } = await composed({
+      db: { ...sh(`[ -e /key ] || { ${work}; }; exec /bin/httpd -f`), environment },
+    });
+    expect(initializationsOf(plan, folder, shellOf(folder)).get("db")?.value).toBeDefined();
+    expect((await run()).lines).toEqual(["open-sesame app"]);
+    const names = readdirSync(keptPathOf("")).filter((name) => /^(?:folder|initialization)-/.test(name));
+    expect(names.filter((name) => readFileSync(keptPathOf(name)).includes(environment.KEY))).toEqual([]);
+  });
+});
