@@ -324,7 +324,7 @@ export class Disk {
   }
 
   #carryOut(change: Change, pending: DiskCall): void {
-    const { call, path, apply, fail, next } = change;
+    const { call, path, fail, next } = change;
     const { timeline, faults, name, syncMs } = this.#options;
     const generation = this.#generation;
     const afterChange = this.onChange?.(change);
@@ -343,10 +343,7 @@ export class Disk {
       faults.pass(made, {
         change: () => {
           timeline.note(`${call} ${name} ${path}`);
-          const error = apply();
-          if (this.onWritten && error === undefined && !isSync)
-            for (const each of [path, change.from ?? path]) this.onWritten(each);
-          return error;
+          return this.#apply(change);
         },
         fail: () => fail?.(),
         end: (error) => {
@@ -364,12 +361,15 @@ export class Disk {
 
   /** Makes a change for which the guest cannot wait. Returns 0 or an error number. */
   changeAtOnce(change: Change): number {
-    const { call, path, apply } = change;
+    const { call, path } = change;
     const afterChange = this.onChange?.(change);
     const { timeline, faults, name } = this.#options;
     timeline.note(`${call} ${name} ${path}`);
     if (call === "write" || call === "create") this.#meter?.noteFile(path);
-    const error = faults.passAtOnce({ member: name, call, file: fileKindOf(path) }, { change: apply });
+    const error = faults.passAtOnce(
+      { member: name, call, file: fileKindOf(path) },
+      { change: () => this.#apply(change) },
+    );
     afterChange?.(error);
     return this.#resultOf(error);
   }
@@ -377,6 +377,13 @@ export class Disk {
   /** Call it for a write of which only a part fits, because a program may stop after that. */
   noteShortWrite(): void {
     this.#options.faults.noteShortWrite(this.#options.name);
+  }
+
+  #apply({ call, path, from = path, apply }: Change): TreeError | undefined {
+    const error = apply();
+    if (this.onWritten && error === undefined && call !== "sync" && call !== "directorySync")
+      for (const each of [path, from]) this.onWritten(each);
+    return error;
   }
 
   #resultOf(error: DiskError | TreeError | undefined): number {

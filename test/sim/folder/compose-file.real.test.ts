@@ -224,10 +224,9 @@ describe.skipIf(whyNoImages() ?? whyNotNative())("a compose file", () => {
     const plan = subject.complete(baselinesOf(await read(folder), 1)[0] ?? expect.unreachable());
     expect(JSON.stringify(plan)).not.toContain("sesame");
     const cache = join(shared, "cache/stores");
-    const secret = readdirSync(cache)
-      .map((name) => join(cache, name))
-      .filter((file) => readFileSync(file).includes("sesame"));
-    expect(secret.map((file) => statSync(file).mode & 0o777)).toEqual([0o600]);
+    const files = readdirSync(cache).flatMap((name) => (name.endsWith(".v8") ? join(cache, name) : []));
+    expect(files.filter((file) => readFileSync(file).includes("sesame"))).toEqual([]);
+    expect(new Set(files.map((file) => statSync(file).mode & 0o777))).toEqual(new Set([0o600]));
     await withPresentBuilds(plan, `${folderOf({ a: { image: "shop-client" } })}:template=a`);
     expect(printed).toMatch(/the image of a is now sha256:\w+, not sha256:/);
   });
