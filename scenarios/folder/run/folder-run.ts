@@ -39,7 +39,7 @@ import type { Course } from "./controls.ts";
 import { type CheckRunner, chosenChecks, onOwnCopies, untestedOfChecks } from "./final-checks.ts";
 import { longOutagesAt } from "./long-outages.ts";
 import { Onlookers } from "./onlookers.ts";
-import { delayMsOf, withOwnGrace } from "./outages.ts";
+import { delayMsOf } from "./outages.ts";
 import { PointFaults, restartMs } from "./point-faults.ts";
 import type { FolderWorld, SavedFiles, Step } from "./port.ts";
 import {
@@ -388,7 +388,7 @@ export class FolderRun implements OwnLoad {
         this.#haveAllPassed = false;
       }
     }
-    yield* this.#run.makeFault(withOwnGrace(fault, this.#folder));
+    yield* this.#run.makeFault(fault);
   }
 
   /** No command starts in the rest of a phase in which its machine has crashed. */

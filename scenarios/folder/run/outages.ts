@@ -69,7 +69,7 @@ export function faultOf(planned: PointFault, step: Step, folder: TestFolder): Fa
         groups: [[target, ...clientsOf(folder)], machinesOf(folder).filter((name) => name !== target)],
       };
     case "shutDown":
-      return { fault: "terminate", target, withinMs: graceMs };
+      return withOwnGrace({ fault: "terminate", target, withinMs: graceMs }, folder);
     case "clockJump":
       return { fault: "clockJump", target, byMs: jumpMs };
     case "lostReply":

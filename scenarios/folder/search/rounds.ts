@@ -18,6 +18,7 @@ import { storeScenario } from "../../store/search/store-scenario.ts";
 import { planOnStore } from "../../store/store-plan.ts";
 import { type Exclusion, isExcepted } from "../except.ts";
 import { kindOf, machinesOf, type TestFolder, victimsOf } from "../folder.ts";
+import { withOwnGrace } from "../run/outages.ts";
 import { baselinesOf, commandsIn, folderScenario, withCommands } from "./plans.ts";
 
 /** A run with rounds makes each start of a baseline this many times, except that of a singleton driver. */
@@ -110,7 +111,9 @@ export function roundsPlanOf(
   assert(baseline !== undefined && !("problem" in rounds), "each folder has a baseline and rounds");
   const { safetyMs } = rounds.phases;
   const faults = rounds.faults
-    .flatMap(({ atMs, fault }) => onServices(fault, folder).map((each) => ({ atMs, fault: each })))
+    .flatMap(({ atMs, fault }) =>
+      onServices(fault, folder).map((each) => ({ atMs, fault: withOwnGrace(each, folder) })),
+    )
     .filter(({ fault }) => !isSpared(fault, folder, backoffMsOf(rounds) > 0));
   const hits = faults.filter(({ atMs, fault }) => countedKindOf(fault) && atMs < safetyMs);
   // A delay mostly prepares the other faults of its round.

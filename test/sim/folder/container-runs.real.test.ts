@@ -108,7 +108,7 @@ describe.skipIf(lack)(`runs of containers${lack ? ` (${lack})` : ""}`, () => {
   });
 
   test("a server with commands gets its own stop signal, which ends the driver without a failure", async () => {
-    const { run } = await composed({
+    const { plan, run } = await composed({
       db: {
         ...sh("trap 'echo bye; exit' USR1; sleep 9999 & wait"),
         stop_signal: "SIGUSR1",
@@ -116,6 +116,8 @@ describe.skipIf(lack)(`runs of containers${lack ? ` (${lack})` : ""}`, () => {
       },
     });
     expect(await run(at("shutDown", 1))).toMatchObject({ verdict: "holds", lines: ["bye", "/a"] });
+    const faults = [{ atMs: 100, fault: { fault: "terminate", target: "db" } } as const];
+    expect((await runOnGuests({ ...plan, faults })).result.verdict).toBe("holds");
   });
 
   test("a container knows the names of its networks, and a busy one without faults is listed", async () => {

@@ -160,13 +160,24 @@ export class LoneStart {
 
 const ancestorsOf = ({ parent }: Process): Process[] => (parent === undefined ? [] : [parent, ...ancestorsOf(parent)]);
 
-function inheritanceOf({ image, directory, umask, limits, descriptors, actions }: Process): unknown {
+function inheritanceOf({ image, directory, umask, limits, descriptors, actions, threads }: Process): unknown {
   const open = descriptors.numbers.map((number) => {
     const { file } = descriptors.slot(number);
     return [number, file instanceof NamedFile && file.entry.path];
   });
   const ignored = new Set([...actions].flatMap(([signal, { handler }]) => (handler === handlers.ignore ? signal : [])));
-  return [image.path, image.words, image.variables.toSorted(), directory.path, umask, [...limits], open, ignored];
+  const users = threads.map(({ credentials }) => credentials);
+  return [
+    users,
+    image.path,
+    image.words,
+    image.variables.toSorted(),
+    directory.path,
+    umask,
+    [...limits],
+    open,
+    ignored,
+  ];
 }
 
 /** Whether a `sockaddr` has an address of the Internet other than that of the loopback device. */
