@@ -94,12 +94,21 @@ export function useImage(digest: string): (Summary & { readonly tree: string }) 
   return summary === undefined || tree === undefined ? undefined : { ...summary, tree };
 }
 
-/** Like {@link useImage}, but it also looks at each file, because a power loss can leave files empty. */
+/** Like {@link useImage}, but it also checks that the image's files are complete. */
 export function isCached(digest: string): boolean {
-  const folder = folderOf(digest);
+  const [folder, sizes] = [folderOf(digest), useImage(digest)?.sizes];
+  if (sizes === undefined) return false;
+  const fileCount = readdirSync(folder).filter((name) => /^\d+$/.test(name)).length;
+  if (fileCount < sizes.filter((sizeBytes) => sizeBytes >= 0).length) return false;
   const isWhole = (sizeBytes: number, id: number): boolean =>
     sizeBytes < 0 || statSync(contentPathOf(folder, id), { throwIfNoEntry: false })?.size === sizeBytes;
-  return useImage(digest)?.sizes.every(isWhole) ?? false;
+  return keptFact(wholeKeyOf(folder)) === true || keepFact(wholeKeyOf(folder), sizes.every(isWhole));
+}
+
+/** A power loss or a broken copy can leave files short. A look at each is slow, so its result counts until a reboot. */
+function wholeKeyOf(folder: string): string {
+  const boot = unlessMissing(() => readFileSync("/proc/sys/kernel/random/boot_id", "utf8")) ?? process.pid;
+  return `${folder} ${statSync(folder).ino} ${boot}`;
 }
 
 /** Moves a folder with an image's files into the cache, where it replaces a damaged copy. */
@@ -110,6 +119,7 @@ export function addImage(digest: string, draft: string, summary: Summary, tree: 
   const folder = folderOf(digest);
   if (existsSync(folder)) renameSync(folder, `${draft}.damaged`);
   renameSync(draft, folder);
+  keepFact(wholeKeyOf(folder), true);
   hold(folder);
 }
 

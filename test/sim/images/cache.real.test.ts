@@ -40,12 +40,17 @@ test("a name gets the changed archive, and a plan gets its own image while the c
   expect((await prepared(folder, "app", { wanted })).files).toEqual(["a=2"]);
 });
 
-test.each(["0", "tree", "summary"])("an image whose file %s is empty is unpacked again", async (name) => {
+test.each(["0", "tree", "summary"])("an image whose file %s is lost or cut off is unpacked again", async (name) => {
   const folder = folderWith(archiveOf("1"));
-  const path = join(folderOf((await prepared(folder)).digest), name);
-  rmSync(path);
-  writeFileSync(path, "");
-  expect(await prepared(folder)).toMatchObject({ files: ["a=1"], notes: ["unpacking the image app"] });
+  const { digest } = await prepared(folder);
+  const repaired = { files: ["a=1"], notes: ["unpacking the image app"] };
+  rmSync(join(folderOf(digest), name));
+  expect(await prepared(folder)).toMatchObject(repaired);
+
+  cpSync(cacheFolder(), isolate(), { recursive: true });
+  rmSync(join(folderOf(digest), name));
+  writeFileSync(join(folderOf(digest), name), "");
+  expect(await prepared(folder)).toMatchObject(repaired);
 });
 
 test("concurrent commands unpack an image once", async () => {
