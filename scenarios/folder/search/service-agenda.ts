@@ -126,8 +126,8 @@ export class ServiceAgenda {
       const effort = this.effortOf(attempt);
       const runs = effort / attempt.reference.effort;
       const isCostly = isLong(attempt.fault) && effort > costlyOutage.effort && runs > costlyOutage.runs;
-      // A form that costs as much as five runs gets a fifth of the effort, so the short forms reach more kinds of steps.
-      return { attempt, effort, isCostly, due: attempt.rank * effort * runs };
+      // A form that costs two runs or more gets half of its share, so the short forms reach more kinds of steps.
+      return { attempt, effort, isCostly, due: attempt.rank * effort * Math.min(runs, 2) };
     });
     const turnOf = ({ attempt, isCostly }: (typeof queue)[number]) => attempt.turn + (isCostly ? defaultTurns : 0);
     queue.sort((a, b) => turnOf(a) - turnOf(b) || a.due - b.due);
