@@ -23,9 +23,14 @@ export function exitCodeOf(error: unknown): number {
     return exitCodes.usage;
   }
   const explained = error instanceof Error && error.name === "HostError" ? error.message : nativeLibraryProblem(error);
-  process.stderr.write(`faultline: ${explained ?? `internal error\n${stackOf(error)}`}\n`);
+  process.stderr.write(`faultline: ${explained ?? `internal error\n${stacksOf(error)}`}\n`);
   return exitCodes.broken;
 }
+
+const stacksOf = (error: unknown): string =>
+  error instanceof Error && error.cause !== undefined
+    ? `${stackOf(error)}\ncaused by ${stacksOf(error.cause)}`
+    : stackOf(error);
 
 /**
  * Runs a program with the arguments of this process. A program whose output fails goes on, so that it still cleans up,
