@@ -1,5 +1,5 @@
 /*
- * Makes runs of a folder without faults with the build in a given folder, one for each seed that `services.ts` sends.
+ * Makes runs of a folder without faults with the build in a given folder, one for each seed that its parent sends.
  */
 import assert from "node:assert";
 import { join } from "node:path";
@@ -18,12 +18,16 @@ const targets: typeof import("../../sim/campaign/guest-targets.ts") = await buil
 const { subjectOf }: typeof import("../../sim/guest/subject-of.ts") = await built("sim/guest/subject-of");
 const { guestScope }: typeof import("../../sim/guest/scope.ts") = await built("sim/guest/scope");
 const plans: typeof import("../../scenarios/folder/search/plans.ts") = await built("scenarios/folder/search/plans");
-const folders: typeof import("../../reports/files/test-folder.ts") = await built("reports/files/test-folder");
-const [guest, folder] = [await targets.guestOfTarget(target), folders.readTestFolder(target)];
+const folders: typeof import("../../sim/guest/servers/folder/subject.ts") = await built(
+  "sim/guest/servers/folder/subject",
+);
+const guest = await targets.guestOfTarget(target);
+assert(guest?.folder);
+const folder = folders.keptFolder(guest.folder);
 
 process.on("message", async (seed: number) => {
   const [bare] = plans.baselinesOf(folder, seed);
-  assert(guest && bare);
+  assert(bare);
   const [plan, beganS, began] = [subjectOf(guest).complete(bare), cpuS(), process.cpuUsage()];
   const { checks } = await guestScope.run(plan, { verify: false, invariants: true, isAttempt: true });
   const { user, system } = process.cpuUsage(began);
