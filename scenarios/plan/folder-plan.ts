@@ -45,6 +45,8 @@ const pointFault = objectOf(
     state: crashState,
     /** The time until its repair. Absent: one second for the end of a process, and otherwise ten. */
     forMs: milliseconds,
+    /** It comes already at this time of the run, before the request that its point answers. */
+    atUs: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
     /** The size of a clock's jump. */
     jumpMs: signedMs,
     /** A kill comes inside the write of its point, after so many bytes. */

@@ -301,6 +301,7 @@ export class FolderRun implements OwnLoad {
     const faults = this.#commands.pointFaults.filter((fault) => fault.during === during);
     const points = new PointFaults(during, faults, world, (fault) => this.#makeFault(fault), this.#folder);
     this.#points = points;
+    points.schedule(() => this.#quietUntilMs);
     if (world.points?.isShortCut !== true) yield* work;
     if (this.#folder.services.length > 0) yield* sleep(world.later, lingerMs);
     if (this.#hasLatePoints) yield* points.linger(this.#commands.pointsUntilMs);

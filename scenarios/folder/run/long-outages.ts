@@ -32,9 +32,12 @@ export function longOutagesAt(nowMs: number, faults: readonly MadeFault[]): Long
         outageNames.includes(name) && Math.round((toMs === Infinity ? nowMs : toMs) - fromMs) > shortOutageMs,
     )
     .map(({ fromMs, toMs }) => ({ fromMs, toMs, lateUntilMs: toMs + (toMs - fromMs) }));
-  const jumps = faults.flatMap(({ fault, atMs }) => {
+  const ofClocks = faults.filter(({ fault }) => fault.fault === "clockJump");
+  const jumps = ofClocks.flatMap(({ fault, atMs }, position) => {
     const sizeMs = fault.fault === "clockJump" ? Math.abs(fault.byMs) : 0;
-    return sizeMs > shortOutageMs ? { fromMs: atMs, toMs: atMs + sizeMs, lateUntilMs: atMs + sizeMs } : [];
+    // Each second jump sets the clock right.
+    const rightMs = position % 2 === 0 ? (ofClocks[position + 1]?.atMs ?? nowMs) : atMs;
+    return sizeMs > shortOutageMs ? { fromMs: atMs, toMs: atMs + sizeMs, lateUntilMs: rightMs + sizeMs } : [];
   });
   return [...outages, ...jumps]
     .filter(({ fromMs, lateUntilMs }) => fromMs <= nowMs && nowMs < lateUntilMs)

@@ -45,6 +45,16 @@ export class PointFaults {
     this.#makeFault = makeFault;
   }
 
+  /** Begins the wait of the faults that have a time. @param quietUntilMs a command may have stopped the faults */
+  schedule(quietUntilMs: () => number): void {
+    for (const fault of this.#waiting) {
+      const { atUs } = fault;
+      if (atUs === undefined) continue;
+      this.#waiting.delete(fault);
+      this.#outages.push(new Task(this.#outageAt(() => Math.max(atUs / 1_000, quietUntilMs()), fault)));
+    }
+  }
+
   /** A fault of this point takes effect before the method returns. */
   reach(node: string, step: Step): void {
     const isRead = step.call === "read";
@@ -76,6 +86,12 @@ export class PointFaults {
   end(nodes: readonly string[]): Work {
     for (const node of nodes) this.reach(node, { call: "end", subject: "" });
     return Task.join(this.#outages);
+  }
+
+  *#outageAt(dueMs: () => number, planned: PointFault): Work {
+    const { nowMs, later } = this.#world;
+    while (dueMs() > nowMs()) yield* sleep(later, dueMs() - nowMs());
+    yield* this.#outage(planned, { call: "send", subject: "" });
   }
 
   *#outage(planned: PointFault, step: Step): Work {

@@ -123,6 +123,8 @@ export interface Step {
 /** A place for a fault. */
 export interface Point extends Step, Pick<PointFault, "node" | "during" | "point"> {
   readonly atMs: number;
+  /** For a reply: a time shortly before its request, and if possible before its connection. A search adds it. */
+  readonly idleAtMs?: number;
   /** For a service: the most telling states that a power loss can leave here. Empty if it equals a kill. */
   readonly losses?: readonly CrashState[];
   /** The notes have changed since the previous point, so a crash here must keep a new promise. */

@@ -60,10 +60,18 @@ function faultsOfServices(place: Point, folder: TestFolder): PointFault[] {
     ...(needsLoss ? [{ by: "powerLoss", ...at, loss: "all" } as const] : []),
     ...losses.map((state) => ({ by: "powerLoss", ...at, state }) as const),
     ...ofConnection,
+    ...faultsBeforeRequest(place, folder),
     ...kinds.map((by) => ({ by, ...at })),
   ];
   const allowed = faults.filter(({ by }) => !isExcepted(folder, by, node));
   return call === "send" ? allowed.flatMap((fault) => withLengths(fault, folder)) : allowed;
+}
+
+/** All points of a server follow a request. Without this fault, a first attempt would always find it running. */
+function faultsBeforeRequest({ node, during, point, idleAtMs }: Point, folder: TestFolder): PointFault[] {
+  if (idleAtMs === undefined) return [];
+  const by = isExcepted(folder, "kill", node) ? "partition" : "kill";
+  return [{ by, node, during, point, atUs: Math.floor(1_000 * idleAtMs) + 1, forMs: shortOutageMs }];
 }
 
 /** A service without faults has no points, so its reply is lost at the point of the request. */
@@ -79,8 +87,13 @@ function kindsOfConnection({ node, receiver, connection }: Point, folder: TestFo
 function withLengths(fault: PointFault, folder: TestFolder): PointFault[] {
   const usual = isExcepted(folder, "longOutage", fault.node) ? [] : longOutagesMs;
   const stated = folder.outageMs ?? [];
-  if (fault.by === "clockJump")
-    return [usual[0] ?? shortOutageMs, ...stated].flatMap((ms) => [ms, -ms].map((jumpMs) => ({ ...fault, jumpMs })));
+  if (fault.by === "clockJump") {
+    const jumpsBy = (ms: number) => [ms, -ms].map((jumpMs) => ({ ...fault, jumpMs }));
+    const jumps = jumpsBy(usual[0] ?? shortOutageMs);
+    // A service that sleeps for minutes does not see a clock that is wrong for seconds.
+    const lasting = [...usual.slice(-1), ...stated].flatMap((forMs) => jumps.map((it) => ({ ...it, forMs })));
+    return [...jumps, ...stated.flatMap(jumpsBy), ...lasting];
+  }
   if (!["kill", "pause", "partition", "peerPartition", "lateRequest"].includes(fault.by)) return [fault];
   return [fault, ...[...new Set([...usual, ...stated])].map((forMs) => ({ ...fault, forMs }))];
 }

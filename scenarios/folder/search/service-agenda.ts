@@ -97,7 +97,7 @@ export class ServiceAgenda {
         (it) => !isReaction || isSecondFault(it, point, origin.reference),
       );
       const attempts = faults.map((fault): Attempt => {
-        const form = [fault.by, fault.forMs, fault.jumpMs].join();
+        const form = [fault.by, fault.forMs, fault.jumpMs, fault.atUs === undefined].join();
         const share = this.#shareOf(fault, point) * (isReaction || forms.has(form) ? minorShare : 1);
         const queue = [form, share, turn + delay].join();
         const rank = (ranks.get(queue) ?? 0) + 1 / share;
@@ -167,10 +167,15 @@ export class ServiceAgenda {
     this.#waiting.ms += delayMsOf(fault);
   }
 
-  #shareOf({ by, forMs }: PointFault, point: Point): number {
+  #shareOf(fault: PointFault, point: Point): number {
+    const { by, forMs } = fault;
     // A paused holder of a lock sends a stale request, and a deposed primary confirms a write to a client.
     const fits =
-      by === "pause" ? isRequest(point) : by === "peerPartition" ? isWithCommands(point) : by !== "kill" || !forMs;
+      by === "pause"
+        ? isRequest(point)
+        : by === "peerPartition"
+          ? isWithCommands(point)
+          : by !== "kill" || !isLong(fault);
     const isAskedFor = forMs !== undefined && this.#folder.outageMs?.includes(forMs);
     return (fits ? (shares[by] ?? 1) : 1) * (isAskedFor ? 4 : 1);
   }

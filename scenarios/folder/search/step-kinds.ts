@@ -23,6 +23,8 @@ const routineSeconds = 4;
 const partBytesMin = 4_096;
 /** With more types than this for one topic between two machines, that byte is a counter or a random value. */
 const frameTypesMax = 12;
+/** A short outage that begins so long before a request still lasts when the request comes. */
+const leadMsMax = 5_000;
 
 /** In the order of their first steps. Many replies look alike, so the request belongs to the kind of a reply. */
 export function stepKindsOf(all: readonly Point[]): StepKind[] {
@@ -31,7 +33,7 @@ export function stepKindsOf(all: readonly Point[]): StepKind[] {
   const topicOf = topicsIn(all);
   /** The kind of each reply that may go on, by its connection. */
   const unfinished = new Map<string, string | undefined>();
-  for (const point of all) {
+  for (const point of withIdleTimes(all)) {
     const { node, receiver = node, connection, lengthBytes = 0 } = point;
     const topic = topicOf(point);
     const key = `${connection?.isReply ? receiver : node}:${connection?.clientPort}`;
@@ -48,6 +50,26 @@ export function stepKindsOf(all: readonly Point[]): StepKind[] {
     const seconds = new Set(group.map(({ atMs }) => Math.floor(atMs / 1_000)));
     const points = group.filter(({ during }) => during === "drivers");
     return { name, points, late, isRoutine: late.length > 1 && seconds.size >= routineSeconds };
+  });
+}
+
+/** A service without faults has no points, so its request may have come at any time after the previous reply. */
+function withIdleTimes(all: readonly Point[]): Point[] {
+  const [stepsMs, repliesMs] = [new Map<string, number>(), new Map<string, number>()];
+  const requests = new Map<string, number>();
+  return all.map((point) => {
+    const { node, receiver = node, connection, atMs } = point;
+    stepsMs.set(node, atMs);
+    if (connection === undefined) return point;
+    if (!connection.isReply) {
+      requests.set(`${node}:${connection.clientPort}`, Math.max(atMs - leadMsMax, stepsMs.get(receiver) ?? 0));
+      return point;
+    }
+    const key = `${receiver}:${connection.clientPort}`;
+    const idleAtMs = requests.get(key) ?? Math.max(atMs - leadMsMax, repliesMs.get(node) ?? 0);
+    requests.delete(key);
+    repliesMs.set(node, atMs);
+    return { ...point, idleAtMs };
   });
 }
 

@@ -184,6 +184,12 @@ export class FolderRuns {
     if (this.folder.copy !== undefined && result.verdict === "unknown" && !testedTooLittle(result))
       return "no fault was tried";
     if (!testedTooLittle(result)) return "no fault was tried, because the test does not pass without faults";
+    // The search of services first looks for late steps.
+    return this.folder.services.length > 0 ? undefined : this.whyNoFaultAt(points);
+  }
+
+  /** Returns undefined if faults at these points can show something. */
+  whyNoFaultAt(points: readonly Point[]): string | undefined {
     if (points.every(({ call }) => call === "end")) {
       if (this.folder.copy !== undefined) return noChange;
       return this.folder.services.length === 0

@@ -19,7 +19,7 @@ import type { FinishedTask } from "../pool.ts";
 import type { RunTask } from "../worker.ts";
 import { effortOf } from "./extent.ts";
 import { FailingServices } from "./failing-services.ts";
-import type { FolderRuns, Origin, Runs } from "./folder-runs.ts";
+import { type FolderRuns, type Origin, type Runs, undecided } from "./folder-runs.ts";
 import { kindsIn, LateSteps } from "./late-steps.ts";
 import { tryStart } from "./service-start.ts";
 import { tryLastFault } from "./whole-runs.ts";
@@ -35,6 +35,13 @@ const attemptsPerRound = 16;
 const repetitions = { first: 2, perAttempt: 1 / 12 };
 const roundsMin = 4;
 
+const silentPeer = {
+  kind: "fault",
+  name: "half-open connections",
+  reason: "a power loss resets the connections of its machine, so a call without a timeout never hangs",
+  isLasting: true,
+} as const;
+
 /** Chooses the runs of one command. */
 export class ServiceSearch {
   readonly #runs: FolderRuns;
@@ -48,6 +55,7 @@ export class ServiceSearch {
 
   constructor(runs: FolderRuns) {
     this.#runs = runs;
+    if (runs.folder.services.length > 1 && !isExcepted(runs.folder, "powerLoss")) runs.untested.push(silentPeer);
     this.#late = new LateSteps(runs);
     this.#failing = new FailingServices(runs);
   }
@@ -60,25 +68,31 @@ export class ServiceSearch {
     const { seeds, hasBudget } = this.#runs.options;
     if (!(yield* tryStart(this.#runs))) return;
     for (let seed = seeds.from; seed <= seeds.to; seed++) {
-      const origins = yield* this.#runs.baselines(seed);
-      if (origins.length === 0) return;
       const agenda = new ServiceAgenda(this.#runs.folder);
       this.#reactions.clear();
-      for (const origin of origins) {
-        if (origin.points.length === 0) yield* tryLastFault(this.#runs, origin);
-        await this.#addBaseline(agenda, origin);
-      }
+      let hasPoints = false;
+      for (const origin of yield* this.#runs.baselines(seed))
+        if (yield* this.#addBaseline(agenda, origin)) hasPoints = true;
+      if (!hasPoints) return;
       if (seed === seeds.from) yield* this.#runs.all(this.#firstSeeds.map((it) => this.#roundsOf(it)));
       yield* this.#follow(agenda);
     }
     if (hasBudget) yield* this.#runs.all(this.#roundsTasks(Infinity));
   }
 
-  async #addBaseline(agenda: ServiceAgenda, { plan, finished }: Origin): Promise<void> {
+  /** Returns false if no fault can hit it. */
+  async *#addBaseline(agenda: ServiceAgenda, origin: Origin): Runs<boolean> {
+    const { plan, finished } = origin;
     const { index, count } = this.#runs.options.shard;
     this.#failing.baseline ??= plan;
     const usual = kindsIn(finished);
     const kinds = (await this.#late.reach(plan, usual)) ?? usual;
+    const obstacle = this.#runs.whyNoFaultAt(kinds.flatMap(({ points }) => points));
+    if (obstacle !== undefined) {
+      yield undecided(finished, obstacle);
+      return false;
+    }
+    if (origin.points.length === 0) yield* tryLastFault(this.#runs, origin);
     const reference: Reference = { plan, kinds, effort: effortOf(finished) };
     const further = Math.min(furtherExtent.runs * reference.effort, furtherExtent.effortMax);
     this.#runs.extent.allowAtLeast(serviceEffort + further);
@@ -91,6 +105,7 @@ export class ServiceSearch {
       agenda,
       agenda.add({ reference, earlier: [] }, kinds, (position) => position % count === index - 1),
     );
+    return true;
   }
 
   async *#follow(agenda: ServiceAgenda): Runs {

@@ -56,6 +56,12 @@ const lack = whyNotNative();
 describe.skipIf(lack)(`a fault of a service${lack ? ` (${lack})` : ""}`, () => {
   test.each<[string, First, Files, string]>([
     ["a lost reply has had its effect", { by: "lostReply", node: "db" }, {}, "got first retry, after a lost reply"],
+    [
+      "a kill before the request refuses the first attempt",
+      { by: "kill", node: "db", atUs: 0, forMs: 10_000 },
+      driver("ask first || { sleep 11; ask retry; }"),
+      "got retry, after a kill",
+    ],
     ["a retry overtakes its request", { by: "lateRequest", node: "test" }, {}, "got retry first, after a late request"],
     [
       "a pause holds its send back for its whole length",

@@ -156,3 +156,16 @@ test("the faults of points are possible, unless except names them for each servi
   const watched = ["lostReply", "lateRequest", "peerPartition", "clockBack"];
   expect(watched.filter((it) => !faults.includes(it))).toEqual(["lateRequest"]);
 });
+
+test("a clock also stays wrong for minutes, and for each stated length", () => {
+  const jumps = faultsAt(request("set"), folderOf({ outageMs: "900000" })).filter(({ jumpMs }) => jumpMs === -75_000);
+  expect(jumps.map(({ forMs }) => forMs)).toEqual([undefined, 330_000, 900_000]);
+});
+
+test("a server is killed between its previous reply and each request, also if the client has no points", () => {
+  const connection = { clientPort: 1, isReply: true };
+  const reply = (second: number): Point => ({ ...request("ok", second), node: "db", receiver: "app", connection });
+  const kinds = stepKindsOf([request("get", 10), reply(30), request("get", 31), reply(32), reply(60)]);
+  const faults = kinds.flatMap(({ points }) => points).flatMap((point) => faultsAt(point, folderOf()));
+  expect([...new Set(faults.flatMap(({ atUs }) => atUs ?? []))]).toEqual([5_000_001, 30_000_001, 55_000_001]);
+});

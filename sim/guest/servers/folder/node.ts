@@ -204,6 +204,7 @@ export class FolderNode extends GuestNode {
 
   /** The fault follows at once. Returns the steps that have led to it. */
   prepare(fault: PointFault): MachineStep[] {
+    if (fault.atUs !== undefined) return this.trail.take();
     this.#fault = fault;
     this.#isAfterError = isDiskError(fault);
     if (this.#isAfterError) this.#errors.push({ ...this.#now(), trail: new Trail(this.name, firstStepsAfterError) });
