@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync, realpathSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { assert } from "../../../core/index.ts";
-import { UsageError } from "../../../reports/exit-code.ts";
+import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import { composeFileName, composeNameIn, savedComposeName } from "../../../reports/files/folder-target.ts";
 import { type FindCertificates, type NamedServices, readFolderWith } from "../../../reports/files/test-folder.ts";
 import { isReadable } from "../../../reports/paths.ts";
@@ -13,6 +13,7 @@ import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { kindOf, type TestFolder } from "../../../scenarios/folder/folder.ts";
 import { openImage } from "../../guest/images/image.ts";
 import { prepareImages } from "../../guest/images/prepare.ts";
+import { withAbortSignal } from "../abort-signal.ts";
 import { entryScriptsOf, templateOf } from "./commands.ts";
 import { ContainerFiles } from "./container-files.ts";
 import { projectOf } from "./keys.ts";
@@ -139,7 +140,13 @@ async function openContainers(machines: readonly ComposeMachine[], context: Comp
     name: service.image ?? `${context.project.name}-${key}`,
     isBuilt: service.build !== undefined,
   }));
-  const digests = await prepareImages({ folder, wanted, onNote: (note) => process.stderr.write(`image    ${note}\n`) });
+  const onNote = (note: string): void => void process.stderr.write(`image    ${note}\n`);
+  // Ctrl-C first removes the unfinished image, and frees the cache for the next command.
+  const digests = await withAbortSignal((signal) =>
+    prepareImages({ folder, wanted, signal, onNote }).finally(
+      () => signal.aborted && process.exit(exitCodes.interrupted),
+    ),
+  );
   const images = new Map(
     wanted.map(({ service, name }) => {
       const digest = digests.get(name);
