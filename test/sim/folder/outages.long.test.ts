@@ -73,6 +73,15 @@ describe.skipIf(lack)(`a search of services${lack ? ` (${lack})` : ""}`, () => {
     expect(finished.map(({ result }) => result.verdict)).toContain("violated");
   });
 
+  test.each([
+    ["a timer", "sleep 40", "violated"],
+    ["a check", "until [ -e /notes/asked ]; do sleep 9; done", "unknown"],
+  ])("treats a service whose only step follows %s", async (_, wait, verdict) => {
+    const check = ": >/notes/asked; sleep 50; [ -e /notes/done ]";
+    const result = await search(`${wait}; ask job && : >/notes/done`, check, "kill+pause+plainPartition+longOutage");
+    expect(result.verdict).toBe(verdict);
+  });
+
   test("lists a step that only a check causes", async () => {
     const worker = "sleep 7; ask begin; until [ -e /notes/asked ]; do sleep 9; done; ask report";
     const { untested } = await search(worker, ": >/notes/asked; sleep 20", "kill+partition+longOutage");
