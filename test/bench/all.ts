@@ -150,6 +150,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "faults at every point": versusGoals("points.ts"),
   "runs of services": versusGoals("services.ts"),
   "searches of services": versusGoals("service-searches.ts"),
+  containers: versusGoals("containers.ts"),
   "unpacking of images": versusGoals("unpacking.ts"),
   "Go package": versusGoals("go-package.ts"),
   "cost of an event": only(/: total|% of a run/, versusGoals("cost/event.ts")),

@@ -1,6 +1,7 @@
 /*
  * Services in Python, Node and Java, from images of this computer's programs.
  */
+import assert from "node:assert";
 import { execFileSync, spawnSync } from "node:child_process";
 import { cpSync, readdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -50,9 +51,10 @@ describe.skipIf(lack)(`services from images${lack ? ` (${lack})` : ""}`, () => {
     expect(found).toContain("the card is charged 2 times for one order");
     const run = `out/${readdirSync(join(first, "out")).find((name) => name.startsWith("folder-faults"))}`;
     const [digest] = /"digest": ?"\w+"/.exec(readFileSync(join(first, run, "verdict.json"), "utf8")) ?? [];
+    assert(digest !== undefined);
     for (const name of ["payment", run]) cpSync(join(first, name), join(second, name), { recursive: true });
     rmSync(first, { recursive: true });
-    expect(runIn(second, `replay ${run}/plan.json --json`)).toContain(digest?.replace(" ", ""));
+    expect(runIn(second, `replay ${run}/plan.json --json`)).toContain(digest.replace(" ", ""));
   });
 
   test("a power loss takes the file of a server in Node", async () => {
