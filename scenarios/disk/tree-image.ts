@@ -75,7 +75,7 @@ export const fileSizesOf = ({ root }: FileTree) =>
 
 function originOf(node: TreeNode): Pick<NodeImage, "origin"> {
   if (node.lower === undefined) return {};
-  const covered = node.type === "directory" ? [...(node.covered ?? [])].sort() : [];
+  const covered = node.type === "directory" ? [...(node.covered ?? [])].sort((a, b) => (a < b ? -1 : 1)) : [];
   return { origin: { path: node.lower.path, covered, hasLowerBytes: node.type === "file" && !!node.hasLowerBytes } };
 }
 
