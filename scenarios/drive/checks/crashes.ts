@@ -92,7 +92,7 @@ type Ended = Omit<Extract<NodeEvent, { type: "ended" }>, "type">;
 
 /** Keeps one violation for each process that has crashed, also if wrappers pass its end on. */
 export class CrashedProcesses {
-  readonly #crashes: { readonly processId: number | undefined; readonly violation: Violation }[] = [];
+  readonly #crashes: { processId: number | undefined; readonly violation: Violation }[] = [];
   readonly #ledger = new Ledger();
   /** By node: its last end, if that was of a child. A wrapper may pass it on. */
   readonly #lastChildren = new Map<string, End | undefined>();
@@ -110,10 +110,14 @@ export class CrashedProcesses {
 
   note(event: Ended): void {
     const { reason, processId } = event.end;
-    if (!isCrash(reason) || this.#isAllowed(event.end)) {
-      this.#noteOther(event);
-      return;
-    }
+    if (!isCrash(reason) || this.#isAllowed(event.end)) this.#noteOther(event);
+    else this.#noteCrash(event, processId);
+    if (event.end.isChild || event.end.wasAsked) return;
+    // The node has ended with this process, and the next start of a container uses the same ids.
+    for (const crash of this.#crashes) if (crash.violation.member === event.node) crash.processId = undefined;
+  }
+
+  #noteCrash(event: Ended, processId: number | undefined): void {
     const earlier = this.#crashes.findIndex((it) => it.violation.member === event.node && it.processId === processId);
     if (processId !== undefined && earlier >= 0) this.#crashes.splice(earlier, 1);
     this.#crashes.push({ processId, violation: violationOfCrash(event) });

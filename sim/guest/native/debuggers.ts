@@ -2,10 +2,14 @@
  * Hands the processes of a native guest to gdb or Delve: as core files, or as stopped processes. Neither can go on beyond
  * a system call, because only the simulator knows their descriptors and their signals.
  */
-import { mkdirSync, readFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { shellWord } from "../../../core/text.ts";
+import type { LowerDirectory } from "../../../scenarios/disk/lower-node.ts";
+import { nodeAt, openImage } from "../images/image.ts";
 import { writeCore } from "./core-file.ts";
+import { rootOf } from "./files/root.ts";
 import type { Kernel } from "./kernel/kernel.ts";
 import { realMappingsOf } from "./kernel/system-files.ts";
 import { get64, ints, longs } from "./linux/bytes.ts";
@@ -15,11 +19,12 @@ import { Tracee } from "./linux/tracee.ts";
 /** Writes one core file for each running process into that directory. Returns the commands that open them. */
 export function writeCoreFiles(kernel: Kernel, directory: string): readonly string[] {
   mkdirSync(directory, { recursive: true });
+  const libraries = linkLibraries(kernel, () => mkdtempSync(join(directory, "libraries-")));
   return runningIn(kernel).map(({ process, thread, mappings, program }) => {
     const path = join(directory, `${process.name}-${process.id}.core`);
     writeCore(path, process, thread, mappings);
     const words = `${shellWord(program)} ${shellWord(path)}`;
-    return `gdb ${words}${ifGo(program, `dlv core ${words}`)}`;
+    return `gdb ${libraries}${words}${ifGo(program, `dlv core ${words}`)}`;
   });
 }
 
@@ -38,14 +43,39 @@ const gdbSettings = [
 
 /** Leaves each running process stopped until this thread ends. Returns the commands that attach to them. */
 export function releaseProcesses(kernel: Kernel): readonly string[] {
+  const libraries = linkLibraries(kernel, () => {
+    const folder = mkdtempSync(join(tmpdir(), "faultline-libraries-"));
+    process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
+    return folder;
+  });
   return runningIn(kernel).map(({ process, thread, program }) => {
     const tracees = process.threads.map(({ tracee }) => tracee);
     const { realId } = tracees[0] ?? thread.tracee;
     showAuxiliaryVector(thread.tracee, process.auxiliaryVector);
     Tracee.release(realId, tracees);
     const path = shellWord(program);
-    return `gdb ${gdbSettings} ${path} -p ${realId}${ifGo(program, `dlv attach ${realId} ${path}`)}`;
+    return `gdb ${libraries}${gdbSettings} ${path} -p ${realId}${ifGo(program, `dlv attach ${realId} ${path}`)}`;
   });
+}
+
+/** gdb would take the libraries of this computer for those of an image. Returns the options that lead it to their links. */
+function linkLibraries(kernel: Kernel, newFolder: () => string): string {
+  const image = rootOf(kernel.machine)?.container?.image;
+  if (image === undefined) return "";
+  const { root } = openImage(image.digest);
+  const mapped = new Set(runningIn(kernel).flatMap(({ mappings }) => mappings.map(({ path }) => path)));
+  const directories = new Map<string, LowerDirectory>([["", root]]);
+  const libraries = new Map<string, string>();
+  for (const [path, { entries }] of directories) {
+    for (const [name, node] of entries) {
+      if (node.type === "directory") directories.set(`${path}/${name}`, node);
+      const file = name.includes(".so") ? nodeAt(root, `${path}/${name}`) : undefined;
+      if (file?.type === "file" && mapped.has(file.realPath)) libraries.set(name, file.realPath);
+    }
+  }
+  const folder = newFolder();
+  for (const [name, realPath] of libraries) symlinkSync(realPath, join(folder, name));
+  return `-iex 'set sysroot /nowhere' -iex ${shellWord(`set solib-search-path ${folder}`)} `;
 }
 
 const runningIn = ({ processes }: Kernel) =>

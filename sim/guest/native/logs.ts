@@ -32,6 +32,8 @@ type Reader = Pick<Launch, "machine" | "onAssertion" | "onSdkLine" | "isLogFile"
 
 const standardError = 2;
 const sdkPath = `${sdkDirectory}/${sdkFileName}`;
+/** An old Go program, such as gosu, prints this about a variable of the simulator. */
+const ownWarning = 'GODEBUG: unknown cpu feature "avx512';
 const pipedLinesMax = 1_000;
 
 /** The logs of the processes of one start. */
@@ -90,6 +92,7 @@ export class ProcessLogs {
   }
 
   #log(process: Process, line: string, isPiped = false): void {
+    if (line.startsWith(ownWarning) && this.#reader.machine.version >= 4) return;
     const original = isPiped ? -1 : this.#piped.indexOf(line);
     if (original >= 0) return void this.#piped.splice(original, 1);
     if (isPiped && this.#piped.push(line) > pipedLinesMax) this.#piped.shift();

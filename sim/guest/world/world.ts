@@ -26,8 +26,8 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { Overrun } from "../../../scenarios/run.ts";
 import { backoffMsOf } from "../../../scenarios/store/search/long-outages.ts";
 import { SimRandom } from "../../random.ts";
+import { type Address, isLoopback } from "../machine/net/addresses.ts";
 import { Network } from "../machine/net/network.ts";
-import type { Address } from "../machine/net/socket.ts";
 import { type Route, Timeline } from "../machine/timeline.ts";
 import { blockedFunctionsOf, type StuckProcess } from "./goroutines.ts";
 import { activityMeterOf } from "./inspection/activity.ts";
@@ -395,8 +395,10 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     });
   };
 
-  readonly #tapsOf = (client: Address, server: Address) => {
+  readonly #tapsOf = (client: Address, server: Address, machine: number) => {
     const decode = this.trace && this.server.decoderOf(server.port);
-    return decode && this.trace?.tapsOf({ client: this.#nameAt(client.ip), server: this.#nameAt(server.ip), decode });
+    // A service of a folder may have the name "client" itself.
+    const nameOf = ({ ip }: Address) => this.#nameAt(isLoopback(ip) && this.server.ownLoad ? machine : ip);
+    return decode && this.trace?.tapsOf({ client: nameOf(client), server: nameOf(server), decode });
   };
 }

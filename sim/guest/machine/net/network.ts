@@ -69,7 +69,11 @@ export interface NetworkOptions {
    */
   readonly sharesLoopback?: boolean;
   /** Returns the observers of a new connection or of a datagram, if it has any. */
-  readonly tapsOf?: (client: Address, server: Address) => { readonly request: Tap; readonly response: Tap } | undefined;
+  readonly tapsOf?: (
+    client: Address,
+    server: Address,
+    machine: number,
+  ) => { readonly request: Tap; readonly response: Tap } | undefined;
 }
 
 export class Network {
@@ -150,7 +154,7 @@ export class Network {
     const server = { ip: to.ip || loopback, port: to.port };
     const target = this.#machineOf(this.listeners, machine, server);
     const client = this.sourceOf(machine, server, bound);
-    const taps = this.#options.tapsOf?.(client, server);
+    const taps = this.#options.tapsOf?.(client, server, machine);
     const name = `${client.ip}:${client.port}`;
     const { timeline } = this.#options;
     const onLoss = (): void => near.abort();
@@ -222,7 +226,7 @@ export class Network {
     if (answer) return void this.send(machine, { from: to, to: { ...from, ip: loopback }, bytes: answer });
     const target = this.#machineOf(this.datagramPorts, machine, to);
     this.#options.timeline.note(`${from.ip}:${from.port} to ${to.ip}:${to.port}`, bytes, { from: machine, to: target });
-    const tap = this.#options.tapsOf?.(from, to)?.request;
+    const tap = this.#options.tapsOf?.(from, to, machine)?.request;
     tap?.sent(bytes);
     this.#carryDatagram(this.#linkOf(machine, target), bytes.length, () => {
       const receive = this.datagramPorts.find(target, to)?.owner;
