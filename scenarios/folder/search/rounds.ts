@@ -163,13 +163,13 @@ function isSpared(fault: Fault, folder: TestFolder, isLong: boolean): boolean {
   return hitBy(fault, victimsOf(folder)).some((node) => kinds.some((each) => isExcepted(folder, each, node)));
 }
 
-/** A partition into groups hits the services outside its majority. */
+/** A partition into groups spares only a majority in its first group, which has the commands. */
 function hitBy(fault: Fault, victims: readonly string[]): readonly string[] {
   if ("target" in fault) return [fault.target];
   if ("from" in fault) return [fault.from, fault.to];
   if (fault.fault !== "partition" || victims.length === 1) return victims;
-  const majority = fault.groups.find((group) => 2 * victims.filter((it) => group.includes(it)).length > victims.length);
-  return victims.filter((it) => !majority?.includes(it));
+  const reached = victims.filter((it) => fault.groups[0]?.includes(it));
+  return 2 * reached.length > victims.length ? victims.filter((it) => !reached.includes(it)) : victims;
 }
 
 /** Replaces the nodes n1, n2 and so on. A machine that is not a victim gets only faults of its links. */

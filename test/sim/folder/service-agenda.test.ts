@@ -135,11 +135,11 @@ const roundsOf = (except: string, seed: number) =>
     .faults.map(({ fault }) => fault)
     .filter(countedKindOf);
 
-test("db.partition leaves the partitions of rounds that keep db in the majority", () => {
+test("db.partition leaves the partitions of rounds that keep db with the commands and the majority", () => {
   const sides = Array.from({ length: 40 }, (_, seed) => roundsOf("db.partition", seed))
     .flat()
     .flatMap((it) => (it.fault === "partition" ? it.groups.filter((group) => group.includes("db")) : []));
-  expect(new Set(sides.map((side) => side.filter((name) => name !== "test").length))).toEqual(new Set([2]));
+  expect(new Set(sides.map((side) => side.includes("test") && side.length))).toEqual(new Set([3]));
 });
 
 test("db.longOutage leaves the long rounds of the other services", () => {
