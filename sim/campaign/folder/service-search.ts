@@ -3,7 +3,6 @@
  */
 
 import { isExcepted } from "../../../scenarios/folder/except.ts";
-import { isOfControl } from "../../../scenarios/folder/run/controls.ts";
 import { withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { withinLoad } from "../../../scenarios/folder/search/rounds.ts";
 import {
@@ -129,7 +128,7 @@ export class ServiceSearch {
       const { done, value: finished } = await runs.next();
       if (done) return false;
       agenda.noteEffort(attempt, effortOf(finished));
-      if (!finished.result.untested?.some(isOfControl)) this.#runs.extent.noteTried(attempt.fault);
+      this.#runs.extent.noteTried(attempt.fault);
       yield finished;
       if (finished.result.verdict === "holds") await this.#addReactions(agenda, attempt, finished);
     }
