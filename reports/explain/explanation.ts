@@ -143,7 +143,8 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
       "builds" in plan &&
       noFaultText(violation, history, { ...plan, faults: dueFaultsOf(plan, history) }),
     answeringText(violation, history),
-    steps.some(({ isExtra }) => isExtra) && "The run without faults lacks the messages and log lines with a +.",
+    steps.some(({ isExtra }) => isExtra) &&
+      "In the steps, a + marks each message and log line that only the run with faults has.",
   ]
     .filter(Boolean)
     .join(" ");

@@ -16,6 +16,8 @@ export interface FolderSettings {
   readonly commandMs: number;
   /** The time that the services get for a start. */
   readonly startMs: number;
+  /** The time between SIGTERM and SIGKILL. */
+  readonly stopMs?: number;
   /** The simulated time at the start of a run, since 1970. */
   readonly dateMs?: number;
   /** Further lengths of outages. */
@@ -29,6 +31,7 @@ export const settingNames = [
   "except",
   "commandMs",
   "startMs",
+  "stopMs",
   "outageMs",
   "date",
   ...historySettingNames,
@@ -44,7 +47,7 @@ export function readSettings(
   given: { readonly [name: string]: string },
   services: readonly string[],
 ): FolderSettings | { readonly problem: string } {
-  const { except: list, commandMs = "600000", startMs = "5000", ...others } = given;
+  const { except: list, commandMs = "600000", startMs = "5000", stopMs, ...others } = given;
   const variables = Object.fromEntries(Object.entries(others).filter(([name]) => !settingNames.includes(name)));
   const unknown = Object.keys(variables).find((name) => !isVariableName(name));
   if (unknown !== undefined) {
@@ -52,7 +55,10 @@ export function readSettings(
     return { problem: `${unknown} is no setting; ${didYouMean(unknown, settingNames, remedy)}` };
   }
   const lengths = given["outageMs"]?.split("+");
-  const times = [...Object.entries({ commandMs, startMs }), ...(lengths ?? []).map((it) => ["outageMs", it] as const)];
+  const times = [
+    ...Object.entries({ commandMs, startMs, ...(stopMs !== undefined && { stopMs }) }),
+    ...(lengths ?? []).map((it) => ["outageMs", it] as const),
+  ];
   for (const [name, text] of times) {
     if (!/^[1-9]\d*$/.test(text) || Number(text) > limitMsMax)
       return { problem: `${name}=${text} is no time; give milliseconds from 1 to ${limitMsMax}` };
@@ -86,6 +92,7 @@ export function readSettings(
       ...stated,
       ...(lengths && { outageMs: lengths.map(Number) }),
       ...(dateMs !== undefined && { dateMs }),
+      ...(stopMs && { stopMs: Number(stopMs) }),
       ...ofHistory,
       commandMs: Number(commandMs),
       startMs: Number(startMs),

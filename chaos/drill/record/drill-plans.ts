@@ -147,7 +147,7 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
     return {
       run: {
         ...withPossibilities(checked, possible),
-        ...(gap && { unavailableMs: Math.round(gap.toMs - gap.fromMs) }),
+        ...(gap && plan.commands === undefined && { unavailableMs: Math.round(gap.toMs - gap.fromMs) }),
       },
       directory: path,
       failure: clusterFailure,

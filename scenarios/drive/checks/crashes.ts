@@ -79,7 +79,8 @@ export const gapsInRealTime: readonly Untested[] = [
   },
   {
     name: "log files",
-    reason: "a drill can miss what a process writes just after it redirects its standard error; name that file in logs",
+    reason:
+      "a drill can miss what a process writes just after it redirects its standard error; a store file can name that file in logs",
   },
 ].map((gap) => ({ kind: "check", ...gap, isLasting: true }));
 

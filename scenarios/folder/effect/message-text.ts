@@ -41,8 +41,8 @@ export function messageTextOf(start: string, sizeBytes: number): MessageText {
   );
 }
 
-/** Whether the label has only the size of its message. */
-export const isOpaque = (label: string): boolean => /^\((?:TLS, )?\d+ bytes?\)$/.test(label);
+/** Whether the label has only the size of its message, and perhaps its first bytes. */
+export const isOpaque = (label: string): boolean => /^\((?:TLS, )?\d+ bytes?\)(?: [\da-f]+)?$/.test(label);
 
 const textOf = (text: string, isBinary: boolean, label = text): MessageText => ({
   text: bounded(text),

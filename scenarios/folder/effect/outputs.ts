@@ -74,7 +74,7 @@ function partsOf({ isLog, text, label = text, checksum }: TraceEvent, request: O
     values.push(found);
     return "\0";
   };
-  const own = isOpaque(words) ? words : start.replace(word, take);
+  const own = isOpaque(words) ? words.replace(/\).*/, ")") : start.replace(word, take);
   return { words, values, template: `${isLog ? "log" : (request?.template ?? "send")} ${own}` };
 }
 

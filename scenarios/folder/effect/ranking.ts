@@ -135,6 +135,9 @@ export function ranked(
     );
   }
   for (const { first } of exchanges.filter(isCommon)) scores.set(first, scoreOf(first) - weights.common);
+  // The calls of a history contradict each other already, so later messages explain nothing.
+  const provenMs = evidenceMs.at(-1) ?? Infinity;
+  for (const { first } of exchanges) if (first.sentMs > provenMs) scores.set(first, scoreOf(first) - weights.repeated);
   for (const output of outdated) raise(output, weights.afterPause - doubt);
   return exchanges.sort((a, b) => scoreOf(b.first) - scoreOf(a.first));
 }

@@ -31,8 +31,7 @@ import { checkRecording } from "../history/history-check.ts";
 import type { Recording } from "../history/recording.ts";
 import { type EndedCommand, outputMax } from "./command.ts";
 import { complaintsIn } from "./complaints.ts";
-import type { Course } from "./controls.ts";
-import { hasGivenUpIn, longOutagesAt } from "./long-outages.ts";
+import { type Course, hasGivenUpIn, longOutagesAt } from "./long-outages.ts";
 import { isLong } from "./outages.ts";
 import { type ServiceEnd, startRemedyOf, type Unhealthy } from "./service-ends.ts";
 
@@ -52,9 +51,9 @@ const byLongOutage = { type: "unproven", doubt: "it may have stopped waiting dur
 
 /** A result lists this part of the check as not tested, unless one of its runs has a violation. */
 const failingPart = {
-  name: "that was never seen to fail",
+  name: "never seen to fail",
   reason:
-    "no check was seen to fail, not even after the services had lost all that the drivers gave them; let a check demand that a request has succeeded and left its effect, or let an eventually_ command append a last read to the history",
+    "no check was seen to fail, not even after the services had lost all that the drivers gave them; let a check demand that a request has succeeded and left its effect, or let the history have a successful write of a driver and a last read",
 };
 const byRefusedMove = {
   type: "unproven",
@@ -79,6 +78,8 @@ export class CommandCheck {
   readonly #unfinished = new Set<string>();
   readonly #givenUp: { readonly name: string; readonly atMs: number }[] = [];
   #evidence = 0;
+  /** The first failure that may or may not be a bug. */
+  #doubt: string | undefined;
   /** The time of the last call that has failed with EXDEV. */
   #refusedMoveMs: number | undefined;
   #compared: Compared | undefined;
@@ -182,12 +183,15 @@ export class CommandCheck {
   noteRestartLoop(end: ServiceEnd): void {
     const { name: member, log } = end;
     const [{ message, identity } = { message: "its log is empty", identity: "no message" }] = complaintsIn(log);
+    const [first] = complaintsIn(end.firstLog ?? []);
+    // A failed migration often leaves a state about which all later ones complain.
+    const origin = first && first.identity !== identity ? ` (at first: ${printable(first.message)})` : "";
     const { isTask, container } = this.#folder.services.find(({ name }) => name === member) ?? {};
     this.#add({
       rule: "service-keeps-ending",
       member,
       identity: `${member}: ${identity}`,
-      text: `${isTask ? `the task ${member} fails each time` : `${member} ends after each start`}: ${printable(message)}`,
+      text: `${isTask ? `the task ${member} fails each time` : `${member} ends after each start`}: ${printable(message)}${origin}`,
       ...(this.#faults.length === 0 && { remedy: startRemedyOf(end, container !== undefined) }),
     });
   }
@@ -220,7 +224,8 @@ export class CommandCheck {
         `the checks pass although all files were ${destruction}, so they cannot fail; ${remedy}`,
       );
     }
-    if (!this.isViolated && this.#compared?.doubt) return unknownResult(commandsCheck, 0, this.#compared.doubt);
+    const doubt = this.#doubt ?? this.#compared?.doubt;
+    if (!this.isViolated && doubt) return unknownResult(commandsCheck, 0, doubt);
     const judged = this.#evidence + Number(hasCheckedHistory) + this.#violations.length;
     if (judged > 0)
       return {
@@ -259,7 +264,7 @@ export class CommandCheck {
       const mayBeExcused = mayGiveUp || !isCrashSignal(status);
       const byEvidence = rulingOn(failure, evidence);
       const failed = { isDriver: isDriver(name), message, startedMs, atMs, calls: evidence.calls };
-      const mayStop = outages.some((outage) => hasGivenUpIn(outage, failed));
+      const mayStop = hasGivenUpIn(outages, failed);
       const isImpatient = mayStop && byEvidence.type === "bug" && !isBug(failure);
       // A program may demand one file system. The checks still judge what it has left.
       const followsMove = atMs - (this.#refusedMoveMs ?? -Infinity) <= faultReachMs;
@@ -273,6 +278,8 @@ export class CommandCheck {
         mayBeExcused &&
         this.ledger.admits(isRepeated || mayFailAnyhow ? byDisk : ruling, { source: name, message })
       ) {
+        if (isImpatient && mayStop === "unclear")
+          this.#doubt ??= `${name} fails in a long outage: ${printable(message)}; let it print "assertion failed" if that is wrong data, or "gave up" if it has only waited in vain`;
         if (!mayGiveUp) this.#unfinished.add(name);
         if (isDriver(name)) this.#givenUp.push({ name, atMs });
         continue;
@@ -299,7 +306,7 @@ export class CommandCheck {
     if (this.#pointFaults.some(isLong))
       return this.#unfinished.size > 0
         ? "a driver had given up in a long outage; let the checks expect only confirmed work, or set except=longOutage"
-        : "if your system need not survive such a long outage, set except=longOutage";
+        : "look for a timeout or a lease that the long outage has outlasted; except=longOutage leaves such outages out";
     if (this.#folder.services.length > 0 && this.#pointFaults.length > 1)
       return "if your system need not survive two faults in a row, set except=recovery";
     if (evidence.faultAgeMs <= faultReachMs && !isBug(failure))

@@ -77,7 +77,13 @@ export class FirstStart {
       return;
     }
     const identity = complaintsIn(end.log)[0]?.identity ?? "";
-    const count = progress.ends.push({ ...end, identity, atMs: nowMs(), ranMs: nowMs() - progress.sinceMs });
+    const count = progress.ends.push({
+      ...end,
+      firstLog: progress.ends[0]?.log,
+      identity,
+      atMs: nowMs(),
+      ranMs: nowMs() - progress.sinceMs,
+    });
     progress.state = "down";
     // Such a line polls the other services, and the commands should begin soon after they are ready.
     const isProbe = progress.service.line.includes("antithesis_setup");

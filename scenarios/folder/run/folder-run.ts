@@ -35,9 +35,8 @@ import { Recording } from "../history/recording.ts";
 import { runCommand } from "./command.ts";
 import { CommandCheck, commandsCheck } from "./command-check.ts";
 import { excerptOf } from "./complaints.ts";
-import type { Course } from "./controls.ts";
 import { type CheckRunner, chosenChecks, onOwnCopies, untestedOfChecks } from "./final-checks.ts";
-import { longOutagesAt } from "./long-outages.ts";
+import { type Course, longOutagesAt } from "./long-outages.ts";
 import { Onlookers } from "./onlookers.ts";
 import { delayMsOf } from "./outages.ts";
 import { PointFaults, restartMs } from "./point-faults.ts";
@@ -109,7 +108,8 @@ export class FolderRun implements OwnLoad {
       ...excluded,
       ...(this.#folder.untested ?? []),
       ...[...this.#busyClients].map(untestedOfBusyClient),
-      ...(this.#hasLatePoints ? [...impliedGapsOf(this.#folder), firstStartGap] : []),
+      ...(this.#hasLatePoints ? impliedGapsOf(this.#folder) : []),
+      ...(this.#hasLatePoints && this.#world.hasFilesOfSetUp?.() !== false ? [firstStartGap] : []),
       ...untestedOfChecks(this.#commands),
       ...(this.#onlookers?.untested ?? []),
       ...this.#check.untested,
@@ -389,6 +389,15 @@ export class FolderRun implements OwnLoad {
         this.#haveAllPassed = false;
       }
     }
+    // The history gets a shutdown only at its end.
+    if (fault.fault === "terminate" && this.#hasLatePoints)
+      this.#run.record({
+        type: "program",
+        atMs: this.#world.nowMs(),
+        caller: fault.target,
+        kind: "log",
+        text: "Faultline asks it to shut down",
+      });
     yield* this.#run.makeFault(fault);
   }
 

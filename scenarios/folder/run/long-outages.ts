@@ -15,6 +15,17 @@ export interface LongOutage {
   readonly lateUntilMs: number;
 }
 
+/** What a control run repeats. */
+export interface Course {
+  /** The phase of the drivers, with the waits after its faults. */
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** The machines that only run commands. */
+  readonly clients: readonly string[];
+  /** The first driver that has given up in a long outage, and the beginning of that outage. */
+  readonly givenUp?: { readonly name: string; readonly atMs: number } | undefined;
+}
+
 const outageNames: readonly string[] = [
   "kill",
   "terminate",
@@ -57,14 +68,21 @@ export interface FailedCommand extends Pick<Evidence, "calls"> {
  * and a broken one repeats an id. Both drivers make the same calls at the same times, and pass when they run again.
  */
 const refusalWords =
-  /time[d ]*out|deadline|\b(?:g[ai]ve|giving) up|\b(?:no|not|never)\b.*\b(?:within|in time|after \d+ ?(?:m?s|seconds|minutes|tries|attempts))|too long|(?:session|token) (?:has |is )?expired|clock.*back|code 124\b/i;
+  /time[d ]*out|deadline|\b(?:g[ai]ve|giving) up|\b(?:no|not|never)\b.*\b(?:within|in time|after \d+ ?(?:m?s|seconds|minutes|tries|attempts))|too long|\bstill (?:pending|queued|running|waiting)|unavailable|bad gateway|(?:error|status|code|http)\W+50[0234]\b|(?:session|token) (?:has |is )?expired|clock.*back|code 124\b/i;
 
-/** Whether that outage explains the failure. */
-export function hasGivenUpIn({ fromMs, toMs }: LongOutage, command: FailedCommand): boolean {
+const wrongDataWords = /\b(?:twice|duplicate|double|stale|corrupt|mismatch|although)/i;
+
+/** "unclear": the command may have given up, or may have seen wrong data. */
+export function hasGivenUpIn(outages: readonly LongOutage[], command: FailedCommand): boolean | "unclear" {
+  if (outages.length === 0) return false;
   const { isDriver, message, startedMs, atMs, calls } = command;
-  const hasWaited = isDriver && atMs < toMs && atMs - Math.max(fromMs, startedMs) > shortOutageMs;
+  const hasWaited =
+    isDriver && outages.some(({ fromMs, toMs }) => atMs < toMs && atMs - Math.max(fromMs, startedMs) > shortOutageMs);
   const { failureAgeMs = Infinity, wait, answerAgeMs = 0 } = calls?.family ?? {};
-  const isUnanswered = Math.min(failureAgeMs, wait?.ageMs ?? Infinity) <= answerAgeMs && answerAgeMs > shortOutageMs;
-  const hasTried = failureAgeMs < Infinity || wait !== undefined;
-  return hasWaited || (hasTried && isUnanswered) || refusalWords.test(message);
+  const requestAgeMs = Math.min(failureAgeMs, wait?.ageMs ?? Infinity);
+  const isUnanswered = requestAgeMs < Infinity && requestAgeMs <= answerAgeMs;
+  const hasNoNews = answerAgeMs > shortOutageMs && (isUnanswered || hasWaited);
+  const hasReason = hasNoNews || refusalWords.test(message);
+  if (wrongDataWords.test(message)) return hasReason && "unclear";
+  return hasReason || (hasWaited && "unclear");
 }

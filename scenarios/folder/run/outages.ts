@@ -37,11 +37,11 @@ export const delayMsOf = (fault: PointFault): number =>
 export const endOf = (fault: Fault): Fault | undefined =>
   fault.fault === "clockJump" ? { ...fault, byMs: -fault.byMs } : repairOf(fault);
 
-/** A container has its own time for a shutdown. */
-export function withOwnGrace(fault: Fault, { services }: TestFolder): Fault {
+/** A folder or a container can have its own time for a shutdown. */
+export function withOwnGrace(fault: Fault, { services, stopMs }: TestFolder): Fault {
   if (fault.fault !== "terminate") return fault;
-  const stop = services.find(({ name }) => name === fault.target)?.container?.stop;
-  return stop === undefined ? fault : { ...fault, withinMs: stop.graceMs };
+  const withinMs = stopMs ?? services.find(({ name }) => name === fault.target)?.container?.stop.graceMs;
+  return withinMs === undefined ? fault : { ...fault, withinMs };
 }
 
 /** Returns undefined if the fault needs a connection, and a change of the folder has given its point another step. */

@@ -53,6 +53,8 @@ export interface FolderWorld {
   onSetupReport(): void;
   /** Runs `first`, unless the machines have its files already. Then it makes all files durable. */
   setUp(first: Work): Work;
+  /** Whether a service had a file at the end of the set-up. Absent: the world cannot tell. */
+  hasFilesOfSetUp?(): boolean;
   /** Applies to all files of that machine, which is down. */
   destroyData(node: string, how: Destruction): Work;
   /** Returns the files of a copy. Absent: the world makes no copies. */

@@ -15,6 +15,8 @@ export interface ServiceEnd {
   readonly name: string;
   readonly status: ExitStatus;
   readonly log: readonly string[];
+  /** That of its first end, if it has never started. */
+  readonly firstLog?: readonly string[] | undefined;
 }
 
 /** The name of a service whose health check keeps failing, and how its last attempt has ended. */

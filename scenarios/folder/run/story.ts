@@ -45,6 +45,7 @@ const withoutLoops = (steps: readonly StoryStep[]): StoryStep[] =>
 function stepsOf(history: readonly HistoryEvent[], { faults, commands }: Plan): StoryStep[] {
   const jumpMs = commands?.pointFaults.find(({ by }) => by === "clockJump")?.jumpMs;
   let jumps = 0;
+  let isCut = false;
   const isReal = history.some((event) => event.type === "meta" && event.world === "real");
   let programEvents = 0;
   const hasFaults = faults.length + (commands?.pointFaults.length ?? 0) > 0;
@@ -71,6 +72,14 @@ function stepsOf(history: readonly HistoryEvent[], { faults, commands }: Plan): 
       const jump = faultText(event, { fault: "clockJump", target, byMs: jumpMs });
       return { atMs, kind: "fault", text: jumps++ === 0 ? jump : `the clock of ${target} is set right` };
     }
+    const isReset = isCut && event.fault === "healNetwork" && !isReal;
+    isCut = !isReset && (isCut || event.fault === "isolate" || event.fault === "partition");
+    if (isReset)
+      return {
+        atMs,
+        kind: "fault",
+        text: "all links work again, and the connections that have lost packets are reset",
+      };
     const isDiskError = event.fault === "failFile" || event.fault === "failSync";
     const text = isDiskError
       ? `at ${event.members.join()}, ${event.detail}`
@@ -79,7 +88,10 @@ function stepsOf(history: readonly HistoryEvent[], { faults, commands }: Plan): 
     return {
       atMs,
       kind: event.fault === "restart" && !hasFaults ? "member" : "fault",
-      text: isReal && event.powerLoss && event.detail ? `${text} (${event.detail})` : text,
+      text:
+        (event.fault === "terminate" || (isReal && event.powerLoss)) && event.detail
+          ? `${text} (${event.detail})`
+          : text,
     };
   });
 }

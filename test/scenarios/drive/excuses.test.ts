@@ -33,8 +33,9 @@ const outcomeOf = (fault: Fault, ms: number): Outcome => ({
   beganMs: ms,
   atMs: ms,
 });
+/** A longer outage would let a driver give up. */
 const repaired = (fault: Fault, ageMs: number): Outcome[] => [
-  outcomeOf(fault, 0),
+  outcomeOf(fault, atMs - ageMs - 10_000),
   outcomeOf(repairOf(fault) ?? expect.unreachable(), atMs - ageMs),
 ];
 const pause = (ageMs: number) => repaired({ fault: "pause", target: node }, ageMs);
@@ -354,4 +355,12 @@ test.for([
   const results = judgedBy(crashes, events, { outcomes: () => [...faults, restart], excepts: (it) => it === "exits" });
   expect(resultOf(results)).toBe(expected);
   expect(Object.keys(results.excused ?? {})).toEqual([expect.stringMatching(/^allowed exit ".*no quorum"$/)]);
+});
+
+test.each([
+  "curl: (35) OpenSSL SSL_connect: SSL_ERROR_SYSCALL in connection to web:4433",
+  "SSL SYSCALL error: EOF detected",
+  "Remote host terminated the handshake",
+])("a broken connection excuses the error of a TLS client: %s", (line) => {
+  expect(resultOf(failed([line], { faults: powerLoss(0), calls: onSocket({ failureAgeMs: 0 }) }))).toBe("excused");
 });

@@ -4,7 +4,7 @@
 import assert from "node:assert";
 import { describe, expect, test } from "vitest";
 import { findingsOf } from "../../../scenarios/findings/causes.ts";
-import { isOfControl } from "../../../scenarios/folder/run/controls.ts";
+import { testedTooLittle } from "../../../scenarios/findings/judgement.ts";
 import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import type { PointFault } from "../../../scenarios/plan/folder-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -33,7 +33,11 @@ async function causesUnder(change: (baseline: Plan) => Plan, files: Files): Prom
   const result = await runOf(change, files);
   const causes =
     result.verdict === "violated" ? findingsOf(result).map(({ cause }) => cause.replace(/^.*?_a: /, "")) : [];
-  return [...causes, ...(result.untested ?? []).filter(isOfControl).map(({ name }) => `untested: ${name}`)];
+  if (result.verdict === "unknown" && !testedTooLittle(result)) return ["unknown"];
+  return [
+    ...causes,
+    ...(result.untested ?? []).flatMap(({ name }) => (name.startsWith("long outages") ? `untested: ${name}` : [])),
+  ];
 }
 
 /** The fault hits the first point of its machine. */
@@ -82,6 +86,15 @@ describe.skipIf(lack)(`a fault of a service${lack ? ` (${lack})` : ""}`, () => {
       "got first last, after SIGTERM",
     ],
     [
+      "stopMs gives a service more time",
+      { by: "shutDown", node: "worker" },
+      {
+        ".env": "stopMs=60000",
+        ...counterFiles("[ -e /notes/log ] || { trap 'sleep 50; ask last; exit' TERM; sleep 7; : >file; }"),
+      },
+      "got first last, after SIGTERM",
+    ],
+    [
       "a clock is wrong for ten seconds",
       { by: "clockJump", node: "db", jumpMs: 75_000 },
       driver(`ask first; ${skew}; sleep 11; ${skew}; true`),
@@ -116,6 +129,12 @@ describe.skipIf(lack)(`a fault of a service${lack ? ` (${lack})` : ""}`, () => {
       "((EPOCHSECONDS < $(</notes/t) + 100))",
       ["untested: long outages"],
     ],
+    [
+      "expired data does not excuse another number",
+      "echo $EPOCHSECONDS >/notes/t; sleep 1; ask a || ask a; true",
+      "((EPOCHSECONDS < $(</notes/t) + 100)) || { echo found $(wc -l </notes/log); exit 1; }",
+      ["unknown"],
+    ],
     ["a failure that needs no delay stays", ":", "echo wrong; exit 1", ["wrong, after rounds of faults"]],
     [
       "a driver without an answer may give up in any words, and leave its work out",
@@ -134,6 +153,16 @@ describe.skipIf(lack)(`a fault of a service${lack ? ` (${lack})` : ""}`, () => {
   ])("%s counts once, with its length", async (kind, fault, lengthMs) => {
     const { tally } = await runOf(withFirst(fault), counterFiles("sleep 7; ask peer"));
     expect([tally?.faults, tally?.longestOutageMs]).toEqual([{ [kind]: 1 }, lengthMs]);
+  });
+
+  test.each([
+    ["stale read", ["stale read, after a partition"]],
+    ["wrote 2, read 1", ["unknown"]],
+    ["charged twice after a timeout", ["unknown"]],
+    ["the job is still pending", []],
+  ])("a driver gets an answer in a long outage, and says: %s", async (message, causes) => {
+    const files = { ...driver(`ask first; sleep 30; ask again; echo ${message}; exit 1`), eventually_a: "true" };
+    expect(await causesOf({ ...longPause, by: "peerPartition" }, files)).toEqual(causes);
   });
 
   test("a long outage excuses no complaint about an answer after its repair", async () => {

@@ -70,6 +70,13 @@ describe.skipIf(lack)(`the start of a folder${lack ? ` (${lack})` : ""}`, () => 
     expect(steps).not.toMatch(/welcome|fault/);
   });
 
+  test("a task that keeps failing is reported with its first error too", async () => {
+    const Procfile = `db: ${stay}\njob (task): [ -e f ] && echo dirty || echo syntax error; : >f; exit 1`;
+    expect((await runOf(folderWith({ ...idle, Procfile }))).problems.join()).toContain(
+      "dirty (at first: syntax error)",
+    );
+  });
+
   test("a service that breaks under a patient driver gets few starts, and is reported", async () => {
     const Procfile = "db: [ -e f ] || { : >f; sleep 8; }; echo broken; exit 1";
     const { lines, problems } = await runOf(folderWith({ ...idle, Procfile, singleton_driver_a: "sleep 120" }));

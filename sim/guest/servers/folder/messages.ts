@@ -5,7 +5,7 @@
 
 import { StringDecoder } from "node:string_decoder";
 import { crc32c } from "../../../../core/index.ts";
-import { type MessageText, messageTextOf, quoted } from "../../../../scenarios/folder/effect/message-text.ts";
+import { isOpaque, type MessageText, messageTextOf, quoted } from "../../../../scenarios/folder/effect/message-text.ts";
 import type { Decoder, Write } from "../../world/trace-recorder.ts";
 
 const readBytesMax = 4_096;
@@ -20,7 +20,9 @@ export const messagesOf: Decoder = function* (_, inOrder = []) {
     parts.push(bytes);
     if (next?.direction === direction && next.atMs - atMs < gapMs && next.hasArrived === write.hasArrived) continue;
     const whole = Buffer.concat(parts);
-    const { text, label, isPartial } = printedTextOf(whole);
+    const { isPartial, ...printed } = printedTextOf(whole);
+    const start = isOpaque(printed.label) && !printed.label.includes("TLS") ? ` ${whole.toString("hex", 0, 8)}` : "";
+    const [text, label] = [printed.text + start, printed.label + start];
     const isAnswer = direction === "response" && previous?.direction === "request";
     yield { direction, end, label, text, isAnswer, isRoutine: true, ...(isPartial && { checksum: crc32c(whole) }) };
     [parts, previous] = [[], write];

@@ -87,6 +87,7 @@ export class GuestFolder implements GuestServer {
   /** Only a plan with the destruction "undone" needs them. */
   readonly #disksAfterSetUp = new Map<FolderNode, TreeImage>();
   #hasNewNote = false;
+  #hasFilesOfSetUp = false;
   #listedLosses = 0;
 
   constructor(stage: Stage, parts: FolderParts) {
@@ -115,6 +116,7 @@ export class GuestFolder implements GuestServer {
         this.#survey.reportsSetup = true;
       },
       setUp: (first) => this.#setUp(first),
+      hasFilesOfSetUp: () => this.#hasFilesOfSetUp,
       destroyData: (name, how) => atOnce(() => this.#destroyData(this.#node(name), how)),
       readCopy: () => {
         this.#collectStores(this.tester);
@@ -272,6 +274,8 @@ export class GuestFolder implements GuestServer {
     for (const node of this.nodes) {
       this.#collectStores(node);
       node.machine.disk.tree.syncAll();
+      this.#hasFilesOfSetUp ||=
+        node !== this.tester && [...pathsBelow(node.machine.disk.tree.root)].some(([, { type }]) => type === "file");
       if (this.#stage.plan.commands?.destruction === "undone")
         this.#disksAfterSetUp.set(node, imageOf(node.machine.disk.tree));
       node.trail.take();

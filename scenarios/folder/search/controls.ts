@@ -3,25 +3,16 @@
  * give up. A check that fails for those reasons alone, for example because a key has expired, shows no bug.
  */
 
-import { type CheckResult, lackingResult, resultOf, type Violation } from "../../check/verdict.ts";
+import { type CheckResult, lackingResult, resultOf, unknownResult, type Violation } from "../../check/verdict.ts";
 import { assertionsCheck } from "../../drive/assertions.ts";
 import type { Untested } from "../../findings/untested.ts";
+import { printable } from "../../log/identity.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { isDriver } from "../folder.ts";
 import { historyCheck } from "../history/history-check.ts";
-import { commandsIn, withCommands } from "../search/plans.ts";
-import { shortOutageMs } from "./outages.ts";
-
-/** What a control run repeats. */
-export interface Course {
-  /** The phase of the drivers, with the waits after its faults. */
-  readonly fromMs: number;
-  readonly toMs: number;
-  /** The machines that only run commands. */
-  readonly clients: readonly string[];
-  /** The first driver that has given up in a long outage, and the beginning of that outage. */
-  readonly givenUp?: { readonly name: string; readonly atMs: number } | undefined;
-}
+import type { Course } from "../run/long-outages.ts";
+import { shortOutageMs } from "../run/outages.ts";
+import { commandsIn, withCommands } from "./plans.ts";
 
 interface Control {
   readonly plan: Plan;
@@ -36,9 +27,6 @@ type Checks = readonly CheckResult[];
 const usualDelayMs = 15_000;
 const gapName = "long outages";
 
-/** Whether a control run has explained a failure, so that the faults of the run count as not tried. */
-export const isOfControl = ({ name }: Untested): boolean => name.startsWith(gapName);
-
 /** Yields the plans that it needs, and takes their checks. Returns the checks without the failures that they explain. */
 export function* compareWithControls(
   plan: Plan,
@@ -46,26 +34,37 @@ export function* compareWithControls(
   checks: Checks,
 ): Generator<Plan, { readonly checks: Checks; readonly untested: readonly Untested[] }, Checks> {
   const explained = new Map<Violation, Untested>();
+  const doubts = new Map<Violation, string>();
   let usual: readonly Violation[] | undefined;
   for (const { plan: control, keyOf, name, reasonOf } of controlsOf(plan, course)) {
     const open = failuresIn(checks, course).filter((it) => !explained.has(it));
     if (open.length === 0) break;
-    const keys = failuresIn(yield control, course)
-      // A driver that the control has ended only seems to hang.
-      .filter(({ rule, identity = "" }) => rule !== "command-hangs" || !isDriver(identity))
-      .map(keyOf);
-    for (const failure of open.filter((it) => keys.includes(keyOf(it)))) {
+    // A driver that the control has ended only seems to hang.
+    const shown = failuresIn(yield control, course).filter(
+      ({ rule, identity = "" }) => rule !== "command-hangs" || !isDriver(identity),
+    );
+    for (const failure of open) {
+      const equal = shown.filter((it) => keyOf(it) === keyOf(failure));
+      if (equal.length === 0) continue;
       // Rounds repeat the drivers, which can show a bug that needs neither a fault nor a delay.
       usual ??= failuresIn(yield withoutWaits(plan), course);
-      if (!usual.map(keyOf).includes(keyOf(failure)))
-        explained.set(failure, { kind: "test", name, reason: reasonOf(failure), isLasting: true });
+      if (usual.map(keyOf).includes(keyOf(failure))) continue;
+      explained.set(failure, { kind: "test", name, reason: reasonOf(failure), isLasting: true });
+      // "Found 0" must not excuse "found 2". But a fault can also change the number of keys that expire.
+      if (equal.every((it) => countsOf(it) !== countsOf(failure)))
+        doubts.set(
+          failure,
+          `${failure.text}; without faults, checks that begin as late say "${printable(equal[0]?.message ?? "")}"; let their data last 15 minutes`,
+        );
     }
   }
   const revised = checks.map((check) => {
     const own = check.violations.filter((it) => !explained.has(it));
     if (own.length === check.violations.length) return check;
-    return own.length > 0
-      ? { ...check, ...resultOf(check.name, own, check.judged, "") }
+    if (own.length > 0) return { ...check, ...resultOf(check.name, own, check.judged, "") };
+    const doubt = check.violations.map((it) => doubts.get(it)).find(Boolean);
+    return doubt
+      ? unknownResult(check.name, 0, doubt)
       : lackingResult(check.name, "a run without faults fails in the same way");
   });
   return { checks: revised, untested: [...explained.values()] };
@@ -116,3 +115,10 @@ const failuresIn = (checks: Checks, { clients }: Course): Violation[] =>
 
 const complaintOf = ({ rule, identity, trigger }: Violation): string =>
   `${rule}: ${identity?.replace(`, ${trigger}`, "")}`;
+
+/** The numbers of its message, apart from times and ids. */
+const countsOf = ({ message = "" }: Violation): string | undefined =>
+  message
+    .replace(/\d+(?:[:/-]\d+){2}[.,\d]*|[\d.]+ ?(?:m?s|seconds)\b/g, "")
+    .match(/(?<!\w-?)\d{1,6}\b/g)
+    ?.join();
