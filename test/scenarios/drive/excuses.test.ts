@@ -34,11 +34,11 @@ const outcomeOf = (fault: Fault, ms: number): Outcome => ({
   atMs: ms,
 });
 /** A longer outage would let a driver give up. */
-const repaired = (fault: Fault, ageMs: number): Outcome[] => [
-  outcomeOf(fault, atMs - ageMs - 10_000),
+const repaired = (fault: Fault, ageMs: number, forMs = 10_000): Outcome[] => [
+  outcomeOf(fault, atMs - ageMs - forMs),
   outcomeOf(repairOf(fault) ?? expect.unreachable(), atMs - ageMs),
 ];
-const pause = (ageMs: number) => repaired({ fault: "pause", target: node }, ageMs);
+const pause = (ageMs: number, forMs?: number) => repaired({ fault: "pause", target: node }, ageMs, forMs);
 const powerLoss = (ageMs: number) => repaired({ fault: "kill", target: node, powerLoss: true }, ageMs);
 const none: CallAges = {
   usesSockets: false,
@@ -296,7 +296,9 @@ test("a disk error does not excuse a reader that meets a torn file, in either wo
 
 test("a thread may report the error of its disk after a long pause", () => {
   const scene = fullDisk(120_000);
-  expect(resultOf(logged(ofThread(errors.disk), { ...scene, faults: [...scene.faults, ...pause(0)] }))).toBe("excused");
+  expect(resultOf(logged(ofThread(errors.disk), { ...scene, faults: [...scene.faults, ...pause(0, 120_000)] }))).toBe(
+    "excused",
+  );
 });
 
 test("a check that fails after a disk error leaves no doubt, because it is repeated", () => {
