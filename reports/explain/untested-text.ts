@@ -63,7 +63,7 @@ export function linesOfUntestedCount(untested: readonly Untested[]): string[] {
     ({ kind }) => kind,
   );
   const parts = kinds.map(([kind, entries]) => {
-    const names = [...new Set(entries.map(({ name }) => name))];
+    const names = [...new Set(entries.flatMap(({ name }) => (kind === "key" ? name.split(", ") : name)))];
     const isEach = kind === "point" || kind === "setting";
     const count = isEach ? entries.reduce((sum, entry) => sum + (entry.count ?? 1), 0) : names.length;
     const list = shortened(names.join(", "));

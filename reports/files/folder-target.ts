@@ -14,7 +14,7 @@ export const savedComposeName = "compose.json";
 const composeNames = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
 
 /** The name of any compose file, including an override. */
-export const composeFileName = /^(?:docker-)?compose(?:\.[\w-]+)?\.ya?ml$/;
+export const composeFileName = /(?:^|[._-])compose(?:[._-].*)?\.ya?ml$/i;
 
 /** What `--target` says. */
 export interface FolderTarget {

@@ -22,7 +22,13 @@ import { issueText } from "../../scenarios/shape.ts";
 import { UsageError } from "../exit-code.ts";
 import { isExecutable, isReadable, mayAccess } from "../paths.ts";
 import { readEnvFile } from "./env-file.ts";
-import { composeFileName, type FolderTarget, noteOnManifests, parseFolderTarget } from "./folder-target.ts";
+import {
+  composeFileName,
+  composeNameIn,
+  type FolderTarget,
+  noteOnManifests,
+  parseFolderTarget,
+} from "./folder-target.ts";
 import { hashOfTexts } from "./hash.ts";
 import { readJsonFile, readTextFile } from "./text-file.ts";
 
@@ -69,6 +75,9 @@ export function readTestFolder(target: string, findCertificates?: FindCertificat
     findCertificates,
   );
 }
+
+const noCommandsInContainers =
+  ". Put it beside the compose file, or into /opt/antithesis/test/v1/NAME of a container. If an entry point makes the load, call it from that driver instead";
 
 /** Why a drill refuses a compose file, with the remedy. */
 export const noContainersInDrills =
@@ -125,7 +134,8 @@ export function readFolderWith(target: string, named: NamedServices, findCertifi
     ...(places && { places, untested }),
   };
   const lack = lackOf(folder);
-  if (lack !== undefined) throw new UsageError(`${path} ${lack}`);
+  if (lack !== undefined)
+    throw new UsageError(`${path} ${lack}${compose && folder.commands.length === 0 ? noCommandsInContainers : ""}`);
   tellOfShellVariables(folder, compose ? scripts.filter((it) => !named.scripts.includes(it)) : scripts);
   return folder;
 }
@@ -200,13 +210,22 @@ const searchPathOf = ({ variables }: Pick<TestFolder, "variables">): string[] =>
 
 function servicesIn(path: string, names: readonly string[]): readonly Service[] {
   if (names.includes("Procfile")) {
+    const other = composeNameIn(path);
+    if (other !== undefined)
+      process.stderr.write(
+        `services they come from the Procfile; to simulate the containers, give --target ${join(path, other)}\n`,
+      );
     const services = readProcfile(readTextFile(join(path, "Procfile")));
     if ("problem" in services) throw new UsageError(`${join(path, "Procfile")}:${services.problem}`);
     return services;
   }
   for (const name of names) {
-    if (composeFileName.test(name))
-      throw new UsageError(`${join(path, name)} would be ignored: name it compose.yaml, or give it to --target`);
+    if (composeFileName.test(name)) {
+      const text = `${join(path, name)} is not used under that name: name it compose.yaml, or give it to --target`;
+      // A crash test beside a file with a rarer name must keep running.
+      if (/^(?:docker-)?compose\.[\w-]+\.ya?ml$/.test(name) || !names.some(kindOf)) throw new UsageError(text);
+      process.stderr.write(`faultline: ${text}\n`);
+    }
     if (/^procfile(?:\.txt)?$/i.test(name))
       throw new UsageError(`${join(path, name)} would be ignored: name it Procfile`);
   }

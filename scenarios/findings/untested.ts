@@ -14,6 +14,7 @@ export interface Untested {
     | "point"
     | "situation"
     | "setting"
+    | "key"
     | "flag"
     | "test"
     | "file"

@@ -13,6 +13,8 @@ export interface ContainerUser {
 export type Mount = {
   readonly path: string;
   readonly isReadOnly: boolean;
+  /** A volume that begins with a directory of another container's image. */
+  readonly filledFrom?: { readonly digest: string; readonly path: string };
   /** It begins with the files that this task has left in its own mount. */
   readonly preparedBy?: { readonly service: string; readonly path: string };
   /** The services that would have to see a write. A part is a path within the mount, or empty for all of it. */

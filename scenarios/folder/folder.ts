@@ -85,7 +85,7 @@ export const kindOf = (name: string): CommandKind | undefined => kinds.find((kin
 
 /** Whether the name has the prefix of a command, perhaps with a mistake. */
 export const resemblesCommand = (name: string): boolean =>
-  /^(?:first|frist|driver|singleton|parallel|serial|final)[-_]/i.test(name) ||
+  /^(?:first|frist|singleton|parallel|serial|final)_/i.test(name) ||
   kinds.some(
     (kind) =>
       kind !== "first" &&

@@ -11,13 +11,14 @@ import { type FindCertificates, type NamedServices, readFolderWith } from "../..
 import { isReadable } from "../../../reports/paths.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { kindOf, type TestFolder } from "../../../scenarios/folder/folder.ts";
+import type { Variables } from "../../../scenarios/history/tested.ts";
 import { openImage } from "../../guest/images/image.ts";
 import { prepareImages } from "../../guest/images/prepare.ts";
 import { withAbortSignal } from "../abort-signal.ts";
 import { entryScriptsOf, templateOf } from "./commands.ts";
 import { ContainerFiles } from "./container-files.ts";
 import { projectOf } from "./keys.ts";
-import { type ComposeMachine, hostNamesOf, machinesIn, orderOf } from "./machines.ts";
+import { type ComposeMachine, hostNamesOf, machinesIn, notesOnPorts, orderOf } from "./machines.ts";
 import { type ComposeContext, mountsOf } from "./mounts.ts";
 import { processOf } from "./process.ts";
 import { type ComposeTarget, resolveCompose, saveLineOf } from "./resolution.ts";
@@ -40,34 +41,36 @@ export async function readComposeFolder(
     asked.add(name);
     return given[name] ?? process.env[name];
   };
+  const notes = new Set<string>();
+  const onNote = (note: string): void => {
+    if (!notes.has(note)) process.stderr.write(`compose  ${note}\n`);
+    notes.add(note);
+  };
   let parts: Omit<NamedServices, "given">;
   try {
     const project = { name: projectNameOf(folder), ...projectOf(json, onIgnored) };
     const pathOf = isSaved
       ? savedPathsOf(project, folder, saveLineOf(target))
       : (source: string) => resolve(folder, source);
-    parts = await servicesOf({ project, pathOf, variableOf, onIgnored }, target.path, given["template"]);
+    parts = await servicesOf({ project, pathOf, variableOf, onIgnored, onNote }, target.path, given);
   } catch (error) {
     throw error instanceof UsageError ? new UsageError(`${file}: ${error.message}`) : error;
   }
   const written = textOf(folder, (name) => composeFileName.test(name) || (!isSaved && name === target.compose.name));
   const isRead = (name: string): boolean =>
-    asked.has(name) ||
-    [...parts.scripts, textOf(folder, (it) => kindOf(it) !== undefined || it.startsWith("helper_"))].some((it) =>
-      it.includes(name),
-    );
+    asked.has(name) || [...parts.scripts, textOf(folder, isScriptName)].some((it) => it.includes(name));
   checkTyped(target, { isSaved, written, isRead });
   const unread = composeNameIn(folder) ?? savedComposeName;
   if (isSaved && unread !== savedComposeName)
-    process.stderr.write(
-      `compose  the services come from ${file}; after a change of ${unread} or of its variables, save it again\n`,
-    );
+    onNote(`the services come from ${file}; after a change of ${unread} or of its variables, save it again`);
   const ofKeys = [...ignored].map(
-    ([reason, keys]): Untested => ({ kind: "setting", name: [...keys].sort().join(", "), reason, isLasting: true }),
+    ([reason, keys]): Untested => ({ kind: "key", name: [...keys].sort().join(", "), reason, isLasting: true }),
   );
   const untested = [...ofKeys.sort((a, b) => (a.name < b.name ? -1 : 1)), ...parts.untested];
   return readFolderWith(text, { ...parts, untested, given: settingsAmong(given, target, written) }, findCertificates);
 }
+
+const isScriptName = (name: string): boolean => kindOf(name) !== undefined || name.startsWith("helper_");
 
 const textOf = (folder: string, isWanted: (name: string) => boolean): string =>
   readdirSync(folder)
@@ -80,8 +83,10 @@ const textOf = (folder: string, isWanted: (name: string) => boolean): string =>
 async function servicesOf(
   context: ComposeContext,
   path: string,
-  template: string | undefined,
+  { template, sharedVolumes }: Variables,
 ): Promise<Omit<NamedServices, "given">> {
+  if (sharedVolumes !== undefined && sharedVolumes !== "copies")
+    throw new UsageError(`sharedVolumes=${sharedVolumes} is not known; write sharedVolumes=copies, or leave it out`);
   const machines = machinesIn(context.project);
   const opened = await openContainers(machines, context, path);
   const sources = [
@@ -101,15 +106,28 @@ async function servicesOf(
     ];
     return [Buffer.from(texts.flat().join("\n")), ...entryScriptsOf(each)];
   });
+  const ownCommands = textOf(path, isScriptName);
+  for (const note of machines.flatMap((machine) => notesOnPorts(machine, ownCommands))) context.onNote(note);
   const searched = [
     ...contents,
     ...commands.scripts,
-    textOf(path, (name) => kindOf(name) !== undefined),
+    ownCommands,
     ...[...mounted.values()].flatMap((it) => it.contents),
   ];
   const services = opened.map(({ machine, name, container }) => {
     const names = hostNamesOf(machine, machines, context.project, (word) => searched.some((it) => it.includes(word)));
-    return { name, line: "", ...orderOf(machine, machines), container: { ...container, ...names } };
+    const mounts =
+      sharedVolumes === undefined
+        ? container.mounts
+        : container.mounts.map(({ shares, ...mount }) => {
+            if (shares)
+              context.onIgnored(
+                `volumes (${mount.path})`,
+                "with sharedVolumes=copies, each service sees only its own writes",
+              );
+            return mount;
+          });
+    return { name, line: "", ...orderOf(machine, machines), container: { ...container, ...names, mounts } };
   });
   for (const { name, after = [] } of services) {
     const unchecked = services.find(
@@ -131,10 +149,8 @@ async function servicesOf(
 }
 
 async function openContainers(machines: readonly ComposeMachine[], context: ComposeContext, folder: string) {
-  const checkedMounts = (declaredBy: (key: string) => readonly string[]) =>
-    sharedMountsOf(machines, (machine) => mountsOf(machine, context, declaredBy));
   // A wrong mount gets its message before any image is unpacked.
-  checkedMounts(() => []);
+  for (const machine of machines) mountsOf(machine, context, () => []);
   const wanted = machines.map(({ key, service }) => ({
     service: key,
     name: service.image ?? `${context.project.name}-${key}`,
@@ -154,7 +170,13 @@ async function openContainers(machines: readonly ComposeMachine[], context: Comp
       return [service, { ...openImage(digest), image: { name, digest } }];
     }),
   );
-  const all = checkedMounts((key) => Object.keys(images.get(key)?.config.Volumes ?? {}));
+  const all = sharedMountsOf(machines, {
+    mountsOf: (machine) => mountsOf(machine, context, (key) => Object.keys(images.get(key)?.config.Volumes ?? {})),
+    imageWithFiles({ key }, path) {
+      const opened = images.get(key);
+      return opened && new ContainerFiles(opened.root, []).namesIn(path).length > 0 ? opened.image.digest : undefined;
+    },
+  });
   return machines.map((machine) => {
     const [opened, mounts] = [images.get(machine.key), all.get(machine.name)];
     assert(opened !== undefined && mounts !== undefined, "each machine has an image and mounts", machine.name);

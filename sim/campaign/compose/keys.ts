@@ -18,6 +18,7 @@ import {
   type Shape,
   text,
   trueOrFalse,
+  type ValidationIssue,
   type ValueOf,
   type ValuesOf,
   wholeNumber,
@@ -38,10 +39,7 @@ export const noLimits = "the simulator applies its own budgets, and no limits of
 const noIpv6 = refused("the simulated network has no IPv6", "use IPv4");
 const noDevices = refused("a simulated machine has no devices of this computer");
 const noEngine = refused("the simulator has no container engine");
-const noHooks = refused(
-  "the simulator runs no hooks",
-  "move the command into the entry point, or into a command first_",
-);
+const noHooks = refused("the simulator runs no hooks", "move the command into the entry point");
 const unshared = refused(
   "each service has a machine of its own",
   "remove it, and let the services use each other's names",
@@ -57,6 +55,13 @@ const path = matching(/^\//, "an absolute path");
 const duration = matching(/^(?:0|(?:\d+(?:\.\d+)?(?:[nuµm]?s|m|h))+)$/, "a duration such as 1m30s");
 const mode = either({ yes: count, no: matching(/^[0-7]+$/, "an octal mode") }, Number.isInteger);
 const address = matching({ test: isIPv4 }, "an IPv4 address");
+const source: Shape<string> = (value, place) =>
+  /^\/(?:$|(?:proc|sys|dev(?!\/shm\/.))(?:\/|$))|\.sock$/.test(String(value))
+    ? refused(`a simulated machine cannot use the sockets, devices or kernel of this computer, such as ${value}`)(
+        value,
+        place,
+      )
+    : text(value, place);
 const grants = listOf(keys({ target: text, uid: id, gid: id, mode }, { source: name }));
 const sizeOfKernel =
   /somaxconn|backlog|mem(?:_max|_default)?$|disable_ipv6|_port_(?:start|range)|tw_reuse|syncookies|^(?:vm|fs)\.|^kernel\.(?:shm|sem|msg)/;
@@ -125,7 +130,7 @@ function tableOf(onIgnored: OnIgnored) {
     volumes: listOf(
       keys(
         {
-          source: text,
+          source,
           read_only: trueOrFalse,
           consistency: ofEngine,
           image: outside,
@@ -195,7 +200,7 @@ function tableOf(onIgnored: OnIgnored) {
     driver: unless(/^local$/, outside),
     labels: ofEngine,
     driver_opts: refused("a volume is a part of the simulated disk", "use a plain volume, a bind mount or tmpfs"),
-    external: outside,
+    external: listed("each run begins with a new volume, without the data of your engine"),
   });
   return keys({
     name: text,
@@ -215,7 +220,9 @@ export function projectOf(json: unknown, onIgnored: OnIgnored): ComposeProject {
   const value = plain(json);
   const issue = tableOf(onIgnored)(value, "");
   if (issue === undefined) return value as ComposeProject;
-  throw new UsageError(issueText({ ...issue, place: issue.place.replace(/\[(\D[^\]]*)\]/g, ".$1") || "its content" }));
+  const advice =
+    "\nTo keep this file as it is, let compose.override.yaml remove a key with !reset, or a service with profiles: [unused].";
+  throw new UsageError(lineOf(issue) + (lineOf(issue).includes("not supported") ? advice : ""));
 }
 
 /** Compose doubles each dollar sign, so that its output is a compose file again. */
@@ -225,6 +232,13 @@ function plain(value: unknown): unknown {
   if (!isRecord(value)) return value ?? undefined;
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [plain(key), plain(each)]));
 }
+
+/** One message has a line for each issue, so that the user can correct all at once. */
+const joined = (first: ValidationIssue | undefined, next: ValidationIssue | undefined): ValidationIssue | undefined =>
+  first && next ? { ...first, remedy: `${first.remedy}\n${lineOf(next)}` } : (first ?? next);
+
+const lineOf = (issue: ValidationIssue): string =>
+  issueText({ ...issue, place: issue.place.replace(/\[(\D[^\]]*)\]/g, ".$1") || "its content" });
 
 const isEmpty = (value: unknown): boolean => !value || (typeof value === "object" && Object.keys(value).length === 0);
 
@@ -259,7 +273,7 @@ function named<Value>(shape: Shape<Value>): Shape<{ readonly [name: string]: Val
     isRecord(value)
       ? Object.entries(value)
           .map(([key, each]) => shape(each, `${place}[${key}]`))
-          .find(Boolean)
+          .reduce(joined, undefined)
       : unresolved(true, place);
 }
 
@@ -285,6 +299,6 @@ function keys<Optional extends Fields, Needed extends Fields = Record<never, Sha
           remedy: didYouMean(key, [...shapes.keys()], "remove it"),
         };
       })
-      .find(Boolean);
+      .reduce(joined, undefined);
   };
 }

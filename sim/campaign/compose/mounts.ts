@@ -17,6 +17,8 @@ export interface ComposeContext {
   readonly pathOf: (source: string) => string;
   readonly variableOf: (name: string) => string | undefined;
   readonly onIgnored: OnIgnored;
+  /** Takes a likely mistake, which the user must see before the first run. */
+  readonly onNote: (note: string) => void;
 }
 
 /** Under Docker, mounts with one source show the same files. A source is a path, or describes a volume. */
@@ -63,7 +65,7 @@ export function mountsOf(
 
 const permissionsOf = (mode: string | number): number => (typeof mode === "number" ? mode : Number.parseInt(mode, 8));
 
-function volumeOf(volume: Volume, owner: string, { project, pathOf, onIgnored }: ComposeContext): SourcedMount {
+function volumeOf(volume: Volume, owner: string, { project, pathOf, onIgnored, onNote }: ComposeContext): SourcedMount {
   const { type, source: written = "", tmpfs: { mode } = {} } = volume;
   const place = { path: posix.resolve("/", volume.target), isReadOnly: volume.read_only === true };
   if (type === "tmpfs")
@@ -77,16 +79,13 @@ function volumeOf(volume: Volume, owner: string, { project, pathOf, onIgnored }:
       source: `the volume ${first || `${place.path} of ${owner}`}`,
     };
   }
-  if (/^\/(?:$|(?:proc|sys|dev(?!\/shm\/.))(?:\/|$))|\.sock$/.test(written))
-    throw new UsageError(
-      `${owner} mounts ${written}, but a simulated machine cannot use the sockets, devices or kernel of this computer; remove that mount`,
-    );
   const source = pathOf(written);
   if (existsSync(source) || volume.bind === undefined || volume.bind.create_host_path === false) {
     const realPath = realPathOf(source, `${owner} mounts`);
     return { mount: { ...place, type, realPath }, source: realPath };
   }
-  onIgnored(`${owner}:${place.path}`, "the source of the bind mount does not exist, so it is an empty folder");
+  onNote(`${source} does not exist, so ${owner} gets an empty folder at ${place.path}`);
+  onIgnored(`volumes (${place.path})`, "the source of the bind mount does not exist, so it is an empty folder");
   return { mount: { ...place, type: "volume", copiesImage: false }, source };
 }
 

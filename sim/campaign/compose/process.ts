@@ -8,6 +8,7 @@ import { UsageError } from "../../../reports/exit-code.ts";
 import type { Container, ContainerUser, HealthCheck } from "../../../scenarios/folder/container.ts";
 import type { openImage } from "../../guest/images/image.ts";
 import type { ContainerFiles } from "./container-files.ts";
+import { noLimits } from "./keys.ts";
 import type { ComposeMachine, HostNames } from "./machines.ts";
 import type { ComposeContext } from "./mounts.ts";
 
@@ -27,7 +28,7 @@ export function processOf(
   machine: ComposeMachine,
   config: ImageConfig,
   files: ContainerFiles,
-  { variableOf }: Pick<ComposeContext, "variableOf">,
+  { variableOf, onIgnored }: ComposeContext,
 ): Omit<Container, keyof HostNames | "image" | "mounts"> {
   const { key, service } = machine;
   const { entrypoint, command, environment = {}, ulimits = {} } = service;
@@ -47,6 +48,7 @@ export function processOf(
     name,
     typeof it === "number" ? { soft: it, hard: it } : { soft: it.soft ?? 0, hard: it.hard ?? 0 },
   ]);
+  for (const name of Object.keys(ulimits)) if (name !== "nofile") onIgnored(`ulimits.${name}`, noLimits);
   const healthCheck = healthCheckOf(machine, config);
   return {
     words,

@@ -3,9 +3,8 @@
  * Containers that run at the same time can only read common files.
  */
 
-import { existsSync, readdirSync, statSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { UsageError } from "../../../reports/exit-code.ts";
 import { composeNameIn } from "../../../reports/files/folder-target.ts";
 import { isBelow } from "../../../reports/paths.ts";
 import type { Mount } from "../../../scenarios/folder/container.ts";
@@ -16,28 +15,39 @@ interface Use extends SourcedMount {
   readonly name: string;
   /** The tasks that have ended before its container starts. */
   readonly earlier: ReadonlySet<string>;
+  /** It is higher than that of each service for which it waits. */
+  readonly rank: number;
+  /** The digest of the image whose files it would copy into an empty volume. */
+  readonly filling: string | undefined;
 }
 
-/**
- * Returns the mounts of each machine. Services share an empty volume to exchange data, so that is refused at once.
- * Shared scripts and settings often only lack `:ro`, so a run watches those for writes.
- *
- * @throws UsageError
- */
+/** What the mounts of all machines depend on. */
+export interface Sharing {
+  mountsOf(machine: ComposeMachine): readonly SourcedMount[];
+  /** The digest of its image, if that has files below the path. */
+  imageWithFiles(machine: ComposeMachine, path: string): string | undefined;
+}
+
+/** Returns the mounts of each machine. Many tests never write to a shared mount, so only a run can refuse one. */
 export function sharedMountsOf(
   machines: readonly ComposeMachine[],
-  mountsOf: (machine: ComposeMachine) => readonly SourcedMount[],
+  sharing: Sharing,
 ): ReadonlyMap<string, readonly Mount[]> {
   const uses = machines.flatMap((machine) => {
-    const earlier = tasksBefore(machine, machines);
-    return mountsOf(machine).map((it): Use => ({ ...it, name: machine.name, earlier }));
+    const order = awaitedBy(machine, machines);
+    return sharing.mountsOf(machine).map(({ mount, ...rest }): Use => {
+      const filling =
+        mount.type === "volume" && mount.copiesImage ? sharing.imageWithFiles(machine, mount.path) : undefined;
+      return { ...rest, ...order, mount, name: machine.name, filling };
+    });
   });
+  uses.sort((a, b) => a.rank - b.rank);
   return new Map(
     machines.map(({ name }) => [name, uses.filter((it) => it.name === name).map((use) => withSharing(use, uses))]),
   );
 }
 
-function tasksBefore(machine: ComposeMachine, all: readonly ComposeMachine[]): ReadonlySet<string> {
+function awaitedBy(machine: ComposeMachine, all: readonly ComposeMachine[]): Pick<Use, "earlier" | "rank"> {
   const [awaited, tasks] = [new Set([machine]), new Set<string>()];
   for (const each of awaited) {
     for (const { name, until } of orderOf(each, all).after ?? []) {
@@ -45,7 +55,7 @@ function tasksBefore(machine: ComposeMachine, all: readonly ComposeMachine[]): R
       for (const other of all) if (other.name === name) awaited.add(other);
     }
   }
-  return tasks;
+  return { earlier: tasks, rank: awaited.size };
 }
 
 function withSharing(use: Use, all: readonly Use[]): Mount {
@@ -58,11 +68,9 @@ function withSharing(use: Use, all: readonly Use[]): Mount {
   const others = mount.isReadOnly
     ? []
     : all.filter((it) => it !== use && !earlier.has(it.name) && !(twins.includes(it) && it.earlier.has(name)));
-  const twin = others.find((it) => twins.includes(it));
-  if (twin !== undefined && task === undefined && beginsEmpty(mount))
-    throw new UsageError(
-      `${name} can write ${source}, which ${twin.name} also mounts at ${twin.mount.path}, but the simulator has no shared volumes; give each its own, or let one prepare the files, and the other wait with service_completed_successfully`,
-    );
+  // Docker fills a volume once, from the first container whose image has files there.
+  const first = all.find((it) => it.source === source && it.filling !== undefined);
+  const filledFrom = first?.filling !== undefined && first !== use && { digest: first.filling, path: first.mount.path };
   // `./data:/data` beside `.:/app` is common, and the mount of a whole project is meant for its code.
   const shares = others.flatMap((it) =>
     it.source !== undefined && (isBelow(it.source, source) || (isBelow(source, it.source) && !isProject(it.source)))
@@ -71,13 +79,10 @@ function withSharing(use: Use, all: readonly Use[]): Mount {
   );
   return {
     ...mount,
+    ...(filledFrom && { filledFrom }),
     ...(task && { preparedBy: { service: task.name, path: task.mount.path } }),
     ...(shares.length > 0 && { shares }),
   };
 }
 
 const isProject = (path: string): boolean => composeNameIn(path) !== undefined || existsSync(join(path, ".git"));
-
-const beginsEmpty = (mount: Mount): boolean =>
-  mount.type !== "bind" ||
-  (statSync(mount.realPath).isDirectory() && readdirSync(mount.realPath).every((name) => /^\.(?:git|keep)/.test(name)));

@@ -7,8 +7,9 @@ import { homedir } from "node:os";
 import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { savedComposeName } from "../../../reports/files/folder-target.ts";
-import { defaultOut, isBelow, mayAccess } from "../../../reports/paths.ts";
-import { hashOf } from "../../guest/compile/cache.ts";
+import { defaultOut, isBelow, isReadable, mayAccess } from "../../../reports/paths.ts";
+import { planFormat } from "../../../scenarios/plan/plan.ts";
+import { cacheFolder, hashOf } from "../../guest/compile/cache.ts";
 import type { ComposeProject } from "./keys.ts";
 
 /** The name that Compose gives a project in this folder. */
@@ -60,8 +61,12 @@ export function savedPathsOf(project: ComposeProject, folder: string, saveLine: 
 
 /** Each command reads these files, so a mount of a whole project or of a data set must not delay it. */
 const [entriesMax, bytesMax, textBytesMax] = [20_000, 200_000_000, 65_536];
-const unhashed = /\/(?:\.git|node_modules|__pycache__|\.?venv)$/;
-const resultFile = /^(?:(?:verdict|cause|shard-\d+-of-\d+)\.json|junit\.xml)$/;
+const unhashed =
+  /\/(?:\.git|node_modules|__pycache__|\.?venv|\.cache|logs?|[^/]*\.log|nohup\.out|corpus(?:-[^/]*)?\.json)$/;
+const resultFile = /^(?:(?:verdict|cause|original-\w+|shard-\d+-of-\d+)\.json|junit\.xml)$/;
+
+const isPlan = (file: string): boolean =>
+  basename(file) === "plan.json" && isReadable(file) && readFileSync(file).includes(planFormat);
 
 /** What lies at and below a path. */
 export interface MountedFiles {
@@ -73,7 +78,7 @@ export interface MountedFiles {
 
 /** Leaves out the folder's images, and Faultline's own results. The nearest files come first. */
 export function readMounted(root: string, folder: string): MountedFiles {
-  const own = [join(folder, "images"), join(folder, savedComposeName)];
+  const own = [join(folder, "images"), join(folder, savedComposeName), cacheFolder()];
   const isHashed = (path: string): boolean =>
     !own.includes(path) && !unhashed.test(path) && !path.endsWith(`/${defaultOut}`);
   const [paths, parts, contents]: [string[], unknown[], Buffer[]] = [[root], [], []];
@@ -81,12 +86,12 @@ export function readMounted(root: string, folder: string): MountedFiles {
   for (const path of paths) {
     const [status, name] = [lstatSync(path, { throwIfNoEntry: false }), relative(root, path)];
     if (status?.isSymbolicLink()) parts.push([name, readlinkSync(path)]);
-    else if (!mayAccess(path, constants.R_OK | (status?.isDirectory() ? constants.X_OK : 0))) parts.push([name]);
+    else if (!mayAccess(path, constants.R_OK | (status?.isDirectory() ? constants.X_OK : 0))) continue;
     else if (status?.isDirectory()) {
       const names = readdirSync(path)
         .sort()
         .slice(0, entriesMax - paths.length);
-      if (path === root || !names.some((it) => resultFile.test(it)))
+      if (path === root || !names.some((it) => resultFile.test(it) || isPlan(join(path, it))))
         paths.push(...names.map((it) => join(path, it)).filter(isHashed));
     } else if (status?.isFile()) {
       const content = status.size <= leftBytes ? readFileSync(path) : Buffer.alloc(0);

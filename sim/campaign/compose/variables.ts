@@ -12,7 +12,8 @@ import type { Variables } from "../../../scenarios/history/tested.ts";
 import { similarNames } from "../../../scenarios/similar-names.ts";
 import { type ComposeTarget, interpolated } from "./resolution.ts";
 
-const ownNames = [...settingNames, "template"];
+const composeSettings = ["template", "sharedVolumes"];
+const ownNames = [...settingNames, ...composeSettings];
 
 /** As in Compose, the shell overrides a variable of the file .env. The target overrides both. @throws UsageError */
 export function givenValuesOf(target: ComposeTarget, isSaved: boolean): Variables {
@@ -40,7 +41,9 @@ export function settingsAmong(given: Variables, { typed }: ComposeTarget, writte
     settingNames.includes(name) ||
     (!new RegExp(`\\$\\{?${name}\\b`).test(written) &&
       (name in typed || similarNames(name, ownNames).some((it) => it.length <= name.length + 2 && it[0] === name[0])));
-  return Object.fromEntries(Object.entries(given).filter(([name]) => name !== "template" && isSetting(name)));
+  return Object.fromEntries(
+    Object.entries(given).filter(([name]) => !composeSettings.includes(name) && isSetting(name)),
+  );
 }
 
 /**

@@ -2,7 +2,7 @@
  * Brings the images of a folder's services into the cache: from the folder's `images/`, or else from Docker or Podman.
  */
 import { existsSync } from "node:fs";
-import { join, relative } from "node:path";
+import { basename, join, relative } from "node:path";
 import { firstWords, shellWord } from "../../../core/text.ts";
 import { type CacheLock, lockInCache, unusableCache } from "../compile/cache.ts";
 import { BuildError } from "../compile/go/build-error.ts";
@@ -20,8 +20,6 @@ export interface WantedImage {
   readonly name: string;
   /** The compose file builds it, so no message advises a pull. */
   readonly isBuilt?: boolean | undefined;
-  /** A plan's image. It is used if the cache or `images/` has it. Otherwise the name decides. */
-  readonly digest?: string | undefined;
 }
 
 export interface ImageRequest {
@@ -77,13 +75,14 @@ export async function prepareImages(request: ImageRequest): Promise<ReadonlyMap<
 
 async function digestsOf(wanted: readonly WantedImage[], preparation: Preparation): Promise<Map<string, string>> {
   const [digests, missing]: [Map<string, string>, Missing[]] = [new Map(), []];
-  for (const image of wanted) {
+  for (const each of wanted) {
+    const image = wanted.find((other) => other.name === each.name && other.isBuilt) ?? each;
     const { name, service } = image;
     if (digests.has(name) || missing.some((other) => other.name === name)) continue;
     try {
       const found = await digestOf(image, preparation);
       if (typeof found === "string") digests.set(name, found);
-      else missing.push({ ...(wanted.find((each) => each.name === name && each.isBuilt) ?? image), refusals: found });
+      else missing.push({ ...image, refusals: found });
     } catch (error) {
       if (!(error instanceof BadImage || error instanceof BuildError)) throw error;
       const remedy = `\nMove that copy aside, and save the image again:\n  ${saveCommand("docker", name, preparation.folder)}`;
@@ -96,13 +95,14 @@ async function digestsOf(wanted: readonly WantedImage[], preparation: Preparatio
   return digests;
 }
 
-async function digestOf({ name, digest }: WantedImage, preparation: Preparation): Promise<string | readonly Refusal[]> {
-  if (digest !== undefined && isCached(digest)) return digest;
+async function digestOf(
+  { name, isBuilt }: WantedImage,
+  preparation: Preparation,
+): Promise<string | readonly Refusal[]> {
   if (!/^[\w[][\w.:/@[\]-]*(?<![:/@])$/.test(name))
     throw new BuildError("the name is invalid: write it like postgres:17, and set each variable that it uses");
   const { images, unreadable, membersOf } = await preparation.saved();
-  const planned = images.filter((image) => "manifest" in image && image.manifest.digest === digest);
-  const found = planned.length > 0 ? planned : imagesNamed(name, images);
+  const found = imagesNamed(name, images);
   if (found.length === 0) {
     // The image may be in such a file, and an engine may have another version of it.
     if (unreadable.length > 0)
@@ -110,6 +110,8 @@ async function digestOf({ name, digest }: WantedImage, preparation: Preparation)
     return imageFromEngine(name, preparation);
   }
   const { path, manifest } = runnableOf(found);
+  if (isBuilt)
+    preparation.onNote(`${name} comes from ${path}, and not from your last build; save it again after each build`);
   if (!isCached(manifest.digest))
     await within(path, async () => unpack(name, manifest, await membersOf(path), preparation));
   return manifest.digest;
@@ -118,23 +120,38 @@ async function digestOf({ name, digest }: WantedImage, preparation: Preparation)
 const saveCommand = (tool: string, name: string, folder: string): string =>
   `${tool} save -o ${shellWord(join(folder, "images", `${fileNameOf(name)}.tar`))} ${shellWord(withTag(name))}`;
 
+const isWorking = ({ reason }: Refusal): boolean => /no such (?:image|object)|image not known/i.test(reason);
+
+/** Compose names a built image after its folder, which may have had another name. */
+function projectAdviceOf({ service, name, isBuilt }: Missing, images: SavedImages["images"]): string[] {
+  const ending = `-${service}:latest`;
+  const saved = images.flatMap(({ names }) => names).find((other) => other.endsWith(ending));
+  if (!isBuilt || saved === undefined || !withTag(name).endsWith(ending)) return [];
+  const project = basename(saved).slice(0, -ending.length);
+  return [`To use ${saved}, add "name: ${project}" to the compose file, or set COMPOSE_PROJECT_NAME=${project}.`];
+}
+
 function missingText(missing: readonly Missing[], folder: string, { images }: SavedImages): string {
   const place = join(folder, "images");
   const present = images.map(
     ({ names, path }) => `${names.join(", ") || "an image without a name"} (${relative(folder, path)})`,
   );
   const commands = missing.flatMap(({ service, name, isBuilt, refusals }) => {
-    const tool = refusals[0]?.tool ?? "docker";
+    const tool = (refusals.find(isWorking) ?? refusals[0])?.tool ?? "docker";
     const build = `(cd ${shellWord(folder)} && ${tool} compose build ${shellWord(service)})`;
-    return [isBuilt ? build : `${tool} pull ${shellWord(name)}`, saveCommand(tool, name, folder)];
+    const fetch = isBuilt ? build : `${tool} pull ${shellWord(name)}`;
+    // An archive would hide each later build from Faultline, which can ask this engine itself.
+    return refusals.some(isWorking) ? [fetch] : [fetch, saveCommand(tool, name, folder)];
   });
+  const needsFolder = !existsSync(place) && missing.some(({ refusals }) => !refusals.some(isWorking));
   return [
     ...missing.flatMap(({ service, name, refusals }) => [
       `the service ${service} needs the image ${name}, which is not in ${place}`,
       ...refusals.map(({ tool, reason }) => `  ${tool}: ${reason}`),
     ]),
     ...(present.length > 0 ? [`The folder has ${firstWords([...new Set(present)].join(", "), 600)}.`] : []),
+    ...missing.flatMap((image) => projectAdviceOf(image, images)),
     "Faultline neither builds nor pulls images. Run:",
-    ...[...(existsSync(place) ? [] : [`mkdir ${shellWord(place)}`]), ...commands].map((command) => `  ${command}`),
+    ...[...(needsFolder ? [`mkdir ${shellWord(place)}`] : []), ...commands].map((command) => `  ${command}`),
   ].join("\n");
 }

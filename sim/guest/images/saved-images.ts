@@ -62,5 +62,7 @@ export async function savedImagesIn(folder: string, workplace: Workplace): Promi
 function isArchive(path: string): boolean {
   const file = wholeFile(path);
   if (file === undefined) return false;
+  // A project may keep its pictures in a folder of this name.
+  if (/\.(?:svgz|[ew]mz|(?:svg|png|jpe?g|gif|ico|webp|bmp|xcf)\.\w+)$/i.test(path)) return false;
   return archiveEnding.test(path) || compressionOf(file) !== undefined || readStart(file, 262).includes("ustar", 257);
 }

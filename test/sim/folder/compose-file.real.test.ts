@@ -17,7 +17,9 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
+import { untestedText } from "../../../reports/explain/untested-text.ts";
 import { baselinesOf } from "../../../scenarios/folder/search/plans.ts";
+import { planFormat } from "../../../scenarios/plan/plan.ts";
 import { projectNameOf } from "../../../sim/campaign/compose/sources.ts";
 import { guestOfTarget, withPresentBuilds } from "../../../sim/campaign/guest-targets.ts";
 import { keptFolder } from "../../../sim/guest/servers/folder/subject.ts";
@@ -152,13 +154,44 @@ describe.skipIf(whyNoImages() ?? whyNotNative())("a compose file", () => {
     const { untested } = await read(
       folderOf({
         a: { cpus: 1, privileged: false, deploy: { placement: {}, labels: { a: "b" } } },
-        b: { mem_limit: "1" },
+        b: { mem_limit: "1", ulimits: { nofile: 9, nproc: 1 } },
       }),
     );
-    expect(untested?.map(({ name }) => name)).toEqual(["cpus, mem_limit", "deploy.labels"]);
+    expect(untested?.map(({ name }) => name)).toEqual(["cpus, mem_limit, ulimits.nproc", "deploy.labels"]);
   });
 
-  const volumes = [{ type: "volume", source: "data", target: "/d" }];
+  test("marks shared volumes, unless the user accepts copies", async () => {
+    const folder = folderOf({ a: {}, b: { volumes_from: ["a"] } });
+    expect((await containerIn(folder))?.mounts[0]?.shares).toEqual([{ service: "b", part: "" }]);
+    const { services, untested = [] } = await read(`${folder}:sharedVolumes=copies`);
+    expect(services[0]?.container?.mounts[0]).not.toHaveProperty("shares");
+    expect(untested.map(untestedText).join()).toMatch(/^key volumes \(\/var\/db\): with sharedVolumes/);
+  });
+
+  test("points out likely mistakes before the first run", async () => {
+    const a = { build: {}, ports: [{ published: "8080", target: 80 }], volumes: [bind("typo")] };
+    await read(folderOf({ a }, { eventually_a: "curl localhost:8080", "driver_install.sh": "" }));
+    await read(folderWith({ anytime_a: "", "docker-compose-3-node.yml": "" }));
+    expect(printed).toMatch(/typo does not exist.*not from your last build.*call a:80.*3-node.yml is not used/s);
+  });
+
+  test("leaves results and logs out of the hash of a mounted project", async () => {
+    const hashWith = async (files: Files) => (await read(folderOf({ a: { volumes: [bind(".")] } }, files))).hash;
+    expect(
+      await hashWith({ "known/a/plan.json": planFormat, "known/corpus-1.json": "", "out/junit.xml": "", "ci.log": "" }),
+    ).toBe(await hashWith({}));
+    expect(await hashWith({ "src/plan.json": "{}" })).not.toBe(await hashWith({}));
+  });
+
+  test("names the project of a saved image after the folder was renamed", async () => {
+    await expect(read(folderOf({ client: { image: undefined, build: {} } }))).rejects.toThrow('add "name: shop"');
+  });
+
+  test("advises no archive if the engine only lacks the image", async () => {
+    installTools({ docker: "echo No such image >&2; exit 1" });
+    await expect(read(folderOf({ a: { image: "other" } }))).rejects.toThrow(/Run:\n {2}docker pull other$/);
+  });
+
   test.each<[Services, RegExp]>([
     [{}, /no active service/],
     [{ a: { healthcheck: { retrys: 1 } } }, /compose.json: services.a.healthcheck.retrys: .*did you mean retries/],
@@ -168,9 +201,7 @@ describe.skipIf(whyNoImages() ?? whyNotNative())("a compose file", () => {
     [{ a: after("b"), b: after("a") }, /a after b after a/],
     [{ a: after("c") }, /c, which is no active service/],
     [{ a: after("b", "healthy"), b: {} }, /b is healthy, but that service has no health check/],
-    [{ a: { volumes }, b: { volumes } }, /a can write the volume data, which b also mounts/],
-    [{ a: { volumes, scale: 2 } }, /a-1 can write the volume data/],
-    [{ a: {}, b: { volumes_from: ["a"] } }, /a can write the volume \/var\/db of a/],
+    [{ a: { pid: "host", uts: "host" }, b: { gpus: [{}] } }, /a.pid: .*\n.*a.uts: .*\n.*b.gpus: .*\n.*!reset/],
     [{ a: { volumes: [bind("./engine.sock")] } }, /cannot use the sockets/],
     [{ a: { user: "web" } }, /a runs as web, which \/etc\/passwd of its image lacks/],
     [{ a: { scale: 1e9 } }, /at most 32/],

@@ -33,7 +33,7 @@ test.skipIf(whyNotNative() ?? whyNoImages())(
     );
     const web = {
       ...serviceOf(
-        "echo $(cat /in/l /conf/kept /conf/new/a; ls /conf; stat -c %u /in) >/notes/seen; mkdir -p /in/d; $LAST; sleep 999",
+        "echo $(ls /in; cat /in/seed /in/l /conf/kept /conf/new/a; ls /conf; stat -c %u /in) >/notes/seen; mkdir -p /in/d; $LAST; sleep 999",
         "/in",
       ),
       scale: 2,
@@ -44,14 +44,14 @@ test.skipIf(whyNotNative() ?? whyNoImages())(
       "compose.json": JSON.stringify({ services: { task, web } }),
       singleton_driver_a: "cat /notes/seen; exit 1",
     });
-    writeBusyBoxImage(join(folder, "images"), "app:1");
+    writeBusyBoxImage(join(folder, "images"), "app:1", { files: { "out/seed": "seed\n", "in/hidden": "" } });
     const detailsWith = async (last: string): Promise<string> => {
       const guest = (await guestOfTarget(`${folder}:LAST=${last}`)) ?? expect.unreachable();
       const [plan = expect.unreachable()] = baselinesOf(keptFolder(guest.folder ?? expect.unreachable()), 1);
       const { checks } = await guestScope.run(subjectOf(guest).complete(plan), defaultMode);
       return checks.map(({ verdict, detail }) => `${verdict} ${detail}`).join("\n");
     };
-    expect(await detailsWith("true")).toContain("key 1 2 a kept new 7");
+    expect(await detailsWith("true")).toContain("d l seed seed key 1 2 a kept new 7");
     expect(await detailsWith("touch /in/x")).toMatch(/unknown .*web-\d changes \/in\/x, which web-\d also mounts/);
   },
 );

@@ -29,15 +29,13 @@ test("a second command neither decompresses an archive nor waits for another com
   expect((await prepared(folder, "app", { signal }).finally(lock.release)).notes).toEqual([]);
 });
 
-test("a name gets the changed archive, and a plan gets its own image while the cache has it", async () => {
+test("a name gets the changed archive", async () => {
   const folder = folderWith(archiveOf("1"));
   const { digest } = await prepared(folder);
   writeFileSync(join(folder, "images/app.tar"), gzipSync(archiveOf("2")));
-  const wanted = [{ service: "web", name: "app", digest }];
-  expect((await prepared(folder)).files).toEqual(["a=2"]);
-  expect((await prepared(folder, "app", { wanted })).files).toEqual(["a=1"]);
-  isolate();
-  expect((await prepared(folder, "app", { wanted })).files).toEqual(["a=2"]);
+  const changed = await prepared(folder);
+  expect(changed.files).toEqual(["a=2"]);
+  expect(changed.digest).not.toBe(digest);
 });
 
 test.each(["0", "tree", "summary"])("an image whose file %s is lost or cut off is unpacked again", async (name) => {

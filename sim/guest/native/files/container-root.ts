@@ -8,6 +8,7 @@ import type { LowerDirectory, LowerEntry, LowerFile, LowerNode } from "../../../
 import type { Container, Mount } from "../../../../scenarios/folder/container.ts";
 import { stopFaultsPath } from "../../../../scenarios/folder/variables.ts";
 import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
+import { nodeAt, openImage } from "../../images/image.ts";
 import { sdkDirectory } from "./file-system.ts";
 import { checkoutSeconds, type HostEntry, HostFiles, inodeOfPath, unlessRefused } from "./host-files.ts";
 import { lowerOfHost } from "./host-root.ts";
@@ -28,6 +29,8 @@ export function containerRootOf(container: Container, image: LowerDirectory, ver
       const { permissions, uid: owner, gid: group } = mount;
       return { ...textFile(path, mount.text), permissions, owner, group };
     }
+    const filling = mount.filledFrom && nodeAt(openImage(mount.filledFrom.digest).root, mount.filledFrom.path);
+    if (filling?.type === "directory") return imageEntriesOf(filling, mountPoints, path);
     if (mount.type === "volume" && mount.copiesImage && old?.type === "directory") return old;
     const realPath = mount.type === "bind" ? unlessRefused(() => realpathSync(mount.realPath)) : undefined;
     const source = realPath === undefined ? undefined : host.entryAt(realPath);
@@ -114,13 +117,13 @@ function textFile(path: string, text: string): LowerEntry {
 }
 
 /** Returns the root. @param mountPoints hard links do not cross them. The list is complete before a guest starts */
-function imageEntriesOf(image: LowerDirectory, mountPoints: readonly MountPoint[]): LowerEntry {
+function imageEntriesOf(image: LowerDirectory, mountPoints: readonly MountPoint[], at = ""): LowerEntry {
   const entryOf = (node: LowerNode, path: string): LowerEntry => {
     const { type, permissions, owner, group, modifiedMs } = node;
     const directory = node.type === "directory" ? node : undefined;
     const mount = mountAround(mountPoints, path);
     const allNames = node.type === "file" && node.links > 1 ? hardLinksOf(image).get(node) : undefined;
-    const hardLinks = allNames?.filter((name) => mountAround(mountPoints, name) === mount);
+    const hardLinks = allNames?.map((name) => at + name).filter((name) => mountAround(mountPoints, name) === mount);
     return {
       ...{ type, permissions, owner, group, modifiedMs, hardLinks },
       path: hardLinks?.[0] ?? path,
@@ -135,7 +138,7 @@ function imageEntriesOf(image: LowerDirectory, mountPoints: readonly MountPoint[
       open: () => (node.type === "file" ? new RealBytes(node) : undefined),
     };
   };
-  return entryOf(image, "");
+  return entryOf(image, at);
 }
 
 const knownLinks = new WeakMap<LowerDirectory, ReadonlyMap<LowerFile, readonly string[]>>();

@@ -15,15 +15,15 @@ export function obstacleOfChange(machine: Machine, path: string): string | undef
   const point = mountAround(rootOf(machine)?.mountPoints ?? [], path);
   const share = point?.mount?.shares?.find(({ part }) => isBelow(path, point.path + part));
   if (share === undefined || path.includes("/__pycache__")) return undefined;
-  return `changes ${path}, which ${share.service} also mounts, but the simulator has no shared volumes; mount a volume of its own there`;
+  return `changes ${path}, which ${share.service} also mounts, but the simulator has no shared volumes; if no other service needs that change, give the setting sharedVolumes=copies`;
 }
 
 /** Call it before the first start of a container. */
 export function takePreparedFiles(machine: Machine, machineOf: (service: string) => Machine): void {
-  for (const { path, type, preparedBy } of rootOf(machine)?.container?.mounts ?? []) {
+  for (const { path, preparedBy } of rootOf(machine)?.container?.mounts ?? []) {
     if (preparedBy === undefined) continue;
     const task = machineOf(preparedBy.service);
-    const trees = { from: task.disk.tree, to: machine.disk.tree, haveSameLower: type === "bind" };
+    const trees = { from: task.disk.tree, to: machine.disk.tree, haveSameLower: true };
     copyChanges(trees, nodeOfMount(task, preparedBy.path), nodeOfMount(machine, path));
     trees.to.syncAll();
   }
@@ -46,7 +46,7 @@ function nodeOfMount(machine: Machine, path: string): TreeNode {
 const namesOf = (node: TreeNode | undefined): string[] =>
   node?.type === "directory" ? [...node.entries.keys(), ...untouchedNamesOf(node)] : [];
 
-/** The target keeps the files of its own image, because Docker fills a volume before any container starts. */
+/** Both mounts begin with the same lower files. Below a directory that was moved, it must copy those too. */
 function copyChanges(
   trees: { readonly from: FileTree; readonly to: FileTree; readonly haveSameLower: boolean },
   source: TreeNode,
