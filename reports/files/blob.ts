@@ -122,8 +122,11 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
   for (const { path, blob } of others) {
     for (const field of ["tool", "commit", "config"] as const) {
       if (blob[field] !== first.blob[field]) {
+        const hint = blob[field]?.includes("(folder ")
+          ? ". The hash of a folder covers its commands, variables, images and mounted files"
+          : "";
         throw new UsageError(
-          `${path} and ${first.path} differ in ${field} ("${blob[field]}" and "${first.blob[field]}"); only shards of one campaign can be merged`,
+          `${path} and ${first.path} differ in ${field} ("${blob[field]}" and "${first.blob[field]}"); only shards of one campaign can be merged${hint}`,
         );
       }
     }
