@@ -77,7 +77,12 @@ export interface TestFolder extends FolderSettings {
   /** Its scripts, or the files that they name, mention the report `antithesis_setup`. */
   readonly mayReportSetup?: boolean;
   /** When each of its certificates is valid, in milliseconds since 1970. */
-  readonly certificates?: readonly { readonly fromMs: number; readonly toMs: number; readonly file?: string }[];
+  readonly certificates?: readonly {
+    readonly fromMs: number;
+    readonly toMs: number;
+    readonly file?: string;
+    readonly image?: string;
+  }[];
 }
 
 /** Returns undefined for a file that is no command. */

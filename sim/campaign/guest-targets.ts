@@ -17,6 +17,7 @@ import type { Plan, PlannedFolder, PlannedStore } from "../../scenarios/plan/pla
 import { namesStore } from "../../scenarios/store/store-name.ts";
 import { firstWallUs } from "../guest/machine/clock.ts";
 import { whyNoNativeGuests } from "../guest/native/support.ts";
+import { withImageDates } from "../guest/servers/folder/container/image-dates.ts";
 import { targetOfFolder } from "../guest/servers/folder/subject.ts";
 import { findCertificates, timeWithin } from "../guest/servers/store/certificates.ts";
 import { subjectOf } from "../guest/subject-of.ts";
@@ -57,7 +58,9 @@ async function folderTargetOf(target: string, kind?: GuestKind): Promise<GuestTa
   const lack = kind === "wasm" ? "--guest wasm is given; leave it out" : whyNoNativeGuests();
   if (lack !== undefined) throw new UsageError(`the commands of ${target} must run as native guests, but ${lack}`);
   const find: FindCertificates = (paths, contents) => findCertificates(paths, contents, Date.now());
-  const folder = compose ? await readComposeFolder(target, { ...parsed, compose }, find) : readTestFolder(target, find);
+  const folder = compose
+    ? withImageDates(await readComposeFolder(target, { ...parsed, compose }, find), Date.now())
+    : readTestFolder(target, find);
   const clients = clientsOf(folder).filter((name) => name !== testMachine);
   if (clients.length > 0)
     process.stderr.write(
@@ -65,10 +68,11 @@ async function folderTargetOf(target: string, kind?: GuestKind): Promise<GuestTa
     );
   const wallMs = timeWithin(folder.certificates ?? [], firstWallUs / 1_000);
   if (wallMs !== undefined && folder.dateMs === undefined) {
-    const [day, file] = [new Date(wallMs).toISOString().slice(0, 10), folder.certificates?.[0]?.file ?? target];
-    process.stderr.write(
-      `date     new plans begin on ${day}, for a certificate in ${file}; the setting date chooses another day\n`,
-    );
+    const [day, newest] = [new Date(wallMs).toISOString().slice(0, 10), folder.certificates?.[0]];
+    const reason = newest?.image
+      ? `after the build of ${newest.image}`
+      : `for a certificate in ${newest?.file ?? target}`;
+    process.stderr.write(`date     new plans begin on ${day}, ${reason}; the setting date chooses another day\n`);
   }
   return targetOfFolder({ ...folder, buildFiles: ownBuildFiles() });
 }

@@ -28,6 +28,7 @@ import { codeOf } from "./problem.ts";
 /** What the cache knows about an image besides its tree. */
 export interface Summary {
   readonly config: ImageConfig;
+  readonly createdMs?: number | undefined;
   /** The size of each file, by its id. A file that a later layer has removed has -1. */
   readonly sizes: readonly number[];
 }

@@ -15,6 +15,8 @@ export type { ImageConfig };
 export interface Image {
   readonly root: LowerDirectory;
   readonly config: ImageConfig;
+  /** The time of its build, if it has one. */
+  readonly createdMs?: number | undefined;
 }
 
 const opened = new Map<string, Image>();
@@ -26,7 +28,11 @@ export function openImage(digest: string): Image {
   if (known !== undefined) return known;
   const stored = useImage(digest);
   if (stored === undefined) throw new RemovedFromCache(`the image ${digest} was removed from ${cacheFolder()}`);
-  const image = { root: decodeTree(stored.tree, (id) => contentPathOf(folder, id)), config: stored.config };
+  const image = {
+    root: decodeTree(stored.tree, (id) => contentPathOf(folder, id)),
+    config: stored.config,
+    createdMs: stored.createdMs,
+  };
   opened.set(folder, image);
   return image;
 }

@@ -67,7 +67,12 @@ export async function unpack(name: string, manifest: Manifest, members: Members,
   const { text, files, leftOut } = encodeTree(tree.root);
   const sizes = Array.from({ length: tree.fileCount }, (_, id) => files.get(id)?.sizeBytes ?? -1);
   for (const id of sizes.keys()) if (!files.has(id)) await unlink(contentPathOf(folder, id));
-  addImage(manifest.digest, folder, { config, sizes }, text);
+  addImage(
+    manifest.digest,
+    folder,
+    { config, sizes, createdMs: Date.parse(`${document["created"]}`) || undefined },
+    text,
+  );
   // A container's own /dev covers that of its image.
   const missed = leftOut.filter((path) => !path.startsWith("/dev/")).join(", ");
   if (missed)

@@ -5,6 +5,7 @@ import assert from "node:assert";
 import { chmodSync, existsSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { readTestFolder } from "../../../reports/files/test-folder.ts";
 import { crashStatesOf } from "../../../scenarios/disk/crash-states.ts";
 import type { Container, Mount } from "../../../scenarios/folder/container.ts";
 import { writeMemberFiles } from "../../../sim/commands/member-files.ts";
@@ -14,11 +15,13 @@ import { Project } from "../../../sim/guest/native/files/project.ts";
 import { rootOf } from "../../../sim/guest/native/files/root.ts";
 import { NativeGuest } from "../../../sim/guest/native/guest.ts";
 import type { Shell } from "../../../sim/guest/servers/folder/commands.ts";
+import { withImageDates } from "../../../sim/guest/servers/folder/container/image-dates.ts";
 import { setUpRoot } from "../../../sim/guest/servers/folder/root.ts";
 import { nodeFilesOf } from "../../../sim/guest/world/node-files.ts";
 import { whyNoImages, writeBusyBoxImage } from "../../kit/images.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { whyNotNative } from "../native/native.ts";
+import { folderWith } from "./scripts.ts";
 
 function serviceOf(container: Container | undefined, shell: Shell) {
   const machine = machineWithData();
@@ -41,7 +44,7 @@ async function containerWith(changes: Partial<Container> = {}) {
     const folder = temporaryFolder({});
     const files = { "srv/a": "old\n", "srv/b": { type: "Link", linkpath: "srv/a" }, "db/seed": "seed\n" } as const;
     writeBusyBoxImage(join(folder, "images"), name, {
-      files: { ...files, "run/": {}, "var/run": { linkpath: "../run" } },
+      files: { ...files, "run/": {}, "opt/": {}, "var/run": { linkpath: "../run" } },
     });
     digest = (await prepareImages({ folder, wanted: [{ service: "a", name }], onNote: () => undefined })).get(name);
   }
@@ -117,6 +120,26 @@ describe.skipIf(lack)(`the root of a service${lack ? ` (${lack})` : ""}`, () => 
       digests.add(machine.timeline.digest);
     }
     expect(digests.size).toBe(1);
+  });
+
+  test("an entry point can add to /dev, and change a bound file after it has dropped root", async () => {
+    const realPath = temporaryFolder({ f: "real\n" });
+    const { run } = await containerWith({ mounts: [{ type: "bind", path: "/app", realPath, isReadOnly: false }] });
+    const asUser = "su app -c 'echo new >>f; >g; cat f; >of-root'";
+    expect(run("cd /app; ln -s null /dev/log; echo lost >/dev/log; >of-root", asUser)).toEqual([
+      "real",
+      "new",
+      "Permission denied",
+    ]);
+  });
+
+  test("the build of an image counts for the date of its runs", async () => {
+    const container = rootOf((await containerWith()).machine)?.container;
+    assert(container);
+    const folder = readTestFolder(folderWith({ singleton_driver_a: "", eventually_a: "", Procfile: "a: true" }));
+    const datesAt = (nowMs: number) =>
+      withImageDates({ ...folder, services: folder.services.map((it) => ({ ...it, container })) }, nowMs).certificates;
+    expect([datesAt(0), datesAt(2e12)]).toMatchObject([[], [{ fromMs: Date.parse("2001-09-09"), image: "app:1" }]]);
   });
 
   test("damage reaches only written files, and --files has the changes and the volumes", async () => {

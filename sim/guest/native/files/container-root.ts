@@ -35,11 +35,11 @@ export function containerRootOf(container: Container, image: LowerDirectory, ver
     const realPath = mount.type === "bind" ? unlessRefused(() => realpathSync(mount.realPath)) : undefined;
     const source = realPath === undefined ? undefined : host.entryAt(realPath);
     if (source === undefined) return emptyDirectory(path);
-    return boundEntry(source, path, { container, mount, parent: host.entryAt(posix.dirname(source.path)) });
+    return boundEntry(source, path, { container, parent: host.entryAt(posix.dirname(source.path)) });
   };
   for (const path of ["/etc", "/dev", "/proc", "/sys", posix.dirname(stopFaultsPath)]) directoryAt(path);
   layout.put("/.dockerenv", (path) => textFile(path, ""));
-  for (const mount of [inMemory("/dev/shm"), ...container.mounts, inMemory(sdkDirectory)])
+  for (const mount of [inMemory("/dev"), inMemory("/dev/shm"), ...container.mounts, inMemory(sdkDirectory)])
     layout.put(mount.path, (path, old) => {
       const point = { path, mount, device: firstDevice + mountPoints.length, isReadOnly: mount.isReadOnly };
       if (mount.type !== "tmpfs") mountPoints.push(point);
@@ -160,7 +160,6 @@ function hardLinksOf(image: LowerDirectory): ReadonlyMap<LowerFile, readonly str
 
 interface Binding {
   readonly container: Container;
-  readonly mount: Mount;
   readonly parent: HostEntry | undefined;
 }
 
@@ -178,10 +177,9 @@ function boundEntry(source: HostEntry, path: string, binding: Binding): LowerEnt
   return { ...lower, path, owner, group, permissions, inode: inodeOfPath(path), modifiedMs: checkoutSeconds * 1_000 };
 }
 
-function boundPermissionsOf({ type, permissions }: LowerEntry, { container, mount, parent }: Binding): number {
+function boundPermissionsOf({ type, permissions }: LowerEntry, { parent }: Binding): number {
   if (type === "symlink") return 0o777;
-  // An entry point may change from root to any user.
-  if (type === "directory") return container.user.uid === 0 && !mount.isReadOnly ? 0o777 : 0o755;
+  if (type === "directory") return 0o755;
   // Servers refuse a key that others can read. A strict umask would have closed the directory too.
   const isPrivate = !(permissions & 0o077) && parent !== undefined && (parent.status().mode & 0o077) !== 0;
   return (permissions & 0o100 ? 0o755 : 0o644) & (isPrivate ? 0o700 : 0o777);

@@ -160,7 +160,10 @@ export class DiskEntry implements Entry {
   allows(wanted: number, who: Credentials): boolean {
     this.volume.disk.looks.note({ at: "permissions", node: this.node });
     if (mayAccess(who, this.node, wanted)) return true;
-    return this.mountPoint?.ignoresOwners === true && (wanted & ~(this.node.permissions >> 6)) === 0;
+    const { mountPoint, node } = this;
+    // The real owner of a bound file is unknown, and an entry point may change from root to that user.
+    const isBound = mountPoint?.mount?.type === "bind" && node.lower !== undefined && node.owner === 0;
+    return (isBound || mountPoint?.ignoresOwners === true) && (wanted & ~(this.node.permissions >> 6)) === 0;
   }
 
   open(flags: number): OpenFile | number {

@@ -85,6 +85,7 @@ const addedTo = (kernel: Kernel): { readonly [directory: string]: Trees } => ({
   },
   "/proc/sys/vm": { mmap_min_addr: 65_536, nr_hugepages: 0, overcommit_ratio: 50, zone_reclaim_mode: 0 },
   "/sys": {
+    ...(kernel.isContainer && { fs: { cgroup: { "cpu.max": "max 100000", "memory.max": "max" } } }),
     block: {},
     class: { net: { lo: { mtu: 65_536, operstate: "unknown" }, eth0: { mtu: 1_500, operstate: "up" } } },
     kernel: {

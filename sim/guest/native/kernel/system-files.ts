@@ -49,11 +49,12 @@ export function mountSystemFiles(kernel: Kernel): void {
     ["stdin", "stdout", "stderr"].map((name, number) => [name, link(`/proc/self/fd/${number}`)]),
   );
   const cpus = { online: fixed("0"), possible: fixed("0"), present: fixed("0"), cpu0: folder({}) };
+  const devices: Children = {
+    ...{ null: deviceEntry(() => noBytes), zero: deviceEntry((length) => Buffer.alloc(length)) },
+    ...{ random, urandom: random, fd: link("/proc/self/fd"), ...streams },
+  };
   const mounts: { readonly [path: string]: EntryMaker | undefined } = {
-    "/dev": folder({
-      ...{ null: deviceEntry(() => noBytes), zero: deviceEntry((length) => Buffer.alloc(length)) },
-      ...{ random, urandom: random, fd: link("/proc/self/fd"), ...streams },
-    }),
+    ...(!kernel.isContainer && { "/dev": folder(devices) }),
     "/proc": procOf(kernel),
     "/sys": folder({ devices: folder({ system: folder({ cpu: folder(cpus) }) }) }),
   };
@@ -73,6 +74,7 @@ export function mountSystemFiles(kernel: Kernel): void {
   const { isContainer } = kernel;
   for (const [path, make] of Object.entries({ ...mounts, ...(!isContainer && ofHost) })) files.mount(path, make);
   if (isContainer) {
+    for (const [name, make] of Object.entries(devices)) files.mount(`/dev/${name}`, make);
     const { hostname, hostsFile } = machine.network.namesOf(machine);
     files.mountText("/etc/hosts", hostsFile);
     files.mountText("/etc/hostname", `${hostname}\n`);
