@@ -57,10 +57,7 @@ export function initializationsOf(
   return new Map(
     services.map((service) => {
       const inputs = [service, common, wallMs, plan.machine, plan.hazards, plan.fileSystem, buildFiles];
-      const entry = new Remembered<Initialization | undefined>("initialization", inputs, {
-        isSecret: service.container !== undefined,
-      });
-      const derived = entry.recallOr(() => {
+      const derived = new Remembered<Initialization | undefined>("initialization", inputs).recallOr(() => {
         const sources = [...usedAs("read", buildFiles)];
         const value = initialize((disk) => {
           const machine = machineOf(service, folder, plan);

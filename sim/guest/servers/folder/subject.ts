@@ -24,7 +24,6 @@ import { timeWithin } from "../store/certificates.ts";
 import { keep, kept } from "../store/kept.ts";
 import { processorName } from "../store/native-programs.ts";
 import { Remembered } from "../store/remembered.ts";
-import { commandSecret } from "../store/sealed.ts";
 import type { GuestSubject } from "../subject.ts";
 import { shellOf } from "./commands.ts";
 import { References } from "./copy/references.ts";
@@ -37,25 +36,21 @@ interface KeptFolder extends TestFolder {
   readonly buildFiles: readonly string[];
 }
 
-/** The variables of containers must not outlast the command. */
-const secretOf = ({ images }: PlannedFolder): string | undefined => images && commandSecret;
-const keyOf = (planned: PlannedFolder): string =>
-  `folder-${hashOf(JSON.stringify([resolve(), planned.target, planned.hash, secretOf(planned)]))}`;
+const keyOf = ({ target, hash }: Pick<PlannedFolder, "target" | "hash">): string =>
+  `folder-${hashOf(JSON.stringify([resolve(), target, hash]))}`;
 
 /** Puts the folder into the cache, where all threads find it. */
 export function targetOfFolder(given: KeptFolder): GuestTarget {
   const folder = given.copy ? { ...given, hash: hashOf(given.hash + takeSnapshot(given.copy).hash) } : given;
-  const { target, hash } = folder;
+  const { target, hash } = keep(keyOf(folder), folder);
   const digests = folder.services.flatMap(({ name, container }) => (container ? [[name, container.image.digest]] : []));
   const images = digests.length > 0 && { images: Object.fromEntries(digests) };
-  const planned = { target, hash, ...images, native: { files: [], processor: processorName() } };
-  keep(keyOf(planned), folder, secretOf(planned));
-  return { builds: [], folder: planned };
+  return { builds: [], folder: { target, hash, ...images, native: { files: [], processor: processorName() } } };
 }
 
 /** @throws BuildError */
 export function keptFolder(planned: PlannedFolder): KeptFolder {
-  const folder = kept<KeptFolder>(keyOf(planned), secretOf(planned));
+  const folder = kept<KeptFolder>(keyOf(planned));
   if (folder === undefined)
     throw new BuildError(`the cache no longer describes ${planned.target}; run the command again`);
   return folder;

@@ -7,7 +7,6 @@ import { join } from "node:path";
 import { deserialize, serialize } from "node:v8";
 import { isReadable } from "../../../../reports/paths.ts";
 import { cacheFolder, unusableCache } from "../../compile/cache.ts";
-import { sealed, unsealed } from "./sealed.ts";
 
 const unusedMsMax = 7 * 24 * 3_600_000;
 const sweepEveryMs = 3_600_000;
@@ -44,19 +43,16 @@ export function keepFile(name: string, content: string | Uint8Array, mode = 0o66
 const fileOf = (name: string): string => `${name}-${Number.parseInt(process.versions.node, 10)}.v8`;
 
 /** Returns the value. Only this user can read the file, because variables and disks may have secrets. */
-export function keep<Value>(name: string, value: Value, secret?: string): Value {
-  keepFile(fileOf(name), secret === undefined ? serialize(value) : sealed(serialize(value), secret), 0o600);
+export function keep<Value>(name: string, value: Value): Value {
+  keepFile(fileOf(name), serialize(value), 0o600);
   loaded.set(keptPathOf(fileOf(name)), value);
   return value;
 }
 
-/** Returns what `keep` has got under that name and secret, if the cache still has it. A thread reads it once. */
-export function kept<Value>(name: string, secret?: string): Value | undefined {
+/** Returns what `keep` has got under that name, if the cache still has it. A thread reads it once. */
+export function kept<Value>(name: string): Value | undefined {
   const path = keptPathOf(fileOf(name));
-  if (!loaded.has(path) && isReadable(path)) {
-    const bytes = secret === undefined ? readFileSync(path) : unsealed(readFileSync(path), secret);
-    loaded.set(path, bytes && unlessDamaged(bytes));
-  }
+  if (!loaded.has(path) && isReadable(path)) loaded.set(path, unlessDamaged(readFileSync(path)));
   return loaded.get(path) as Value | undefined;
 }
 

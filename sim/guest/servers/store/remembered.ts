@@ -29,18 +29,16 @@ const realNowMs = Date.now;
 /** One entry of the cache. Create it before the work begins. */
 export class Remembered<Value> {
   readonly #name: string;
-  readonly #secret: string | undefined;
   readonly #beganMs = realNowMs();
 
-  /** @param inputs plain data @param isSecret only a reader with the same inputs can decrypt the result */
-  constructor(kind: string, inputs: unknown, { isSecret = false } = {}) {
-    this.#secret = isSecret ? JSON.stringify(inputs) : undefined;
+  /** @param inputs plain data */
+  constructor(kind: string, inputs: unknown) {
     this.#name = `${kind}-${hashOf(JSON.stringify([format, inputs]))}`;
   }
 
   /** Returns undefined if there is no result, or if one of its sources has changed. */
   recall(): Derived<Value> | undefined {
-    const known = kept<Stamped<Value>>(this.#name, this.#secret);
+    const known = kept<Stamped<Value>>(this.#name);
     return known !== undefined && known.stamp === stampOfAll(known.sources) ? known : undefined;
   }
 
@@ -52,7 +50,7 @@ export class Remembered<Value> {
       const changedMs = use !== "lookedUp" && !isCached(path) ? statusOf(path)?.ctimeMs : undefined;
       return changedMs !== undefined && Math.floor(changedMs) > this.#beganMs && changedMs < realNowMs() + 1;
     };
-    return sources.some(isFresh) ? stamped : keep(this.#name, stamped, this.#secret);
+    return sources.some(isFresh) ? stamped : keep(this.#name, stamped);
   }
 
   recallOr(derive: () => Derived<Value>): Derived<Value> {
