@@ -41,6 +41,8 @@ export interface HealthCheck {
   readonly retries: number;
   readonly startPeriodMs: number;
   readonly startIntervalMs: number;
+  /** It comes from the image, whose command the service replaces. So it may be about another program. */
+  readonly isInherited?: boolean;
 }
 
 /** Its words and variables may contain secrets, so they never enter a plan. */
@@ -77,6 +79,8 @@ export interface Container {
   ))[];
   /** Docker starts it again even after exit code 0. */
   readonly restartsAlways?: boolean;
+  /** The compose file says `restart: "no"`. */
+  readonly restartsNever?: boolean;
   readonly healthCheck?: HealthCheck;
   /** How a shutdown asks it to end, and how long it waits. */
   readonly stop: { readonly signal: string; readonly graceMs: number };

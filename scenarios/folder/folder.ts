@@ -112,9 +112,16 @@ export const comparesFiles = (folder: TestFolder): boolean =>
 /** The names of all machines. */
 export const machinesOf = ({ services }: TestFolder): string[] => [testMachine, ...services.map(({ name }) => name)];
 
+const clientName = /client|workload|driver|test/i;
+
+/** Whether its entry point seems to do nothing but wait. */
+export const looksIdle = (container: Container | undefined): boolean =>
+  /sleep (?:inf|\d{4})|tail -f/.test(container?.words.join(" ") ?? "");
+
 /** Whether the compose file shows that this service does more than wait for the commands. */
 const isServer = ({ name, container }: Service, { services }: TestFolder): boolean =>
   container?.hasPorts === true ||
+  (container?.healthCheck !== undefined && !looksIdle(container) && !clientName.test(name)) ||
   services.some(({ after }) => after?.some((it) => it.name === name)) ||
   services.every((it) => it.name === name || it.isTask);
 
@@ -124,8 +131,8 @@ function rankOf(service: Service, folder: TestFolder): number {
     !service.isTask,
     !isServer(service, folder),
     folder.except.includes(service.name),
-    /client|workload|driver|test/i.test(service.name),
-    /sleep (?:inf|\d{4})|tail -f|antithesis_setup/.test(service.container?.words.join(" ") ?? ""),
+    clientName.test(service.name),
+    looksIdle(service.container),
   ];
   return signs.reduce((rank, sign) => 2 * rank + Number(sign), 0);
 }

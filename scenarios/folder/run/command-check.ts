@@ -72,7 +72,7 @@ export class CommandCheck {
   readonly #hasRounds: boolean;
   readonly #isUnproven: boolean;
   readonly #pointFaults: readonly PointFault[];
-  readonly #violations: Violation[] = [];
+  #violations: Violation[] = [];
   readonly #faults: Fault[] = [];
   /** The commands whose later steps a fault has kept from running. */
   readonly #unfinished = new Set<string>();
@@ -175,7 +175,7 @@ export class CommandCheck {
       text: `${member} stays unhealthy, because its health check ${outcome}`,
       remedy: this.hasFaults
         ? "if it only needs longer to recover, raise the setting commandMs"
-        : "correct the service or its healthcheck; if it only starts slowly, raise its start_period or the setting startMs",
+        : "correct the service or its healthcheck, which may come from its image; if it only starts slowly, raise its start_period or the setting startMs",
     });
   }
 
@@ -187,6 +187,8 @@ export class CommandCheck {
     // A failed migration often leaves a state about which all later ones complain.
     const origin = first && first.identity !== identity ? ` (at first: ${printable(first.message)})` : "";
     const { isTask, container } = this.#folder.services.find(({ name }) => name === member) ?? {};
+    // The commands have most likely waited for this service.
+    this.#violations = this.#violations.filter(({ rule, member }) => rule !== "command-hangs" || member !== undefined);
     this.#add({
       rule: "service-keeps-ending",
       member,

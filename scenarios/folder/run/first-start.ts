@@ -8,7 +8,7 @@
 import { assert } from "../../../core/index.ts";
 import { isSuccess } from "../../drive/exit.ts";
 import { sleep, type Work } from "../../drive/work.ts";
-import { commandsOf, type Dependency, type Service, type TestFolder } from "../folder.ts";
+import { commandsOf, type Dependency, looksIdle, type Service, type TestFolder } from "../folder.ts";
 import { complaintsIn } from "./complaints.ts";
 import { HealthWatch } from "./health.ts";
 import { restartMs } from "./point-faults.ts";
@@ -34,6 +34,8 @@ interface Progress {
 
 /** It manages the services until the drivers begin. */
 export class FirstStart {
+  /** The services whose inherited health check it has dropped. */
+  readonly unchecked = new Set<string>();
   readonly #folder: TestFolder;
   readonly #world: StartWorld;
   readonly #restart: (name: string) => void;
@@ -125,6 +127,7 @@ export class FirstStart {
       const problems = this.#problems(mayReport() && this.#all.some(({ state }) => state === "running"));
       if (problems.length > 0) return problems;
       yield* sleep(this.#world.later, restartMs);
+      this.#dropUnfitChecks();
       this.#startWaiting();
     }
     return [];
@@ -154,20 +157,37 @@ export class FirstStart {
 
   #watchHealth(progress: Progress): void {
     const { name, container, isTask } = progress.service;
-    if (container?.healthCheck && !isTask)
+    if (container?.healthCheck && !isTask && !this.unchecked.has(name))
       progress.health = new HealthWatch(name, container.healthCheck, this.#world, { isNew: true });
+  }
+
+  /** A worker or a client often has the image of a server. Docker ignores its health, unless a service waits for it. */
+  #dropUnfitChecks(): void {
+    for (const progress of this.#all) {
+      const [{ name, container }, { health }] = [progress.service, progress];
+      if (!health || !container?.healthCheck?.isInherited || this.#isHealthAwaited(name)) continue;
+      if (health.isHealthy || (health.problem === undefined && !looksIdle(container))) continue;
+      health.end();
+      progress.health = undefined;
+      this.unchecked.add(name);
+    }
+  }
+
+  #isHealthAwaited(name: string): boolean {
+    return this.#all.some(
+      ({ state, service }) =>
+        state === "waiting" && service.after?.some((it) => it.name === name && it.until === "healthy"),
+    );
   }
 
   /** Docker gives up at once if another container waits for an unhealthy one. @param fromMs the start of this wait */
   #unhealthy(fromMs: number): Unhealthy[] {
     const nowMs = this.#world.nowMs();
-    const awaited = this.#all.flatMap(({ state, service }) => (state === "waiting" && service.after) || []);
     const tasks = this.#all.filter(({ service }) => service.isTask);
     const taskMs = tasks.map(({ state, sinceMs }) => (state === "running" ? nowMs : state === "done" ? sinceMs : 0));
     const patientUntilMs = Math.max(fromMs, this.#lastBeginMs, ...taskMs) + unhealthyMsMax;
     return this.#all.flatMap(({ service, state, sinceMs, health }) => {
-      const isAwaited = awaited.some(({ name, until }) => name === service.name && until === "healthy");
-      const isLate = nowMs >= (isAwaited ? sinceMs : patientUntilMs) + this.#folder.startMs;
+      const isLate = nowMs >= (this.#isHealthAwaited(service.name) ? sinceMs : patientUntilMs) + this.#folder.startMs;
       return (state === "running" && isLate && health?.problem) || [];
     });
   }

@@ -77,6 +77,8 @@ export class FolderRun implements OwnLoad {
   readonly #check: CommandCheck;
   readonly #services: Services;
   readonly #busyClients = new Set<string>();
+  /** A container without faults whose entry point has answered a request. */
+  #sparedServer: string | undefined;
   #driven: DrivenRun | undefined;
   /** Undefined between the phases with faults. */
   #points: PointFaults | undefined;
@@ -106,6 +108,7 @@ export class FolderRun implements OwnLoad {
     return [
       ...[...this.#services.calmFailures.values()].map(untestedOfEnd),
       ...excluded,
+      ...this.#services.untested,
       ...(this.#folder.untested ?? []),
       ...[...this.#busyClients].map(untestedOfBusyClient),
       ...(this.#hasLatePoints ? impliedGapsOf(this.#folder) : []),
@@ -122,6 +125,17 @@ export class FolderRun implements OwnLoad {
 
   checks(): readonly CheckResult[] {
     const results = this.#check.results(this.#commands.destruction, this.history);
+    const spared = this.#sparedServer;
+    if (spared !== undefined && results.every(({ verdict }) => verdict !== "violated")) {
+      const remedy = `give it \`expose\` in the compose file, or set except=${spared}`;
+      return [
+        unknownResult(
+          commandsCheck,
+          0,
+          `${spared} answers requests, but would get no faults because it has the commands; ${remedy}`,
+        ),
+      ];
+    }
     const completeMs = this.#services.lateReportMs;
     if (completeMs === undefined) return results;
     const problem = `the services reported their set-up as complete only after ${Math.ceil(completeMs)} ms; raise the setting startMs`;
@@ -180,8 +194,10 @@ export class FolderRun implements OwnLoad {
   }
 
   /** The entry point of a container that gets no faults because of its commands takes a step. */
-  noteBusyClient(name: string): void {
-    if (this.#points !== undefined && !this.#folder.except.includes(name)) this.#busyClients.add(name);
+  noteBusyClient(name: string, isReply: boolean): void {
+    if (this.#points === undefined || this.#services.isProbing || this.#folder.except.includes(name)) return;
+    this.#busyClients.add(name);
+    if (isReply) this.#sparedServer ??= name;
   }
 
   /** Whether a fault of the present phase can explain the end of a container. */

@@ -51,7 +51,7 @@ export class HealthWatch {
       const attempt = yield* runCommand(name, check.timeoutMs, { ...world, start });
       this.isProbing = false;
       this.isHealthy = attempt.ending.type === "passed";
-      failures = this.isHealthy ? 0 : failures + Number(counts);
+      failures = this.isHealthy ? 0 : failures + Number(counts && attempt.ending.type !== "killed");
       const isUnhealthy = failures >= Math.max(1, check.retries);
       this.problem = isUnhealthy ? { unhealthy: name, outcome: outcomeOf(attempt, check) } : undefined;
       if (this.isHealthy) return;

@@ -15,6 +15,8 @@ export interface ServiceEnd {
   readonly name: string;
   readonly status: ExitStatus;
   readonly log: readonly string[];
+  /** Its container has listened on a socket in one of its starts. */
+  readonly hasListened?: boolean;
   /** That of its first end, if it has never started. */
   readonly firstLog?: readonly string[] | undefined;
 }
@@ -29,10 +31,34 @@ export interface Unhealthy {
 export type StartProblem = ServiceEnd | { readonly task: string } | Unhealthy;
 
 /** Whether that end leaves a container down, because it has done its work. A server never has. */
-export const isFinal = ({ status }: ServiceEnd, container: Container | undefined): boolean =>
-  container !== undefined &&
-  isSuccess(status) &&
-  !(container.restartsAlways || container.hasPorts || container.healthCheck);
+export function isFinal(
+  { status, hasListened }: ServiceEnd,
+  container: Container | undefined,
+  hasFaults: boolean,
+): boolean {
+  if (container === undefined || container.restartsAlways || !isSuccess(status)) return false;
+  const isServer = container.hasPorts || (container.healthCheck && !container.healthCheck.isInherited);
+  // After a kill, a server may find its old pid file, and exit with 0.
+  return hasFaults ? !isServer && !hasListened : !isServer || container.restartsNever === true;
+}
+
+/** What a result lists for such a container, which may also be a server that has gone to the background. */
+export const untestedOfFinal = (name: string): Untested => ({
+  kind: "fault",
+  name: `of the ended service ${name}`,
+  reason:
+    "it ends with exit code 0, and stays down; if it should keep running, keep it in the foreground and give it `restart: always`",
+  isLasting: true,
+});
+
+/** What a result lists for a health check that a run has dropped. */
+export const untestedOfHealth = (name: string): Untested => ({
+  kind: "check",
+  name: `of the health of ${name}`,
+  reason:
+    "the HEALTHCHECK of its image does not fit its command; give it a healthcheck of its own, or one with `disable: true`",
+  isLasting: true,
+});
 
 /** What a result lists if the entry point beside the commands does more than wait. */
 export const untestedOfBusyClient = (name: string): Untested => ({
@@ -82,7 +108,7 @@ export const firstStartGap: Untested = {
 export function startRemedyOf({ name, status }: ServiceEnd, isContainer: boolean): string {
   if (isContainer)
     return isSuccess(status)
-      ? "keep it in the foreground; if it should run only once, give it no restart policy, ports or health check"
+      ? 'keep it in the foreground; if it should run only once, give it `restart: "no"`'
       : "correct it in the compose file; if it only waits for a slow service, let it depend on that service's health";
   return isSuccess(status)
     ? `keep it in the foreground; if it should run only once, begin its line in the Procfile with "${name} (task):"`

@@ -5,14 +5,24 @@
 import { isSuccess } from "../../drive/exit.ts";
 import type { MakeFault } from "../../drive/server.ts";
 import { sleep, type Work } from "../../drive/work.ts";
+import type { Untested } from "../../findings/untested.ts";
 import { machineVersionOf } from "../../plan/machine-version.ts";
 import type { Plan } from "../../plan/plan.ts";
-import type { TestFolder } from "../folder.ts";
+import { type TestFolder, victimsOf } from "../folder.ts";
 import { FirstStart } from "./first-start.ts";
 import { HealthWatch } from "./health.ts";
 import { restartMs } from "./point-faults.ts";
 import type { FolderWorld } from "./port.ts";
-import { firstEndText, isFinal, pauseMsMax, restartsMax, type ServiceEnd, type StartProblem } from "./service-ends.ts";
+import {
+  firstEndText,
+  isFinal,
+  pauseMsMax,
+  restartsMax,
+  type ServiceEnd,
+  type StartProblem,
+  untestedOfFinal,
+  untestedOfHealth,
+} from "./service-ends.ts";
 
 /** One for each run. Each wait returns the services that keep ending. */
 export class Services {
@@ -33,8 +43,8 @@ export class Services {
   /** By service: its failures in a row that came soon after their starts, and the time of its next start. */
   readonly #loops = new Map<string, { readonly failures: number; readonly dueMs: number }>();
   readonly #haveEnded = new Set<string>();
-  /** The containers that have done their work only after the set-up. */
-  readonly #doneLate = new Set<string>();
+  /** The containers that have done their work, although they are no tasks. */
+  readonly #final = new Set<string>();
   /** Those of the recovery. */
   #watches: readonly HealthWatch[] = [];
 
@@ -52,6 +62,12 @@ export class Services {
     return this.#report?.isLate ? this.#report.atMs : undefined;
   }
 
+  /** What its containers leave out. */
+  get untested(): Untested[] {
+    const ended = victimsOf(this.#folder).filter((name) => this.#final.has(name) && name !== this.#finished);
+    return [...ended.map(untestedOfFinal), ...Array.from(this.#firstStart?.unchecked ?? [], untestedOfHealth)];
+  }
+
   /** Whether a health check runs after the faults. */
   get isProbing(): boolean {
     return this.#watches.some(({ isProbing }) => isProbing);
@@ -59,14 +75,14 @@ export class Services {
 
   /** Whether that service has done its work, and stays down. */
   hasFinished(name: string): boolean {
-    if (this.#doneLate.has(name)) return true;
+    if (this.#final.has(name)) return true;
     return this.#firstStart ? this.#firstStart.stateOf(name) === "done" : name === this.#finished;
   }
 
   /** False while that service waits for another, and after it has done its work. */
   mayRun(name: string): boolean {
     const state = this.#firstStart?.stateOf(name);
-    return state !== "waiting" && state !== "done" && !this.#doneLate.has(name);
+    return state !== "waiting" && state !== "done" && !this.#final.has(name);
   }
 
   noteReport(name: string): void {
@@ -80,10 +96,10 @@ export class Services {
     if (!this.#haveStarted && name === this.#report?.name && this.#folder.services.length > 1) this.#finished = name;
     const manager = this.#isSetUp ? undefined : this.#firstStart;
     const { container, isTask } = this.#folder.services.find((it) => it.name === name) ?? {};
-    const isDone = isFinal(end, container);
+    const isDone = !isTask && isFinal(end, container, hasFaults);
     manager?.noteEnd(end, isDone || (name === this.#finished && isSuccess(end.status)));
-    if (isDone && this.#isSetUp) this.#doneLate.add(name);
-    if (isDone && !isTask)
+    if (isDone) this.#final.add(name);
+    if (isDone)
       this.#world.onFirstEnd?.(`service  ${name} has ended with exit code 0, so it stays down and gets no more faults`);
     if (this.hasFinished(name)) return;
     if (!this.#haveEnded.has(name)) this.#world.onFirstEnd?.(firstEndText(end));
@@ -95,9 +111,10 @@ export class Services {
   }
 
   /** A driver may wait ten minutes for a broken service, and a start in each second would be costly. */
-  #pauseMsAfter({ name, status }: ServiceEnd): number {
+  #pauseMsAfter({ name, status, hasListened }: ServiceEnd): number {
     const [nowMs, last] = [this.#world.nowMs(), this.#loops.get(name)];
-    const goesOn = last !== undefined && !isSuccess(status) && nowMs < last.dueMs + this.#folder.startMs;
+    const goesOn =
+      last !== undefined && (hasListened || !isSuccess(status)) && nowMs < last.dueMs + this.#folder.startMs;
     const failures = goesOn ? last.failures + 1 : 1;
     const pauseMs = this.#firstStart !== undefined && failures > restartsMax ? pauseMsMax : restartMs;
     this.#loops.set(name, { failures, dueMs: nowMs + pauseMs });
@@ -148,7 +165,7 @@ export class Services {
     const world = this.#world;
     const untilMs = world.nowMs() + this.#folder.commandMs;
     this.#watches = this.#folder.services.flatMap(({ name, container }) =>
-      container?.healthCheck && this.mayRun(name)
+      container?.healthCheck && this.mayRun(name) && !this.#firstStart?.unchecked.has(name)
         ? new HealthWatch(name, container.healthCheck, world, { isNew: false })
         : [],
     );

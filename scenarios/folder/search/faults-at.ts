@@ -46,7 +46,8 @@ function faultsOfServices(place: Point, folder: TestFolder): PointFault[] {
   const losses = isInMemory ? [] : (place.losses ?? []);
   const at = { node, during, point };
   const ofConnection = kindsOfConnection(place, folder).map((by) => ({ by, ...at }));
-  if (clientsOf(folder).includes(node)) return ofConnection.flatMap((fault) => withLengths(fault, folder));
+  const clients = clientsOf(folder);
+  if (clients.includes(node)) return ofConnection.flatMap((fault) => withLengths(fault, folder));
   // A power loss also empties the memory, and closes no connection. So the last point gets one in any case.
   const needsLoss =
     losses.length === 0 &&
@@ -54,7 +55,8 @@ function faultsOfServices(place: Point, folder: TestFolder): PointFault[] {
     (place.losses === undefined || call === "end" || isExcepted(folder, "kill", node));
   const kinds: PointFaultKind[] = ["shutDown"];
   if (receiver !== undefined) kinds.push("clockJump");
-  if (receiver !== undefined && folder.services.length > 1) kinds.push("peerPartition");
+  const peers = folder.services.filter(({ name, isTask }) => name !== node && !isTask);
+  if (receiver !== undefined && peers.some(({ name }) => !clients.includes(name))) kinds.push("peerPartition");
   const faults: PointFault[] = [
     ...faultsOfMachine(place, folder).filter(({ by }) => by !== "powerLoss"),
     ...(needsLoss ? [{ by: "powerLoss", ...at, loss: "all" } as const] : []),
@@ -63,7 +65,8 @@ function faultsOfServices(place: Point, folder: TestFolder): PointFault[] {
     ...faultsBeforeRequest(place, folder),
     ...kinds.map((by) => ({ by, ...at })),
   ];
-  const allowed = faults.filter(({ by }) => !isExcepted(folder, by, node));
+  const usesLinks = receiver !== undefined || peers.length > 0 || folder.places === undefined;
+  const allowed = faults.filter(({ by }) => !isExcepted(folder, by, node) && (usesLinks || by !== "partition"));
   return call === "send" ? allowed.flatMap((fault) => withLengths(fault, folder)) : allowed;
 }
 

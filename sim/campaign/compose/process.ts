@@ -60,6 +60,7 @@ export function processOf(
     limits: Object.fromEntries(limits),
     isRootReadOnly: service.read_only === true,
     restartsAlways: service.restart === "always" || service.restart === "unless-stopped",
+    restartsNever: service.restart === "no",
     ...(healthCheck && { healthCheck }),
     stop: {
       signal: signalOf(key, service.stop_signal || config.StopSignal || "TERM"),
@@ -96,7 +97,7 @@ function userOf({ key, service }: ComposeMachine, written: string, files: Contai
 
 /** Each field that is absent or zero comes from the image, and then from Docker's defaults. */
 function healthCheckOf(
-  { key, service: { healthcheck: own = {} } }: ComposeMachine,
+  { key, service: { healthcheck: own = {}, command, entrypoint } }: ComposeMachine,
   config: ImageConfig,
 ): HealthCheck | undefined {
   const { Healthcheck: ofImage = {}, Shell: shell = ["/bin/sh", "-c"] } = config;
@@ -112,6 +113,7 @@ function healthCheckOf(
     retries: own.retries || ofImage.Retries || 3,
     startPeriodMs: timeOf(own.start_period, ofImage.StartPeriod),
     startIntervalMs: timeOf(own.start_interval, ofImage.StartInterval) || 5_000,
+    ...(!own.test?.length && Boolean(command?.length || entrypoint?.length) && { isInherited: true }),
   };
 }
 

@@ -43,6 +43,7 @@ async function composed(services: object, networks = {}) {
     const { result, reached } = await runOnGuests(withCommands(plan, changes), defaultMode, {});
     return {
       verdict: result.verdict,
+      details: result.checks.map(({ detail }) => detail),
       lines: result.logLines?.map(({ text }) => text),
       untested: result.untested?.map(({ name }) => name),
       sends: reached.survey?.points
@@ -142,6 +143,18 @@ describe.skipIf(lack)(`runs of containers${lack ? ` (${lack})` : ""}`, () => {
       lines: ["alpha", "2", expect.stringMatching(/bad address/), expect.stringMatching(/refused/)],
       untested: expect.arrayContaining(["of the service client"]),
     });
+  });
+
+  test("a server may neither go without faults for its commands, nor stay down after a kill with exit code 0", async () => {
+    const { run } = await composed({
+      app: {
+        ...sh("exec nc -ll -p 80 -e echo"),
+        environment: { DRIVER: "nc app 80; until nc db 80; do sleep 9; done" },
+      },
+      db: sh("[ -e /pid ] && echo already running && exit; >/pid; exec nc -ll -p 80 -e echo"),
+    });
+    expect((await run()).details).toContainEqual(expect.stringMatching(/^app answers requests/));
+    expect((await run(at("kill", 1))).problems).toEqual(["after a kill, db ends after each start: already running"]);
   });
 
   test("the cache has the first start of a container, with its owners and removals", async () => {

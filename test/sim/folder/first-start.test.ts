@@ -3,7 +3,9 @@
  */
 import { expect, test } from "vitest";
 import { readTestFolder } from "../../../reports/files/test-folder.ts";
+import { killedBy } from "../../../scenarios/drive/process-ends.ts";
 import { launch } from "../../../scenarios/drive/work.ts";
+import type { Container } from "../../../scenarios/folder/container.ts";
 import { FirstStart } from "../../../scenarios/folder/run/first-start.ts";
 import { Timeline } from "../../../sim/guest/machine/timeline.ts";
 import { folderWith } from "./scripts.ts";
@@ -61,6 +63,35 @@ test("a task is repeated after an error, and has the time limit of a command", (
   expect(started(Procfile, { a: (ms) => (ms === 0 ? fails : [0, 1]) })).toEqual({ starts: "aab", problems: [] });
   expect(started(Procfile, { a: () => fails })).toEqual({ starts: "aaaaaa", problems: ["a"] });
   expect(started(Procfile, {})).toEqual({ starts: "a", problems: ["a hangs"] });
+});
+
+test.each([
+  { isInherited: true, ending: "fails", problems: 0, unchecked: ["a"] },
+  { isInherited: false, ending: "fails", problems: 1, unchecked: [] },
+  { isInherited: false, ending: "is skipped", problems: 0, unchecked: [] },
+])("a health check that $ending for 200 s (inherited: $isInherited)", ({ isInherited, ending, ...expected }) => {
+  const times = { intervalMs: 1_000, timeoutMs: 1_000, retries: 3, startPeriodMs: 0, startIntervalMs: 1_000 };
+  const given: Partial<Container> = { words: ["work"], healthCheck: { ...times, words: [], isInherited } };
+  const [services, timeline] = [[{ name: "a", line: "", container: given as Container }], new Timeline()];
+  const early = ending === "fails" ? ({ type: "code", code: 1 } as const) : killedBy("SIGKILL").status;
+  const nothing = () => undefined;
+  const start = new FirstStart(
+    { ...folderOf("a: x"), services },
+    {
+      nowMs: () => timeline.nowMs,
+      later: timeline.later,
+      runService: nothing,
+      startHealthCheck(_, { onEnd }) {
+        onEnd(timeline.nowMs < 200_000 ? early : { type: "code", code: 0 });
+        return { kill: nothing };
+      },
+    },
+    nothing,
+  );
+  const counts: number[] = [];
+  launch(start.awaitStart(0), ({ length }) => counts.push(length));
+  while (counts.length === 0 && timeline.nowMs < 1e6) timeline.step();
+  expect({ problems: counts[0], unchecked: [...start.unchecked] }).toEqual(expected);
 });
 
 test.each([

@@ -36,6 +36,9 @@ export interface Initialization {
 /** By the names of the services. A value is undefined if files cannot stand for that work, or would save little. */
 export type Initializations = ReadonlyMap<string, Derived<Initialization | undefined>>;
 
+/** A run waits for a health check, so the user has no reason to raise `startMs` for a long initialization. */
+const checkedStartMs = 120_000;
+
 /** A run starts from these files also if the cache was empty, so the cache changes no digest. */
 export function initializationsOf(
   plan: Plan,
@@ -66,7 +69,7 @@ export function initializationsOf(
           const random = new SimRandom(disk === undefined ? 0 : 1).fork(service.name);
           const start = new LoneStart(machine, commandOf(service, shell), {
             random,
-            limitMs: setupMs,
+            limitMs: Math.max(setupMs, service.container?.healthCheck ? checkedStartMs : 0),
             stayMs: startMs,
           });
           sources.push(...start.sources);

@@ -25,7 +25,10 @@ import type { GuestExit, GuestProcess, Launch } from "../../machine/process.ts";
 import type { NativeCommand } from "../../native/command.ts";
 import type { HostFiles } from "../../native/files/host-files.ts";
 import { type GuestStep, NativeGuest } from "../../native/guest.ts";
-import { signalNamed } from "../../native/kernel/signals.ts";
+import type { MadeCall } from "../../native/kernel/execution.ts";
+import { initId } from "../../native/kernel/process.ts";
+import { effectOf, signalNamed } from "../../native/kernel/signals.ts";
+import { callName } from "../../native/linux/x86-64.ts";
 import type { Sending } from "../../native/sockets/socket-file.ts";
 import { circumstancesOf, GuestNode } from "../../world/node.ts";
 import type { Stage } from "../../world/stage.ts";
@@ -81,6 +84,7 @@ export class FolderNode extends GuestNode {
   #step: Step | undefined;
   #fault: PointFault | undefined;
   #unwritten: Unwritten | undefined;
+  #hasListened = false;
   #crossesTmp = false;
   #hasRefusedMove = false;
   readonly #reads = new ReadSample();
@@ -89,7 +93,7 @@ export class FolderNode extends GuestNode {
     const ended: Stage["ended"] = (name, end) => {
       stage.ended(name, end);
       if (end.reason !== "killed" && !end.wasAsked)
-        parts.run.noteServiceEnd({ name, status: end.status, log: end.log });
+        parts.run.noteServiceEnd({ name, status: end.status, log: end.log, hasListened: this.#hasListened });
       if (end.reason !== "killed")
         this.#endCommands(
           end.wasAsked || parts.run.isDisturbed
@@ -190,8 +194,9 @@ export class FolderNode extends GuestNode {
       return this.#spawn(commandIn({ ...container, words: container.healthCheck.words }, "exec"), observer, {
         isLogged: false,
       });
-    observer.onOutput("its server has not started");
-    observer.onEnd({ type: "code", code: 1 });
+    // The cache does not know what an attempt would have found, and one that is killed does not count.
+    observer.onOutput("its container is down");
+    observer.onEnd(this.#isInitializing ? killedBy("SIGKILL").status : { type: "code", code: 1 });
     return { kill: () => undefined };
   }
 
@@ -233,6 +238,17 @@ export class FolderNode extends GuestNode {
     return tree.losePower(this.stage.random.fork(`loss/${during}/${point}`), state ?? loss);
   }
 
+  override shutDown(...limits: Parameters<GuestNode["shutDown"]>): ReturnType<GuestNode["shutDown"]> {
+    const container = this.#parts.service?.container;
+    const first = container && !container.hasInit ? this.guest.kernel.processes.get(initId) : undefined;
+    const action = first?.actions.get(this.stopSignal);
+    if (first !== undefined && (action === undefined || effectOf(this.stopSignal, action) !== "handler"))
+      this.#tell(
+        `process 1 (${first.name}) gets ${container?.stop.signal}, but has no handler for it; a script must start its server with exec`,
+      );
+    return super.shutDown(...limits);
+  }
+
   override kill(how: { readonly powerLoss: boolean }): string | undefined {
     const loss = super.kill(how);
     this.damaged = this.machine.disk.tree.copy();
@@ -262,6 +278,7 @@ export class FolderNode extends GuestNode {
       ...options,
       ...(isVictim && { onStep: this.#beforeStep }),
       ...(!isVictim && isClient && this.machine.version >= 4 && { onStep: this.#beforeRequest }),
+      ...(service?.container && { onCall: this.#noteCall }),
       commands: [],
       spinsSlowly: isClient,
       // A command cannot report the set-up, for which it has waited itself.
@@ -281,6 +298,10 @@ export class FolderNode extends GuestNode {
   protected read(line: string): void {
     this.stage.log(this.name, logLineOf(line));
   }
+
+  readonly #noteCall = ({ number }: MadeCall): void => {
+    this.#hasListened ||= callName(number) === "listen";
+  };
 
   #startWaiting(): void {
     for (const begin of this.#waiting) if (this.process !== undefined && this.#waiting.delete(begin)) begin();
@@ -332,7 +353,8 @@ export class FolderNode extends GuestNode {
 
   /** Beside services, the commands have points only at their sends over TCP. */
   readonly #beforeRequest = (made: GuestStep): AfterChange => {
-    if (this.process?.isRunning && !this.guest.runsSpawned) this.#parts.run.noteBusyClient(this.name);
+    if (this.process?.isRunning && !this.guest.runsSpawned)
+      this.#parts.run.noteBusyClient(this.name, !("call" in made) && made.connection?.isReply === true);
     return "call" in made || made.connection === undefined ? () => undefined : this.#beforeStep(made);
   };
 

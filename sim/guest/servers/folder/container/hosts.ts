@@ -85,7 +85,10 @@ export class Hosts {
     // A resolver may take only the first line of a file, so a container must ask the server for a shared name.
     const isListed = ({ name, ip }: HostRecord): boolean =>
       own.container === undefined || records.every((it) => it.name !== name || it.ip === ip);
-    const lines = shadowing(local, records.filter(isListed)).map(({ name, ip }) => `${ipText(ip)}\t${name}\n`);
+    // `hostname -f` prints the first name of its line.
+    const fullName = own.container?.aliases.find((it) => it.startsWith(`${hostname}.`));
+    const namesOf = (name: string): string => (fullName && name === hostname ? `${fullName} ${name}` : name);
+    const lines = shadowing(local, records.filter(isListed)).map(({ name, ip }) => `${ipText(ip)}\t${namesOf(name)}\n`);
     return {
       hostname,
       hostsFile: lines.join(""),
