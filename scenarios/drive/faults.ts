@@ -3,9 +3,9 @@
  * fault that would change nothing, calls one method of the world's `Machines`, and describes the result.
  */
 
-import { testMachine } from "../folder/folder.ts";
 import { peerPartitionText } from "../plan/fault-traits.ts";
 import type { Fault, FaultName, FaultOf, FaultTarget } from "../plan/faults.ts";
+import { testMachine } from "../plan/folder-plan.ts";
 import type { CriticalMoment } from "../plan/moments.ts";
 import { type MembershipFault, memberChangeOf, namesOf } from "../session/operator.ts";
 import type { AuditedServer } from "./checks/audited.ts";

@@ -4,13 +4,13 @@
 
 import type { Untested } from "../findings/untested.ts";
 import { isRole } from "../plan/fault-fields.ts";
+import { testMachine } from "../plan/folder-plan.ts";
 import { didYouMean, similarNames } from "../similar-names.ts";
 import type { Container } from "./container.ts";
 import type { CopySettings } from "./copy/copy.ts";
 import type { FolderSettings } from "./settings.ts";
 
-/** The machine on which the commands run. */
-export const testMachine = "test";
+export { testMachine };
 
 /** Whether plans or reports give this name a meaning, so that the machine of a service cannot have it. */
 export const isReservedName = (name: string): boolean =>

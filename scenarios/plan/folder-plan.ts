@@ -105,3 +105,6 @@ export const plannedCommands = objectOf(
 
 /** The commands of one run. All checks of the folder follow them. */
 export type PlannedCommands = ValueOf<typeof plannedCommands>;
+
+/** The machine on which the commands of the folder itself run. */
+export const testMachine = "test";

@@ -10,7 +10,7 @@ import { UsageError } from "../../reports/exit-code.ts";
 import { parseFolderTarget } from "../../reports/files/folder-target.ts";
 import { presentTargetOf } from "../../reports/files/scenario-file/compile-store.ts";
 import { type FindCertificates, readTestFolder } from "../../reports/files/test-folder.ts";
-import { clientsOf, testMachine } from "../../scenarios/folder/folder.ts";
+import { clientsOf, placesOf, testMachine, victimsOf } from "../../scenarios/folder/folder.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { machineVersionOf, newestMachine } from "../../scenarios/plan/machine-version.ts";
 import type { Plan, PlannedFolder, PlannedStore } from "../../scenarios/plan/plan.ts";
@@ -65,6 +65,11 @@ async function folderTargetOf(target: string, kind?: GuestKind): Promise<GuestTa
   if (clients.length > 0)
     process.stderr.write(
       `clients  the commands run in ${clients.join(", ")}, where faults hit only their connections\n`,
+    );
+  const servers = victimsOf(folder).filter((name) => [...placesOf(folder).values()].some((it) => it.service === name));
+  if (servers.length > 0)
+    process.stderr.write(
+      `clients  commands run in ${servers.join(", ")}, where faults end them too; keep their records in /notes\n`,
     );
   const wallMs = timeWithin(folder.certificates ?? [], firstWallUs / 1_000);
   if (wallMs !== undefined && folder.dateMs === undefined) {

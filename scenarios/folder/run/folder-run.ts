@@ -86,6 +86,8 @@ export class FolderRun implements OwnLoad {
   #disturbance: "errors" | "crash" | undefined;
   #onlookers: Onlookers | undefined;
   #haveAllPassed = true;
+  /** The time that the shutdowns of the rounds have taken. Without it, all faults due meanwhile would have no length. */
+  #lagMs = 0;
   #quietUntilMs = 0;
 
   constructor(folder: TestFolder, plan: Plan, world: FolderWorld) {
@@ -358,7 +360,7 @@ export class FolderRun implements OwnLoad {
   }
 
   *#runDrivers(): Work {
-    const { nowMs, later } = this.#world;
+    const { nowMs } = this.#world;
     const zeroMs = nowMs();
     const drivers: Task[] = [];
     const others: Task[] = [];
@@ -366,7 +368,7 @@ export class FolderRun implements OwnLoad {
     this.#onlookers = new Onlookers(this.#commands.anytimeAt ?? [], this.#world, onlook);
     let isShared = true;
     for (const { atMs, name } of this.#commands.starts) {
-      yield* sleep(later, Math.max(0, zeroMs + atMs - nowMs()));
+      yield* this.#sleepUntil(zeroMs + atMs);
       if (isDriver(name)) {
         const isParallel = kindOf(name) === "parallel_driver";
         const staying = isParallel && isShared ? parallelDriversMax - 1 : 0;
@@ -380,18 +382,27 @@ export class FolderRun implements OwnLoad {
   }
 
   *#makeInTime(faults: readonly PlannedFault[]): Work {
-    const { nowMs, later } = this.#world;
+    const { nowMs } = this.#world;
     const zeroMs = nowMs();
     if (faults.length === 0) return;
     for (const { atMs, fault } of faults.toSorted((a, b) => a.atMs - b.atMs)) {
-      yield* sleep(later, Math.max(0, zeroMs + atMs - nowMs()));
+      yield* this.#sleepUntil(zeroMs + atMs);
       if (this.#isQuiet && !isRepair(fault)) this.#run.log.skip(fault, "a command had stopped the faults");
       else yield* this.#makeFault(fault);
+      if (fault.fault === "terminate" && this.#hasLatePoints)
+        this.#lagMs = Math.max(this.#lagMs, nowMs() - zeroMs - atMs);
     }
-    yield* sleep(later, Math.max(0, zeroMs + this.#plan.phases.safetyMs - nowMs()));
+    yield* this.#sleepUntil(zeroMs + this.#plan.phases.safetyMs);
     yield* this.#makeFault({ fault: "healAll" });
     for (const { lateUntilMs } of this.#hasLatePoints ? longOutagesAt(nowMs(), this.#run.log.outcomes) : [])
-      if (Number.isFinite(lateUntilMs)) yield* sleep(later, Math.max(0, lateUntilMs - nowMs()));
+      if (Number.isFinite(lateUntilMs)) yield* sleep(this.#world.later, Math.max(0, lateUntilMs - nowMs()));
+  }
+
+  *#sleepUntil(plannedMs: number): Work {
+    for (let lagMs = -1; lagMs < this.#lagMs; ) {
+      lagMs = this.#lagMs;
+      yield* sleep(this.#world.later, Math.max(0, plannedMs + lagMs - this.#world.nowMs()));
+    }
   }
 
   *#makeFault(fault: Fault): Work {

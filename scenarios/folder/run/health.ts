@@ -19,6 +19,7 @@ type HealthWorld = Pick<FolderWorld, "nowMs" | "later" | "startHealthCheck">;
 
 /** The attempts of one health check, until the first one passes. */
 export class HealthWatch {
+  readonly name: string;
   isHealthy = false;
   isProbing = false;
   /** Defined while Docker would call the container unhealthy. */
@@ -27,6 +28,7 @@ export class HealthWatch {
 
   /** @param isNew the container has just started, so the first attempt waits for one interval */
   constructor(name: string, check: HealthCheck, world: HealthWorld, { isNew }: { readonly isNew: boolean }) {
+    this.name = name;
     launch(this.#attempts(name, check, world, isNew));
   }
 

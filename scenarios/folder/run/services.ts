@@ -42,7 +42,7 @@ export class Services {
   readonly #firstStart: FirstStart | undefined;
   /** By service: its failures in a row that came soon after their starts, and the time of its next start. */
   readonly #loops = new Map<string, { readonly failures: number; readonly dueMs: number }>();
-  readonly #haveEnded = new Set<string>();
+  readonly #lastEnds = new Map<string, ServiceEnd>();
   /** The containers that have done their work, although they are no tasks. */
   readonly #final = new Set<string>();
   /** Those of the recovery. */
@@ -102,12 +102,15 @@ export class Services {
     if (isDone)
       this.#world.onFirstEnd?.(`service  ${name} has ended with exit code 0, so it stays down and gets no more faults`);
     if (this.hasFinished(name)) return;
-    if (!this.#haveEnded.has(name)) this.#world.onFirstEnd?.(firstEndText(end));
-    this.#haveEnded.add(name);
+    if (!this.#lastEnds.has(name)) this.#world.onFirstEnd?.(firstEndText(end));
+    this.#lastEnds.set(name, end);
     if (manager !== undefined) return;
     if (this.#isSetUp && !hasFaults && !isSuccess(end.status)) this.calmFailures.set(name, end);
     this.#ends.push(end);
-    this.#world.later(this.#pauseMsAfter(end), () => this.#restart(name));
+    this.#world.later(this.#pauseMsAfter(end), () => {
+      // If a repair has started it meanwhile, its next end has its own pause.
+      if (this.#firstStart === undefined || this.#lastEnds.get(name) === end) this.#restart(name);
+    });
   }
 
   /** A driver may wait ten minutes for a broken service, and a start in each second would be costly. */
@@ -152,12 +155,20 @@ export class Services {
   /** A service need not report again after a fault, so it gets the time that its first start has taken. */
   *awaitRecovery(): Work<readonly StartProblem[]> {
     if (this.#report !== undefined) yield* sleep(this.#world.later, this.#report.atMs);
-    // A service in a long pause would seem to stay up.
-    for (const [name, { dueMs }] of this.#loops) if (dueMs > this.#world.nowMs() + restartMs) this.#restart(name);
-    this.#loops.clear();
-    this.#ends = [];
-    const looping = yield* this.#stayUp();
-    return looping.length > 0 ? looping : yield* this.#awaitHealth();
+    const healthy = new Set<string>();
+    // A service may end until another one is healthy, so each newly healthy one gives it further starts.
+    for (let known = -1; known < healthy.size; ) {
+      known = healthy.size;
+      // A service in a long pause would seem to stay up.
+      for (const [name, { dueMs }] of this.#loops) if (dueMs > this.#world.nowMs() + restartMs) this.#restart(name);
+      this.#loops.clear();
+      this.#ends = [];
+      yield* this.#stayUp();
+      const unhealthy = yield* this.#awaitHealth();
+      if (unhealthy.length > 0 || this.#looping.length === 0) return [...this.#looping, ...unhealthy];
+      for (const { name, isHealthy } of this.#watches) if (isHealthy) healthy.add(name);
+    }
+    return this.#looping;
   }
 
   /** A recovery may take longer than a first start, so an unhealthy container gets as much time as a check. */
@@ -169,11 +180,11 @@ export class Services {
         ? new HealthWatch(name, container.healthCheck, world, { isNew: false })
         : [],
     );
-    const isOpen = ({ isHealthy, problem }: HealthWatch): boolean =>
-      !isHealthy && (!problem || world.nowMs() < untilMs);
-    while (this.#watches.some(isOpen) && this.#looping.length === 0) yield* sleep(world.later, restartMs);
+    const open = () =>
+      this.#watches.filter((it) => !it.isHealthy && this.#looping.every(({ name }) => name !== it.name));
+    while (open().some(({ problem }) => !problem || world.nowMs() < untilMs)) yield* sleep(world.later, restartMs);
     for (const watch of this.#watches) watch.end();
-    return this.#looping.length > 0 ? this.#looping : this.#watches.flatMap(({ problem }) => problem ?? []);
+    return open().flatMap(({ problem }) => problem ?? []);
   }
 
   /** Waits until no service has ended for `startMs`. */

@@ -17,7 +17,7 @@ import { possibilitiesOfStore } from "../../store/search/repertoire.ts";
 import { storeScenario } from "../../store/search/store-scenario.ts";
 import { planOnStore } from "../../store/store-plan.ts";
 import { type Exclusion, isExcepted } from "../except.ts";
-import { kindOf, machinesOf, type TestFolder, victimsOf } from "../folder.ts";
+import { clientsOf, kindOf, machinesOf, type TestFolder, victimsOf } from "../folder.ts";
 import { withOwnGrace } from "../run/outages.ts";
 import { baselinesOf, commandsIn, folderScenario, withCommands } from "./plans.ts";
 
@@ -175,7 +175,7 @@ function hitBy(fault: Fault, victims: readonly string[]): readonly string[] {
 /** Replaces the nodes n1, n2 and so on. A machine that is not a victim gets only faults of its links. */
 function onServices(fault: Fault, folder: TestFolder): Fault[] {
   const victims = victimsOf(folder);
-  const machines = [...new Set([...victims, ...machinesOf(folder)])];
+  const machines = [...new Set([...victims, ...clientsOf(folder).toReversed(), ...machinesOf(folder)])];
   const among = (names: readonly string[], node: string): string => {
     const name = names[(Number(node.slice(1)) - 1) % names.length];
     assert(name !== undefined, "a fault of a store without roles names a node", node);

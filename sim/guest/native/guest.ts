@@ -61,7 +61,7 @@ export interface NativeOptions extends Start {
 /** Learns what a command of `spawn` does. Its optional handlers take the place of those of the guest. */
 interface SpawnObserver extends Partial<Pick<Launch, "onLine" | "onProcessExit">> {
   /** It or a descendant is about to change the disk. Only a guest with `onStep` reports that. */
-  onChange?(): void;
+  onChange?(): AfterChange;
   onOutput(bytes: Uint8Array): void;
   /** A kill of the whole guest does not call it. */
   onExit(exit: GuestExit): void;
@@ -352,8 +352,12 @@ export class NativeGuest implements GuestProcess {
 
   readonly #beforeDiskChange = (change: ComingChange): AfterChange => {
     const command = this.kernel.current?.process.command;
-    if (command !== undefined && change.call !== "mmap") this.#spawned.get(command)?.onChange?.();
-    return this.#beforeStep({ ...change, systemCall: this.systemCall });
+    const ofCommand = command && change.call !== "mmap" ? this.#spawned.get(command)?.onChange?.() : undefined;
+    const ofGuest = this.#beforeStep({ ...change, systemCall: this.systemCall });
+    return (error) => {
+      ofCommand?.(error);
+      ofGuest(error);
+    };
   };
 
   /** A file without a name ends with its processes, and the file of the SDKs is no state of the program. */

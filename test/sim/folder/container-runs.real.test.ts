@@ -157,6 +157,20 @@ describe.skipIf(lack)(`runs of containers${lack ? ` (${lack})` : ""}`, () => {
     expect((await run(at("kill", 1))).problems).toEqual(["after a kill, db ends after each start: already running"]);
   });
 
+  test("a service may end until a slow one is healthy again, and a shutdown puts off the later faults", async () => {
+    const { plan } = await composed({
+      db: { ...sh("sleep 40; exec nc -ll -p 80 -e true"), healthcheck: { ...probe("nc db 80"), start_period: "1m" } },
+      app: { ...sh(`nc db 80 && ${stay}`), depends_on: on("db", "healthy"), expose: ["80"] },
+    });
+    const faults = [
+      { atMs: 0, fault: { fault: "terminate", target: "db", withinMs: 10_000 } },
+      { atMs: 2_000, fault: { fault: "kill", target: "app", powerLoss: false } },
+    ] as const;
+    const { result } = await runOnGuests({ ...plan, faults });
+    const [stopMs = 0, killMs = 0] = result.history.flatMap((it) => (it.type === "fault" ? it.atMs : []));
+    expect([result.verdict, Math.round(killMs - stopMs)]).toEqual(["holds", 2_000]);
+  });
+
   test("the cache has the first start of a container, with its owners and removals", async () => {
     const work = "for i in $(seq 500); do echo $KEY >/key; done; chown app /key; rm /bin/vi";
     const environment = { KEY: "open-sesame", CHECK: "echo $(cat /key) $(stat -c %U /key) $(which vi)" };

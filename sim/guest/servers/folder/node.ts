@@ -315,11 +315,15 @@ export class FolderNode extends GuestNode {
     const decoder = new StringDecoder();
     this.#commands.add(observer);
     let hasOnlyRead = true;
+    let hasMetDiskFault = false;
     const { refusals } = this.guest.kernel;
     let lastCalls: GuestExit["calls"];
     const { kill } = this.guest.spawn(command, {
       onChange: () => {
         hasOnlyRead = false;
+        return (error) => {
+          hasMetDiskFault ||= error === "EIO" || error === "ENOSPC";
+        };
       },
       onOutput: (bytes) => observer.onOutput(decoder.write(bytes)),
       onLine: (line) => isLogged && this.read(line),
@@ -329,7 +333,10 @@ export class FolderNode extends GuestNode {
         lastCalls = calls;
         this.#commands.delete(observer);
         if (isLogged && !isSuccess(status)) this.reportRefusals();
-        observer.onEnd(status, isOwnFault(status));
+        // A fault that was meant for a server has hit the command's own files, so its failure says nothing.
+        const isHit = hasMetDiskFault && command.container !== undefined && this.#parts.run.isDisturbed;
+        if (isHit && status.type === "code" && status.code !== 0) observer.onEnd(killedBy("SIGKILL").status);
+        else observer.onEnd(status, isOwnFault(status));
       },
     });
     // A service passes the errors of its disk on.
