@@ -24,7 +24,7 @@ import { processOf } from "./process.ts";
 import { type ComposeTarget, resolveCompose, saveLineOf } from "./resolution.ts";
 import { sharedMountsOf } from "./sharing.ts";
 import { projectNameOf, readMounted, savedPathsOf } from "./sources.ts";
-import { checkTyped, givenValuesOf, settingsAmong } from "./variables.ts";
+import { checkShell, checkTyped, givenValuesOf, settingsAmong } from "./variables.ts";
 
 /** @param text the target as it was typed @throws UsageError, BuildError */
 export async function readComposeFolder(
@@ -60,6 +60,7 @@ export async function readComposeFolder(
   const isRead = (name: string): boolean =>
     asked.has(name) || [...parts.scripts, textOf(folder, isScriptName)].some((it) => it.includes(name));
   checkTyped(target, { isSaved, written, isRead });
+  if (isSaved) checkShell({ json, file, isSaved }, written);
   const unread = composeNameIn(folder) ?? savedComposeName;
   if (isSaved && unread !== savedComposeName)
     onNote(`the services come from ${file}; after a change of ${unread} or of its variables, save it again`);
@@ -172,6 +173,11 @@ async function openContainers(machines: readonly ComposeMachine[], context: Comp
   );
   const all = sharedMountsOf(machines, {
     mountsOf: (machine) => mountsOf(machine, context, (key) => Object.keys(images.get(key)?.config.Volumes ?? {})),
+    onHidden(writer, path, other) {
+      const reason = `${other} does not see the writes of ${writer} to ${path} through its mount of the project`;
+      context.onNote(reason);
+      context.onIgnored(`volumes (${path})`, reason);
+    },
     imageWithFiles({ key }, path) {
       const opened = images.get(key);
       return opened && new ContainerFiles(opened.root, []).namesIn(path).length > 0 ? opened.image.digest : undefined;

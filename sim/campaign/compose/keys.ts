@@ -207,7 +207,9 @@ function tableOf(onIgnored: OnIgnored) {
     version: text,
     include: unresolved,
     models: noEngine,
-    services: named(service),
+    services: named<ValueOf<typeof service>>((value, place) =>
+      isScaledToZero(value) ? undefined : service(value, place),
+    ),
     networks: named(optional(network)),
     volumes: named(optional(volume)),
     secrets: named(keys({ ...content, ...all(outside, "driver", "driver_opts") })),
@@ -239,6 +241,8 @@ const joined = (first: ValidationIssue | undefined, next: ValidationIssue | unde
 
 const lineOf = (issue: ValidationIssue): string =>
   issueText({ ...issue, place: issue.place.replace(/\[(\D[^\]]*)\]/g, ".$1") || "its content" });
+
+const isScaledToZero = (service: unknown): boolean => (Object(service).scale ?? Object(service).deploy?.replicas) === 0;
 
 const isEmpty = (value: unknown): boolean => !value || (typeof value === "object" && Object.keys(value).length === 0);
 

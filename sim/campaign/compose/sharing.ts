@@ -26,6 +26,8 @@ export interface Sharing {
   mountsOf(machine: ComposeMachine): readonly SourcedMount[];
   /** The digest of its image, if that has files below the path. */
   imageWithFiles(machine: ComposeMachine, path: string): string | undefined;
+  /** Takes a mount whose writes another machine misses, although the run goes on. */
+  onHidden(writer: string, path: string, other: string): void;
 }
 
 /** Returns the mounts of each machine. Many tests never write to a shared mount, so only a run can refuse one. */
@@ -43,7 +45,10 @@ export function sharedMountsOf(
   });
   uses.sort((a, b) => a.rank - b.rank);
   return new Map(
-    machines.map(({ name }) => [name, uses.filter((it) => it.name === name).map((use) => withSharing(use, uses))]),
+    machines.map(({ name }) => [
+      name,
+      uses.filter((it) => it.name === name).map((use) => withSharing(use, uses, sharing)),
+    ]),
   );
 }
 
@@ -58,7 +63,7 @@ function awaitedBy(machine: ComposeMachine, all: readonly ComposeMachine[]): Pic
   return { earlier: tasks, rank: awaited.size };
 }
 
-function withSharing(use: Use, all: readonly Use[]): Mount {
+function withSharing(use: Use, all: readonly Use[], { onHidden }: Sharing): Mount {
   const { name, mount, source, earlier } = use;
   if (source === undefined) return mount;
   const twins = all.filter((it) => it !== use && it.source === source);
@@ -72,11 +77,12 @@ function withSharing(use: Use, all: readonly Use[]): Mount {
   const first = all.find((it) => it.source === source && it.filling !== undefined);
   const filledFrom = first?.filling !== undefined && first !== use && { digest: first.filling, path: first.mount.path };
   // `./data:/data` beside `.:/app` is common, and the mount of a whole project is meant for its code.
-  const shares = others.flatMap((it) =>
-    it.source !== undefined && (isBelow(it.source, source) || (isBelow(source, it.source) && !isProject(it.source)))
-      ? { service: it.name, part: it.source.slice(source.length) }
-      : [],
-  );
+  const shares = others.flatMap(({ name: service, source: other }) => {
+    if (other === undefined || !(isBelow(other, source) || isBelow(source, other))) return [];
+    if (isBelow(other, source) || !isProject(other)) return { service, part: other.slice(source.length) };
+    onHidden(name, mount.path, service);
+    return [];
+  });
   return {
     ...mount,
     ...(filledFrom && { filledFrom }),

@@ -7,10 +7,11 @@ import { UsageError } from "../../../reports/exit-code.ts";
 import { readEnvFile } from "../../../reports/files/env-file.ts";
 import { readTextFile } from "../../../reports/files/text-file.ts";
 import { isReadable } from "../../../reports/paths.ts";
+import { isSecretName } from "../../../scenarios/folder/secrets.ts";
 import { isVariableName, settingNames } from "../../../scenarios/folder/settings.ts";
 import type { Variables } from "../../../scenarios/history/tested.ts";
 import { similarNames } from "../../../scenarios/similar-names.ts";
-import { type ComposeTarget, interpolated } from "./resolution.ts";
+import { type ComposeTarget, interpolated, type Resolution } from "./resolution.ts";
 
 const composeSettings = ["template", "sharedVolumes"];
 const ownNames = [...settingNames, ...composeSettings];
@@ -40,7 +41,8 @@ export function settingsAmong(given: Variables, { typed }: ComposeTarget, writte
     isVariableName(name) ||
     settingNames.includes(name) ||
     (!new RegExp(`\\$\\{?${name}\\b`).test(written) &&
-      (name in typed || similarNames(name, ownNames).some((it) => it.length <= name.length + 2 && it[0] === name[0])));
+      (name in typed ||
+        similarNames(name, ownNames).some((it) => it.length > 5 && it.length <= name.length + 2 && it[0] === name[0])));
   return Object.fromEntries(
     Object.entries(given).filter(([name]) => !composeSettings.includes(name) && isSetting(name)),
   );
@@ -67,9 +69,35 @@ export function checkTyped(
       process.stderr.write(
         `faultline: the compose file does not mention ${name}; to give it to a service, list it under environment\n`,
       );
-    if (/PASSW|SECRET|TOKEN|_KEY$/i.test(name))
+    if (isSecretName(name))
       process.stderr.write(
         `faultline: plans and reports repeat --target with the value of ${name}; set a secret in your shell or in .env\n`,
       );
   }
+}
+
+/**
+ * Refuses a variable of the shell that Compose would have used, but whose value the saved file lacks. A matrix in CI
+ * would otherwise test one configuration several times.
+ *
+ * @throws UsageError
+ */
+export function checkShell({ file, json }: Resolution, written: string): void {
+  const names = written.replace(/^\s*#.*|\$\$/gm, "").match(/(?<=\$\{?)[a-z_]\w*/gi) ?? [];
+  const saved = JSON.stringify(json).split("$$").join("$");
+  const isSaved = (value: string): boolean =>
+    value
+      .split(/[\s,]+/)
+      .every((word) =>
+        new RegExp(`(?<![a-z\\d])${JSON.stringify(word).slice(1, -1).replace(/\W/g, "\\$&")}(?![a-zA-Z\\d])`).test(
+          saved,
+        ),
+      );
+  const lost = [...names, "COMPOSE_PROFILES"].find(
+    (name) => !/^(?:PWD|HOME|USER|PATH|HOSTNAME)$/.test(name) && !isSaved(process.env[name] ?? ""),
+  );
+  if (lost !== undefined)
+    throw new UsageError(
+      `${file} lacks the value that your shell gives ${lost}, and only Compose can insert it; save the file again with that value, or unset ${lost}`,
+    );
 }

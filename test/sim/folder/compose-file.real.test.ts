@@ -140,7 +140,11 @@ describe.skipIf(whyNoImages() ?? whyNotNative())("a compose file", () => {
 
   test("gives replicas, tasks and reserved names their machines", async () => {
     const { services } = await read(
-      folderOf({ "A_b.c": { scale: 2, ...after("test", "completed_successfully") }, off: { scale: 0 }, test: {} }),
+      folderOf({
+        "A_b.c": { scale: 2, ...after("test", "completed_successfully") },
+        off: { scale: 0, pid: "host" },
+        test: {},
+      }),
     );
     const replica = { after: [{ name: "test-service", until: "done" }], container: { aliases: ["A_b.c"] } };
     expect(services).toMatchObject([
@@ -187,6 +191,13 @@ describe.skipIf(whyNoImages() ?? whyNotNative())("a compose file", () => {
     await expect(read(folderOf({ client: { image: undefined, build: {} } }))).rejects.toThrow('add "name: shop"');
   });
 
+  test("lists the writes that a mount of the project misses", async () => {
+    const { untested } = await read(
+      folderOf({ a: { volumes: [bind(".")] }, b: { volumes: [bind("up", "/up")] } }, { "up/a": "" }),
+    );
+    expect(untested).toMatchObject([{ reason: expect.stringContaining("a does not see the writes of b to /up") }]);
+  });
+
   test("advises no archive if the engine only lacks the image", async () => {
     installTools({ docker: "echo No such image >&2; exit 1" });
     await expect(read(folderOf({ a: { image: "other" } }))).rejects.toThrow(/Run:\n {2}docker pull other$/);
@@ -217,9 +228,13 @@ describe.skipIf(whyNoImages() ?? whyNotNative())("a compose file", () => {
   });
 
   test("is resolved by the tool, or else by a saved file that is not older", async () => {
-    const folder = folderOf({ a: {} }, { "compose.yaml": "$MODE", ".env": "tag=1\nstartMs=9\n" });
+    const folder = folderOf({ a: {} }, { "compose.yaml": "$MODE", ".env": "data=1\nstartMs=9\n" });
     expect((await read(folder)).startMs).toBe(9);
     await expect(read(`${folder}:MODE=b`)).rejects.toThrow(/MODE cannot change a saved compose file/);
+    vi.stubEnv("MODE", "ap");
+    await expect(read(folder)).rejects.toThrow(/lacks the value that your shell gives MODE/);
+    vi.stubEnv("MODE", "app");
+    expect((await read(folder)).services).toHaveLength(1);
     utimesSync(join(folder, "compose.json"), 1, 1);
     await expect(read(folder)).rejects.toThrow(/older than compose.yaml.*docker compose config/);
     installTools({

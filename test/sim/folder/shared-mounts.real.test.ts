@@ -17,7 +17,7 @@ import { folderWith } from "./scripts.ts";
 const serviceOf = (script: string, target: string) => ({
   image: "app:1",
   command: ["sh", "-ec", script],
-  environment: { LAST: null },
+  environment: { LAST: null, DB_PASSWORD: "sesame77" },
   volumes: [
     { type: "volume", source: "keys", target },
     { type: "bind", source: "conf", target: "/conf" },
@@ -33,7 +33,7 @@ test.skipIf(whyNotNative() ?? whyNoImages())(
     );
     const web = {
       ...serviceOf(
-        "echo $(ls /in; cat /in/seed /in/l /conf/kept /conf/new/a; ls /conf; stat -c %u /in) >/notes/seen; mkdir -p /in/d; $LAST; sleep 999",
+        "echo $(ls /in; cat /in/seed /in/l /conf/kept /conf/new/a; ls /conf; stat -c %u /in) $DB_PASSWORD >/notes/seen; mkdir -p /in/d; $LAST; sleep 999",
         "/in",
       ),
       scale: 2,
@@ -51,7 +51,7 @@ test.skipIf(whyNotNative() ?? whyNoImages())(
       const { checks } = await guestScope.run(subjectOf(guest).complete(plan), defaultMode);
       return checks.map(({ verdict, detail }) => `${verdict} ${detail}`).join("\n");
     };
-    expect(await detailsWith("true")).toContain("d l seed seed key 1 2 a kept new 7");
+    expect(await detailsWith("true")).toContain("d l seed seed key 1 2 a kept new 7 ***");
     expect(await detailsWith("touch /in/x")).toMatch(/unknown .*web-\d changes \/in\/x, which web-\d also mounts/);
   },
 );

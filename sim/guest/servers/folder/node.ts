@@ -57,6 +57,8 @@ interface NodeParts {
   readonly shell: Shell;
   readonly notes: Notes;
   readonly run: FolderRun;
+  /** Hides the secrets in a text. */
+  readonly mask: (text: string) => string;
   readonly machineOf: (service: string) => Machine;
 }
 
@@ -271,7 +273,8 @@ export class FolderNode extends GuestNode {
     return loss;
   }
 
-  protected launch(options: Launch): GuestProcess {
+  protected launch(given: Launch): GuestProcess {
+    const options: Launch = { ...given, onLine: (line, processId) => given.onLine(this.#parts.mask(line), processId) };
     const { service, notes, run, isVictim } = this.#parts;
     const isClient = this.#parts.hosts.all.some((it) => it.name === this.name && it.isClient);
     const guest: NativeGuest = new NativeGuest({
@@ -325,8 +328,8 @@ export class FolderNode extends GuestNode {
           hasMetDiskFault ||= error === "EIO" || error === "ENOSPC";
         };
       },
-      onOutput: (bytes) => observer.onOutput(decoder.write(bytes)),
-      onLine: (line) => isLogged && this.read(line),
+      onOutput: (bytes) => observer.onOutput(this.#parts.mask(decoder.write(bytes))),
+      onLine: (line) => isLogged && this.read(this.#parts.mask(line)),
       // The exit code of a command judges its exceptions and those of its children. But no script can excuse a SIGSEGV.
       onProcessExit: (exit) => isLogged && isOwnFault(exit.status) && this.#launch?.onProcessExit?.(exit),
       onExit: ({ status, calls }) => {

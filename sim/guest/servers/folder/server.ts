@@ -18,6 +18,7 @@ import { isDiskError } from "../../../../scenarios/folder/run/point-faults.ts";
 import type { CommandObserver, Point, RunningCommand } from "../../../../scenarios/folder/run/port.ts";
 import { type MachineStep, storyOf } from "../../../../scenarios/folder/run/story.ts";
 import type { Inquiry, MachineState, Survey } from "../../../../scenarios/folder/search/points.ts";
+import { maskOf } from "../../../../scenarios/folder/secrets.ts";
 import type { HistoryEvent } from "../../../../scenarios/history/history.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Destruction, PointFault } from "../../../../scenarios/plan/folder-plan.ts";
@@ -133,6 +134,7 @@ export class GuestFolder implements GuestServer {
         dropCache: (name) => atOnce(() => this.#dropCache(this.#node(name))),
       },
     });
+    const mask = maskOf(folder);
     const hosts = new Hosts(folder);
     hosts.describeIn(stage.network);
     this.nodes = stage.plan.members.map((planned) => {
@@ -147,6 +149,7 @@ export class GuestFolder implements GuestServer {
         shell,
         notes: this.#notes,
         run: this.ownLoad,
+        mask,
         machineOf: (name) => this.#node(name).machine,
       });
     });
