@@ -101,6 +101,12 @@ describe.skipIf(lack)(`a fault of a service${lack ? ` (${lack})` : ""}`, () => {
       "got first now ahead now, after a clock jump",
     ],
     [
+      "a clock stays wrong for the length of its fault",
+      { by: "clockJump", node: "db", jumpMs: 75_000, forMs: 330_000 },
+      driver(`ask first; sleep 320; ${skew}; sleep 11; ${skew}; true`),
+      "got first now ahead now, after a clock jump",
+    ],
+    [
       "a command that stops the faults also sets the clock right",
       { by: "clockJump", node: "db", jumpMs: 75_000 },
       driver(`ask first; $ANTITHESIS_STOP_FAULTS 60; sleep 1; ${skew}; true`),

@@ -211,7 +211,10 @@ export class FolderNode extends GuestNode {
 
   /** The fault follows at once. Returns the steps that have led to it. */
   prepare(fault: PointFault): MachineStep[] {
-    if (fault.atUs !== undefined) return this.trail.take();
+    if (fault.atUs !== undefined) {
+      this.#tell("a request is about to come, and will not reach it");
+      return this.trail.take();
+    }
     this.#fault = fault;
     this.#isAfterError = isDiskError(fault);
     if (this.#isAfterError) this.#errors.push({ ...this.#now(), trail: new Trail(this.name, firstStepsAfterError) });
