@@ -281,7 +281,7 @@ export class CommandCheck {
         this.ledger.admits(isRepeated || mayFailAnyhow ? byDisk : ruling, { source: name, message })
       ) {
         if (isImpatient && mayStop === "unclear")
-          this.#doubt ??= `${name} fails in a long outage: ${printable(message)}; let it print "assertion failed" if that is wrong data, or "gave up" if it has only waited in vain`;
+          this.#doubt ??= `${name} fails in a long outage: ${printable(message)}; let it print "assertion failed" if that is wrong data, or "gave up" if it has only waited in vain; except=longOutage+clockJump leaves such faults out`;
         if (!mayGiveUp) this.#unfinished.add(name);
         if (isDriver(name)) this.#givenUp.push({ name, atMs });
         continue;

@@ -70,6 +70,9 @@ export interface FailedCommand extends Pick<Evidence, "calls"> {
 const refusalWords =
   /time[d ]*out|deadline|\b(?:g[ai]ve|giving) up|\b(?:no|not|never)\b.*\b(?:within|in time|after \d+ ?(?:m?s|seconds|minutes|tries|attempts))|too long|\bstill (?:pending|queued|running|waiting)|unavailable|bad gateway|(?:error|status|code|http)\W+50[0234]\b|(?:session|token) (?:has |is )?expired|clock.*back|code 124\b/i;
 
+/** An answer that has left before an outage arrives within this time. */
+const travelMs = 100;
+/** They prove no bug, because a refusal can have them too. */
 const wrongDataWords = /\b(?:twice|duplicate|double|stale|corrupt|mismatch|although)/i;
 
 /** "unclear": the command may have given up, or may have seen wrong data. */
@@ -81,8 +84,8 @@ export function hasGivenUpIn(outages: readonly LongOutage[], command: FailedComm
   const { failureAgeMs = Infinity, wait, answerAgeMs = 0 } = calls?.family ?? {};
   const requestAgeMs = Math.min(failureAgeMs, wait?.ageMs ?? Infinity);
   const isUnanswered = requestAgeMs < Infinity && requestAgeMs <= answerAgeMs;
-  const hasNoNews = answerAgeMs > shortOutageMs && (isUnanswered || hasWaited);
-  const hasReason = hasNoNews || refusalWords.test(message);
-  if (wrongDataWords.test(message)) return hasReason && "unclear";
-  return hasReason || (hasWaited && "unclear");
+  const isCutOff = hasWaited && outages.every(({ fromMs }) => atMs - answerAgeMs < fromMs + travelMs);
+  const hasReason = isCutOff || (isUnanswered && answerAgeMs > shortOutageMs) || refusalWords.test(message);
+  if (/\bgave up\b/i.test(message) || (hasReason && !wrongDataWords.test(message))) return true;
+  return (hasReason || hasWaited) && "unclear";
 }

@@ -162,10 +162,10 @@ describe.skipIf(lack)(`a fault of a service${lack ? ` (${lack})` : ""}`, () => {
   });
 
   test.each([
-    ["stale read", ["stale read, after a partition"]],
-    ["wrote 2, read 1", ["unknown"]],
+    ["gave up: it is still stale", []],
+    ["wrote 2, read 1; sleep 20", ["unknown"]],
     ["charged twice after a timeout", ["unknown"]],
-    ["the job is still pending", []],
+    ["assertion failed", ["assertion failed, after a partition"]],
   ])("a driver gets an answer in a long outage, and says: %s", async (message, causes) => {
     const files = { ...driver(`ask first; sleep 30; ask again; echo ${message}; exit 1`), eventually_a: "true" };
     expect(await causesOf({ ...longPause, by: "peerPartition" }, files)).toEqual(causes);
