@@ -2,6 +2,7 @@
  * Exact replay: the kept plans of one release of etcd have the same digests on every machine. `.ci/run` runs this file.
  * FAULTLINE_REWRITE=1 records the digests again.
  */
+import assert from "node:assert";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
@@ -13,6 +14,7 @@ import { printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { buildMsMax, whyNoGo } from "../sim/guest/go.ts";
+import { root } from "../tidy/sources.ts";
 
 const release = "3.7.5";
 const folder = join(import.meta.dirname, "simulated");
@@ -39,6 +41,14 @@ describe.skipIf(noGo !== undefined)(`on etcd ${release}${noGo === undefined ? ""
     }
     expect(digest, stderr).toBe(recorded[file]);
     expect(expectTrueReportsIn(out), stderr).toBe(1);
+  });
+
+  test("the README shows the steps that its replay prints", async () => {
+    const readme = readFileSync(join(root, "README.md"), "utf8");
+    const [, plan, steps] = /`npx faultline replay (\S+)`.*?^```text\n(.+?)^```/ms.exec(readme) ?? [];
+    assert(plan !== undefined && steps !== undefined, "the README shows no replay");
+    const { stderr } = await printedBy(() => run(["replay", join(root, plan), "--out", temporaryFolder()]));
+    expect(stderr).toContain(steps);
   });
 });
 
