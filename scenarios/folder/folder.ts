@@ -121,7 +121,6 @@ export const looksIdle = (container: Container | undefined): boolean =>
 /** Whether the compose file shows that this service does more than wait for the commands. */
 const isServer = ({ name, container }: Service, { services }: TestFolder): boolean =>
   container?.hasPorts === true ||
-  (container?.healthCheck !== undefined && !looksIdle(container) && !clientName.test(name)) ||
   services.some(({ after }) => after?.some((it) => it.name === name)) ||
   services.every((it) => it.name === name || it.isTask);
 

@@ -55,6 +55,10 @@ const failingPart = {
   reason:
     "no check was seen to fail, not even after the services had lost all that the drivers gave them; let a check demand that a request has succeeded and left its effect, or let the history have a successful write of a driver and a last read",
 };
+const byOwnFiles = {
+  type: "unproven",
+  doubt: "a disk error of its container has hit its own files; keep them in /notes",
+} as const;
 const byRefusedMove = {
   type: "unproven",
   doubt: "it gives up if /tmp is another file system; if that is intended, set except=separateTmp",
@@ -242,7 +246,7 @@ export class CommandCheck {
   }
 
   #noteFailure(
-    { name: file, lines, hasOnlyRead, circumstances, startedMs = 0, refusals = [] }: EndedCommand,
+    { name: file, lines, hasOnlyRead, hasMetDiskFault, circumstances, startedMs = 0, refusals = [] }: EndedCommand,
     status: ExitStatus,
     faults: readonly MadeFault[],
   ): void {
@@ -271,7 +275,9 @@ export class CommandCheck {
       // A program may demand one file system. The checks still judge what it has left.
       const followsMove = atMs - (this.#refusedMoveMs ?? -Infinity) <= faultReachMs;
       const mayNeedMove = followsMove && mayGiveUp && this.phase === "drivers" && byEvidence.type === "bug";
-      const ruling = isImpatient ? byLongOutage : mayNeedMove ? byRefusedMove : byEvidence;
+      // That fault was meant for the server beside the check.
+      const isHit = hasMetDiskFault && !isAlone && !isDriver(file) && faults.length > 0 && !isBug(failure);
+      const ruling = isHit ? byOwnFiles : isImpatient ? byLongOutage : mayNeedMove ? byRefusedMove : byEvidence;
       // A check that a disk error has hit runs again without faults, which settles the doubt.
       const lacksData = evidence.diskAgeMs < Infinity && this.#faults.at(-1)?.fault === "failRead";
       const isInDoubt = ruling.type === "unproven" || lacksData || mayAssertSuccess(failure, evidence);

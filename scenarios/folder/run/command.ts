@@ -24,6 +24,7 @@ export interface EndedCommand {
   readonly startedMs?: number;
   /** Absent: it may have changed files. */
   readonly hasOnlyRead?: boolean;
+  readonly hasMetDiskFault?: boolean;
   readonly circumstances: Circumstances;
   readonly refusals?: readonly string[] | undefined;
   /** The end of its output. */
@@ -66,6 +67,7 @@ export function* runCommand(
     // Without a view of the calls, each disk fault counts as one that has made a call fail.
     circumstances: { atMs: world.nowMs(), hasDiskFailed: true, ...command?.circumstances?.() },
     hasOnlyRead: command?.hasOnlyRead?.() === true,
+    hasMetDiskFault: command?.hasMetDiskFault?.() === true,
     refusals: command?.refusals?.(),
     lines: output.text.slice(-keptCharacters).split(/\r?\n/).map(plainLineOf),
   };

@@ -127,7 +127,7 @@ export class FirstStart {
       const problems = this.#problems(mayReport() && this.#all.some(({ state }) => state === "running"));
       if (problems.length > 0) return problems;
       yield* sleep(this.#world.later, restartMs);
-      this.#dropUnfitChecks();
+      this.#dropUnfitChecks(fromMs);
       this.#startWaiting();
     }
     return [];
@@ -162,11 +162,12 @@ export class FirstStart {
   }
 
   /** A worker or a client often has the image of a server. Docker ignores its health, unless a service waits for it. */
-  #dropUnfitChecks(): void {
+  #dropUnfitChecks(fromMs: number): void {
+    const late = this.#unhealthy(fromMs).map(({ unhealthy }) => unhealthy);
     for (const progress of this.#all) {
       const [{ name, container }, { health }] = [progress.service, progress];
       if (!health || !container?.healthCheck?.isInherited || this.#isHealthAwaited(name)) continue;
-      if (health.isHealthy || (health.problem === undefined && !looksIdle(container))) continue;
+      if (health.isHealthy || !(late.includes(name) || looksIdle(container))) continue;
       health.end();
       progress.health = undefined;
       this.unchecked.add(name);

@@ -18,6 +18,8 @@ export interface RunningCommand {
   kill(): void;
   /** Whether neither it nor a descendant has tried to change the disk. Absent: the world cannot tell. */
   hasOnlyRead?(): boolean;
+  /** Whether such a change has failed with EIO or ENOSPC. */
+  hasMetDiskFault?(): boolean;
   /** Sentences about the calls that the world had refused its machine when it failed. */
   refusals?(): readonly string[];
   /** What it had met at its end. Absent: the world knows only the periods of the faults. */

@@ -171,6 +171,12 @@ describe.skipIf(lack)(`runs of containers${lack ? ` (${lack})` : ""}`, () => {
     expect([result.verdict, Math.round(killMs - stopMs)]).toEqual(["holds", 2_000]);
   });
 
+  test("a disk error in a container excuses no broken assertion of its driver", async () => {
+    const DRIVER = "touch /a 2>&-; [ -e /a ] || { echo assertion failed: a is missing; exit 1; }";
+    const { run } = await composed({ db: { ...sh(stay), environment: { DRIVER } } });
+    expect((await run(at("failedWrite", 1))).problems).toEqual([expect.stringMatching(/a is missing/)]);
+  });
+
   test("the cache has the first start of a container, with its owners and removals", async () => {
     const work = "for i in $(seq 500); do echo $KEY >/key; done; chown app /key; rm /bin/vi";
     const environment = { KEY: "open-sesame", CHECK: "echo $(cat /key) $(stat -c %U /key) $(which vi)" };

@@ -67,32 +67,36 @@ test("a task is repeated after an error, and has the time limit of a command", (
 
 test.each([
   { isInherited: true, ending: "fails", problems: 0, unchecked: ["a"] },
+  { isInherited: true, ending: "fails", forMs: 25_000, problems: 0, unchecked: [] },
   { isInherited: false, ending: "fails", problems: 1, unchecked: [] },
   { isInherited: false, ending: "is skipped", problems: 0, unchecked: [] },
-])("a health check that $ending for 200 s (inherited: $isInherited)", ({ isInherited, ending, ...expected }) => {
-  const times = { intervalMs: 1_000, timeoutMs: 1_000, retries: 3, startPeriodMs: 0, startIntervalMs: 1_000 };
-  const given: Partial<Container> = { words: ["work"], healthCheck: { ...times, words: [], isInherited } };
-  const [services, timeline] = [[{ name: "a", line: "", container: given as Container }], new Timeline()];
-  const early = ending === "fails" ? ({ type: "code", code: 1 } as const) : killedBy("SIGKILL").status;
-  const nothing = () => undefined;
-  const start = new FirstStart(
-    { ...folderOf("a: x"), services },
-    {
-      nowMs: () => timeline.nowMs,
-      later: timeline.later,
-      runService: nothing,
-      startHealthCheck(_, { onEnd }) {
-        onEnd(timeline.nowMs < 200_000 ? early : { type: "code", code: 0 });
-        return { kill: nothing };
+])(
+  "a health check that $ending at first (inherited: $isInherited) leaves $unchecked unchecked",
+  ({ isInherited, ending, forMs = 200_000, ...expected }) => {
+    const times = { intervalMs: 1_000, timeoutMs: 1_000, retries: 3, startPeriodMs: 0, startIntervalMs: 1_000 };
+    const given: Partial<Container> = { words: ["work"], healthCheck: { ...times, words: [], isInherited } };
+    const [services, timeline] = [[{ name: "a", line: "", container: given as Container }], new Timeline()];
+    const early = ending === "fails" ? ({ type: "code", code: 1 } as const) : killedBy("SIGKILL").status;
+    const nothing = () => undefined;
+    const start = new FirstStart(
+      { ...folderOf("a: x"), services },
+      {
+        nowMs: () => timeline.nowMs,
+        later: timeline.later,
+        runService: nothing,
+        startHealthCheck(_, { onEnd }) {
+          onEnd(timeline.nowMs < forMs ? early : { type: "code", code: 0 });
+          return { kill: nothing };
+        },
       },
-    },
-    nothing,
-  );
-  const counts: number[] = [];
-  launch(start.awaitStart(0), ({ length }) => counts.push(length));
-  while (counts.length === 0 && timeline.nowMs < 1e6) timeline.step();
-  expect({ problems: counts[0], unchecked: [...start.unchecked] }).toEqual(expected);
-});
+      nothing,
+    );
+    const counts: number[] = [];
+    launch(start.awaitStart(0), ({ length }) => counts.push(length));
+    while (counts.length === 0 && timeline.nowMs < 1e6) timeline.step();
+    expect({ problems: counts[0], unchecked: [...start.unchecked] }).toEqual(expected);
+  },
+);
 
 test.each([
   ["a (once): x", /Procfile:1: "once" is no option/],

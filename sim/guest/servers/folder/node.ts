@@ -182,6 +182,7 @@ export class FolderNode extends GuestNode {
     return (
       running ?? {
         kill: () => this.#waiting.delete(begin) || running?.kill(),
+        hasMetDiskFault: () => running?.hasMetDiskFault() === true,
         refusals: () => running?.refusals() ?? [],
         circumstances: () => running?.circumstances() ?? {},
       }
@@ -339,10 +340,7 @@ export class FolderNode extends GuestNode {
         lastCalls = calls;
         this.#commands.delete(observer);
         if (isLogged && !isSuccess(status)) this.reportRefusals();
-        // A fault that was meant for a server has hit the command's own files, so its failure says nothing.
-        const isHit = hasMetDiskFault && command.container !== undefined && this.#parts.run.isDisturbed;
-        if (isHit && status.type === "code" && status.code !== 0) observer.onEnd(killedBy("SIGKILL").status);
-        else observer.onEnd(status, isOwnFault(status));
+        observer.onEnd(status, isOwnFault(status));
       },
     });
     // A service passes the errors of its disk on.
@@ -351,6 +349,7 @@ export class FolderNode extends GuestNode {
       kill,
       refusals: () => refusals.linesOfCalls,
       hasOnlyRead: () => hasOnlyRead,
+      hasMetDiskFault: () => hasMetDiskFault,
       circumstances: () => circumstancesOf(this.stage, names, lastCalls),
     };
   }
