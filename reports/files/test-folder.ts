@@ -120,6 +120,14 @@ export function readFolderWith(target: string, named: NamedServices, findCertifi
     contents.filter((it) => !named.contents.includes(it)),
   );
   const certificates = findCertificates?.([...named.sources, ...paths], contents) ?? [];
+  const doubtful = names
+    .filter(
+      (name) =>
+        /^(?:driver|first|singleton|parallel|serial|final|check)[-_]/i.test(name) &&
+        !resemblesCommand(name) &&
+        isExecutable(join(path, name)),
+    )
+    .map((name): Untested => ({ kind: "file", name, reason: "its name has no prefix of a command", isLasting: true }));
   const folder = {
     ...(scripts.some(checksHistory) && ownHistory),
     ...settings,
@@ -131,7 +139,7 @@ export function readFolderWith(target: string, named: NamedServices, findCertifi
     certificates,
     commands: [...commands, ...Object.keys(places ?? {})].sort(),
     services,
-    ...(places && { places, untested }),
+    ...(places && { places, untested: [...untested, ...doubtful] }),
   };
   const lack = lackOf(folder);
   if (lack !== undefined)

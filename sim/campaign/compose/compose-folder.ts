@@ -60,7 +60,7 @@ export async function readComposeFolder(
   const isRead = (name: string): boolean =>
     asked.has(name) || [...parts.scripts, textOf(folder, isScriptName)].some((it) => it.includes(name));
   checkTyped(target, { isSaved, written, isRead });
-  if (isSaved) checkShell({ json, file, isSaved }, written);
+  if (isSaved) checkShell({ json, file, isSaved }, written, onNote);
   const unread = composeNameIn(folder) ?? savedComposeName;
   if (isSaved && unread !== savedComposeName)
     onNote(`the services come from ${file}; after a change of ${unread} or of its variables, save it again`);

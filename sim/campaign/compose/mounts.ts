@@ -84,7 +84,7 @@ function volumeOf(volume: Volume, owner: string, { project, pathOf, onIgnored, o
     const realPath = realPathOf(source, `${owner} mounts`);
     return { mount: { ...place, type, realPath }, source: realPath };
   }
-  onNote(`${source} does not exist, so ${owner} gets an empty folder at ${place.path}`);
+  onNote(`${source} does not exist, so its mount is an empty folder`);
   onIgnored(`volumes (${place.path})`, "the source of the bind mount does not exist, so it is an empty folder");
   return { mount: { ...place, type: "volume", copiesImage: false }, source };
 }

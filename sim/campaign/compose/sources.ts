@@ -61,9 +61,8 @@ export function savedPathsOf(project: ComposeProject, folder: string, saveLine: 
 
 /** Each command reads these files, so a mount of a whole project or of a data set must not delay it. */
 const [entriesMax, bytesMax, textBytesMax] = [20_000, 200_000_000, 65_536];
-const unhashed =
-  /\/(?:\.git|node_modules|__pycache__|\.?venv|\.cache|logs?|[^/]*\.log|nohup\.out|corpus(?:-[^/]*)?\.json)$/;
-const resultFile = /^(?:(?:verdict|cause|original-\w+|shard-\d+-of-\d+)\.json|junit\.xml)$/;
+const unhashed = /\/(?:\.git|node_modules|__pycache__|\.?venv|\.cache|[^/]*\.log|nohup\.out|corpus(?:-[^/]*)?\.json)$/;
+const resultFile = /^(?:(?:verdict|cause|(?:original|found)-\w+|shard-\d+-of-\d+)\.json|junit\.xml)$/;
 
 const isPlan = (file: string): boolean =>
   basename(file) === "plan.json" && isReadable(file) && readFileSync(file).includes(planFormat);

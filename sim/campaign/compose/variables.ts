@@ -82,9 +82,11 @@ export function checkTyped(
  *
  * @throws UsageError
  */
-export function checkShell({ file, json }: Resolution, written: string): void {
+export function checkShell({ file, json }: Resolution, written: string, onNote: (note: string) => void): void {
   const names = written.replace(/^\s*#.*|\$\$/gm, "").match(/(?<=\$\{?)[a-z_]\w*/gi) ?? [];
-  const saved = JSON.stringify(json).split("$$").join("$");
+  const saved = JSON.stringify(json, (_, value) => (typeof value === "boolean" ? undefined : value))
+    .split("$$")
+    .join("$");
   const isSaved = (value: string): boolean =>
     value
       .split(/[\s,]+/)
@@ -93,9 +95,12 @@ export function checkShell({ file, json }: Resolution, written: string): void {
           saved,
         ),
       );
-  const lost = [...names, "COMPOSE_PROFILES"].find(
-    (name) => !/^(?:PWD|HOME|USER|PATH|HOSTNAME)$/.test(name) && !isSaved(process.env[name] ?? ""),
+  const given = [...new Set([...names, "COMPOSE_PROFILES"])].filter(
+    (name) => name in process.env && !/^(?:PWD|HOME|USER|PATH|HOSTNAME)$/.test(name),
   );
+  // The saved file may have the same value in another place.
+  for (const name of given) onNote(`${name} of your shell has no effect on the values that ${file} has saved`);
+  const lost = given.find((name) => !isSaved(process.env[name] ?? ""));
   if (lost !== undefined)
     throw new UsageError(
       `${file} lacks the value that your shell gives ${lost}, and only Compose can insert it; save the file again with that value, or unset ${lost}`,

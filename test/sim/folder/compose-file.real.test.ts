@@ -174,7 +174,8 @@ describe.skipIf(whyNoImages() ?? whyNotNative())("a compose file", () => {
 
   test("points out likely mistakes before the first run", async () => {
     const a = { build: {}, ports: [{ published: "8080", target: 80 }], volumes: [bind("typo")] };
-    await read(folderOf({ a }, { eventually_a: "curl localhost:8080", "driver_install.sh": "" }));
+    const { untested } = await read(folderOf({ a }, { eventually_a: "curl localhost:8080", driver_b: "" }));
+    expect(untested?.at(-1)).toMatchObject({ kind: "file", name: "driver_b" });
     await read(folderWith({ anytime_a: "", "docker-compose-3-node.yml": "" }));
     expect(printed).toMatch(/typo does not exist.*not from your last build.*call a:80.*3-node.yml is not used/s);
   });
@@ -182,9 +183,15 @@ describe.skipIf(whyNoImages() ?? whyNotNative())("a compose file", () => {
   test("leaves results and logs out of the hash of a mounted project", async () => {
     const hashWith = async (files: Files) => (await read(folderOf({ a: { volumes: [bind(".")] } }, files))).hash;
     expect(
-      await hashWith({ "known/a/plan.json": planFormat, "known/corpus-1.json": "", "out/junit.xml": "", "ci.log": "" }),
+      await hashWith({
+        "known/a/plan.json": planFormat,
+        "known/b/found-12ab.json": "",
+        "known/corpus-1.json": "",
+        "out/junit.xml": "",
+        "ci.log": "",
+      }),
     ).toBe(await hashWith({}));
-    expect(await hashWith({ "src/plan.json": "{}" })).not.toBe(await hashWith({}));
+    expect(await hashWith({ "log/plan.json": "{}" })).not.toBe(await hashWith({}));
   });
 
   test("names the project of a saved image after the folder was renamed", async () => {
@@ -228,10 +235,10 @@ describe.skipIf(whyNoImages() ?? whyNotNative())("a compose file", () => {
   });
 
   test("is resolved by the tool, or else by a saved file that is not older", async () => {
-    const folder = folderOf({ a: {} }, { "compose.yaml": "$SYNCS", ".env": "data=1\nstartMs=9\n" });
+    const folder = folderOf({ a: { init: true } }, { "compose.yaml": "$SYNCS", ".env": "data=1\nstartMs=9\n" });
     expect((await read(folder)).startMs).toBe(9);
     await expect(read(`${folder}:SYNCS=b`)).rejects.toThrow(/SYNCS cannot change a saved compose file/);
-    vi.stubEnv("SYNCS", "ap");
+    vi.stubEnv("SYNCS", "true");
     await expect(read(folder)).rejects.toThrow(/lacks the value that your shell gives SYNCS/);
     vi.stubEnv("SYNCS", "app");
     expect((await read(folder)).services).toHaveLength(1);
