@@ -4,7 +4,20 @@
 
 import { listOf, objectOf, oneOfTexts, type ValueOf, wholeNumber } from "../shape.ts";
 
-/** Coarse groups of states, the most telling first. entry/manual/disks.md explains each. */
+/**
+ * Coarse groups of states, the most telling first. Each says what happens to the unsynced changes:
+ *
+ * - "all": all are lost.
+ * - "data": the directory entries, layouts and attributes survive, and all writes are lost.
+ * - "onlyWrite", "onlyPage", "onlyFile": the same, but one write, one page or the writes of one file survive.
+ * - "lostWrite", "lostPage", "lostFile": only one write, one page or the writes of one file are lost.
+ * - "lostEntry", "onlyEntry": one change of an entry, a layout or an attribute is lost alone, or survives alone.
+ * - "shortAppend": one file ends at an earlier write or page border.
+ * - "zeros": the sizes survive, but not the pages of one file, or of all files.
+ * - "torn": one page lacks some of its changed sectors.
+ * - "tail": all are lost from one page on.
+ * - "mixed": any other combination of whole pages and entries.
+ */
 export const crashClasses = [
   "all",
   "data",

@@ -1,8 +1,11 @@
 /*
  * Runs the first examples of the manual's pages, as a reader types them. The slow ones are long tests.
  */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
 import { expectFirstExampleToWork, expectToWork, firstExampleOf, manualPage } from "../kit/readme-commands.ts";
+import { raftKvFolder } from "../real-bugs/raft-kv-mistakes.ts";
 
 test.each(["seeds.md", "ci.md"])("the first example of %s works", (page) => expectFirstExampleToWork(page));
 
@@ -18,4 +21,10 @@ test("the first example of failures.md prints the lines that the page explains",
     {},
     files,
   );
+});
+
+test("the assertion of replicated-servers.md is that of the Go example, which test:example runs", () => {
+  const shown = /^```go\n(.*?)^```/ms.exec(manualPage("replicated-servers.md"))?.[1];
+  expect(shown).toMatch(/^assert\.Always/);
+  expect(readFileSync(join(raftKvFolder, "main.go"), "utf8").replaceAll("\t", "")).toContain(shown);
 });

@@ -24,8 +24,8 @@ test.each(["checks", "faults"])("the manual has each line of faultline list %s",
     .trimEnd()
     .split("\n")
     .map((line) => JSON.parse(line));
-  const page = read(`${kind}.md`);
-  expect(rows.filter(({ name, meaning }) => !page.includes(`| \`${name}\` | ${meaning} |`))).toEqual([]);
+  const text = generatedPages.map(({ page }) => read(page)).join("\n");
+  expect(rows.filter(({ name, meaning }) => !text.includes(`| \`${name}\` | ${meaning} |`))).toEqual([]);
 });
 
 test("an old table is replaced, and a table without a place is an error", () => {

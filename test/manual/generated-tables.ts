@@ -1,5 +1,5 @@
 /*
- * Generates the tables of entry/manual/checks.md and faults.md from the tables that the program uses. A page marks the
+ * Generates the tables of checks, rules and faults in entry/manual from the tables that the program uses. A page marks the
  * place of each with the lines `<!-- generated: NAME -->` and `<!-- end -->`.
  */
 import assert from "node:assert";
@@ -67,12 +67,15 @@ const checks: Tables = {
     ["check", "guarantee", "applies to"],
     Object.entries(furtherChecks).map(([name, { meaning, addedBy }]) => [name, meaning, checkersText(addedBy)]),
   ),
-  programs: table(
+  exercises: table(["exercise", "what it tests"], meaningsOf(exercises)),
+  procedures: table(["procedure", "an operator …"], Object.entries(procedures)),
+};
+
+const clientRules: Tables = {
+  rules: table(
     ["rule", "guarantee", "how to fix a violation"],
     Object.entries(programRules).map(([name, { meaning, repair }]) => [name, sentenceOf(meaning), sentenceOf(repair)]),
   ),
-  exercises: table(["exercise", "what it tests"], meaningsOf(exercises)),
-  procedures: table(["procedure", "an operator …"], Object.entries(procedures)),
 };
 
 function rowOfFault(name: FaultName): Row {
@@ -104,6 +107,7 @@ const faults: Tables = {
 /** The pages in entry/manual that have generated tables. */
 export const generatedPages = [
   { page: "checks.md", tables: checks },
+  { page: "client-rules.md", tables: clientRules },
   { page: "faults.md", tables: faults },
 ] as const;
 

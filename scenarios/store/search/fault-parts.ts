@@ -51,6 +51,7 @@ export function anyFault(scene: Scene): Step[] {
   return [...faults, ...writesAround(scene, scene.fromMs)];
 }
 
+/** Adds an outage during the first one, or soon after it. */
 function secondOutage(scene: Scene): Step[] {
   const { random, outages, members } = scene;
   const episode = anyEpisode(scene);

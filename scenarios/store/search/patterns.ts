@@ -35,7 +35,20 @@ const hasSplitVotes = (stage: Stage): boolean =>
   hasFailover(stage) && stage.outages.some(stopsProcess) && stage.allows(at(0).slowLinks("all", { delayMs: 1 }).fault);
 const hasPeers = ({ members, outages }: Stage): boolean => members.length > 1 && outages.length > 0;
 
-/** `features` of a plan has their names. */
+/**
+ * `features` of a plan has their names. Each aims at a typical bug:
+ *
+ * - rivals: a vote is not saved, or an old vote counts.
+ * - splitVote: a candidate keeps the votes of its last attempt.
+ * - shortTerms: a leader commits entries of an earlier term by counting their copies.
+ * - lateAnswers: an old answer confirms a read or extends a lease.
+ * - succession: a node acknowledges an entry before it has synced it.
+ * - handover: a node with a high term and a short log blocks each election.
+ * - catchUp: a snapshot is installed halfway, or replaced by an older one.
+ * - emptyLogs: a node with an empty log loses its last index or term.
+ * - migration: a removed node still votes, or a sole voter commits nothing.
+ * - unanswered: a transfer of the leadership never ends.
+ */
 const patterns: readonly Pattern[] = [
   { name: "rivals", percent: 6, units: [2, 2.8], fits: hasRivals, script: rivals },
   { name: "splitVote", percent: 2, units: [1.5, 3], fits: hasSplitVotes, script: splitVote },
