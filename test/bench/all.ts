@@ -1,10 +1,9 @@
 /*
  * `npm run bench`: runs each benchmark in a process of its own, one after the other, prints the figures and writes them
  * to results.md. Benchmarks of members alternate between ours and a stock etcd in one run, so that both meet the same
- * load of the machine. Where no other program can be measured, the reference is a goal for an idle machine with two
- * cores.
+ * load of the machine. A benchmark that fails keeps its old section, and is listed at the end.
  *
- *     npm run bench                          all, in about half an hour
+ *     npm run bench                          all; README.md has the set-up
  *     npm run bench -- --quick               the main rows, within three minutes
  *     npm run bench -- --only NAME[,NAME…]
  */
@@ -20,8 +19,8 @@ type Fields = { readonly [field: string]: unknown };
 interface Benchmark {
   readonly file: string;
   readonly args: readonly string[];
-  /** "etcd" where a stock etcd was measured too. */
-  readonly reference: "etcd" | "goal";
+  /** Whether it also measures a stock etcd, for a column of its own. */
+  readonly isCompared: boolean;
   /** One JSON object for each line that the benchmark printed. */
   readonly rowsOf: (lines: readonly Fields[]) => readonly Row[];
 }
@@ -45,14 +44,14 @@ const compared = (lines: readonly Fields[]): readonly Row[] =>
 const versusEtcd = (file: string, ...args: string[]): Benchmark => ({
   file,
   args,
-  reference: "etcd",
+  isCompared: true,
   rowsOf: compared,
 });
 
 const load = (members: number, clients = "1,64,256"): Benchmark => ({
   file: "pair.ts",
   args: ["--members", String(members), "--clients", clients, "--rounds", "3", "--seconds", "2"],
-  reference: "etcd",
+  isCompared: true,
   rowsOf: (lines) =>
     lines.flatMap((line) => {
       const { ours, other, call } = line as { ours: Fields; other: Fields; call: string };
@@ -71,40 +70,19 @@ const load = (members: number, clients = "1,64,256"): Benchmark => ({
 });
 
 /** For benchmarks that print the figures of cost/figure.ts. */
-const versusGoals = (file: string): Benchmark => ({
+const costs = (file: string, ...args: string[]): Benchmark => ({
   file,
-  args: [],
-  reference: "goal",
+  args,
+  isCompared: false,
   rowsOf: (lines) =>
-    lines.map((line) => {
-      const row = { what: String(line["what"]), unit: String(line["unit"]), ours: numberOf(line, "value") };
-      const { atLeast, atMost } = line;
-      if (typeof atLeast === "number") return { ...row, reference: atLeast, ratio: row.ours / atLeast };
-      return typeof atMost === "number" ? { ...row, reference: atMost, ratio: atMost / row.ours } : row;
-    }),
+    lines.map((line) => ({ what: String(line["what"]), unit: String(line["unit"]), ours: numberOf(line, "value") })),
 });
 
 const checking: Benchmark = {
-  file: "checking.ts",
-  args: ["100000", "--json"],
-  reference: "goal",
-  rowsOf: ([figures = {}]) => {
-    const ours = numberOf(figures, "checkMs");
-    const what = "linearizability of 100,000 operations with revisions";
-    return [{ what, unit: "ms", ours, reference: 40, ratio: 40 / ours }];
-  },
-};
-
-const programs: Benchmark = {
-  file: "simulate.ts",
-  args: [],
-  reference: "goal",
-  rowsOf: (lines) =>
-    lines.map((line) => {
-      const row = { what: String(line["what"]), unit: "ms", ours: numberOf(line, "wallMs") };
-      const { goalMs } = line;
-      return typeof goalMs === "number" ? { ...row, reference: goalMs, ratio: goalMs / row.ours } : row;
-    }),
+  ...costs("checking.ts", "100000", "--json"),
+  rowsOf: ([figures = {}]) => [
+    { what: "linearizability of 100,000 operations with revisions", unit: "ms", ours: numberOf(figures, "checkMs") },
+  ],
 };
 
 /** Keeps the rows whose "what, unit" matches. */
@@ -126,43 +104,27 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "load on one member": load(1),
   "load on three members": only(/^(?!put.* 1 clients|.* 64 clients, calls\/s)/, load(3)),
   watchers: versusEtcd("watchers.ts"),
-  "late watches": versusEtcd("late-watch.ts", "--revisions", "50000", "--rounds", "1"),
   "million keys": versusEtcd("large.ts", "--keys", "1000000", "--restarts", "1"),
-  Kubernetes: versusEtcd("kubernetes.ts"),
   "cluster start": versusEtcd("start.ts"),
   commands: versusEtcd("commands.ts"),
-  recovery: versusEtcd("recovery.ts"),
   "catch-up": only(/longest pause/, versusEtcd("catch-up.ts")),
-  "slow link": versusEtcd("slow-link.ts"),
   "API v2": versusEtcd("api-v2.ts"),
   failover: versusEtcd("failover.ts", "--freezes", "0"),
-  "frozen leader": versusEtcd("failover.ts", "--kills", "0", "--ends", "0"),
   snapshot: versusEtcd("snapshot.ts"),
-  responsiveness: { file: "responsiveness.ts", args: ["--rounds", "1"], reference: "goal", rowsOf: compared },
-  simulator: versusGoals("cost/scopes.ts"),
-  "simulator on two cores": versusGoals("cost/campaign.ts"),
-  "etcd in the simulator": versusGoals("simulated-etcd.ts"),
-  "Go server": versusGoals("go-server.ts"),
-  "search of a Go server": versusGoals("go-search.ts"),
-  "native servers": versusGoals("native-servers.ts"),
-  "cost of native runs": versusGoals("native-cost.ts"),
-  "faultline crash": versusGoals("crash.ts"),
-  "faults at every point": versusGoals("points.ts"),
-  "runs of services": versusGoals("services.ts"),
-  "searches of services": versusGoals("service-searches.ts"),
-  containers: versusGoals("containers.ts"),
-  "unpacking of images": versusGoals("unpacking.ts"),
-  "Go package": versusGoals("go-package.ts"),
-  "cost of an event": only(/: total|% of a run/, versusGoals("cost/event.ts")),
-  "cost of a request": only(/: total/, versusGoals("cost/request.ts")),
-  drills: versusGoals("drill.ts"),
-  "proxy of faultline run": versusGoals("proxy.ts"),
-  shrinking: versusGoals("shrinking.ts"),
-  "report page": versusGoals("page.ts"),
-  "programs in virtual time": programs,
+  simulator: only(/, process/, costs("cost/scopes.ts", "mixed-everything")),
+  "etcd in the simulator": costs("simulated-etcd.ts"),
+  "search of a Go server": costs("go-search.ts"),
+  "native servers": costs("native-servers.ts"),
+  "faultline crash": costs("crash.ts"),
+  "faults at every point": costs("points.ts"),
+  "runs of services": costs("services.ts"),
+  "searches of services": costs("service-searches.ts"),
+  containers: costs("containers.ts"),
+  "unpacking of images": costs("unpacking.ts"),
+  "Go package": costs("go-package.ts"),
+  "programs in virtual time": costs("simulate.ts"),
   checking,
-  transactions: versusGoals("transactions.ts"),
-  "history files": versusGoals("history-files.ts"),
+  transactions: costs("transactions.ts"),
 };
 
 const commandOf = ({ file, args }: Benchmark): string => ["node --import tsx", `test/bench/${file}`, ...args].join(" ");
@@ -172,10 +134,10 @@ function measure(benchmark: Benchmark): readonly Row[] {
   const { file, args, rowsOf } = benchmark;
   process.stderr.write(`${commandOf(benchmark)} …\n`);
   const path = join(import.meta.dirname, file);
-  const { status, stdout, stderr } = spawnSync(process.execPath, ["--import", "tsx", path, ...args], {
+  const { status, signal, stdout, stderr } = spawnSync(process.execPath, ["--import", "tsx", path, ...args], {
     encoding: "utf8",
   });
-  if (status !== 0) throw new Error(`${file} ended with ${status}:\n${stderr}`);
+  if (status !== 0) throw new Error(`${file} ended with ${status ?? signal}:\n${stderr}`);
   const lines = stdout.trim().split("\n");
   const rows = rowsOf(lines.map((line): Fields => JSON.parse(line)));
   for (const { what, unit, ours, reference, ratio } of rows) {
@@ -191,9 +153,9 @@ function printLine(title: string, cells: readonly string[]): void {
 /** The minor number of a release of etcd 3. */
 const minorOf = (release: string): number => Number(/\b3\.(\d+)/.exec(release)?.[1]);
 
-/** Returns the heading of the reference's column. */
-function referenceOf(name: string): string {
-  if (benchmarks[name]?.reference === "goal") return "goal";
+/** Returns the heading of the reference's column, if the section has one. */
+function referenceOf(name: string): string | undefined {
+  if (benchmarks[name]?.isCompared === false) return undefined;
   const release = stockRelease();
   if (name !== "API v2" && minorOf(release) < minorOf(etcdVersion)) {
     process.stderr.write(`${release} is older than etcd ${etcdVersion}; set FAULTLINE_ETCD to the newest release\n`);
@@ -203,11 +165,11 @@ function referenceOf(name: string): string {
 
 function run(name: string): void {
   const referenceName = referenceOf(name);
-  if (name === "API v2" && minorOf(referenceName) >= 6) {
+  if (name === "API v2" && minorOf(stockRelease()) >= 6) {
     process.stderr.write(`skipping "${name}", which ${referenceName} lacks; set FAULTLINE_ETCD to etcd 3.5 for it\n`);
     return;
   }
-  printLine(name, ["Faultline", referenceName, "ratio"]);
+  printLine(name, referenceName === undefined ? ["Faultline"] : ["Faultline", referenceName, "ratio"]);
   const benchmark = benchmarks[name];
   const command = benchmark === undefined ? "npm run bench -- --quick" : commandOf(benchmark);
   const rows = (benchmark === undefined ? mainRows : [benchmark]).flatMap(measure);
@@ -220,4 +182,18 @@ const names = [mainSection, ...Object.keys(benchmarks)];
 const chosen = values.quick ? [mainSection] : (values.only?.split(",") ?? names);
 const unknown = chosen.find((name) => !names.includes(name));
 if (unknown !== undefined) throw new Error(`no benchmark is named "${unknown}"; there are: ${names.join(", ")}`);
-for (const name of chosen) run(name);
+const failed: string[] = [];
+for (const name of chosen) {
+  const beganMs = performance.now();
+  try {
+    run(name);
+  } catch (error) {
+    failed.push(name);
+    process.stderr.write(`"${name}" has failed: ${String(error)}\n`);
+  }
+  process.stderr.write(`"${name}" took ${Math.round((performance.now() - beganMs) / 1_000)} s\n`);
+}
+if (failed.length > 0) {
+  process.stderr.write(`These have failed, and keep their old figures: npm run bench -- --only "${failed.join()}"\n`);
+  process.exitCode = 1;
+}

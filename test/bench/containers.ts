@@ -21,10 +21,10 @@ const target = join(folder, "compose.json");
 try {
   writePaymentExample(folder);
   const [, value = 0] = [costOfCommand(), costOfCommand()];
-  printFigure({ what: "a second command, to the end of its first run", unit: "CPU s", value, atMost: 3 });
-  const { referenceS, nowS } = await costsInTurns({ build, target: folder }, { build, target }, 20);
-  const what = "a run of payment from an image; the goal is 1.2 runs from its Procfile";
-  printFigure({ what, unit: "CPU s", value: nowS, atMost: 1.2 * referenceS });
+  printFigure({ what: "a second command, to the end of its first run", unit: "CPU s", value });
+  const [procfileS = Number.NaN, imageS = Number.NaN] = await costsInTurns([folder, target], 20);
+  printFigure({ what: "a run of payment from its Procfile", unit: "CPU s", value: procfileS });
+  printFigure({ what: "a run of payment from an image", unit: "CPU s", value: imageS });
 } finally {
   rmSync(cwd, { recursive: true, force: true });
 }

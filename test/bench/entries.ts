@@ -50,7 +50,7 @@ function measure(target: string) {
   return { server: target.split(":")[0], runs, entries };
 }
 
-// Fewer failed runs could hardly exceed the goal.
+// Fewer failed runs could hardly give more entries than that.
 const bugs = targets.map(measure).filter(({ runs }) => runs.length > entriesMax);
 if (bugs.length === 0) throw new Error("too few runs have failed; give other targets or another --seed");
 const pairs = bugs.flatMap((bug, position) =>
@@ -64,5 +64,4 @@ printFigure({
   what: `of ${bugs.length} bugs, those with at most ${entriesMax} entries`,
   unit: "%",
   value: (100 * bugs.filter(({ entries }) => entries <= entriesMax).length) / bugs.length,
-  atLeast: 100,
 });

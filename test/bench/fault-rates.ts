@@ -35,13 +35,10 @@ export async function subjectNamed(text: string) {
 }
 
 /**
- * Runs plans of the search on one thread of the built product, until one of the limits is reached. The CPU time includes
+ * Runs plans of the search on one thread of the built product. The CPU time includes
  * that of native guests and of V8's compilers.
  */
-export async function simulatedFaultsPerMinute(
-  target: string,
-  { runs = Infinity, seconds = Infinity }: { readonly runs?: number; readonly seconds?: number },
-): Promise<number> {
+export async function simulatedFaultsPerMinute(target: string, runs: number): Promise<number> {
   const built = new URL("../../dist/sim/campaign/pool.js", import.meta.url).href;
   const { Pool }: typeof import("../../sim/campaign/pool.ts") = await import(built);
   const { searched: scenario, profile, complete } = await subjectNamed(target);
@@ -58,7 +55,7 @@ export async function simulatedFaultsPerMinute(
   const beganS = cpuS();
   let faults = 0;
   try {
-    for (let done = 0; done < runs && cpuS() - beganS < seconds; done++) {
+    for (let done = 0; done < runs; done++) {
       const plan = complete(search.next());
       const result = isGuestPlan(plan) ? await pool.runOnGuests(plan, { keep: true }) : undefined;
       if (result === undefined) throw new Error(`seed ${plan.seed} did not run on ${target}`);

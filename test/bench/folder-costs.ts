@@ -1,46 +1,26 @@
 /*
- * Measures the runs of two folders, or of two builds, in turns.
+ * Measures the runs of folders in turns.
  */
 import { type ChildProcess, fork } from "node:child_process";
 import { join } from "node:path";
-import type { FolderCost } from "./folder-runner.ts";
 
-interface Runner {
-  /** The root of a built copy of Faultline. */
-  readonly build: string;
-  readonly target: string;
-}
-
-/** The CPU time of a run. `ownS` is the part of `nowS` without the guests. */
-interface Means {
-  readonly referenceS: number;
-  readonly nowS: number;
-  readonly ownS: number;
-}
-
-/** A first run of each fills its cache, and does not count. */
-export async function costsInTurns(reference: Runner, measured: Runner, runs: number): Promise<Means> {
-  const start = ({ build, target }: Runner) =>
-    fork(join(import.meta.dirname, "folder-runner.ts"), [join(build, "dist"), target]);
-  const [old, own] = [start(reference), start(measured)];
-  const means = { referenceS: 0, nowS: 0, ownS: 0 };
+/** Returns the mean CPU seconds of a run for each target. A first run of each fills its cache, and does not count. */
+export async function costsInTurns(targets: readonly string[], runs: number): Promise<number[]> {
+  const script = join(import.meta.dirname, "folder-runner.ts");
+  const subjects = targets.map((target) => ({ runner: fork(script, [target]), totalS: 0 }));
   try {
-    await Promise.all([answerOf(old), answerOf(own)]);
-    for (let seed = 0; seed <= runs; seed++) {
-      const [before, now] = [await answerOf(old, seed), await answerOf(own, seed)];
-      process.stderr.write(`seed ${seed}: ${before.cpuS.toFixed(2)} CPU s, now ${now.cpuS.toFixed(2)}\n`);
-      if (seed === 0) continue;
-      means.referenceS += before.cpuS / runs;
-      means.nowS += now.cpuS / runs;
-      means.ownS += now.ownS / runs;
+    await Promise.all(subjects.map(({ runner }) => answerOf(runner)));
+    for (const { runner } of subjects) await answerOf(runner, 0);
+    for (let seed = 1; seed <= runs; seed++) {
+      for (const subject of subjects) subject.totalS += Number(await answerOf(subject.runner, seed));
     }
-    return means;
+    return subjects.map(({ totalS }) => totalS / runs);
   } finally {
-    for (const runner of [old, own]) runner.kill();
+    for (const { runner } of subjects) runner.kill();
   }
 }
 
-function answerOf(runner: ChildProcess, seed?: number): Promise<FolderCost> {
+function answerOf(runner: ChildProcess, seed?: number): Promise<unknown> {
   if (seed !== undefined) runner.send(seed);
   return new Promise((resolve, reject) => {
     runner.removeAllListeners("exit").once("exit", () => reject(new Error("a runner has ended without an answer")));

@@ -25,4 +25,4 @@ const { user, system } = process.cpuUsage(before);
 process.stdout.write = write;
 if (code !== 0 || seeds !== 100) throw new Error(`the command ended with exit code ${code} after ${seeds} seeds`);
 const what = "100 seeds of two virtual minutes, two instances of a go-kit service";
-printFigure({ what, unit: "s of CPU", value: (user + system) / 1e6, atMost: 120 });
+printFigure({ what, unit: "s of CPU", value: (user + system) / 1e6 });

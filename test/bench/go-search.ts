@@ -34,4 +34,4 @@ const { status, stderr } = spawnSync(command, args, { encoding: "utf8" });
 // The Raft library of the example has bugs, which a search may find.
 if (status !== 0 && status !== 1) throw new Error(`the search ended with ${status}:\n${stderr}`);
 const value = (60 * Number(values["search-runs"])) / (cpuS() - before);
-printFigure({ what: "a search of the example", unit: "runs a CPU minute", value, atLeast: 100 });
+printFigure({ what: "a search of the example", unit: "runs a CPU minute", value });

@@ -1,6 +1,6 @@
 /*
  * Measures a member with many keys: its memory, and the time from SIGKILL to the first acknowledged put after a restart.
- * Snapshots have compacted the log; recovery.ts measures a restart with all entries in the log. Our member and a stock etcd
+ * Snapshots have compacted the log. Our member and a stock etcd
  * get one put for each key, first for a tenth of the keys and then for the rest. Then they are restarted in turns.
  *
  *     npm run build && node --import tsx test/bench/large.ts [--keys 100000] [--value 256] [--restarts 3]

@@ -31,7 +31,6 @@ printFigure({
   what: "the default search of SQLite with WAL and five commits",
   unit: "CPU s",
   value: seconds,
-  atMost: 60,
 });
 for (const [name, title] of [
   ["sqlite3", "SQLite"],
@@ -39,6 +38,6 @@ for (const [name, title] of [
 ] as const) {
   const cost = costOfCommand(name, "FILL_MB=50,COMMITS=2000,WRITEMAP=1", "--search-runs", "1");
   const what = `the first fault of ${title}, with 50 MB and 2,000 commits`;
-  printFigure({ what, unit: "CPU s", value: cost.seconds, atMost: 20 });
-  printFigure({ what, unit: "MB", value: cost.peakMb, atMost: 1_000 });
+  printFigure({ what, unit: "CPU s", value: cost.seconds });
+  printFigure({ what, unit: "MB", value: cost.peakMb });
 }

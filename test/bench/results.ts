@@ -1,17 +1,17 @@
 /*
- * The page of measured figures, results.md: one section for each benchmark, with the command, commit and machine that
+ * The page of measured figures, results.md: one section for each benchmark, with the command, version, date and machine that
  * produced it. Running one benchmark replaces its section and leaves the others.
  */
-import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus } from "node:os";
 import { join } from "node:path";
+import { faultlineVersion } from "../../scenarios/history/tested.ts";
 
 export interface Row {
   readonly what: string;
   readonly unit: string;
   readonly ours: number;
-  /** The figure of a stock etcd, or the goal where no other program can be measured. Absent: there is no goal. */
+  /** The figure of a stock etcd. */
   readonly reference?: number;
   /** 1 or more: ours is not worse. */
   readonly ratio?: number;
@@ -20,7 +20,8 @@ export interface Row {
 export interface Section {
   readonly name: string;
   readonly command: string;
-  readonly referenceName: string;
+  /** The release of the stock etcd. Without it, the section has only our figures. */
+  readonly referenceName: string | undefined;
   readonly rows: readonly Row[];
 }
 
@@ -28,7 +29,7 @@ const page = join(import.meta.dirname, "results.md");
 const intro = `# Figures
 
 Written by \`npm run bench\`; [README.md](README.md) describes the method. A ratio of 1 or more means that Faultline is not
-worse than the reference. Compare ratios, not figures of different runs.
+worse than etcd. Each section names its version and its machine; figures of different machines do not compare.
 [Where members are behind](README.md#where-members-are-behind) says what is known about the ratios below 1 beside etcd.
 `;
 
@@ -52,26 +53,22 @@ export function writeSection(section: Section): void {
 }
 
 function textOf({ name, command, referenceName, rows }: Section): string {
+  const lineOf = (cells: readonly (string | undefined)[]): string =>
+    `| ${(referenceName === undefined ? cells.slice(0, 3) : cells).join(" | ")} |`;
+  const date = new Date().toISOString().slice(0, 10);
   const lines = rows.map(({ what, unit, ours, reference, ratio }, position) => {
     const title = what === rows[position - 1]?.what ? "" : what;
-    const cells = [title, unit, formatNumber(ours), formatNumber(reference), ratio?.toFixed(2) ?? ""];
-    return `| ${cells.join(" | ")} |`;
+    return lineOf([title, unit, formatNumber(ours), formatNumber(reference), ratio?.toFixed(2)]);
   });
   return [
     name,
     "",
-    `\`${command}\` at commit ${commit()}, on ${machine()}.`,
+    `\`${command}\` with Faultline ${faultlineVersion}, ${date}, on ${machine()}.`,
     "",
-    `| what | unit | Faultline | ${referenceName} | ratio |`,
-    "|---|---|--:|--:|--:|",
+    lineOf(["what", "unit", "Faultline", referenceName, "ratio"]),
+    lineOf(["---", "---", "--:", "--:", "--:"]).replaceAll(" ", ""),
     ...lines,
   ].join("\n");
-}
-
-function commit(): string {
-  const git = (...args: string[]): string => execFileSync("git", args, { encoding: "utf8" }).trim();
-  const isChanged = git("status", "--porcelain", "--", "core", "chaos", "sim", "scenarios") !== "";
-  return `${git("rev-parse", "--short", "HEAD")}${isChanged ? " with changes" : ""}`;
 }
 
 const machine = (): string =>

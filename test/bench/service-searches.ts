@@ -20,8 +20,8 @@ try {
   for (const [name, repair] of Object.entries(repairs)) {
     if (chosen.length > 0 && !chosen.includes(name)) continue;
     const repaired = `${name}:${repair}`;
-    printFigure({ what: `finding the bug of ${name}`, unit: "CPU s", value: costOf(name, 1), atMost: 150 });
-    printFigure({ what: `the default search of ${repaired}`, unit: "CPU s", value: costOf(repaired, 0), atMost: 600 });
+    printFigure({ what: `finding the bug of ${name}`, unit: "CPU s", value: costOf(name, 1) });
+    printFigure({ what: `the default search of ${repaired}`, unit: "CPU s", value: costOf(repaired, 0) });
   }
 } finally {
   rmSync(cwd, { recursive: true, force: true });

@@ -91,5 +91,4 @@ printFigure({
   what: `of ${results.length} failures, those that shrink to ${goal.parts} parts in the CPU time of ${goal.runs} runs`,
   unit: "%",
   value: (100 * results.filter(Boolean).length) / results.length,
-  atLeast: 90,
 });

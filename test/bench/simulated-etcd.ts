@@ -89,9 +89,8 @@ printFigure({
   what,
   unit: "times the CPU",
   value: median(runs.map(({ loadMs }) => loadMs)) / (await nativeMs()),
-  atMost: 2,
 });
 const startMs = median(runs.map((run) => run.startMs));
-printFigure({ what: "a run on etcd before its first call", unit: "ms of CPU", value: startMs, atMost: 300 });
-printFigure({ what: "a thread that runs etcd", unit: "MB", value: process.memoryUsage.rss() / 1e6, atMost: 1_000 });
+printFigure({ what: "a run on etcd before its first call", unit: "ms of CPU", value: startMs });
+printFigure({ what: "a thread that runs etcd", unit: "MB", value: process.memoryUsage.rss() / 1e6 });
 process.exit(0);

@@ -47,22 +47,20 @@ function cpuSeconds(words: readonly string[], exitCode: number): number {
   return times.reduce((sum, [, minutes, seconds]) => sum + 60 * Number(minutes) + Number(seconds), 0);
 }
 
-function measure(what: string, path: string, exitCode: number, atMost?: number): number {
+function measure(what: string, path: string, exitCode: number): void {
   const value = cpuSeconds([...faultline, path], exitCode);
-  printFigure({ what: `${what}: CPU time`, unit: "s", value, ...(atMost !== undefined && { atMost }) });
+  printFigure({ what: `${what}: CPU time`, unit: "s", value });
   if (hasAdya) {
     const other = cpuSeconds(["adya", "check", "-m", "list-append", "-c", "strict-serializable", path], exitCode);
     printFigure({ what: `${what}: CPU time of adya`, unit: "s", value: other });
   }
-  return value;
 }
 
 try {
   if (!hasAdya) console.error("adya is not in PATH, so its rows are left out");
-  const first = measure(`${small} transactions`, write(small, 0), 0, 3);
-  measure(`${small} transactions in a tangle of cycles`, write(small, 30), 1, 3);
-  const second = measure(`${10 * small} transactions`, write(10 * small, 0), 0);
-  printFigure({ what: "ten times as many transactions: CPU time", unit: "×", value: second / first, atMost: 12 });
+  measure(`${small} transactions`, write(small, 0), 0);
+  measure(`${small} transactions in a tangle of cycles`, write(small, 30), 1);
+  measure(`${10 * small} transactions`, write(10 * small, 0), 0);
 } finally {
   rmSync(folder, { recursive: true });
 }

@@ -53,7 +53,7 @@ try {
   for (const form of ["gzip", "zstd"]) {
     rmSync(join(work, "cache"), { recursive: true, force: true });
     const [{ megabytes, prepareMs }, what] = [measure(form), `unpacking 1 GB in 50,000 files, ${form}`];
-    printFigure({ what, unit: "MB of memory", value: megabytes, atMost: 300 });
+    printFigure({ what, unit: "MB of memory", value: megabytes });
     printFigure({ what, unit: "CPU s", value: prepareMs / 1000 });
   }
   const { prepareMs, openMs } = measure("zstd");

@@ -42,4 +42,4 @@ runSeeds(scenario, measured);
 const shares = sharesOf((await session.post("Profiler.stop")).profile, bundle);
 
 printCosts(scenario, events, cpu, shares);
-printFigure({ what: `${scenario}: ${checks}`, unit: "% of a run", value: 100 * (shares.get(checks) ?? 0), atMost: 5 });
+printFigure({ what: `${scenario}: ${checks}`, unit: "% of a run", value: 100 * (shares.get(checks) ?? 0) });

@@ -6,9 +6,6 @@ export interface Figure {
   readonly what: string;
   readonly unit: string;
   readonly value: number;
-  /** The goal, if there is one. */
-  readonly atLeast?: number | undefined;
-  readonly atMost?: number;
 }
 
 export function printFigure(figure: Figure): void {

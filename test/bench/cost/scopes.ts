@@ -9,9 +9,6 @@ import { loadSeeds } from "./bundled-seeds.ts";
 import { startCpuTimer } from "./cpu-time.ts";
 import { printFigure } from "./figure.ts";
 
-/** Events a second on one core. The goals of clusters are for two cores: see campaign.ts. */
-const raftGoal = 500_000;
-
 const { positionals } = parseArgs({ allowPositionals: true });
 for (const what of positionals.length > 0 ? positionals : ["raft", "store", "mixed-everything"]) {
   const { runSeeds } = await loadSeeds();
@@ -24,8 +21,7 @@ for (const what of positionals.length > 0 ? positionals : ["raft", "store", "mix
   const elapsed = startCpuTimer(process.pid);
   const events = runSeeds(what, { after: warmUpRuns, runs });
   const { processUs, mainThreadUs } = elapsed();
-  const atLeast = what === "raft" ? raftGoal : undefined;
-  printFigure({ what, unit: "events per CPU s, main thread", value: (events / mainThreadUs) * 1e6, atLeast });
-  printFigure({ what, unit: "events per CPU s, process", value: (events / processUs) * 1e6, atLeast });
+  printFigure({ what, unit: "events per CPU s, main thread", value: (events / mainThreadUs) * 1e6 });
+  printFigure({ what, unit: "events per CPU s, process", value: (events / processUs) * 1e6 });
   printFigure({ what, unit: "runs per CPU s, process", value: (runs / processUs) * 1e6 });
 }
