@@ -52,6 +52,8 @@ export interface RunResult<Kind = Plan> {
   readonly operations: number;
   /** The command that repeats the run. Absent: its scenario and seed generate the same plan again. */
   readonly repeat?: string;
+  /** The release that made a stored run. Absent: this one. */
+  readonly tool?: string;
   /** The command that runs the plan.json of a drill again. */
   readonly repeatPlan?: string;
   /** The name of the known failure whose plan this run used. Absent: the plan was not taken from `--known`. */

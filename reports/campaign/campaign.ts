@@ -5,6 +5,7 @@
 import { basename } from "node:path";
 import { isTimeUp } from "../../scenarios/drive/time-up.ts";
 import type { Untested } from "../../scenarios/findings/untested.ts";
+import { toolVersion } from "../../scenarios/version.ts";
 import { Progress } from "../cli/command.ts";
 import { commitOf } from "../cli/commit.ts";
 import { defaultOut } from "../cli/flags.ts";
@@ -19,7 +20,6 @@ import { writeCampaign } from "../files/campaign.ts";
 import { tellCi } from "../files/ci.ts";
 import { KnownCauses } from "../files/known-causes.ts";
 import { type KnownFailures, lineOfFailure } from "../files/known-failures.ts";
-import { toolVersion } from "../files/run-directory.ts";
 import { amountText, countText, durationText } from "../html.ts";
 import { timeLimitOf } from "../time-limit.ts";
 import type { Budget } from "./budget.ts";

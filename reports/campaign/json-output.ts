@@ -3,6 +3,7 @@
  * no further line, but a field of the last one.
  */
 import type { Judgement } from "../../scenarios/findings/judgement.ts";
+import { toolVersion } from "../../scenarios/version.ts";
 
 /** Keeps the newest object until the next one, because it may be the last. */
 export class JsonOutput {
@@ -26,7 +27,7 @@ export class JsonOutput {
     // The newest object then belongs to an earlier package.
     if (this.#newest !== undefined && field in this.#newest) this.flush();
     this.#newest = {
-      ...(this.#newest ?? { verdict }),
+      ...(this.#newest ?? { verdict, tool: toolVersion }),
       [field]: { verdict, runs: total, account, untested, page: page ?? null },
     };
   }

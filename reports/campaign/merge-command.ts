@@ -7,6 +7,7 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { testedByAll } from "../../scenarios/history/tested.ts";
 import type { RunCause } from "../../scenarios/run.ts";
+import { toolVersion } from "../../scenarios/version.ts";
 import { newCommand, runVerb } from "../cli/command.ts";
 import { flag } from "../cli/flags.ts";
 import { UsageError } from "../exit-code.ts";
@@ -102,6 +103,7 @@ function merge(paths: readonly string[], flags: Flags): number {
           page,
           missingShards: missing,
           known,
+          tool: toolVersion,
         }),
       ]
     : linesOfEnding(campaign, { notes, shards: files.length });

@@ -10,6 +10,7 @@ import { runBudget } from "../../scenarios/check/check-run.ts";
 import { formatNames } from "../../scenarios/check/formats/format.ts";
 import { workloadNames } from "../../scenarios/check/jepsen/workload.ts";
 import { testedText } from "../../scenarios/history/tested.ts";
+import { toolVersion } from "../../scenarios/version.ts";
 import { type LevelName, levelNames } from "../../scenarios/workload/transactions/isolation/levels.ts";
 import { UsageError } from "../exit-code.ts";
 import { linesOfAccount } from "../explain/account-text.ts";
@@ -99,7 +100,9 @@ async function check(path: string, options: Options, argv: readonly string[]): P
   });
   const steps = options.budgetS === undefined ? undefined : options.budgetS * stepsPerSecond;
   const verdict = checkHistory(history, { ...options, steps });
-  process.stdout.write(options.json === true ? `${JSON.stringify(verdict)}\n` : textOf(verdict, history));
+  process.stdout.write(
+    options.json === true ? `${JSON.stringify({ ...verdict, tool: toolVersion })}\n` : textOf(verdict, history),
+  );
   if (options.report !== undefined) await writePage(options.report, history, verdict, argv);
   return exitCodeOfVerdict(verdict.verdict);
 }

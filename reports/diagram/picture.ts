@@ -27,7 +27,7 @@ import { onMachines, selectOnMachines } from "./machines.ts";
 import { type Subject, selectEvents, stepNumbersOf } from "./select.ts";
 import { diagramSvg, heightOf } from "./svg.ts";
 
-export interface PicturedRun extends ExplainableRun {
+export interface PicturedRun extends ExplainableRun, Pick<RunResult, "tool"> {
   readonly history: RunResult["history"];
   /** Default: derived from `history`. */
   readonly shownHistory?: readonly ShownEvent[];

@@ -18,6 +18,7 @@ import {
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { namesStore } from "../../scenarios/store/store-name.ts";
+import { toolVersion } from "../../scenarios/version.ts";
 import { faultlineLine } from "../command-line.ts";
 import { exitCodes } from "../exit-code.ts";
 import { amountText, countText, durationText } from "../html.ts";
@@ -126,6 +127,7 @@ export function jsonOfRun(
     wallMs: run.wallMs,
     operations: run.operations,
     run: runDirectory ?? null,
+    tool: toolVersion,
   };
 }
 

@@ -120,7 +120,12 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
   const [first, ...others] = blobs;
   if (first === undefined) throw new UsageError("nothing to merge; give the files of all shards");
   for (const { path, blob } of others) {
-    for (const field of ["tool", "commit", "config"] as const) {
+    if (blob.tool !== first.blob.tool) {
+      throw new UsageError(
+        `${path} is from ${blob.tool}, and ${first.path} from ${first.blob.tool}; run all shards with one version, and move older results aside`,
+      );
+    }
+    for (const field of ["commit", "config"] as const) {
       if (blob[field] !== first.blob[field]) {
         const hint = blob[field]?.includes("(folder ")
           ? ". The hash of a folder covers its commands, variables, images and mounted files"

@@ -10,7 +10,7 @@ import { createHash } from "node:crypto";
 import { existsSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { type AnyPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
-import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
+import { planFileText, serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { UsageError } from "../exit-code.ts";
 import { syncPathTo } from "../paths.ts";
 import { replaceTextFile, requireWritableDirectory, writingTo } from "./output.ts";
@@ -83,14 +83,14 @@ export class KnownFailures {
     requireWritableDirectory(this.flag, this.directoryOf(name));
     const text = serialisePlan(plan);
     if (this.#filesOf(name).some(({ bytes }) => bytes <= Buffer.byteLength(text))) return;
-    replaceTextFile(join(this.directoryOf(name), `found-${hashOf(text)}.json`), text, { sync: true });
+    replaceTextFile(join(this.directoryOf(name), `found-${hashOf(text)}.json`), planFileText(plan), { sync: true });
   }
 
   /** Stores a plan that no smaller one replaces, unless the failure already has one for that cause. */
   keepOriginal(name: string, cause: string, plan: AnyPlan): void {
     requireWritableDirectory(this.flag, this.directoryOf(name));
     const file = join(this.directoryOf(name), `original-${hashOf(cause)}.json`);
-    if (!existsSync(file)) replaceTextFile(file, serialisePlan(plan), { sync: true });
+    if (!existsSync(file)) replaceTextFile(file, planFileText(plan), { sync: true });
   }
 
   /** The files of {@link keepOriginal}, sorted. */
@@ -140,11 +140,12 @@ export function openKnownFailures(flags: {
   return flags.known === undefined ? undefined : new KnownFailures(flags.known);
 }
 
-/** The size of a plan without its recorded digest and files. A damaged file has its full size; `smallest` reports it. */
+/** The size of a plan without its release, digest and files. A damaged file has its full size; `smallest` reports it. */
 function planBytesOf(file: string): number {
   const text = readTextFile(file);
-  const reading = text.includes('"digest"') ? parseAnyPlan(text) : undefined;
-  if (!reading?.ok || !("digest" in reading.plan)) return statSync(file).size;
+  const reading = /"(?:digest|tool)"/.test(text) ? parseAnyPlan(text) : undefined;
+  if (!reading?.ok) return statSync(file).size;
+  if (!("digest" in reading.plan)) return Buffer.byteLength(serialisePlan(reading.plan));
   const { digest: _digest, projectFiles: _files, ...plan } = reading.plan;
   return Buffer.byteLength(serialisePlan(plan));
 }

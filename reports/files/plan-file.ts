@@ -16,6 +16,8 @@ export interface PlanFile {
   readonly plan: AnyPlan;
   readonly file: string;
   readonly recorded: RecordedRun;
+  /** The release that wrote the file, if it says so. */
+  readonly tool: string | undefined;
 }
 
 /**
@@ -34,8 +36,13 @@ export function readPlanFile(path: string, option = ""): PlanFile {
       `${option}${file} is a run of simulate() or faultline run, and needs its program; use the command in its report.html`,
     );
   }
-  if (isStepPlan(reading.plan)) return { plan: reading.plan, file, recorded: {} };
+  if (isStepPlan(reading.plan)) return { plan: reading.plan, file, recorded: {}, tool: reading.tool };
   const { digest, projectFiles, ...plan } = reading.plan;
   const recorded = { ...(digest && { digest }), ...(projectFiles && { projectFiles }) };
-  return { plan: plan.store ? { ...plan, store: foundStoreOf(plan.store, file) } : plan, file, recorded };
+  return {
+    plan: plan.store ? { ...plan, store: foundStoreOf(plan.store, file) } : plan,
+    file,
+    recorded,
+    tool: reading.tool,
+  };
 }

@@ -10,6 +10,7 @@ import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import { upgradedEvent } from "../../scenarios/history/upgrade.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import { splitTool } from "../../scenarios/plan/plan-format.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 import { upgradedRun } from "../../scenarios/upgrade-run.ts";
@@ -40,7 +41,6 @@ export function readRun(path: string): StoredRun {
   const history = isSmall ? [] : files.history(stored);
   const summary = stored ?? undecided(path, plan, history);
   const {
-    tool: _tool,
     explanation: _told,
     furtherExplanations: _further,
     historyLines: _lines,
@@ -58,7 +58,7 @@ export function readRun(path: string): StoredRun {
   const trace = isTraced ? files.json("trace.json", isTrace, "The picture has no messages.") : undefined;
   const run = {
     ...upgradedRun(result),
-    plan,
+    plan: plan && splitTool(plan).plan,
     history,
     ...(trace && { trace }),
   };
@@ -170,7 +170,7 @@ function undecided(path: string, plan: AnyPlan | undefined, history: readonly Hi
     verdict: "unknown",
     wallMs: 0,
     operations: history.filter(({ type }) => type === "call").length,
-    tool: "",
+    tool: "unknown",
     ...originOf(plan),
   };
 }

@@ -10,12 +10,13 @@ import { tallyOfRun } from "../../scenarios/findings/run-tally.ts";
 import { skippedOf } from "../../scenarios/findings/untested.ts";
 import { faultCountsOf, latencyOf } from "../../scenarios/history/figures.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
-import { faultlineVersion, simulatesOwnCore, testedOf } from "../../scenarios/history/tested.ts";
+import { simulatesOwnCore, testedOf } from "../../scenarios/history/tested.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RecordedRun } from "../../scenarios/plan/plan.ts";
-import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
+import { planFileText } from "../../scenarios/plan/plan-format.ts";
 import type { RunResult, RunSummary, Trace } from "../../scenarios/run.ts";
+import { toolVersion } from "../../scenarios/version.ts";
 import type { PicturedRun } from "../diagram/picture.ts";
 import { UsageError } from "../exit-code.ts";
 import { type ExplainedSummary, explanationOf, furtherExplanationsOf } from "../explain/explanation.ts";
@@ -25,9 +26,6 @@ import { junitOf } from "../page/junit.ts";
 import { pageOf } from "../page/page.ts";
 import { createDirectory, replaceTextFile, writingTo } from "./output.ts";
 import { readJsonFile } from "./text-file.ts";
-
-/** Written to verdict.json and to the results of shards. Shards of different versions cannot be merged. */
-export const toolVersion = `faultline ${faultlineVersion}`;
 
 /** What a directory can have besides its plan. Results come before their evidence, and are deleted in this order. */
 const resultFiles = [
@@ -77,7 +75,7 @@ export class RunDirectory {
       for (const file of earlier) rmSync(file, { recursive: true, force: true });
       createDirectory(path);
     });
-    replaceTextFile(join(path, "plan.json"), serialisePlan(plan));
+    replaceTextFile(join(path, "plan.json"), planFileText(plan));
     return new RunDirectory(path);
   }
 
@@ -192,7 +190,7 @@ export function summaryOf(run: Omit<RunResult, "plan"> & { readonly plan?: unkno
     ...tally,
     ...(skipped.length > 0 && { skipped }),
     tested: testedOf(run),
-    tool: toolVersion,
+    tool: run.tool ?? toolVersion,
   };
 }
 
@@ -221,7 +219,7 @@ export function writeShrunk(path: string, shrunk: RunResult<AnyPlan>): void {
     join(path, "shrunk-run.json"),
     `${JSON.stringify({ ...shrunk, sources: undefined, snapshots: undefined, logLines: undefined })}\n`,
   );
-  replaceTextFile(join(path, "shrunk.json"), serialisePlan(recordedPlanOf(shrunk)));
+  replaceTextFile(join(path, "shrunk.json"), planFileText(recordedPlanOf(shrunk)));
 }
 
 /** Undefined if the run was not shrunk. @throws UsageError when the file is not JSON */

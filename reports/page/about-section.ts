@@ -4,6 +4,7 @@
 import { ranCommands } from "../../scenarios/history/tested.ts";
 import { machinesText } from "../../scenarios/plan/hazards.ts";
 import type { Trace } from "../../scenarios/run.ts";
+import { toolVersion } from "../../scenarios/version.ts";
 import type { PicturedRun } from "../diagram/picture.ts";
 import { longestWriteGap } from "../explain/history/summary.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
@@ -37,6 +38,7 @@ function factsOf(run: PicturedRun): readonly (readonly [name: string, value: str
     ["events", events === undefined ? undefined : countText(events)],
     ["took", durationText(run.wallMs)],
     ["digest", run.digest],
+    ["made by", run.tool === toolVersion ? undefined : run.tool],
     ["machines", run.world === "sim" && run.plan && "builds" in run.plan ? machinesText(run.plan) : undefined],
     [
       "longest time without an acknowledged write",

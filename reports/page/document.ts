@@ -4,6 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { gzipSync } from "node:zlib";
+import { toolVersion } from "../../scenarios/version.ts";
 import { escapeHtml } from "../html.ts";
 import { pageScript } from "./scripts.ts";
 import { style } from "./style.ts";
@@ -32,7 +33,7 @@ export function documentOf({ title, body, simulator }: PageContent): string {
     `<style>${style}</style></head><body><main>`,
     unstyledNote,
     body,
-    "<footer>Written by Faultline. This page loads nothing from other files or hosts.</footer></main>",
+    `<footer>Written by ${toolVersion}. This page loads nothing from other files or hosts.</footer></main>`,
     simulator === undefined ? "" : dataElement("simulator", simulator),
     `<script>${script}</script>`,
     "</body></html>",

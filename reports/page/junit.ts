@@ -15,6 +15,7 @@ import type { Untested } from "../../scenarios/findings/untested.ts";
 import { testedOf, testedText } from "../../scenarios/history/tested.ts";
 import { messageOfTest } from "../../scenarios/program/go/go-tests.ts";
 import type { RunSummary, TestResult } from "../../scenarios/run.ts";
+import { toolVersion } from "../../scenarios/version.ts";
 import type { JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { runsIn } from "../explain/campaign/totals.ts";
 import { groupBy } from "../explain/groups.ts";
@@ -52,7 +53,9 @@ export function junitOfCampaign({ runs, unlisted = [], judgement }: JudgedCampai
   ];
   return documentOf([
     ...runs.map(({ summary }) => suiteOf(summary, judgement)),
-    ...(cases.length === 0 ? [] : [{ name: "all runs", className: "all runs", wallMs: 0, properties: {}, cases }]),
+    ...(cases.length === 0
+      ? []
+      : [{ name: "all runs", className: "all runs", wallMs: 0, properties: { tool: toolVersion }, cases }]),
   ]);
 }
 
@@ -107,7 +110,7 @@ function suiteOf(run: RunSummary, judgement?: JudgedCampaign["judgement"]): Suit
     name,
     className: run.scenario,
     wallMs: run.wallMs,
-    properties: { seed: `${run.seed}`, tested, repeat },
+    properties: { seed: `${run.seed}`, tested, repeat, tool: run.tool },
     cases,
   };
 }

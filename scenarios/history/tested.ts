@@ -5,9 +5,7 @@
 
 import { shellWord } from "../../core/text.ts";
 import { isRecord } from "../shape.ts";
-
-/** The version in package.json. */
-export const faultlineVersion = "0.1.0";
+import { faultlineVersion } from "../version.ts";
 
 export type Variables = { readonly [name: string]: string };
 

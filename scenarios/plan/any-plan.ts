@@ -5,7 +5,7 @@
 
 import { describeValue, isRecord, issueText, listOf, objectOf, oneOfTexts, type Shape, wholeNumber } from "../shape.ts";
 import type { Plan } from "./plan.ts";
-import { checkPlan, type PlanReading, parseJson } from "./plan-format.ts";
+import { checkPlan, type PlanReading, parsePlanWith } from "./plan-format.ts";
 import { type StepPlan, smallScopeNames, stepPlanFormat, stepPlanVersion } from "./step-plan.ts";
 
 /** The plan of any scope: a timeline for a cluster, or steps for a small scope. */
@@ -31,10 +31,10 @@ const stepPlanShape = objectOf({
   steps: listOf(anything),
 });
 
-export function parseAnyPlan(text: string): PlanReading<AnyPlan> {
-  const parsed = parseJson(text);
-  if (!parsed.ok) return { ok: false, error: issueText(parsed.issue) };
-  if (!isStepPlan(parsed.value)) return checkPlan(parsed.value);
-  const issue = stepPlanShape(parsed.value, "plan");
-  return issue === undefined ? { ok: true, plan: parsed.value } : { ok: false, error: issueText(issue) };
+export const parseAnyPlan = (text: string): PlanReading<AnyPlan> => parsePlanWith(text, checkAnyPlan);
+
+function checkAnyPlan(value: unknown): PlanReading<AnyPlan> {
+  if (!isStepPlan(value)) return checkPlan(value);
+  const issue = stepPlanShape(value, "plan");
+  return issue === undefined ? { ok: true, plan: value } : { ok: false, error: issueText(issue) };
 }

@@ -5,6 +5,7 @@
 
 import { nestingMax, nestingProblem } from "../../core/text.ts";
 import { describeValue, isRecord, issueText, type ValidationIssue } from "../shape.ts";
+import { toolVersion } from "../version.ts";
 import { checkNames } from "./checks.ts";
 import type { AcceptedNames } from "./fault-fields.ts";
 import { roles } from "./fault-fields.ts";
@@ -16,15 +17,31 @@ import { type StepPlan, stepPlanFormat } from "./step-plan.ts";
 
 /** A valid plan, or an error that names the place and the remedy. */
 export type PlanReading<Kind = Plan> =
-  | { readonly ok: true; readonly plan: Kind }
+  /** `tool` is the release that wrote the file. Release 0.1.0 did not record it. */
+  | { readonly ok: true; readonly plan: Kind; readonly tool?: string }
   /** One sentence: place, problem, remedy. */
   | { readonly ok: false; readonly error: string };
 
 /** Reads the text of a plan file. */
-export function parsePlan(text: string): PlanReading {
+export const parsePlan = (text: string): PlanReading => parsePlanWith(text, checkPlan);
+
+/** Reads the text of a plan file of any kind. An error names both releases if another one wrote the file. */
+export function parsePlanWith<Kind>(text: string, check: (value: unknown) => PlanReading<Kind>): PlanReading<Kind> {
   const parsed = parseJson(text);
   if (!parsed.ok) return { ok: false, error: issueText(parsed.issue) };
-  return checkPlan(parsed.value);
+  const { plan, tool } = splitTool(parsed.value);
+  const reading = check(plan);
+  if (tool === undefined) return reading;
+  if (reading.ok) return { ...reading, tool };
+  if (tool === toolVersion) return reading;
+  return { ok: false, error: `${reading.error} (${tool} wrote this file, and this is ${toolVersion})` };
+}
+
+/** Takes the field `tool` out of a file's content. Plans are hashed and compared, so they must not keep it. */
+export function splitTool<Content>(content: Content): { readonly plan: Content; readonly tool?: string } {
+  if (!isRecord(content)) return { plan: content };
+  const { tool, ...plan } = content;
+  return typeof tool === "string" ? { plan: plan as Content, tool } : { plan: content };
 }
 
 /** Validates a value parsed from JSON: its shape, and the references between its parts. */
@@ -305,9 +322,12 @@ function checksIssue({ checks, meant }: Plan): ValidationIssue | undefined {
 /** Objects and lists up to this length are written on one line. */
 const lineMax = 160;
 
+/** Returns the text of a plan file, which also names this release. */
+export const planFileText = (plan: Plan | StepPlan): string => `${pretty({ tool: toolVersion, ...plan }, "")}\n`;
+
 /**
- * Returns the text of a plan file. Small parts take one line, larger ones a line for each of their parts, in the order
- * of plan.ts.
+ * Returns a text that depends only on the plan, for hashes and sizes. Small parts take one line, larger ones a line for
+ * each of their parts, in the order of plan.ts.
  */
 export function serialisePlan(plan: Plan | StepPlan): string {
   return `${pretty(plan, "")}\n`;

@@ -13,6 +13,7 @@ import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { missingWorkloadOf, type RecordedRun } from "../../scenarios/plan/plan.ts";
 import type { RunResult, RunSummary } from "../../scenarios/run.ts";
 import { issueText } from "../../scenarios/shape.ts";
+import { toolVersion } from "../../scenarios/version.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 
@@ -35,14 +36,17 @@ export function recordedDigest(path: string): string | undefined {
 
 /** Returns undefined if the replay equals the run that wrote this path, or if that has left no digest. */
 export function noteOnDigest(path: string, replayed: RecordedRun): string | undefined {
-  const { digest = recordedDigest(path), projectFiles = [] } = readPlanFile(path).recorded;
+  // Each later release records itself beside a digest.
+  const { recorded, tool = "faultline 0.1.0" } = readPlanFile(path);
+  const { digest = recordedDigest(path), projectFiles = [] } = recorded;
   if (digest === undefined || digest === replayed.digest) return undefined;
   const present = new Map(replayed.projectFiles?.map(({ name, hash }) => [name, hash]));
   const changes = projectFiles
     .filter(({ name, hash }) => present.get(name) !== hash)
     .map(({ name }) => `${name} ${present.has(name) ? "has changed since" : "was not read now"}`);
   const reason = changes.join(", ") || "the code has changed since, or the plan, or what the nodes read";
-  return `the recorded run has digest ${digest}, this one ${replayed.digest}: ${reason}`;
+  const releases = tool === toolVersion ? `${tool} made both` : `${tool} recorded it, and this is ${toolVersion}`;
+  return `the recorded run has digest ${digest}, this one ${replayed.digest}: ${reason}; ${releases}`;
 }
 
 /** A simulation does not repeat a run on real processes, so it must say so. Undefined for any other path. */

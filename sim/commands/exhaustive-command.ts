@@ -11,12 +11,13 @@ import { Progress } from "../../reports/cli/command.ts";
 import { faultlineLine } from "../../reports/command-line.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../reports/files/output.ts";
-import { fileNameOf, toolVersion } from "../../reports/files/run-directory.ts";
+import { fileNameOf } from "../../reports/files/run-directory.ts";
 import { countText } from "../../reports/html.ts";
 import { smallScenarioNamed, smallScenarios } from "../../scenarios/catalog/small/index.ts";
 import type { SmallScenario } from "../../scenarios/catalog/small/small-scenario.ts";
 import { ownMember, type Tested, testedText } from "../../scenarios/history/tested.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
+import { toolVersion } from "../../scenarios/version.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { type Ending, Explorer } from "../raft/exhaustive/explorer.ts";
 import { describePath } from "../raft/exhaustive/path.ts";
@@ -70,7 +71,7 @@ export async function exhaust(names: readonly string[], flags: ExhaustiveFlags):
       if (signal.aborted) break;
       const report = await explore(scenario, flags, signal);
       ends.push(report);
-      if (flags.json) process.stdout.write(`${JSON.stringify(report)}\n`);
+      if (flags.json) process.stdout.write(`${JSON.stringify({ ...report, tool: toolVersion })}\n`);
       process.stderr.write(`${linesOf(report, flags).join("\n")}\n`);
     }
     if (ends.some(({ verdict }) => verdict === "violated")) return exitCodes.failed;

@@ -25,7 +25,8 @@ import {
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import { firstRuleOf } from "../../scenarios/check/verdict.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
-import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
+import { planFileText } from "../../scenarios/plan/plan-format.ts";
+import { toolVersion } from "../../scenarios/version.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { refuseWithoutInvariants, withPresentBuilds } from "../campaign/guest-targets.ts";
 import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
@@ -131,12 +132,12 @@ async function shrink(path: string, flags: Flags): Promise<number> {
     rmSync(join(path, "members"), { recursive: true, force: true });
     new RunDirectory(path).writeLogs(shrunk.trace ?? shrunk.logLines ?? []);
     rewriteReport(path, simulatorScript());
-  } else replaceTextFile(file, serialisePlan(recordedPlanOf(shrunk)));
+  } else replaceTextFile(file, planFileText(recordedPlanOf(shrunk)));
   const [partsBefore, partsAfter] = [sizeOf(plan), sizeOf(shrunk.plan)];
   const { scenario, seed } = failed;
   if (flags.json) {
     process.stdout.write(
-      `${JSON.stringify({ scenario, seed, failure, tries, partsBefore, partsAfter, plan: file })}\n`,
+      `${JSON.stringify({ scenario, seed, failure, tries, partsBefore, partsAfter, plan: file, tool: toolVersion })}\n`,
     );
   }
   // The first line has the sizes. The steps still need them, because only those of a shrunk run have all its faults.

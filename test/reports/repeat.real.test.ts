@@ -7,7 +7,8 @@ import { join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { shellWord } from "../../core/text.ts";
 import { faultlineLine } from "../../reports/command-line.ts";
-import { faultlineVersion, testedByAll } from "../../scenarios/history/tested.ts";
+import { testedByAll } from "../../scenarios/history/tested.ts";
+import { faultlineVersion } from "../../scenarios/version.ts";
 import { builtProgram } from "../kit/build.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { runCampaign } from "../../reports/campaign/campaign.ts";
 import type { RunSink } from "../../reports/campaign/world.ts";
 import { Progress } from "../../reports/cli/command.ts";
-import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
+import { planFileText } from "../../scenarios/plan/plan-format.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
 import { SimulatedWorld } from "../../sim/commands/simulated-world.ts";
 import { defaultMode } from "../../sim/scope.ts";
@@ -60,7 +60,7 @@ test("without shrinking, the steps keep the faults and the beliefs of the member
 });
 
 test("an interrupted shrink command writes its plan, unless an earlier one has found a smaller plan", async () => {
-  const [large, small] = [serialisePlan(stalledRun(1).plan), serialisePlan(stalledRun(5).plan)];
+  const [large, small] = [planFileText(stalledRun(1).plan), planFileText(stalledRun(5).plan)];
   const shrunkIn = async (earlier: { readonly "shrunk.json"?: string }) => {
     const folder = temporaryFolder({ "plan.json": large, ...earlier });
     const show = vi.spyOn(Progress.prototype, "show").mockImplementation(() => void process.emit("SIGINT"));
@@ -73,7 +73,7 @@ test("an interrupted shrink command writes its plan, unless an earlier one has f
 });
 
 test("the replay of a shrunk plan that tests too little points to the whole plan", async () => {
-  const plan = serialisePlan({ ...quietPlan([]), checks: ["watch"], requires: ["watch"] });
+  const plan = planFileText({ ...quietPlan([]), checks: ["watch"], requires: ["watch"] });
   const folder = temporaryFolder({ "plan.json": plan, "shrunk.json": plan });
   const replay = (name: string) => printedBy(() => run(["replay", join(folder, name), "--out", folder]));
   expect((await replay("shrunk.json")).stderr).toContain(`to confirm a fix, replay ${join(folder, "plan.json")}`);
@@ -81,7 +81,7 @@ test("the replay of a shrunk plan that tests too little points to the whole plan
 });
 
 test("a budget in runs ends the shrinking after so many", async () => {
-  const file = join(temporaryFolder({ "plan.json": serialisePlan(stalledRun(1).plan) }), "plan.json");
+  const file = join(temporaryFolder({ "plan.json": planFileText(stalledRun(1).plan) }), "plan.json");
   const { stdout } = await printedBy(() => run(["shrink", file, "--shrink-runs", "3", "--json"]));
   expect(JSON.parse(stdout)).toMatchObject({ tries: 3 });
 });

@@ -27,6 +27,7 @@ import { scenarios } from "../../../scenarios/catalog/index.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { fitPlan } from "../../../scenarios/server/fit-plan.ts";
+import { toolVersion } from "../../../scenarios/version.ts";
 import { programNamed } from "../../cluster/programs.ts";
 import { isPromised } from "../faults/unpromised.ts";
 import { type DrillOptions, drillLine, generateDrill, profileOf, unlessCutOff } from "../record/drill-plans.ts";
@@ -189,7 +190,7 @@ function chooseSearch(choice: Choice, ms: number): StagesOf {
         return faultlineLine(["drill", ...withSearchLimit(choice.argv, limit)], choice.target.selection?.environment);
       },
       view(result) {
-        const summary = summaryOfSearch(result, { target: options.target.name, jobs, load });
+        const summary = { ...summaryOfSearch(result, { target: options.target.name, jobs, load }), tool: toolVersion };
         replaceTextFile(join(flags.out, "search.json"), `${JSON.stringify(summary, undefined, 2)}\n`);
         if (flags.json) process.stdout.write(`${JSON.stringify(summary)}\n`);
         return [];

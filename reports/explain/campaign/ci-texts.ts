@@ -4,6 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
+import { toolVersion } from "../../../scenarios/version.ts";
 import { codeBlock, markdownText } from "../../markdown.ts";
 import { linesOfAccount } from "../account-text.ts";
 import { explanationOf, shortened } from "../explanation.ts";
@@ -54,6 +55,7 @@ export function markdownOf(campaign: JudgedCampaign): string {
     ...sections,
     ...(causes.length > causesShownMax ? [`The report has ${causes.length - causesShownMax} more entries.`] : []),
     ...(tried.length === 0 ? [] : [codeBlock(tried.join("\n"))]),
+    `Written by ${toolVersion}.`,
   ].join("\n\n")}\n\n`;
 }
 

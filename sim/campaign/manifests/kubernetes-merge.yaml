@@ -11,7 +11,7 @@ spec:
       securityContext: { fsGroup: 10001 }
       containers:
         - name: merge
-          image: registry.example/faultline:0.1.0
+          image: registry.example/faultline:TAG
           workingDir: /campaigns
           command:
             - sh

@@ -48,13 +48,13 @@ spec:
       # Most drivers do not apply fsGroup to a ReadWriteMany volume. Without root, prepare the volume and delete this.
       initContainers:
         - name: own-volume
-          image: registry.example/faultline:0.1.0
+          image: registry.example/faultline:TAG
           command: [sh, -c, 'chown 10001:10001 /campaigns || echo "user 10001 must be able to write to the volume"']
           securityContext: { runAsUser: 0 }
           volumeMounts: [{ name: campaigns, mountPath: /campaigns }]
       containers:
         - name: shard
-          image: registry.example/faultline:0.1.0
+          image: registry.example/faultline:TAG
           workingDir: /campaigns
           command:
             - sh

@@ -3,7 +3,7 @@
  */
 import type { TraceEvent } from "../../../../scenarios/history/trace.ts";
 import type { AnyPlan } from "../../../../scenarios/plan/any-plan.ts";
-import { serialisePlan } from "../../../../scenarios/plan/plan-format.ts";
+import { planFileText } from "../../../../scenarios/plan/plan-format.ts";
 import type { ReplayedRun } from "../../../../scenarios/replay.ts";
 import { countText } from "../../../html.ts";
 import { type Child, element, type Markup } from "../../../markup.ts";
@@ -120,7 +120,7 @@ function offer(select: HTMLSelectElement, values: readonly string[]): void {
 
 function save(plan: AnyPlan): void {
   const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob([serialisePlan(plan)], { type: "application/json" }));
+  link.href = URL.createObjectURL(new Blob([planFileText(plan)], { type: "application/json" }));
   link.download = savedName;
   link.click();
 }
