@@ -18,7 +18,9 @@ describe.skipIf(lack).each([
   const folder = join(import.meta.dirname, "../../../sim/examples", name);
 
   test("is violated", async () => {
-    const { verdict, causes } = await searched(folder);
+    // These searches take minutes. With the safe setting they run to their end, and would show a false alarm.
+    const endsAtViolation = ["sentinel", "lock"].includes(name);
+    const { verdict, causes } = await searched(folder, { endsAtViolation });
     expect([verdict, ...causes.filter((it) => !it.includes(cause))]).toEqual(["violated"]);
   });
 

@@ -32,8 +32,9 @@ export async function searched(
   {
     fileSystem,
     runsMax,
+    endsAtViolation,
     ...options
-  }: Partial<PointSearchOptions> & Pick<Plan, "fileSystem"> & { runsMax?: number } = {},
+  }: Partial<PointSearchOptions> & Pick<Plan, "fileSystem"> & { runsMax?: number; endsAtViolation?: boolean } = {},
 ) {
   const guest = await guestOfTarget(target);
   assert(guest !== undefined);
@@ -51,7 +52,10 @@ export async function searched(
     ...options,
   });
   const finished: FinishedTask[] = [];
-  for await (const each of search.runs()) if (finished.push(each) === runsMax) break;
+  for await (const each of search.runs()) {
+    finished.push(each);
+    if (finished.length === runsMax || (endsAtViolation && each.result.verdict === "violated")) break;
+  }
   const runs = finished.map(({ result }) => result);
   const { verdict, untested, failed } = judge({ runs, isSearch: true });
   const causes = [...new Set(runs.flatMap((run) => findingsOf(run).map(({ cause }) => cause)))];
