@@ -1,9 +1,9 @@
-import { readdirSync, readFileSync } from "node:fs";
-import { join, sep } from "node:path";
+import { join } from "node:path";
 import { defineConfig } from "vitest/config";
 import { defaultJobs } from "./sim/campaign/default-jobs.ts";
 import { compiledSources } from "./test/kit/compiled-sources.ts";
 import { costlyFiles } from "./test/kit/costly-files.ts";
+import { filesOfPart, testFiles } from "./test/kit/long-parts.ts";
 import { LongestFirst } from "./test/kit/longest-first.ts";
 import { waitMsMax } from "./test/kit/wait-until.ts";
 import { workersMax } from "./test/kit/workers.ts";
@@ -32,21 +32,16 @@ const isolated = [
 const noEngine = `unix://${join(import.meta.dirname, "no-engine.sock")}`;
 const shared = { isolate: false, setupFiles: ["./test/kit/shared-worker.ts"] };
 
-const testFiles = (): string[] =>
-  readdirSync(join(import.meta.dirname, "test"), { recursive: true, encoding: "utf8" })
-    .filter((path) => path.endsWith(".test.ts"))
-    .map((path) => `test/${path.replaceAll(sep, "/")}`);
-
-/** Files of the first two tiers that repeat their checks more often in `npm run test:long`. */
-const filesWithRepetitions = (): string[] =>
-  testFiles().filter((path) =>
-    /^import .*\/repetitions\.ts";$/m.test(readFileSync(join(import.meta.dirname, path), "utf8")),
-  );
+/** `.ci/run` runs two long parts together with the costly files, which keep the other cores busy. */
+function longFilesIn(mode: string): string[] {
+  if (mode === "costly") return [...filesOfPart("example"), ...filesOfPart("replay")];
+  return mode === "long" ? [long, ...filesOfPart("repetitions")] : [long];
+}
 
 /** The modes "short" and "costly" divide the first two tiers between them. */
 function leftOutIn(mode: string): readonly string[] {
   if (mode === "short") return costlyFiles;
-  return mode === "costly" ? testFiles().filter((path) => !costlyFiles.includes(path)) : [];
+  return mode === "costly" ? testFiles.filter((path) => !costlyFiles.includes(path)) : [];
 }
 
 export default defineConfig(({ mode }) => ({
@@ -78,7 +73,7 @@ export default defineConfig(({ mode }) => ({
         extends: true,
         test: {
           name: "long",
-          include: [long, ...(mode === "long" ? filesWithRepetitions() : [])],
+          include: longFilesIn(mode),
           env: { FAULTLINE_REPETITIONS: "full" },
         },
       },

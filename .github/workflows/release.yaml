@@ -15,7 +15,27 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        shard: [1, 2, 3]
+        part:
+          - replay
+          - example
+          - real-bugs
+          - simulator
+          - go
+          - etcd
+          - native
+          - crash-tests
+          - services
+          - harness
+          - checks
+          - drills
+          - drill-targets
+          - member
+          - file-steps
+          - runbooks
+          - compat
+          - manual
+          - package
+          - repetitions
     # Drills create network namespaces, mounts and loop devices.
     container: { image: "node:20-bookworm", options: --privileged --init }
     steps:
@@ -23,7 +43,7 @@ jobs:
       - run: git config --global --add safe.directory "$PWD"
       - run: bash .ci/install-packages
       - run: npm ci
-      - run: npm run test:long -- --shard=${{ matrix.shard }}/3
+      - run: npm run test:long -- ${{ matrix.part }}
 
   pack:
     needs: long-tests

@@ -2,10 +2,13 @@
  * A file without `.real` or `.long` in its name gives the same result on a machine of any speed. So it neither waits for
  * real time nor starts a server, also not through a helper. No test at all is repeated until it passes.
  */
+import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { parse } from "yaml";
 import { costlyFiles } from "../kit/costly-files.ts";
+import { filesOfPart, longParts } from "../kit/long-parts.ts";
 import { resolveImport, root, type SourceFile, sourceFiles } from "./sources.ts";
 
 const files = new Map(sourceFiles(["test"]).map((file) => [file.path, file]));
@@ -66,6 +69,27 @@ test("no test and no configuration repeats a failed test", () => {
 
 test("each costly file exists, and belongs to the first two tiers", () => {
   expect(costlyFiles.filter((path) => !files.has(path) || path.endsWith(".long.test.ts"))).toEqual([]);
+});
+
+test("each long file, and each file with repetitions, is in exactly one part of kit/long-parts.ts", () => {
+  const wanted = tests.filter(
+    (file) => file.path.endsWith(".long.test.ts") || importsOf(file).includes("test/kit/repetitions.ts"),
+  );
+  const parts = longParts.map(filesOfPart);
+  expect(parts.flat().toSorted()).toEqual(wanted.map(({ path }) => path).toSorted());
+  // Without a file, Vitest would run the whole tier.
+  expect(parts).not.toContainEqual([]);
+});
+
+test("a release runs each long part", () => {
+  const { jobs } = parse(readFileSync(join(root, ".github/workflows/release.yaml"), "utf8"));
+  expect(jobs["long-tests"].strategy.matrix.part).toEqual(longParts);
+});
+
+test("an unknown name of a long part is refused with the list of parts", () => {
+  const command = ["--import", "tsx", "test/kit/run-long.ts", "nothing"];
+  const { status, stderr } = spawnSync(process.execPath, command, { cwd: root, encoding: "utf8" });
+  expect([status, stderr]).toEqual([2, expect.stringContaining(longParts.join(" "))]);
 });
 
 const sample = (code: string): SourceFile => ({ path: "test/mvcc/a.test.ts", text: code, code, imports: [] });
