@@ -33,6 +33,7 @@ describe("faultline check", () => {
       "checks",
       "workload",
       "otherLines",
+      "tool",
     ]);
     expect(verdict).toMatchObject({ verdict: "holds", method: "search", operations: 77 });
   });
