@@ -3,14 +3,16 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, cpSync, readdirSync, writeFileSync } from "node:fs";
+import { chmodSync, cpSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { whyNoNativeGuests } from "../../sim/guest/native/support.ts";
 import { builtProgram } from "../kit/build.ts";
+import { whyNoImages, writeBusyBoxImage } from "../kit/images.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { waitUntil } from "../kit/wait-until.ts";
 import { buildMsMax, whyNoGo } from "./guest/go.ts";
-import { goManifests, manifests } from "./manifests.ts";
+import { folderManifests, goManifests, manifests } from "./manifests.ts";
 import { failingScenario, scenarioText } from "./scenario-texts.ts";
 
 function newMachine(): string {
@@ -109,5 +111,76 @@ test.skipIf(whyNoGo()).each(goManifests)(
 
     const merged = await job(checkout, manifest.mergeCommand, variables);
     expect(merged.output).toMatch(/^unknown +\d+ runs? of 1 shard, 0 failed.*shards 2 to \d+ of \d+ are missing/ms);
+  },
+);
+
+const composeText = JSON.stringify({
+  name: "test",
+  services: {
+    app: {
+      image: "app:1",
+      command: ["sleep", "9999999"],
+      working_dir: "/home/app",
+      volumes: [{ type: "bind", source: "./commands", target: "/opt/antithesis/test/v1/save" }],
+    },
+  },
+});
+
+/** Stands for Docker. It saves the layout at $LAYOUT, which only the job with the images has. */
+const docker = `case "$*" in
+  "compose pull"* | "compose build") ;;
+  *"config --images") echo app:1 ;;
+  *"-o compose.json") cp compose.yaml compose.json ;;
+  compose*config*) echo '${composeText}' ;;
+  "save -o "*" app:1") tar -C "$LAYOUT" -cf "$3" . ;;
+  *) exit 1 ;;
+esac`;
+
+/** A kill of its driver can leave an empty file. */
+function newCheckout(hasCompose: boolean): string {
+  const [machine, commands] = [newMachine(), hasCompose ? "test/commands" : "test"];
+  mkdirSync(join(machine, commands), { recursive: true });
+  const scripts = {
+    "node_modules/.bin/docker": docker,
+    [`${commands}/first_create`]: "echo old >state; sync",
+    [`${commands}/singleton_driver_save`]: "echo new >state; echo newer >state",
+    [`${commands}/eventually_whole`]: "[ -s state ] || { echo the state is empty; exit 1; }",
+  };
+  for (const [path, text] of Object.entries(scripts))
+    writeFileSync(join(machine, path), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+  if (hasCompose) writeFileSync(join(machine, "test/compose.yaml"), composeText);
+  return machine;
+}
+
+test.skipIf(whyNoNativeGuests() ?? whyNoImages()).each(folderManifests)(
+  "$name merges two shards of a folder, keeps their failure, and runs that first next time",
+  async (manifest) => {
+    const { carried, variables, images } = manifest;
+    const checkout = (): string => newCheckout(images !== undefined);
+    const [saving, merging] = [checkout(), checkout()];
+    const carry = (from: string, to: string): void => cpSync(from, to, { recursive: true });
+    if (images !== undefined) {
+      const LAYOUT = join(saving, "layout");
+      writeBusyBoxImage(LAYOUT, "app:1");
+      expect(await job(saving, `set -e; ${images.command}`, { ...variables, LAYOUT })).toEqual({ code: 0, output: "" });
+    }
+    const shard = async (index: number, isNext = false) => {
+      const cwd = carried === undefined ? merging : checkout();
+      for (const path of images?.paths.map((it) => it.replace(/^[^/]+/, "test")) ?? [])
+        carry(join(saving, path), join(cwd, path));
+      if (carried && isNext) carry(join(merging, carried.save), join(cwd, carried.restore));
+      const two = { TOTAL: "2", CI_NODE_TOTAL: "2", JOB_COMPLETIONS: "2", HOME: temporaryFolder() };
+      const command = `${manifest.shardCommand} --search-runs 12 --no-shrink --jobs 1`;
+      const result = await job(cwd, command, { ...variables, ...manifest.variablesOfShard(index), ...two });
+      expect(result.code, result.output).toBeLessThan(2);
+      if (carried) carry(join(cwd, carried.upload), join(merging, carried.download));
+      return result;
+    };
+    for (const index of [0, 1]) await shard(index);
+
+    const merged = await job(merging, manifest.mergeCommand, variables);
+    expect(merged.output).toMatch(/the state is empty.*known\/\S+ \(new\).*^violated .* of 2 shards/ms);
+    expect(merged.code).toBe(1);
+    expect(await shard(0, true)).toMatchObject({ code: 1, output: expect.stringMatching(/known +\S*command-failed/) });
   },
 );

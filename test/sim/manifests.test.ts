@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
 import { parseShard, shardOfRunner } from "../../reports/cli/shard.ts";
-import { goManifests, type Manifest, manifests } from "./manifests.ts";
+import { folderManifests, goManifests, type Manifest, manifests } from "./manifests.ts";
 
 function expectShardsOf(manifest: Manifest, words: RegExp): void {
   for (const index of [0, manifest.shards - 1]) {
@@ -21,4 +21,8 @@ test.each(goManifests)("the jobs of $name are the shards of a search of a Go ser
   expectShardsOf(manifest, /faultline sim (?=.*--search-s 600 )(?=.*--target \.\/kv\.ts )/);
   const cache = manifest.variables["FAULTLINE_CACHE"];
   expect(manifest.builds).toEqual({ upload: cache, download: cache });
+});
+
+test.each(folderManifests)("the jobs of $name are the shards of a search of a folder", (manifest) => {
+  expectShardsOf(manifest, /faultline sim (?=.*--search-s 600 )(?=.*--target \.\/test )/);
 });

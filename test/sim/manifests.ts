@@ -3,7 +3,7 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseAllDocuments } from "yaml";
+import { parse, parseAllDocuments } from "yaml";
 import { root } from "../tidy/sources.ts";
 
 type Variables = { readonly [name: string]: string };
@@ -24,6 +24,11 @@ export interface GoManifest extends Manifest {
   readonly compileCommand: string;
   /** The folder that the compiling job passes on, and its place in a shard. */
   readonly builds: { readonly upload: string; readonly download: string };
+}
+
+export interface FolderManifest extends Manifest {
+  /** Only for a compose file: the script that saves its images, and the paths that reach the shards. */
+  readonly images?: { readonly command: string; readonly paths: readonly string[] };
 }
 
 const textOf = (file: string): string => readFileSync(join(root, "sim/campaign/manifests", file), "utf8");
@@ -132,6 +137,27 @@ function goOnGitlab(file: string): GoManifest {
   };
 }
 
+function folderOnKubernetes(): FolderManifest {
+  const manifest = kubernetes();
+  const lines = textOf("folder/kubernetes.Dockerfile").match(/(?<=^# {3}).+/gm) ?? [];
+  return { ...manifest, variables: { ...manifest.variables, ...parse(lines.join("\n").replace("/src/", "./")) } };
+}
+
+function folderOn(read: (file: string) => Manifest, file: string): FolderManifest {
+  const [manifest, [{ jobs, images }]] = [read(file), documentsOf(file)];
+  const saving = jobs?.images
+    ? { command: stepIn(jobs.images, "docker").run, paths: [stepIn(jobs.images, "upload-artifact").with.path] }
+    : images && { command: images.script.join("\n"), paths: images.artifacts.paths };
+  return { ...manifest, name: file, variables: withFirstSeed(manifest), ...(saving && { images: saving }) };
+}
+
+export const folderManifests: readonly FolderManifest[] = [
+  folderOnKubernetes(),
+  ...["folder", "compose"].flatMap((kind) => [
+    folderOn(github, `${kind}/github.yaml`),
+    folderOn(gitlab, `${kind}/gitlab.yaml`),
+  ]),
+];
 export const manifests: readonly Manifest[] = [kubernetes(), github("github.yaml"), gitlab("gitlab.yaml")];
 export const goManifests: readonly GoManifest[] = [
   goOnKubernetes(),

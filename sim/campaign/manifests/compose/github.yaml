@@ -1,0 +1,101 @@
+# Saves the images of a compose file once, and searches its services on 4 shards of GitHub Actions. Copy this file to
+# .github/workflows of a project that depends on faultline.
+name: faultline
+on:
+  workflow_dispatch:
+  schedule: [{ cron: "17 2 * * *" }]
+permissions:
+  contents: read
+concurrency: faultline
+env:
+  # The folder of your compose file. Put settings into its .env.
+  TARGET: ./test
+  # Seconds of search on each shard. The command takes at most a fifth of this plus 75 s longer.
+  SEARCH_S: "600"
+  # Each run of the workflow tries new plans.
+  FIRST_SEED: ${{ github.run_number }}0000000
+
+jobs:
+  # Two builds of an image differ, so all shards get the images of this job.
+  images:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+      - run: |
+          cd "$TARGET"
+          docker compose pull --ignore-buildable
+          docker compose build
+          mkdir -p images
+          docker compose config --images | xargs docker save -o images/all.tar
+      - uses: actions/upload-artifact@v6
+        with:
+          name: images
+          path: ${{ env.TARGET }}/images
+          retention-days: 7
+          overwrite: true
+
+  shard:
+    needs: images
+    runs-on: ubuntu-24.04
+    strategy:
+      fail-fast: false
+      # Only the number of entries matters.
+      matrix:
+        shard: [1, 2, 3, 4]
+    env:
+      INDEX: ${{ strategy.job-index }}
+      TOTAL: ${{ strategy.job-total }}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 22 }
+      - run: npm ci
+      - uses: actions/download-artifact@v7
+        with:
+          name: images
+          path: ${{ env.TARGET }}/images
+      - uses: actions/cache/restore@v5
+        with:
+          path: campaign/known
+          key: faultline-known-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: faultline-known-
+      - run: >-
+          npm exec --no -- faultline sim --search-s "$SEARCH_S" --target "$TARGET" --seed "$FIRST_SEED" --shard "$((INDEX + 1))/$TOTAL"
+          --known campaign/known --accepted accepted-causes --out "campaign/results/$INDEX"
+        # Raise it with SEARCH_S. Keep it below the limit of the job, so that the results are uploaded.
+        timeout-minutes: 25
+      - uses: actions/upload-artifact@v6
+        if: always()
+        with:
+          name: shard-${{ strategy.job-index }}
+          path: campaign
+          overwrite: true
+
+  merge:
+    needs: shard
+    if: always()
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 22 }
+      - run: npm ci
+      - uses: actions/download-artifact@v7
+        with:
+          pattern: shard-*
+          path: campaign
+          merge-multiple: true
+      # Writes the summary of the job, and an annotation for each cause of failure.
+      - run: npm exec --no -- faultline merge campaign/results --known campaign/known --accepted accepted-causes --out campaign/results
+      - uses: actions/cache/save@v5
+        # Without any artifact, an empty directory would replace the known failures.
+        if: always() && hashFiles('campaign/known/**/*.json') != ''
+        with:
+          path: campaign/known
+          key: faultline-known-${{ github.run_id }}-${{ github.run_attempt }}
+      - uses: actions/upload-artifact@v6
+        if: always()
+        with:
+          name: report
+          path: campaign
+          overwrite: true
