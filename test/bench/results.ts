@@ -5,7 +5,7 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus } from "node:os";
 import { join } from "node:path";
-import { faultlineVersion } from "../../scenarios/history/tested.ts";
+import { faultlineVersion } from "../../scenarios/version.ts";
 
 export interface Row {
   readonly what: string;
