@@ -17,7 +17,9 @@ const long = "test/**/*.long.test.ts";
  * All other files share their workers, so that each worker loads and optimizes the product only once.
  */
 const isolated = [
-  "test/sim/program/*",
+  "test/sim/program/*.real",
+  // The first run of a process must equal the later ones.
+  "test/sim/program/same-seed",
   "test/sim/guest/{causes,client-sandbox,ends,go-packages,store-moments,stores}",
   "test/sim/native/each-fault",
   "test/sim/native/projects",
@@ -29,6 +31,8 @@ const isolated = [
   "test/planted/reproductions",
   "test/server/idle-load",
 ].map((name) => `${name}{,.real}.test.ts`);
+/** These files seed random numbers too. They set no real timers, so they can share workers with each other. */
+const programs = "test/sim/program/*.test.ts";
 const noEngine = `unix://${join(import.meta.dirname, "no-engine.sock")}`;
 const shared = { isolate: false, setupFiles: ["./test/kit/shared-worker.ts"] };
 
@@ -67,7 +71,21 @@ export default defineConfig(({ mode }) => ({
       { extends: true, test: { name: "isolated", include: isolated, exclude: [long, ...leftOutIn(mode)] } },
       {
         extends: true,
-        test: { name: "quick", include: [all], exclude: [real, long, ...isolated, ...leftOutIn(mode)], ...shared },
+        test: {
+          name: "programs",
+          include: [programs],
+          exclude: [long, ...isolated, ...leftOutIn(mode)],
+          isolate: false,
+        },
+      },
+      {
+        extends: true,
+        test: {
+          name: "quick",
+          include: [all],
+          exclude: [real, long, programs, ...isolated, ...leftOutIn(mode)],
+          ...shared,
+        },
       },
       {
         extends: true,

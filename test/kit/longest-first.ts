@@ -4,7 +4,7 @@
  */
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 
-const projects = ["long", "real", "isolated", "quick"];
+const projects = ["long", "real", "isolated", "programs", "quick"];
 
 const rank = ({ project }: TestSpecification): number => projects.indexOf(project.name);
 
