@@ -42,6 +42,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
 import type { DoubtfulBytes, LogOperation, WriteId } from "../../core/index.ts";
 import { assert, unreachable } from "../../core/index.ts";
+import { contentEnd } from "./disk/content-end.ts";
 import type { DiskReserve } from "./disk/disk-reserve.ts";
 import type { DurableRecord } from "./disk/durable-record.ts";
 import type { FaultPoints } from "./disk/fault-points.ts";
@@ -126,7 +127,7 @@ export function rewriteDoubtful(directory: string, doubtful: readonly DoubtfulBy
     try {
       const bytes = new Uint8Array(Math.max(0, fstatSync(handle).size - offset));
       const length = readSync(handle, bytes, 0, bytes.length, offset);
-      const end = bytes.subarray(0, length).findLastIndex((byte) => byte !== 0) + 1;
+      const end = contentEnd(bytes.subarray(0, length));
       writeSmall(handle, bytes.subarray(0, end), offset);
       fdatasyncSync(handle);
     } finally {

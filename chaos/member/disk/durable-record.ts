@@ -9,6 +9,7 @@
  * the new line.
  */
 import { closeSync, constants, openSync, readFileSync, writeSync } from "node:fs";
+import { contentEnd } from "./content-end.ts";
 
 /** The log is durable up to here. An empty segment name: nothing is durable. */
 export interface DurablePlace {
@@ -42,7 +43,7 @@ export class DurableRecord {
 export function endOfLog(segments: readonly { readonly name: string; readonly bytes: Uint8Array }[]): DurablePlace {
   const last = segments.at(-1);
   if (last === undefined) return { segment: "", offset: 0 };
-  return { segment: last.name, offset: last.bytes.findLastIndex((byte) => byte !== 0) + 1 };
+  return { segment: last.name, offset: contentEnd(last.bytes) };
 }
 
 /** @returns undefined if no member has written a record */

@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { contentEnd } from "../../../chaos/member/disk/content-end.ts";
 import { LogDisk, readSegments, rewriteDoubtful } from "../../../chaos/member/disk.ts";
 import { type LogOperation, type WriteId, writeIdOf } from "../../../core/index.ts";
 
@@ -125,6 +126,16 @@ test("rewriting doubtful bytes changes no byte of the segment", async () => {
   rewriteDoubtful(directory, [{ segment: "a", offset: 0 }]);
   rewriteDoubtful(directory, [{ segment: "a", offset: 5_000_000 }]);
   expect(readSegments(directory)).toEqual(before);
+});
+
+test("the content of a segment ends after its last byte that is not zero", () => {
+  const lengths = [0, 1, 4_095, 4_096, 4_097, 8_192, 20_000];
+  for (const end of lengths) {
+    for (const zeros of lengths) {
+      const bytes = new Uint8Array(end + zeros).fill(1, Math.max(0, end - 1), end);
+      expect(contentEnd(bytes), `${zeros} zeros follow`).toBe(end);
+    }
+  }
 });
 
 test("a segment grows ahead of its content, but not beyond its expected size", async () => {
