@@ -17,6 +17,8 @@ export interface MemberSetup {
   readonly log: Log;
   /** The variables of the service manager. They are empty inside another program, which notifies systemd itself. */
   readonly environment: Environment;
+  /** Called once, after the member's code is loaded and before its data is read. */
+  readonly onLoaded?: () => void;
 }
 
 const restartLoopMs = 10_000;
@@ -31,7 +33,7 @@ export class RunningMember {
 
   /** @throws StartError, BackendError or LogError if the member cannot start; everything it opened is closed then */
   static async start(setup: MemberSetup): Promise<RunningMember> {
-    return new RunningMember(setup, await startIncarnation(setup));
+    return new RunningMember(setup, await startIncarnation(setup, setup.onLoaded));
   }
 
   private constructor(setup: MemberSetup, first: MemberProcess) {
@@ -88,7 +90,10 @@ export class RunningMember {
  * Binds the addresses for clients, then loads and starts the member. Clients can connect from the first moment, and
  * their calls wait until the member serves.
  */
-async function startIncarnation({ flags, log, environment }: MemberSetup): Promise<MemberProcess> {
+async function startIncarnation(
+  { flags, log, environment }: MemberSetup,
+  onLoaded?: () => void,
+): Promise<MemberProcess> {
   const tooFew = descriptorProblem(descriptorLimit());
   if (tooFew !== undefined) throw new StartError("cannot start", tooFew);
   const clientAddresses = await ClientAddresses.open(flags, log).catch((error: Error) => {
@@ -99,6 +104,7 @@ async function startIncarnation({ flags, log, environment }: MemberSetup): Promi
       const problem = nativeLibraryProblem(error);
       throw problem === undefined ? error : new StartError("cannot start", problem);
     });
+    onLoaded?.();
     return await startMemberProcess(flags, log, clientAddresses, environment);
   } catch (error) {
     clientAddresses.close();

@@ -46,11 +46,10 @@ export async function serve(
     return 1;
   }
   reportUnexpectedErrors(log);
-  tuneV8();
   for (const warning of read.warnings) log.warn(warning);
   log.info("Running: ", { args: ["etcd", ...argv] });
   try {
-    return await endOf(await start({ flags: read.flags, log, environment: process.env }));
+    return await endOf(await start({ flags: read.flags, log, environment: process.env, onLoaded: tuneV8 }));
   } catch (error) {
     if (!(error instanceof StartError || error instanceof BackendError || error instanceof LogError)) {
       return reportSystemError(error, log);

@@ -20,6 +20,7 @@ const growthPercentMax = 300;
 /** V8 prints an error for a flag that it does not know, so later releases keep their defaults. */
 const nodeMajorMax = 24;
 
+/** Call it after the modules are loaded. Once a flag has changed, V8 rejects the stored bytecode of Node's own modules. */
 export function tuneV8(): void {
   if (Number.parseInt(process.versions.node, 10) > nodeMajorMax || /--heap[-_]growing/.test(nodeOptions())) return;
   // V8 reads the flag at the end of each full collection.
