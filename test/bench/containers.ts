@@ -4,14 +4,16 @@
  *     npm run build && node --import tsx test/bench/containers.ts
  */
 import assert from "node:assert";
-import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { writePaymentExample } from "../kit/host-images.ts";
-import { cpuS } from "./cost/cpu-time.ts";
+import { waitUntil } from "../kit/wait-until.ts";
 import { printFigure } from "./cost/figure.ts";
 import { costsInTurns } from "./folder-costs.ts";
+import { cpuMs } from "./servers.ts";
 
 const build = join(import.meta.dirname, "../..");
 const cwd = mkdtempSync(join(tmpdir(), "faultline-bench-containers-"));
@@ -20,8 +22,8 @@ const target = join(folder, "compose.json");
 
 try {
   writePaymentExample(folder);
-  const [, value = 0] = [costOfCommand(), costOfCommand()];
-  printFigure({ what: "a second command, to the end of its first run", unit: "CPU s", value });
+  await costOfStart();
+  printFigure({ what: "a second command, until its first run begins", unit: "CPU s", value: await costOfStart() });
   const [procfileS = Number.NaN, imageS = Number.NaN] = await costsInTurns([folder, target], 20);
   printFigure({ what: "a run of payment from its Procfile", unit: "CPU s", value: procfileS });
   printFigure({ what: "a run of payment from an image", unit: "CPU s", value: imageS });
@@ -29,10 +31,18 @@ try {
   rmSync(cwd, { recursive: true, force: true });
 }
 
-function costOfCommand(): number {
+/** The first run has begun when the command has printed its world, and has a guest as its child. */
+async function costOfStart(): Promise<number> {
   const words = [join(build, "dist/faultline.js"), "sim", "--target", target, "--search-runs", "1", "--jobs", "1"];
-  const beganS = cpuS();
-  const { stdout, stderr } = spawnSync(process.execPath, words, { cwd, encoding: "utf8" });
-  assert.match(stdout + stderr, /1 run, 0 failed/);
-  return cpuS() - beganS;
+  const command = spawn(process.execPath, words, { cwd });
+  const [{ pid }, ended] = [command, once(command, "close")];
+  assert(pid !== undefined);
+  let output = "";
+  for (const stream of [command.stdout, command.stderr]) stream.on("data", (text) => (output += text));
+  const hasChild = (thread: string) => readFileSync(`/proc/${pid}/task/${thread}/children`).length > 0;
+  await waitUntil(() => /^world/m.test(output) && readdirSync(`/proc/${pid}/task`).some(hasChild), "the first run");
+  const costS = cpuMs({ pid }) / 1_000;
+  await ended;
+  assert.match(output, /1 run, 0 failed/);
+  return costS;
 }
