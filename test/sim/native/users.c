@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
+#include <sys/file.h>
 #include <sys/fsuid.h>
 #include <sys/prctl.h>
 #include <sys/sendfile.h>
@@ -136,6 +137,21 @@ static void processes(void) {
   IS(!waitid(P_ALL, 0, &info, WEXITED) && info.si_status == 7 && info.si_uid == 5);
 }
 
+/* In a container, this program is an unchanged file of the image until the chmod. */
+static void locks(void) {
+  char *path = realpath("/proc/self/exe", 0);
+  int file = open(path, O_RDONLY);
+  struct flock shared = {F_RDLCK}, wanted = {F_WRLCK};
+  OK(flock(file, LOCK_EX)); OK(fcntl(file, F_SETLK, &shared)); OK(fsync(file)); OK(fdatasync(file));
+  for (int round = 0; round < 2; round++) {
+    CHILD(int own = open(path, O_RDONLY); FAILS(EWOULDBLOCK, flock(own, LOCK_SH | LOCK_NB));
+          OK(fcntl(own, F_GETLK, &wanted)); IS(wanted.l_type == F_RDLCK && wanted.l_pid == 1));
+    OK(chmod(path, 0775));
+  }
+  close(file);
+  CHILD(OK(flock(open(path, O_RDONLY), LOCK_EX | LOCK_NB)); IS(has(path, "ELF")));
+}
+
 int main(int count, char **words) {
   if (count > 1) {
     char text[80];
@@ -144,6 +160,6 @@ int main(int count, char **words) {
   }
   if (getpid() != 1) return 1;
   umask(0); mkdir("work", 0755); OK(chdir("work")); setgroups(0, 0);
-  ids(); files(); programs(); peers(); processes();
+  locks(); ids(); files(); programs(); peers(); processes();
   puts("done");
 }
