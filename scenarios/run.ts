@@ -171,6 +171,8 @@ export interface StoryStep {
   readonly text: string;
   /** The member or the process of a program that acts by itself. */
   readonly actor?: string;
+  /** The container in which that actor runs, if it is a command of a folder. */
+  readonly container?: string;
   /** The role and term of each member after the step. */
   readonly beliefs?: string;
   /** The step is part of the contradiction. */

@@ -3,7 +3,7 @@
  * at which their messages begin.
  */
 
-import { testMachine } from "../../scenarios/folder/folder.ts";
+import { kindOf, testMachine } from "../../scenarios/folder/folder.ts";
 import type { StoryStep } from "../../scenarios/run.ts";
 import type { RunEvent } from "./events.ts";
 import { type Selection, stepNumbersOf } from "./select.ts";
@@ -21,13 +21,22 @@ export function onMachines(events: readonly RunEvent[], steps: readonly StorySte
     if (event.call !== undefined) {
       const step = kind === "request" ? steps.findIndex(({ call }) => call === event.call) : -1;
       const { position, atMs = 0 } = event;
-      return step < 0 ? [] : { kind: "note", position, atMs, lane: testMachine, text: steps[step]?.text ?? "", step };
+      if (step < 0) return [];
+      const command = steps.slice(0, step).findLast(({ actor }) => actor && kindOf(actor));
+      return {
+        kind: "note",
+        position,
+        atMs,
+        lane: command?.container ?? testMachine,
+        text: steps[step]?.text ?? "",
+        step,
+      };
     }
     if (programEvent === undefined) return isRoutine ? [] : event;
     const step = told.get(programEvent);
     return step === undefined
       ? []
-      : { ...event, lane: isOfMember ? lane : testMachine, text: step.text, isOfMember: true };
+      : { ...event, lane: isOfMember ? lane : (step.container ?? testMachine), text: step.text, isOfMember: true };
   });
 }
 

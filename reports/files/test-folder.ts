@@ -128,7 +128,9 @@ export function readFolderWith(target: string, named: NamedServices, findCertifi
         isExecutable(join(path, name)),
     )
     .map((name): Untested => ({ kind: "file", name, reason: "its name has no prefix of a command", isLasting: true }));
+  const unused = services.length === 0 && names.find((name) => composeFileName.test(name));
   const folder = {
+    ...(unused && { unusedComposeFile: join(path, unused) }),
     ...(scripts.some(checksHistory) && ownHistory),
     ...settings,
     ...copyIn(path),

@@ -8,6 +8,8 @@ const triggers = [
   "without any fault",
   "with /tmp on another file system",
   "after SIGTERM",
+  // A container can have another one than SIGTERM.
+  "after a stop signal",
   "after a lost reply",
   "after a kill",
   "after a late request",
@@ -31,6 +33,7 @@ export const severityOf = (cause: { readonly trigger?: Trigger | undefined } | u
 export const broaderTriggers: { readonly [Special in Trigger]?: readonly Trigger[] } = {
   "with /tmp on another file system": ["after a disk error"],
   "after SIGTERM": ["after a kill"],
+  "after a stop signal": ["after SIGTERM", "after a kill"],
   "after a lost reply": ["after a partition", "after a kill"],
   "after a late request": ["after a partition", "after a pause"],
   "after a clock jump": ["after a pause"],

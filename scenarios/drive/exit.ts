@@ -43,6 +43,8 @@ export interface Exit {
   readonly isChild?: boolean | undefined;
   /** It is neither a server nor a worker, but a program whose result its parent handles. Only the simulator knows that. */
   readonly isTool?: boolean | undefined;
+  /** The signal that asks its node to shut down. Absent: SIGTERM. */
+  readonly stopSignal?: string;
   /** The command has not waited for its children after SIGTERM, so a drill may have missed the end of the server. */
   readonly isOfWrapper?: boolean | undefined;
   /** Of the thread that has crashed, innermost first. Only native guests have this field and the next two. */

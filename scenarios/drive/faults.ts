@@ -207,7 +207,8 @@ const shutDown = onMember<FaultOf<"terminate" | "shutDown">>(function* (name, fa
   const end = yield* machines.shutDown(name, withinMs, fault.fault === "shutDown" ? run.world.missed : undefined);
   // A healing does not wait for the shutdown of an interrupt.
   restartIfHealed(name, run);
-  return yield* ifSilent(shutdownResultOf(name, end, { withinMs, target: fault.target }), machines);
+  const signal = machines.stopSignalOf?.(name);
+  return yield* ifSilent(shutdownResultOf(name, end, { withinMs, target: fault.target }, signal), machines);
 });
 
 const hitConnection: Row<FaultOf<"dropReply" | "delayRequest">> = (fault, { machines }) =>
@@ -429,8 +430,9 @@ export function shutdownResultOf(
   name: string,
   end: End | undefined,
   { withinMs, target }: Pick<FaultOf<"shutDown">, "withinMs" | "target">,
+  signal = "SIGTERM",
 ): FaultResult {
-  const result = (how: string) => ({ members: [name], detail: `SIGTERM${roleNote(target)}; ${how}` });
+  const result = (how: string) => ({ members: [name], detail: `${signal}${roleNote(target)}; ${how}` });
   if (end === undefined) return { ...result(`it was killed after ${withinMs} ms`), brokenRule: "shutdown-late" };
   if (end.reason !== "errorAtStop" && !isCrash(end.reason)) return result(`it ended (${statusText(end.status)})`);
   const reason = crashReasonIn(end.log) ?? "its log is empty";

@@ -49,6 +49,8 @@ export interface Machines extends Roster {
    * @param missed only the simulator gets it, and calls it before that kill
    */
   shutDown(name: string, withinMs: number, missed?: OnMissedLimit): Work<End | undefined>;
+  /** The signal that `shutDown` sends, if it can be another one. */
+  stopSignalOf?(name: string): string;
   /** Starts members that are down. Returns a remark on each one that needed more than a start. */
   start(names: readonly string[], how: { readonly isHealing: boolean }): Work<readonly string[]>;
   /** Returns false if it is down or paused already. */

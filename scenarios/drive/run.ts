@@ -273,7 +273,8 @@ export class Run {
     const [counted, machines] = [[...this.ends.running], this.#machines];
     const running = { counted, seen: machines?.names.filter((name) => machines.stateOf(name) !== "down") ?? counted };
     if (isComplete) assertBalance({ plan, ...verdict, openFaults: this.log.open, running });
-    const excused = sumExcused([ofNodes.excused, this.#server.ownLoad?.excused()]);
+    const { ownLoad } = this.#server;
+    const excused = ownLoad ? ownLoad.excused(ofNodes.excused) : sumExcused([ofNodes.excused]);
     return {
       ...{ scenario: plan.scenario, seed: plan.seed, plan, history, ...verdict, situations },
       ...(excused && { excused }),

@@ -65,7 +65,8 @@ export interface DrivenRun {
 
 /** Programs that make their own calls, and check the results themselves. */
 export interface OwnLoad extends Pick<BesideLoad, "checks" | "untested"> {
-  excused(): Excused;
+  /** Adds its excused errors to those of the nodes. */
+  excused(ofNodes: Excused | undefined): Excused | undefined;
   /** It must make, skip or drop each of the faults. */
   drive(run: DrivenRun, faults: readonly PlannedFault[]): Work;
 }

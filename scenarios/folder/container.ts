@@ -9,6 +9,15 @@ export interface ContainerUser {
   readonly groups: readonly number[];
 }
 
+/** A service that would have to see the writes to a mount. */
+export interface Share {
+  readonly service: string;
+  /** A path within the mount, or empty for all of it. */
+  readonly part: string;
+  /** The service has these files only as that part of its mount of a whole project, so it may never use them. */
+  readonly inProject?: { readonly path: string; readonly part: string };
+}
+
 /** What covers a path of the image. `realPath` is absolute. */
 export type Mount = {
   readonly path: string;
@@ -17,8 +26,7 @@ export type Mount = {
   readonly filledFrom?: { readonly digest: string; readonly path: string };
   /** It begins with the files that this task has left in its own mount. */
   readonly preparedBy?: { readonly service: string; readonly path: string };
-  /** The services that would have to see a write. A part is a path within the mount, or empty for all of it. */
-  readonly shares?: readonly { readonly service: string; readonly part: string }[];
+  readonly shares?: readonly Share[];
 } & (
   | { readonly type: "bind"; readonly realPath: string }
   | { readonly type: "volume"; readonly copiesImage: boolean }

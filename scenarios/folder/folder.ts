@@ -72,6 +72,8 @@ export interface TestFolder extends FolderSettings {
   readonly services: readonly Service[];
   /** The parts of its compose file that have no effect. */
   readonly untested?: readonly Untested[];
+  /** The path of a compose file beside a crash test, which has none of the usual names. */
+  readonly unusedComposeFile?: string;
   /** Absent: the commands begin in an empty directory. */
   readonly copy?: CopySettings;
   /** Its scripts, or the files that they name, mention the report `antithesis_setup`. */

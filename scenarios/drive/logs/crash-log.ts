@@ -53,7 +53,7 @@ export function crashViolation(
   end: Exit & { readonly endedAtMs: number; readonly wasAsked?: boolean },
   written: readonly string[],
 ): Violation {
-  const { status, endedAtMs, wasAsked } = end;
+  const { status, endedAtMs, wasAsked, stopSignal = "SIGTERM" } = end;
   const how = statusText(status);
   const log = ownLinesOf(written);
   const entries = entriesIn(log);
@@ -70,7 +70,7 @@ export function crashViolation(
   const stack = [reason && stackOf(reason), ...nativeLinesOf(end)].filter(Boolean).join("\n");
   return {
     rule: wasAsked ? "shutdown-error" : "members-stay-up",
-    text: `${who} ${wasAsked ? "failed after SIGTERM" : "ended by itself"} at ${Math.round(endedAtMs)} ms (${how})${where}; ${logText(reasons, entries.at(-1))}`,
+    text: `${who} ${wasAsked ? `failed after ${stopSignal}` : "ended by itself"} at ${Math.round(endedAtMs)} ms (${how})${where}; ${logText(reasons, entries.at(-1))}`,
     calls: [],
     watches: [],
     member,

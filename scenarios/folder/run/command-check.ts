@@ -105,6 +105,10 @@ export class CommandCheck {
     return this.#violations.length > 0;
   }
 
+  get hasRestartLoop(): boolean {
+    return this.#violations.some(({ rule }) => rule === "service-keeps-ending");
+  }
+
   get hasFaults(): boolean {
     return this.#faults.length > 0 || this.#refusedMoveMs !== undefined;
   }
@@ -329,8 +333,11 @@ export class CommandCheck {
 
   #add({ text, identity, ...rest }: Omit<Violation, "calls" | "watches"> & { readonly identity: string }): void {
     const when = this.#circumstance;
+    const unused = !this.hasFaults && this.#folder.unusedComposeFile;
+    const advice = unused && `no service has run; if the commands need those of ${unused}, give that file to --target`;
     this.#violations.push({
       ...rest,
+      ...(advice && { remedy: rest.remedy ? `${advice}; ${rest.remedy}` : advice }),
       text: `${when}, ${text}`,
       identity: `${identity}, ${when}`,
       trigger: when,
@@ -349,7 +356,11 @@ export class CommandCheck {
     if (this.#hasRounds) return "after rounds of faults";
     if (faults.some((fault) => "powerLoss" in fault && fault.powerLoss)) return "after a power loss";
     const named = triggersOfServices.find(([name]) => faults.some(({ fault }) => fault === name));
-    if (named !== undefined) return named[1];
+    const stopped = faults.flatMap((fault) => (fault.fault === "terminate" ? fault.target : []));
+    const hasOwnSignal = this.#folder.services.some(
+      ({ name, container }) => stopped.includes(name) && container && container.stop.signal !== "SIGTERM",
+    );
+    if (named !== undefined) return named[0] === "terminate" && hasOwnSignal ? "after a stop signal" : named[1];
     return faults.every(({ fault }) => fault === "kill") ? "after a kill" : "after a disk error";
   }
 }

@@ -5,7 +5,7 @@
 
 import { assert } from "../../../core/index.ts";
 import { type CheckResult, unknownResult } from "../../check/verdict.ts";
-import type { Excused } from "../../drive/excuses/ledger.ts";
+import { type Excused, sumExcused } from "../../drive/excuses/ledger.ts";
 import { statusText } from "../../drive/exit.ts";
 import { shortened } from "../../drive/logs/crash-log.ts";
 import { sdkAssertionsIn } from "../../drive/sdk-output.ts";
@@ -121,8 +121,11 @@ export class FolderRun implements OwnLoad {
     ];
   }
 
-  excused(): Excused {
-    return this.#check.ledger.excused;
+  /** If a service keeps ending, the exits of this run are a violation. */
+  excused(ofNodes: Excused = {}): Excused | undefined {
+    const { hasRestartLoop, ledger } = this.#check;
+    const kept = Object.entries(ofNodes).filter(([by]) => !(hasRestartLoop && by.startsWith("allowed exit")));
+    return sumExcused([Object.fromEntries(kept), ledger.excused]);
   }
 
   checks(): readonly CheckResult[] {

@@ -173,11 +173,6 @@ async function openContainers(machines: readonly ComposeMachine[], context: Comp
   );
   const all = sharedMountsOf(machines, {
     mountsOf: (machine) => mountsOf(machine, context, (key) => Object.keys(images.get(key)?.config.Volumes ?? {})),
-    onHidden(writer, path, other) {
-      const reason = `${other} does not see the writes of ${writer} to ${path} through its mount of the project`;
-      context.onNote(reason);
-      context.onIgnored(`volumes (${path})`, reason);
-    },
     imageWithFiles({ key }, path) {
       const opened = images.get(key);
       return opened && new ContainerFiles(opened.root, []).namesIn(path).length > 0 ? opened.image.digest : undefined;

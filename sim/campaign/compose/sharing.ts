@@ -7,7 +7,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { composeNameIn } from "../../../reports/files/folder-target.ts";
 import { isBelow } from "../../../reports/paths.ts";
-import type { Mount } from "../../../scenarios/folder/container.ts";
+import type { Mount, Share } from "../../../scenarios/folder/container.ts";
 import { type ComposeMachine, orderOf } from "./machines.ts";
 import type { SourcedMount } from "./mounts.ts";
 
@@ -26,8 +26,6 @@ export interface Sharing {
   mountsOf(machine: ComposeMachine): readonly SourcedMount[];
   /** The digest of its image, if that has files below the path. */
   imageWithFiles(machine: ComposeMachine, path: string): string | undefined;
-  /** Takes a mount whose writes another machine misses, although the run goes on. */
-  onHidden(writer: string, path: string, other: string): void;
 }
 
 /** Returns the mounts of each machine. Many tests never write to a shared mount, so only a run can refuse one. */
@@ -45,10 +43,7 @@ export function sharedMountsOf(
   });
   uses.sort((a, b) => a.rank - b.rank);
   return new Map(
-    machines.map(({ name }) => [
-      name,
-      uses.filter((it) => it.name === name).map((use) => withSharing(use, uses, sharing)),
-    ]),
+    machines.map(({ name }) => [name, uses.filter((it) => it.name === name).map((use) => withSharing(use, uses))]),
   );
 }
 
@@ -63,7 +58,7 @@ function awaitedBy(machine: ComposeMachine, all: readonly ComposeMachine[]): Pic
   return { earlier: tasks, rank: awaited.size };
 }
 
-function withSharing(use: Use, all: readonly Use[], { onHidden }: Sharing): Mount {
+function withSharing(use: Use, all: readonly Use[]): Mount {
   const { name, mount, source, earlier } = use;
   if (source === undefined) return mount;
   const twins = all.filter((it) => it !== use && it.source === source);
@@ -77,11 +72,10 @@ function withSharing(use: Use, all: readonly Use[], { onHidden }: Sharing): Moun
   const first = all.find((it) => it.source === source && it.filling !== undefined);
   const filledFrom = first?.filling !== undefined && first !== use && { digest: first.filling, path: first.mount.path };
   // `./data:/data` beside `.:/app` is common, and the mount of a whole project is meant for its code.
-  const shares = others.flatMap(({ name: service, source: other }) => {
+  const shares = others.flatMap(({ name: service, source: other, mount: { path } }): Share | [] => {
     if (other === undefined || !(isBelow(other, source) || isBelow(source, other))) return [];
     if (isBelow(other, source) || !isProject(other)) return { service, part: other.slice(source.length) };
-    onHidden(name, mount.path, service);
-    return [];
+    return { service, part: "", inProject: { path, part: source.slice(other.length) } };
   });
   return {
     ...mount,

@@ -116,6 +116,7 @@ export class GuestMachines implements Machines {
   }
 
   shutDown: Machines["shutDown"] = (name, withinMs, missed) => this.#node(name).shutDown(withinMs, missed);
+  stopSignalOf = (name: string): string => this.#node(name).stopSignal.name;
 
   start(names: readonly string[]): Work<readonly string[]> {
     return computed(() => {

@@ -61,7 +61,7 @@ export abstract class GuestNode {
   /** Undefined while it is down, or has told no role. */
   belief: Belief | undefined;
   /** It asks the process to shut down. */
-  protected stopSignal = sigterm;
+  stopSignal = { name: "SIGTERM", number: sigterm };
   protected readonly stage: Stage;
   protected readonly planned: PlannedMember;
   #lines: string[] = [];
@@ -231,7 +231,7 @@ export abstract class GuestNode {
         done(end.reason === "killed" ? undefined : end);
       };
       this.resume();
-      process?.signal(this.stopSignal);
+      process?.signal(this.stopSignal.number);
       const attempt = () => ready(this.process !== process);
       const limit = { rule: "shutdown-late", sinceMs: this.stage.nowMs(), limitMs: withinMs, attempt };
       this.stage.timeline.later(withinMs, () => {
@@ -272,7 +272,7 @@ export abstract class GuestNode {
     const log = exit.log ?? this.#lines;
     const logAgesMs = this.#lineTimes.agesOf(log, this.machine.timeline.nowMs);
     return endOf(
-      { ...exit, logAgesMs },
+      { ...exit, logAgesMs, stopSignal: this.stopSignal.name },
       {
         ...this.times.ended(),
         wasAsked: this.#afterEnd !== undefined,

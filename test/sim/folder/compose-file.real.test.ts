@@ -18,6 +18,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { untestedText } from "../../../reports/explain/untested-text.ts";
+import { CommandCheck } from "../../../scenarios/folder/run/command-check.ts";
 import { baselinesOf } from "../../../scenarios/folder/search/plans.ts";
 import { planFormat } from "../../../scenarios/plan/plan.ts";
 import { projectNameOf } from "../../../sim/campaign/compose/sources.ts";
@@ -176,7 +177,10 @@ describe.skipIf(whyNoImages() ?? whyNotNative())("a compose file", () => {
     const a = { build: {}, ports: [{ published: "8080", target: 80 }], volumes: [bind("typo")] };
     const { untested } = await read(folderOf({ a }, { eventually_a: "curl localhost:8080", driver_b: "" }));
     expect(untested?.at(-1)).toMatchObject({ kind: "file", name: "driver_b" });
-    await read(folderWith({ anytime_a: "", "docker-compose-3-node.yml": "" }));
+    const crashTest = await read(folderWith({ anytime_a: "", "docker-compose-3-node.yml": "" }));
+    const check = new CommandCheck(crashTest, { faults: [] });
+    check.noteHang("anytime_a");
+    expect(check.result(undefined).violations[0]?.remedy).toMatch(/3-node.yml, give that file to --target; /);
     expect(printed).toMatch(/typo does not exist.*not from your last build.*call a:80.*3-node.yml is not used/s);
   });
 
@@ -196,13 +200,6 @@ describe.skipIf(whyNoImages() ?? whyNotNative())("a compose file", () => {
 
   test("names the project of a saved image after the folder was renamed", async () => {
     await expect(read(folderOf({ client: { image: undefined, build: {} } }))).rejects.toThrow('add "name: shop"');
-  });
-
-  test("lists the writes that a mount of the project misses", async () => {
-    const { untested } = await read(
-      folderOf({ a: { volumes: [bind(".")] }, b: { volumes: [bind("up", "/up")] } }, { "up/a": "" }),
-    );
-    expect(untested).toMatchObject([{ reason: expect.stringContaining("a does not see the writes of b to /up") }]);
   });
 
   test("advises no archive if the engine only lacks the image", async () => {

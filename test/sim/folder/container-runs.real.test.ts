@@ -4,6 +4,9 @@
 import assert from "node:assert";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { runEventsOf } from "../../../reports/diagram/events.ts";
+import { onMachines } from "../../../reports/diagram/machines.ts";
+import { shownHistoryOf } from "../../../reports/explain/history/shown-history.ts";
 import { victimsOf } from "../../../scenarios/folder/folder.ts";
 import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import type { PlannedCommands, PointFault } from "../../../scenarios/plan/folder-plan.ts";
@@ -43,6 +46,11 @@ async function composed(services: object, networks = {}) {
     const { result, reached } = await runOnGuests(withCommands(plan, changes), defaultMode, {});
     return {
       verdict: result.verdict,
+      excused: result.excused,
+      faults: result.history.flatMap((it) => (it.type === "fault" ? it.detail : [])),
+      drawn: onMachines(runEventsOf(shownHistoryOf(result.history)), result.story ?? []).map(
+        (it) => `${it.lane}: ${it.text}`,
+      ),
       details: result.checks.map(({ detail }) => detail),
       lines: result.logLines?.map(({ text }) => text),
       untested: result.untested?.map(({ name }) => name),
@@ -117,6 +125,25 @@ describe.skipIf(lack)(`runs of containers${lack ? ` (${lack})` : ""}`, () => {
     expect(await run(at("shutDown", 1))).toMatchObject({ verdict: "holds", lines: ["bye", "/a"] });
     const faults = [{ atMs: 100, fault: { fault: "terminate", target: "db" } } as const];
     expect((await runOnGuests({ ...plan, faults })).result.verdict).toBe("holds");
+  });
+
+  test("a report names the stop signal of a container, and draws its commands on its lane", async () => {
+    const { run } = await composed({
+      db: {
+        ...sh(`trap 'sh -c "kill -SEGV \\$$"; exit' USR1; sleep 9999 & wait`),
+        stop_signal: "SIGUSR1",
+        environment: { CHECK: "false" },
+      },
+    });
+    const { problems, faults, drawn } = await run(at("shutDown"));
+    expect(problems.toSorted().join("\n")).toMatch(/^after a stop signal, eventually_a.*failed after SIGUSR1/s);
+    expect(faults[0]).toMatch(/^SIGUSR1; /);
+    expect(drawn).toContain("db: eventually_a starts");
+  });
+
+  test("the exits of a service that keeps ending are not excused", async () => {
+    const { run } = await composed({ db: sh("echo error: no way; exit 1") });
+    expect(await run()).toMatchObject({ problems: [expect.stringMatching(/after each start/)], excused: undefined });
   });
 
   test("a container knows the names of its networks, and a busy one without faults is listed", async () => {

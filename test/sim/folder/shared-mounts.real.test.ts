@@ -24,6 +24,13 @@ const serviceOf = (script: string, target: string) => ({
   ],
 });
 
+async function detailsWith(folder: string, last: string): Promise<string> {
+  const guest = (await guestOfTarget(`${folder}:LAST=${last}`)) ?? expect.unreachable();
+  const [plan = expect.unreachable()] = baselinesOf(keptFolder(guest.folder ?? expect.unreachable()), 1);
+  const { checks } = await guestScope.run(subjectOf(guest).complete(plan), defaultMode);
+  return checks.map(({ verdict, detail }) => `${verdict} ${detail}`).join("\n");
+}
+
 test.skipIf(whyNotNative() ?? whyNoImages())(
   "services get the files of a task, but no writes of each other",
   async () => {
@@ -45,13 +52,37 @@ test.skipIf(whyNotNative() ?? whyNoImages())(
       singleton_driver_a: "cat /notes/seen; exit 1",
     });
     writeBusyBoxImage(join(folder, "images"), "app:1", { files: { "out/seed": "seed\n", "in/hidden": "" } });
-    const detailsWith = async (last: string): Promise<string> => {
-      const guest = (await guestOfTarget(`${folder}:LAST=${last}`)) ?? expect.unreachable();
-      const [plan = expect.unreachable()] = baselinesOf(keptFolder(guest.folder ?? expect.unreachable()), 1);
-      const { checks } = await guestScope.run(subjectOf(guest).complete(plan), defaultMode);
-      return checks.map(({ verdict, detail }) => `${verdict} ${detail}`).join("\n");
-    };
-    expect(await detailsWith("true")).toContain("d l seed seed key 1 2 a kept new 7 ***");
-    expect(await detailsWith("touch /in/x")).toMatch(/unknown .*web-\d changes \/in\/x, which web-\d also mounts/);
+    expect(await detailsWith(folder, "true")).toContain("d l seed seed key 1 2 a kept new 7 ***");
+    expect(await detailsWith(folder, "touch /in/x")).toMatch(
+      /unknown .*web-\d changes \/in\/x, which web-\d also mounts/,
+    );
   },
 );
+
+test.skipIf(whyNotNative() ?? whyNoImages())("a mount of the project may only lack unused writes", async () => {
+  const bind = (source: string, target = `/${source}`) => ({ type: "bind", source, target, bind: {} });
+  const db = {
+    ...serviceOf("sleep 0.5; chown 7 /new; echo | tee /new/x /old/x /old/log /covered/x; sleep 999", "/in"),
+    volumes: [bind("new"), bind("old"), bind("covered")],
+  };
+  const web = {
+    ...serviceOf("cd /app; exec <old/log; sleep 1; $LAST; echo looked >/notes/seen; sleep 999", "/in"),
+    volumes: [bind(".", "/app"), { type: "volume", target: "/app/covered" }],
+  };
+  const folder = folderWith({
+    ...{ "old/kept": "", "old/log": "" },
+    "compose.json": JSON.stringify({ services: { db, web } }),
+    singleton_driver_a: "cat /notes/seen; exit 1",
+  });
+  writeBusyBoxImage(join(folder, "images"), "app:1", {});
+  expect(await detailsWith(folder, "ls . covered old/kept")).toMatch(/violated .*: looked/);
+  for (const [last, path] of Object.entries({
+    "cat new/x": "new",
+    "cat old/x": "old/x",
+    "ls old": "old",
+    cat: "old/log",
+  }))
+    expect(await detailsWith(folder, last)).toMatch(
+      new RegExp(`unknown .*web looks at /app/${path}, which db .*=copies`),
+    );
+});

@@ -151,7 +151,7 @@ export class FolderCluster extends Cluster {
       ownLoad: {
         drive: (run, faults) => this.#drive(load, run, faults),
         checks: () => load.checks(),
-        excused: () => load.excused(),
+        excused: (ofNodes) => load.excused(ofNodes),
         get untested() {
           return load.untested;
         },

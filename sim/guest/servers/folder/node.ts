@@ -36,7 +36,7 @@ import { setUpMachine } from "../store/first-start.ts";
 import { logLineOf } from "../store/node.ts";
 import { commandIn, commandOf, type Shell } from "./commands.ts";
 import type { Hosts } from "./container/hosts.ts";
-import { obstacleOfChange, takePreparedFiles } from "./container/shared-mounts.ts";
+import { takePreparedFiles, watchSharedMounts } from "./container/shared-mounts.ts";
 import type { Initialization } from "./initialization.ts";
 import { quotedStartOf } from "./messages.ts";
 import type { Notes } from "./notes.ts";
@@ -108,9 +108,10 @@ export class FolderNode extends GuestNode {
     super({ ...stage, ended }, planned, { ip: parts.hosts.ipOf(planned.name), isOwn: () => true });
     this.isSupervised = true;
     this.#parts = parts;
-    const stopSignal = signalNamed(parts.service?.container?.stop.signal ?? "SIGTERM");
-    assert(stopSignal !== undefined, "a container has a known stop signal", this.name);
-    this.stopSignal = stopSignal;
+    const name = parts.service?.container?.stop.signal ?? this.stopSignal.name;
+    const number = signalNamed(name);
+    assert(number !== undefined, "a container has a known stop signal", this.name);
+    this.stopSignal = { name, number };
     if (parts.isVictim && this.machine.version >= 4) {
       this.machine.disk.onRead = this.#beforeRead;
       if (parts.service?.container === undefined) this.machine.disk.refusesMove = this.#refusesMove;
@@ -119,10 +120,7 @@ export class FolderNode extends GuestNode {
     setUpMachine(this.machine, [], stage.plan.commands?.wallMs);
     if (parts.service !== undefined) setUpRoot(this.machine, parts.service.container, parts.shell);
     if (parts.service?.container?.mounts.some(({ shares }) => shares))
-      this.machine.disk.onWritten = (path) => {
-        const obstacle = obstacleOfChange(this.machine, path);
-        if (obstacle !== undefined) stage.giveUp(`${this.name} ${obstacle}`);
-      };
+      watchSharedMounts(this.name, this.machine, { machineOf: parts.machineOf, giveUp: stage.giveUp });
   }
 
   /** It must be up. */
@@ -247,8 +245,8 @@ export class FolderNode extends GuestNode {
   override shutDown(...limits: Parameters<GuestNode["shutDown"]>): ReturnType<GuestNode["shutDown"]> {
     const container = this.#parts.service?.container;
     const first = container && !container.hasInit ? this.guest.kernel.processes.get(initId) : undefined;
-    const action = first?.actions.get(this.stopSignal);
-    if (first !== undefined && (action === undefined || effectOf(this.stopSignal, action) !== "handler"))
+    const action = first?.actions.get(this.stopSignal.number);
+    if (first !== undefined && (action === undefined || effectOf(this.stopSignal.number, action) !== "handler"))
       this.#tell(
         `process 1 (${first.name}) gets ${container?.stop.signal}, but has no handler for it; a script must start its server with exec`,
       );

@@ -228,10 +228,14 @@ export class GuestFolder implements GuestServer {
   }
 
   storyOf(history: readonly HistoryEvent[]): readonly StoryStep[] {
+    const places = placesOf(this.#parts.folder);
     return storyOf(history, this.#stage.plan, [
       ...this.#stepsBeforeFaults,
       ...this.nodes.flatMap((node) => node.stepsAfterErrors),
-    ]);
+    ]).map((step) => {
+      const place = step.actor && places.get(step.actor);
+      return place ? { ...step, container: place.service } : step;
+    });
   }
 
   damagedDisks(): ReadonlyMap<string, DirectoryNode> {

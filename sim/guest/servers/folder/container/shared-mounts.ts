@@ -1,21 +1,72 @@
 /*
  * Mounts that several containers have. Each machine has its own disk, so a container gets a copy of the files that an
- * earlier task has prepared, and a write that a running container would have to see ends the run.
+ * earlier task has prepared, and a write that a running container would have to see ends the run. A container
+ * that mounts the whole project ends it only when it looks at the changed path.
  */
 
+import { dirname } from "node:path";
 import { assert } from "../../../../../core/index.ts";
 import { isBelow } from "../../../../../reports/paths.ts";
-import type { FileTree, Place, TreeNode } from "../../../../../scenarios/disk/file-tree.ts";
+import { type FileTree, type Place, pathOf, type TreeNode } from "../../../../../scenarios/disk/file-tree.ts";
 import { untouchedNamesOf } from "../../../../../scenarios/disk/overlay.ts";
 import type { Machine } from "../../../machine/machine.ts";
 import { mountAround, rootOf } from "../../../native/files/root.ts";
 
-/** Says why the run cannot go on after a change of this path. */
-export function obstacleOfChange(machine: Machine, path: string): string | undefined {
-  const point = mountAround(rootOf(machine)?.mountPoints ?? [], path);
-  const share = point?.mount?.shares?.find(({ part }) => isBelow(path, point.path + part));
-  if (share === undefined || path.includes("/__pycache__")) return undefined;
-  return `changes ${path}, which ${share.service} also mounts, but the simulator has no shared volumes; if no other service needs that change, give the setting sharedVolumes=copies`;
+const remedy =
+  "but the simulator has no shared volumes; if no other service needs that change, give the setting sharedVolumes=copies";
+
+/** Gives up the run when another container would have to see a write of this one. */
+export function watchSharedMounts(
+  name: string,
+  machine: Machine,
+  { machineOf, giveUp }: { machineOf(service: string): Machine; giveUp(obstacle: string): void },
+): void {
+  const watches = new Map<string, ReturnType<typeof watchLooks>>();
+  machine.disk.onWritten = (path) => {
+    const point = mountPointAt(machine, path);
+    if (point === undefined || path.includes("/__pycache__")) return;
+    for (const { service, part, inProject } of point.mount?.shares ?? []) {
+      if (!isBelow(path, point.path + part)) continue;
+      if (inProject === undefined) return giveUp(`${name} changes ${path}, which ${service} also mounts, ${remedy}`);
+      const other = machineOf(service);
+      const project = pointOfMount(other, inProject.path);
+      const there = project.path + inProject.part + path.slice(point.path.length);
+      if (mountPointAt(other, there) !== project) continue;
+      const noteChange =
+        watches.get(service) ??
+        watchLooks(other, (seen) => giveUp(`${service} looks at ${seen}, which ${name} has changed, ${remedy}`));
+      watches.set(service, noteChange);
+      noteChange(there, { isMountPoint: path === point.path });
+    }
+  };
+}
+
+/** Reports each look at a change that this disk lacks. Returns the function that takes those changes. */
+function watchLooks({ disk: { looks, tree } }: Machine, onLook: (path: string) => void) {
+  const [changed, parents, ancestors] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const earlier = looks.observer;
+  looks.observer = (look) => {
+    earlier?.(look);
+    const path = pathOf(look.node) + (look.at === "name" ? `/${look.name}` : "");
+    // Docker creates the missing source of a mount, and the project then has it too.
+    const isMissing =
+      look.at === "name" && ancestors.has(path) && !tree.childOf({ directory: look.node, name: look.name });
+    if (isMissing || changed.has(path) || (look.at === "listing" && parents.has(path))) onLook(path);
+  };
+  return (path: string, { isMountPoint }: { readonly isMountPoint: boolean }): void => {
+    changed.add(path);
+    // A container can neither create nor remove its mount point.
+    if (!isMountPoint) parents.add(dirname(path));
+    for (let above = dirname(path); !ancestors.has(above); above = dirname(above)) ancestors.add(above);
+  };
+}
+
+const mountPointAt = (machine: Machine, path: string) => mountAround(rootOf(machine)?.mountPoints ?? [], path);
+
+function pointOfMount(machine: Machine, path: string) {
+  const point = rootOf(machine)?.mountPoints.find(({ mount }) => mount?.path === path);
+  assert(point !== undefined, "each mount has a mount point", path);
+  return point;
 }
 
 /** Call it before the first start of a container. */
@@ -31,9 +82,8 @@ export function takePreparedFiles(machine: Machine, machineOf: (service: string)
 
 function nodeOfMount(machine: Machine, path: string): TreeNode {
   const { tree } = machine.disk;
-  const point = rootOf(machine)?.mountPoints.find(({ mount }) => mount?.path === path);
-  const node = point?.path
-    .split("/")
+  const node = pointOfMount(machine, path)
+    .path.split("/")
     .slice(1)
     .reduce<TreeNode | undefined>(
       (directory, name) => (directory?.type === "directory" ? tree.childOf({ directory, name }) : undefined),
