@@ -2,8 +2,10 @@
  * Single runs of compose folders with BusyBox: the order of starts, health checks, names, and commands in an image.
  */
 import assert from "node:assert";
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import { runEventsOf } from "../../../reports/diagram/events.ts";
 import { onMachines } from "../../../reports/diagram/machines.ts";
 import { shownHistoryOf } from "../../../reports/explain/history/shown-history.ts";
@@ -34,9 +36,11 @@ const at = (by: PointFault["by"], point = 999) => ({
   pointFaults: [{ by, node: "db", during: "drivers", point } as const],
 });
 
+let images = "";
+
 async function composed(services: object, networks = {}) {
   const path = folderWith({ "compose.json": JSON.stringify({ services, networks }).replaceAll("$", "$$$$") });
-  writeBusyBoxImage(join(path, "images"), "app:1", { files });
+  cpSync(images, join(path, "images"), { recursive: true });
   const guest = await guestOfTarget(`${path}:commandMs=30000`);
   assert(guest?.folder);
   const folder = keptFolder(guest.folder);
@@ -66,6 +70,13 @@ async function composed(services: object, networks = {}) {
 const lack = whyNotNative() ?? whyNoImages();
 
 describe.skipIf(lack)(`runs of containers${lack ? ` (${lack})` : ""}`, () => {
+  beforeAll(() => {
+    const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
+    images = join(folder, "images");
+    writeBusyBoxImage(images, "app:1", { files });
+    return () => rmSync(folder, { recursive: true });
+  });
+
   test("a client in its image finds the write that a power loss takes from a server", async () => {
     const { folder, run } = await composed(
       {
