@@ -138,7 +138,7 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
     });
     if (failure !== undefined) throw failure;
     writing(out, () => history.close());
-    const gap = longestWriteGap(checked.history);
+    const gap = target.lacksSteadyLoad ? undefined : longestWriteGap(checked.history);
     const { path } = directory;
     // The account also names the faults that the user's file allows, and that this machine cannot make.
     const profile = profileOf(options);
@@ -147,7 +147,7 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
     return {
       run: {
         ...withPossibilities(checked, possible),
-        ...(gap && plan.commands === undefined && { unavailableMs: Math.round(gap.toMs - gap.fromMs) }),
+        ...(gap && { unavailableMs: Math.round(gap.toMs - gap.fromMs) }),
       },
       directory: path,
       failure: clusterFailure,

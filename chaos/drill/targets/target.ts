@@ -50,6 +50,8 @@ export interface Target extends Fitting {
   readonly whyNotAll?: string;
   /** Proxies cannot break its links, so `--network` is `auto` by default. */
   readonly prefersNamespaces?: boolean;
+  /** Its clients write at their own pace, so a time without writes does not show an outage. */
+  readonly lacksSteadyLoad?: boolean;
   /** What a search runs unless the user names scenarios. Absent: `combined`, which is made for etcd's API. */
   readonly searchScenario?: GuidedScenario;
   /** A run without faults that precedes all others, for a target whose client is the user's code. */

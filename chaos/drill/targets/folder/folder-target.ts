@@ -55,6 +55,7 @@ export function folderTarget(folder: TestFolder, fileSystem: Plan["fileSystem"])
     startsMembers: true,
     facilities: [],
     prefersNamespaces: true,
+    lacksSteadyLoad: true,
     searchScenario: roundsScenarioOf(folder),
     possibleAbilities: possibleAbilitiesOf(folder),
     abilities: (network) => abilitiesOf(folder, network),
