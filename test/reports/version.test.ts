@@ -56,7 +56,7 @@ test("results name the release that made them, and merge refuses a mixture", asy
     expect(read(name), name).toContain(name.endsWith("html") ? `Written by ${toolVersion}` : `"${toolVersion}"`);
 
   age("raft-1/verdict.json");
-  rewriteReport(join(out, "raft-1"), undefined);
+  rewriteReport(join(out, "raft-1"), "");
   expect(read("raft-1/junit.xml")).toContain('name="tool" value="faultline 0.1.0"');
 
   age("shard-2-of-2.json");
