@@ -24,9 +24,10 @@ try {
   writePaymentExample(folder);
   await costOfStart();
   printFigure({ what: "a second command, until its first run begins", unit: "CPU s", value: await costOfStart() });
-  const [procfileS = Number.NaN, imageS = Number.NaN] = await costsInTurns([folder, target], 20);
-  printFigure({ what: "a run of payment from its Procfile", unit: "CPU s", value: procfileS });
-  printFigure({ what: "a run of payment from an image", unit: "CPU s", value: imageS });
+  const [ofProcfile, ofImage] = await costsInTurns([folder, target], 20);
+  assert(ofProcfile && ofImage);
+  printFigure({ what: "a run of payment from its Procfile", unit: "CPU s", value: ofProcfile.cpuS });
+  printFigure({ what: "a run of payment from an image", unit: "CPU s", value: ofImage.cpuS });
 } finally {
   rmSync(cwd, { recursive: true, force: true });
 }

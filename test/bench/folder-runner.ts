@@ -4,6 +4,7 @@
 import assert from "node:assert";
 import { join } from "node:path";
 import { cpuS } from "./cost/cpu-time.ts";
+import type { RunCost } from "./folder-costs.ts";
 
 const [target = ""] = process.argv.slice(2);
 const built = (path: string) => import(join(import.meta.dirname, "../../dist", `${path}.js`));
@@ -21,12 +22,13 @@ const folder = folders.keptFolder(guest.folder);
 process.on("message", async (seed: number) => {
   const [bare] = plans.baselinesOf(folder, seed);
   assert(bare);
-  const [plan, beganS] = [subjectOf(guest).complete(bare), cpuS()];
+  const [plan, beganS, began] = [subjectOf(guest).complete(bare), cpuS(), process.cpuUsage()];
   const { checks } = await guestScope.run(plan, { verify: false, invariants: true, isAttempt: true });
   assert.deepStrictEqual(
     checks.filter(({ verdict, lacksEvidence }) => verdict !== "holds" && !lacksEvidence),
     [],
   );
-  process.send?.(cpuS() - beganS);
+  const { user, system } = process.cpuUsage(began);
+  process.send?.({ cpuS: cpuS() - beganS, ownS: (user + system) / 1e6 } satisfies RunCost);
 });
 process.send?.("ready");

@@ -3,6 +3,7 @@
  *
  *     npm run build && node --import tsx test/bench/services.ts
  */
+import assert from "node:assert";
 import { join } from "node:path";
 import { printFigure } from "./cost/figure.ts";
 import { costsInTurns } from "./folder-costs.ts";
@@ -13,6 +14,9 @@ const subjects = [
 ];
 
 for (const { name, path, runs } of subjects) {
-  const [value = Number.NaN] = await costsInTurns([join(import.meta.dirname, "../..", path)], runs);
-  printFigure({ what: `a run of ${name}`, unit: "CPU s", value });
+  const [cost] = await costsInTurns([join(import.meta.dirname, "../..", path)], runs);
+  assert(cost);
+  const what = `a run of ${name}`;
+  printFigure({ what, unit: "CPU s", value: cost.cpuS });
+  printFigure({ what, unit: "% in Faultline's own process", value: (100 * cost.ownS) / cost.cpuS });
 }
