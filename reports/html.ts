@@ -66,3 +66,13 @@ export const latencyText = (ms: number): string => (ms < 10 ? `${ms.toFixed(1)} 
 
 /** A time of the history, in whole milliseconds as the simulator records it: 1.250 s. */
 export const secondsText = (ms: number): string => `${(Math.floor(ms) / 1_000).toFixed(3)} s`;
+
+/** The name of a fault on a page. A history records a power loss as a kill. */
+export const faultLabel = (event: {
+  readonly fault: string;
+  readonly detail: string;
+  readonly powerLoss?: true;
+}): string =>
+  event.fault.startsWith("kill") && (event.powerLoss || event.detail.startsWith("power lost"))
+    ? "power loss"
+    : event.fault;

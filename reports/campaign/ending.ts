@@ -41,10 +41,11 @@ export function linesOfEnding(
   const { runs, coverage, judgement, isSearch = false } = campaign;
   const causes = causesOfCampaign(campaign);
   const [only] = runs;
+  const notes = [...linesOfAgreement(campaign), ...ending.notes];
   const isSingle = judgement.total === 1 && !isSearch && ending.shards === undefined;
   // The lines of a single run have the same order.
   if (isSingle && only?.summary.verdict === judgement.verdict && causes.length <= 1 && judgement.problems.length === 0)
-    return [...ending.notes, ...linesOfRun(only.summary, only.directory)];
+    return [...notes, ...linesOfRun(only.summary, only.directory)];
   const failing = causes.filter(({ excuse }) => excuse === undefined);
   return [
     ...causes.filter((cause) => needsDetails(cause, failing)).flatMap(linesOfCause),
@@ -53,10 +54,18 @@ export function linesOfEnding(
     ...linesOfUntestedReasons({ ...judgement, untested: judgement.untested.filter((it) => !isCutOff(it)) }, isSearch),
     // The required entries follow the verdict.
     ...judgement.untested.filter((it) => isCutOff(it) && !it.isRequired).map(({ reason }) => `limit    ${reason}`),
-    ...ending.notes,
+    ...notes,
     ...linesOfAccount(judgement.account),
     ...linesOfVerdict(campaign, ending),
   ];
+}
+
+/** The result of `--verify`, if the campaign holds. */
+function linesOfAgreement({ runs, judgement }: JudgedCampaign): string[] {
+  const agrees = ({ summary }: ListedRun): boolean =>
+    summary.checks.some(({ name, verdict }) => name === "repeatable" && verdict === "holds");
+  if (judgement.verdict !== "holds" || runs.length === 0 || !runs.every(agrees)) return [];
+  return [`verified the two runs of ${judgement.total === 1 ? "the" : "each"} plan were equal`];
 }
 
 /** The verdict, each cause that fails the command with its page, and the count of what was not tested. */

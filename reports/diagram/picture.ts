@@ -3,7 +3,7 @@
  * It needs no script, and fits the first screen of a page.
  */
 
-import { type LongestOrder, runCompleteCheck, type VerdictWord } from "../../scenarios/check/verdict.ts";
+import { hasEvidence, type LongestOrder, runCompleteCheck, type VerdictWord } from "../../scenarios/check/verdict.ts";
 import { accountOfRun } from "../../scenarios/findings/account.ts";
 import { ranCommands } from "../../scenarios/history/tested.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
@@ -12,6 +12,7 @@ import {
   type ExplainableRun,
   type Explanation,
   explanationOf,
+  extraLegend,
   firstViolationOf,
   shortened,
   withShortLeases,
@@ -55,12 +56,14 @@ export const verdictBadge = (verdict: VerdictWord): Markup =>
 export function verdictHeading(run: PicturedRun, heading: "h1" | "h3"): Child {
   const explanation = explanationOf(run);
   const { name, sentence } = explanation ?? outcomeOf(run);
+  // The picture has a legend of its own.
+  const origin = explanation?.origin?.replace(extraLegend, "").trim() ?? "";
   const stack = firstViolationOf(run)?.stack;
   const rule = explanation && element("span", { class: "quiet" }, ` ${explanation.cause}`);
   return [
     element("div", { class: "head" }, verdictBadge(run.verdict), element(heading, { class: "promise" }, name), rule),
     element("p", { class: "sentence" }, sentence),
-    explanation?.origin !== undefined && element("p", { class: "finding" }, explanation.origin),
+    origin !== "" && element("p", { class: "finding" }, origin),
     explanation?.advice !== undefined && element("p", { class: "finding" }, explanation.advice),
     stack !== undefined && element("pre", { class: "stack" }, stack),
   ];
@@ -84,9 +87,11 @@ function outcomeOf(run: PicturedRun): Pick<Explanation, "name" | "sentence"> {
   const end = limit === undefined ? "" : ` The run ended early, at a limit: ${limit}.`;
   const unanswered = accountOfRun(run).untested.flatMap(({ kind, name }) => (kind === "call" ? name : []));
   const gap = unanswered.length === 0 ? "" : ` These calls never succeeded: ${unanswered.join(", ")}.`;
+  const passed = checks.filter(hasEvidence).map(({ name }) => name);
+  const result = passed.length === 0 ? "gave the checks nothing to judge" : `passed: ${passed.join(", ")}`;
   return {
     name: "all checks hold",
-    sentence: `${work} passed: ${checks.map(({ name }) => name).join(", ")}.${gap}${end}`,
+    sentence: `${work} ${result}.${gap}${end}`,
   };
 }
 

@@ -25,7 +25,7 @@ export function linesOfAccount(account: Account): string[] {
   const texts = {
     faults: faultsText(account),
     never: never?.join(", "),
-    commands: outcomesText(account.commands, "commands"),
+    commands: commandsText(account),
     calls: outcomesText(account.calls, "calls"),
     tried: tried.join(", "),
     states: statesText(account),
@@ -70,6 +70,13 @@ function faultsText(account: Account): string {
 /** For example "3 skipped or without effect". */
 export const skippedText = ({ skipped }: Account): string =>
   `${countText(skipped.reduce((sum, { count }) => sum + count, 0))} skipped or without effect`;
+
+/** In a search of points, a correct command can fail in every counted run. */
+function commandsText({ commands, points = [] }: Account): string {
+  const needsNote = points.some(({ runs }) => runs > 0) && Object.values(commands).some(({ ok }) => ok === 0);
+  const note = needsNote ? " (under faults; successful runs without faults are not counted)" : "";
+  return `${outcomesText(commands, "commands")}${note}`;
+}
 
 /** The most frequent kinds come first. A kind without any success also has an entry among the gaps. */
 function outcomesText(byKind: OutcomesByKind, load: keyof typeof outcomeWords): string {

@@ -22,6 +22,7 @@ import type { DrillTrial } from "./drill-trial.ts";
 import { harmOf } from "./harm.ts";
 import { titlesIn } from "./history/node-titles.ts";
 import { pairOperations } from "./history/pairs.ts";
+import { rewordedLog } from "./history/shown-history.ts";
 import { type Background, storyOfHistory } from "./history-story.ts";
 import { lossesText } from "./losses.ts";
 import { noFaultText, otherFaultsText } from "./needed-faults.ts";
@@ -107,6 +108,9 @@ export function furtherExplanationsOf({
 export const firstViolationOf = ({ checks }: Pick<RunResult, "checks">): Violation | undefined =>
   checks.find(({ verdict }) => verdict === "violated")?.violations[0];
 
+/** Ends the `origin` of an explanation that has marked steps. */
+export const extraLegend = "In the steps, a + marks each message and log line that only the run with faults has.";
+
 type CheckedHistory = Pick<
   ExplainableRun,
   "checks" | "history" | "plan" | "story" | "lastStep" | "tests" | "trace" | "shrinking"
@@ -143,8 +147,7 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
       "builds" in plan &&
       noFaultText(violation, history, { ...plan, faults: dueFaultsOf(plan, history) }),
     answeringText(violation, history),
-    steps.some(({ isExtra }) => isExtra) &&
-      "In the steps, a + marks each message and log line that only the run with faults has.",
+    steps.some(({ isExtra }) => isExtra) && extraLegend,
   ]
     .filter(Boolean)
     .join(" ");
@@ -227,7 +230,10 @@ function lastSteps(steps: readonly StoryStep[]): readonly StoryStep[] {
 
 /** In the words of a program, quotation marks need not enclose a value, so only the length of the line counts. */
 const stepTextOf = ({ kind, programEvent, text }: StoryStep): string =>
-  (kind === "log" || kind === "send" || programEvent !== undefined ? oneLineOf : shortened)(text, stepLengthMax);
+  (kind === "log" || kind === "send" || programEvent !== undefined ? oneLineOf : shortened)(
+    rewordedLog(text),
+    stepLengthMax,
+  );
 
 /** As {@link oneLineOf}, with long quoted values cut. */
 export const shortened = (text: string, lengthMax = sentenceLengthMax): string =>

@@ -7,7 +7,16 @@ import { faultTable, isFaultName } from "../../scenarios/plan/faults.ts";
 import type { ShownPair } from "../explain/history/pairs.ts";
 import { figuresOf } from "../explain/history/summary.ts";
 import type { Timeline } from "../explain/history/timeline.ts";
-import { amountText, countText, escapeHtml, htmlTable, latencyText, numberColumns, secondsText } from "../html.ts";
+import {
+  amountText,
+  countText,
+  escapeHtml,
+  faultLabel,
+  htmlTable,
+  latencyText,
+  numberColumns,
+  secondsText,
+} from "../html.ts";
 import { dataElement, pack } from "./document.ts";
 
 /** The page says how many it leaves out. */
@@ -63,15 +72,17 @@ export function faultSection(faults: readonly FaultEvent[], label: string): stri
   const columns = { at: "number", fault: "name", members: "name", result: "name", detail: "text" } as const;
   /** Faults explained so far: only the first of each kind has its meaning beside it. */
   const explained = new Set<string>();
-  const rows = faults.slice(0, faultsShownMax).map(({ atMs, fault, members, result, detail }) => {
+  const rows = faults.slice(0, faultsShownMax).map((event) => {
+    const { atMs, fault, members, result, detail } = event;
     const meaning = isFaultName(fault) && !explained.has(fault) ? faultTable[fault].meaning : undefined;
     explained.add(fault);
+    const stop = /[^.!?]$/.test(detail) ? "." : "";
     return [
       secondsText(atMs),
-      escapeHtml(fault),
+      escapeHtml(faultLabel(event)),
       escapeHtml(members.join(", ")),
       result,
-      `${escapeHtml(detail)}${meaning === undefined ? "" : ` <span class="quiet">${escapeHtml(meaning)}</span>`}`,
+      `${escapeHtml(detail)}${meaning === undefined ? "" : `${stop} <span class="quiet">${escapeHtml(meaning)}</span>`}`,
     ];
   });
   return [

@@ -151,6 +151,9 @@ test("a search is short below 150 runs in all its shards, and a folder's until i
     "short    the search has tried only 2 of 9 points; run: faultline sim",
   ]);
   expect(linesOfUntestedCount(untested)[0]).toContain("7 points (kill)");
+  expect(linesOfAccount({ ...account, commands: { sh: { ok: 0, failed: 7, unknown: 0 } } })).toContain(
+    "commands sh 0 passed, 7 failed (under faults; successful runs without faults are not counted)",
+  );
 });
 
 test("the command for a longer search keeps all but the limits", () => {

@@ -66,6 +66,27 @@ describe("the page of a run", () => {
     expect(pageOf({ ...run, world: "real", target: "etcd", verdict: "holds" })).not.toContain(said);
   });
 
+  test("a check without evidence is not listed as passed", () => {
+    const held = { verdict: "holds", detail: "", violations: [] } as const;
+    const checks = [
+      { ...held, name: "durable", judged: 1 },
+      { ...held, name: "serializable", judged: 0 },
+    ];
+    expect(pageOf({ ...syntheticRun(), verdict: "holds", checks })).toContain("calls passed: durable.");
+  });
+
+  test("a power loss and its moment have plain names, and the legend of the steps is no finding", () => {
+    const run = syntheticRun();
+    const history = run.history.map((it) =>
+      it.type === "fault" && it.fault === "kill" ? { ...it, detail: "power lost: m1" } : it,
+    );
+    const story = [{ atMs: 1, kind: "event", text: "all points of the drivers are over", isExtra: true }] as const;
+    const page = pageOf({ ...run, history, story });
+    expect(page).toMatch(/>power loss<.*power lost: m1\. <span/);
+    expect(page).toContain("the fault comes after the last step of the drivers");
+    expect(page).not.toMatch(/class="finding">[^<]*In the steps/);
+  });
+
   test("a key or value never becomes markup", () => {
     const page = pageOf(syntheticRun({ keyText: hostile }));
     expect(page).not.toContain("<img");

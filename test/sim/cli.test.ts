@@ -91,6 +91,7 @@ describe("faultline sim", () => {
     const verdict = JSON.parse(readFileSync(join(folder, "steady-5", "verdict.json"), "utf8")) as RunSummary;
     expect(verdict.repeat).toBe("faultline sim steady --seed 5 --verify --without-invariants");
     expect(verdict.checks.map(({ name }) => name)).toContain("repeatable");
+    expect(printed.stderr).toContain("verified the two runs of the plan were equal");
   });
 
   test("an interrupted shard leaves no results that could be merged", async () => {

@@ -65,6 +65,10 @@ export function watchReplyText({ canceled, created, compactRevision, revision, e
   return `${shown.join(", ")}${more > 0 ? `, … ${more} more` : ""}`;
 }
 
+/** Puts a remark of the simulator into plain words. The recorded text cannot change, because it enters digests. */
+export const rewordedLog = (text: string): string =>
+  text.replace(/all points of the (drivers|recovery) are over$/, "the fault comes after the last step of the $1");
+
 /** An event of a program's process: its own words, or the change of its state. */
 export const programText = ({ kind, text }: ProgramEvent): string =>
-  kind === "log" || kind === "output" ? text : `process ${kind}${text === "" ? "" : `: ${text}`}`;
+  kind === "log" || kind === "output" ? rewordedLog(text) : `process ${kind}${text === "" ? "" : `: ${text}`}`;

@@ -3,6 +3,7 @@
  */
 
 import { posix } from "node:path";
+import { shellWord } from "../../../core/text.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { isNoCommand, problemOfCommand } from "../../../reports/files/test-folder.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
@@ -50,7 +51,8 @@ export function templateOf(containers: readonly OpenContainer[], wanted: string 
     .map(
       (name): Untested => ({ kind: "test", name, reason: `it needs the setting template=${name}`, isLasting: true }),
     );
-  for (const { host, name, path, file } of all.filter(({ template }) => template === chosen)) {
+  const entries = all.filter(({ template }) => template === chosen);
+  for (const { host, name, path, file } of entries) {
     const refusal = (problem: string) => new UsageError(`${path} in ${host.name} ${problem}`);
     const isExecutable = (other: string): boolean => ((host.files.fileAt(other)?.permissions ?? 0) & 0o111) !== 0;
     if (kindOf(name) === undefined) {
@@ -61,7 +63,9 @@ export function templateOf(containers: readonly OpenContainer[], wanted: string 
     }
     if (file === undefined) throw refusal("is no readable file; correct its link or its mount");
     if (!isExecutable(path))
-      throw refusal(`is not executable: run chmod +rx ${file.source ?? "on it when you build the image"}`);
+      throw refusal(
+        `is not executable: run chmod +rx ${file.source ? sourcesToChmod(entries) : "on it when you build the image"}`,
+      );
     if (file.sizeBytes <= scriptBytesMax) {
       const text = file.read().toString("latin1");
       const problem = problemOfCommand(text, searchPathOf(host.container), isExecutable);
@@ -74,6 +78,14 @@ export function templateOf(containers: readonly OpenContainer[], wanted: string 
     places[name] = [...(places[name] ?? []), { service: host.name, path }];
   }
   return { places, scripts, untested, mounted: all.flatMap(({ file }) => file?.source ?? []) };
+}
+
+/** All mounted commands that are not executable, as words for a shell. */
+function sourcesToChmod(entries: ReturnType<typeof entriesOf>): string {
+  const sources = entries.flatMap(({ name, file }) =>
+    kindOf(name) !== undefined && file?.source && (file.permissions & 0o111) === 0 ? file.source : [],
+  );
+  return [...new Set(sources)].map(shellWord).join(" ");
 }
 
 function entriesOf(host: OpenContainer) {

@@ -301,6 +301,11 @@ describe.skipIf(whyNoImages() ?? whyNotNative())("a compose file", () => {
     await expect(read(`${folder}:template=a`)).rejects.toThrow(/in db needs the interpreter \/bin\/bash/);
     chmodSync(join(folder, "eventually_z"), 0o644);
     await expect(read(`${folder}:template=a`)).rejects.toThrow(/in db is not executable/);
+    const names = ["eventually_y", "eventually_z"];
+    const volumes = names.map((name) => bind(name, `${templates}/a/${name}`));
+    const both = folderOf({ db: { volumes } }, { eventually_y: "", eventually_z: "" });
+    for (const name of names) chmodSync(join(both, name), 0o644);
+    await expect(read(both)).rejects.toThrow(/chmod \+rx \S+eventually_y \S+eventually_z$/);
     await expect(read(folderOf({ a: {} }, { eventualy_x: "" }))).rejects.toThrow(/did you mean eventually_x/);
   });
 

@@ -16,7 +16,10 @@ const intervalsMax = 80;
 /** A logarithmic axis has no zero, and a history records a call within one millisecond as 0 ms. */
 const latencyMinMs = 0.1;
 /** Four of Okabe and Ito's colours, which colour-blind readers can tell apart as thin lines. Further kinds add dashes. */
-const tones = ["#0072b2", "#e69f00", "#009e73", "#56b4e9"];
+const tones = ["#0072b2", "#e69f00", "#009e73", "#cc79a7"];
+/** The border of a box in the legend follows the dashes of its line. */
+const borderOf = ([dashPx]: readonly number[] = []) =>
+  dashPx === undefined ? "solid" : dashPx > 3 ? "dashed" : "dotted";
 
 export class Charts {
   readonly #view: View;
@@ -75,7 +78,7 @@ function optionsOf(view: View, colours: Colours, series: readonly uPlot.Series[]
     width: view.widthPx,
     height: heightPx,
     padding: [8, rightPx, 0, 0],
-    legend: { markers: { dash: (plot, position) => (plot.series[position]?.dash?.length ? "dashed" : "solid") } },
+    legend: { markers: { dash: (plot, position) => borderOf(plot.series[position]?.dash) } },
     cursor: { drag: { x: false, y: false }, y: false },
     scales: {
       x: { time: false, range: () => [view.fromMs, view.toMs] },

@@ -2,7 +2,7 @@
  * Finds the item at a position of the timeline, and writes its details as text. Nothing here is ever set as markup,
  * because keys and values may contain anything.
  */
-import { secondsText } from "../../../html.ts";
+import { faultLabel, secondsText } from "../../../html.ts";
 import { type Child, element } from "../../../markup.ts";
 import { fill } from "../dom.ts";
 import { type Activity, spansWithin } from "./data.ts";
@@ -88,8 +88,12 @@ const evidenceLine = strong("evidence of a violation");
 function linesOf(item: Item): Child[] {
   switch (item.kind) {
     case "fault": {
-      const { fault, members, atMs, result, detail } = item.fault;
-      return [strong(`${fault} ${members.join(", ")}`), quiet(`at ${secondsText(atMs)} · ${result}`), plain(detail)];
+      const { members, atMs, result, detail } = item.fault;
+      return [
+        strong(`${faultLabel(item.fault)} ${members.join(", ")}`),
+        quiet(`at ${secondsText(atMs)} · ${result}`),
+        plain(detail),
+      ];
     }
     case "member": {
       const { state, term, fromMs, toMs } = item.span;

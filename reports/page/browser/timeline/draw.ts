@@ -3,6 +3,7 @@
  * that a run of a hundred thousand calls scrolls smoothly.
  */
 import { firstIndex } from "../../../../scenarios/binary-search.ts";
+import { faultLabel } from "../../../html.ts";
 import { drawTriangle, ticksOf } from "./axis.ts";
 import {
   type Colours,
@@ -108,7 +109,8 @@ function drawFaults({ context, view, colours }: Painting, { top, height }: Row):
   const middle = top + height / 2;
   let labelEnd = Number.NEGATIVE_INFINITY;
   const shown = view.data.faults.filter(({ atMs }) => atMs >= view.fromMs && atMs <= view.toMs);
-  for (const [position, { atMs, fault, members, result }] of shown.entries()) {
+  for (const [position, event] of shown.entries()) {
+    const { atMs, members, result } = event;
     const x = view.xOf(atMs);
     const isDone = result === "done";
     drawDiamond(context, x, middle);
@@ -122,7 +124,7 @@ function drawFaults({ context, view, colours }: Painting, { top, height }: Row):
     }
     const next = shown[position + 1];
     const labelMax = (next === undefined ? view.widthPx - rightPx : view.xOf(next.atMs) - 10) - x - 10;
-    const text = `${[fault, members.join(",")].filter((part) => part !== "").join(" ")}${isDone ? "" : " (skipped)"}`;
+    const text = `${[faultLabel(event), members.join(",")].filter((part) => part !== "").join(" ")}${isDone ? "" : " (skipped)"}`;
     const label = fitText(context, text, labelMax);
     if (label === "" || x + 9 <= labelEnd) continue;
     context.fillStyle = isDone ? colours.text : colours.quiet;
