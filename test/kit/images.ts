@@ -62,7 +62,7 @@ export function writeImage(layout: string, name: string, { layers, config = [] }
   umoci("config", "--no-history", "--created=2001-09-09T00:00:00Z", image, ...config);
 }
 
-/** Like {@link writeImage}, with BusyBox in `/bin`, the users `root`, `app` (1000) and `nobody`, and further files. */
+/** Writes an image with BusyBox in `/bin` and the given files. Its users are `root`, `app` (1000) and `nobody`. */
 export function writeBusyBoxImage(
   layout: string,
   name: string,

@@ -93,7 +93,7 @@ function* controlsOf(plan: Plan, { fromMs, toMs, givenUp }: Course): Generator<C
 const withoutFaults = (plan: Plan): Plan =>
   withCommands({ ...plan, faults: [] }, { pointFaults: [], pointsUntilMs: 0 });
 
-/** No start waits longer than a short outage for the one before it. */
+/** Removes the faults, and limits each pause between two starts to the length of a short outage. */
 function withoutWaits(plan: Plan): Plan {
   let atMs = 0;
   const starts = commandsIn(plan).starts.map((start, position, all) => {

@@ -35,7 +35,7 @@ const headings = {
   file: "the simulated machine lacks these files, which Linux may have",
 } as const;
 
-/** Who has made a call, and where it has looked for its file. */
+/** The credentials of a calling thread, and the last path that it looked up. */
 interface Lookup {
   readonly credentials: Credentials;
   readonly lastPath: string | undefined;

@@ -195,7 +195,7 @@ export class FolderNode extends GuestNode {
       return this.#spawn(commandIn({ ...container, words: container.healthCheck.words }, "exec"), observer, {
         isLogged: false,
       });
-    // The cache does not know what an attempt would have found, and one that is killed does not count.
+    // During a cached start, the result of the check is unknown. So it ends as killed, which uses up no retry.
     observer.onOutput("its container is down");
     observer.onEnd(this.#isInitializing ? killedBy("SIGKILL").status : { type: "code", code: 1 });
     return { kill: () => undefined };
@@ -352,7 +352,7 @@ export class FolderNode extends GuestNode {
     };
   }
 
-  /** @param error no fault has ended their machine, so they fail as under `docker exec` */
+  /** @param error why the container has ended without a fault. Its commands then fail, as under `docker exec` */
   #endCommands(error?: string): void {
     for (const observer of this.#commands) {
       if (error !== undefined) observer.onOutput(`\nerror: ${error}, and has taken this command with it\n`);
