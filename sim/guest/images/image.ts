@@ -5,9 +5,9 @@ import { readFileSync } from "node:fs";
 import type { LowerDirectory, LowerFile } from "../../../scenarios/disk/lower-node.ts";
 import { cacheFolder } from "../compile/cache.ts";
 import { RemovedFromCache } from "../compile/go/build-error.ts";
+import { linksMax } from "../machine/lookup.ts";
 import type { ImageConfig } from "./archive/documents.ts";
 import { contentPathOf, folderOf, useImage } from "./image-cache.ts";
-import { linksMax } from "./layers.ts";
 import { decodeTree } from "./tree-index.ts";
 
 export type { ImageConfig };

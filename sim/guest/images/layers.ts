@@ -4,6 +4,7 @@
  */
 import { posix } from "node:path";
 import { firstWords } from "../../../core/text.ts";
+import { linksMax } from "../machine/lookup.ts";
 import type { TarEntry } from "./archive/tar.ts";
 import type { Allowance } from "./limits.ts";
 import { BadImage } from "./problem.ts";
@@ -24,8 +25,6 @@ export type TreeNode =
   | { readonly type: "symlink"; readonly attributes: Attributes; readonly target: string }
   | { readonly type: "special" };
 
-/** Linux follows this many links in a path. */
-export const linksMax = 40;
 const depthMax = 512;
 const pathLengthMax = 4096;
 

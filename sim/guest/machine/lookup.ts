@@ -15,7 +15,8 @@ export interface Found {
   readonly device?: Device;
 }
 
-const linksMax = 40;
+/** Linux follows this many links in a path. */
+export const linksMax = 40;
 const nameBytesMax = 255;
 const permissionBits = { read: 0o400, write: 0o200, search: 0o100 } as const;
 

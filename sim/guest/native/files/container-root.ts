@@ -9,13 +9,14 @@ import type { Container, Mount } from "../../../../scenarios/folder/container.ts
 import { stopFaultsPath } from "../../../../scenarios/folder/variables.ts";
 import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import { nodeAt, openImage } from "../../images/image.ts";
+import { linksMax } from "../../machine/lookup.ts";
 import { sdkDirectory } from "./file-system.ts";
 import { checkoutSeconds, type HostEntry, HostFiles, inodeOfPath, unlessRefused } from "./host-files.ts";
 import { lowerOfHost } from "./host-root.ts";
 import { RealBytes } from "./real-bytes.ts";
 import { diskDevice, type MountPoint, mountAround, type Root, remembering } from "./root.ts";
 
-const [firstDevice, linksMax] = [32, 40];
+const firstDevice = 32;
 
 /** It reads no file before a guest asks for it. */
 export function containerRootOf(container: Container, image: LowerDirectory, version: MachineVersion): Root {

@@ -8,6 +8,7 @@ import { CallFaults } from "../../../../scenarios/disk/call-faults.ts";
 import type { DirectoryNode } from "../../../../scenarios/disk/file-tree.ts";
 import { SimRandom } from "../../../random.ts";
 import { Disk } from "../../machine/disk.ts";
+import { linksMax } from "../../machine/lookup.ts";
 import type { Machine } from "../../machine/machine.ts";
 import { guestCredentials } from "../linux/credentials.ts";
 import { E, Refusal } from "../linux/errors.ts";
@@ -29,7 +30,6 @@ export interface Found {
   readonly wantsDirectory: boolean;
 }
 
-const linksMax = 40;
 const [nameBytesMax, pathBytesMax] = [255, 4_095];
 /** The SDKs of Antithesis write their assertions there. */
 export const sdkDirectory = "/run/antithesis";
