@@ -21,7 +21,7 @@ Terms:
 
 /** The meaning of `--file-system`, without its default. */
 export const fileSystemHelp =
-  "whether a created, renamed or removed file needs an fsync of its directory to survive a power loss (posix), or an fsync of any file is enough (ext4)";
+  "what survives a power loss: what ext4 keeps, or only what POSIX promises, which reveals more missing syncs";
 
 interface SharedFlag {
   /** The name of its value in the help. Absent: it takes none. */
@@ -187,7 +187,7 @@ const targetForms = [
   {
     name: "folder",
     pattern: { test: (text: string) => /^[^:]*\/|\.ya?ml$/.test(text) || existsSync(text.replace(/:\D.*/s, "")) },
-    help: "./FOLDER (your own test commands)",
+    help: "./FOLDER (your own test commands, with an optional Procfile or, in the simulator, a compose file)",
     elsewhere: "Only faultline sim and drill run a folder of test commands",
   },
   { name: "endpoints", pattern: /^/, help: "host:port,host:port (a running cluster)" },

@@ -6,7 +6,7 @@
 export interface BudgetLimits {
   /** The system calls of a burst in the simulator. Default: 125,000. */
   readonly events: number;
-  /** The log lines of a burst, each counted as at least 200 bytes. Default: 10, and 40 in a drill. */
+  /** The log lines of a burst, each counted as at least 200 bytes. Default: 10, and 40 for a folder or in a drill. */
   readonly outputMb: number;
   /** The files of all nodes. Default: 400, and 2,000 in a drill. */
   readonly diskMb: number;

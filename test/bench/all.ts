@@ -55,7 +55,8 @@ const load = (members: number, clients = "1,64,256"): Benchmark => ({
   rowsOf: (lines) =>
     lines.flatMap((line) => {
       const { ours, other, call } = line as { ours: Fields; other: Fields; call: string };
-      const what = `${call}, ${members === 1 ? "one member" : "three members"}, ${line["clients"]} clients`;
+      const callers = line["clients"] === 1 ? "one client" : `${line["clients"]} clients`;
+      const what = `${call}, ${members === 1 ? "one member" : "three members"}, ${callers}`;
       const row = (unit: string, field: string, better: "more" | "less"): Row => {
         const own = numberOf(ours, field);
         const reference = numberOf(other, field);
@@ -102,7 +103,7 @@ const mainRows: readonly Benchmark[] = [
 // Each leaves out what the main rows measure, so that a figure stands once.
 const benchmarks: { readonly [name: string]: Benchmark } = {
   "load on one member": load(1),
-  "load on three members": only(/^(?!put.* 1 clients|.* 64 clients, calls\/s)/, load(3)),
+  "load on three members": only(/^(?!put.* one client|.* 64 clients, calls\/s)/, load(3)),
   watchers: versusEtcd("watchers.ts"),
   "million keys": versusEtcd("large.ts", "--keys", "1000000", "--restarts", "1"),
   "cluster start": versusEtcd("start.ts"),

@@ -89,7 +89,7 @@ export function run(argv: readonly string[], compiler?: TargetOptions["compiler"
     .option("--plan <file>", "run this plan.json instead of a scenario")
     .option(
       "--network <kind>",
-      "proxy (a TCP proxy per node), netns (a network namespace per node), or auto (netns if possible) (default: proxy, or auto for a store with several nodes)",
+      "proxy (a TCP proxy per node), netns (a network namespace per node), or auto (netns if possible) (default: proxy, or auto for a folder or a store with several nodes)",
     )
     .addOption(flag("--tls"))
     .addOption(flag("--member-flag"))
