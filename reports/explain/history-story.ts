@@ -177,7 +177,7 @@ function crashSteps(
     .filter(isEnd)
     .filter((it) => it.member === member && it.atMs <= endedAtMs && it.atMs > endedAtMs - slowMs);
   const atMs = (ends.findLast(({ type }) => type === "life") ?? ends.at(-1))?.atMs ?? endedAtMs;
-  const how = rule === "shutdown-error" ? "fails after SIGTERM" : "ends by itself";
+  const how = rule === "shutdown-error" ? "fails during its shutdown" : "ends by itself";
   const words = logged === undefined ? message : logged.map(({ text }) => text).join("; ") || "its log names no reason";
   const who = `${isOfChild ? "a child process of " : ""}${titlesIn(history)(member)}`;
   const where = signature?.place.length ? ` in ${placeText(signature.place)}` : "";

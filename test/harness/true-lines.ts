@@ -23,7 +23,8 @@ export function quotationMistakesOf(steps: readonly StoryStep[], lines: readonly
   return steps.flatMap(({ kind, atMs, text }) => {
     const own = lines.filter(({ lane }) => lane === nodesIn(text)[0]);
     const [, reason] =
-      /^[^:]* (?:ends by itself|fails after SIGTERM).*?(?<!:): (?!its log names no reason$)(.*)$/.exec(text) ?? [];
+      /^[^:]* (?:ends by itself|fails during its shutdown).*?(?<!:): (?!its log names no reason$)(.*)$/.exec(text) ??
+      [];
     if (reason !== undefined)
       return hasWords(own.map((it) => it.text).join("\n"), reason) ? [] : `is not in the log: ${text}`;
     const [, isUntimed, isMessage, quoted] = /\blogs(, at an unknown time,)?( the message)?: (.*)/.exec(text) ?? [];
@@ -68,7 +69,7 @@ export function eventMistakesOf(
     }
     // The other properties cover faults and quotations.
     if (kind !== "member" || logLine !== undefined) return true;
-    const [, how] = /^[^:]* (ends by itself|fails after SIGTERM)/.exec(text) ?? [];
+    const [, how] = /^[^:]* (ends by itself|fails during its shutdown)/.exec(text) ?? [];
     if (how !== undefined) {
       const end = now.filter((it) => it.type === "life").find((it) => it.event === "ended" && it.member === node);
       const hasEnded = end !== undefined && (end.byItself === true) === (how === "ends by itself");

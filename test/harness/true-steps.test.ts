@@ -101,7 +101,7 @@ test.for([
   [5, "watch", "watch 1 at n2: k", 1],
   [6, "member", "n2 ends by itself: EOF", 0],
   [6, "member", "n1 ends by itself: EOF", 1],
-  [6, "member", "n2 fails after SIGTERM: EOF", 1],
+  [6, "member", "n2 fails during its shutdown: EOF", 1],
   [6, "member", "n2 becomes the leader of term 2", 1],
 ] as const)("at %i ms, the %s step %j has %i mistakes", ([atMs, kind, text, count]) => {
   const events: HistoryEvent[] = [
