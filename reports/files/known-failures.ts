@@ -2,16 +2,17 @@
  * The directory of known failures (`--known`, `--excuse`, `--accepted`): one subdirectory for each failure, whose
  * plan.json is its smallest plan. Shrinking can slip to another bug, so original-HASH.json keeps a plan as it was found.
  *
- * Shards only add files, which are named after their contents or their cause. So they can share the directory without
+ * Shards only add files, which are named after their contents. So they can share the directory without
  * locks, and copies of it can be unpacked over each other. `settle` runs after all shards and keeps the smallest plan.
  */
 
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { type AnyPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { planFileText, serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { UsageError } from "../exit-code.ts";
+import { groupBy } from "../explain/groups.ts";
 import { syncPathTo } from "../paths.ts";
 import { replaceTextFile, requireWritableDirectory, writingTo } from "./output.ts";
 import { readTextFile } from "./text-file.ts";
@@ -89,8 +90,11 @@ export class KnownFailures {
   /** Stores a plan that no smaller one replaces, unless the failure already has one for that cause. */
   keepOriginal(name: string, cause: string, plan: AnyPlan): void {
     requireWritableDirectory(this.flag, this.directoryOf(name));
-    const file = join(this.directoryOf(name), `original-${hashOf(cause)}.json`);
-    if (!existsSync(file)) replaceTextFile(file, planFileText(plan), { sync: true });
+    if (this.originals(name).some((file) => causeHashOf(file) === hashOf(cause))) return;
+    // GitHub unpacks artifacts at the same time, and so mixes the bytes of different files with one name.
+    const text = planFileText(plan);
+    const file = join(this.directoryOf(name), `original-${hashOf(cause)}${hashOf(text)}.json`);
+    replaceTextFile(file, text, { sync: true });
   }
 
   /** The files of {@link keepOriginal}, sorted. */
@@ -101,7 +105,7 @@ export class KnownFailures {
       .map((file) => join(this.directoryOf(name), file));
   }
 
-  /** Makes the smallest plan of each failure its plan.json, and deletes the others. */
+  /** Makes the smallest plan of each failure its plan.json, and deletes the others except one original for each cause. */
   settle(): SettledFailure[] {
     if (this.isReadOnly) return [];
     return this.names().map((name) => {
@@ -112,6 +116,8 @@ export class KnownFailures {
       writingTo(kept, () => renameSync(this.smallest(name), kept));
       if (files.some((file) => file !== kept)) writingTo(kept, () => syncPathTo(kept));
       for (const file of files) if (file !== kept) rmSync(file, { force: true });
+      for (const [, [, ...further]] of groupBy(this.originals(name), causeHashOf))
+        for (const file of further) rmSync(file, { force: true });
       return { directory, isNew: !files.includes(kept) };
     });
   }
@@ -127,7 +133,9 @@ export class KnownFailures {
   }
 }
 
-const hashOf = (text: string): string => createHash("sha256").update(text).digest("hex").slice(0, 16);
+const hashLength = 16;
+const hashOf = (text: string): string => createHash("sha256").update(text).digest("hex").slice(0, hashLength);
+const causeHashOf = (original: string): string => basename(original).replace("original-", "").slice(0, hashLength);
 
 /** The directory of the first of `--accepted`, `--excuse` and `--known` that is given. @throws UsageError */
 export function openKnownFailures(flags: {

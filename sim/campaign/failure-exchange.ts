@@ -6,9 +6,11 @@
  * regression test. A later failure of the same rule has another cause, so it gets a directory of its own.
  */
 
+import { dirname } from "node:path";
 import { type Budget, spending } from "../../reports/campaign/budget.ts";
 import { isFailure } from "../../reports/campaign/run-list.ts";
 import type { Progress } from "../../reports/cli/command.ts";
+import { UsageError } from "../../reports/exit-code.ts";
 import type { KnownCauses } from "../../reports/files/known-causes.ts";
 import type { KnownFailures } from "../../reports/files/known-failures.ts";
 import { fileNameOf } from "../../reports/files/run-directory.ts";
@@ -122,9 +124,21 @@ export class FailureExchange {
     return name;
   }
 
+  /** The user has not named this file, and it may come from the cache of a CI system. So an error must name it. */
+  async #load(file: string): Promise<AnyPlan> {
+    const plan = readPlan(file);
+    try {
+      return await withPresentBuilds(plan, this.#target);
+    } catch (error) {
+      if (!(error instanceof Error) || error.name !== "UsageError") throw error;
+      const remedy = `If this plan is obsolete, delete ${dirname(file)}, also from the cache of your CI system.`;
+      throw new UsageError(`${this.#known.flag} has the plan ${file}, which cannot run: ${error.message}\n${remedy}`);
+    }
+  }
+
   /** Returns undefined after an abort. */
   async #run(file: string, { signal, pool, onCutOff }: ExchangeMeans): Promise<RunResult<AnyPlan> | undefined> {
-    const plan = await withPresentBuilds(readPlan(file), this.#target);
+    const plan = await this.#load(file);
     const beganMs = performance.now();
     const result = await (isGuestPlan(plan)
       ? pool().runOnGuests(plan, { keep: true })

@@ -230,3 +230,26 @@ test("after shrinking has slipped to another bug, the found plan decides until i
   for (const original of known.originals(failure)) cpSync(smallest, original);
   expect(await again()).toBe(0);
 });
+
+test("shards give different originals different names, and the merge keeps one for each cause", async () => {
+  const { known, plan, sim } = project();
+  await sim("fails.ts");
+  for (const seed of [1, 2]) {
+    const shard = new KnownFailures(`${known}-${seed}`);
+    for (const cause of ["a", "b"]) shard.keepOriginal(failure, cause, { ...readPlan(plan), seed });
+    shard.keepOriginal(failure, "a", { ...readPlan(plan), seed: 3 });
+    cpSync(`${known}-${seed}`, known, { recursive: true });
+  }
+  const merged = new KnownFailures(known);
+  expect(merged.originals(failure)).toHaveLength(4);
+  merged.settle();
+  expect(merged.originals(failure)).toHaveLength(2);
+});
+
+test("a known plan that cannot run is named, with the directory to delete", async () => {
+  const { known, plan, sim } = project();
+  await sim("fails.ts");
+  const exchange = new FailureExchange(new KnownFailures(known), defaultMode, join(known, "missing.ts"));
+  const runs = exchange.runKnown({ signal: new AbortController().signal, pool: vi.fn() }, undefined);
+  await expect(runs.next()).rejects.toThrow(new RegExp(`${plan}.*missing\\.ts.*delete ${join(known, failure)},`, "s"));
+});
