@@ -30,6 +30,10 @@ export interface MeasuredRun extends Pick<Plan, "faults"> {
   readonly healedMs: number | undefined;
 }
 
+/** Whether the run needs the waits of its members before the healing. */
+export const hasLimitsBeforeHealing = ({ faults, audits = [] }: Pick<Plan, "faults" | "audits">): boolean =>
+  audits.includes("majority") || faults.some(({ fault }) => fault.fault === "shutDown");
+
 /** Why the machine was too busy for a drill; undefined if it was not. */
 export function whyTooBusy(samples: readonly LostSample[]): string | undefined {
   const delaysMs = samples.flatMap(({ lateMs }) => lateMs).sort((a, b) => b - a);
@@ -74,6 +78,7 @@ function problemOf(check: string, { faults, progressBoundMs, samples, healedMs =
   const limitsAfterHealingMs: { readonly [check: string]: number } = {
     progress: progressBoundMs,
     restarts: progressBoundMs,
+    "final-writes": progressBoundMs,
     "final-reads": stepBoundMs,
     learners: stepBoundMs,
     exercises: stepBoundMs,
@@ -81,7 +86,11 @@ function problemOf(check: string, { faults, progressBoundMs, samples, healedMs =
     watch: defaultCheckOptions.watchDelayMs,
   };
   const shutdownsMs = faults.flatMap(({ fault }) => (fault.fault === "shutDown" ? fault.withinMs : []));
-  const limitMs = check === "shutdowns" ? Math.min(...shutdownsMs) : limitsAfterHealingMs[check];
+  const limitsAtAnyTimeMs: typeof limitsAfterHealingMs = {
+    shutdowns: Math.min(...shutdownsMs),
+    majority: progressBoundMs,
+  };
+  const limitMs = limitsAtAnyTimeMs[check] ?? limitsAfterHealingMs[check];
   const during = check in limitsAfterHealingMs ? samples.filter(({ atMs }) => atMs >= healedMs) : samples;
   const isMeasured = during.some(({ lostMs }) => lostMs !== undefined);
   return limitMs !== undefined && isMeasured && mostLostMs(during, limitMs) < limitMs / 2

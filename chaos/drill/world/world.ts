@@ -37,7 +37,7 @@ import { type Ability, type Machine, whyNot } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
 import type { SettingNote } from "../members/cluster-options.ts";
 import { observeAlarms } from "../observe/alarm-observer.ts";
-import { excuseMissedLimits, whyTooBusy } from "../observe/busy-machine.ts";
+import { excuseMissedLimits, hasLimitsBeforeHealing, whyTooBusy } from "../observe/busy-machine.ts";
 import { checkHistory } from "../observe/check-history.ts";
 import { excuseFullDisk } from "../observe/full-machine.ts";
 import { LostTime } from "../observe/lost-time.ts";
@@ -197,7 +197,7 @@ class DrillWorld {
     const [run, { cluster, processes, pids }, { plan, signal, prologue }] = [this.run, this.#target, this.#options];
     const members = cluster.names.filter(cluster.isMember);
     // Reading the waits of members costs time, so it begins with the first limit that needs them.
-    if (pids && plan.faults.some(({ fault }) => fault.fault === "shutDown")) this.#observed.lostTime.observe(pids);
+    if (pids && hasLimitsBeforeHealing(plan)) this.#observed.lostTime.observe(pids);
     // An interrupted run still ends its current step, such as the wait for a restart, which can take minutes.
     const giveUp = (): void => this.#broken(new ClusterError("the time limit ended the run"));
     afterTimeLimit({ signal, closing: this.#closing.signal }, orderlyEndMs, giveUp);

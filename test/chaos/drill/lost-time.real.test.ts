@@ -85,6 +85,12 @@ test("late timers excuse a limit of seconds only if more than half of it was los
   expect(excused(Array(10).fill(600))).toEqual(["leases", "watch", "shutdowns", "progress"]);
 });
 
+test.each(["majority", "final-writes"])("late timers alone excuse no hang that %s finds", (name) => {
+  const verdictWith = (lostMs: number) =>
+    excuse([violated(name, "stuck", { isLate: true })], Array(10).fill(lostMs)).checks[0]?.verdict;
+  expect([verdictWith(100), verdictWith(600)]).toEqual(["violated", "unknown"]);
+});
+
 test("late timers excuse every limit if the system does not report waits", () => {
   expect(excused([undefined])).toEqual(["leases", "watch", "shutdowns", "progress"]);
 });
