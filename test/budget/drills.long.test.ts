@@ -18,7 +18,7 @@ describe.skipIf(lack)(`a runaway node${lack ? ` (${lack})` : ""}`, { timeout: bu
         ["drill", "--plan", "plan.json", "--target", targetOf(flaw, budget, limit)],
         files,
       );
-      expect([status, stdout]).toEqual([1, expect.stringContaining(`budgets: ${signature.split(":")[0]}: n1 exceeds`)]);
+      expect([status, stdout]).toEqual([1, expect.stringContaining(`(${signature.split(":")[0]}): n1 exceeds`)]);
     },
   );
 });
