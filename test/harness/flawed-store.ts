@@ -29,7 +29,8 @@ export type Entry = readonly [key: string, value: string];
 export interface Log {
   /** What the log had when the node started. */
   readonly entries: readonly Entry[];
-  append(entry: Entry): void;
+  /** A crash keeps all of these entries or none. */
+  append(entries: readonly Entry[]): void;
   sync(): void;
 }
 
@@ -61,6 +62,7 @@ export function startNode(flaws: readonly Flaw[], log: Log, isRestart: boolean):
   const firstValues = new Map(log.entries.toReversed());
   let staleReads = has("readsFirstValues") ? staleReadsMax : 0;
   if (!has("forgetsMembers")) values.set("members", "n1");
+  const unlogged: Entry[] = [];
   let snapshot = new Map(values);
   const transact = (steps: readonly TransactionStep[]): string => {
     const [before, seen] = [new Map(values), new Map(has("readsOldSnapshots") ? snapshot : values)];
@@ -84,13 +86,18 @@ export function startNode(flaws: readonly Flaw[], log: Log, isRestart: boolean):
     if (has("dropsWrites")) return true;
     const parts = [(appends && values.get(key)) || [], given].flat();
     const value = (has("prependsItems") ? parts.reverse() : parts).join(".");
-    if (!flaws.includes("keepsNoLog")) log.append([key, value]);
-    if (!flaws.includes("neverSyncs")) log.sync();
+    if (!flaws.includes("keepsNoLog")) unlogged.push([key, value]);
     if (value === tombstone) values.delete(key);
     else values.set(key, value);
     return true;
   };
-  return answer;
+  return (call) => {
+    const result = answer(call);
+    if (unlogged.length === 0) return result;
+    log.append(unlogged.splice(0));
+    if (!flaws.includes("neverSyncs")) log.sync();
+    return result;
+  };
 }
 
 export interface Connection {

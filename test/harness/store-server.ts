@@ -18,11 +18,14 @@ function openLog(folder: string): Log {
   const path = join(folder, "log");
   const file = openSync(path, "a");
   fsyncSync(openSync(folder, "r"));
-  // A power loss can leave a part of the last entry.
-  const entries = [...readFileSync(path, "utf8").matchAll(/<(\w+) ([\w.]+)>/g)].map(
-    ([, key = "", value = ""]): Entry => [key, value],
+  // A power loss can leave a part of the last record.
+  const entries = [...readFileSync(path, "utf8").matchAll(/<([^<>\0]+)>/g)].flatMap(([, record = ""]): Entry[] =>
+    JSON.parse(record),
   );
-  return { entries, append: ([key, value]) => appendFileSync(file, `<${key} ${value}>`), sync: () => fsyncSync(file) };
+  // A power loss often keeps the last page of a file, so a log of a single page would lose nothing.
+  const recordBytesMin = flaws.includes("neverSyncs") ? 4_096 : 0;
+  const append: Log["append"] = (record) => appendFileSync(file, `<${JSON.stringify(record)}>`.padEnd(recordBytesMin));
+  return { entries, append, sync: () => fsyncSync(file) };
 }
 
 const answer = startNode(flaws, openLog(flaws.includes("logIsElsewhere") ? elsewhere : directory), isRestart);

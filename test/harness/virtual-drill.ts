@@ -137,8 +137,8 @@ class VirtualNode {
 
   #start(isRestart: boolean): void {
     if (isRestart) this.#servesFromMs = this.#clock.nowMs() + this.#times.startMs;
-    const append = (entry: Entry): void => {
-      this.#entries.push(entry);
+    const append = (entries: readonly Entry[]): void => {
+      this.#entries.push(...entries);
       if (!this.#flaws.includes("logIsElsewhere")) this.#changedAtMs = this.#clock.nowMs();
     };
     const sync = (): void => {
