@@ -25,7 +25,8 @@ jobs:
           - native
           - crash-tests
           - services
-          - harness
+          - commands
+          - worlds
           - checks
           - drills
           - drill-targets
