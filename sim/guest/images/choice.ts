@@ -30,13 +30,12 @@ export function imagesNamed(name: string, saved: readonly Saved[]): readonly Sav
 
 function rulesFor(name: string): readonly ((image: Saved) => boolean)[] {
   const stemOf = ({ path }: Saved): string => basename(path).replace(archiveEnding, "");
-  const isInOwnFile = (image: Saved): boolean => fileNameOf(stemOf(image)) === fileNameOf(name);
   const digest = /(?:^|@)(sha\d+:[\da-f]{64,})$/.exec(name)?.[1];
   if (digest !== undefined) {
     // Most archives lose the digest that the registry gave to an image. The file's name then has to state it.
     return [
       (image) => image.digests.includes(digest) || ("manifest" in image && image.manifest.digest === digest),
-      isInOwnFile,
+      (image) => fileNameOf(stemOf(image)).endsWith(fileNameOf(digest)),
     ];
   }
   const [repository, tag] = [name.slice(0, name.lastIndexOf(":")), name.slice(name.lastIndexOf(":") + 1)];
@@ -46,7 +45,7 @@ function rulesFor(name: string): readonly ((image: Saved) => boolean)[] {
     // Podman and Buildah give this prefix to the images that they build.
     ({ names }) => names.map(normalized).includes(`localhost/${name}`),
     (image) => image.names.includes(tag) && stems.includes(stemOf(image)),
-    (image) => image.names.length === 0 && isInOwnFile(image),
+    (image) => image.names.length === 0 && fileNameOf(stemOf(image)) === fileNameOf(name),
   ];
 }
 

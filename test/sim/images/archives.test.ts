@@ -57,6 +57,7 @@ test.each<[string, string[], string, boolean]>([
   [`app:1@${pinned}`, [], "x.tar", true],
   [`app:1@${other}`, ["app:1"], "app-1.tar", false],
   [`app@${other}`, [], `app-sha256-${other.slice(7)}.tar`, true],
+  [`docker.io/library/app:1@${other}`, [], `docker.io-library-app-1-sha256-${other.slice(7)}.tar`, true],
 ])("the name %s means the image %j in %s: %s", (name, names, path, isMeant) => {
   expect(imagesNamed(name, [{ names, path, digests: [pinned], problem: "" }])).toHaveLength(Number(isMeant));
 });

@@ -23,10 +23,14 @@ jobs:
       - uses: actions/checkout@v5
       - run: |
           cd "$TARGET"
-          docker compose pull --ignore-buildable
+          # A service may use the image that another one builds.
+          docker compose pull --ignore-buildable --ignore-pull-failures
           docker compose build
           mkdir -p images
-          docker compose config --images | xargs docker save -o images/all.tar
+          # An archive loses the digest of a pinned image, so its name must have it.
+          for image in $(docker compose config --images | sort -u); do
+            docker save -o "images/$(echo "$image" | sed 's,[/:@],-,g').tar" "$image"
+          done
       - uses: actions/upload-artifact@v6
         with:
           name: images

@@ -24,10 +24,15 @@ images:
   before_script: []
   script:
     - cd "$TARGET"
-    - docker compose pull --ignore-buildable
+    # A service may use the image that another one builds.
+    - docker compose pull --ignore-buildable --ignore-pull-failures
     - docker compose build
     - mkdir -p images
-    - docker compose config --images | xargs docker save -o images/all.tar
+    # An archive loses the digest of a pinned image, so its name must have it.
+    - |
+      for image in $(docker compose config --images | sort -u); do
+        docker save -o "images/$(echo "$image" | sed 's,[/:@],-,g').tar" "$image"
+      done
     # The shards have no Compose. This artifact contains the values of your variables.
     - docker compose config --format json --no-path-resolution -o compose.json
   artifacts: { paths: [$TARGET/images, $TARGET/compose.json], expire_in: 1 week }
