@@ -50,11 +50,12 @@ export class PointSearch {
     const [tookMs, measured] = [performance.now() - this.#start.atMs, efforts.spent - this.#start.spent];
     const msOf = (effort: number): number => (measured < effortForEstimate ? Infinity : (effort * tookMs) / measured);
     const isSample = measured >= effortForEstimate && efforts.untried > 2 * left;
+    const states = this.tried.some((row) => row.states) ? ", with the states that power losses can leave there," : "";
     return {
       done: `${countText(sumOf("runs"))} of ${all}`,
       leftMs: this.#isEndless ? Infinity : msOf(efforts.planned),
       ...(isSample && {
-        notice: `the ${all} that are known so far would take about ${roughText(msOf(efforts.spent + efforts.untried))}, so this search tries a sample; --exhaustive tries all`,
+        notice: `the ${all} that are known so far${states} would take about ${roughText(msOf(efforts.spent + efforts.untried))}, so this search tries a sample; --exhaustive tries all`,
       }),
     };
   }

@@ -41,6 +41,8 @@ export class Extent {
   effortOfState = 0;
   readonly #rows = new Map<string, Row>();
   readonly #expected = new WeakMap<PointFault, { readonly place: Place; readonly effort: number }>();
+  /** The points whose states a row counts. A whole portion is listed before its first point is tried. */
+  readonly #listed = new Map<TriedPoints, Set<Place>>();
   readonly #effortOfSeed: number;
   #seedsLeft: number;
   #limit = 0;
@@ -118,13 +120,15 @@ export class Extent {
   addStates(fault: PointFault, counts: Partial<TriedStates>, remark?: string): void {
     const row = this.#rowOf(fault, remark);
     row.states = sumOfStates([row.states, counts]);
+    const place = this.#expected.get(fault)?.place;
+    if (place !== undefined) this.#listed.set(row, (this.#listed.get(row) ?? new Set<Place>()).add(place));
   }
 
   /** The states so far show how many a point has, and how many of them need a run. */
   get #effortOfStates(): number {
-    const left = this.tried.map(({ runs, total, states }) => {
-      if (states === undefined || runs === 0) return 0;
-      return (((states.total * total) / runs - states.tried) * states.runs) / states.tried;
+    const left = [...this.#listed].map(([{ total, states }, listed]) => {
+      if (states === undefined || states.tried === 0) return 0;
+      return (((states.total * total) / listed.size - states.tried) * states.runs) / states.tried;
     });
     return this.effortOfState * left.reduce((sum, runs) => sum + runs, 0);
   }
