@@ -13,7 +13,7 @@ import {
   toldCausesOf,
 } from "../../scenarios/findings/causes.ts";
 import { knownCausesOf, testedTooLittle } from "../../scenarios/findings/judgement.ts";
-import { simulatesOwnCore } from "../../scenarios/history/tested.ts";
+import { ranCommands, simulatesOwnCore } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunCause, RunResult } from "../../scenarios/run.ts";
 import { isTrial } from "../../scenarios/store/trial.ts";
@@ -53,6 +53,8 @@ export class RunList {
   readonly #counts = new Map<string, number>();
   /** The same, with the causes of the trial as one group, and with undecided runs. */
   readonly #kept = new Map<string, number>();
+  /** The causes that a run of a folder shows in its directory. */
+  readonly #replayable = new Set<string>();
   readonly #examples = new Map<string, Example & { readonly size: number }>();
   readonly #printed = new Set<string>();
   /** The trial of a store, if it has violated a check. */
@@ -191,7 +193,11 @@ export class RunList {
   #decideDirectory(run: Run, { repeatsExactly }: World, isWanted: boolean): boolean {
     if (repeatsExactly && knownCausesOf(run) !== undefined) return false;
     if (run.verdict === "holds" || (repeatsExactly && testedTooLittle(run))) return isWanted;
-    return countUp(this.#kept, keptKeyOf(run)) <= directoriesPerCauseMax || isWanted;
+    // No seed repeats a run at a point of a folder, so each signature needs a directory.
+    const causes = run.varied && ranCommands(run) ? toldCausesOf(run.causes ?? []) : [];
+    const fresh = causes.filter(({ cause, known }) => known === undefined && !this.#replayable.has(cause));
+    for (const { cause } of fresh) this.#replayable.add(cause);
+    return countUp(this.#kept, keptKeyOf(run)) <= directoriesPerCauseMax || isWanted || fresh.length > 0;
   }
 
   #printFound(listed: ListedRun): void {

@@ -4,7 +4,7 @@
 
 import { shrunkCauseOf } from "../../scenarios/findings/causes.ts";
 import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.ts";
-import { type Cause, runsText, seedsText } from "../explain/campaign/causes.ts";
+import { areAtPoints, type Cause, runsText, seedsText } from "../explain/campaign/causes.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { amountText, countText, escapeHtml } from "../html.ts";
 import { markupText } from "../markup.ts";
@@ -52,6 +52,7 @@ function sectionOf(
   const [own] = summary.causes ?? [];
   const anchor = own === undefined ? "" : `#${causeAnchor(own.cause)}`;
   const report = link === undefined ? "" : ` · <a href="${escapeHtml(link)}${anchor}">open its report</a>`;
+  const seeds = areAtPoints(runs) ? "" : `: ${escapeHtml(seedsText(runs))}`;
   return [
     `<section class="cause" id="entry-${position + 1}">`,
     markupText(verdictHeading(shown, "h3")),
@@ -63,7 +64,7 @@ function sectionOf(
       : "",
     ...harms.map((harm) => `<p class="quiet">With it: ${escapeHtml(harm)}</p>`),
     position === 0 ? findingNote(summary) : "",
-    `<p class="quiet">${amountText(runs.length, "run")}: ${escapeHtml(seedsText(runs))}${report}</p>`,
+    `<p class="quiet">${amountText(runs.length, "run")}${seeds}${report}</p>`,
     commandBox(["repeat", summary.explanation?.repeat ?? repeatLine(summary)]),
     hasPicture ? markupText(pictureOf(shown, { rowsMax: 18 })) : "",
     "</section>",

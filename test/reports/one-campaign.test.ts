@@ -151,6 +151,18 @@ test("only the first three runs of a cause keep their directory", async () => {
   expect(kept).toEqual([1, 2, 3]);
 });
 
+test("each signature of a folder's entry keeps a directory, because no seed repeats its run", async () => {
+  const runs = [..."aaaabb"].map((message, seed): RunResult => {
+    const trigger = "after a kill" as const;
+    const violation = { rule: "command-failed", text: "", identity: `${message}, ${trigger}`, trigger, place: "fsck" };
+    const checks = [resultOf("commands", [{ ...violation, calls: [], watches: [] }], 1, "")];
+    return { ...other, seed, checks, varied: true, tested: { program: "./t", commands: "1", flags: [] } };
+  });
+  const { kept, stdout } = await search(runs);
+  expect(stdout).toContain("2 signatures");
+  expect(kept).toEqual([0, 1, 2, 4]);
+});
+
 test("a violated trial fails a campaign whose other runs hold, and its JSON appears only then", async () => {
   const scenariosOf = async (runs: readonly RunResult[]) => {
     const { code, stdout } = await search(runs, { json: true, text: "stderr" });

@@ -207,6 +207,10 @@ export const runsText = ({ runs, signatures, needsNoFault, example }: Cause): st
     ...(needsNoFault && example.summary.causes?.[0]?.check !== commandsCheck ? ["also without any fault"] : []),
   ].join(", ");
 
+/** All runs at the points of a folder have the same seed, so it names none of them. */
+export const areAtPoints = (runs: readonly ListedRun[]): boolean =>
+  runs.every(({ summary }) => summary.varied && ranCommands(summary));
+
 /** `leader-killed 3, 17; steady 5; and 20 more`. */
 export function seedsText(runs: readonly ListedRun[]): string {
   const seeds = groupBy(runs.slice(0, seedsShownMax), ({ summary }) => summary.scenario).map(
@@ -219,12 +223,11 @@ export function seedsText(runs: readonly ListedRun[]): string {
 
 /** The example in full, and the seeds of the other runs. An excused cause has one line. */
 export function linesOfCause({ example, runs, excuse, harms }: Cause): string[] {
-  if (excuse !== undefined) return [`excused  ${excuse}: ${seedsText(runs)}`];
+  if (excuse !== undefined)
+    return [`excused  ${excuse}: ${areAtPoints(runs) ? amountText(runs.length, "run") : seedsText(runs)}`];
   const others = runs.filter((run) => run !== example);
   const count = others.length === 1 ? "1 more run fails" : `${countText(others.length)} more runs fail`;
-  // All runs at the points of a folder have the same seed.
-  const areAtPoints = others.every(({ summary }) => summary.varied && ranCommands(summary));
-  const ofOthers = areAtPoints
+  const ofOthers = areAtPoints(others)
     ? `  also     ${count} in this way`
     : `  seeds    ${count} in this way: ${seedsText(others)}`;
   return [
