@@ -27,13 +27,17 @@ export function linesOfAccount(account: Account): string[] {
     never: never?.join(", "),
     commands: commandsText(account),
     calls: outcomesText(account.calls, "calls"),
-    tried: tried.join(", "),
+    tried: `${tried.join(", ")}${sharesRuns(account) ? "; points with the same outcome can share one run" : ""}`,
     states: statesText(account),
     excused: excusedText(account.excused),
     short: short && `${shortText(short)}${short.command === null ? "" : `; run: ${short.command}`}`,
   };
   return Object.entries(texts).flatMap(([label, text]) => (text ? `${label.padEnd(8)} ${text}` : []));
 }
+
+/** Whether more points have had a crash than the faults of the runs suggest. */
+export const sharesRuns = ({ points = [], faults }: Account): boolean =>
+  points.some(({ name, runs }) => (name === "kill" || name === "powerLoss") && runs > (faults[name] ?? 0));
 
 /** Counts the states of power losses, and says where they are only a sample. Empty if none was listed. */
 export function statesText({ points = [] }: Account): string {
@@ -47,7 +51,7 @@ export function statesText({ points = [] }: Account): string {
   ];
   return [
     `${countText(tried)} of ${amountText(total, "state")} that a power loss can leave at the tried points`,
-    ...(failed > 0 ? [`${countText(failed)} failed`] : []),
+    ...(failed > 0 ? [`${countText(failed)} failed${failed > 1 ? " (equal failures can share one run)" : ""}`] : []),
     ...(limits.length > 0 ? [`the total has ${limits.join(", and ")}`] : []),
   ].join("; ");
 }

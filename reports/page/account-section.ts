@@ -4,7 +4,7 @@
 import type { Account } from "../../scenarios/findings/account.ts";
 import { totalOf } from "../../scenarios/findings/tally.ts";
 import { kindMeanings } from "../../scenarios/plan/fault-traits.ts";
-import { excusedText, outcomeWords, shortText, skippedText, statesText } from "../explain/account-text.ts";
+import { excusedText, outcomeWords, sharesRuns, shortText, skippedText, statesText } from "../explain/account-text.ts";
 import { amountText, countText, durationText, escapeHtml, htmlTable, numberColumns } from "../html.ts";
 import { quietNote } from "./notes.ts";
 
@@ -26,6 +26,7 @@ export function accountSection(account: Account, tiles: readonly Tile[] = [], la
     outcomeTable(account, "calls"),
     outcomeTable(account, "commands"),
     pointTable(account),
+    sharesRuns(account) ? quietNote("Points with the same outcome can share one run, which counts as one fault.") : "",
     totalOf(excused) === 0 ? "" : `<p>Faultline has excused ${escapeHtml(excusedText(excused))}.</p>`,
   ].join("\n");
 }

@@ -146,10 +146,11 @@ test("a search is short below 150 runs in all its shards, and a folder's until i
   );
   const { account, untested } = judge({ ...search, points: [{ name: "kill", runs: 2, total: 9 }] });
   expect(linesOfAccount(account).slice(3)).toEqual([
-    "tried    2 of 9 points with kill",
+    "tried    2 of 9 points with kill; points with the same outcome can share one run",
     "excused  2 errors: disk error (2)",
     "short    the search has tried only 2 of 9 points; run: faultline sim",
   ]);
+  expect(linesOfAccount({ ...account, faults: { kill: 2 } })).toContain("tried    2 of 9 points with kill");
   expect(linesOfUntestedCount(untested)[0]).toContain("7 points (kill)");
   expect(linesOfAccount({ ...account, commands: { sh: { ok: 0, failed: 7, unknown: 0 } } })).toContain(
     "commands sh 0 passed, 7 failed (under faults; successful runs without faults are not counted)",

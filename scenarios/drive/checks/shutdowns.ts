@@ -45,7 +45,7 @@ export const shutdowns: NodeCheck<"machines"> = {
             orderly.length > 0
               ? "each member that was shut down ended in time and in order"
               : "no member crashed after SIGTERM",
-          lack: "no node ended after SIGTERM",
+          lack: "no node ended after SIGTERM; a node that has to be killed at its time limit does not count",
         });
         return { ...conclusion, ...crashed.others };
       },
