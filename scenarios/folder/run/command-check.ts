@@ -30,7 +30,7 @@ import { isDriver, kindOf, type TestFolder } from "../folder.ts";
 import { checkRecording } from "../history/history-check.ts";
 import type { Recording } from "../history/recording.ts";
 import { type EndedCommand, outputMax } from "./command.ts";
-import { complaintsIn } from "./complaints.ts";
+import { complaintsIn, errorBeforeNotices } from "./complaints.ts";
 import { type Course, hasGivenUpIn, longOutagesAt } from "./long-outages.ts";
 import { isLong } from "./outages.ts";
 import { type ServiceEnd, startRemedyOf, type Unhealthy } from "./service-ends.ts";
@@ -298,13 +298,14 @@ export class CommandCheck {
       }
       const mayLackCall = refusals.length > 0 && (!this.hasFaults || refusalWords.test(message));
       const remedy = mayLackCall ? refusals.join("; ") : this.#remedyFor(failure, evidence);
+      const named = (this.#folder.copy && errorBeforeNotices(lines)) ?? complaint;
       this.#add({
         rule: "command-failed",
-        identity: `${name}: ${complaint?.identity ?? how}`,
-        text: `${name} fails with ${how}${complaint ? `: ${printable(message)}` : ", and prints nothing"}`,
+        identity: `${name}: ${named?.identity ?? how}`,
+        text: `${name} fails with ${how}${named ? `: ${printable(named.message)}` : ", and prints nothing"}`,
         // A tool such as fsck has many messages for one bug.
         ...(name !== file && { place: name }),
-        ...(complaint ? { message } : { isVague: true }),
+        ...(named ? { message: named.message } : { isVague: true }),
         ...(remedy && { remedy }),
       });
     }

@@ -33,12 +33,28 @@ export function complaintsIn(lines: readonly string[]): Complaint[] {
 const runnerEnding =
   /^(?:[\s#=✖]|FAIL|\d+ (?:failed|errors?)\b|(?:not )?ok\s|1\.\.\d|exit status |test result:|error: test failed|Tests(?: run)?:|Ran all |rspec )/;
 
+const failureWords =
+  /(?<![\w./-]|\b(?:no|0) )(?:errors?|fatal|fail(?:s|ed|ure)?|corrupt(?:ed)?|damaged|missing|lost|invalid|broken|wrong|cannot)\b(?!: 0$|[./-]\w)/i;
+
+/**
+ * Returns the last line that reports a failure, if the complaint would otherwise be a later notice, as with `git fsck`.
+ * Only a copy uses it, because the accepted signatures of other folders have the last line.
+ */
+export function errorBeforeNotices(lines: readonly string[]): Complaint | undefined {
+  if (complaintsIn(lines)[0]?.message !== ofLastLine(lines)[0]?.message || ofExceptions(lines).length > 0)
+    return undefined;
+  return ofLastLine(
+    withoutStacks(lines).filter(
+      (line) => failureWords.test(line) && !/^(?:notice|note|hint|info|warning)\b/i.test(line),
+    ),
+  )[0];
+}
+
 const excerptLinesMax = 6;
 
 /** The lines that a report shows: the last ones, or those from the complaint on if a long stack follows it. */
-export function excerptOf(output: readonly string[]): string[] {
+export function excerptOf(output: readonly string[], complaint = complaintsIn(output)[0]): string[] {
   const lines = output.filter((line) => /\w/.test(line));
-  const [complaint] = complaintsIn(output);
   const position = lines.findLastIndex(
     (line) =>
       complaint !== undefined && (line.includes(complaint.message) || complaint.message.endsWith(`: ${line.trim()}`)),

@@ -34,7 +34,7 @@ import {
 import { Recording } from "../history/recording.ts";
 import { runCommand } from "./command.ts";
 import { CommandCheck, commandsCheck } from "./command-check.ts";
-import { excerptOf } from "./complaints.ts";
+import { errorBeforeNotices, excerptOf } from "./complaints.ts";
 import { type CheckRunner, chosenChecks, onOwnCopies, untestedOfChecks } from "./final-checks.ts";
 import { type Course, longOutagesAt } from "./long-outages.ts";
 import { Onlookers } from "./onlookers.ts";
@@ -448,7 +448,10 @@ export class FolderRun implements OwnLoad {
     const ended = yield* runCommand(name, limitMs, this.#world);
     const { ending, lines } = ended;
     endTurn?.(ending.type === "passed");
-    const shown = ending.type === "passed" || ending.type === "killed" ? [] : excerptOf(lines);
+    const shown =
+      ending.type === "passed" || ending.type === "killed"
+        ? []
+        : excerptOf(lines, this.#folder.copy && errorBeforeNotices(lines));
     for (const line of shown) record("output", shortened(line));
     record("exited", ending.type === "failed" ? statusText(ending.status) : endings[ending.type]);
     this.#haveAllPassed &&= ending.type === "passed";
