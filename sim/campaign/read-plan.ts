@@ -14,6 +14,8 @@ import { missingWorkloadOf, type RecordedRun } from "../../scenarios/plan/plan.t
 import type { RunResult, RunSummary } from "../../scenarios/run.ts";
 import { issueText } from "../../scenarios/shape.ts";
 import { toolVersion } from "../../scenarios/version.ts";
+import { snapshotOf } from "../guest/servers/folder/copy/snapshot.ts";
+import { keptFolder } from "../guest/servers/folder/subject.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 
@@ -35,18 +37,31 @@ export function recordedDigest(path: string): string | undefined {
 }
 
 /** Returns undefined if the replay equals the run that wrote this path, or if that has left no digest. */
-export function noteOnDigest(path: string, replayed: RecordedRun): string | undefined {
+export function noteOnDigest(path: string, replayed: RecordedRun & { readonly plan?: AnyPlan }): string | undefined {
   // Each later release records itself beside a digest.
-  const { recorded, tool = "faultline 0.1.0" } = readPlanFile(path);
+  const { plan, recorded, tool = "faultline 0.1.0" } = readPlanFile(path);
   const { digest = recordedDigest(path), projectFiles = [] } = recorded;
   if (digest === undefined || digest === replayed.digest) return undefined;
   const present = new Map(replayed.projectFiles?.map(({ name, hash }) => [name, hash]));
   const changes = projectFiles
     .filter(({ name, hash }) => present.get(name) !== hash)
     .map(({ name }) => `${name} ${present.has(name) ? "has changed since" : "was not read now"}`);
-  const reason = changes.join(", ") || "the code has changed since, or the plan, or what the nodes read";
+  const reason =
+    changes.join(", ") ||
+    changeOfFolder(plan, replayed.plan) ||
+    "the code has changed since, or the plan, or what the nodes read";
   const releases = tool === toolVersion ? `${tool} made both` : `${tool} recorded it, and this is ${toolVersion}`;
   return `the recorded run has digest ${digest}, this one ${replayed.digest}: ${reason}; ${releases}`;
+}
+
+/** A plan has one hash for its commands and their copy. A hash of each copied file could reveal a short secret. */
+function changeOfFolder(recorded: AnyPlan, replayed = recorded): string | undefined {
+  const [before, now] = [recorded, replayed].map((plan) => (isGuestPlan(plan) ? plan.folder : undefined));
+  if (now === undefined || before?.hash === now.hash) return undefined;
+  const { copy } = keptFolder(now);
+  return copy === undefined
+    ? `the commands or settings of ${now.target} have changed since`
+    : `files in ${snapshotOf(copy).realRoot} were added, changed or removed since, or the generated folder was edited; a replay copies the present files`;
 }
 
 /** A simulation does not repeat a run on real processes, so it must say so. Undefined for any other path. */
