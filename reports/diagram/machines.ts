@@ -49,3 +49,19 @@ export function selectOnMachines(events: readonly RunEvent[], steps: readonly St
   );
   return { shown, stepNumbers, evidence: new Set(shown.filter((index) => stepAt(index)?.isEvidence)) };
 }
+
+/** For `faultline crash`: gives the machine's remarks the words of their steps, and adds the changes of the damaged file. */
+export function withFileChanges(events: readonly RunEvent[], steps: readonly StoryStep[]): RunEvent[] {
+  const numbers = stepNumbersOf(events, steps);
+  const waiting = [...steps.entries()].filter(([, { kind, isEvidence }]) => kind === "step" && isEvidence);
+  const takeBefore = (number: number, position = 0): RunEvent[] =>
+    waiting
+      .splice(0, waiting.filter(([step]) => step < number).length)
+      .map(([step, { text, atMs = 0 }]) => ({ kind: "note", position, atMs, lane: testMachine, text, step }));
+  const merged = events.flatMap((event, index) => {
+    const number = numbers.get(index) ?? 0;
+    const { text } = (event.isOfMember && steps[number - 1]) || event;
+    return [...takeBefore(number, event.position), { ...event, text }];
+  });
+  return [...merged, ...takeBefore(Infinity, events.at(-1)?.position)];
+}

@@ -24,7 +24,7 @@ import { amountText } from "../html.ts";
 import { type Child, element, type Markup } from "../markup.ts";
 import { type Diagram, diagramOf, type Row, whenOf } from "./diagram.ts";
 import { type RunEvent, runEventsOf } from "./events.ts";
-import { onMachines, selectOnMachines } from "./machines.ts";
+import { onMachines, selectOnMachines, withFileChanges } from "./machines.ts";
 import { type Subject, selectEvents, stepNumbersOf } from "./select.ts";
 import { diagramSvg, heightOf } from "./svg.ts";
 
@@ -102,14 +102,23 @@ export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {
   const recorded = runEventsOf(isOfProgram(explanation) ? withoutFinalReads(history) : history, run.trace);
   const steps = stepsOf(explanation);
   const required = requiredSteps(run, steps);
-  const events = withEventsOfSteps(recorded, { steps, violation, required });
+  const isOfCommand = run.tested?.command !== undefined;
+  const events = isOfCommand
+    ? withFileChanges(recorded, steps)
+    : withEventsOfSteps(recorded, { steps, violation, required });
   const hasServices = ranCommands(run) && history.some((it) => it.type === "meta" && it.members.length > 1);
   const fitted =
     hasServices && explanation !== undefined
       ? machineDiagram(onMachines(events, steps), explanation)
       : fittingDiagram(events, { violation, explanation, required }, rowsMax);
   const titleOf = titlesIn(run.history);
-  const diagram = { ...fitted, lanes: fitted.lanes.map((lane) => ({ ...lane, title: titleOf(lane.name) })) };
+  const diagram = {
+    ...fitted,
+    lanes: fitted.lanes.map((lane) => ({
+      ...lane,
+      title: isOfCommand && lane.isMember ? "the machine" : titleOf(lane.name),
+    })),
+  };
   const figure = element(
     "figure",
     {},
@@ -117,7 +126,7 @@ export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {
       ? element("p", { class: "quiet" }, "The run has no events to draw.")
       : [
           Object.values(widths).map((widthPx) => diagramSvg(diagram, { widthPx, isHidden: widthPx === widths.narrow })),
-          legendOf(diagram, explanation),
+          legendOf(diagram, isOfCommand || isOfProgram(explanation)),
         ],
   );
   const order = violation?.order;
@@ -211,9 +220,9 @@ function besideStep(row: Row, step: StoryStep | undefined): Row {
 }
 
 /** Names only what the diagram shows. */
-function legendOf({ rows }: Diagram, explanation: Explanation | undefined): Markup {
+function legendOf({ rows }: Diagram, isError: boolean): Markup {
   // The error of a program needs no contradiction in its calls.
-  const evidence = isOfProgram(explanation) ? "may explain the error" : "contradiction";
+  const evidence = isError ? "may explain the error" : "contradiction";
   const states = new Set(rows.flatMap(({ before, after }) => [...before.states.values(), ...after.states.values()]));
   const roles = (["leader", "candidate", "follower", "down", "paused"] as const).filter((role) => states.has(role));
   const swatch = (look: string, text: string) => element("span", {}, element("i", { class: look }), `${text} `);

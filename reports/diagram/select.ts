@@ -65,6 +65,7 @@ export function selectEvents(events: readonly RunEvent[], subject: Subject): Sel
     const { isEvidence, kind, call } = steps[number - 1] ?? {};
     const isDrawable =
       (kind === "event" && violation?.rule === "command-failed") ||
+      violation?.files !== undefined ||
       kind === "call" ||
       kind === "watch" ||
       kind === "lease" ||
@@ -133,6 +134,8 @@ function logsOfOthers(events: readonly RunEvent[], evidence: ReadonlySet<number>
 /** A rule inside a member ends the run at once, so the last event of its member has broken it. */
 function lastAct(events: readonly RunEvent[], { member }: Violation): ReadonlySet<number> {
   const last = events.at(-1);
+  // Only a member can break a rule by starting. Any other check has just waited for the restart.
+  if (last?.fault?.name === "restart" && member === undefined) return new Set();
   if (last?.kind === "fault") return new Set([events.length - 1]);
   const index = events.findLastIndex(
     (event) => event.position === last?.position && placeOf(event) === member && (event === last || !event.isRoutine),

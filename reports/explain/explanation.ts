@@ -17,6 +17,7 @@ import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, RunSummary, StoryStep } from "../../scenarios/run.ts";
 import { countText, secondsText } from "../html.ts";
 import { adviceOf } from "./advice.ts";
+import { withCommandNames, withEvidenceOfFiles } from "./crash-steps.ts";
 import { divergenceText } from "./divergence.ts";
 import type { DrillTrial } from "./drill-trial.ts";
 import { harmOf } from "./harm.ts";
@@ -113,7 +114,7 @@ export const extraLegend = "In the steps, a + marks each message and log line th
 
 type CheckedHistory = Pick<
   ExplainableRun,
-  "checks" | "history" | "plan" | "story" | "lastStep" | "tests" | "trace" | "shrinking"
+  "checks" | "history" | "plan" | "story" | "tested" | "lastStep" | "tests" | "trace" | "shrinking"
 >;
 
 /** As {@link explanationOf}, for a history that no command can repeat. */
@@ -134,8 +135,10 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
   const ofData = divergence ? divergenceText(divergence) : losses && loss && lossesText(losses, loss);
   // Node's assertions give their values below the first line.
   const words = violation.rule === "AssertionError" && /^.*:\n/.test(text) ? text.replace(/\s+/g, " ").trim() : text;
+  const story =
+    run.story ?? storyOf(run, violation, { divergence, loss, trace: run.trace, isShrunk: run.shrinking !== undefined });
   const steps = lastSteps(
-    run.story ?? storyOf(run, violation, { divergence, loss, trace: run.trace, isShrunk: run.shrinking !== undefined }),
+    run.tested?.command === undefined ? story : withCommandNames(withEvidenceOfFiles(story, violation.files ?? [])),
   );
   const { history = [], plan } = run;
   const origin = [

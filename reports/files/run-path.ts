@@ -12,14 +12,14 @@ import { isRecord } from "../../scenarios/shape.ts";
 import { writingTo } from "./output.ts";
 import { fileNameOf } from "./run-directory.ts";
 
-type NamedRun = Pick<RunResult, "scenario" | "seed" | "known" | "varied" | "target" | "digest"> & {
+type NamedRun = Pick<RunResult, "scenario" | "seed" | "known" | "varied" | "target" | "tested" | "digest"> & {
   readonly plan?: AnyPlan | undefined;
 };
 
 /** The name of the directory of a simulated run. It names the target, unless that is Faultline's own core. */
 export function runNameOf(run: NamedRun): string {
   if (isOwnTarget(run.target) && run.target !== nativeMemberTarget) return nameWithoutTarget(run);
-  return `${nameWithoutTarget(run)}${branchWordOf(run)}-${targetWordOf(run.target)}`;
+  return `${nameWithoutTarget(run)}${branchWordOf(run)}-${targetWordOf(run)}`;
 }
 
 /**
@@ -40,10 +40,10 @@ export const nameWithoutTarget = ({ scenario, seed, known, varied }: NamedRun): 
 const targetLengthMax = 40;
 
 /** The path of a checkout can be long, and two paths can give one file name. So it is cut, and gets a hash. */
-function targetWordOf(target: string): string {
+function targetWordOf({ target, tested }: NamedRun): string {
   if (/^(?:faultline-native|etcd|etcd@\d[\w.,-]*)$/.test(target) && target.length <= targetLengthMax)
     return fileNameOf(target);
-  return `${fileNameOf(target.replace(/@.*\/(?=.)/, "@")).slice(0, targetLengthMax)}-${shortHashOf(target)}`;
+  return `${fileNameOf(tested?.command ?? target.replace(/@.*\/(?=.)/, "@")).slice(0, targetLengthMax)}-${shortHashOf(target)}`;
 }
 
 /**

@@ -100,6 +100,8 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "argument
   readonly order?: LongestOrder;
   /** For an exercise: the steps that led to it. */
   readonly steps?: readonly UnrecordedStep[];
+  /** The paths of the damaged files on the simulated machine. */
+  readonly files?: readonly string[];
 }
 
 /** A call or a fault that the history lacks. */

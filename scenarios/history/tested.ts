@@ -19,6 +19,8 @@ export interface Tested {
   readonly binary?: string;
   /** Only a folder of test commands has this hash. It has no version, and its runs record no calls. */
   readonly commands?: string;
+  /** The name of the command that `faultline crash` tests. */
+  readonly command?: string;
   /** The flags with which the members began, without names, addresses and paths. A flag of one member counts too. */
   readonly flags: readonly string[];
   /** The versions to which the run could upgrade or downgrade members. */
@@ -62,12 +64,14 @@ const areTexts = (value: unknown): boolean => Array.isArray(value) && value.ever
 /** For a value from a file. */
 export function isTested(value: unknown): value is Tested {
   if (!isRecord(value)) return false;
-  const { program, version = "", binary = "", commands = "", flags, otherVersions = [] } = value;
-  return [program, version, binary, commands].every(isText) && [flags, otherVersions].every(areTexts);
+  const { program, version = "", binary = "", commands = "", command = "", flags, otherVersions = [] } = value;
+  return [program, version, binary, commands, command].every(isText) && [flags, otherVersions].every(areTexts);
 }
 
 /** `etcd 3.6.0 (/opt/etcd) with --pre-vote=true` */
-export function testedText({ program, version, binary, commands, flags, otherVersions = [] }: Tested): string {
+export function testedText({ program, version, binary, commands, command, flags, otherVersions = [] }: Tested): string {
+  if (command !== undefined)
+    return `${command} on the simulated machine "test", from ${program} (commands ${commands})`;
   if (commands !== undefined) return `${program} (commands ${commands})`;
   return [
     // After a command or a list of endpoints, a bare version would look like a part of them.

@@ -18,7 +18,7 @@ export const copySettings = objectOf({
   include: listOf(name),
   /** These are visible, but not copied. */
   readOnly: listOf(name),
-  /** The names of the commands in reports. */
+  /** The names of the commands in reports. The command under test comes first. */
   titles: listOf(objectOf({ file: name, title: name })),
 });
 

@@ -20,10 +20,12 @@ export interface Comparison {
    */
   readonly other?: Versions | undefined;
   readonly now: Versions;
+  /** The path that a file has in the steps of a report. Default: its path in these lists. */
+  readonly absolutePathOf?: (path: string) => string;
 }
 
 /** A file that breaks a rule. Its identity is its path, or a pattern such as *.js. */
-export type Damage = Required<Pick<Violation, "rule" | "text" | "identity">> & Pick<Violation, "remedy">;
+export type Damage = Required<Pick<Violation, "rule" | "text" | "identity" | "files">> & Pick<Violation, "remedy">;
 
 /** What the rules say about one run. */
 export interface Compared {
@@ -50,7 +52,7 @@ const gapReasons = {
 
 /** @param claimsSuccess the command has exited with 0, and no power loss has followed */
 export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Compared {
-  const { old, reference, now, other } = comparison;
+  const { old, reference, now, other, absolutePathOf = (path) => path } = comparison;
   const rules = new Rules(comparison);
   const exemptionOf = (path: string) => (old.get(path) ?? reference.files.get(path))?.exemption;
   const changed = [...new Set([...changedPaths(old, reference.files), ...reference.successors.keys()])];
@@ -79,7 +81,8 @@ export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Co
       rule: fileRules.falseSuccess,
       text: `the command exits with 0, but ${rules.sizesOf(path)}`,
     })),
-  ].map(({ path, ...damage }) => {
+  ].map(({ path, ...found }) => {
+    const damage = { ...found, files: [path, ...(reference.successors.get(path) ?? [])].map(absolutePathOf) };
     const { pattern, count } = groupOf(path);
     if (count <= namedFilesMax) return { ...damage, identity: printable(path) };
     const identity = printable(pattern);

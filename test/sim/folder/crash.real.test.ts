@@ -1,7 +1,7 @@
 /*
  * `faultline crash` on small projects. crash.long.test.ts has the searches with all faults.
  */
-import { linkSync, readdirSync, readFileSync, symlinkSync, truncateSync, utimesSync } from "node:fs";
+import { linkSync, readdirSync, readFileSync, symlinkSync, truncateSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
@@ -12,13 +12,20 @@ const lack = whyNotNative();
 describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
   test("it names a damaged file with its sizes, leaves the real one alone, and gives a replay", () => {
     const folder = temporaryFolder({ "a b": "old\n" });
-    const { status, text } = crashIn(folder, [...onlyKills, "--", "sh", "-c", 'echo newer >"$0"', join(folder, "a b")]);
+    const script = 'cat ./*; echo newer >"$0"';
+    const { status, text } = crashIn(folder, [...onlyKills, "--", "sh", "-c", script, join(folder, "a b")]);
     const finding = "after a kill, a b has 0 bytes (old: 4 bytes, new: 6 bytes)";
     expect({ status, text }).toEqual({ status: 1, text: expect.stringContaining(finding) });
     expect(text).not.toMatch(/singleton_driver|eventually_/);
     expect([readdirSync(folder), readFileSync(join(folder, "a b"), "utf8")]).toEqual([["a b"], "old\n"]);
     const run = /faultline replay (\S+)/.exec(text)?.[1] ?? expect.unreachable(text);
-    expect(faultlineIn(folder, ["replay", run]).text).toContain(finding);
+    expect(run).toMatch(/\/folder-faults-1-varied-\w{6}-sh-\w{6}$/);
+    const drawn = readFileSync(join(run, "report.html"), "utf8").match(/<g class="row \w+ evidence.*?<\/g>/gs);
+    expect(drawn).toEqual(Array(2).fill(expect.stringContaining("truncate")));
+    writeFileSync(join(folder, "added"), "more\n");
+    const replay = faultlineIn(folder, ["replay", run]).text;
+    expect(replay).toContain(finding);
+    expect(replay).toContain(`files in ${folder} were added, changed or removed`);
   });
 
   test("the copy has the links, times and packages of its project, and neither reports nor variables", () => {

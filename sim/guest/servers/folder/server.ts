@@ -98,9 +98,10 @@ export class GuestFolder implements GuestServer {
     this.budgetTerms = termsOfFolder(testMachine, folder.budgets);
     this.#notes = new Notes(stage);
     this.names = machinesOf(folder);
+    const command = folder.copy?.titles[0]?.title;
     this.origin = {
       target: folder.target,
-      tested: { program: folder.target, commands: folder.hash, flags: [] },
+      tested: { program: folder.target, commands: folder.hash, ...(command && { command }), flags: [] },
       startRevision: unreported,
     };
     this.ownLoad = new FolderRun(folder, stage.plan, {

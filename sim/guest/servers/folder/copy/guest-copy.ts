@@ -103,6 +103,7 @@ export class GuestCopy {
       old: reader.old,
       reference,
       other,
+      absolutePathOf: (path: string) => resolve(snapshot.directory, path),
       now: this.recorded?.files ?? reader.read(this.#machine.disk),
     };
     reader.noteLooks(this.#machine.disk, decisiveFiles(comparison));

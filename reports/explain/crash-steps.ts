@@ -1,0 +1,45 @@
+/*
+ * The steps of a run of `faultline crash`. Its user knows a command and files, but neither drivers nor the machine's name.
+ */
+import { testMachine } from "../../scenarios/plan/folder-plan.ts";
+import type { StoryStep } from "../../scenarios/run.ts";
+
+/** Makes the changes and losses of these files the evidence, with those of each file that was renamed to one of them. */
+export function withEvidenceOfFiles(steps: readonly StoryStep[], files: readonly string[]): readonly StoryStep[] {
+  const paths = [...files];
+  const changes = steps.toReversed().filter(({ kind, text, actor, isEvidence }) => {
+    const isChange = kind === "step" && (!/^\S+ \w*sync /.test(text) || text.includes(" fails with "));
+    const isLoss = isEvidence && actor === testMachine;
+    if (!(isChange || isLoss) || !paths.some((path) => `${text} `.includes(` ${path} `))) return false;
+    paths.push(...(/^\S+ rename (.+?) to \//.exec(text)?.slice(1) ?? []));
+    return true;
+  });
+  if (changes.length === 0) return steps;
+  return steps.map((step) => {
+    const { isEvidence: _, ...plain } = step;
+    return changes.includes(step) ? { ...plain, isEvidence: true } : plain;
+  });
+}
+
+/** Names the command that has started last, where a step names the machine or a phase. */
+export function withCommandNames(steps: readonly StoryStep[]): StoryStep[] {
+  let command = "the command";
+  let isRunning = false;
+  return steps.map((step) => {
+    const { kind, actor, text } = step;
+    if (actor !== undefined && text === `${actor} starts`) [command, isRunning] = [actor, true];
+    if (text.startsWith(`${command} ends (`)) isRunning = false;
+    if (kind === "fault") return { ...step, text: faultText(text, isRunning ? command : "each remaining process") };
+    if (!text.startsWith(`${testMachine}: `)) return step;
+    const remark = text
+      .slice(`${testMachine}: `.length)
+      .replace(/^point \d+ of the \w+:/, () => `${command} is`)
+      .replace(/^all points of the \w+ are over$/, () => `the fault comes after the last step of ${command}`);
+    return { ...step, text: remark };
+  });
+}
+
+const faultText = (text: string, victim: string): string =>
+  text === `${testMachine} is killed`
+    ? `${victim} is killed`
+    : text.replace(`at ${testMachine}, `, "").replace(new RegExp(`(?<!\\S)${testMachine}(?!\\S)`), "the machine");

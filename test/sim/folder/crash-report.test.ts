@@ -1,0 +1,50 @@
+/*
+ * The steps, the messages and the estimate that `faultline crash` reports.
+ */
+import { expect, test } from "vitest";
+import { withCommandNames, withEvidenceOfFiles } from "../../../reports/explain/crash-steps.ts";
+import { errorBeforeNotices } from "../../../scenarios/folder/run/complaints.ts";
+import type { StoryStep } from "../../../scenarios/run.ts";
+import { Extent } from "../../../sim/campaign/folder/extent.ts";
+
+test("the evidence has the changes of the damaged file and of its temporary file", () => {
+  const texts = ["write to /t (3 bytes at 0)", "fsync /t", "create /a.bak", "rename /t to /a"];
+  const steps = texts.map((text): StoryStep => ({ kind: "step", text: `test: ${text}` }));
+  expect(withEvidenceOfFiles(steps, ["/a"]).flatMap(({ isEvidence }, at) => (isEvidence ? at : []))).toEqual([0, 3]);
+});
+
+test("the steps name the running command in place of the machine and the phase", () => {
+  const steps = withCommandNames([
+    { kind: "event", actor: "sed", text: "sed starts" },
+    { kind: "event", actor: "test", text: "test: point 2 of the drivers: about to remove /test" },
+    { kind: "fault", text: "test is killed" },
+    { kind: "fault", text: "test is started again" },
+  ]);
+  expect(steps.map(({ text }) => text)).toEqual([
+    "sed starts",
+    "sed is about to remove /test",
+    "sed is killed",
+    "the machine is started again",
+  ]);
+});
+
+test.each([
+  ["error: bad ref\ndangling commit 12ab", "error: bad ref"],
+  ["missing blob 1\nnotice: HEAD is missing\nchecked error.log with 0 errors", "missing blob 1"],
+  ["error: trying again\na row is lost", "a row is lost"],
+  ["3 rows\n2 rows", undefined],
+])("the error in %j is %j", (output, message) => {
+  expect(errorBeforeNotices(output.split("\n"))?.message).toBe(message);
+});
+
+test("the estimate divides the states among all listed points, also before they are tried", () => {
+  const extent = new Extent({ effortOfSeed: Infinity, seeds: 1 });
+  extent.effortOfState = 1;
+  const faultAt = (point: number) => ({ by: "powerLoss", node: "test", during: "drivers", point }) as const;
+  const faults = [faultAt(1), faultAt(2), faultAt(3), faultAt(4)] as const;
+  for (const fault of faults) extent.expect([fault], () => 0);
+  for (const fault of faults.slice(0, 3)) extent.addStates(fault, { total: 10 });
+  extent.noteTried(faults[0]);
+  extent.addStates(faults[0], { tried: 1, runs: 1 });
+  expect(extent.efforts.untried).toBe(39);
+});
