@@ -4,8 +4,11 @@
  * They count as CommonJS there, and ES modules can import those. Only the entry points and the files that name fast-check
  * get a second copy: fast-check has separate types for `import` and `require`, which do not accept each other.
  */
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { posix } from "node:path";
+import assert from "node:assert";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { isAbsolute, posix, resolve } from "node:path";
+import { build } from "rolldown";
+import { dts } from "rolldown-plugin-dts";
 
 const { dirname, join } = posix;
 const relativeImport = /(?<=from |import\()"(\.[^"]*)\.[jt]s"/g;
@@ -14,11 +17,12 @@ const relativeImport = /(?<=from |import\()"(\.[^"]*)\.[jt]s"/g;
 const nameOf = (path: string): string => path.replaceAll("/", ".");
 
 /** @param entries paths from `dist`, without an extension */
-export function copyDeclarations(
+export async function copyDeclarations(
   entries: readonly string[],
   { from, to }: { readonly from: string; readonly to: string },
-): void {
-  const textOf = (path: string): string => readFileSync(join(from, `${path}.d.ts`), "utf8");
+): Promise<void> {
+  const texts = await usedDeclarations(entries, from);
+  const textOf = (path: string): string => texts.get(`${path}.d.ts`) ?? assert.fail(`${path} has no declarations`);
   const hasModuleCopy = (path: string): boolean => entries.includes(path) || textOf(path).includes('"fast-check"');
   const paths = new Set(entries);
   mkdirSync(to);
@@ -43,4 +47,20 @@ export function copyDeclarations(
       );
   }
   writeFileSync(join(to, "package.json"), '{ "type": "commonjs" }\n');
+}
+
+/**
+ * Returns the text of each file without the declarations that no entry point uses. The plugin reads finished declarations,
+ * so it needs no compiler, and package.json overrides its range for TypeScript. Its later releases need Node 22.
+ */
+async function usedDeclarations(entries: readonly string[], from: string): Promise<ReadonlyMap<string, string>> {
+  const { output } = await build({
+    input: entries.map((name) => resolve(from, `${name}.d.ts`)),
+    external: (name) => !name.startsWith(".") && !isAbsolute(name),
+    plugins: [dts({ dtsInput: true, tsconfig: false })],
+    checks: { bundlerTimings: false },
+    output: { preserveModules: true },
+    write: false,
+  });
+  return new Map(output.flatMap((file) => (file.type === "chunk" ? [[file.fileName, file.code]] : [])));
 }

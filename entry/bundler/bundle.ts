@@ -182,6 +182,6 @@ if (!Object.keys(bundledModules).every(isCurrent)) {
   writeForwarders();
   const files = await Promise.all(Object.entries(bundledModules).map(([name, module]) => writeBundle(name, module)));
   const packages = await writePackages(commonOptions);
-  copyDeclarations(entryPoints, { from: dist, to: join(bundlesFolder, "types") });
+  await copyDeclarations(entryPoints, { from: dist, to: join(bundlesFolder, "types") });
   writeFileSync(join(bundlesFolder, "LICENSES.txt"), licencesOf([...library, ...files.flat(), ...packages]));
 }
