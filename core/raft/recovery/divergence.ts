@@ -24,7 +24,7 @@ import { equalBytes } from "../../bytes/bytes.ts";
 import { reached } from "../../coverage/reached.ts";
 import { indexOf, type LogIndex, type MemberId } from "../../ids.ts";
 import { isSameConfiguration, votersOf } from "../cluster-configuration.ts";
-import type { Append, AppliedConfiguration, Entry, HelloReply, RaftMessage } from "../message.ts";
+import type { Append, AppliedConfiguration, Entry, HelloReply, RaftMessage, SnapshotChunk } from "../message.ts";
 import type { MemberState, RecoveryProcedure } from "./recovery-state.ts";
 
 /**
@@ -188,6 +188,19 @@ export const needsSnapshot = (
   append: Append,
 ): boolean =>
   sharedIndex !== undefined && cluster.isSoleVoter && log.firstIndex > 1 && lastIndexOf(append) >= log.commitIndex;
+
+/**
+ * Whether the comparison may skip the entries of a snapshot that this member has committed already. It may if its own log
+ * has made the leader a voter: a member that had applied that change before its start would compare nothing. Otherwise:
+ * 1. n1 adds the voter n2 and loses state. It restarts with a backend from before the change, so it begins to compare.
+ * 2. n2 leads and has compacted its log, so it can send only a snapshot. n1 waits for one beyond its commit index.
+ * 3. n2 can commit nothing without n1, so both wait forever.
+ * Test: test/sim/raft/plans/compared-entries-are-compacted.json.
+ */
+export const sharesSnapshot = (
+  { cluster, log }: MemberState,
+  { from, snapshotIndex, snapshotTerm }: SnapshotChunk,
+): boolean => cluster.voterIds.includes(from) && (log.termAt(snapshotIndex) ?? snapshotTerm) === snapshotTerm;
 
 /** Proof 3. If true, the append must not be accepted. Every legitimate leader holds all committed entries. */
 export function contradictsCommitted(state: MemberState, { from, prevIndex, prevTerm, entries }: Append): boolean {

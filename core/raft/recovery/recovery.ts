@@ -5,10 +5,10 @@
  * procedure.ts has the procedure, README.md the proof.
  */
 import { reached } from "../../coverage/reached.ts";
-import type { MemberId } from "../../ids.ts";
+import type { LogIndex, MemberId } from "../../ids.ts";
 import { noRegistrations } from "../hard-state.ts";
 import type { LogEnd } from "../log.ts";
-import type { Append, RaftMessage, Registration } from "../message.ts";
+import type { Append, RaftMessage, Registration, SnapshotChunk } from "../message.ts";
 import type { RecoveryView } from "../ready.ts";
 import {
   commitNextChange,
@@ -19,6 +19,7 @@ import {
   needsSnapshot,
   queryAsSoleVoter,
   recordCompared,
+  sharesSnapshot,
   stepAsSoleVoter,
 } from "./divergence.ts";
 import { isOnlyInDoubt } from "./doubt.ts";
@@ -189,6 +190,16 @@ export class Recovery implements RecoveryState {
   matchIndexOf(append: Append): ReturnType<typeof comparedIndex> {
     if (this.procedure !== undefined) recordCompared(this.state, this.procedure, append);
     return comparedIndex(this.state, append);
+  }
+
+  /** A snapshot contains nothing new: returns the index up to which this log matches the leader's, if that is known. */
+  matchIndexBeside(snapshot: SnapshotChunk): LogIndex | undefined {
+    const { state, procedure } = this;
+    // Committed entries match, unless they are being compared.
+    if (procedure?.sharedIndex === undefined) return state.log.commitIndex;
+    if (!sharesSnapshot(state, snapshot)) return undefined;
+    if (snapshot.snapshotIndex > procedure.sharedIndex) procedure.sharedIndex = snapshot.snapshotIndex;
+    return snapshot.snapshotIndex;
   }
 
   /** Records how far the log agrees with the leader's. Recovery may end with this append. */
