@@ -158,8 +158,12 @@ export function compareOwnEntries(state: MemberState, procedure: RecoveryProcedu
 const lastIndexOf = ({ prevIndex, entries }: Append): LogIndex => indexOf(prevIndex + entries.length);
 
 /** An append that begins where the logs match was accepted: they match up to its end. */
-export function recordCompared({ log }: MemberState, procedure: RecoveryProcedure, append: Append): void {
-  const lastNewIndex = lastIndexOf(append);
+export function recordCompared(state: MemberState, procedure: RecoveryProcedure, append: Append): void {
+  recordComparedTo(state, procedure, lastIndexOf(append));
+}
+
+/** The logs match up to this index. The comparison ends at the commit index. */
+export function recordComparedTo({ log }: MemberState, procedure: RecoveryProcedure, lastNewIndex: LogIndex): void {
   if (procedure.sharedIndex === undefined || lastNewIndex <= procedure.sharedIndex) return;
   procedure.sharedIndex = lastNewIndex < log.commitIndex ? lastNewIndex : undefined;
 }
@@ -191,16 +195,19 @@ export const needsSnapshot = (
 
 /**
  * Whether the comparison may skip the entries of a snapshot that this member has committed already. It may if its own log
- * has made the leader a voter: a member that had applied that change before its start would compare nothing. Otherwise:
+ * has made the leader a voter, and other voters have since helped to commit an entry. Without this rule:
  * 1. n1 adds the voter n2 and loses state. It restarts with a backend from before the change, so it begins to compare.
  * 2. n2 leads and has compacted its log, so it can send only a snapshot. n1 waits for one beyond its commit index.
  * 3. n2 can commit nothing without n1, so both wait forever.
- * Test: test/sim/raft/plans/compared-entries-are-compacted.json.
+ * The change alone proves nothing, because a restored sole voter can add n2 a second time.
+ * Tests: former-sole-voter-skips-compacted.txt, diverged-sole-voter-adds-voter-again.txt.
  */
 export const sharesSnapshot = (
   { cluster, log }: MemberState,
+  { hasSharedCommit }: RecoveryProcedure,
   { from, snapshotIndex, snapshotTerm }: SnapshotChunk,
-): boolean => cluster.voterIds.includes(from) && (log.termAt(snapshotIndex) ?? snapshotTerm) === snapshotTerm;
+): boolean =>
+  hasSharedCommit && cluster.voterIds.includes(from) && (log.termAt(snapshotIndex) ?? snapshotTerm) === snapshotTerm;
 
 /** Proof 3. If true, the append must not be accepted. Every legitimate leader holds all committed entries. */
 export function contradictsCommitted(state: MemberState, { from, prevIndex, prevTerm, entries }: Append): boolean {

@@ -121,6 +121,8 @@ export class RecoveryProcedure {
    * index the log matches the leader's; later entries are not compared yet. See divergence.ts.
    */
   sharedIndex: LogIndex | undefined;
+  /** This member has applied an entry that it cannot have committed alone. */
+  hasSharedCommit = false;
 }
 
 /** What a member knows of another one. No field ever decreases. */

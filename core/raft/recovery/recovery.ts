@@ -19,6 +19,7 @@ import {
   needsSnapshot,
   queryAsSoleVoter,
   recordCompared,
+  recordComparedTo,
   sharesSnapshot,
   stepAsSoleVoter,
 } from "./divergence.ts";
@@ -197,8 +198,8 @@ export class Recovery implements RecoveryState {
     const { state, procedure } = this;
     // Committed entries match, unless they are being compared.
     if (procedure?.sharedIndex === undefined) return state.log.commitIndex;
-    if (!sharesSnapshot(state, snapshot)) return undefined;
-    if (snapshot.snapshotIndex > procedure.sharedIndex) procedure.sharedIndex = snapshot.snapshotIndex;
+    if (!sharesSnapshot(state, procedure, snapshot)) return undefined;
+    recordComparedTo(state, procedure, snapshot.snapshotIndex);
     return snapshot.snapshotIndex;
   }
 
@@ -214,7 +215,17 @@ export class Recovery implements RecoveryState {
 
   /** Entries were applied. */
   applied(): void {
-    if (this.procedure !== undefined) commitNextChange(this.state);
+    if (this.procedure === undefined) return;
+    const { cluster, log } = this.state;
+    // A sole voter commits the change that adds a voter alone, but no later entry.
+    const kind = log.entryAt(log.appliedIndex)?.kind;
+    if (!cluster.isSoleVoter && kind !== undefined && kind !== "configuration") this.procedure.hasSharedCommit = true;
+    commitNextChange(this.state);
+  }
+
+  /** A membership change is about to be applied. The present voters have committed it. */
+  beforeChange(): void {
+    if (this.procedure !== undefined && !this.state.cluster.isSoleVoter) this.procedure.hasSharedCommit = true;
   }
 
   /** Takes over registrations that another member sent with a vote or an acknowledgement. */
