@@ -104,6 +104,6 @@ test("the states of shards add up, and untried ones make a search short", () => 
     [row, sampled, sampled, row].map((it) => ({ tried: [it], scopes: [], limits: [], points: [], scenarios: [] })),
   );
   const { account } = accountOf({ tallies: [], runs: 1, searchedRuns: 1, untested: [], points });
-  expect(statesText(account)).toMatch(/^10 of 18 states .*; 2 failed; .*only a sample at 2 points$/);
+  expect(statesText(account)).toMatch(/^10 of 18 states .*; 2 failed \(.*\); .*only a sample at 2 points$/);
   expect(account.short).toMatchObject({ unit: "states", done: 10, sufficient: 18 });
 });
