@@ -91,7 +91,7 @@ export class KnownFailures {
   keepOriginal(name: string, cause: string, plan: AnyPlan): void {
     requireWritableDirectory(this.flag, this.directoryOf(name));
     if (this.originals(name).some((file) => causeHashOf(file) === hashOf(cause))) return;
-    // GitHub unpacks artifacts at the same time, and so mixes the bytes of different files with one name.
+    // Different plans need different names: GitHub unpacks artifacts in parallel, which corrupts files of one name.
     const text = planFileText(plan);
     const file = join(this.directoryOf(name), `original-${hashOf(cause)}${hashOf(text)}.json`);
     replaceTextFile(file, text, { sync: true });

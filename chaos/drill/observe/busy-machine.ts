@@ -30,7 +30,7 @@ export interface MeasuredRun extends Pick<Plan, "faults"> {
   readonly healedMs: number | undefined;
 }
 
-/** Whether the run needs the waits of its members before the healing. */
+/** Whether a check can miss its time limit before the healing. The drill must then measure lost time from its start. */
 export const hasLimitsBeforeHealing = ({ faults, audits = [] }: Pick<Plan, "faults" | "audits">): boolean =>
   audits.includes("majority") || faults.some(({ fault }) => fault.fault === "shutDown");
 

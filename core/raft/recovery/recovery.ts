@@ -217,7 +217,7 @@ export class Recovery implements RecoveryState {
   applied(): void {
     if (this.procedure === undefined) return;
     const { cluster, log } = this.state;
-    // A sole voter commits the change that adds a voter alone, but no later entry.
+    // A sole voter needs no help to commit the change that adds a voter. Each later entry needs another voter.
     const kind = log.entryAt(log.appliedIndex)?.kind;
     if (!cluster.isSoleVoter && kind !== undefined && kind !== "configuration") this.procedure.hasSharedCommit = true;
     commitNextChange(this.state);
