@@ -199,8 +199,9 @@ export const needsSnapshot = (
  * 1. n1 adds the voter n2 and loses state. It restarts with a backend from before the change, so it begins to compare.
  * 2. n2 leads and has compacted its log, so it can send only a snapshot. n1 waits for one beyond its commit index.
  * 3. n2 can commit nothing without n1, so both wait forever.
- * The change alone proves nothing, because a restored sole voter can add n2 a second time.
- * Tests: former-sole-voter-skips-compacted.txt, diverged-sole-voter-adds-voter-again.txt.
+ * The change alone proves nothing, because a restored sole voter can add n2 a second time. The rule is no proof
+ * either: that member can first add a new voter, which then helps it. README.md has this among its limits.
+ * Tests: former-sole-voter-skips-compacted.txt, diverged-sole-voter-{adds-voter-again,had-other-voter}.txt.
  */
 export const sharesSnapshot = (
   { cluster, log }: MemberState,

@@ -121,7 +121,7 @@ export class RecoveryProcedure {
    * index the log matches the leader's; later entries are not compared yet. See divergence.ts.
    */
   sharedIndex: LogIndex | undefined;
-  /** This member has applied an entry that it cannot have committed alone. */
+  /** Since it was last the sole voter, this member has applied an entry that it cannot have committed alone. */
   hasSharedCommit = false;
 }
 

@@ -225,7 +225,7 @@ export class Recovery implements RecoveryState {
 
   /** A membership change is about to be applied. The present voters have committed it. */
   beforeChange(): void {
-    if (this.procedure !== undefined && !this.state.cluster.isSoleVoter) this.procedure.hasSharedCommit = true;
+    if (this.procedure !== undefined) this.procedure.hasSharedCommit = !this.state.cluster.isSoleVoter;
   }
 
   /** Takes over registrations that another member sent with a vote or an acknowledgement. */
