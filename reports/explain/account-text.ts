@@ -78,7 +78,9 @@ export const skippedText = ({ skipped }: Account): string =>
 /** In a search of points, a correct command can fail in every counted run. */
 function commandsText({ commands, points = [] }: Account): string {
   const needsNote = points.some(({ runs }) => runs > 0) && Object.values(commands).some(({ ok }) => ok === 0);
-  const note = needsNote ? " (under faults; successful runs without faults are not counted)" : "";
+  const note = needsNote
+    ? " (not counted: successful runs without faults, and drivers whose crash states come from such a run)"
+    : "";
   return `${outcomesText(commands, "commands")}${note}`;
 }
 

@@ -153,7 +153,7 @@ test("a search is short below 150 runs in all its shards, and a folder's until i
   expect(linesOfAccount({ ...account, faults: { kill: 2 } })).toContain("tried    2 of 9 points with kill");
   expect(linesOfUntestedCount(untested)[0]).toContain("7 points (kill)");
   expect(linesOfAccount({ ...account, commands: { sh: { ok: 0, failed: 7, unknown: 0 } } })).toContain(
-    "commands sh 0 passed, 7 failed (under faults; successful runs without faults are not counted)",
+    "commands sh 0 passed, 7 failed (not counted: successful runs without faults, and drivers whose crash states come from such a run)",
   );
 });
 
