@@ -18,6 +18,7 @@ import { type Fault, faultTable, isRepair, type PlannedFault } from "../../plan/
 import type { Destruction, PlannedCommands, PointFault } from "../../plan/folder-plan.ts";
 import { machineVersionOf } from "../../plan/machine-version.ts";
 import type { Plan } from "../../plan/plan.ts";
+import { awaitBackground } from "../copy/background.ts";
 import { titleOf } from "../copy/copy.ts";
 import { compareFiles } from "../copy/old-or-new.ts";
 import { impliedGapsOf, isExcepted } from "../except.ts";
@@ -85,6 +86,7 @@ export class FolderRun implements OwnLoad {
   /** What the faults of the present phase have done. */
   #disturbance: "errors" | "crash" | undefined;
   #onlookers: Onlookers | undefined;
+  #untestedOfBackground: readonly Untested[] = [];
   #haveAllPassed = true;
   /** The time that the shutdowns of the rounds have taken. Without it, all faults due meanwhile would have no length. */
   #lagMs = 0;
@@ -117,6 +119,7 @@ export class FolderRun implements OwnLoad {
       ...(this.#hasLatePoints && this.#world.hasFilesOfSetUp?.() !== false ? [firstStartGap] : []),
       ...untestedOfChecks(this.#commands),
       ...(this.#onlookers?.untested ?? []),
+      ...this.#untestedOfBackground,
       ...this.#check.untested,
     ];
   }
@@ -381,6 +384,9 @@ export class FolderRun implements OwnLoad {
       (isDriver(name) ? drivers : others).push(new Task(this.#inTurn([name])));
     }
     yield* Task.join([...drivers, ...others]);
+    const isRunning = (): boolean => this.#disturbance !== "crash" && this.#world.points?.isIdle?.() === false;
+    if (this.#folder.copy !== undefined)
+      this.#untestedOfBackground = yield* awaitBackground(this.#world.later, isRunning);
     yield* this.#onlookers.end();
   }
 

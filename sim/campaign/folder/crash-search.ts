@@ -101,12 +101,12 @@ export class CrashSearch {
         if (origin.points.length === 0 || hasAssertions) yield* tryLastFault(this.#runs, origin);
         yield* tryOnlookers(this.#runs, origin);
       }
-      // With short cuts, no other run may meet the calls that the simulator refuses the drivers.
-      const refused = origins
+      // With short cuts, the drivers may never run again, so only these runs show their refused calls and their daemons.
+      const gaps = origins
         .flatMap(({ finished }) => finished.result.untested ?? [])
-        .filter(({ kind }) => kind === "call");
+        .filter(({ kind }) => kind === "call" || kind === "point");
       for await (const { result, ...rest } of new SeedSearch(this.#runs).runs(origins))
-        yield { ...rest, result: { ...result, untested: sumUntested([...(result.untested ?? []), ...refused]) } };
+        yield { ...rest, result: { ...result, untested: sumUntested([...(result.untested ?? []), ...gaps]) } };
       if (this.#runs.isAborted) return;
     }
   }

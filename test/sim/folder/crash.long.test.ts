@@ -30,6 +30,9 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     ["tar cf x.tar a; rm a; gzip x.tar", onlyKills, 0, /^holds/m],
     ["set -e; date +%s%N >t; echo end >>t || true; mv t a", noPowerLoss, 1, /file-damaged: a, after a disk error/],
     ["sed -i s/o/xx/ a", [], 1, /ync the temporary file/],
+    ["(sleep 1; echo new >a) & echo x >c", onlyKills, 1, /file-damaged: a, after a kill/],
+    ["(sleep 1; sed -i s/o/x/ a) &", onlyKills, 0, /^holds/m],
+    ["(sleep 9; echo new >a) & echo x >c", onlyKills, 0, /untested.*still ran 5 s after the command/],
     ["sleep 1000", [], 2, /input or for the network/],
   ])("%s with %j", (script, flags, status, shows) => {
     const result = crashIn(temporaryFolder({ a: "old\n", b: "other\n" }), [...flags, "--", "sh", "-c", script]);
