@@ -1,5 +1,5 @@
 /*
- * A share of every-step.long.test.ts: one command for each of the two mechanisms that write files. Also the commands for
+ * A share of every-step.ts: one command for each of the two mechanisms that write files. Also the commands for
  * which each step would take too long, and a snapshot that goes to a pipe.
  */
 

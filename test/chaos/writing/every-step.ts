@@ -2,7 +2,7 @@
  * Stops each writing command at each of its file steps.
  */
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, onTestFinished, test } from "vitest";
 import type { RealCluster } from "../../kit/real-members.ts";
 import { whyNoFuse } from "../drill/disk/why.ts";
 import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
@@ -15,14 +15,10 @@ import {
   startingFirst,
   startSource,
 } from "./data-commands.ts";
-import { atFileSteps, fileFaults, type WritingCommand } from "./file-steps.ts";
+import { atFileSteps, type FileFault, type WritingCommand } from "./file-steps.ts";
 import { reportInputs, reporting, shardOfFailure } from "./report-commands.ts";
 
 let source: RealCluster;
-beforeAll(async () => {
-  source = await startSource();
-});
-afterAll(() => source.close());
 
 async function stoppedEtcd(): Promise<string> {
   const cluster = await startSource({ etcd: stockEtcd.binary });
@@ -53,7 +49,12 @@ const commands: { readonly [name: string]: () => WritingCommand | Promise<Writin
 /** A test starts its command once for each file step, which takes minutes beside other work. */
 const patience = { timeout: 900_000 };
 
-describe.each(fileFaults)("%s at any file step loses nothing and leaves no incomplete result:", (fault) => {
+/** Each fault has a test file of its own, so that both run at the same time. */
+export function testEveryStep(fault: FileFault): void {
+  beforeAll(async () => {
+    source = await startSource();
+  });
+  afterAll(() => source.close());
   for (const [name, commandOf] of Object.entries(commands)) {
     test(name, patience, async ({ skip }) => {
       const whyNot = whyNoFuse ?? (name.startsWith("convert") ? whyNoStockEtcd : undefined);
@@ -61,4 +62,4 @@ describe.each(fileFaults)("%s at any file step loses nothing and leaves no incom
       await atFileSteps(fault, await commandOf(), 1);
     });
   }
-});
+}
