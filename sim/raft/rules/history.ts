@@ -66,6 +66,8 @@ export class History {
   /** Commands that a leader has reported as dropped. */
   readonly droppedCommands = new Set<number>();
   highestLeaderTerm = 0;
+  /** The member that has led that term. */
+  lastLeaderId: MemberId | undefined;
   /** Orders reads and replies to heartbeats. */
   time = 0;
   /** For the generator of steps. */

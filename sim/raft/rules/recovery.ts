@@ -97,7 +97,7 @@ export class RecoveryRules {
     if (counts) fail("counted-during-recovery", member, `sends ${type} to n${to} as if it had recovered`);
     if (type !== "voteReply" && type !== "preVoteReply") return;
     if (cause?.type === "vote" || cause?.type === "preVote") this.#checkVote(cause, message.granted, before);
-    if (message.granted) this.#checkLimits(to);
+    if (message.granted) this.#checkLimits(to, before.term);
   }
 
   stepped(): void {
@@ -125,14 +125,17 @@ export class RecoveryRules {
     else if (raft.leaderId !== undefined) this.#checkLimits(raft.leaderId);
   }
 
-  #checkLimits(supported: MemberId): void {
+  /** @param knownTerm its term before the request of that member has raised it */
+  #checkLimits(supported: MemberId, knownTerm: number = this.#subject.raft.term): void {
     const { member, raft, history } = this.#subject;
     const isReliable = ({ from, isRecovering }: RegisterReply): boolean =>
       !isRecovering || !history.of(from).member.hasLostState;
-    const { state, committedTerms, highestLeaderTerm } = history;
+    const { state, committedTerms, highestLeaderTerm, lastLeaderId } = history;
+    const repeatsElection = knownTerm < raft.term && raft.term === highestLeaderTerm && supported !== lastLeaderId;
     // Members that have all lost state may confirm each other. That excuses the run only if something is lost for good.
     const isLost =
       raft.term < highestLeaderTerm ||
+      repeatsElection ||
       !history.of(supported).member.disk.holds(state.index, committedTerms[state.index]);
     if (isLost && member.hasLostState && !this.#haveRegisteredTwice(this.#registerReplies.filter(isReliable)))
       throw new LimitReached("too many voters have old copies of their disks");

@@ -69,6 +69,7 @@ const plans = new URL("plans/", import.meta.url);
 const planNamed = (name: string) => JSON.parse(readFileSync(new URL(name, plans), "utf8"));
 const limitsOfPlans: { readonly [name: string]: string } = {
   "doubting-member-was-the-sole-voter.json": "too many voters have old copies of their disks",
+  "election-is-on-no-disk.json": "too many voters have old copies of their disks",
   "reported-log-exists-nowhere.json":
     "a majority has lost state, and a log that one of them had reported exists nowhere",
   "vote-after-lost-change.json": "no voter with intact state has applied the last membership change",
@@ -76,6 +77,12 @@ const limitsOfPlans: { readonly [name: string]: string } = {
 test.each(readdirSync(plans))("the plan %s breaks no rule, and reaches only its known limit", (name) => {
   const { broken, limit } = runSteps(raftScope, planNamed(name));
   expect({ broken, limit }).toEqual({ broken: undefined, limit: limitsOfPlans[name] });
+});
+
+test("an election that one disk still has is no limit", () => {
+  const plan = planNamed("election-is-on-no-disk.json");
+  const { broken, limit } = runSteps(raftScope, { ...plan, steps: plan.steps.slice(0, -1) });
+  expect({ broken, limit }).toEqual({ broken: undefined, limit: undefined });
 });
 
 test("a restart ends the wait for a reported log that exists nowhere", () => {
