@@ -17,7 +17,9 @@ import { expectEffects, type FlagUse, filesNamed, unusedFlagsOf } from "./matrix
 
 const from = (text: string): string[] => ["--from", join(temporaryFolder({ "mine.ts": text }), "mine.ts")];
 const tiny = `${join(import.meta.dirname, "../../sim/guest/tiny-store/tiny.mjs")}:server=no-sync`;
-const powerLoss = scenarioText(`cluster: { voters: 1 }, faults: [at(980).powerLoss("n1"), at(990).restart("n1")],
+/** One power loss in five keeps all unsynced writes of this store, so a run has several. */
+const powerLoss = scenarioText(`cluster: { voters: 1 },
+  faults: [380, 680, 980].flatMap((ms) => [at(ms).powerLoss("n1"), at(ms + 10).restart("n1")]),
   workload: workload({ clients: 4, operationsPerSecond: 40, watchers: 0, operations: { put: 1 } })`);
 const noSpace = failingWithAnswers.replace("requestBytesMax", "quotaBytes");
 const emptiedFile = {
