@@ -48,7 +48,9 @@ function goSuite(name: string): Suite {
 
 /** It leaves out the families of sockets beside IP and Unix, because a network namespace does not confine all of them. */
 const pythonDriver = `
-import importlib, re, sys, unittest
+import importlib, re, socket, sys, unittest
+# With this constant, the import of test_socket would open /dev/vsock.
+vars(socket).pop("IOCTL_VM_SOCKETS_GET_LOCAL_CID", None)
 def cases(suite):
     for each in suite:
         yield from cases(each) if isinstance(each, unittest.TestSuite) else [each]
