@@ -132,10 +132,10 @@ export class RecoveryRules {
       !isRecovering || !history.of(from).member.hasLostState;
     const { state, committedTerms, highestLeaderTerm, lastLeaderId } = history;
     const repeatsElection = knownTerm < raft.term && raft.term === highestLeaderTerm && supported !== lastLeaderId;
+    const wasReported = [...this.#helloReplies, ...this.#registerReplies].some(({ term }) => term >= highestLeaderTerm);
     // Members that have all lost state may confirm each other. That excuses the run only if something is lost for good.
     const isLost =
-      raft.term < highestLeaderTerm ||
-      repeatsElection ||
+      ((raft.term < highestLeaderTerm || repeatsElection) && !wasReported) ||
       !history.of(supported).member.disk.holds(state.index, committedTerms[state.index]);
     if (isLost && member.hasLostState && !this.#haveRegisteredTwice(this.#registerReplies.filter(isReliable)))
       throw new LimitReached("too many voters have old copies of their disks");

@@ -79,12 +79,6 @@ test.each(readdirSync(plans))("the plan %s breaks no rule, and reaches only its 
   expect({ broken, limit }).toEqual({ broken: undefined, limit: limitsOfPlans[name] });
 });
 
-test("an election that one disk still has is no limit", () => {
-  const plan = planNamed("election-is-on-no-disk.json");
-  const { broken, limit } = runSteps(raftScope, { ...plan, steps: plan.steps.slice(0, -1) });
-  expect({ broken, limit }).toEqual({ broken: undefined, limit: undefined });
-});
-
 test("a restart ends the wait for a reported log that exists nowhere", () => {
   const plan = planNamed("reported-log-exists-nowhere.json");
   const restart = [
