@@ -12,7 +12,7 @@ const pollMs = 10;
 
 const laterWork: Untested = {
   kind: "point",
-  name: "of a process in the background",
+  name: "a process in the background",
   reason: `it still ran ${waitMsMax / 1_000} s after the command; if it changes files later, let the command wait for it`,
   isLasting: true,
 };

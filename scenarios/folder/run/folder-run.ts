@@ -384,10 +384,19 @@ export class FolderRun implements OwnLoad {
       (isDriver(name) ? drivers : others).push(new Task(this.#inTurn([name])));
     }
     yield* Task.join([...drivers, ...others]);
-    const isRunning = (): boolean => this.#disturbance !== "crash" && this.#world.points?.isIdle?.() === false;
-    if (this.#folder.copy !== undefined)
-      this.#untestedOfBackground = yield* awaitBackground(this.#world.later, isRunning);
+    if (this.#folder.copy !== undefined) yield* this.#finishBackground();
     yield* this.#onlookers.end();
+  }
+
+  *#finishBackground(): Work {
+    const { later, points } = this.#world;
+    const isRunning = (): boolean => this.#disturbance !== "crash" && points?.isIdle?.() === false;
+    const wasDisturbed = this.isDisturbed;
+    this.#untestedOfBackground = yield* awaitBackground(later, isRunning);
+    // An exit code says nothing about a later error.
+    if (this.isDisturbed && !wasDisturbed) this.#haveAllPassed = false;
+    // While a disk is mended, a daemon would write versions that the run without faults has never had.
+    if (isRunning() && comparesFiles(this.#folder)) points?.endProcesses?.();
   }
 
   *#makeInTime(faults: readonly PlannedFault[]): Work {
