@@ -5,20 +5,30 @@
 import { sleep, type Work } from "../../drive/work.ts";
 import type { Untested } from "../../findings/untested.ts";
 import type { Later } from "../../later.ts";
+import type { Compared } from "./old-or-new.ts";
 
 /** A daemon never ends, and each run pays for its work during this time. */
 const waitMsMax = 5_000;
 const pollMs = 10;
+const stillRuns = `still runs ${waitMsMax / 1_000} s after the command`;
 
-const laterWork: Untested = {
+/** What the user's own check misses beside a daemon. */
+export const workOfDaemon: Untested = {
   kind: "point",
   name: "a process in the background",
-  reason: `it still ran ${waitMsMax / 1_000} s after the command; if it changes files later, let the command wait for it`,
+  reason: `it ${stillRuns}; if it changes files later, let the command wait for it`,
   isLasting: true,
 };
 
-/** Returns what stays untested because a process has outlasted the wait. */
-export function* awaitBackground(later: Later, isRunning: () => boolean): Work<readonly Untested[]> {
+/** A daemon's half-written file would count as new, and its later versions as damage. So no file is compared. */
+export const comparedBesideDaemon: Compared = {
+  damages: [],
+  untested: [],
+  doubt: `a process ${stillRuns}, so the new contents of the files are unknown; let the command wait for that process or stop it, or give --check`,
+};
+
+/** Returns whether a process has outlasted the wait. */
+export function* leavesDaemon(later: Later, isRunning: () => boolean): Work<boolean> {
   for (let waitedMs = 0; waitedMs < waitMsMax && isRunning(); waitedMs += pollMs) yield* sleep(later, pollMs);
-  return isRunning() ? [laterWork] : [];
+  return isRunning();
 }

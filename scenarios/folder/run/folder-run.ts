@@ -18,7 +18,7 @@ import { type Fault, faultTable, isRepair, type PlannedFault } from "../../plan/
 import type { Destruction, PlannedCommands, PointFault } from "../../plan/folder-plan.ts";
 import { machineVersionOf } from "../../plan/machine-version.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { awaitBackground } from "../copy/background.ts";
+import { comparedBesideDaemon, leavesDaemon, workOfDaemon } from "../copy/background.ts";
 import { titleOf } from "../copy/copy.ts";
 import { compareFiles } from "../copy/old-or-new.ts";
 import { impliedGapsOf, isExcepted } from "../except.ts";
@@ -86,7 +86,7 @@ export class FolderRun implements OwnLoad {
   /** What the faults of the present phase have done. */
   #disturbance: "errors" | "crash" | undefined;
   #onlookers: Onlookers | undefined;
-  #untestedOfBackground: readonly Untested[] = [];
+  #hasDaemon = false;
   #haveAllPassed = true;
   /** The time that the shutdowns of the rounds have taken. Without it, all faults due meanwhile would have no length. */
   #lagMs = 0;
@@ -119,7 +119,7 @@ export class FolderRun implements OwnLoad {
       ...(this.#hasLatePoints && this.#world.hasFilesOfSetUp?.() !== false ? [firstStartGap] : []),
       ...untestedOfChecks(this.#commands),
       ...(this.#onlookers?.untested ?? []),
-      ...this.#untestedOfBackground,
+      ...(this.#hasDaemon && !comparesFiles(this.#folder) ? [workOfDaemon] : []),
       ...this.#check.untested,
     ];
   }
@@ -305,7 +305,7 @@ export class FolderRun implements OwnLoad {
     if (!comparesFiles(this.#folder) || this.#check.hasFailedWithoutFault) return;
     const comparison = this.#world.readCopy?.();
     assert(comparison !== undefined, "only a world with copies runs such a folder");
-    this.#check.noteCompared(compareFiles(comparison, this.#haveAllPassed));
+    this.#check.noteCompared(this.#hasDaemon ? comparedBesideDaemon : compareFiles(comparison, this.#haveAllPassed));
   }
 
   /** Returns false if a service keeps ending. */
@@ -392,11 +392,9 @@ export class FolderRun implements OwnLoad {
     const { later, points } = this.#world;
     const isRunning = (): boolean => this.#disturbance !== "crash" && points?.isIdle?.() === false;
     const wasDisturbed = this.isDisturbed;
-    this.#untestedOfBackground = yield* awaitBackground(later, isRunning);
+    this.#hasDaemon = yield* leavesDaemon(later, isRunning);
     // An exit code says nothing about a later error.
     if (this.isDisturbed && !wasDisturbed) this.#haveAllPassed = false;
-    // While a disk is mended, a daemon would write versions that the run without faults has never had.
-    if (isRunning() && comparesFiles(this.#folder)) points?.endProcesses?.();
   }
 
   *#makeInTime(faults: readonly PlannedFault[]): Work {

@@ -79,8 +79,6 @@ export interface PointWorld {
   saveFiles?(): SavedFiles | undefined;
   /** Whether no process runs on the machine "test", which is up. */
   isIdle?(): boolean;
-  /** Ends all processes of that machine. It is no fault. */
-  endProcesses?(): void;
   /** The pages that a failed sync has dropped leave the cache of that machine, which is down. Absent: they stay. */
   dropCache?(node: string): Work;
 }

@@ -33,9 +33,10 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     ["(sleep 1; echo new >a) & echo x >c", onlyKills, 1, /file-damaged: a, after a kill/],
     ["(sleep 1; sed -i s/o/x/ a) &", noPowerLoss, 0, /^holds/m],
     ["(sleep 1; echo new >t; mv t a) &", noPowerLoss, 1, /file-damaged: a, after a disk error/],
-    ["(sleep 7; sed -i s/o/xx/ a) & sed -i s/o/x/ b || sed -i s/o/x/ b", noPowerLoss, 0, /^holds/m],
-    ["(while sleep 2; do echo tick >>log; done) & sed -i s/o/x/ b", noPowerLoss, 0, /^holds/m],
-    ["(sleep 9; echo new >a) & echo x >c", onlyKills, 0, /untested.*still ran 5 s after the command/],
+    ["(sleep 6; echo new) >a &", [], 1, /new contents of the files are unknown/],
+    ["(sleep 7; sed -i s/o/xx/ a) & sed -i s/o/x/ b", [], 1, /new contents of the files are unknown/],
+    ["(sed -i s/o/x/ a || (sleep 8; echo new) >a) &", noPowerLoss, 1, /new contents of the files are unknown/],
+    ["(sleep 9; :) & sed -i s/o/x/ a", [...onlyKills, "--check", "grep ld a"], 0, /untested.*still runs 5 s after/],
     ["sleep 1000", [], 2, /input or for the network/],
   ])("%s with %j", (script, flags, status, shows) => {
     const result = crashIn(temporaryFolder({ a: "old\n", b: "other\n" }), [...flags, "--", "sh", "-c", script]);

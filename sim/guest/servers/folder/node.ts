@@ -27,7 +27,7 @@ import type { HostFiles } from "../../native/files/host-files.ts";
 import { type GuestStep, NativeGuest } from "../../native/guest.ts";
 import type { MadeCall } from "../../native/kernel/execution.ts";
 import { initId } from "../../native/kernel/process.ts";
-import { effectOf, signalNamed, signals } from "../../native/kernel/signals.ts";
+import { effectOf, signalNamed } from "../../native/kernel/signals.ts";
 import { callName } from "../../native/linux/x86-64.ts";
 import type { Sending } from "../../native/sockets/socket-file.ts";
 import { circumstancesOf, GuestNode } from "../../world/node.ts";
@@ -199,12 +199,6 @@ export class FolderNode extends GuestNode {
     observer.onOutput("its container is down");
     observer.onEnd(this.#isInitializing ? killedBy("SIGKILL").status : { type: "code", code: 1 });
     return { kill: () => undefined };
-  }
-
-  /** The machine stays up. */
-  endProcesses(): void {
-    const { kernel } = this.guest;
-    for (const process of [...kernel.processes.values()]) kernel.end(process, signals.kill);
   }
 
   /** Takes a step that has ended. */

@@ -7,6 +7,7 @@ import type { DirectoryNode, FileTree } from "../../../../scenarios/disk/file-tr
 import { imageOf, type TreeImage } from "../../../../scenarios/disk/tree-image.ts";
 import type { SavedFiles } from "../../../../scenarios/folder/run/port.ts";
 import { sdkDirectory } from "../../native/files/file-system.ts";
+import { signals } from "../../native/kernel/signals.ts";
 import type { FolderNode } from "./node.ts";
 import type { Notes } from "./notes.ts";
 import { hashedState } from "./states.ts";
@@ -24,7 +25,7 @@ export function saveFiles(tester: FolderNode, notes: Notes): SavedFiles | undefi
   return {
     hasChanged: () => kernel.threads.length > 0 || changed().length > 0,
     restore() {
-      tester.endProcesses();
+      for (const process of [...kernel.processes.values()]) kernel.end(process, signals.kill);
       for (const { disk, image } of changed()) {
         const directories = image.filter(({ content, target }) => content === undefined && target === undefined);
         removeBelow(disk.tree, disk.tree.root, new Set(directories.map(({ path }) => path)));

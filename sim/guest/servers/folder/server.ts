@@ -132,7 +132,6 @@ export class GuestFolder implements GuestServer {
         holdThread: () => this.#holdThread(),
         saveFiles: () => saveFiles(this.tester, this.#notes),
         isIdle: () => this.isIdle,
-        endProcesses: () => this.tester.endProcesses(),
         dropCache: (name) => atOnce(() => this.#dropCache(this.#node(name))),
       },
     });
