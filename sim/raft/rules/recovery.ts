@@ -125,7 +125,7 @@ export class RecoveryRules {
     else if (raft.leaderId !== undefined) this.#checkLimits(raft.leaderId);
   }
 
-  /** @param knownTerm its term before the request of that member has raised it */
+  /** @param knownTerm the term of this member before it received the request for its vote */
   #checkLimits(supported: MemberId, knownTerm: number = this.#subject.raft.term): void {
     const { member, raft, history } = this.#subject;
     const isReliable = ({ from, isRecovering }: RegisterReply): boolean =>
