@@ -31,11 +31,15 @@ export interface EndedCommand {
   readonly lines: readonly string[];
 }
 
-/** Only a command that passes may leave processes behind. Those of another could hold locks that a check needs. */
+/**
+ * Kills what a command leaves behind unless it passes, because those processes could hold locks that a check needs.
+ * @param sparesBackground leaves them alive after a failure too, for a caller that waits for them
+ */
 export function* runCommand(
   name: string,
   limitMs: number,
   world: Pick<FolderWorld, "nowMs" | "later" | "start" | "lacksBudgets">,
+  { sparesBackground = false } = {},
 ): Work<EndedCommand> {
   const output = { text: "", characters: 0, lines: 0 };
   const startedMs = world.nowMs();
@@ -59,7 +63,8 @@ export function* runCommand(
   });
   // A simulated process is still inside its system call.
   yield* sleep(world.later, 0);
-  if (ending.type !== "passed") command?.kill();
+  const isSpared = ending.type === "passed" || (ending.type === "failed" && sparesBackground);
+  if (!isSpared) command?.kill();
   return {
     name,
     ending,

@@ -303,9 +303,14 @@ export class FolderRun implements OwnLoad {
 
   #compareFiles(): void {
     if (!comparesFiles(this.#folder) || this.#check.hasFailedWithoutFault) return;
+    // Reading the copy would make its unfinished files a reference for other runs.
+    if (this.#hasDaemon) {
+      this.#check.noteCompared(comparedBesideDaemon);
+      return;
+    }
     const comparison = this.#world.readCopy?.();
     assert(comparison !== undefined, "only a world with copies runs such a folder");
-    this.#check.noteCompared(this.#hasDaemon ? comparedBesideDaemon : compareFiles(comparison, this.#haveAllPassed));
+    this.#check.noteCompared(compareFiles(comparison, this.#haveAllPassed));
   }
 
   /** Returns false if a service keeps ending. */
@@ -458,7 +463,8 @@ export class FolderRun implements OwnLoad {
     const { commandMs = Infinity, driversUntilMs = Infinity } = this.#commands;
     const leftMs = isDriver(name) ? Math.max(0, driversUntilMs - this.#world.nowMs()) : Infinity;
     const limitMs = Math.min(this.#commandMs, commandMs, leftMs);
-    const ended = yield* runCommand(name, limitMs, this.#world);
+    const sparesBackground = this.#folder.copy !== undefined && isDriver(name);
+    const ended = yield* runCommand(name, limitMs, this.#world, { sparesBackground });
     const { ending, lines } = ended;
     endTurn?.(ending.type === "passed");
     const shown =
