@@ -114,7 +114,6 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   snapshot: versusEtcd("snapshot.ts"),
   simulator: only(/, process/, costs("cost/scopes.ts", "mixed-everything")),
   "etcd in the simulator": costs("simulated-etcd.ts"),
-  "search of a Go server": costs("go-search.ts"),
   "native servers": costs("native-servers.ts"),
   "faultline crash": costs("crash.ts"),
   "faults at every point": costs("points.ts"),
