@@ -4,7 +4,7 @@
  * load of the machine. A benchmark that fails keeps its old section, and is listed at the end.
  *
  *     npm run bench                          all; README.md has the set-up
- *     npm run bench -- --quick               the main rows, within three minutes
+ *     npm run bench -- --quick               the main rows, in about three minutes
  *     npm run bench -- --only NAME[,NAME…]
  */
 import { spawnSync } from "node:child_process";
