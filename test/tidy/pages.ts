@@ -1,9 +1,9 @@
 /*
  * Reads the project's Markdown pages: their links, and the files that they name in backticks.
  */
-import { execFileSync } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
+import { glob } from "zx";
 import { root } from "./sources.ts";
 
 export interface Page {
@@ -12,11 +12,13 @@ export interface Page {
   readonly text: string;
 }
 
-/** All committed files. */
-export const committedFiles: readonly string[] = execFileSync("git", ["ls-files"], { cwd: root, encoding: "utf8" })
-  .trim()
-  .split("\n")
-  .filter((path) => existsSync(join(root, path)));
+/** The files that a commit of everything would have. The tests must also run without git, and in an unpacked archive. */
+export const committedFiles: readonly string[] = glob.sync("**", {
+  cwd: root,
+  dot: true,
+  gitignore: true,
+  ignore: [".git", "node_modules", "dist", "reports/out"],
+});
 
 export const pages: readonly Page[] = committedFiles
   .filter((path) => path.endsWith(".md"))
