@@ -9,7 +9,8 @@
  * A value that the operator gives to Node has priority. A member inside another program leaves V8 as it is.
  */
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
-import { afterFullCollections, heapLimitBytes, nodeOptions } from "./backend/heap-limit.ts";
+import { heapLimitBytes, nodeOptions } from "../../reports/heap-size.ts";
+import { afterFullCollections } from "./backend/heap-limit.ts";
 
 const roomBytesMax = 64 * 1024 * 1024;
 /** Keeps the room small in a small container. */

@@ -63,7 +63,8 @@ describe("faultline check", () => {
       `{"id":${id},"client":1,"op":"put","key":"${id}","value":${value},"call":${id},"ret":${id},"status":"ok"}\n`;
     const header = '{"type":"meta","format":1,"name":"n","seed":1,"startRevision":1}\n';
     const input = header + Array.from({ length: 100_000 }, (_none, id) => write(id + 1)).join("");
-    const args = ["--max-old-space-size=32", builtProgram, "check", "-"];
+    // The young generation has the size that Node 24 gives it.
+    const args = ["--max-old-space-size=32", "--max-semi-space-size=64", builtProgram, "check", "-"];
     expect(spawnSync(process.execPath, args, { input, encoding: "utf8" })).toMatchObject({
       status: 2,
       stderr: expect.stringContaining("NODE_OPTIONS=--max-old-space-size="),

@@ -82,7 +82,7 @@ function violations(file: SourceFile): string[] {
     if (
       target === "core/text.ts" ||
       (["sim", "chaos"].includes(folder) && /^reports\/(socket-trace|paths)\.ts$/.test(target)) ||
-      (folder === "chaos" && /^reports\/(native-library|cli\/bundles)\.ts$/.test(target))
+      (folder === "chaos" && /^reports\/(heap-size|native-library|cli\/bundles)\.ts$/.test(target))
     )
       return [];
     const other = target.split("/")[0] as string;

@@ -5,6 +5,7 @@
  */
 import { constants, PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics, type HeapInfo } from "node:v8";
+import { heapLimitBytes } from "../../../reports/heap-size.ts";
 
 const mib = 1024 * 1024;
 /** A key of 35 bytes with a value of 10 bytes takes 185 bytes of heap and 100 bytes of the backend. */
@@ -18,15 +19,6 @@ const otherHeapBytes = 128 * mib;
  */
 const fullAbove = 0.6;
 export const freeBelow = 0.5;
-
-/** The options that Node was started with, from both of their sources. */
-export const nodeOptions = (): string => `${process.env["NODE_OPTIONS"] ?? ""} ${process.execArgv.join(" ")}`;
-
-/** Limit for long-lived objects. V8's own figure adds 48 MiB or more for new objects, which matters at small limits. */
-export function heapLimitBytes(): number {
-  const given = [...nodeOptions().matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
-  return given === undefined ? getHeapStatistics().heap_size_limit : Number(given) * mib;
-}
 
 /**
  * Returns a warning if small keys can reach the heap limit before the storage quota.

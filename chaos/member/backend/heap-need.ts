@@ -3,7 +3,8 @@
  * after many futile garbage collections, and name no remedy.
  */
 import { type BackendReader, type KeyCensus, keyCensus } from "../../../core/index.ts";
-import { freeBelow, heapLimitBytes } from "./heap-limit.ts";
+import { heapLimitBytes } from "../../../reports/heap-size.ts";
+import { freeBelow } from "./heap-limit.ts";
 
 const mib = 1024 * 1024;
 

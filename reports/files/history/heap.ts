@@ -3,9 +3,10 @@
  */
 import { getHeapStatistics } from "node:v8";
 import { UsageError } from "../../exit-code.ts";
+import { heapLimitBytes } from "../../heap-size.ts";
 
 const mebibyte = 2 ** 20;
-/** The part of the limit that is reserved for young objects. */
+/** The part of the limit that Node 20 reserves for young objects. Node 24 reserves more. */
 const youngBytes = 48 * mebibyte;
 /** Above this share of the limit, V8 gives up because its collections free too little. */
 const usableShare = 0.8;
@@ -15,7 +16,7 @@ export function requireHeap(name: string, moreBytes = 0): void {
   const heap = getHeapStatistics();
   // Young objects count too: most belong to the history, and one collection can move all of them to the old space.
   const neededBytes = heap.used_heap_size + moreBytes;
-  const limitBytes = heap.heap_size_limit - youngBytes;
+  const limitBytes = Math.min(heapLimitBytes(), heap.heap_size_limit - youngBytes);
   if (neededBytes <= usableShare * limitBytes) return;
   const option = `--max-old-space-size=${Math.ceil((4 * Math.max(limitBytes, neededBytes)) / mebibyte)}`;
   throw new UsageError(
