@@ -1,12 +1,11 @@
 /*
- * Every runbook on Faultline and on a stock etcd, and the ways in which a run ends early.
+ * Every runbook on Faultline, and the ways in which a run ends early.
  */
 
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { ownProgram } from "../../../chaos/cluster/own-program.ts";
-import { programNamed } from "../../../chaos/cluster/programs.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { RunbookRun } from "../../../chaos/runbook/run.ts";
 import { ownMember } from "../../../scenarios/history/tested.ts";
@@ -14,34 +13,15 @@ import { restoreSnapshot } from "../../../scenarios/runbooks/backup.ts";
 import { runbooks } from "../../../scenarios/runbooks/index.ts";
 import { loadPlan } from "../../../scenarios/runbooks/load.ts";
 import type { Runbook } from "../../../scenarios/runbooks/runbook.ts";
-import { whyNoStockEtcd } from "../stock-etcd.ts";
-import { runbookCommand } from "./command.ts";
+import { passes, patience, runbookCommand } from "./command.ts";
 
-const patience = { timeout: 900_000 };
 const onFaultline = runbooks.filter(({ program }) => program !== "etcd");
-const onEtcd = runbooks.filter(({ ownMembersWhy }) => ownMembersWhy === undefined);
-
-async function passes(...args: string[]): Promise<void> {
-  const { exitCode, stdout, stderr } = await runbookCommand().runbook(...args, "--seed=1", "--keep=0");
-  expect(stdout, `${stderr}${stdout}`).toMatch(/^holds /);
-  expect(exitCode).toBe(0);
-}
 
 test.for(onFaultline)("$name passes on Faultline", patience, ({ name }) => passes(name));
 
 test.for(["new-cluster-config-file", "replace-member"])("%s passes with TLS", patience, (name) =>
   passes(name, "--tls"),
 );
-
-describe.skipIf(whyNoStockEtcd !== undefined)(`stock programs ${whyNoStockEtcd ?? ""}`, () => {
-  test.for(onEtcd)("$name passes on etcd", patience, ({ name }) => passes(name, "--target=etcd"));
-
-  test.for(["rolling-restart", "old-machine-image", "enable-peer-tls"])(
-    "%s passes with etcd's etcdctl",
-    patience,
-    (name) => passes(name, `--etcdctl=${programNamed("etcdctl")}`),
-  );
-});
 
 test("the checks detect a runbook that loses writes although all its answers are right", patience, async () => {
   const { directory } = runbookCommand();

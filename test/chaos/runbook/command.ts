@@ -4,9 +4,11 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { onTestFinished } from "vitest";
+import { expect, onTestFinished } from "vitest";
 import { $, type ProcessPromise } from "zx/core";
 import { builtProgram } from "../../kit/build.ts";
+
+export const patience = { timeout: 900_000 };
 
 export function runbookCommand(): {
   readonly directory: string;
@@ -16,4 +18,11 @@ export function runbookCommand(): {
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const shell = $({ cwd: directory, env: { ...process.env, TMPDIR: directory }, nothrow: true, quiet: true });
   return { directory, runbook: (...args) => shell`exec ${process.execPath} ${builtProgram} runbook ${args}` };
+}
+
+/** Expects that the command ends with the verdict "holds". */
+export async function passes(...args: string[]): Promise<void> {
+  const { exitCode, stdout, stderr } = await runbookCommand().runbook(...args, "--seed=1", "--keep=0");
+  expect(stdout, `${stderr}${stdout}`).toMatch(/^holds /);
+  expect(exitCode).toBe(0);
 }
