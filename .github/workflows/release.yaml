@@ -26,6 +26,7 @@ jobs:
           - crash-tests
           - services
           - commands
+          - store-commands
           - worlds
           - checks
           - drills

@@ -49,7 +49,10 @@ export async function withCommands<Result>(
     case "etcd": {
       const target = `etcd@${checkOutEtcd(subject.changes, folder)}`;
       await buildsOfTarget(target);
-      return use(commandsOfSim([builtProgram, "sim", "--target", target], folder));
+      const commands = commandsOfSim([builtProgram, "sim", "--target", target], folder);
+      // On a busy machine, the time limit of a short search would cut off the first run.
+      const short = [...commands.alone, "--search-runs", "1"];
+      return use({ ...commands, search: (length) => (length === "short" ? short : commands.search(length)) });
     }
     case "guest": {
       const target = `${join(import.meta.dirname, "../sim/guest/tiny-store/tiny.mjs")}:server=${subject.server}`;

@@ -18,6 +18,7 @@ const patterns = {
   "crash-tests": "sim/folder/(crash|litmus|order|own|search|stores)",
   services: "sim/folder/(examples|outages)",
   commands: "harness/commands",
+  "store-commands": "harness/store-commands",
   worlds: "harness/(worlds|flags/.*)",
   checks: "(budget|harness/checks)/.*",
   drills: "chaos/drill/(drill|drill-command|exercises|faults|search-command)",
