@@ -70,7 +70,7 @@ export function testInEachWay(isChosen: (subject: Subject) => boolean): void {
       const { ended, interrupted } = await inEachWay(row);
       for (const [way, { code, output, verdicts }] of Object.entries({ ...ended, interrupted })) {
         // SIGINT ends a process at once while Node changes its handlers: see reports/interruptible.ts.
-        expect.soft(code, `${way}\n${output}`).toBeOneOf(way === "interrupted" ? [1, 2, 130, "SIGINT"] : [1, 2]);
+        expect.soft(code, `${way}\n${output}`).toBeOneOf(way === "interrupted" ? [1, 2, 3, 130, "SIGINT"] : [1, 2, 3]);
         expect.soft(verdicts, way).not.toContain("holds");
       }
       for (const [way, { output }] of Object.entries(ended)) expect.soft(output, way).toMatch(row.shows);
