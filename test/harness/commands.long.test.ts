@@ -1,5 +1,5 @@
 /*
- * The simulated subjects and the programs of both tables, through the real commands.
+ * Tests all rows of subjects.ts except the stores with the real commands.
  */
 import { testInEachWay } from "./each-way.ts";
 

@@ -1,5 +1,5 @@
 /*
- * Sends rows of both tables through the real commands: alone, in a search, in shards with a merge, beside an excuse for
+ * Sends rows of subjects.ts through the real commands: alone, in a search, in shards with a merge, beside an excuse for
  * something else, and interrupted.
  */
 import { spawn } from "node:child_process";
@@ -69,8 +69,7 @@ export function testInEachWay(isChosen: (subject: Subject) => boolean): void {
     test.each(brokenRows.filter(isChosen))("$kind that $name", async (row) => {
       const { ended, interrupted } = await inEachWay(row);
       for (const [way, { code, output, verdicts }] of Object.entries({ ...ended, interrupted })) {
-        // SIGINT ends a process at once while Node changes its handlers: see reports/interruptible.ts.
-        expect.soft(code, `${way}\n${output}`).toBeOneOf(way === "interrupted" ? [1, 2, 3, 130, "SIGINT"] : [1, 2, 3]);
+        expect.soft(code, `${way}\n${output}`).toBeOneOf(way === "interrupted" ? [1, 2, 3, 130] : [1, 2, 3]);
         expect.soft(verdicts, way).not.toContain("holds");
       }
       for (const [way, { output }] of Object.entries(ended)) expect.soft(output, way).toMatch(row.shows);

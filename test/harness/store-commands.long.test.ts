@@ -1,5 +1,5 @@
 /*
- * The stores of both tables, through the real commands.
+ * Tests the stores of subjects.ts with the real commands.
  */
 import { testInEachWay } from "./each-way.ts";
 

@@ -12,7 +12,7 @@ export interface Page {
   readonly text: string;
 }
 
-/** The files that a commit of everything would have. The tests must also run without git, and in an unpacked archive. */
+/** All files that .gitignore allows. They are listed without git, which a user may lack. */
 export const committedFiles: readonly string[] = glob.sync("**", {
   cwd: root,
   dot: true,
