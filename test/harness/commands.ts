@@ -79,7 +79,8 @@ export async function withCommands<Result>(
       return use({
         // With --seed, no run with an aimed fault would follow.
         alone: run("--seeds", "1"),
-        search: (length) => run("--seeds", length === "short" ? "2" : "1000"),
+        // Without --keep-going, the first failure ends the command, and SIGINT can arrive while Node exits.
+        search: (length) => (length === "short" ? run("--seeds", "2") : run("--seeds", "1000", "--keep-going")),
         hasShards: false,
         excused: run("--seeds", "1", "--ignore", "endless-retry"),
         afterFirstRun: /^(?:holds|unknown|violated) /m,
