@@ -5,6 +5,7 @@
 import { sleep, type Work } from "../../drive/work.ts";
 import type { Untested } from "../../findings/untested.ts";
 import type { Later } from "../../later.ts";
+import { printable } from "../../log/identity.ts";
 import type { Compared } from "./old-or-new.ts";
 
 /** A daemon never ends, and each run pays for its work during this time. */
@@ -13,22 +14,24 @@ const pollMs = 10;
 const stillRuns = `still runs ${waitMsMax / 1_000} s after the command`;
 
 /** What the user's own check misses beside a daemon. */
-export const workOfDaemon: Untested = {
+export const workOfDaemons = (names: readonly string[]): Untested => ({
   kind: "point",
-  name: "a process in the background",
+  name: `a process in the background (${listOf(names)})`,
   reason: `it ${stillRuns}; if it changes files later, let the command wait for it`,
   isLasting: true,
-};
+});
 
 /** A daemon's half-written file would count as new, and its later versions as damage. So no file is compared. */
-export const comparedBesideDaemon: Compared = {
+export const comparedBesideDaemons = (names: readonly string[]): Compared => ({
   damages: [],
   untested: [],
-  doubt: `a process ${stillRuns}, so the new contents of the files are unknown; let the command wait for that process or stop it, or give --check`,
-};
+  doubt: `a process (${listOf(names)}) ${stillRuns}, so the new contents of the files are unknown; let the command wait for that process or stop it, or give --check`,
+});
 
-/** Returns whether a process has outlasted the wait. */
-export function* leavesDaemon(later: Later, isRunning: () => boolean): Work<boolean> {
-  for (let waitedMs = 0; waitedMs < waitMsMax && isRunning(); waitedMs += pollMs) yield* sleep(later, pollMs);
-  return isRunning();
+/** Returns the names of the processes that have outlasted the wait. */
+export function* waitForBackground(later: Later, running: () => readonly string[]): Work<readonly string[]> {
+  for (let waitedMs = 0; waitedMs < waitMsMax && running().length > 0; waitedMs += pollMs) yield* sleep(later, pollMs);
+  return running();
 }
+
+const listOf = (names: readonly string[]): string => printable([...new Set(names)].sort().join(", "));

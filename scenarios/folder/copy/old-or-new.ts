@@ -19,6 +19,8 @@ export interface Comparison {
    * equals its reference byte for byte.
    */
   readonly other?: Versions | undefined;
+  /** The run for `other` has failed or left a daemon, so any file may depend on the time or on random numbers. */
+  readonly lacksOther?: boolean | undefined;
   readonly now: Versions;
   /** The path that a file has in the steps of a report. Default: its path in these lists. */
   readonly absolutePathOf?: (path: string) => string;
@@ -52,6 +54,19 @@ const gapReasons = {
 
 /** @param claimsSuccess the command has exited with 0, and no power loss has followed */
 export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Compared {
+  const exact = applyRules(comparison, claimsSuccess);
+  const [suspect] = exact.damages;
+  if (!comparison.lacksOther || suspect === undefined) return exact;
+  // Beside an empty second result, each file counts as varying.
+  const { damages } = applyRules({ ...comparison, other: new Map() }, claimsSuccess);
+  if (damages.length > 0) return { ...exact, damages };
+  return { damages, untested: exact.untested, doubt: `${suspect.text}; ${unknownVariation}` };
+}
+
+const unknownVariation =
+  "that may be right if the result depends on the time or on random numbers, but the second run without faults, which would show that, fails or leaves a process running; let the command pass at any date and wait for its processes, or give --check";
+
+function applyRules(comparison: Comparison, claimsSuccess: boolean): Compared {
   const { old, reference, now, other, absolutePathOf = (path) => path } = comparison;
   const rules = new Rules(comparison);
   const exemptionOf = (path: string) => (old.get(path) ?? reference.files.get(path))?.exemption;

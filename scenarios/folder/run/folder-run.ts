@@ -18,7 +18,7 @@ import { type Fault, faultTable, isRepair, type PlannedFault } from "../../plan/
 import type { Destruction, PlannedCommands, PointFault } from "../../plan/folder-plan.ts";
 import { machineVersionOf } from "../../plan/machine-version.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { comparedBesideDaemon, leavesDaemon, workOfDaemon } from "../copy/background.ts";
+import { comparedBesideDaemons, waitForBackground, workOfDaemons } from "../copy/background.ts";
 import { titleOf } from "../copy/copy.ts";
 import { compareFiles } from "../copy/old-or-new.ts";
 import { impliedGapsOf, isExcepted } from "../except.ts";
@@ -86,7 +86,7 @@ export class FolderRun implements OwnLoad {
   /** What the faults of the present phase have done. */
   #disturbance: "errors" | "crash" | undefined;
   #onlookers: Onlookers | undefined;
-  #hasDaemon = false;
+  #daemons: readonly string[] = [];
   #haveAllPassed = true;
   /** The time that the shutdowns of the rounds have taken. Without it, all faults due meanwhile would have no length. */
   #lagMs = 0;
@@ -119,7 +119,7 @@ export class FolderRun implements OwnLoad {
       ...(this.#hasLatePoints && this.#world.hasFilesOfSetUp?.() !== false ? [firstStartGap] : []),
       ...untestedOfChecks(this.#commands),
       ...(this.#onlookers?.untested ?? []),
-      ...(this.#hasDaemon && !comparesFiles(this.#folder) ? [workOfDaemon] : []),
+      ...(this.#daemons.length > 0 && !comparesFiles(this.#folder) ? [workOfDaemons(this.#daemons)] : []),
       ...this.#check.untested,
     ];
   }
@@ -304,8 +304,8 @@ export class FolderRun implements OwnLoad {
   #compareFiles(): void {
     if (!comparesFiles(this.#folder) || this.#check.hasFailedWithoutFault) return;
     // Reading the copy would make its unfinished files a reference for other runs.
-    if (this.#hasDaemon) {
-      this.#check.noteCompared(comparedBesideDaemon);
+    if (this.#daemons.length > 0) {
+      this.#check.noteCompared(comparedBesideDaemons(this.#daemons));
       return;
     }
     const comparison = this.#world.readCopy?.();
@@ -350,7 +350,7 @@ export class FolderRun implements OwnLoad {
       return yield* this.#whileDown(fault.node, atOnce(), { powerLoss: true });
     }
     // A kill that finds no process is no reason to leave out the commands finally_.
-    const staysPassed = this.#haveAllPassed && points.isIdle?.() === true;
+    const staysPassed = this.#haveAllPassed && points.processNames?.().length === 0;
     yield* this.#whileDown(fault.node, fault.keepsCache ? atOnce() : points.dropCache(fault.node));
     this.#haveAllPassed ||= staysPassed;
   }
@@ -395,9 +395,9 @@ export class FolderRun implements OwnLoad {
 
   *#finishBackground(): Work {
     const { later, points } = this.#world;
-    const isRunning = (): boolean => this.#disturbance !== "crash" && points?.isIdle?.() === false;
+    const running = () => (this.#disturbance === "crash" ? [] : (points?.processNames?.() ?? []));
     const wasDisturbed = this.isDisturbed;
-    this.#hasDaemon = yield* leavesDaemon(later, isRunning);
+    this.#daemons = yield* waitForBackground(later, running);
     // An exit code says nothing about a later error.
     if (this.isDisturbed && !wasDisturbed) this.#haveAllPassed = false;
   }

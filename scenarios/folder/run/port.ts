@@ -77,8 +77,8 @@ export interface PointWorld {
   holdThread?(): () => void;
   /** Remembers the files of the machine "test", and the notes. Undefined: that machine has more state than those. */
   saveFiles?(): SavedFiles | undefined;
-  /** Whether no process runs on the machine "test", which is up. */
-  isIdle?(): boolean;
+  /** The names of the processes on the machine "test", which is up. */
+  processNames?(): readonly string[];
   /** The pages that a failed sync has dropped leave the cache of that machine, which is down. Absent: they stay. */
   dropCache?(node: string): Work;
 }

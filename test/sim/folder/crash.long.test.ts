@@ -10,6 +10,8 @@ import { whyNotNative } from "../native/native.ts";
 import { crashIn, faultlineIn, onlyKills } from "./crash.ts";
 
 const noPowerLoss = ["--except", "powerLoss"];
+/** A correct command, which writes a later time after a disk error. */
+const stamp = "{ date +%s%N >t || { sleep 11; date +%s%N >t; }; } && mv t a || exit 1";
 
 const lack = whyNotNative();
 describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
@@ -41,10 +43,13 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
       1,
       /file-damaged: a, after a disk error/,
     ],
-    ["(sleep 6; echo new) >a &", [], 1, /new contents of the files are unknown/],
+    [`${stamp}; [ $(date +%m) = 01 ] || { sleep 8 & }`, noPowerLoss, 1, /^unknown .*that may be right/ms],
+    [`[ $(date +%m) = 01 ] || exit 1; ${stamp}`, noPowerLoss, 1, /^unknown .*that may be right/ms],
+    [stamp, noPowerLoss, 0, /^holds/m],
+    ["(sleep 6; echo new) >a &", [], 1, /a process \(sh, sleep\) still runs .* contents of the files are unknown/],
     ["(sleep 7; sed -i s/o/xx/ a) & sed -i s/o/x/ b", [], 1, /new contents of the files are unknown/],
     ["(sed -i s/o/x/ a || (sleep 8; echo new) >a) &", noPowerLoss, 1, /new contents of the files are unknown/],
-    ["(sleep 9; :) & sed -i s/o/x/ a", [...onlyKills, "--check", "grep ld a"], 0, /untested.*still runs 5 s after/],
+    ["(sleep 9; :) & sed -i s/o/x/ a", [...onlyKills, "--check", "grep ld a"], 0, /untested.*sleep.*runs 5 s after/],
     ["sleep 1000", [], 2, /input or for the network/],
   ])("%s with %j", (script, flags, status, shows) => {
     const result = crashIn(temporaryFolder({ a: "old\n", b: "other\n" }), [...flags, "--", "sh", "-c", script]);

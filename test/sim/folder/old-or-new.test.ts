@@ -11,11 +11,12 @@ interface Case {
   readonly old: Texts;
   readonly wanted: Texts;
   readonly other?: Texts;
+  readonly lacksOther?: boolean;
   /** The files that the command reads or writes, in the order of their last changes. */
   readonly order?: readonly string[];
 }
 
-function compared({ old, wanted, other, order = [] }: Case, now: Texts, claimsSuccess = false) {
+function compared({ old, wanted, other, lacksOther, order = [] }: Case, now: Texts, claimsSuccess = false) {
   const versionsOf = (texts: Texts): Versions =>
     new Map(
       Object.entries(texts).map(([path, hash]) => [
@@ -30,7 +31,7 @@ function compared({ old, wanted, other, order = [] }: Case, now: Texts, claimsSu
   );
   const reference = { files, successors, interim: new Map() };
   return compareFiles(
-    { old: before, reference, other: other && versionsOf(other), now: versionsOf(now) },
+    { old: before, reference, other: other && versionsOf(other), lacksOther, now: versionsOf(now) },
     claimsSuccess,
   );
 }
@@ -52,6 +53,16 @@ test("a file must be old or new, and a twin that existed before is no backup", (
 test("exit code 0 needs the new contents, and a loss is not reported twice", () => {
   expect(damaged(edit, edit.old, true)).toEqual(["false-success a"]);
   expect(damaged(edit, { a: "", b: "old" }, true)).toEqual(["file-damaged a"]);
+});
+
+test("without a second result, contents that may vary give no verdict, and an emptied file is damage", () => {
+  const stamped = { old: { a: "old" }, wanted: { a: "at 10:00" }, lacksOther: true };
+  const doubt = expect.stringContaining("that may be right");
+  expect(compared(stamped, { a: "at 10:11" }, true)).toMatchObject({ damages: [], doubt });
+  expect(compared(stamped, stamped.wanted, true)).toEqual({ damages: [], untested: [] });
+  expect(damaged(stamped, { a: "" })).toEqual(["file-damaged a"]);
+  expect(damaged(stamped, stamped.old, true)).toEqual(["false-success a"]);
+  expect(damaged({ ...stamped, lacksOther: false }, { a: "at 10:11" })).toEqual(["file-damaged a"]);
 });
 
 test("a log must keep its beginning", () => {

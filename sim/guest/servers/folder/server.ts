@@ -131,7 +131,7 @@ export class GuestFolder implements GuestServer {
         prepare: (fault) => this.#stepsBeforeFaults.push(...this.#node(fault.node).prepare(fault)),
         holdThread: () => this.#holdThread(),
         saveFiles: () => saveFiles(this.tester, this.#notes),
-        isIdle: () => this.isIdle,
+        processNames: () => this.#processNames(),
         dropCache: (name) => atOnce(() => this.#dropCache(this.#node(name))),
       },
     });
@@ -185,7 +185,12 @@ export class GuestFolder implements GuestServer {
 
   /** Whether no command has left a process behind. */
   get isIdle(): boolean {
-    return this.tester.guest.kernel.threads.length === 0;
+    return this.#processNames().length === 0;
+  }
+
+  #processNames(): string[] {
+    const processes = [...this.tester.guest.kernel.processes.values()];
+    return processes.filter(({ liveThreads }) => liveThreads.length > 0).map(({ name }) => name);
   }
 
   clientsOf = () => [];

@@ -15,7 +15,7 @@ import { keep, kept } from "../../store/kept.ts";
 import type { CopyParts } from "./guest-copy.ts";
 import type { Snapshot } from "./snapshot.ts";
 
-/** Undefined: the command has failed. */
+/** Undefined: the command has failed, or has left a daemon. */
 type Recording = Reference | undefined;
 
 /** Each field of a date but the year differs after this time, and none gets more digits. */
@@ -50,7 +50,7 @@ export class References {
     if (pointFaults.every(isCrash) && tmp === undefined) return { snapshot, reference };
     const otherPlan = { ...this.#baseline, seed: Math.abs(this.#baseline.seed - 1) };
     const other = this.#recallOr("other", () => record(otherPlan, { snapshot, delayMs: otherDelayMs }));
-    return { snapshot, reference, other: other?.files };
+    return { snapshot, reference, other: other?.files, lacksOther: other === undefined };
   }
 
   /** Takes the result of a run that was its own reference. */
