@@ -10,6 +10,12 @@ export const nodeOptions = (): string => `${process.env["NODE_OPTIONS"] ?? ""} $
 
 /** Limit for long-lived objects. V8's own figure adds up to 192 MiB for new objects, which matters at small limits. */
 export function heapLimitBytes(): number {
-  const given = [...nodeOptions().matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
-  return given === undefined ? getHeapStatistics().heap_size_limit : Number(given) * mebibyte;
+  // V8 reserves three semi-spaces for new objects.
+  return givenBytes("old") ?? getHeapStatistics().heap_size_limit - 3 * (givenBytes("semi") ?? 0);
+}
+
+function givenBytes(space: "old" | "semi"): number | undefined {
+  const option = new RegExp(`--max[-_]${space}[-_]space[-_]size=([1-9]\\d*)`, "g");
+  const given = [...nodeOptions().matchAll(option)].at(-1)?.[1];
+  return given === undefined ? undefined : Number(given) * mebibyte;
 }

@@ -57,14 +57,15 @@ describe("faultline check", () => {
     expect(mismatch).toMatchObject({ code: 2, stderr: expect.stringContaining("line 1: expected") });
   });
 
-  test("a history that does not fit into the heap gives exit code 2 and names Node's option", () => {
+  const limits = ["--max-old-space-size=32", "--max-heap-size=224"];
+  test.each(limits)("a history that does not fit into the heap of %s gives exit code 2 and a remedy", (limit) => {
     const value = JSON.stringify("v".repeat(200));
     const write = (id: number) =>
       `{"id":${id},"client":1,"op":"put","key":"${id}","value":${value},"call":${id},"ret":${id},"status":"ok"}\n`;
     const header = '{"type":"meta","format":1,"name":"n","seed":1,"startRevision":1}\n';
     const input = header + Array.from({ length: 100_000 }, (_none, id) => write(id + 1)).join("");
     // The young generation has the size that Node 24 gives it.
-    const args = ["--max-old-space-size=32", "--max-semi-space-size=64", builtProgram, "check", "-"];
+    const args = [limit, "--max-semi-space-size=64", builtProgram, "check", "-"];
     expect(spawnSync(process.execPath, args, { input, encoding: "utf8" })).toMatchObject({
       status: 2,
       stderr: expect.stringContaining("NODE_OPTIONS=--max-old-space-size="),
