@@ -10,8 +10,10 @@ export const nodeOptions = (): string => `${process.env["NODE_OPTIONS"] ?? ""} $
 
 /** Limit for long-lived objects. V8's own figure adds up to 192 MiB for new objects, which matters at small limits. */
 export function heapLimitBytes(): number {
-  // V8 reserves three semi-spaces for new objects.
-  return givenBytes("old") ?? getHeapStatistics().heap_size_limit - 3 * (givenBytes("semi") ?? 0);
+  const semiBytes = givenBytes("semi");
+  // V8 reserves three semi-spaces for new objects, and can round their size up to a power of two.
+  const youngBytes = semiBytes === undefined ? 0 : 3 * 2 ** Math.ceil(Math.log2(semiBytes));
+  return givenBytes("old") ?? getHeapStatistics().heap_size_limit - youngBytes;
 }
 
 function givenBytes(space: "old" | "semi"): number | undefined {
