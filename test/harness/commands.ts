@@ -17,7 +17,10 @@ import type { StoreSubject, Subject } from "./subjects.ts";
 /** The arguments of Node. */
 export interface Commands {
   readonly alone: readonly string[];
-  /** `faultline run` has seeds instead of a search, and no shards. */
+  /**
+   * `faultline run` has seeds instead of a search, and no shards. An endless search must go on after a failure.
+   * Otherwise its first result is its last output, and SIGINT can arrive while Node exits.
+   */
   readonly search: (length: "short" | "endless") => readonly string[];
   readonly hasShards: boolean;
   readonly excused: readonly string[];
@@ -79,7 +82,6 @@ export async function withCommands<Result>(
       return use({
         // With --seed, no run with an aimed fault would follow.
         alone: run("--seeds", "1"),
-        // Without --keep-going, the first failure ends the command, and SIGINT can arrive while Node exits.
         search: (length) => (length === "short" ? run("--seeds", "2") : run("--seeds", "1000", "--keep-going")),
         hasShards: false,
         excused: run("--seeds", "1", "--ignore", "endless-retry"),
@@ -100,7 +102,7 @@ function commandsOf(start: readonly string[], afterFirstRun: RegExp): Commands {
   const alone = [...common, "--seed", "1"];
   return {
     alone,
-    search: (length) => [...alone, "--search-s", length === "short" ? "1" : "600"],
+    search: (length) => [...alone, "--search-s", ...(length === "short" ? ["1"] : ["600", "--keep-going"])],
     hasShards: true,
     excused: [...alone, "--accepted", "excused"],
     afterFirstRun,
