@@ -16,7 +16,7 @@ const stillRuns = `still runs ${waitMsMax / 1_000} s after the command`;
 /** What the user's own check misses beside a daemon. */
 export const workOfDaemons = (names: readonly string[]): Untested => ({
   kind: "point",
-  name: `a process in the background (${listOf(names)})`,
+  name: `${listOf(names)} in the background`,
   reason: `it ${stillRuns}; if it changes files later, let the command wait for it`,
   isLasting: true,
 });
@@ -25,7 +25,7 @@ export const workOfDaemons = (names: readonly string[]): Untested => ({
 export const comparedBesideDaemons = (names: readonly string[]): Compared => ({
   damages: [],
   untested: [],
-  doubt: `a process (${listOf(names)}) ${stillRuns}, so the new contents of the files are unknown; let the command wait for that process or stop it, or give --check`,
+  doubt: `background work (${listOf(names)}) ${stillRuns}, so the new contents of the files are unknown; let the command wait for that work or stop it, or give --check`,
 });
 
 /** Returns the names of the processes that have outlasted the wait. */

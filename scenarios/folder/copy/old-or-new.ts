@@ -57,14 +57,19 @@ export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Co
   const exact = applyRules(comparison, claimsSuccess);
   const [suspect] = exact.damages;
   if (!comparison.lacksOther || suspect === undefined) return exact;
-  // Beside an empty second result, each file counts as varying.
-  const { damages } = applyRules({ ...comparison, other: new Map() }, claimsSuccess);
+  // A second result with only the files that the reference deletes makes each file count as varying.
+  const other = new Map([...comparison.old].filter(([path]) => !comparison.reference.files.has(path)));
+  const { damages } = applyRules({ ...comparison, other }, claimsSuccess);
   if (damages.length > 0) return { ...exact, damages };
-  return { damages, untested: exact.untested, doubt: `${suspect.text}; ${unknownVariation}` };
+  return {
+    damages,
+    untested: exact.untested,
+    doubt: `${suspect.identity} has another result than without a fault; ${unknownVariation}`,
+  };
 }
 
 const unknownVariation =
-  "that may be right if the result depends on the time or on random numbers, but the second run without faults, which would show that, fails or leaves a process running; let the command pass at any date and wait for its processes, or give --check";
+  "it may depend on the time or on random numbers; Faultline cannot tell, because its second run without faults fails or leaves a process running; let the command pass at any date and wait for its processes, or give --check";
 
 function applyRules(comparison: Comparison, claimsSuccess: boolean): Compared {
   const { old, reference, now, other, absolutePathOf = (path) => path } = comparison;

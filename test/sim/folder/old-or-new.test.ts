@@ -57,12 +57,14 @@ test("exit code 0 needs the new contents, and a loss is not reported twice", () 
 
 test("without a second result, contents that may vary give no verdict, and an emptied file is damage", () => {
   const stamped = { old: { a: "old" }, wanted: { a: "at 10:00" }, lacksOther: true };
-  const doubt = expect.stringContaining("that may be right");
+  const doubt = expect.stringContaining("a has another result");
   expect(compared(stamped, { a: "at 10:11" }, true)).toMatchObject({ damages: [], doubt });
   expect(compared(stamped, stamped.wanted, true)).toEqual({ damages: [], untested: [] });
   expect(damaged(stamped, { a: "" })).toEqual(["file-damaged a"]);
   expect(damaged(stamped, stamped.old, true)).toEqual(["false-success a"]);
   expect(damaged({ ...stamped, lacksOther: false }, { a: "at 10:11" })).toEqual(["file-damaged a"]);
+  const deleted = { ...stamped, wanted: {} };
+  expect(compared(deleted, deleted.old, true)).toMatchObject({ damages: [], doubt });
 });
 
 test("a log must keep its beginning", () => {
