@@ -34,4 +34,4 @@ export function* waitForBackground(later: Later, running: () => readonly string[
   return running();
 }
 
-const listOf = (names: readonly string[]): string => printable([...new Set(names)].sort().join(", "));
+const listOf = (names: readonly string[]): string => printable([...new Set(names)].join(", "));
