@@ -20,11 +20,12 @@
  *    A pause holds back the send at which it begins. Services have points during outages, and commands at their requests.
  *    After a long outage in the rounds of a folder, the checks wait as long again.
  *    A service has a writable root, and the caches of its runtime get no points.
+ * 5. The checks of a folder share their files, unless the plan gives each its own copy.
  */
-export type MachineVersion = 1 | 2 | 3 | 4;
+export type MachineVersion = 1 | 2 | 3 | 4 | 5;
 
 /** The version of new plans, of drills, and of runs without a plan. */
-export const newestMachine = 4 satisfies MachineVersion;
+export const newestMachine = 5 satisfies MachineVersion;
 
 /** The fields of a plan that decide its version. */
 export interface VersionedPlan {
