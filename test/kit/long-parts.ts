@@ -8,7 +8,7 @@ const root = join(import.meta.dirname, "../..");
 
 /** Each pattern matches a whole path between `test/` and `.long.test.ts`. */
 const patterns = {
-  replay: "real-bugs/digests|sim/native/(digest|released-digests|member)",
+  replay: "real-bugs/digests|sim/native/(digest|released-digests|released-folders|member)",
   example: "real-bugs/raft-kv",
   "real-bugs": "real-bugs/(costly-plans|simulated)",
   simulator: "(auth|check|exhaustive|planted|reports|sim/program|sim/search)/.*|sim/manifests",
