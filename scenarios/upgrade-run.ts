@@ -3,6 +3,7 @@
  * other code looks into a sentence.
  */
 
+import { asViolated, isExpected } from "./check/expected-violation.ts";
 import type { CheckResult, Violation } from "./check/verdict.ts";
 import { type Skipped, type Untested, untestedChecks } from "./findings/untested.ts";
 import type { RunResult, StoryStep } from "./run.ts";
@@ -14,7 +15,8 @@ export function upgradedRun<Run extends Pick<RunResult, "checks" | "story" | "la
   const checks = untested === undefined ? run.checks.map(upgradedCheck) : run.checks;
   return {
     ...run,
-    checks: checks.map((check) => ({ ...check, violations: check.violations.map(upgradedViolation) })),
+    checks: checks.map((check) => ({ ...asViolated(check), violations: check.violations.map(upgradedViolation) })),
+    ...(checks.some(isExpected) && { verdict: "violated" }),
     untested: untested ?? [...untestedChecks(checks), ...skipped.map(upgradedSkip)],
     ...(story && { story: story.map(upgradedStep) }),
     ...(lastStep && { lastStep: upgradedStep(lastStep) }),

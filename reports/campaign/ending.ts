@@ -4,6 +4,7 @@
  */
 
 import { join } from "node:path";
+import { verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { isCutOff } from "../../scenarios/findings/untested.ts";
 import type { RunCause } from "../../scenarios/run.ts";
@@ -44,7 +45,13 @@ export function linesOfEnding(
   const notes = [...linesOfAgreement(campaign), ...ending.notes];
   const isSingle = judgement.total === 1 && !isSearch && ending.shards === undefined;
   // The lines of a single run have the same order.
-  if (isSingle && only?.summary.verdict === judgement.verdict && causes.length <= 1 && judgement.problems.length === 0)
+  if (
+    isSingle &&
+    only &&
+    verdictForCommand(only.summary) === judgement.verdict &&
+    causes.length <= 1 &&
+    judgement.problems.length === 0
+  )
     return [...notes, ...linesOfRun(only.summary, only.directory)];
   const failing = causes.filter(({ excuse }) => excuse === undefined);
   return [
@@ -102,6 +109,7 @@ function figuresOf({ planned = 0, judgement }: JudgedCampaign, { runsMs, shards 
   return [
     shards === undefined ? runs : `${runs} of ${amountText(shards, "shard")}`,
     `${countText(failures)} failed`,
+    ...(judgement.expected === 0 ? [] : [`${countText(judgement.expected)} violated as expected`]),
     ...(excused === 0 ? [] : [`${countText(excused)} excused`]),
     ...(lacking === 0 ? [] : [`${countText(lacking)} tested too little`]),
     // `runsMs` leaves out builds and trials, so it would mislead without a run.

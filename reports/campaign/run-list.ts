@@ -2,7 +2,9 @@
  * The runs of a campaign. It groups the failed ones by cause, and decides which of them get a directory. A new cause is
  * stored and printed at once, so that a command that is killed does not lose it.
  */
+
 import { assert } from "../../core/index.ts";
+import { passes, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import { severityOf } from "../../scenarios/check/triggers.ts";
 import {
   findingsOf,
@@ -109,7 +111,7 @@ export class RunList {
   /** @returns the run with its causes and its directory; undefined for a passed run of a simulated search */
   async add(finished: FinishedRun, { world, extent }: Stage): Promise<(ListedRun & { readonly run: Run }) | undefined> {
     if (finished.isRepeat) this.#markRepeated(finished.run);
-    if (finished.run.verdict === "holds" && world.repeatsExactly && typeof extent !== "number") {
+    if (passes(finished.run) && world.repeatsExactly && typeof extent !== "number") {
       this.#counter.count(finished.run);
       return undefined;
     }
@@ -169,7 +171,11 @@ export class RunList {
   #withCauses(run: Run): Run {
     const excused = this.#excused;
     // Faultline's own core has one bug at a time, so its first violation is its cause.
-    if (run.verdict !== "violated" || run.plan === undefined || (excused === undefined && simulatesOwnCore(run)))
+    if (
+      verdictForCommand(run) !== "violated" ||
+      run.plan === undefined ||
+      (excused === undefined && simulatesOwnCore(run))
+    )
       return run;
     const rankOf = (_cause: string, group: string | undefined): number =>
       group === undefined ? Number.MAX_SAFE_INTEGER : (this.#counts.get(group) ?? 0);
@@ -192,7 +198,7 @@ export class RunList {
 
   #decideDirectory(run: Run, { repeatsExactly }: World, isWanted: boolean): boolean {
     if (repeatsExactly && knownCausesOf(run) !== undefined) return false;
-    if (run.verdict === "holds" || (repeatsExactly && testedTooLittle(run))) return isWanted;
+    if (passes(run) || (repeatsExactly && testedTooLittle(run))) return isWanted;
     // No seed repeats a run at a point of a folder, so each signature needs a directory.
     const causes = run.varied && ranCommands(run) ? toldCausesOf(run.causes ?? []) : [];
     const fresh = causes.filter(({ cause, known }) => known === undefined && !this.#replayable.has(cause));
@@ -229,7 +235,7 @@ export class RunList {
 
 /** Whether the run fails the command by itself. Other runs can stand in for one that has only tested too little. */
 export const isFailure = (run: Pick<Run, "verdict" | "checks" | "causes">): boolean =>
-  run.verdict !== "holds" && !testedTooLittle(run) && knownCausesOf(run) === undefined;
+  !passes(run) && !testedTooLittle(run) && knownCausesOf(run) === undefined;
 
 function keyOf(run: Pick<Run, "checks" | "scope" | "causes">): string {
   const [first] = run.causes ?? [];

@@ -7,6 +7,7 @@ import { dirname, join } from "node:path";
 import { Option } from "commander";
 import { counted } from "../../core/text.ts";
 import { runBudget } from "../../scenarios/check/check-run.ts";
+import { expectationText, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import { formatNames } from "../../scenarios/check/formats/format.ts";
 import { workloadNames } from "../../scenarios/check/jepsen/workload.ts";
 import { testedText } from "../../scenarios/history/tested.ts";
@@ -104,7 +105,7 @@ async function check(path: string, options: Options, argv: readonly string[]): P
     options.json === true ? `${JSON.stringify({ ...verdict, tool: toolVersion })}\n` : textOf(verdict, history),
   );
   if (options.report !== undefined) await writePage(options.report, history, verdict, argv);
-  return exitCodeOfVerdict(verdict.verdict);
+  return exitCodeOfVerdict(verdictForCommand(verdict));
 }
 
 /** The files that a page must not replace: all data of a directory, or the history and the plan beside it. */
@@ -144,6 +145,7 @@ function textOf(verdict: HistoryVerdict, { contents }: History): string {
     ...[...linesOfAccount(verdict.account), ...linesOfUntested(untoldOf(verdict))].map((line) => `  ${line}`),
     ...verdict.missing.map((text) => `  missing  ${text}`),
   ];
+  if (expectationText(verdict) !== undefined) lines.push(`  expected ${expectationText(verdict)}`);
   if (verdict.verdict === "unknown") {
     const isLimited = verdict.checks.some(({ isOutOfSteps }) => isOutOfSteps);
     lines.push(`  unknown is not a pass${isLimited ? "; --budget-s raises the limit of the search" : ""}`);

@@ -2,6 +2,7 @@
  * faultline report writes the report of one run again.
  */
 
+import { verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import { exitCodeOfVerdict, linesOfRun } from "../explain/verdict.ts";
 import { rewriteReport } from "../files/rewrite-report.ts";
 import { simulatorScript } from "../page/scripts.ts";
@@ -19,6 +20,6 @@ export function runReport(argv: readonly string[]): Promise<number> {
   return runVerb(program, argv, (path: string) => {
     const { run, missing } = rewriteReport(path, simulatorScript());
     process.stdout.write(`${[...linesOfRun(run, path), ...missing.map((text) => `  missing  ${text}`)].join("\n")}\n`);
-    return exitCodeOfVerdict(run.verdict);
+    return exitCodeOfVerdict(verdictForCommand(run));
   });
 }

@@ -2,6 +2,7 @@
  * The result of a run as lines for a terminal, as a JSON object and as an exit code.
  */
 
+import { asPassed, expectationText, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import type { CheckResult, VerdictWord } from "../../scenarios/check/verdict.ts";
 import { accountOfRun } from "../../scenarios/findings/account.ts";
 import { harmsOf, shrunkCauseOf, toldCausesOf } from "../../scenarios/findings/causes.ts";
@@ -115,8 +116,8 @@ export function jsonOfRun(
     ...(run.digest === undefined ? {} : { digest: run.digest }),
     ...(run.world === "real" ? { target: run.target, network: run.network ?? "proxy" } : {}),
     tested: testedOf(run),
-    verdict: run.verdict,
-    checks: run.checks.map(({ name, verdict, detail, meant }) => {
+    verdict: verdictForCommand(run),
+    checks: run.checks.map(asPassed).map(({ name, verdict, detail, meant }) => {
       return { name, verdict, detail, ...(meant === undefined ? {} : { meant }) };
     }),
     ...accountOfRun(run),
@@ -202,8 +203,7 @@ export function linesOfFinding(
 ): string[] {
   const explanation = explanationOf(run);
   const lines = [headlineOf(run), ...linesOfChecks(run, explanation)];
-  for (const { name, meant, detail } of run.checks)
-    if (meant !== undefined) lines.push(`  expected ${name}: ${detail}`);
+  if (expectationText(run) !== undefined) lines.push(`  expected ${expectationText(run)}`);
   if (run.limit !== undefined) lines.push(`  limit    the run ended early: ${run.limit}`);
   if (run.lossUndone) lines.push("  undone   a member got its lost state back, because no answer revealed the loss");
   if (run.known !== undefined) lines.push(`  known    ${run.known}`);

@@ -8,6 +8,7 @@
  */
 
 import { counted } from "../../core/text.ts";
+import { isExpected } from "../../scenarios/check/expected-violation.ts";
 import { type CheckResult, hasEvidence } from "../../scenarios/check/verdict.ts";
 import { accountOfRun } from "../../scenarios/findings/account.ts";
 import { knownCausesOf, type Problem } from "../../scenarios/findings/judgement.ts";
@@ -90,6 +91,7 @@ function suiteOf(run: RunSummary, judgement?: JudgedCampaign["judgement"]): Suit
   const tested = testedText(testedOf(run));
   const nameOf = (title: string): string => `${title} (${origin}, ${run.target})`;
   const cases = run.checks.map((check): Case => {
+    if (isExpected(check)) return { name: nameOf(`${check.name} is violated as expected`) };
     if (check.verdict === "holds") {
       const idle = { result: { element: "skipped", message: `not tested: ${check.detail}` } } as const;
       return { name: nameOf(check.name), ...(hasEvidence(check) ? undefined : idle) };

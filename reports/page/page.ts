@@ -4,6 +4,7 @@
  */
 
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
+import { expectationText, passes } from "../../scenarios/check/expected-violation.ts";
 import { accountOfRun } from "../../scenarios/findings/account.ts";
 import { ranCommands, simulatesOwnCore } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
@@ -118,12 +119,15 @@ function navigationOf(sections: string): string {
 }
 
 function notesOf(run: PicturedRun, { missing = [], file }: PageExtras): string[] {
+  const expectation = expectationText(run);
+  const expected = expectation === undefined ? "" : warning("Expected", `${expectation}.`);
   if (file !== undefined)
-    return file.lacks.length === 0 ? [] : [quietNote(`This history lacks ${file.lacks.join(" · ")}`)];
+    return [expected, file.lacks.length === 0 ? "" : quietNote(`This history lacks ${file.lacks.join(" · ")}`)];
   return [
+    expected,
     ...missing.map((text) => warning("Missing", text)),
     findingNote(run),
-    quietNote(run.verdict === "holds" ? scenarioNamed(run.scenario)?.why : undefined),
+    quietNote(passes(run) ? scenarioNamed(run.scenario)?.why : undefined),
   ];
 }
 

@@ -3,14 +3,14 @@
  * names the check that must fail (`meant`). This shows that the assumption is necessary and that the check detects the
  * violation.
  *
- * A single seed may produce no violation. So a run passes if all its other checks hold, and `missingViolations` looks
- * at many runs together.
+ * The check and its run stay violated. The expectation only decides whether the command passes. A single seed may produce
+ * no violation, so `missingViolations` looks at many runs together.
  */
 import { counted } from "../../core/text.ts";
 import type { ExpectedViolation } from "../plan/plan.ts";
-import type { CheckResult } from "./verdict.ts";
+import { type CheckResult, type VerdictWord, worstVerdict } from "./verdict.ts";
 
-/** Returns the checks of a run, in which the expected violation counts as "holds". "unknown" stays unknown. */
+/** Marks the check that must fail, unless it is unknown. */
 export function withExpectedViolation(
   checks: readonly CheckResult[],
   meant: ExpectedViolation | undefined,
@@ -18,13 +18,54 @@ export function withExpectedViolation(
   if (meant === undefined) return checks;
   return checks.map((check) => {
     if (check.name !== meant.violated || check.verdict === "unknown") return check;
-    const wasSeen = check.verdict === "violated";
-    const detail = wasSeen
-      ? `violated, as this scenario expects: ${check.detail}`
-      : `not violated with this seed; this scenario expects a violation in some seeds`;
-    return { ...check, verdict: "holds", detail, meant: { wasSeen, withinSeeds: meant.withinSeeds } };
+    return { ...check, meant: { wasSeen: check.verdict === "violated", withinSeeds: meant.withinSeeds } };
   });
 }
+
+interface Verdicts {
+  readonly verdict: VerdictWord;
+  readonly checks: readonly CheckResult[];
+}
+
+/** Whether the check is violated, as its scenario expects. */
+export const isExpected = ({ meant }: CheckResult): boolean => meant?.wasSeen === true;
+
+/** The verdict of a run without its expected violation. It decides the exit code. */
+export const verdictForCommand = ({ verdict, checks }: Verdicts): VerdictWord =>
+  checks.some(isExpected)
+    ? worstVerdict(checks.map((check) => (isExpected(check) ? "holds" : check.verdict)))
+    : verdict;
+
+/** Whether the run holds, or has only the violation that its scenario expects. */
+export const passes = (run: Verdicts): boolean => verdictForCommand(run) === "holds";
+
+/** Whether the run has its expected violation, and all its other checks hold. */
+export const failsAsExpected = (run: Verdicts): boolean => run.verdict === "violated" && passes(run);
+
+/** Reports explain the first violated check, so an expected violation must not precede another. */
+export const withExpectedLast = (checks: readonly CheckResult[]): readonly CheckResult[] =>
+  checks.some((check) => check.verdict === "violated" && !isExpected(check))
+    ? checks.toSorted((a, b) => Number(isExpected(a)) - Number(isExpected(b)))
+    : checks;
+
+/** One sentence for the report of a run. Undefined if its scenario expects no violation. */
+export function expectationText({ checks }: Pick<Verdicts, "checks">): string | undefined {
+  const check = checks.find(({ meant }) => meant !== undefined);
+  if (check === undefined) return undefined;
+  return isExpected(check)
+    ? `this scenario violates ${check.name} on purpose, so that does not fail the command`
+    : `this scenario violates ${check.name} on purpose with some seeds, but not with this one`;
+}
+
+const expectedPrefix = "violated, as this scenario expects: ";
+
+/** The released form of a check in the output of `--json`: its verdict says whether it has passed. */
+export const asPassed = (check: CheckResult): CheckResult =>
+  isExpected(check) ? { ...check, verdict: "holds", detail: expectedPrefix + check.detail } : check;
+
+/** Undoes {@link asPassed}, for the files of earlier releases. */
+export const asViolated = (check: CheckResult): CheckResult =>
+  isExpected(check) ? { ...check, verdict: "violated", detail: check.detail.replace(expectedPrefix, "") } : check;
 
 interface CheckedRun {
   readonly scenario: string;

@@ -8,6 +8,7 @@
  */
 
 import { budgetsCheck } from "../budget/excess.ts";
+import { isExpected } from "../check/expected-violation.ts";
 import { broaderTriggers } from "../check/triggers.ts";
 import { type CheckResult, findsHangs, type Violation, withoutValues } from "../check/verdict.ts";
 import { printable } from "../log/identity.ts";
@@ -38,7 +39,7 @@ type Checked = { readonly checks: readonly CheckResult[] };
  * it needs no history, and shrinking may remove the faults that the failure does not need.
  */
 export function causeOf({ checks }: Checked): string | undefined {
-  const check = checks.find(({ verdict }) => verdict === "violated");
+  const check = checks.find((it) => it.verdict === "violated" && !isExpected(it));
   if (check !== undefined) return symptomOf(check.name, check.violations[0] ?? { rule: "violated" });
   const excess = checks.find(({ name }) => name === budgetsCheck);
   if (excess !== undefined) return `unknown: ${excess.detail.split(":")[0]}`;
@@ -69,7 +70,10 @@ export function recordableCausesOf(finding: Finding): string[] {
 }
 
 /** All causes of a run, with their circumstances. Those of the stored data come first. */
-export function findingsOf(run: CheckedRun): Finding[] {
+export function findingsOf(whole: CheckedRun): Finding[] {
+  const run = whole.checks.some(isExpected)
+    ? { ...whole, checks: whole.checks.filter((it) => !isExpected(it)) }
+    : whole;
   const ofStore = storeFindingsOf(run);
   const consequences = new Consequences(
     run,

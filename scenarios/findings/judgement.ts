@@ -7,7 +7,13 @@
  */
 
 import { counted } from "../../core/text.ts";
-import { missingViolations } from "../check/expected-violation.ts";
+import {
+  failsAsExpected,
+  isExpected,
+  missingViolations,
+  passes,
+  verdictForCommand,
+} from "../check/expected-violation.ts";
 import { type CheckResult, testedNamesOf, type VerdictWord, worstVerdict } from "../check/verdict.ts";
 import type { RunResult } from "../run.ts";
 import { type Account, accountOf, type Extent } from "./account.ts";
@@ -36,6 +42,8 @@ export type JudgedRun = Pick<
 export interface CountedRuns {
   readonly scenario: string;
   readonly runs: number;
+  /** Those of them that have the violation which their scenario expects. */
+  readonly expected?: number;
   /** The checks, and the parts of checks, that had evidence in one of them. */
   readonly testedChecks?: readonly string[];
   /** Absent in the shards of earlier releases. */
@@ -79,6 +87,8 @@ export interface Judgement<Run extends JudgedRun = JudgedRun> {
   /** The runs that took place, and those of them that hold. */
   readonly total: number;
   readonly holding: number;
+  /** The runs whose only violation is the one that their scenario expects. They neither hold nor fail. */
+  readonly expected: number;
   /** The runs that do not hold, and have no excuse. */
   readonly failed: readonly Run[];
   /** The other runs that do not hold, each with the reason why it does not fail the command. */
@@ -98,13 +108,18 @@ export interface Judgement<Run extends JudgedRun = JudgedRun> {
 export function judge<Run extends JudgedRun>(work: Work<Run>): Judgement<Run> {
   const { runs, unlisted = [] } = work;
   const total = unlisted.reduce((sum, counted) => sum + counted.runs, runs.length);
-  const others = runs.filter(({ verdict }) => verdict !== "holds");
+  const others = runs.filter((run) => !passes(run));
+  const expected = unlisted.reduce(
+    (sum, counted) => sum + (counted.expected ?? 0),
+    runs.filter(failsAsExpected).length,
+  );
   const undecidedOf = undecidedChecksIn(work);
   const excuses = new Map<Run, string>();
   const undecided: Problem[] = [];
   for (const run of others) {
     const open = undecidedOf(run);
-    const excuse = run.verdict === "violated" ? knownCausesOf(run) : open.length > 0 ? undefined : replacementOf(run);
+    const excuse =
+      verdictForCommand(run) === "violated" ? knownCausesOf(run) : open.length > 0 ? undefined : replacementOf(run);
     if (excuse === undefined) continue;
     excuses.set(run, excuse);
     undecided.push(...open.map((check) => undecidedProblemOf(run, check)));
@@ -112,7 +127,7 @@ export function judge<Run extends JudgedRun>(work: Work<Run>): Judgement<Run> {
   const failed = others.filter((run) => !excuses.has(run));
   const gaps = gapsOf(work, total);
   const problems = [...unseenOf(work), ...gaps.map(({ problem }) => problem), ...undecided];
-  const verdict = worstVerdict(["holds", ...[...failed, ...problems].map((it) => it.verdict)]);
+  const verdict = worstVerdict(["holds", ...failed.map(verdictForCommand), ...problems.map((it) => it.verdict)]);
   const searchedRuns = total - runs.filter(({ known }) => known !== undefined).length;
   const accounted = accountOf({
     ...work,
@@ -121,7 +136,16 @@ export function judge<Run extends JudgedRun>(work: Work<Run>): Judgement<Run> {
     searchedRuns: work.isSearch ? searchedRuns : undefined,
     untested: [...gaps.map(({ entry }) => entry), ...untestedOf(work, verdict)],
   });
-  const judgement = { verdict, total, holding: total - others.length, failed, excuses, problems, ...accounted };
+  const judgement = {
+    verdict,
+    total,
+    holding: total - others.length - expected,
+    expected,
+    failed,
+    excuses,
+    problems,
+    ...accounted,
+  };
   return verdict === "unknown" ? { ...judgement, unknownBy: unknownByOf(work, judgement) } : judgement;
 }
 
@@ -133,7 +157,8 @@ export function knownCausesOf({ causes = [] }: Pick<JudgedRun, "causes">): strin
 
 /** Such a run hides no violation, so other runs can stand in for it. */
 export const testedTooLittle = ({ verdict, checks }: Pick<JudgedRun, "verdict" | "checks">): boolean =>
-  verdict === "unknown" && checks.every((check) => check.verdict === "holds" || check.lacksEvidence === true);
+  verdictForCommand({ verdict, checks }) === "unknown" &&
+  checks.every((check) => check.verdict === "holds" || isExpected(check) || check.lacksEvidence === true);
 
 const replacementOf = ({ wasRepeated }: JudgedRun): string =>
   wasRepeated
@@ -167,7 +192,8 @@ const unknownChecksOf = ({ checks }: JudgedRun): CheckResult[] =>
     ({ verdict, needs, isRequired, isPartlyUndecided }) =>
       isPartlyUndecided === true ||
       isRequired === true ||
-      (verdict === "unknown" && !checks.some((other) => other.name === needs && other.verdict === "violated")),
+      (verdict === "unknown" &&
+        !checks.some((other) => other.name === needs && other.verdict === "violated" && !isExpected(other))),
   );
 
 function undecidedProblemOf({ scenario, seed }: JudgedRun, check: CheckResult): Problem {

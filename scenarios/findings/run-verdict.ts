@@ -2,6 +2,7 @@
  * The verdict of one run, in every world. A run holds only with evidence: a check has judged something, each required
  * check could have failed, and one of its faults was made.
  */
+import { withExpectedLast } from "../check/expected-violation.ts";
 import {
   type CheckResult,
   hasEvidence,
@@ -52,7 +53,7 @@ export function verdictOfRun({ checks: given, history, plan, untested = [] }: Ch
   const gaps = gapsOf({ checks, history, plan, untested: [...ofHistory, ...others] });
   const all = [...checks, ...gaps.filter(({ name }) => !checks.some((check) => check.name === name))];
   return {
-    checks: all,
+    checks: withExpectedLast(all),
     verdict: worstVerdict(all.map(({ verdict }) => verdict)),
     untested: [...ofChecks.filter(({ name }) => name !== evidenceCheck), ...ofHistory, ...others],
   };

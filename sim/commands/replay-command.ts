@@ -13,6 +13,7 @@ import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
 import { isWithin, requireWritableDirectory } from "../../reports/files/output.ts";
 import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
+import { passes, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import type { DirectoryNode } from "../../scenarios/disk/file-tree.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
@@ -127,7 +128,7 @@ async function replay(path: string, flags: Flags): Promise<number> {
   }
   // A cluster takes seconds to shrink, which would slow down each attempt to fix a bug.
   const isShrunk = scope.isSmall || (flags.shrinkS ?? flags.shrinkRuns) !== undefined;
-  const budget = isShrunk ? shrinkLimitsOf(flags).cause : noBudget;
+  const limits = isShrunk ? shrinkLimitsOf(flags).cause : noBudget;
   const progress = new Progress();
   progress.show("running the plan");
   const runOf = async (each: AnyPlan) => scope.run(each, mode);
@@ -137,6 +138,7 @@ async function replay(path: string, flags: Flags): Promise<number> {
     ...withRecordedCause(ran, path),
     repeat: flags.repeatAs ?? `${replayLine(path, mode, flags.target)}${isRecorded ? " --build recorded" : ""}`,
   };
+  const budget = passes(result) ? noBudget : limits;
   const agreement = result.checks.find(({ name, verdict }) => name === "repeatable" && verdict === "holds");
   // A further schedule has another digest by design, and `--verify` changes that of Faultline's core.
   const isComparable = flags.target === undefined && ran.seed === plan.seed && (isGuestPlan(plan) || !flags.verify);
@@ -155,7 +157,7 @@ async function replay(path: string, flags: Flags): Promise<number> {
     kept === undefined ? {} : await explainRun(kept, result, { mode, budget, progress, repeat: flags.repeatAs });
   progress.print([`digest   ${result.digest}`, ...notes, ...linesOfRun({ ...result, ...summary }, kept)]);
   if (flags.json) process.stdout.write(`${JSON.stringify(jsonOfRun(result, kept))}\n`);
-  return exitCodeOfVerdict(result.verdict);
+  return exitCodeOfVerdict(verdictForCommand(result));
 }
 
 function requireGoroutines(plan: AnyPlan, member: string, untilMs: number | undefined): void {

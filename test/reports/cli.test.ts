@@ -68,6 +68,7 @@ test("check gives the history of a run the verdict of that run: the checks and b
   expect(await run(["check", path])).toBe(1);
   writeRun({ checks: ["linearizable"], meant: { violated: "linearizable", withinSeeds: 5 } });
   expect(await run(["check", join(path, "history.jsonl")])).toBe(0);
+  expect(printed.stdout).toMatch(/history.jsonl: violated .*violates linearizable on purpose/s);
   rmSync(join(path, "plan.json"));
   expect(await run(["check", path])).toBe(1);
 });

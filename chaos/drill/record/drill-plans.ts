@@ -15,6 +15,7 @@ import { pathBesideFailures } from "../../../reports/files/run-path.ts";
 import { timeLimitOf } from "../../../reports/time-limit.ts";
 import { scenarioNamed } from "../../../scenarios/catalog/index.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
+import { passes } from "../../../scenarios/check/expected-violation.ts";
 import { lackingResult, resultOf, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
 import { violationOfCrash } from "../../../scenarios/drive/checks/crashes.ts";
 import { statusText } from "../../../scenarios/drive/exit.ts";
@@ -194,7 +195,7 @@ export async function unlessCutOff<Result>(
 /** Returns the run's summary, and writes its results into the directory if there is one. */
 async function explained(run: RunResult, directory: string | undefined): Promise<ExplainedSummary> {
   // Most runs of a search hold, and have nothing to explain.
-  if (directory === undefined && run.verdict === "holds") return summaryOf(run);
+  if (directory === undefined && passes(run)) return summaryOf(run);
   const { history, ...rest } = run;
   return callWithHistory<Explain>("page-worker", [history, rest, directory]);
 }

@@ -33,13 +33,14 @@ export const failingCausesOf = (campaign: JudgedCampaign): Cause[] =>
 export function tallyText({
   planned = 0,
   wasInterrupted,
-  judgement: { holding, total, failed, excuses },
+  judgement: { holding, expected, total, failed, excuses },
 }: JudgedCampaign): string {
   const known = [...excuses.keys()].filter(({ verdict }) => verdict === "violated").length;
   const unknown = excuses.size - known + failed.filter(({ verdict }) => verdict === "unknown").length;
   if (wasInterrupted && failed.length + excuses.size === 0) return `interrupted after ${amountText(total, "run")}`;
   return [
     `${countText(holding)} of ${countText(Math.max(planned, total))} runs hold`,
+    ...(expected === 0 ? [] : [`${countText(expected)} violated as expected`]),
     ...(known === 0 ? [] : [`${countText(known)} with known failures`]),
     ...(unknown === 0 ? [] : [`${countText(unknown)} unknown`]),
     ...(wasInterrupted ? ["interrupted"] : []),

@@ -1,6 +1,7 @@
 /*
  * Groups failed runs by their cause, so that each cause is told once.
  */
+import { passes } from "../../../scenarios/check/expected-violation.ts";
 import { severityOf } from "../../../scenarios/check/triggers.ts";
 import {
   causeOf,
@@ -77,7 +78,7 @@ export function causesOf(
   const groupOfTold = groupsOfCauses(runs.map(({ summary }) => summary));
   const found = runs.flatMap((run, position): Found | Found[] => {
     const { summary } = run;
-    if (summary.verdict === "holds") return [];
+    if (passes(summary)) return [];
     const { causes } = summary;
     const key = groupOf(summary);
     if (causes === undefined) return { run, position, key, group: key, excuse: excuses?.get(summary), causes };

@@ -3,6 +3,7 @@
  * more than a gigabyte, in memory and in each result file.
  */
 
+import { failsAsExpected, passes } from "../../../scenarios/check/expected-violation.ts";
 import { testedNamesOf } from "../../../scenarios/check/verdict.ts";
 import type { CountedRuns } from "../../../scenarios/findings/judgement.ts";
 import { type TalliedRun, tallyOfRun } from "../../../scenarios/findings/run-tally.ts";
@@ -37,17 +38,20 @@ export class RunCounter {
 
   /** Returns false if the caller has to list the run. */
   absorbs(run: RunSummary): boolean {
-    if (run.verdict !== "holds" || run.known !== undefined) return false;
+    if (!passes(run) || run.known !== undefined) return false;
     if (this.#decidesExpectation(run) || this.#left-- > 0) return false;
     this.count(run);
     return true;
   }
 
   /** Counts a passed run without listing it. */
-  count(run: Pick<RunSummary, "scenario" | "operations" | "wallMs" | "checks" | "untested"> & TalliedRun): void {
+  count(
+    run: Pick<RunSummary, "scenario" | "operations" | "wallMs" | "verdict" | "checks" | "untested"> & TalliedRun,
+  ): void {
     const { scenario } = run;
     const {
       runs = 0,
+      expected = 0,
       operations = 0,
       wallMs = 0,
       testedChecks = [],
@@ -58,6 +62,7 @@ export class RunCounter {
     const added = tallyOfRun(run);
     this.#totals.set(scenario, {
       ...{ scenario, runs: runs + 1, operations: operations + run.operations, wallMs: wallMs + run.wallMs },
+      ...((expected > 0 || failsAsExpected(run)) && { expected: expected + Number(failsAsExpected(run)) }),
       tally: added?.runs ? sumTallies([tally, added]) : tally,
       testedChecks: [...testedChecks, ...newlyTested],
       untested: run.untested?.length ? sumUntested([...untested, ...run.untested]) : untested,
