@@ -26,13 +26,20 @@ const blockBytes = 512;
 
 /** Returns what it has done, or undefined if no file has data. */
 export function damage(files: DataFiles, how: DamageKind, random: Random): string | undefined {
-  const written = files.written().toSorted((a, b) => (a.path < b.path ? -1 : 1));
-  if (how === "emptyDisk") {
-    if (written.length === 0) return undefined;
-    files.reset();
-    return "its disk is emptied";
-  }
-  const place = choosePlace(written, random);
+  if (how !== "emptyDisk") return damageFile(files.written(), how, random);
+  if (files.written().length === 0) return undefined;
+  files.reset();
+  return "its disk is emptied";
+}
+
+/** As `damage`, for one of these files. */
+export function damageFile(
+  files: readonly DataFile[],
+  how: Exclude<DamageKind, "emptyDisk">,
+  random: Random,
+): string | undefined {
+  const sorted = files.toSorted((a, b) => (a.path < b.path ? -1 : 1));
+  const place = choosePlace(sorted, random);
   if (place === undefined) return undefined;
   const { file, offset } = place;
   switch (how) {

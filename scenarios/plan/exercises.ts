@@ -62,6 +62,8 @@ export const plannedExercises = objectOf(
   {
     /** For a world in which calls are costly: the stories have fewer keys and rounds, and seldom a large request. */
     isSmall: trueOrFalse,
+    /** For a world with few runs: the stories leave none of their costly steps to a later run. */
+    isThorough: trueOrFalse,
   },
 );
 export type PlannedExercises = ValueOf<typeof plannedExercises>;

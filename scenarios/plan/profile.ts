@@ -48,6 +48,8 @@ export interface Pace {
    * situations of its scenario.
    */
   readonly hasManyRuns: boolean;
+  /** True: a search has only dozens of runs. A topic then takes its strongest form, and the exercises take turns. */
+  readonly isThorough?: true;
 }
 
 /** What a world offers apart from faults. */

@@ -46,7 +46,10 @@ function memberBuildOf(source: string): Build {
   if (!isCurrent("etcd")) throw new UsageError("the bundle of Faultline's member is outdated: run npm run build");
   const isThisPackage = source === ownCommand;
   const hash = installMember(codeOfBundle("etcd", isThisPackage ? bundlesFolder : bundleFolderOf(source)));
-  const native = loadedBy(memberCommandOf(hash), "Faultline's member");
+  const loaded = loadedBy(memberCommandOf(hash), "Faultline's member");
+  // The procedure `restore` runs this tool.
+  const tool = { name: "etcdutl.cjs", hash: hashOf(codeOfBundle("etcdutl", bundlesFolder)) };
+  const native = { ...loaded, files: [...loaded.files, tool] };
   return { source, command: ownCommand, version: isThisPackage ? faultlineVersion : "unknown", hash, native };
 }
 

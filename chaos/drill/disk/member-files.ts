@@ -53,7 +53,8 @@ const pathsBelow = (directory: string, below: string): string[] =>
     return entry.isDirectory() ? pathsBelow(directory, path) : entry.isFile() ? [path] : [];
   });
 
-function dataFileOf(directory: string, path: string): DataFile {
+/** @param path of a regular file, from that directory */
+export function dataFileOf(directory: string, path: string): DataFile {
   const file = join(directory, path);
   const opened = <Result>(flags: string, work: (handle: number) => Result): Result => {
     const handle = openSync(file, flags);

@@ -1,10 +1,12 @@
 /*
  * Runs the exercises of a plan on the real processes of a drill.
  */
+
 import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import type { Random } from "../../../core/index.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { restoreWordsOf } from "../../../scenarios/server/etcd/exercise/backups.ts";
 import { ExerciseRun } from "../../../scenarios/server/etcd/exercise/exercise-run.ts";
 import type { ExercisedCluster } from "../../../scenarios/server/etcd/exercise/story/exercised-cluster.ts";
 import { freePorts } from "../../cluster/link/free-ports.ts";
@@ -67,15 +69,8 @@ function controlOf(processes: Processes) {
     return file;
   };
   const restore = async (name: string, snapshot: Uint8Array): Promise<string | undefined> => {
-    const { dataDir, peerUrl } = processes.addressOf(name);
-    const flags = [
-      `--data-dir=${dataDir}`,
-      `--name=${name}`,
-      `--initial-cluster=${name}=${peerUrl}`,
-      `--initial-advertise-peer-urls=${peerUrl}`,
-    ];
     const file = await write("backup.db", snapshot);
-    const { command, args } = faultlineCommand("etcdutl", "snapshot", "restore", file, ...flags);
+    const { command, args } = faultlineCommand("etcdutl", ...restoreWordsOf(file, processes.addressOf(name)));
     let error: string | undefined;
     await processes.wipeDisk(name);
     await processes.changeFiles(name, { kills: false }, async () => {

@@ -1,45 +1,44 @@
 /*
  * The disk faults that need etcd's directories: old copies, a lost disk, and flipped bits in the log and the backend.
  */
+import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
-import type { OwnFaults } from "../../../scenarios/drive/machines.ts";
+import { logDirectory, type MemberDisks } from "../../../scenarios/server/etcd/lost-disks.ts";
 import { backendsOf, flipStoredValue } from "../disk/backend-file.ts";
-import { flipBitInLog } from "../disk/log-damage.ts";
+import { dataFileOf } from "../disk/member-files.ts";
 import { workOf } from "../load/promises.ts";
 import type { FaultContext } from "./fault-context.ts";
 
-const made = (name: string, detail: string): FaultResult => ({ members: [name], detail });
-
-export const etcdDiskFaults = ({ processes }: FaultContext): OwnFaults => ({
-  copyDisk: (name, { label }) =>
-    workOf(() => processes.copyDisk(name, label).then(() => made(name, `disk copied as "${label}"`))),
-  restoreDisk: ({ fault, label }) =>
-    workOf(() =>
-      processes
-        .restoreDisk(label, { wholeDisk: fault === "rollBackDisk" })
-        .then((owner) =>
-          owner === undefined
-            ? skipped(`no disk was copied as "${label}"`)
-            : made(owner, `killed, disk replaced by "${label}"`),
-        ),
-    ),
-  wipeDisk: (name) => workOf(() => processes.wipeDisk(name).then(() => made(name, "killed, its disk deleted"))),
-  flipValue: (name) =>
-    workOf(() =>
-      processes.changeFiles(name, { kills: false }, (dataDir) => {
-        const backend = backendsOf(join(dataDir, "member", "snap")).at(-1);
-        const place = backend === undefined ? undefined : flipStoredValue(backend, processes.nextRandom());
-        return place === undefined ? skipped("it stores nothing yet", [name]) : made(name, `a bit of ${place} flipped`);
-      }),
-    ),
-  damageLog: (name) =>
+/** The data directories of the members that the drill has started. */
+export const disksOf = ({ processes, cluster }: FaultContext): MemberDisks => ({
+  nowMs: () => performance.now(),
+  later: cluster.later,
+  stateOf: (name) => processes.stateOf(name),
+  copy: (name, label) => workOf(() => processes.copyDisk(name, label)),
+  restore: (label, how) => workOf(() => processes.restoreDisk(label, how)),
+  wipe: (name) => workOf(() => processes.wipeDisk(name)),
+  changeLog: (name, change) =>
     workOf(() =>
       processes.changeFiles(name, { kills: true }, (dataDir) => {
-        const place = flipBitInLog(dataDir, processes.nextRandom());
-        return place === undefined
-          ? skipped("its log is empty", [name])
-          : made(name, `killed, a bit of ${place} flipped`);
+        const segments = segmentsIn(dataDir).map((path) => dataFileOf(dataDir, path));
+        return change(segments, processes.nextRandom());
       }),
     ),
+  hasLog: (name) => segmentsIn(processes.addressOf(name).dataDir).length > 0,
+  expectEnd: (name, isExpected) => processes.expectEnd(name, isExpected),
 });
+
+function segmentsIn(dataDir: string): readonly string[] {
+  const directory = join(dataDir, logDirectory);
+  return existsSync(directory) ? readdirSync(directory).map((name) => join(logDirectory, name)) : [];
+}
+
+/** Flips a bit of a value in the backend, while the member runs. */
+export const flipValue = (name: string, { processes }: FaultContext): Promise<FaultResult> =>
+  processes.changeFiles(name, { kills: false }, (dataDir) => {
+    const backend = backendsOf(join(dataDir, "member", "snap")).at(-1);
+    const place = backend === undefined ? undefined : flipStoredValue(backend, processes.nextRandom());
+    if (place === undefined) return skipped("it stores nothing yet", [name]);
+    return { members: [name], detail: `a bit of ${place} flipped` };
+  });

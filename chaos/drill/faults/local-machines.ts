@@ -1,6 +1,7 @@
 /*
  * The members that the drill has started, as the table of faults changes them.
  */
+
 import { setTimeout as pause } from "node:timers/promises";
 import { ruleOf } from "../../../scenarios/disk/call-faults.ts";
 import { skipped } from "../../../scenarios/drive/fault-effect.ts";
@@ -8,15 +9,16 @@ import { diskTraps, type Occasion } from "../../../scenarios/drive/interrupts.ts
 import type { Machines } from "../../../scenarios/drive/machines.ts";
 import type { Interrupt } from "../../../scenarios/plan/faults.ts";
 import { isDiskMoment, isLogMoment } from "../../../scenarios/plan/moments.ts";
+import { LostDisks } from "../../../scenarios/server/etcd/lost-disks.ts";
 import type { EtcdOperator } from "../../../scenarios/server/etcd/operator.ts";
 import { workOf } from "../load/promises.ts";
 import { type Capabilities, whyNotPossible } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
-import { etcdDiskFaults } from "./disk-faults.ts";
+import { disksOf, flipValue } from "./disk-faults.ts";
 import { setFailpoint } from "./failpoints.ts";
 import type { FaultContext } from "./fault-context.ts";
 import { followLog } from "./log-moments.ts";
-import { operatorOf, replaceWiped } from "./operator.ts";
+import { operatorOf } from "./operator.ts";
 
 export function localMachines(
   capabilities: Capabilities,
@@ -25,6 +27,7 @@ export function localMachines(
   const { cluster, processes, background } = context;
   const { names, links, disks, points } = processes;
   const operator = operatorOf(context);
+  const lostDisks = new LostDisks(disksOf(context), operator);
   /** Each ends the wait for a moment, and lets a held call go on. Bounded by the faults of the plan. */
   const releases: (() => Promise<void>)[] = [];
   const silence = async (name: string) => {
@@ -47,12 +50,10 @@ export function localMachines(
     kill: (killed) => workOf(() => Promise.all(killed.map((name) => processes.kill(name))).then(() => undefined)),
     losePower: (hit) => workOf(() => processes.losePower(hit)),
     shutDown: (name, withinMs) => workOf(() => processes.shutDown(name, withinMs)),
-    start: (down, how) =>
-      workOf(() =>
-        Promise.all(down.map((name) => processes.startMember(name))).then(() =>
-          operator ? replaceWiped(down, context, operator, how) : [],
-        ),
-      ),
+    *start(down, how) {
+      yield* workOf(() => Promise.all(down.map((name) => processes.startMember(name))));
+      return yield* lostDisks.replaceWiped(down, how);
+    },
     pause: (name) => processes.pause(name),
     resume: (name) => processes.resume(name),
     stillAnswering: (stopped) => workOf(() => stillAnswering(stopped, cluster)),
@@ -96,7 +97,8 @@ export function localMachines(
     operator,
     operations: cluster.operations,
     own: {
-      ...etcdDiskFaults(context),
+      ...lostDisks.faults,
+      flipValue: (name) => workOf(() => flipValue(name, context)),
       failpoint: (name, fault) => workOf(() => setFailpoint(name, fault, context)),
       silenceConnections: (name) => workOf(() => silence(name)),
     },

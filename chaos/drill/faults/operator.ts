@@ -9,7 +9,7 @@ import { EtcdOperator, type OperatedMember, type Release } from "../../../scenar
 import { joiningOf, type MemberChange } from "../../../scenarios/session/operator.ts";
 import type { EtcdClient, Pending } from "../../client/client.ts";
 import { Transport } from "../../client/transport.ts";
-import { promiseOf, workOf } from "../load/promises.ts";
+import { workOf } from "../load/promises.ts";
 import type { FaultContext } from "./fault-context.ts";
 
 const listedWithinMs = 20_000;
@@ -69,40 +69,6 @@ async function releasesOf({ processes }: FaultContext): Promise<readonly Release
     restart: (name) =>
       workOf(() => processes.stop(name, terminateWithinMs).then(() => processes.startMember(name, launcher))),
   }));
-}
-
-/**
- * Replaces those of the started members that refuse their empty disks, and returns a remark on each. Only a healing
- * waits for a majority, because the next fault of the plan would be late.
- */
-export async function replaceWiped(
-  started: readonly string[],
-  context: FaultContext,
-  operator: EtcdOperator,
-  { isHealing }: { readonly isHealing: boolean },
-): Promise<readonly string[]> {
-  const { processes } = context;
-  const refused: string[] = [];
-  for (const name of started.filter((each) => processes.isWiped(each))) {
-    if (await processes.servesAfterWipe(name)) continue;
-    if (!isHealing && !(await hasMajority(context))) {
-      refused.push(`${name} refused to start on an empty disk; without a majority it cannot be replaced yet`);
-      continue;
-    }
-    const replaced = await promiseOf(operator.replace(name));
-    const came = replaced.skipped ? `could not be replaced (${replaced.detail})` : "was removed and added again";
-    refused.push(`${name} refused to start on an empty disk and ${came}`);
-  }
-  return refused;
-}
-
-/** Whether members could be changed now, because some member reaches a majority. */
-async function hasMajority({ cluster, processes }: FaultContext): Promise<boolean> {
-  // A read of a key, because members up to etcd 3.4 answer the member list from their local state.
-  const answers = cluster.names.map(
-    (name, member) => canAnswer(name, processes) && cluster.serves(member, quickAnswerMs),
-  );
-  return (await Promise.all(answers)).includes(true);
 }
 
 async function apply(change: MemberChange, context: FaultContext): Promise<void> {

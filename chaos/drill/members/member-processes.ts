@@ -3,7 +3,7 @@
  * `close` leaves no process and no file behind.
  */
 
-import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { cp } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
@@ -89,12 +89,6 @@ export type MembershipStatus = "later" | "now" | "nevermore";
 /** Longest time that syncs are held back before a power loss, so that the power fails while a sync is in progress. */
 const lastSyncMsMax = 60;
 
-/**
- * Time for a member to create its log. It asks its peers for one second first; a busy machine can take long to start
- * the process.
- */
-const logCreatedWithinMs = 60_000;
-
 export class MemberProcesses extends LocalMembers {
   readonly setup: MemberSetup;
   readonly points = new FaultPointFiles(this.directory);
@@ -111,7 +105,6 @@ export class MemberProcesses extends LocalMembers {
   readonly #launchers = new Map<string, Launcher>();
   /** The last change of each member's process or files. Interrupts make their faults beside those of the plan. */
   readonly #turns = new Map<string, Promise<unknown>>();
-  readonly #wiped = new Set<string>();
   /** Number of faults so far that used random numbers. */
   #randomFaults = 0;
   readonly #membership = new Map<string, MembershipStatus>();
@@ -198,7 +191,6 @@ export class MemberProcesses extends LocalMembers {
   async join(name: string, how: { readonly among: readonly string[]; readonly asLearner: boolean }): Promise<void> {
     this.#membership.set(name, "now");
     this.#joinedAmong.set(name, how.among);
-    this.#wiped.delete(name);
     if (how.asLearner) this.#learners.add(name);
     await this.startMember(name);
   }
@@ -505,29 +497,7 @@ export class MemberProcesses extends LocalMembers {
     return this.changeFiles(name, { kills: true }, (dataDir) => {
       rmSync(dataDir, { recursive: true, force: true });
       this.disks.replaced(name);
-      this.#wiped.add(name);
     });
-  }
-
-  /** Whether the member's disk was wiped and the member has not served since. */
-  isWiped(name: string): boolean {
-    return this.#wiped.has(name);
-  }
-
-  /**
-   * Waits for a wiped member that was started. Returns false if it ended by itself, as it must if its cluster knows it.
-   */
-  async servesAfterWipe(name: string): Promise<boolean> {
-    this.expectEnd(name);
-    const log = join(this.addressOf(name).dataDir, "member", "wal");
-    for (const untilMs = performance.now() + logCreatedWithinMs; performance.now() < untilMs; await pause(50)) {
-      if (this.stateOf(name) === "down") return false;
-      if (existsSync(log) && readdirSync(log).length > 0) break;
-    }
-    // It has created a log, so no peer reported that the cluster knows it. It finds its cluster by itself.
-    this.#wiped.delete(name);
-    this.expectEnd(name, false);
-    return true;
   }
 
   override async close(): Promise<void> {

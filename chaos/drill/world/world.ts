@@ -22,6 +22,7 @@ import type { Fault } from "../../../scenarios/plan/faults.ts";
 import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
+import { isOfLostDisk } from "../../../scenarios/server/etcd/lost-disks.ts";
 import { skipsSyncs } from "../../../scenarios/server/etcd/member-settings.ts";
 import type { EtcdOperator } from "../../../scenarios/server/etcd/operator.ts";
 import type { Recorder } from "../../../scenarios/session/recorder.ts";
@@ -383,9 +384,10 @@ function needsOf({ plan, prologueFaults = [] }: DrillOptions): ReadonlySet<Abili
   return needs;
 }
 
-function mayLoseState(options: DrillOptions): boolean {
-  const needs = needsOf(options);
-  return options.plan.members.some(skipsSyncs) || needs.has("oldDisk") || needs.has("logDamage");
+function mayLoseState({ plan, prologueFaults = [] }: DrillOptions): boolean {
+  return (
+    plan.members.some(skipsSyncs) || [...plan.faults.map(({ fault }) => fault), ...prologueFaults].some(isOfLostDisk)
+  );
 }
 
 function usersOf({ clients, watches }: Plan): string[] {

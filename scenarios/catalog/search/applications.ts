@@ -115,6 +115,7 @@ export const otherInterfaces: NamedTopic = {
   isOnlyCombined: true,
   hasAnyFaults: true,
   share: 6,
+  thoroughShare: 4,
   generate: (random) => ({
     voters: oneOf(random, [1, 3, 3]),
     // Only the simulator reports automatic compactions, so they suit only runs whose order is not checked.

@@ -39,8 +39,17 @@ const choose: Menu<NamedTopic>["choose"] = ({ recipe: random, variant }, profile
   const both = { load, faults };
   const ofExercises = isExercised(both, variant, profile.pace) ? {} : ({ exercise: [0] } as const);
   const takes = { ...load.takes, ...faults.takes, ...ofExercises };
-  return { ...both, takes, isTuned: isTuned(both), turn: turnOf(both, profile.pace) };
+  const [turn, part] = [turnOf(both, profile.pace), partOf(both, variant, profile.pace)];
+  const ofPart = { name: `${turn.name}/${part}`, share: turn.share / parts };
+  return { ...both, takes, isTuned: isTuned(both), turn: part === undefined ? turn : ofPart };
 };
+
+/** A thorough search divides the exercises and the procedures among this many runs, and gives each of those its turn. */
+const parts = 3;
+
+/** Undefined: the run has only random exercises and procedures. */
+const partOf = ({ load, faults }: Pick<Recipe, "load" | "faults">, variant: Random, pace: Pace): number | undefined =>
+  pace.isThorough && load.isMostlyExercises && load === faults ? variant.fork("part").below(parts) : undefined;
 
 const isExercised = ({ load, faults }: Pick<Recipe, "load" | "faults">, variant: Random, pace: Pace): boolean =>
   load.needs?.includes("exercises") === true ||
@@ -50,10 +59,11 @@ const isExercised = ({ load, faults }: Pick<Recipe, "load" | "faults">, variant:
 const crossed = { name: "crossed", share: 7 };
 
 /** A topic without faults of its own has its turn with those of any other. */
-function turnOf({ load, faults }: Pick<Recipe, "load" | "faults">, { exercisedPercent }: Pace) {
+function turnOf({ load, faults }: Pick<Recipe, "load" | "faults">, { exercisedPercent, isThorough }: Pace) {
   const isCostly = exercisedPercent < 100 && load.needs?.includes("exercises") === true;
+  const own = (isThorough && load.thoroughShare) || (isCostly ? 2 : (load.share ?? 1));
   // Where every run has exercises, they need no runs of their own.
-  const share = load.isMostlyExercises ? (isCostly ? 12 : 1) : isCostly ? 2 : (load.share ?? 1);
+  const share = load.isMostlyExercises ? (isCostly ? 12 : 1) : own;
   return load === faults || load.hasAnyFaults === true ? { name: load.name, share } : crossed;
 }
 
@@ -82,7 +92,13 @@ export function combine(random: Random, profile: WorldProfile, recipe: Recipe): 
   const topic = joinTopics([...added, main]);
   const exercises =
     profile.abilities.has("exercises") && (isExercised(recipe, random, pace) || hasUnrecordedWrites(topic))
-      ? exercisesOf(topic, random.fork("exercises"), profile, exercisePercentsOf(recipe, pace))
+      ? exercisesOf(
+          topic,
+          random.fork("exercises"),
+          profile,
+          exercisePercentsOf(recipe, pace),
+          partOf(recipe, random, pace),
+        )
       : undefined;
   const { faults, waitsMs } = faultsOfTopic(topic, random, profile);
   const complete: Topic = {
@@ -163,6 +179,7 @@ function exercisesOf(
   random: Random,
   { abilities, pace }: WorldProfile,
   percents: ReturnType<typeof exercisePercentsOf>,
+  part: number | undefined,
 ): PlannedExercises | undefined {
   // Users of the load authenticate with certificates, which the HTTP interfaces do not accept in all releases.
   const hasUsers = topic.load?.beside !== undefined;
@@ -179,14 +196,20 @@ function exercisesOf(
   };
   const possible = procedureNames.filter((name) => isPossible[name] ?? true);
   const during = [...new Set(topic.exercises)].filter(fits);
+  const isDue = (position: number): boolean => position % parts === part;
   return {
     during: isSmall ? someOf(random, during, 3) : during,
-    after: exerciseNames.filter((name) => withProbability(random, percents.after) && fits(name)),
+    after: exerciseNames.filter((name, at) => (withProbability(random, percents.after) || isDue(at)) && fits(name)),
     pauseMs: anyMagnitude(random, { min: isSmall ? 80 : 10, max: 320 }),
     gatewayPercent: hasUsers ? 0 : oneOf(random, [0, 30, 80]),
     // A crash is the cheapest of them, because it waits for no shutdown.
-    procedures: possible.filter((name) => withProbability(random, percents.procedures * (name === "crash" ? 2 : 1))),
+    procedures: possible.filter((name) =>
+      part !== undefined
+        ? isDue(procedureNames.indexOf(name))
+        : withProbability(random, percents.procedures * (name === "crash" ? 2 : 1)),
+    ),
     ...(isSmall && { isSmall }),
+    ...(pace.isThorough && { isThorough: true }),
   };
 }
 

@@ -86,13 +86,17 @@ export const everyCall: NamedTopic = {
   isOnlyCombined: true,
   isMostlyExercises: true,
   takes: { load: [0], watch: [0], job: [0], wait: [0], fault: [0], sequence: [0], schedule: [0], exercise: [0] },
-  generate: (random) => ({
-    voters: oneOf(random, [1, 3, 3, 4]),
+  generate: (random, { isThorough }) => ({
+    // No member can miss a change of a smaller cluster, or be removed from it.
+    voters: isThorough ? 3 : oneOf(random, [1, 3, 3, 4]),
     config: {
       // Exercises wait for leases and restarts, so heartbeats would be much of their cost.
       tickMs: 60,
       strictReconfig: withProbability(random, 50),
-      ...(withProbability(random, 85) && { snapshotEntries: oneOf(random, [5, 10]), snapshotCatchUpEntries: 2 }),
+      ...((isThorough || withProbability(random, 85)) && {
+        snapshotEntries: oneOf(random, [5, 10]),
+        snapshotCatchUpEntries: 2,
+      }),
     },
     load: { keys: 3, groups: [{ clients: 2, callsPerSecond: 20, sources: [anyRequests(1, random)] }] },
     faults: () => [at(500).kill("leader"), at(600).restart("all")],

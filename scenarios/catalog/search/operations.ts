@@ -2,6 +2,7 @@
  * Search topics for the work of operators: shutdowns, changes of the membership, and disks that fail.
  */
 
+import type { Random } from "../../../core/index.ts";
 import { inSuccession } from "../../generate/sequence.ts";
 import { anyMember } from "../../generate/swarm.ts";
 import { closeCompactions, largePuts } from "../../generate/workload/costly.ts";
@@ -143,7 +144,7 @@ export const leavingMembers: NamedTopic = {
   why: "A learner must stay one, and a removed leader must stay away, also after restarts and snapshots.",
   exercisedPercent: 70,
   share: 2,
-  generate: (random) => ({
+  generate: (random, { isThorough }) => ({
     voters: 4,
     spares: 1,
     config: { strictReconfig: false, ...smallLog },
@@ -164,7 +165,11 @@ export const leavingMembers: NamedTopic = {
         ),
         at(3_000).healNetwork(),
         at(3_000).restart("all"),
-        oneOf(random, [at(4_000).killAll(), at(4_000).powerLossOfAll(), at(4_000).defragment(learner)]),
+        oneOf(random, [
+          at(4_000).killAll(),
+          at(4_000).powerLossOfAll(),
+          ...(isThorough ? [] : [at(4_000).defragment(learner)]),
+        ]),
         at(4_020).restart("all"),
       ];
     },
@@ -173,18 +178,35 @@ export const leavingMembers: NamedTopic = {
   }),
 };
 
+/** All four losses. The wipe comes last, because the member that replaces the victim has another identity than the copy. */
+function eachLoss(victim: string, random: Random): PlannedFault[] {
+  const kinds = [at(0).restoreDisk("early"), at(0).rollBackDisk("early"), at(0).damageLog(victim)];
+  const first = random.below(kinds.length);
+  const losses = [...kinds.slice(first), ...kinds.slice(0, first), at(0).wipeDisk(victim)];
+  return [
+    at(between(random, { min: 300, max: 1_000 })).copyDisk(victim, "early"),
+    ...losses.flatMap(({ fault }, turn) => {
+      // Some losses hit a member that is still recovering from the previous one.
+      const atMs = 1_500 + 1_200 * turn + random.below(1_000);
+      return [{ atMs, fault }, at(atMs + 20).restart("all")];
+    }),
+  ];
+}
+
 /** generate/short/one-state-loss.ts explains why the other members must stay up. */
 export const lostDisks: NamedTopic = {
   name: "lost-disks",
   why: "A member whose disk is old, empty or damaged must recover without harm to the others.",
   needs: ["ownMember", "oldDisk"],
+  thoroughShare: 8,
   alone: { ownMembersWhy: "etcd does not promise to survive the loss of its data" },
-  generate: (random) => ({
+  generate: (random, { isThorough }) => ({
     voters: 3,
     config: withProbability(random, 50) ? smallLog : {},
     load: everydayLoad,
     faults: (context) => {
       const victim = anyMember(context);
+      if (isThorough) return eachLoss(victim, random);
       const lose = (ms: number) => {
         const now = at(ms);
         const loss = oneOf(random, [now.restoreDisk("early"), now.rollBackDisk("early"), now.damageLog(victim)]);

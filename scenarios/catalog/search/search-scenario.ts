@@ -16,6 +16,8 @@ import { oneOf, withProbability } from "../../random-values.ts";
 export interface NamedTopic extends MainTopic, Pick<Scenario, "why">, Pick<Feature, "needs"> {
   /** Its runs in each round of a search. Absent: 1. */
   readonly share?: number;
+  /** Replaces `share` in a thorough search. */
+  readonly thoroughShare?: number;
   /** True: it is no scenario by itself, because it relies on the features of a combined run, or on rare abilities. */
   readonly isOnlyCombined?: true;
   /** True: its load suits all faults, so it mostly takes those of another topic. */

@@ -58,9 +58,14 @@ export const rolesIn = (text: string): { readonly memberId: bigint; readonly bel
 export const showsServing = (line: string): boolean =>
   line.includes('"ready to serve client requests"') || line.includes('"serving client traffic');
 
-/** The peer URL of the member whose removal the line reports. */
-export const removedPeerIn = (line: string): string | undefined =>
-  /"msg":"removed member".*"removed-remote-peer-urls":\["([^"]+)"/.exec(line)?.[1];
+/** The member whose removal the line reports. */
+export function removedPeerIn(line: string): { readonly memberId: bigint; readonly peerUrl: string } | undefined {
+  const [, id, peerUrl] = removalLine.exec(line) ?? [];
+  return peerUrl === undefined ? undefined : { memberId: BigInt(`0x${id}`), peerUrl };
+}
+
+const removalLine =
+  /"msg":"removed member".*"removed-remote-peer-id":"([0-9a-f]+)".*"removed-remote-peer-urls":\["([^"]+)"/;
 
 const rejectedFrame =
   /"msg":"(?:closed connection from a peer"(?!.*permanently removed)|failed to unmarshal Raft message)/;

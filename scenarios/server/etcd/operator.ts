@@ -2,15 +2,17 @@
  * The operator of an etcd cluster, in every world. It makes the faults that need etcd's API: membership changes,
  * defragmentations, changes of release, and the disarming of alarms. The world starts and stops the processes.
  */
+
 import type { MemberId, Request } from "../../../core/index.ts";
 import type { GrpcClient } from "../../drive/clients/grpc-client.ts";
 import type { BytesResult, CallResult, Cancel } from "../../drive/clients/member-client.ts";
 import { type FaultResult, skipped } from "../../drive/fault-effect.ts";
 import type { Operator } from "../../drive/machines.ts";
-import { sleep, type Work, within } from "../../drive/work.ts";
+import { all, sleep, type Work, within } from "../../drive/work.ts";
 import type { Later } from "../../later.ts";
 import type { RequestMoment } from "../../plan/moments.ts";
 import { AlarmDisarmer } from "../../session/alarm-disarmer.ts";
+import { requestOf } from "../../session/convert.ts";
 import { type MemberChange, namesOf, OperatorSession, objectionTo } from "../../session/operator.ts";
 import { operatorEveryMs } from "../../session/operator-call.ts";
 import { allowedWithinMs, minorOf, objectionToRelease, versionsIn } from "./release-rules.ts";
@@ -60,6 +62,7 @@ export interface Release {
 }
 
 const answerMs = 3_000;
+const majorityMs = 1_000;
 const transferMs = 500;
 const askAgainMs = 200;
 /** A new member is started again for about 15 s, which is the time limit of a final read. */
@@ -100,6 +103,20 @@ export class EtcdOperator implements Operator {
     const none = { add: [], addLearners: [], remove: [], promote: [], demote: [], transferTo: [] };
     const removal = yield* this.#request({ ...none, fault: "removeMember", remove: [name] });
     return removal.skipped === true ? removal : yield* this.#carryOut({ ...none, fault: "addMember", add: [name] });
+  }
+
+  /** Whether members could be changed now, because some member reaches a majority. */
+  *hasMajority(): Work<boolean> {
+    // A read of a key, because members up to etcd 3.4 answer the member list from their local state.
+    const read = requestOf({ op: "range", key: "\u00ffmajority" });
+    const asked = this.#cluster.members.filter((_, position) => this.#canAnswer(position));
+    const results = yield* all(asked.map(({ name }) => this.#call(name, read, majorityMs)));
+    return results.some((result) => result?.type === "reply");
+  }
+
+  /** Whether the operator has removed the member with this id. */
+  hasRemoved(memberId: MemberId): boolean {
+    return this.#formerIds.has(memberId);
   }
 
   repeatJoin(name: string): boolean {

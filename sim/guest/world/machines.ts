@@ -14,6 +14,7 @@ import type { Run } from "../../../scenarios/drive/run.ts";
 import { atOnce, computed, launch, type Work } from "../../../scenarios/drive/work.ts";
 import type { Fault, FaultOf, Interrupt, LinkParameters } from "../../../scenarios/plan/faults.ts";
 import { type CriticalMoment, isDiskMoment } from "../../../scenarios/plan/moments.ts";
+import { isOfLostDisk } from "../../../scenarios/server/etcd/lost-disks.ts";
 import { excepts } from "../../../scenarios/store/contract.ts";
 import { everyLink, Links, linksOf, settingsOf } from "./links.ts";
 import type { GuestNode } from "./node.ts";
@@ -30,6 +31,7 @@ export class GuestMachines implements Machines {
   readonly stopMs: number | undefined;
   readonly operator: Machines["operator"];
   readonly operations: Machines["operations"];
+  readonly own: OwnFaults;
   /** The stalls that no goroutine has met so far. */
   readonly #idleStalls = new Set<{ readonly fault: Fault; readonly name: string }>();
   readonly #stage: Stage;
@@ -50,6 +52,7 @@ export class GuestMachines implements Machines {
     this.shutdownMsPerPeer = server.store === undefined && !server.isOwnMember ? etcdShutdownMsPerPeer : 0;
     this.operator = server.operator;
     this.operations = server.operations;
+    this.own = { ...this.#ofAllServers, ...server.lostDisks?.faults };
   }
 
   signs(): Signs {
@@ -77,6 +80,8 @@ export class GuestMachines implements Machines {
     // The table skips these faults if the server lacks them.
     if (fault.fault === "operation" || fault.fault === "dropClient") return undefined;
     if (("clientPort" in fault || fault.fault === "failRead") && this.#server.ownLoad !== undefined) return undefined;
+    if (this.#server.isOwnMember && this.#server.lostDisks === undefined && isOfLostDisk(fault))
+      return "the plan was recorded by a release without this fault; run its scenario again";
     if (fault.fault !== "damageDisk") return whyNotSimulated(fault, this.#server.isOwnMember);
     return this.#server.store?.survivesDamage?.includes(fault.how)
       ? undefined
@@ -96,11 +101,7 @@ export class GuestMachines implements Machines {
     };
   }
 
-  stateOf(name: string) {
-    const { process } = this.#node(name);
-    return process === undefined ? "down" : process.isPaused ? "paused" : "running";
-  }
-
+  stateOf = (name: string) => this.#node(name).state;
   isMember = (name: string): boolean => this.#node(name).membership === "now";
   pause = (name: string): boolean => this.#node(name).pause();
   resume = (name: string): boolean => this.#node(name).resume();
@@ -118,11 +119,10 @@ export class GuestMachines implements Machines {
   shutDown: Machines["shutDown"] = (name, withinMs, missed) => this.#node(name).shutDown(withinMs, missed);
   stopSignalOf = (name: string): string => this.#node(name).stopSignal.name;
 
-  start(names: readonly string[]): Work<readonly string[]> {
-    return computed(() => {
-      for (const name of names) this.#node(name).start();
-      return [];
-    });
+  *start(names: readonly string[], how: { readonly isHealing: boolean }): Work<readonly string[]> {
+    for (const name of names) this.#node(name).start();
+    const { lostDisks } = this.#server;
+    return lostDisks === undefined ? [] : yield* lostDisks.replaceWiped(names, how);
   }
 
   cut = (links: readonly Link[]): Work =>
@@ -216,7 +216,7 @@ export class GuestMachines implements Machines {
     });
   }
 
-  readonly own: OwnFaults = {
+  readonly #ofAllServers: OwnFaults = {
     delayLink: ({ from, to }, delayMs) => this.#links.delay((a, b) => a === from && b === to, delayMs),
     lagConnections: (name, percent) => this.#links.lag(linksOf([name]), percent),
     hitConnection: ({ from, to }, fault) => this.#links.hit((a, b) => a === from && b === to, fault),

@@ -58,7 +58,8 @@ function copyOf(source: DirectoryNode): (tree: FileTree, directory: DirectoryNod
   };
 }
 
-function empty(tree: FileTree, directory: DirectoryNode): void {
+/** Removes all entries of the directory. */
+export function empty(tree: FileTree, directory: DirectoryNode): void {
   for (const [name, node] of [...directory.entries]) {
     if (node.type === "directory") empty(tree, node);
     tree.remove({ directory, name });

@@ -53,6 +53,10 @@ export abstract class GuestNode {
   isLearner = false;
   /** A node has applied its removal. It may end then, although the operator learns the outcome later, or never. */
   isRemoved = false;
+  /** Its present process may refuse its empty disk. */
+  isEndExpected = false;
+  /** An operator adds it to a running cluster, or has done so. */
+  joins: boolean;
   /** The check `leaks` lets its clock skip hours at a time. */
   skipsTime = false;
   /** Its server starts it again whenever it ends. */
@@ -85,6 +89,7 @@ export abstract class GuestNode {
     this.isOwn = isOwn;
     this.#stopMs = stopMs;
     this.times = new ProcessTimes(() => timeline.nowMs);
+    this.joins = planned.joins === true;
     this.membership = planned.joins ? "later" : "now";
     const clock = new Clock(timeline);
     clock.jump(planned.clockOffsetMs);
@@ -125,6 +130,10 @@ export abstract class GuestNode {
     return this.#files ?? nodeFilesOf(this.machine.disk.tree);
   }
 
+  get state(): "running" | "paused" | "down" {
+    return this.process === undefined ? "down" : this.process.isPaused ? "paused" : "running";
+  }
+
   get isRunning(): boolean {
     return this.process?.isPaused === false;
   }
@@ -154,6 +163,7 @@ export abstract class GuestNode {
     this.machine.meter?.noteStart();
     stage.network.setPower(this.machine.ip, true);
     this.#lines = [];
+    this.isEndExpected = false;
     stage.started(name);
     const random = this.#starts === 0 ? stage.random : this.#laterRandom;
     if (!this.#hasBooted && this.machine.version >= 3)
@@ -277,8 +287,8 @@ export abstract class GuestNode {
         ...this.times.ended(),
         wasAsked: this.#afterEnd !== undefined,
         failedAtMs: this.stage.diskUses.of(this.name).failedAtMs,
-        hasJoined: this.planned.joins === true,
-        isRemoved: this.isRemoved,
+        hasJoined: this.joins,
+        isRemoved: this.isRemoved || this.isEndExpected,
         isSupervised: this.isSupervised,
         hasSkippedTime: this.skipsTime,
         stopMs: this.#stopMs,

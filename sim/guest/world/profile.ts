@@ -35,19 +35,20 @@ export const profileWith = (...further: (Ability | Facility)[]): WorldProfile =>
 
 export const etcdProfile = profileWith("flags", "users", "exercises");
 /**
- * Faultline's member has further settings and exercises. Each start of Node costs most of a CPU second, and some topics
- * restart members several times a second, so its topics are short.
+ * Faultline's member has further settings and exercises. Each start of Node costs most of a CPU second, so no topic is
+ * lengthened. None is shortened either, because its last steps are often those that it exists for.
  */
 export const ownMemberProfile: WorldProfile = {
   world: "real",
-  pace: { ...etcdProfile.pace, topicMsMax: 3_500 },
-  abilities: new Set([...etcdProfile.abilities, "ownMember"]),
+  pace: { ...etcdProfile.pace, lengthFactors: [1], exercisedPercent: 30, isThorough: true },
+  abilities: new Set([...etcdProfile.abilities, "ownMember", "oldDisk", "logDamage"]),
 };
 
 /** Returns undefined if this world can make the fault. */
 export function whyNotSimulated(fault: Fault, isOwnMember = false): string | undefined {
-  const lacking = allAbilitiesOf(fault).find((ability) => !ownAbilities.includes(ability));
-  if (lacking === "oldDisk" && !isOwnMember) return "etcd does not promise to survive an old or empty disk";
+  const profile = isOwnMember ? ownMemberProfile : etcdProfile;
+  const lacking = allAbilitiesOf(fault).find((ability) => !profile.abilities.has(ability));
+  if (lacking === "oldDisk") return "etcd does not promise to survive an old or empty disk";
   return lacking && `simulated machines lack the ability "${abilities[lacking].title}"`;
 }
 

@@ -12,6 +12,7 @@ import type { Survey } from "../../../scenarios/folder/search/points.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
 import type { RunResult, StoryStep } from "../../../scenarios/run.ts";
+import type { LostDisks } from "../../../scenarios/server/etcd/lost-disks.ts";
 import type { StoreFacts } from "../../../scenarios/store/facts.ts";
 import type { GuestNode } from "./node.ts";
 import type { Stage } from "./stage.ts";
@@ -33,6 +34,8 @@ export interface GuestServer extends Server {
   /** Absent: the faults that need the server's API are skipped. */
   readonly operator?: Operator;
   readonly operations?: Operations | undefined;
+  /** Absent: its nodes get no old, empty or damaged disk of a member. */
+  readonly lostDisks?: LostDisks | undefined;
   /** Its nodes are Faultline's member, which promises more than etcd. */
   readonly isOwnMember?: boolean;
   /** Absent: it has no store file. */

@@ -84,7 +84,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   readonly timeline = new Timeline();
   readonly run: Run;
   readonly server: Described;
-  /** Undefined for the native guests that no store file describes. */
+  /** Undefined for folders, and for old plans of native guests. */
   readonly leaks: LeakSearch | undefined;
   /** Only if the run is recorded. */
   readonly trace: TraceRecorder | undefined;
@@ -171,7 +171,8 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
       calm: this.calm,
       run: (again, repetition) => this.run.repeat(again, repetition),
     };
-    const isCounted = nativeOf(plan) === undefined || (plan.store !== undefined && machineVersionOf(plan) >= 4);
+    const isCounted =
+      nativeOf(plan) === undefined || (plan.folder === undefined && machineVersionOf(plan) >= (plan.store ? 4 : 5));
     this.leaks = isCounted ? new LeakSearch(leakWorld) : undefined;
     this.run = new Run(plan, this.server, {
       ...{ nowMs, later: timeline.later, launch, logs: this.logs },
@@ -179,7 +180,9 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
       faultsOf: (run) => (this.#machines = new GuestMachines(stage, this.server, run)),
       offers: {
         activity: activityMeterOf(nodes, network),
-        holdings: this.leaks ?? { lack: "a native program has this check only with a store file and a new plan" },
+        holdings: this.leaks ?? {
+          lack: "a native program has this check only in a new plan of a store file or of etcd",
+        },
       },
       missed: (limit) => this.#missed(limit, options.runsOnAfter),
       inspect: inspects ? (work) => this.#inspect(work) : undefined,

@@ -30,6 +30,15 @@ export function* download(member: MemberApi, bytesMax: number, meanwhile?: () =>
   return joined(blobs, (length) => new Uint8Array(length));
 }
 
+/** The arguments with which `etcdutl` restores the snapshot in this file, for a cluster of one member. */
+export const restoreWordsOf = (
+  file: string,
+  { name, dataDir, peerUrl }: { readonly name: string; readonly dataDir: string; readonly peerUrl: string },
+): readonly string[] => [
+  ...["snapshot", "restore", file, `--data-dir=${dataDir}`, `--name=${name}`],
+  ...[`--initial-cluster=${name}=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
+];
+
 export const backups: Exercise = function* (story) {
   const member = story.anyMember();
   const meanwhile = function* (): Work {

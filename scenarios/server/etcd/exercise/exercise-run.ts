@@ -212,6 +212,7 @@ export class ExerciseRun {
       config: { ...defaultMemberConfig, ...plan.members[0]?.config },
       isOwn: cluster.isOwn,
       isSmall: plan.exercises.isSmall === true,
+      isThorough: plan.exercises.isThorough === true,
       // The user can also enable API v2 in a plan without that exercise.
       hasV2: [...during, ...after].includes("v2") || (cluster.isOwn && enablesV2(plan.members[0]?.flags)),
       signal,

@@ -94,6 +94,7 @@ const stepsOf: { readonly [Name in Procedure]: Steps } = {
   },
   forceNewCluster: function* (story, cluster) {
     const { name } = story.anyMember();
+    if (cluster.running().length === 1) story.stage.skip("the cluster had no other member that it could remove");
     // etcd keeps only the entries that its log marks as committed, and writes that mark late.
     yield* forAll(cluster.running(), story.stage.isOwn ? cluster.kill : (each) => stopInOrder(story, cluster, each));
     yield* cluster.start(name, ["--force-new-cluster"]);
@@ -110,7 +111,7 @@ const stepsOf: { readonly [Name in Procedure]: Steps } = {
   movePeerPort: function* (story, cluster) {
     const member = story.anyMember();
     const url = yield* cluster.movedPeerUrl(member.name);
-    if (url === undefined) return;
+    if (url === undefined) return story.stage.skip("the drill cannot find a free port in a network namespace");
     const ID = yield* story.read(() => idOf(member));
     yield* story.read((any) => any.call(Cluster.method.memberUpdate, { ID, peerURLs: [url] }));
     yield* stopInOrder(story, cluster, member.name);

@@ -43,7 +43,8 @@ export const queues: Exercise = function* (story) {
   yield* takeTurns(story, lock, takeLock, story.chance(story.stage.isOwn ? 50 : 90) ? "cancels" : "loses its lease");
   // etcd's Campaign does not look at the lease again after its wait, and does not promise to.
   yield* takeTurns(story, name, campaign, "cancels");
-  if (story.stage.isCalm) yield* contend(story, story.chance(50) ? takeLock : campaign);
+  if (story.stage.isThorough) for (const acquire of [takeLock, campaign]) yield* contend(story, acquire);
+  else if (story.stage.isCalm) yield* contend(story, story.chance(50) ? takeLock : campaign);
   yield* proclaim(story, bytesOf(`x/${story.name}/observed`));
 };
 
@@ -114,13 +115,18 @@ function* takeTurns(story: Story, name: Uint8Array, acquire: Acquire, how: "canc
     yield* story.write(Lease.method.leaseRevoke, { ID });
 }
 
-/** Clients give up each turn at once, so that a release often meets a client that is just beginning to wait. */
+/** Clients give up each turn soon, so that a release often meets a client that is just beginning to wait. */
 function* contend(story: Story, acquire: Acquire): Work {
   const leases = yield* all(Array.from({ length: story.upTo(4, 2) }, () => grantLasting(story)));
   const turns = story.stage.isSmall ? story.upTo(6, 2) : story.upTo(48, 12);
+  let holder: bigint | undefined;
   const clients = leases.map(function* (lease) {
     for (let turn = 0; turn < turns; turn++) {
       const release = yield* acquire(lease, { signal: story.stage.signal });
+      expectEqual("two-holders", `the lease that had the turn when lease ${lease} got it`, holder, undefined);
+      holder = lease;
+      if (story.stage.isThorough) yield* story.pause(story.random.below(20));
+      holder = undefined;
       yield* release();
       yield* story.pause(story.random.below(8));
     }

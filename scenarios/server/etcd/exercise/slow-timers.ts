@@ -32,7 +32,9 @@ interface Controls {
 export function* timeSkipperOf(story: Story): Work<Controls["skipTime"] | undefined> {
   const { skipTime } = story.stage.cluster;
   if (skipTime === undefined) story.stage.skip("only the simulator can skip minutes");
-  return (yield* hasRecentRules(story)) ? skipTime : undefined;
+  if (yield* hasRecentRules(story)) return skipTime;
+  if (skipTime !== undefined) story.stage.skip("it needs the jobs of etcd 3.7");
+  return undefined;
 }
 
 export function* outlastSlowTimers(story: Story, { skipTime, restart }: Controls): Work {

@@ -9,11 +9,14 @@ import type { BesideLoad, MakeFault } from "../../../../scenarios/drive/server.t
 import { atOnce, computed, ready } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { ExerciseName } from "../../../../scenarios/plan/exercises.ts";
+import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import { restoreWordsOf } from "../../../../scenarios/server/etcd/exercise/backups.ts";
 import { ExerciseRun } from "../../../../scenarios/server/etcd/exercise/exercise-run.ts";
 import type { ExercisedCluster } from "../../../../scenarios/server/etcd/exercise/story/exercised-cluster.ts";
 import type { EtcdOperator } from "../../../../scenarios/server/etcd/operator.ts";
 import { ipText } from "../../machine/net/network.ts";
+import { homePath } from "../../native/kernel/system-files.ts";
 import type { Stage } from "../../world/stage.ts";
 import { peerPort } from "./addresses.ts";
 import { areOwn } from "./builds.ts";
@@ -31,6 +34,8 @@ interface Etcd {
 const possibleOf = (names: readonly ExerciseName[], { builds }: Plan) =>
   names.filter((name) => name !== "v2" || areOwn(builds));
 
+const canRestore = (plan: Plan): boolean => areOwn(plan.builds) && machineVersionOf(plan) >= 5;
+
 /** The parts of the plan's exercises that only a drill runs. */
 export function untestedExercises(plan: Plan): readonly Untested[] {
   if (plan.exercises === undefined) return [];
@@ -41,7 +46,9 @@ export function untestedExercises(plan: Plan): readonly Untested[] {
     ...([...during, ...after].includes("v2") && !areOwn(plan.builds)
       ? [entry("v2", "this exercise needs Faultline's member")]
       : []),
-    ...(procedures.includes("restore") ? [entry("restore", "this procedure needs etcdutl and real files")] : []),
+    ...(procedures.includes("restore") && !canRestore(plan)
+      ? [entry("restore", "this procedure needs a new plan of Faultline's member")]
+      : []),
   ];
 }
 
@@ -59,7 +66,7 @@ export function beginExercises(
     ...plan.exercises,
     during: possibleOf(during, plan),
     after: possibleOf(after, plan),
-    procedures: procedures.filter((name) => name !== "restore" && repetition === 0),
+    procedures: procedures.filter((name) => (name !== "restore" || canRestore(plan)) && repetition === 0),
   };
   const cluster = clusterOf(stage, etcd, makeFault);
   const random = stage.random.fork("exercises");
@@ -94,7 +101,7 @@ function clusterOf({ nowMs, timeline, plan }: Stage, etcd: Etcd, makeFault: Make
     start: (name, flags = []) => atOnce(() => named(name).startWith(flags)),
     writeFile: (name, text) =>
       computed(() => {
-        for (const { machine } of nodes) storeFile(machine.disk.tree, { name, text });
+        for (const { machine } of nodes) storeFile(machine.disk.tree, { name, content: text });
         return `/${name}`;
       }),
     aliasOf: (url) => {
@@ -102,8 +109,11 @@ function clusterOf({ nowMs, timeline, plan }: Stage, etcd: Etcd, makeFault: Make
       return member && `http://${member.name}:${peerPort}`;
     },
     movedPeerUrl: (name) => ready(`http://${ipText(named(name).machine.ip)}:${peerPort + 2}`),
-    restore: () => {
-      throw new Error("the simulator leaves out the procedure restore");
+    *restore(name, snapshot) {
+      const member = named(name);
+      member.wipe();
+      storeFile(member.machine.disk.tree, { name: "backup.db", content: snapshot });
+      return yield* member.runTool(restoreWordsOf("/backup.db", { name, dataDir: homePath, peerUrl: member.peerUrl }));
     },
   };
 }

@@ -2,20 +2,25 @@
  * A node that runs etcd: its flags, and what its log tells about it.
  */
 
-import { type MemberId, memberIdOf } from "../../../../core/index.ts";
+import { assert, type MemberId, memberIdOf } from "../../../../core/index.ts";
 import { logMessageOf } from "../../../../scenarios/drive/logs/crash-log.ts";
+import { type Work, within } from "../../../../scenarios/drive/work.ts";
+import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import { logMomentNames, momentFinder, rolesIn, showsServing } from "../../../../scenarios/server/etcd/member-log.ts";
 import type { MemberSettings } from "../../../../scenarios/server/etcd/member-settings.ts";
 import { ipText } from "../../machine/net/network.ts";
-import type { GuestProcess, Launch } from "../../machine/process.ts";
+import type { GuestExit, GuestProcess, Launch } from "../../machine/process.ts";
+import { homePath } from "../../native/kernel/system-files.ts";
 import { GuestNode } from "../../world/node.ts";
+import { empty } from "../../world/node-files.ts";
 import type { LogLine, Stage } from "../../world/stage.ts";
 import { setUpMachine } from "../store/first-start.ts";
 import { clientPort, ipOf, peerPort } from "./addresses.ts";
 import { buildOf } from "./builds.ts";
 import { type EtcdProgram, programOf } from "./etcd-program.ts";
 import { readGauges } from "./gauges.ts";
+import { startTool } from "./launch/own-member.ts";
 import { hasUsers, storeKey, userFlags } from "./users.ts";
 
 export interface MemberObserver {
@@ -25,6 +30,7 @@ export interface MemberObserver {
 
 /** The steps of a member that often explain a failure. */
 const notableMessage = /snapshot|compact|defrag|consistent index/i;
+const toolMs = 60_000;
 
 export class EtcdMember extends GuestNode {
   program: EtcdProgram;
@@ -38,7 +44,9 @@ export class EtcdMember extends GuestNode {
 
   constructor(stage: Stage, planned: PlannedMember, observer: MemberObserver) {
     const ip = ipOf(stage.plan.members.indexOf(planned));
-    super(stage, planned, { ip, isOwn: (name) => name.startsWith("go.etcd.io/") });
+    // The site of a native thread is a system call, which belongs to no package.
+    const stallsThreads = buildOf(stage.plan, planned).native !== undefined && machineVersionOf(stage.plan) >= 5;
+    super(stage, planned, { ip, isOwn: (name) => stallsThreads || name.startsWith("go.etcd.io/") });
     this.#observer = observer;
     this.program = programOf(buildOf(stage.plan, planned));
     // A native guest cannot create its data directory in the root.
@@ -68,6 +76,35 @@ export class EtcdMember extends GuestNode {
     this.#flagsOfStart = flags;
     this.start();
     this.#flagsOfStart = [];
+  }
+
+  /** Kills it, and empties its data directory. */
+  wipe(): void {
+    const { tree } = this.machine.disk;
+    const data = tree.root.entries.get(homePath.slice(1));
+    assert(data?.type === "directory", "a native member has its data directory from the start");
+    this.kill({ powerLoss: false });
+    empty(tree, data);
+    tree.syncAll();
+  }
+
+  /** Runs Faultline's `etcdutl` on its machine, while it is down. Returns the output of a tool that has failed. */
+  *runTool(words: readonly string[]): Work<string | undefined> {
+    const { timeline, random, giveUp } = this.stage;
+    const lines: string[] = [];
+    const exit = yield* within<GuestExit>(timeline.later, toolMs, (done) => {
+      // As the process of this node, it ends with the world.
+      const tool = startTool(words, {
+        ...{ machine: this.machine, random: random.fork(`tool/${this.name}`), giveUp },
+        onLine: (line) => lines.push(line),
+        onExit: (ended) => timeline.later(0, () => done(ended)),
+      });
+      this.process = tool;
+      return () => tool.kill(false);
+    });
+    this.process = undefined;
+    if (exit === undefined) lines.push(`etcdutl did not end within ${toolMs} ms`);
+    return exit?.code === 0 ? undefined : lines.join("\n");
   }
 
   override readGauges(onGauge: (name: string, count: number) => void): void {
@@ -103,13 +140,13 @@ export class EtcdMember extends GuestNode {
     const clientUrl = `http://${ipText(this.machine.ip)}:${clientPort}`;
     return Object.entries({
       name: this.name,
-      "data-dir": "/data",
+      "data-dir": homePath,
       "listen-client-urls": clientUrl,
       "advertise-client-urls": clientUrl,
       "listen-peer-urls": this.peerUrl,
       "initial-advertise-peer-urls": this.peerUrl,
       "initial-cluster": this.initialCluster.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(","),
-      "initial-cluster-state": this.planned.joins ? "existing" : "new",
+      "initial-cluster-state": this.joins ? "existing" : "new",
     }).map(([name, value]) => `--${name}=${value}`);
   }
 }

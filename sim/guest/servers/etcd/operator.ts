@@ -62,6 +62,9 @@ export function operatorOf(stage: Stage, nodes: readonly EtcdMember[], clients: 
         }
         for (const node of named(...change.promote)) node.isLearner = false;
         for (const node of named(...joiningOf(change))) {
+          // A member that belongs to the cluster already is being replaced.
+          if (node.membership === "now") node.isRemoved = false;
+          node.joins = true;
           node.membership = "now";
           node.isLearner = change.addLearners.includes(node.name);
           join(node);

@@ -2,12 +2,15 @@
  * Describes etcd, or Faultline's member, to the world: its members, its clients, and the errors that they log.
  */
 
+import { memberIdOf } from "../../../../core/index.ts";
 import type { AuditedServer } from "../../../../scenarios/drive/checks/audited.ts";
 import { GrpcClient, type GrpcClientOptions } from "../../../../scenarios/drive/clients/grpc-client.ts";
 import type { BesideLoad, MakeFault } from "../../../../scenarios/drive/server.ts";
 import { ready, sleep, type Work } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
+import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import { auditedEtcdOf } from "../../../../scenarios/server/etcd/audited.ts";
+import { isOfLostDisk, LostDisks } from "../../../../scenarios/server/etcd/lost-disks.ts";
 import { alarmIn, removedPeerIn } from "../../../../scenarios/server/etcd/member-log.ts";
 import { skipsSyncs } from "../../../../scenarios/server/etcd/member-settings.ts";
 import type { EtcdOperator } from "../../../../scenarios/server/etcd/operator.ts";
@@ -18,6 +21,7 @@ import type { Decoder } from "../../world/trace-recorder.ts";
 import { clientPort, peerPort } from "./addresses.ts";
 import { areOwn, targetNameOf, testedOf } from "./builds.ts";
 import { dialOf } from "./dial.ts";
+import { disksOf } from "./disks.ts";
 import { beginExercises, untestedExercises } from "./exercises.ts";
 import { EtcdMember } from "./member.ts";
 import { operatorOf } from "./operator.ts";
@@ -38,6 +42,7 @@ export class EtcdServer implements GuestServer {
   readonly operator: EtcdOperator;
   readonly audited: AuditedServer;
   readonly isOwnMember: boolean;
+  readonly lostDisks: LostDisks | undefined;
   readonly #mayLoseState: boolean;
   readonly #stage: Stage;
   /** By user, one for each member. */
@@ -49,10 +54,13 @@ export class EtcdServer implements GuestServer {
     const observer = { started: this.#recordSettings, line: this.#read };
     this.#stage = stage;
     this.isOwnMember = areOwn(stage.plan.builds);
-    this.#mayLoseState = stage.plan.members.some(skipsSyncs);
+    const losesDisks = this.isOwnMember && machineVersionOf(stage.plan) >= 5;
+    this.#mayLoseState =
+      stage.plan.members.some(skipsSyncs) || (losesDisks && stage.plan.faults.some(({ fault }) => isOfLostDisk(fault)));
     this.nodes = stage.plan.members.map((planned) => new EtcdMember(stage, planned, observer));
     this.names = this.nodes.map(({ name }) => name);
     this.operator = operatorOf(stage, this.nodes, this.clientsOf(undefined));
+    this.lostDisks = losesDisks ? new LostDisks(disksOf(stage, this.nodes), this.operator) : undefined;
     this.audited = auditedEtcdOf({
       ...{ planned: stage.plan.members, clients: this.clientsOf(), later: stage.timeline.later },
       isVoter: (position) => this.servesClients(position),
@@ -158,9 +166,10 @@ export class EtcdServer implements GuestServer {
   readonly #read = ({ name }: EtcdMember, line: string): void => {
     const alarm = alarmIn(name, line, this.#mayLoseState);
     if (alarm !== undefined) this.#stage.logs.note(alarm);
-    const removedUrl = removedPeerIn(line);
-    if (removedUrl === undefined) return;
-    for (const member of this.nodes) member.isRemoved ||= member.peerUrl === removedUrl;
+    const removed = removedPeerIn(line);
+    // A member that replays its log reports the removal again, when a replacement may have that address.
+    if (removed === undefined || this.operator.hasRemoved(memberIdOf(removed.memberId))) return;
+    for (const member of this.nodes) member.isRemoved ||= member.peerUrl === removed.peerUrl;
   };
 }
 

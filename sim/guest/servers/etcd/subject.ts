@@ -9,7 +9,7 @@ import type { Build } from "../../world/target.ts";
 import { advance } from "../../world/watchdog.ts";
 import { GuestWorld } from "../../world/world.ts";
 import type { GuestSubject } from "../subject.ts";
-import { completedPlan, etcdPlanOf, profileOf, selectionOf, targetNameOf, withBuilds } from "./builds.ts";
+import { areOwn, completedPlan, etcdPlanOf, profileOf, selectionOf, targetNameOf, withBuilds } from "./builds.ts";
 import { etcd } from "./server.ts";
 
 export const etcdSubject = (builds: readonly Build[]): Omit<GuestSubject, "planOf"> => ({
@@ -17,7 +17,7 @@ export const etcdSubject = (builds: readonly Build[]): Omit<GuestSubject, "planO
   selection: selectionOf(builds),
   profile: profileOf(builds),
   searched: combined,
-  scenarios: () => scenarios.filter(runsCompletely),
+  scenarios: () => scenarios.filter((scenario) => runsCompletely(scenario, areOwn(builds))),
   complete: (plan) => completedPlan(plan, builds),
   adopt: (plan) => withBuilds(plan, builds),
   run(plan, options, look) {
@@ -34,8 +34,8 @@ export const etcdSubject = (builds: readonly Build[]): Omit<GuestSubject, "planO
 });
 
 /** Whether all faults of the scenario can be made, without a second release. */
-function runsCompletely(scenario: Scenario): boolean {
+function runsCompletely(scenario: Scenario, isOwn: boolean): boolean {
   if (whyNotOnGuests(scenario) !== undefined) return false;
   const { faults } = etcdPlanOf(scenario, 1, []);
-  return faults.every(({ fault }) => whyNotSimulated(fault) === undefined && fault.fault !== "changeRelease");
+  return faults.every(({ fault }) => whyNotSimulated(fault, isOwn) === undefined && fault.fault !== "changeRelease");
 }

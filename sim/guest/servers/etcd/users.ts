@@ -18,12 +18,15 @@ export const hasUsers = ({ clients, watches }: Plan): boolean =>
 /** At the default cost, hashing passwords would take most of the time. */
 export const userFlags = [`--auth-token=jwt,priv-key=/${keyFile},sign-method=HS256`, "--bcrypt-cost=4"];
 
-export const storeKey = (tree: FileTree): void => storeFile(tree, { name: keyFile, text: key });
+export const storeKey = (tree: FileTree): void => storeFile(tree, { name: keyFile, content: key });
 
 /** Adds a durable file to the root directory. */
-export function storeFile(tree: FileTree, { name, text }: { readonly name: string; readonly text: string }): void {
+export function storeFile(
+  tree: FileTree,
+  { name, content }: { readonly name: string; readonly content: string | Uint8Array },
+): void {
   const file = tree.newFile(0o600);
-  tree.write(file, 0, Buffer.from(text));
+  tree.write(file, 0, Buffer.from(content));
   tree.add({ directory: tree.root, name }, file);
   tree.syncAll();
 }

@@ -41,6 +41,8 @@ export interface Stage {
   readonly mayWrite: boolean;
   /** Calls are costly, so a story has few keys and rounds, and seldom a large request. */
   readonly isSmall: boolean;
+  /** A story takes each of its costly steps. */
+  readonly isThorough: boolean;
   /** Longest pause after a write; 0: none. */
   readonly pauseMs: number;
   /** Ends the phase. */
@@ -81,8 +83,9 @@ export class Story {
 
   chance = (percent: number): boolean => withProbability(this.random, percent);
   upTo = (max: number, min = 1): number => anyMagnitude(this.random, { min, max });
-  /** The same as `chance` for a costly step, which a small story seldom takes. */
-  affords = (percent: number): boolean => this.chance(this.stage.isSmall ? percent / 4 : percent);
+  /** The same as `chance` for a costly step, which a thorough story always takes, and a small one seldom. */
+  affords = (percent: number): boolean =>
+    this.stage.isThorough || this.chance(this.stage.isSmall ? percent / 4 : percent);
 
   /** Calls any member. A background task may begin just before or just after the write. */
   *write<In extends DescMessage, Out extends DescMessage>(

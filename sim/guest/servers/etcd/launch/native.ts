@@ -15,7 +15,7 @@ import type { Launcher } from "./launcher.ts";
 const aloneMs = 2_000;
 
 /** A member starts no other program, so the user's PATH and working directory must not change its run. */
-const withFlags = (
+export const withFlags = (
   program: NativeCommand,
   flags: readonly string[],
   variables: ReadonlyMap<string, string> = new Map(),

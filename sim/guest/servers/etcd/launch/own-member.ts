@@ -2,6 +2,7 @@
  * Installs Faultline's member for a guest. The guest sees the program `faultline-etcd` in a folder of its own, with only
  * the files that it needs. So a checkout and an installed package give the same run, wherever they lie.
  */
+
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, dirname, join } from "node:path";
@@ -10,8 +11,9 @@ import { hashOf } from "../../../compile/cache.ts";
 import { BuildError, RemovedFromCache } from "../../../compile/go/build-error.ts";
 import { machineWithData } from "../../../native/alone.ts";
 import type { NativeCommand } from "../../../native/command.ts";
+import { NativeGuest, type Start } from "../../../native/guest.ts";
 import { keepFile, keptPathOf } from "../../store/kept.ts";
-import { runBriefly } from "./native.ts";
+import { runBriefly, withFlags } from "./native.ts";
 
 const root = "/faultline-member";
 const shownBundles = `${root}/dist/bundles`;
@@ -21,6 +23,7 @@ const shownBundle = `${shownBundles}/etcd.cjs`;
 const shownBytecode = `${shownBundles}/etcd.${process.version}.bytecode`;
 
 const [mainFile, loaderFile] = ["chaos/etcd-command.js", "reports/cli/bundles.js"];
+const toolFile = "chaos/ctl/etcdutl-command.js";
 /** The parts of `dist` that load the bundle, and those that the bundle loads. */
 const distFiles = [
   mainFile,
@@ -34,9 +37,10 @@ const distFiles = [
 /** These have native libraries, so no bundle contains them. */
 const outsidePackages = ["lmdb", "koffi", "@node-rs/bcrypt", "@node-rs/crc32"];
 
+const manifestName = "member-package.json";
 /** The names of the files in the cache. */
 const keptNamesOf = (hash: string) => ({
-  manifest: "member-package.json",
+  manifest: manifestName,
   bundle: `member-${hash}.cjs`,
   bytecode: `member-${hash}-${hashOf(JSON.stringify([process.execPath, process.versions]))}.bytecode`,
 });
@@ -62,8 +66,21 @@ export const memberCommandOf = (hash: string): NativeCommand => ({
   ]),
 });
 
+/** Starts the `etcdutl` of this installation, as a drill does for any build of the member. */
+export function startTool(words: readonly string[], start: Start): NativeGuest {
+  const shown = new Map([
+    [`${root}/package.json`, existingPathOf(manifestName)],
+    ...[...distFiles, toolFile, "bundles/etcdutl.cjs.br"].map(shownOfDist),
+    ...packagesOf(outsidePackages, dist, root),
+  ]);
+  const tool = { words: [process.execPath, `${root}/dist/${toolFile}`], shown };
+  return new NativeGuest({ ...start, commands: [withFlags(tool, words)] });
+}
+
 /** The path of a file in the guest, and its real path. */
 type Shown = readonly [path: string, realPath: string];
+
+const shownOfDist = (file: string): Shown => [`${root}/dist/${file}`, realpathSync(join(dist, file))];
 
 function sourcesOf(hash: string): readonly Shown[] {
   const { manifest, bundle } = keptNamesOf(hash);
@@ -72,7 +89,7 @@ function sourcesOf(hash: string): readonly Shown[] {
     [shownBundle, existingPathOf(bundle)],
     // The loader demands that the compressed form exists. It reads only the plain one, so any file will do.
     [`${shownBundle}.br`, existingPathOf(manifest)],
-    ...distFiles.map((file): Shown => [`${root}/dist/${file}`, realpathSync(join(dist, file))]),
+    ...distFiles.map(shownOfDist),
   ];
 }
 

@@ -1,0 +1,119 @@
+/*
+ * The faults by which a member loses state, in every world: an old copy of its disk, an empty disk, and a damaged log.
+ * The world changes the files. An operator replaces a member that refuses its empty disk.
+ */
+import type { Random } from "../../../core/index.ts";
+import { type DataFile, damageFile } from "../../drive/disk-damage.ts";
+import { type FaultResult, skipped } from "../../drive/fault-effect.ts";
+import type { Machines, OwnFaults } from "../../drive/machines.ts";
+import { sleep, type Work } from "../../drive/work.ts";
+import type { Later } from "../../later.ts";
+import type { Fault } from "../../plan/faults.ts";
+import { allAbilitiesOf } from "../../plan/interrupt-faults.ts";
+import type { EtcdOperator } from "./operator.ts";
+
+/** What these faults ask of a world. All changes of files are durable. */
+export interface MemberDisks extends Pick<Machines, "stateOf"> {
+  readonly nowMs: () => number;
+  readonly later: Later;
+  copy(name: string, label: string): Work;
+  /**
+   * Kills the owner of the copy, and replaces its disk. Returns the owner, or undefined if there is no such copy.
+   *
+   * @param how `wholeDisk`: the member cannot tell from its files that they are a copy
+   */
+  restore(label: string, how: { readonly wholeDisk: boolean }): Work<string | undefined>;
+  /** Kills the member, and deletes its data. */
+  wipe(name: string): Work;
+  /** Kills the member, and lets `change` work on the segments of its log. */
+  changeLog<Result>(name: string, change: (segments: readonly DataFile[], random: Random) => Result): Work<Result>;
+  hasLog(name: string): boolean;
+  /** Sets whether the running process may end by itself. */
+  expectEnd(name: string, isExpected: boolean): void;
+}
+
+/** The directory of the log, below the data directory. */
+export const logDirectory = "member/wal";
+
+/** A member asks its peers for one second before it creates its log. A busy machine can take long to start it. */
+const logCreatedWithinMs = 60_000;
+const pollMs = 50;
+
+/** Whether the fault is one of those that {@link LostDisks} makes. */
+export const isOfLostDisk = (fault: Fault): boolean =>
+  allAbilitiesOf(fault).some((ability) => ability === "oldDisk" || ability === "logDamage");
+
+const made = (name: string, detail: string): FaultResult => ({ members: [name], detail });
+
+/** The lost disks of one run. */
+export class LostDisks {
+  readonly faults: OwnFaults;
+  readonly #disks: MemberDisks;
+  readonly #operator: Pick<EtcdOperator, "replace" | "hasMajority"> | undefined;
+  /** These members have neither created a log nor been replaced since they lost their disks. */
+  readonly #wiped = new Set<string>();
+
+  /** @param operator undefined: the members lack etcd's API, so none is replaced */
+  constructor(disks: MemberDisks, operator: Pick<EtcdOperator, "replace" | "hasMajority"> | undefined) {
+    const wiped = this.#wiped;
+    this.#disks = disks;
+    this.#operator = operator;
+    this.faults = {
+      *copyDisk(name, { label }) {
+        yield* disks.copy(name, label);
+        return made(name, `disk copied as "${label}"`);
+      },
+      *restoreDisk({ fault, label }) {
+        const owner = yield* disks.restore(label, { wholeDisk: fault === "rollBackDisk" });
+        if (owner === undefined) return skipped(`no disk was copied as "${label}"`);
+        return made(owner, `killed, disk replaced by "${label}"`);
+      },
+      *wipeDisk(name) {
+        yield* disks.wipe(name);
+        wiped.add(name);
+        return made(name, "killed, its disk deleted");
+      },
+      *damageLog(name) {
+        const done = yield* disks.changeLog(name, (segments, random) => damageFile(segments, "flippedBit", random));
+        return done === undefined ? skipped("killed, but its log is empty", [name]) : made(name, `killed, ${done}`);
+      },
+    };
+  }
+
+  /**
+   * Replaces those of the started members that refuse their empty disks, and returns a remark on each. Only a healing
+   * waits for a majority, because the next fault of the plan would be late.
+   */
+  *replaceWiped(started: readonly string[], { isHealing }: { readonly isHealing: boolean }): Work<readonly string[]> {
+    const operator = this.#operator;
+    if (operator === undefined) return [];
+    const wiped = started.filter((name) => this.#wiped.has(name));
+    const remarks: string[] = [];
+    for (const name of wiped) this.#disks.expectEnd(name, true);
+    for (const name of wiped) {
+      const refusal = `${name} refused to start on an empty disk`;
+      if (!(yield* this.#refuses(name))) this.#wiped.delete(name);
+      else if (!isHealing && !(yield* operator.hasMajority()))
+        remarks.push(`${refusal}; without a majority it cannot be replaced yet`);
+      else {
+        const { skipped: hasFailed, detail } = yield* operator.replace(name);
+        if (!hasFailed) this.#wiped.delete(name);
+        remarks.push(
+          `${refusal} and ${hasFailed ? `could not be replaced (${detail})` : "was removed and added again"}`,
+        );
+      }
+    }
+    return remarks;
+  }
+
+  /** A member must end if a peer reports that the cluster knows it. Otherwise it creates a log, and recovers by itself. */
+  *#refuses(name: string): Work<boolean> {
+    const disks = this.#disks;
+    const untilMs = disks.nowMs() + logCreatedWithinMs;
+    while (disks.stateOf(name) !== "down" && !disks.hasLog(name) && disks.nowMs() < untilMs)
+      yield* sleep(disks.later, pollMs);
+    if (disks.stateOf(name) === "down") return true;
+    disks.expectEnd(name, false);
+    return false;
+  }
+}
