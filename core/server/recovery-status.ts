@@ -15,7 +15,7 @@ export function recoveryStatusText(raft: RaftView, members: readonly MemberRecor
   if (recovery.stateLoss === undefined) return doubtText(recovery, members);
   const loss = `this member lost state that it had acknowledged: ${stateLossTexts[recovery.stateLoss]}`;
   if (recovery.missing === 0)
-    return `${loss}; it does not count towards a quorum until it has received the missing entries`;
+    return `${loss}; it does not count towards a quorum until it has received the missing entries. If all members run and the cluster still takes no writes, follow "faultline runbook lost-quorum --print"`;
   const { missing, silent, alsoRecovering, inDoubt } = recovery;
   if (inDoubt.length > 0) {
     return `${loss}; it waits for ${namesOf(inDoubt, members)}, whose data may be an old copy too. Start all members. If that is not possible or does not help, restart those whose data is up to date with --trust-data-dir`;

@@ -26,6 +26,10 @@ export const exercises = {
     meaning: "each call is sent with missing fields, boundary values and invalid values",
   },
   asRoot: { beside: "never", meaning: "other exercises run while authentication is enabled" },
+  httpOptions: {
+    beside: "never",
+    meaning: "each method, query field and header of the HTTP interfaces of Faultline's member has its effect",
+  },
 } as const;
 export type ExerciseName = keyof typeof exercises;
 export const exerciseNames = Object.keys(exercises) as readonly ExerciseName[];

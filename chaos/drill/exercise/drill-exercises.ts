@@ -57,6 +57,7 @@ export function beginExercises(plan: Plan, target: OpenTarget, options: Options)
 const onLoopback = (url: string): boolean => url.includes("//127.0.0.1:");
 
 export const realHost = {
+  hasWebSockets: true,
   busyMs: () => performance.eventLoopUtilization().active,
   sha256: (bytes) => createHash("sha256").update(bytes).digest(),
   aliasOf: (url) => (url.startsWith("http:") && onLoopback(url) ? url.replace("127.0.0.1", "localhost") : undefined),

@@ -86,7 +86,8 @@ export class HttpClient {
   /** Each message is one line. The member closes the connection without a close frame, so its end proves nothing. */
   async *#overWebSocket({ path, headers, body, signal }: Request): AsyncGenerator<Piece, undefined> {
     const { WebSocket } = await import("ws");
-    const socket = new WebSocket(new URL(path, this.#url), { headers, maxPayload: 0 });
+    const protocols = headers["sec-websocket-protocol"]?.split(",");
+    const socket = new WebSocket(new URL(path, this.#url), protocols, { headers, maxPayload: 0 });
     // The waits below report errors. `terminate` causes one more while the socket connects.
     socket.on("error", () => undefined);
     const closed = new AbortController();

@@ -187,7 +187,9 @@ function exercisesOf(
   const isSmall = pace.exercisedPercent < 100;
   const isOwn = abilities.has("ownMember");
   const fits = (name: ExerciseName): boolean =>
-    name === "v2" ? isOwn && !hasUsers : !hasUsers || (name !== "rights" && name !== "asRoot");
+    name === "v2" || name === "httpOptions"
+      ? isOwn && !hasUsers
+      : !hasUsers || (name !== "rights" && name !== "asRoot");
   const mayChangeTokens = !hasUsers && topic.config?.tokenTtlSeconds === undefined;
   const isPossible: { readonly [Name in Procedure]?: boolean } = {
     restore: isOwn,
@@ -196,10 +198,14 @@ function exercisesOf(
   };
   const possible = procedureNames.filter((name) => isPossible[name] ?? true);
   const during = [...new Set(topic.exercises)].filter(fits);
+  // The seeds of etcd, which lacks this exercise, do not depend on it.
+  const streamOf = (name: ExerciseName): Random => (name === "httpOptions" ? random.fork(name) : random);
   const isDue = (position: number): boolean => position % parts === part;
   return {
     during: isSmall ? someOf(random, during, 3) : during,
-    after: exerciseNames.filter((name, at) => (withProbability(random, percents.after) || isDue(at)) && fits(name)),
+    after: exerciseNames.filter(
+      (name, at) => (withProbability(streamOf(name), percents.after) || isDue(at)) && fits(name),
+    ),
     pauseMs: anyMagnitude(random, { min: isSmall ? 80 : 10, max: 320 }),
     gatewayPercent: hasUsers ? 0 : oneOf(random, [0, 30, 80]),
     // A crash is the cheapest of them, because it waits for no shutdown.
@@ -215,6 +221,11 @@ function exercisesOf(
 
 function flagsFor(exercises: PlannedExercises | undefined): readonly string[] {
   if (exercises === undefined) return [];
-  // At the default cost, hashing passwords would take most of the time.
-  return ["--bcrypt-cost=4", ...([...exercises.during, ...exercises.after].includes("v2") ? ["--enable-v2=true"] : [])];
+  const has = (name: ExerciseName): boolean => [...exercises.during, ...exercises.after].includes(name);
+  return [
+    // At the default cost, hashing passwords would take most of the time.
+    "--bcrypt-cost=4",
+    ...(has("v2") || has("httpOptions") ? ["--enable-v2=true"] : []),
+    ...(has("httpOptions") ? ["--enable-pprof=true"] : []),
+  ];
 }

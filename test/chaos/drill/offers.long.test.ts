@@ -23,7 +23,7 @@ import { exerciseNames } from "../../../scenarios/plan/exercises.ts";
 import { defragmentAtStart, profiles, type WorldProfile } from "../../../scenarios/plan/profile.ts";
 import { PlanSearch } from "../../../scenarios/search/plan-search.ts";
 import { ExerciseRun } from "../../../scenarios/server/etcd/exercise/exercise-run.ts";
-import type { ExercisedCluster } from "../../../scenarios/server/etcd/exercise/story/exercised-cluster.ts";
+import type { ExercisedCluster, MemberLink } from "../../../scenarios/server/etcd/exercise/story/exercised-cluster.ts";
 import { askForSettings } from "../../../scenarios/server/etcd/member-settings.ts";
 import { requestOf } from "../../../scenarios/session/convert.ts";
 import { ObservedState } from "../../../scenarios/session/observed-state.ts";
@@ -41,9 +41,7 @@ const otherCalls: Reasons = [
 ];
 
 const otherRoutes: Reasons = [
-  [/^\/v3\/?$/, "they are the prefix of the gateway's routes"],
   [/^\/(members|raft|faultline\/founders)$/, "they are on the peer port, where the other members use them"],
-  [/^\/(debug\/pprof|v2\/stats\/leader)$/, "no check knows their right answers"],
 ];
 
 /** Flags that no generated plan has. */
@@ -141,6 +139,24 @@ const comparedPaths = sourceFiles(["chaos/member/http", "chaos/member/web", "cha
   .flatMap(({ code }) => code.match(/(?<=")\/[a-z][\w/]*(?=")/g) ?? []);
 const matchedPaths = ["/", "/livez", "/readyz", "/v2/members"];
 const offeredRoutes = [...jsonRoutes.keys(), ...comparedPaths, ...matchedPaths];
+/** The query fields and headers that the handlers read. */
+const readOption =
+  /(?<=(?:(?:searchParams|query|form)\.(?:get|getAll|has)\(|\bflag\(|Of\(form, |headers\[)")[\w-]+|(?<=[^#]\bheaders\.)[a-z]+\b(?!\()/g;
+const offeredOptions = sourceFiles(["chaos/member"])
+  .filter(({ path }) => /member\/(http\/|web\/|v2\/|calls\/health)/.test(path))
+  .flatMap(({ code }) => code.match(readOption) ?? []);
+const otherOptions: Reasons = [[/^x-server-/, "a stock etcd sends them to the peer port"]];
+
+const withNotedOptions = (link: MemberLink): MemberLink => ({
+  ...link,
+  http(request) {
+    const { path, body, headers, protocol } = request;
+    const fields = new URLSearchParams(`${path.split("?")[1] ?? ""}&${path.startsWith("/v2/keys") ? body : ""}`);
+    for (const name of [...fields.keys(), ...Object.keys(headers)]) used.add(name);
+    if (protocol === "webSocket") used.add("upgrade");
+    return link.http(request);
+  },
+});
 const roundsMax = 40;
 
 beforeAll(async () => {
@@ -154,7 +170,10 @@ beforeAll(async () => {
     for (const { input } of methods.filter((each) => each.path === path))
       note(path, fromBinary(input, encodeRequest(request)));
   }
-  await using cluster = await startCluster({ flags: ["--enable-v2", "--bcrypt-cost=4"], timeoutMs: 240_000 });
+  await using cluster = await startCluster({
+    flags: ["--enable-v2", "--enable-pprof", "--bcrypt-cost=4"],
+    timeoutMs: 240_000,
+  });
   const unsupported = (): never => {
     throw new Error("this test has no procedures");
   };
@@ -162,7 +181,9 @@ beforeAll(async () => {
     ...realHost,
     nowMs: () => performance.now(),
     later: (delayMs, work) => void setTimeout(work, delayMs).unref(),
-    links: cluster.members.map(({ name, endpoint }) => linkTo({ name, clientUrl: endpoint }, undefined)),
+    links: cluster.members.map(({ name, endpoint }) =>
+      withNotedOptions(linkTo({ name, clientUrl: endpoint }, undefined)),
+    ),
     hasCertificates: false,
     isOwn: true,
     running: () => cluster.members.map(({ name }) => name),
@@ -199,6 +220,11 @@ test("the search sends every call with every field, or has a reason", () => {
 
 test("the search requests every HTTP route, or has a reason", () => {
   expect(unexplained(offeredRoutes, used, otherRoutes)).toEqual([]);
+});
+
+test("the search sends every query field and header of the HTTP interfaces, or has a reason", () => {
+  expect(offeredOptions).toEqual(expect.arrayContaining(["exclude", "noValueOnSuccess", "cookie", "grpc-timeout"]));
+  expect(unexplained(offeredOptions, used, otherOptions)).toEqual([]);
 });
 
 test.skipIf(whyNoStockEtcd !== undefined)(

@@ -50,7 +50,7 @@ test("a run of the member with faults has one digest in the checkout and in a co
     runWith(copyOfPackage(), "--guest", "native"),
   ]);
   expect(first).toMatchObject({ verdict: "holds", digest: expect.stringMatching(/^\w{16}$/), fileSystem: "posix" });
-  expect(first.untested).toContainEqual(expect.objectContaining({ name: "leaks" }));
+  expect(first.untested).not.toContainEqual(expect.objectContaining({ name: "leaks" }));
   expect(first.untested).not.toContainEqual(expect.objectContaining({ kind: "fault" }));
   expect(first.builds[0].native.files).toContainEqual({ name: "etcd.cjs", hash: first.builds[0].hash });
   expect(second).toEqual(first);

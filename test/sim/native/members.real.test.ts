@@ -1,14 +1,17 @@
 /*
  * The targets `faultline-native` and `etcd` of the simulator: how they find their programs, and what their plans record.
  */
+
 import { chmodSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, assert, beforeEach, expect, test, vi } from "vitest";
+import { exerciseNames, procedureNames } from "../../../scenarios/plan/exercises.ts";
+import { PlanSearch } from "../../../scenarios/search/plan-search.ts";
 import { guestOfTarget, withPresentBuilds } from "../../../sim/campaign/guest-targets.ts";
 import { withRecordedBuilds } from "../../../sim/campaign/recorded-builds.ts";
 import { programOf } from "../../../sim/guest/servers/etcd/etcd-program.ts";
 import { subjectOf } from "../../../sim/guest/subject-of.ts";
-import { whyNotSimulated } from "../../../sim/guest/world/profile.ts";
+import { SimRandom } from "../../../sim/random.ts";
 import { whyNoStockEtcd } from "../../chaos/stock-etcd.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { whyNotNative } from "./native.ts";
@@ -59,10 +62,21 @@ test("a plan names the binary on which it ran, and takes no other in silence", a
   expect(() => withRecordedBuilds(plan)).toThrow("/gone/etcd is no longer the build 0");
 });
 
-test("the search of the member plans no lost disk, which the simulator would skip", () => {
+test("a short search of the member has each loss of a disk, each exercise and procedure, and the ends of its topics", () => {
   const builds = [{ source: "faultline", command: "faultline", version: "0", hash: "0", native }];
-  const { planOf, searched } = subjectOf({ builds });
-  const faults = Array.from({ length: 100 }, (_, seed) => planOf(searched, seed).faults).flat();
-  expect(faults.filter(({ fault }) => fault.fault === "copyDisk")).toEqual([]);
-  expect(whyNotSimulated({ fault: "wipeDisk", target: "n1" }, true)).toMatch(/lack the ability "old disk"/);
+  const { searched: scenario, profile } = subjectOf({ builds });
+  const search = new PlanSearch({
+    scenario,
+    profile,
+    firstSeed: 1,
+    seedStep: 1,
+    randomOf: (seed) => new SimRandom(seed),
+  });
+  const plans = Array.from({ length: 24 }, () => search.next());
+  const faults = plans.flatMap((plan) => plan.faults.map(({ fault }) => fault.fault));
+  expect(faults).toEqual(expect.arrayContaining(["restoreDisk", "rollBackDisk", "damageLog", "wipeDisk", "stall"]));
+  expect(new Set(plans.flatMap(({ exercises }) => exercises?.after ?? []))).toEqual(new Set(exerciseNames));
+  expect(new Set(plans.flatMap(({ exercises }) => exercises?.procedures ?? []))).toEqual(new Set(procedureNames));
+  const leaving = plans.find(({ features }) => features?.includes("faults-of/leaving-members"));
+  expect(leaving?.faults.map(({ fault }) => fault.fault)).toContain("killAll");
 });

@@ -29,6 +29,7 @@ import { someOf, withProbability } from "../../../random-values.ts";
 import { administration, disarmAlarms } from "./administration.ts";
 import { hasShortTokens, withAuthentication } from "./authentication.ts";
 import { backups, download } from "./backups.ts";
+import { httpOptions } from "./http/options.ts";
 import { keys, refusedRead } from "./keys.ts";
 import { leases } from "./leases.ts";
 import { monitoring } from "./monitoring.ts";
@@ -72,10 +73,18 @@ const exerciseOf: { readonly [Name in ExerciseName]: Exercise } = {
   v2,
   oddRequests,
   asRoot,
+  httpOptions,
 };
 
 /** These change or measure the whole cluster, so they run after the others, one at a time. */
-const inTurn: readonly ExerciseName[] = ["administration", "rights", "oddRequests", "asRoot", "monitoring"];
+const inTurn: readonly ExerciseName[] = [
+  "administration",
+  "rights",
+  "oddRequests",
+  "asRoot",
+  "httpOptions",
+  "monitoring",
+];
 const attemptsMax = 3;
 /** The newest facts are the most likely to be lost. */
 const factsVerifiedMax = 24;

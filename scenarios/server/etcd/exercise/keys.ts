@@ -109,7 +109,8 @@ export const keys: Exercise = function* (story) {
     }
   }
   if (story.stage.isCalm && story.affords(story.stage.isSmall ? 20 : 50)) yield* manyRefusals(story, prefix);
-  if (story.stage.isCalm && (!story.stage.isSmall || story.chance(20))) yield* largestWrites(story, `${prefix}largest`);
+  if (story.stage.isCalm && (!story.stage.isSmall || story.affords(80)))
+    yield* largestWrites(story, `${prefix}largest`);
   yield* story.keep(function* (member: MemberApi) {
     const { kvs } = yield* member.call(KV.method.range, prefixRange(prefix));
     expectEqual("keys-differ", `the keys below ${prefix} at ${member.name}`, kvs.map(plainOf), sorted());

@@ -32,9 +32,7 @@ interface Controls {
 export function* timeSkipperOf(story: Story): Work<Controls["skipTime"] | undefined> {
   const { skipTime } = story.stage.cluster;
   if (skipTime === undefined) story.stage.skip("only the simulator can skip minutes");
-  if (yield* hasRecentRules(story)) return skipTime;
-  if (skipTime !== undefined) story.stage.skip("it needs the jobs of etcd 3.7");
-  return undefined;
+  return (yield* hasRecentRules(story)) ? skipTime : undefined;
 }
 
 export function* outlastSlowTimers(story: Story, { skipTime, restart }: Controls): Work {

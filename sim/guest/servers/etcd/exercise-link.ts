@@ -85,7 +85,7 @@ function overGrpc(request: GrpcRequest, client: GrpcClient, later: Later): Sourc
 
 function overHttp({ verb, path, headers, body }: HttpRequest, options: GrpcClientOptions): Source<Piece> {
   const inbox = new Inbox<Piece>(options.later);
-  const reader = new ResponseReader(inbox);
+  const reader = new ResponseReader(inbox, verb !== "HEAD");
   const socket = options.dial({ data: (bytes) => reader.read(bytes), closed: () => inbox.end("the connection ended") });
   const fields = Object.entries({ host: options.authority, "content-length": Buffer.byteLength(body), ...headers });
   const head = [`${verb} ${path} HTTP/1.1`, ...fields.map((field) => field.join(": "))];
@@ -96,13 +96,15 @@ function overHttp({ verb, path, headers, body }: HttpRequest, options: GrpcClien
 /** Reads one response, which has a length or consists of chunks. Source: RFC 9112 §6, §7.1. */
 class ResponseReader {
   readonly #inbox: Inbox<Piece>;
+  readonly #hasBody: boolean;
   readonly #decoder = new StringDecoder();
   #unread = Buffer.alloc(0);
   #head: { readonly status: number; readonly isChunked: boolean } | undefined;
   /** Of the body, or of the current chunk. */
   #missingBytes = 0;
 
-  constructor(inbox: Inbox<Piece>) {
+  constructor(inbox: Inbox<Piece>, hasBody: boolean) {
+    this.#hasBody = hasBody;
     this.#inbox = inbox;
   }
 
@@ -119,6 +121,7 @@ class ResponseReader {
       this.#head = { status: Number(head.split(" ")[1]), isChunked: /^transfer-encoding: chunked/im.test(head) };
       this.#missingBytes = Number(/^content-length: (\d+)/im.exec(head)?.[1] ?? 0);
       this.#inbox.add({ status: this.#head.status, text: "" });
+      if (!this.#hasBody) this.#inbox.end();
     } else if (this.#missingBytes > 0) {
       const part = this.#unread.subarray(0, this.#missingBytes);
       if (part.length === 0) return false;

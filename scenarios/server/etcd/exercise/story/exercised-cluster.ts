@@ -16,6 +16,8 @@ export interface ExercisedCluster {
   readonly links: readonly MemberLink[];
   /** The links present a certificate, which is that of root if the plan has users. */
   readonly hasCertificates: boolean;
+  /** Absent: the links send each HTTP request over HTTP/1.1. */
+  readonly hasWebSockets?: true;
   /** The members are Faultline's. */
   readonly isOwn: boolean;
   /** The members whose processes run, including learners. */

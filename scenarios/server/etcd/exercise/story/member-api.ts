@@ -19,7 +19,7 @@ import {
   toJsonString,
 } from "../../../../../core/wire/any-message.ts";
 import { gatewayPaths } from "../../../../../core/wire/gateway-paths.ts";
-import { readAll, type Signal, type Source, start, type Work, waitFor } from "../../../../drive/work.ts";
+import { readAll, readUntil, type Signal, type Source, start, type Work, waitFor } from "../../../../drive/work.ts";
 import { oneOf, someOf, withProbability } from "../../../../random-values.ts";
 import type { ExercisedCluster, MemberLink, Piece, Protocol } from "./exercised-cluster.ts";
 import { fieldsText, type Journal } from "./journal.ts";
@@ -42,6 +42,8 @@ export interface CallOptions {
 }
 
 export interface HttpOptions extends CallOptions {
+  /** Absent: a random one. */
+  readonly protocol?: Protocol;
   readonly body?: string;
   readonly headers?: { readonly [name: string]: string };
 }
@@ -146,6 +148,20 @@ export class MemberApi {
     }
   }
 
+  /** Returns the first lines of a response that may never end, or fewer if it does. @throws CallFailed */
+  *httpLines(verb: string, path: string, count: number, options: HttpOptions = {}): Work<readonly string[]> {
+    const what = `${verb} ${path} at ${this.name}`;
+    this.#options.journal?.add("call", what, { method: verb, request: path });
+    const pieces = this.#send(verb, path, options, ["http2"]);
+    const lines: string[] = [];
+    try {
+      yield* readUntil({ ...linesOf(pieces), close: pieces.close }, ({ text }) => lines.push(text) >= count);
+    } catch (error) {
+      throw failureOf(what, error);
+    }
+    return lines;
+  }
+
   #routeOf({ name, parent }: DescMethod): string | undefined {
     const { random, gatewayPercent, cluster } = this.#options;
     // The gateway does not pass on the certificate of a client.
@@ -224,7 +240,9 @@ export class MemberApi {
     const hasOthers = cluster.isOwn && !cluster.hasCertificates;
     return this.#limited(options, () =>
       this.session.link.http({
-        protocol: hasOthers && withProbability(random, 20 * others.length) ? oneOf(random, others) : "http1",
+        protocol:
+          options.protocol ??
+          (hasOthers && withProbability(random, 20 * others.length) ? oneOf(random, others) : "http1"),
         windowBytes: [oneOf(random, [1_024, 65_535, 2 ** 20]), oneOf(random, [16_384, 2 ** 20])],
         verb,
         path,

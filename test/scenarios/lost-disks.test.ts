@@ -1,0 +1,50 @@
+/*
+ * The replacement of a member that has lost its disk, on a fake member in virtual time.
+ */
+import { expect, test } from "vitest";
+import { atOnce, launch, ready, type Work } from "../../scenarios/drive/work.ts";
+import { LostDisks, type MemberDisks } from "../../scenarios/server/etcd/lost-disks.ts";
+import { virtualClock } from "./drive/virtual-clock.ts";
+
+/** Wipes n1, and starts it once for each entry of `healings`. Returns the remarks on each start. */
+function startsOf(member: "ends" | "creates a log" | "hangs", hasMajority: boolean, healings: readonly boolean[]) {
+  const { nowMs, later, run } = virtualClock();
+  const expectedEnds: boolean[] = [];
+  const unused = (): never => expect.unreachable();
+  const disks: MemberDisks = {
+    ...{ nowMs, later, copy: unused, restore: unused, changeLog: unused },
+    wipe: () => atOnce(),
+    stateOf: () => (member === "ends" && nowMs() >= 1_000 ? "down" : "running"),
+    hasLog: () => member === "creates a log" && nowMs() >= 1_000,
+    expectEnd: (_, isExpected) => void expectedEnds.push(isExpected),
+  };
+  const lost = new LostDisks(disks, {
+    hasMajority: () => ready(hasMajority),
+    replace: (name) => ready({ members: [name], detail: "" }),
+  });
+  const remarks: string[] = [];
+  function* steps(): Work {
+    yield* lost.faults.wipeDisk?.("n1") ?? unused();
+    for (const isHealing of healings) remarks.push((yield* lost.replaceWiped(["n1", "n2"], { isHealing })).join());
+  }
+  launch(steps());
+  run();
+  return { remarks, expectedEnds, endMs: nowMs() };
+}
+
+const replaced = "n1 refused to start on an empty disk and was removed and added again";
+
+test("a member that refuses its empty disk is replaced once", () => {
+  expect(startsOf("ends", true, [false, false]).remarks).toEqual([replaced, ""]);
+});
+
+test("without a majority, only a healing tries the replacement", () => {
+  expect(startsOf("ends", false, [false, true]).remarks).toEqual([expect.stringContaining("replaced yet"), replaced]);
+});
+
+test.each([
+  ["creates a log", 1_000],
+  ["hangs", 60_000],
+] as const)("a member that %s is not replaced, and its later end has no excuse", (member, endMs) => {
+  expect(startsOf(member, true, [true, true])).toEqual({ remarks: ["", ""], expectedEnds: [true, false], endMs });
+});
