@@ -25,6 +25,7 @@ jobs:
           - native
           - crash-tests
           - services
+          - clients
           - commands
           - store-commands
           - worlds
@@ -45,6 +46,8 @@ jobs:
       - run: git config --global --add safe.directory "$PWD"
       - run: bash .ci/install-packages
       - run: npm ci
+      - if: matrix.part == 'clients'
+        run: sudo apt-get install -q -y python3-requests python3-redis postgresql
       - run: npm run test:long -- ${{ matrix.part }}
 
   pack:

@@ -12,6 +12,7 @@ import { linesOfAccount } from "../explain/account-text.ts";
 import { causesOfCampaign, failingCausesOf, type JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { type Cause, type ListedRun, linesOfCause, runsText } from "../explain/campaign/causes.ts";
 import { linesOfCoverage } from "../explain/campaign/coverage.ts";
+import { countOfDoubts, linesOfDoubts } from "../explain/doubt-text.ts";
 import { explanationOf, shortened, storedExplanationOf } from "../explain/explanation.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { linesOfUntestedCount, linesOfUntestedReasons } from "../explain/untested-text.ts";
@@ -63,6 +64,7 @@ export function linesOfEnding(
     ...judgement.untested.filter((it) => isCutOff(it) && !it.isRequired).map(({ reason }) => `limit    ${reason}`),
     ...notes,
     ...linesOfAccount(judgement.account),
+    ...linesOfDoubts(judgement),
     ...linesOfVerdict(campaign, ending),
   ];
 }
@@ -110,6 +112,7 @@ function figuresOf({ planned = 0, judgement }: JudgedCampaign, { runsMs, shards 
     shards === undefined ? runs : `${runs} of ${amountText(shards, "shard")}`,
     `${countText(failures)} failed`,
     ...(judgement.expected === 0 ? [] : [`${countText(judgement.expected)} violated as expected`]),
+    ...countOfDoubts(judgement),
     ...(excused === 0 ? [] : [`${countText(excused)} excused`]),
     ...(lacking === 0 ? [] : [`${countText(lacking)} tested too little`]),
     // `runsMs` leaves out builds and trials, so it would mislead without a run.

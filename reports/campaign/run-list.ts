@@ -15,6 +15,7 @@ import {
   toldCausesOf,
 } from "../../scenarios/findings/causes.ts";
 import { knownCausesOf, testedTooLittle } from "../../scenarios/findings/judgement.ts";
+import { doubtsIn } from "../../scenarios/findings/untested.ts";
 import { ranCommands, simulatesOwnCore } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunCause, RunResult } from "../../scenarios/run.ts";
@@ -55,7 +56,7 @@ export class RunList {
   readonly #counts = new Map<string, number>();
   /** The same, with the causes of the trial as one group, and with undecided runs. */
   readonly #kept = new Map<string, number>();
-  /** The causes that a run of a folder shows in its directory. */
+  /** The causes and doubts that a run of a folder shows in its directory. */
   readonly #replayable = new Set<string>();
   readonly #examples = new Map<string, Example & { readonly size: number }>();
   readonly #printed = new Set<string>();
@@ -111,13 +112,16 @@ export class RunList {
   /** @returns the run with its causes and its directory; undefined for a passed run of a simulated search */
   async add(finished: FinishedRun, { world, extent }: Stage): Promise<(ListedRun & { readonly run: Run }) | undefined> {
     if (finished.isRepeat) this.#markRepeated(finished.run);
-    if (passes(finished.run) && world.repeatsExactly && typeof extent !== "number") {
+    const doubts = doubtsIn(finished.run).filter(({ name }) => !this.#replayable.has(name));
+    for (const { name } of doubts) this.#replayable.add(name);
+    if (passes(finished.run) && doubts.length === 0 && world.repeatsExactly && typeof extent !== "number") {
       this.#counter.count(finished.run);
       return undefined;
     }
     const run = this.#withCauses(finished.run);
     const { plan } = run;
-    const isKept = this.#decideDirectory(run, world, finished.isWanted === true) && plan !== undefined;
+    const isKept =
+      (this.#decideDirectory(run, world, finished.isWanted === true) || doubts.length > 0) && plan !== undefined;
     let listed: ListedRun;
     try {
       listed = isKept

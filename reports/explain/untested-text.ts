@@ -10,10 +10,10 @@ import { shortened } from "./explanation.ts";
 import { groupBy } from "./groups.ts";
 
 /** For example "fault kill: n1 is down already (2 times)". */
-export function untestedText({ kind, name, reason, count = 1 }: Untested): string {
+export function untestedText({ kind, name, reason, count = 1, replay }: Untested): string {
   if (kind === "point") return `${amountText(count, kind)} with ${name}: ${reason}`;
   const subject = kind === "interruption" || kind === "setting" || kind === "flag" ? kind : `${kind} ${name}`;
-  return `${subject}: ${reason}${count > 1 ? ` (${count} times)` : ""}`;
+  return `${subject}: ${reason}${count > 1 ? ` (${count} times)` : ""}${replay ? `; replay: ${replay}` : ""}`;
 }
 
 const linesMax = 10;
@@ -48,8 +48,8 @@ export function linesOfUntestedReasons(
     !isRequired &&
     !isLasting &&
     (kind === "check" || kind === "point" || (isSearch && (kind === "fault" || kind === "setting")));
-  const isProblem = ({ reason }: Untested): boolean =>
-    problems.some((problem) => (problem.reason ?? problem.check?.detail) === reason);
+  const isProblem = ({ kind, reason }: Untested): boolean =>
+    kind === "doubt" || problems.some((problem) => (problem.reason ?? problem.check?.detail) === reason);
   return verdict === "violated" ? [] : linesOfUntested(untested.filter((it) => !isOnlyCounted(it) && !isProblem(it)));
 }
 
@@ -59,7 +59,7 @@ const namesLengthMax = 100;
 export function linesOfUntestedCount(untested: readonly Untested[]): string[] {
   // The verdict of an interrupted command says so.
   const kinds = groupBy(
-    untested.filter(({ kind }) => kind !== "interruption"),
+    untested.filter(({ kind }) => kind !== "interruption" && kind !== "doubt"),
     ({ kind }) => kind,
   );
   const parts = kinds.map(([kind, entries]) => {

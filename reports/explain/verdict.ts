@@ -24,6 +24,7 @@ import { faultlineLine } from "../command-line.ts";
 import { exitCodes } from "../exit-code.ts";
 import { amountText, countText, durationText } from "../html.ts";
 import { linesOfAccount } from "./account-text.ts";
+import { countOfDoubts, linesOfDoubts } from "./doubt-text.ts";
 import { drillTrialText } from "./drill-trial.ts";
 import { type ExplainableRun, type Explanation, explanationOf, linesOfExplanation, shortened } from "./explanation.ts";
 import { groupBy } from "./groups.ts";
@@ -142,7 +143,7 @@ export function headlineOf(run: Omit<RunResult, "plan" | "history">, word: strin
     run.unavailableMs === undefined
       ? ""
       : `, longest time without an acknowledged write ${durationText(run.unavailableMs)}`;
-  return `${word.padEnd(8)} ${run.scenario} ${origin}${run.varied && !ranCommands(run) ? ", varied," : ""} on ${run.target}: ${size}, ${durationText(run.wallMs)}${gap}`;
+  return `${word.padEnd(8)} ${run.scenario} ${origin}${run.varied && !ranCommands(run) ? ", varied," : ""} on ${run.target}: ${[size, ...countOfDoubts(run)].join(", ")}, ${durationText(run.wallMs)}${gap}`;
 }
 
 /** The explanation of the first violation, and one line for each other violated check and each reason of `unknown`. */
@@ -191,6 +192,7 @@ export function linesOfRun(run: ExplainableRun, runDirectory: string | undefined
       ...[...(account.runs === 0 ? [] : linesOfAccount(account)), ...reasons].map((line) => `  ${line}`),
       ...linesOfTested([run]),
     ]),
+    ...linesOfDoubts(run),
     ...linesOfUntestedCount(untested),
   ];
 }

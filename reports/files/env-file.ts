@@ -3,7 +3,6 @@
  * than its author believes.
  */
 
-import { UsageError } from "../exit-code.ts";
 import { readTextFile } from "./text-file.ts";
 
 /** One line `NAME=value`. */
@@ -18,15 +17,15 @@ export interface Assignment {
 const statement =
   /[^\S\n]*(?:(?:export[^\S\n]+)?([\w.-]+)[^\S\n]*=[^\S\n]*("[^"]*"|'[^']*'|`[^`]*`|[^#\n]*))?([^\n]*)(?:\n|$)/g;
 
-/** Returns the assignments in the order of the file. @throws UsageError with the file and the line */
+/** Returns the assignments in the order of the file, and warns of each line that may not mean what its author wants. */
 export function readEnvFile(path: string): readonly Assignment[] {
   const text = readTextFile(path).replace(/\r\n?/g, "\n");
   return [...text.matchAll(statement)].flatMap(({ 1: name, 2: written = "", 3: rest = "", index }) => {
     const place = `${path}:${text.slice(0, index).split("\n").length}`;
     const problem = problemOf(name, written, rest);
-    if (problem !== undefined) throw new UsageError(`${place}: ${problem}`);
+    if (problem !== undefined) process.stderr.write(`faultline: ${place}: ${problem}\n`);
     if (name === undefined) return [];
-    if (/^["'`]/.test(written)) {
+    if (/^(["'`]).*\1$/s.test(written)) {
       const inner = written.slice(1, -1);
       return { name, place, value: written.startsWith('"') ? inner.replaceAll("\\n", "\n") : inner };
     }

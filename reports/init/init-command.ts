@@ -43,7 +43,11 @@ function init(name: string): number {
   if (!isFree) throw new UsageError(`${name} exists already: give another name, or move it aside`);
   const files = isStore
     ? [{ path, text: storeTemplate(), mode: 0o666 }]
-    : Object.entries(folderTemplate).map(([command, text]) => ({ path: join(path, command), text, mode: 0o777 }));
+    : Object.entries(folderTemplate).map(([file, text]) => ({
+        path: join(path, file),
+        text,
+        mode: file === ".env" ? 0o666 : 0o777,
+      }));
   createAll(files);
   const next = isStore
     ? `fill in its three numbered parts, then run ${faultlineLine(["sim", "--search-runs", "10", "--target", target])}`

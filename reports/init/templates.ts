@@ -7,8 +7,9 @@ import { join } from "node:path";
 
 const root = join(import.meta.dirname, import.meta.url.endsWith(".js") ? "../../.." : "../..");
 
-/** The commands of a first folder, by name. They need only sh and coreutils, and hold under all faults. */
+/** The files of a first folder, by name. Its commands need only sh and coreutils, and hold under all faults. */
 export const folderTemplate = {
+  ".env": "# A failure that may or may not be a bug makes the verdict unknown.\nstrict=true\n",
   first_create: `#!/bin/sh -e
 # Prepares the data in the working directory, /data. No fault hits this command.
 echo 0 >counter

@@ -49,6 +49,10 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "argument
   readonly identity?: string;
   /** For a test command: the fault with which its `identity` ends. */
   readonly trigger?: Trigger;
+  /** With `trigger`: the rest of its `identity`. */
+  readonly complaint?: string;
+  /** The test command that has failed. */
+  readonly command?: string;
   /** For a crash or an exception: the parts of its `identity`, by which a recorded cause is recognized. */
   readonly signature?: Signature;
   /** For a halt in the simulator: the functions in which goroutines are blocked. */

@@ -19,7 +19,7 @@ import type { RunResult } from "../run.ts";
 import { type Account, accountOf, type Extent } from "./account.ts";
 import { tallyOfRun } from "./run-tally.ts";
 import type { Tally } from "./tally.ts";
-import { isCutOff, sumUntested, type Untested } from "./untested.ts";
+import { doubtsIn, isCutOff, sumUntested, type Untested } from "./untested.ts";
 
 export type JudgedRun = Pick<
   RunResult,
@@ -36,6 +36,7 @@ export type JudgedRun = Pick<
   | "excused"
   | "scope"
   | "known"
+  | "repeat"
 >;
 
 /** Passed runs of one scenario that are only counted. */
@@ -257,7 +258,9 @@ function untestedOf({ runs, unlisted = [], untested = [] }: Work, verdict: Verdi
     .flatMap((run) => run.untested ?? [])
     .filter(({ kind, name }) => kind !== "check" || !tested.has(name))
     .map(({ isRequired, ...entry }) => (isRequired && verdict !== "holds" ? { ...entry, isRequired } : entry));
-  const all = sumUntested([...untested.filter(({ isRequired }) => !isRequired), ...ofRuns]);
+  // Of equal doubts, the last one stays.
+  const kept = runs.flatMap((run) => (run.repeat ? doubtsIn(run).map((it) => ({ ...it, replay: run.repeat })) : []));
+  const all = sumUntested([...untested.filter(({ isRequired }) => !isRequired), ...ofRuns, ...kept.reverse()]);
   return all.sort((a, b) => (b.count ?? 1) - (a.count ?? 1));
 }
 

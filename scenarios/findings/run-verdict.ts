@@ -79,11 +79,13 @@ function gapsOf({ checks, history, plan, untested = [] }: CheckedRun): CheckResu
   const gaps: CheckResult[] = [];
   const required = untested.filter(({ isRequired }) => isRequired);
   if (required.length > 0) {
-    const texts = required.map(({ kind, name, reason }) => `the ${kind} ${name} was not tested: ${reason}`);
+    const texts = required.map(({ kind, name, reason }) =>
+      kind === "doubt" ? "strict=true allows no doubt" : `the ${kind} ${name} was not tested: ${reason}`,
+    );
     // A violation can end a run before its checks. Another run may get further.
     const isCutShort =
       checks.some(({ verdict }) => verdict === "violated") && required.every(({ kind }) => kind === "check");
-    const detail = texts.join("; ");
+    const detail = [...new Set(texts)].join("; ");
     gaps.push(
       isCutShort
         ? { ...lackingResult(evidenceCheck, detail), isRequired: true }

@@ -18,7 +18,8 @@ export interface Untested {
     | "flag"
     | "test"
     | "file"
-    | "error";
+    | "error"
+    | "doubt";
   /** For example the name of the check, the fault or the file. */
   readonly name: string;
   /** Why it was not tested, and the remedy if there is one. It begins in lower case. */
@@ -31,7 +32,23 @@ export interface Untested {
   readonly isLasting?: true;
   /** The target has nothing that this check could judge. The run accounts for it, but no report lists it. */
   readonly doesNotApply?: true;
+  /** For a doubt of a whole command: the command line that repeats one of its runs. */
+  readonly replay?: string | undefined;
+  /** The service that fails without any fault, if the entry is about one. */
+  readonly failingService?: string;
 }
+
+/** A failure that may or may not be a bug. The setting `strict` has no other effect than this one. */
+export function doubtOf(
+  { isStrict }: { readonly isStrict?: true | undefined },
+  name: string,
+  reason: string,
+): Untested {
+  return { kind: "doubt", name, reason, isLasting: true, ...(isStrict && { isRequired: true }) };
+}
+
+export const doubtsIn = ({ untested = [] }: { readonly untested?: readonly Untested[] }): Untested[] =>
+  untested.filter(({ kind }) => kind === "doubt");
 
 /** The name of the entries for work that `--search-s` has cut off. */
 export const timeLimitName = "time limit";
@@ -66,7 +83,9 @@ export function untestedIn(history: readonly HistoryEvent[]): Untested[] {
   return sumUntested(all);
 }
 
-export const keyOfUntested = ({ kind, name, reason }: Untested): string => `${kind}\n${name}\n${reason}`;
+/** One failure is one doubt, even if its runs have several reasons. */
+export const keyOfUntested = ({ kind, name, reason }: Untested): string =>
+  `${kind}\n${name}\n${kind === "doubt" ? "" : reason}`;
 
 /** Adds the counts of equal entries. */
 export function sumUntested(all: readonly Untested[]): Untested[] {

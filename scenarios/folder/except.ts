@@ -3,41 +3,22 @@
  */
 
 import type { Untested } from "../findings/untested.ts";
-import { type PointFaultKind, pointFaultKinds } from "../plan/folder-plan.ts";
+import type { PointFaultKind } from "../plan/folder-plan.ts";
+import { pointFaultTable } from "./point-fault-table.ts";
 
-/**
- * A kind of fault, the faults during a recovery, the default outages of more than ten seconds, EXDEV for /tmp, or the
- * copy of the files that each check gets.
- */
-export type Exclusion = PointFaultKind | "recovery" | "longOutage" | "separateTmp" | "separateChecks";
+/** The faults during a recovery, the default outages of more than ten seconds, EXDEV for /tmp, and `checks=separate`. */
+const others = { recovery: {}, longOutage: {}, separateTmp: { partOf: "failedWrite" }, separateChecks: {} } as const;
 
-/** These names leave out a broad kind without its special ones. */
-const narrowNames: { readonly [Kind in Exclusion]?: string } = {
-  kill: "plainKill",
-  partition: "plainPartition",
-  pause: "plainPause",
-};
+/** A kind of fault, or another part of a search. */
+export type Exclusion = PointFaultKind | keyof typeof others;
+
+const rows: { readonly [Kind in Exclusion]: Partial<typeof pointFaultTable.kill> } = { ...pointFaultTable, ...others };
 
 /** All that `except` can name for one service, or for all. */
 export const exclusions: readonly string[] = [
-  ...pointFaultKinds,
-  "recovery",
-  "longOutage",
-  "separateTmp",
-  "separateChecks",
-  ...Object.values(narrowNames),
+  ...Object.keys(rows),
+  ...Object.values(rows).flatMap(({ plainName = [], forms = [] }) => [plainName, forms].flat()),
 ];
-
-/** A list that names the broader kind also leaves out the special one. */
-const broaderKinds: { readonly [Kind in Exclusion]?: PointFaultKind } = {
-  failedRead: "failedWrite",
-  separateTmp: "failedWrite",
-  lostReply: "partition",
-  lateRequest: "partition",
-  peerPartition: "partition",
-  shutDown: "kill",
-  clockJump: "pause",
-};
 
 /** @param node absent: whether it is left out at all machines */
 export function isExcepted(
@@ -45,14 +26,15 @@ export function isExcepted(
   kind: Exclusion,
   node?: string,
 ): boolean {
-  const names = [kind, broaderKinds[kind] ?? kind, narrowNames[kind] ?? kind];
+  const { partOf = kind, plainName = kind, forms = [] } = rows[kind];
+  const names = [kind, partOf, plainName, ...forms];
   return names.some((name) => except.includes(name) || (node !== undefined && except.includes(`${node}.${name}`)));
 }
 
 /** The faults of services that the list leaves out without naming them. */
 export const impliedGapsOf = ({ except }: { readonly except: readonly string[] }): Untested[] =>
-  Object.entries(broaderKinds).flatMap(([name, broad]) => {
-    const narrow = narrowNames[broad];
-    if (narrow === undefined || !except.includes(broad) || except.includes(name)) return [];
-    return { kind: "fault", name, reason: `except=${broad} includes it; except=${narrow} does not`, isLasting: true };
+  Object.entries(rows).flatMap(([name, { partOf }]) => {
+    const plain = partOf && except.includes(partOf) && rows[partOf].plainName;
+    if (!plain || except.includes(name)) return [];
+    return { kind: "fault", name, reason: `except=${partOf} includes it; except=${plain} does not`, isLasting: true };
   });

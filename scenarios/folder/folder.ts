@@ -104,6 +104,9 @@ export const resemblesCommand = (name: string): boolean =>
 export const commandsOf = ({ commands }: Pick<TestFolder, "commands">, ...wanted: CommandKind[]): string[] =>
   wanted.flatMap((kind) => commands.filter((name) => kindOf(name) === kind));
 
+/** The commands that can run at the end, in their order. */
+export const finalChecksOf = (folder: TestFolder): string[] => commandsOf(folder, "finally", "eventually", "anytime");
+
 /** Whether the command makes the load. */
 export const isDriver = (name: string): boolean => kindOf(name)?.endsWith("_driver") === true;
 

@@ -12,6 +12,10 @@ export interface FolderSettings {
   readonly variables: { readonly [name: string]: string };
   /** See except.ts. */
   readonly except: readonly string[];
+  /** A doubt makes the verdict unknown. */
+  readonly isStrict?: true | undefined;
+  /** Whether each final check gets its own copy of the files. Absent: the runs without faults decide. */
+  readonly checks?: string;
   /** The time limit of each command. */
   readonly commandMs: number;
   /** The time that the services get for a start. */
@@ -26,9 +30,12 @@ export interface FolderSettings {
   readonly history?: HistorySettings;
 }
 
+const choices = { strict: ["true", "false"], checks: ["shared", "separate"] };
+
 /** The settings that are no variables. */
 export const settingNames = [
   "except",
+  ...Object.keys(choices),
   "commandMs",
   "startMs",
   "stopMs",
@@ -54,6 +61,9 @@ export function readSettings(
     const remedy = `use ${settingNames.join(", ")}, or a variable in capital letters`;
     return { problem: `${unknown} is no setting; ${didYouMean(unknown, settingNames, remedy)}` };
   }
+  for (const [name, values] of Object.entries(choices))
+    if (name in given && !values.some((it) => it === given[name]))
+      return { problem: `${name}=${given[name]} is not known; write ${name}=${values.join(` or ${name}=`)}` };
   const lengths = given["outageMs"]?.split("+");
   const times = [
     ...Object.entries({ commandMs, startMs, ...(stopMs !== undefined && { stopMs }) }),
@@ -82,14 +92,16 @@ export function readSettings(
   const ofHistory = readHistorySettings(given);
   if ("problem" in ofHistory) return ofHistory;
   const except = list ? list.split("+") : [];
-  const choices = [...exclusions, ...services];
-  const all = [...choices, ...services.flatMap((service) => exclusions.map((kind) => `${service}.${kind}`))];
+  const names = [...exclusions, ...services];
+  const all = [...names, ...services.flatMap((service) => exclusions.map((kind) => `${service}.${kind}`))];
   const wrong = except.find((name) => !all.includes(name));
   if (wrong === undefined)
     return {
       variables,
       except,
       ...stated,
+      ...(given["strict"] === "true" && { isStrict: true }),
+      ...(given["checks"] && { checks: given["checks"] }),
       ...(lengths && { outageMs: lengths.map(Number) }),
       ...(dateMs !== undefined && { dateMs }),
       ...(stopMs && { stopMs: Number(stopMs) }),
@@ -98,7 +110,7 @@ export function readSettings(
       startMs: Number(startMs),
     };
   const ofOne = services.length > 0 ? `, or name one fault of one service, as in ${services[0]}.kill` : "";
-  const remedy = didYouMean(wrong, all, `join some of ${choices.join(", ")} with +${ofOne}`);
+  const remedy = didYouMean(wrong, all, `join some of ${names.join(", ")} with +${ofOne}`);
   return { problem: `except: "${wrong}" is no fault and no service; ${remedy}` };
 }
 

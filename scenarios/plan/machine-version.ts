@@ -20,8 +20,7 @@
  *    A pause holds back the send at which it begins. Services have points during outages, and commands at their requests.
  *    After a long outage in the rounds of a folder, the checks wait as long again.
  *    A service has a writable root, and the caches of its runtime get no points.
- * 5. The checks of a folder share their files, unless the plan gives each its own copy.
- *    Native members of etcd get stalls and the check `leaks`, and Faultline's also lost disks and the procedure `restore`.
+ * 5. Native members of etcd get stalls and the check `leaks`, and Faultline's also lost disks and the procedure `restore`.
  */
 export type MachineVersion = 1 | 2 | 3 | 4 | 5;
 

@@ -33,10 +33,10 @@ import { storeTargetOf } from "./store-target.ts";
 export const namesGuest = (target = "faultline"): boolean =>
   namesFolder(target) || namesStore(target) || nativeMembers.has(target) || etcdSourcesOf(target).length > 0;
 
-/** Call it for a target other than Faultline's core. @throws UsageError */
-export function refuseWithoutInvariants(flags: { readonly withoutInvariants?: true }): void {
+/** Call it for a target other than Faultline's core. */
+export function warnOfWithoutInvariants(flags: { readonly withoutInvariants?: true }): void {
   if (flags.withoutInvariants)
-    throw new UsageError("--without-invariants applies only to Faultline's own core: leave it out");
+    process.stderr.write("faultline: --without-invariants applies only to Faultline's own core: leave it out\n");
 }
 
 /** Returns undefined for Faultline's own core. @throws UsageError */

@@ -9,6 +9,7 @@ import { repeatLine } from "../../reports/explain/repeat-line.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import type { CompiledScenario } from "../../reports/files/scenario-file/compile.ts";
 import { planOfFile, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
+import { doubtsIn } from "../../scenarios/findings/untested.ts";
 import type { Inquiry, Survey } from "../../scenarios/folder/search/points.ts";
 import { faultCountsOf } from "../../scenarios/history/figures.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
@@ -185,7 +186,7 @@ function forTask<Result>(task: RunTask, work: () => Result): Result {
 }
 
 function resultToSend(task: RunTask, mode: RunMode, run: RunResult<AnyPlan>): TaskOutcome["result"] {
-  const isKept = task.keep === true || run.verdict !== "holds";
+  const isKept = task.keep === true || run.verdict !== "holds" || doubtsIn(run).length > 0;
   const figures = run.history.length === 0 ? {} : { faultCounts: faultCountsOf(run.history) };
   return Object.assign(
     run,

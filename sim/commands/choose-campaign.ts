@@ -31,7 +31,7 @@ import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
 import { storeFaults } from "../../scenarios/store/search/store-scenario.ts";
 import { namesStore } from "../../scenarios/store/store-name.ts";
 import { defaultJobs } from "../campaign/default-jobs.ts";
-import { guestOfTarget, namesGuest, refuseWithoutInvariants } from "../campaign/guest-targets.ts";
+import { guestOfTarget, namesGuest, warnOfWithoutInvariants } from "../campaign/guest-targets.ts";
 import type { SearchOptions } from "../campaign/search/guided-search.ts";
 import {
   clusterBatches,
@@ -213,15 +213,15 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
   if (ofGuest !== undefined && !isGuestTarget(flags)) {
     throw new UsageError(`${ofGuest} applies only to a store file or a stock etcd: add --target, or leave it out`);
   }
-  if (isGuestTarget(flags)) refuseWithoutInvariants(flags);
+  if (isGuestTarget(flags)) warnOfWithoutInvariants(flags);
   if (flags.drills && isOfFolder(flags)) {
-    if (flags.target !== undefined && parseFolderTarget(flags.target).compose)
-      throw new UsageError(`leave --drills out: ${noContainersInDrills}`);
-    throw new UsageError(
-      `--drills does not apply to a folder, because real processes have other points: leave it out, and run faultline drill --target ${flags.target}`,
+    const remedy = parseFolderTarget(flags.target ?? "").compose
+      ? noContainersInDrills
+      : `run faultline drill --target ${flags.target}`;
+    process.stderr.write(
+      `faultline: --drills does not apply to a folder, because real processes have other points: ${remedy}\n`,
     );
-  }
-  if (flags.drills && (flags.shrink === false || flags.shrinkS === 0 || flags.shrinkRuns === 0))
+  } else if (flags.drills && (flags.shrink === false || flags.shrinkS === 0 || flags.shrinkRuns === 0))
     process.stderr.write("faultline: --drills tries only shrunk failures, and this command shrinks none\n");
   const [name, directory] = flags.excuse === undefined ? ["--known", flags.known] : ["--excuse", flags.excuse];
   if (directory !== undefined && resolve(directory) === resolve(flags.out ?? defaultOut)) {

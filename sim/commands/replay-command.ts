@@ -18,7 +18,7 @@ import type { DirectoryNode } from "../../scenarios/disk/file-tree.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
-import { refuseWithoutInvariants, withPresentBuilds } from "../campaign/guest-targets.ts";
+import { warnOfWithoutInvariants, withPresentBuilds } from "../campaign/guest-targets.ts";
 import { differencesOf, runFurtherSchedules } from "../campaign/other-system.ts";
 import { traceOnThread } from "../campaign/pool.ts";
 import { noteOnDigest, noteOnDrill, noteOnShrunk, readPlan, withRecordedCause } from "../campaign/read-plan.ts";
@@ -100,7 +100,7 @@ async function replay(path: string, flags: Flags): Promise<number> {
   const given = readPlan(path);
   const isRecorded = flags.build === "recorded";
   const plan = isRecorded ? readWithRecordedBuilds(path) : await withPresentBuilds(given, flags.target);
-  if (isGuestPlan(plan)) refuseWithoutInvariants(flags);
+  if (isGuestPlan(plan)) warnOfWithoutInvariants(flags);
   const scope = scopeOf(plan);
   const mode = { verify: flags.verify === true, invariants: flags.withoutInvariants !== true };
   const { untilMs, trace, goroutines: stacksOf, files } = flags;

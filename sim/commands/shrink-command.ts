@@ -28,7 +28,7 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { planFileText } from "../../scenarios/plan/plan-format.ts";
 import { toolVersion } from "../../scenarios/version.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
-import { refuseWithoutInvariants, withPresentBuilds } from "../campaign/guest-targets.ts";
+import { warnOfWithoutInvariants, withPresentBuilds } from "../campaign/guest-targets.ts";
 import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
 import { readWithRecordedBuilds } from "../campaign/recorded-builds.ts";
 import { showingCauseOf } from "../campaign/shrink-failure.ts";
@@ -94,7 +94,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const empty = flags.shrinkS === 0 ? "--shrink-s" : flags.shrinkRuns === 0 ? "--shrink-runs" : undefined;
   if (empty !== undefined) throw new UsageError(`${empty} 0 shrinks nothing: give more, or use faultline replay`);
   const plan = await planAt(path, flags);
-  if (isGuestPlan(plan)) refuseWithoutInvariants(flags);
+  if (isGuestPlan(plan)) warnOfWithoutInvariants(flags);
   process.stderr.write(`${worldLineOf(plan)}\n`);
   const mode = { verify: false, invariants: flags.withoutInvariants !== true };
   const progress = new Progress();

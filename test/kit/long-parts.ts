@@ -17,6 +17,7 @@ const patterns = {
   native: "sim/native/(attach|go|java|paged-lists|stack/.*)|(sim/images|workload|harness/languages)/.*",
   "crash-tests": "sim/folder/(crash|litmus|order|own|search|stores)",
   services: "sim/folder/(examples|outages)",
+  clients: "sim/folder/clients",
   commands: "harness/commands",
   "store-commands": "harness/store-commands",
   worlds: "harness/(worlds|flags/.*)",

@@ -3,15 +3,11 @@
  * supplies the periods of the faults. An age is the time before the error, and is infinite for what has never happened.
  */
 import { ActiveFaults, type FaultPeriod } from "../../findings/fault-periods.ts";
-import { countedKindOf } from "../../plan/counted-faults.ts";
-import type { CountedKind } from "../../plan/fault-traits.ts";
 import { type Fault, isRepair } from "../../plan/faults.ts";
 
 /** A request that has got no answer. */
 export interface WaitAges {
   readonly ageMs: number;
-  /** Its connection was dialled, or has delivered an answer. An older fault has not broken that connection. */
-  readonly workedAgeMs: number;
   /** A call has waited for this socket until its time limit. */
   readonly hasExpired: boolean;
 }
@@ -69,16 +65,12 @@ export interface Circumstances {
 export interface Evidence extends Pick<Circumstances, "calls"> {
   /** Of the last fault or restart at any node. */
   readonly faultAgeMs: number;
-  /** As `faultAgeMs`, but only of the faults that can leave a connection half-open. */
-  readonly cutAgeMs: number;
   /** Of the last failed call to the disk, or of the fault that has made calls fail. */
   readonly diskAgeMs: number;
 }
 
 /** The faults that make calls to a disk fail. */
 export const diskErrors: readonly string[] = ["failSync", "failFile", "failRead", "fillDisk"];
-/** These can leave a connection silent for ever. The end of a process closes its connections, so its peers notice it. */
-const silencingKinds: readonly CountedKind[] = ["powerLoss", "partition", "cutOneWay", "silenceConnections"];
 
 /** @param circumstances without `node`, the disks of all nodes count */
 export function evidenceOf(circumstances: Circumstances & { node?: string }, outcomes: readonly MadeFault[]): Evidence {
@@ -94,11 +86,7 @@ export function evidenceOf(circumstances: Circumstances & { node?: string }, out
   const pausedMs = own
     .filter(({ name }) => name === "pause" || name === "stall")
     .reduce((sum, it) => sum + Math.max(0, Math.min(it.toMs, fromMs) - Math.max(it.fromMs, fromMs - diskAgeMs)), 0);
-  const cuts = outcomes.filter(
-    ({ fault }) => isRepair(fault) || silencingKinds.some((it) => it === countedKindOf(fault)),
-  );
-  const cutAgeMs = ageOf(periodsOf(cuts).filter((period) => period.name !== "restart" && period.fromMs <= toMs));
-  return { calls, faultAgeMs: ageOf(begun), cutAgeMs, diskAgeMs: Math.max(0, diskAgeMs - pausedMs) };
+  return { calls, faultAgeMs: ageOf(begun), diskAgeMs: Math.max(0, diskAgeMs - pausedMs) };
 }
 
 /** When the last fault has ended. A supervisor's restart is no fault. Infinite while a fault is in progress. */

@@ -1,5 +1,5 @@
 /*
- * Decides whether a fault explains an error, for processes, threads, commands and assertions. The words of the error say
+ * Decides whether a fault explains an error, for the processes, threads and assertions of servers. The words of the error say
  * which evidence it needs. It is excused with that evidence, unproven if the evidence only makes the claim possible, and
  * otherwise a bug.
  */
@@ -16,12 +16,8 @@ export interface Failure {
   readonly exception?: Exception | undefined;
   /** The text of an error that need not be an exception. */
   readonly message?: string | undefined;
-  /** It is that of a test command, whose connections only a fault can break. The clients of a node may leave at any time. */
-  readonly isOfCommand?: true;
   /** It has ended a program that changes files. Such a program may give up with any words after a disk error. */
   readonly mayGiveUp?: boolean;
-  /** Its run has only one machine, so without a view of the calls, the end of an input counts as that of a file. */
-  readonly isAlone?: boolean;
 }
 
 /** `by` is a few words under which results count the error. `doubt` says which evidence is missing. */
@@ -34,8 +30,6 @@ export type Ruling =
 const promptMs = 5_000;
 /** An older fault explains no error. */
 export const faultReachMs = 60_000;
-/** A service that works again after the faults answers within this time. */
-const answerMsMax = 20_000;
 /** The ends of a file and of a connection within this time can both be the cause. */
 const togetherMs = 100;
 
@@ -45,14 +39,9 @@ export const byDisk: Ruling = { type: "excused", by: "disk error" };
 const byConnection: Ruling = { type: "excused", by: "broken connection" };
 const unproven = (doubt: string): Ruling => ({ type: "unproven", doubt });
 
-/** Test runners and scripts print their assertions in many forms. A file such as assert.log is none. */
-const brokenAssertion = /(?<![\w./-])assert(?:ion)?(?![\w./-])|Assertion(?:Failed)?Error/i;
-
 /** Whether it is a runtime error, a broken assertion or a sanitizer's report. No evidence excuses those. */
-export const isBug = ({ status, exception, message = "", isOfCommand }: Failure): boolean =>
-  (status !== undefined && isFault(status)) ||
-  (exception !== undefined && isBugKind(exception)) ||
-  (isOfCommand === true && brokenAssertion.test(message));
+export const isBug = ({ status, exception }: Failure): boolean =>
+  (status !== undefined && isFault(status)) || (exception !== undefined && isBugKind(exception));
 
 /** Returns what the evidence makes of the error. */
 export function rulingOn(failure: Failure, evidence: Evidence): Ruling {
@@ -72,37 +61,23 @@ export function rulingOnDisk(texts: readonly string[], { diskAgeMs }: Evidence):
   return diskAgeMs <= promptMs ? byDisk : unproven("the disk had been working again for several seconds");
 }
 
-function rulingOnClaim({ cause, isLoose }: Claim, failure: Failure, { calls, faultAgeMs, cutAgeMs }: Evidence): Ruling {
-  const { isOfCommand = false, exception } = failure;
-  if (isOfCommand && faultAgeMs === Infinity) return bug;
-  if (failure.isAlone && cause === "end" && calls === undefined) return bug;
-  const question = { cause, isLoose, isOfCommand, faultAgeMs, cutAgeMs };
-  // A goroutine changes its thread, and a script makes its calls in its children.
-  const isShared = isOfCommand || exception?.frames.some(({ file }) => file?.endsWith(".go"));
+function rulingOnClaim({ cause, isLoose }: Claim, { exception }: Failure, { calls, faultAgeMs }: Evidence): Ruling {
+  // A goroutine changes its thread.
+  const isShared = exception?.frames.some(({ file }) => file?.endsWith(".go"));
   const ruling =
     calls === undefined
-      ? rulingByFaults(question)
-      : rulingByCalls(question, isShared ? { ...calls, own: calls.family } : calls);
-  if (!isLoose || isOfCommand) return ruling;
+      ? rulingByFaults(cause, faultAgeMs)
+      : rulingByCalls(cause, faultAgeMs, isShared ? { ...calls, own: calls.family } : calls);
   // A server that panics with "not the leader" has a bug. Go's bare "EOF" counts only with the call that has met it.
-  return cause === "end" && ruling.type === "excused" ? ruling : bug;
+  return !isLoose || (cause === "end" && ruling.type === "excused") ? ruling : bug;
 }
 
-/** An error that may be about a connection. */
-interface Question extends Claim, Pick<Evidence, "faultAgeMs" | "cutAgeMs"> {
-  readonly isOfCommand: boolean;
-}
-
-function rulingByFaults({ cause, isLoose, isOfCommand, faultAgeMs }: Question): Ruling {
+function rulingByFaults(cause: Claim["cause"], faultAgeMs: number): Ruling {
   if (cause === "connection" && faultAgeMs <= promptMs) return byConnection;
-  // A connection in a pool can report its loss long after the fault.
-  const needsFault = isOfCommand && (isLoose || cause === "timeout");
-  if (needsFault && faultAgeMs > faultReachMs) return bug;
   return unproven("a drill cannot see whether a connection has caused it; faultline sim can");
 }
 
-function rulingByCalls(question: Question, { own, family }: Calls): Ruling {
-  const { cause, isOfCommand, faultAgeMs } = question;
+function rulingByCalls(cause: Claim["cause"], faultAgeMs: number, { own, family }: Calls): Ruling {
   const followsFault = faultAgeMs <= faultReachMs;
   if (
     cause === "end" &&
@@ -114,15 +89,10 @@ function rulingByCalls(question: Question, { own, family }: Calls): Ruling {
   const byTime =
     cause !== "timeout" || followsFault ? byConnection : unproven("a peer did not answer, without a recent fault");
   if (hasFailed(cause, own)) return byTime;
-  if (cause !== "end" && (own.silenceAgeMs <= promptMs || isLast(own.silenceAgeMs, own)))
-    return objectionToSilence(question, own) ?? byTime;
-  if (isOfCommand) {
-    // A test runner reports its errors at its end.
-    if (cause === "timeout" && followsFault && own.silenceAgeMs <= faultReachMs)
-      return unproven("one of its earlier requests had got no answer");
-    // A service can pass the error of its own connection on. If it keeps answering, a timeout means that its work is lost.
-    const isPossible = cause === "timeout" ? faultAgeMs <= promptMs : followsFault && own.usesSockets;
-    return isPossible ? unproven("it follows a fault, but none of the command's own calls had failed") : bug;
+  if (cause !== "end" && (own.silenceAgeMs <= promptMs || isLast(own.silenceAgeMs, own))) {
+    // A log line needs no answer.
+    const isOneWay = cause === "timeout" && own.wait?.hasExpired === false;
+    return isOneWay ? unproven("none of its calls on a socket had timed out") : byTime;
   }
   if (cause === "connection" && own.socketEndAgeMs <= promptMs) return byConnection;
   if (cause !== "timeout" && own.pipeEndAgeMs <= promptMs) return unproven("it follows the end of a pipe");
@@ -140,27 +110,4 @@ function hasFailed(cause: Claim["cause"], calls: CallAges): boolean {
   if (cause === "end") return Math.min(socketEndAgeMs, failureAgeMs) <= promptMs;
   if (cause === "connection" && failureAgeMs <= promptMs) return true;
   return isLast(failureAgeMs, calls) && failureAgeMs <= (wait?.ageMs ?? Infinity);
-}
-
-/** A log line needs no answer, and a service that has lost a job gives none. Undefined if a fault explains the silence. */
-function objectionToSilence(
-  { cause, isOfCommand, faultAgeMs, cutAgeMs }: Question,
-  calls: CallAges,
-): Ruling | undefined {
-  const { wait, answerAgeMs, silenceAgeMs } = calls;
-  if (wait === undefined) return undefined;
-  if (!isOfCommand)
-    return cause === "timeout" && !wait.hasExpired
-      ? unproven("none of its calls on a socket had timed out")
-      : undefined;
-  if (faultAgeMs <= promptMs) return undefined;
-  const isIntact = wait.workedAgeMs < cutAgeMs;
-  const isOvertaken = answerAgeMs < wait.ageMs;
-  // After a power loss of its peer, a connection stays silent for ever.
-  if (!isIntact && !isOvertaken) return unproven("a fault may have left its connection half-open");
-  const isStuck =
-    isIntact && answerAgeMs < faultAgeMs && Math.min(wait.ageMs, faultAgeMs) - silenceAgeMs >= answerMsMax;
-  // A later answer can have passed on the error of a service's own connection.
-  if ((isStuck && (cause === "timeout" || !isOvertaken)) || faultAgeMs > faultReachMs) return bug;
-  return unproven(isIntact ? "a peer did not answer after the faults had ended" : "its other requests got answers");
 }

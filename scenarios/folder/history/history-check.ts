@@ -24,11 +24,19 @@ export interface HistoryContext {
   readonly folder: Pick<TestFolder, "history" | "services">;
   readonly hasFaults: boolean;
   readonly circumstance: Trigger;
+  readonly onDoubt?: (name: string, reason: string) => void;
 }
 
 const path = `/notes/${historyName}`;
 const flushRemedy = 'append the line "invoke" before each call, and flush each line';
 const unknown = (detail: string): CheckResult => unknownResult(historyCheck, 0, detail);
+
+/** A folder without settings has not asked for this check, so a file that it cannot judge is only a doubt. */
+function undecided(problem: string, { folder, onDoubt }: HistoryContext): CheckResult {
+  if (folder.history !== undefined || onDoubt === undefined) return unknown(problem);
+  onDoubt(historyCheck, `${problem}; workload=none ignores the file`);
+  return untestedResult(historyCheck, problem);
+}
 
 /** Returns undefined if the folder has no history. A folder without settings may use the file for something else. */
 export function checkRecording(recording: Recording, context: HistoryContext): CheckResult | undefined {
@@ -45,7 +53,7 @@ export function checkRecording(recording: Recording, context: HistoryContext): C
     if (!(error instanceof FormatError || error instanceof UnreadableHistory)) throw error;
     const problem = `${path}${error instanceof FormatError ? ":" : ""} ${withSettingsForFlags(error.message)}`;
     const isForeign = !recording.lines.resemblesHistory || error instanceof UnsupportedHistory;
-    if (isStated || !isForeign) return unknown(problem);
+    if (isStated || !isForeign) return undecided(problem, context);
     // The faults change the lines, and the result should have this entry only once.
     const reason = `${path} has no history that Faultline can check; name its workload, as in workload=set, to see the line that does not fit, or set workload=none`;
     return { ...untestedResult(historyCheck, reason), untestedParts: [{ name: historyCheck, reason }] };
@@ -59,7 +67,7 @@ function judged(recording: Recording, context: HistoryContext): CheckResult {
     isAlone: folder.services.length === 0,
     isViolated: result.verdict === "violated",
   });
-  if (doubt !== undefined) return unknown(`${doubt}; ${flushRemedy}`);
+  if (doubt !== undefined) return undecided(`${doubt}; ${flushRemedy}`, context);
   const detail = `${path}: ${withSettingsForFlags(result.detail)}`;
   const unanswered = result.verdict === "violated" ? undefined : unansweredFinalCall(recording);
   if (unanswered !== undefined)
@@ -67,13 +75,14 @@ function judged(recording: Recording, context: HistoryContext): CheckResult {
       `${path}: no call of the last check has succeeded (line ${unanswered.request.line}), so a loss would stay undetected; let it try again, or exit with an error`,
     );
   // An early crash leaves nothing to judge. The run without faults must have evidence.
-  if (result.lacksEvidence) return hasFaults ? untestedResult(historyCheck, detail) : unknown(detail);
+  if (result.lacksEvidence) return hasFaults ? untestedResult(historyCheck, detail) : undecided(detail, context);
   const remedy = "if your system promises less, choose another workload or level; workload=none ignores the history";
   const violations = result.violations.map((violation) => ({
     ...violation,
     text: `${circumstance}, ${withSettingsForFlags(violation.text).replace(/\bline \d+/, `$& of ${path}`)}`,
     identity: `${result.name}, ${circumstance}`,
     trigger: circumstance,
+    complaint: result.name,
     ...(folder.history === undefined && { remedy }),
   }));
   return { ...result, name: historyCheck, detail, violations };

@@ -1,6 +1,6 @@
 /*
- * The check `commands`. Each command must end with exit code 0, unless a fault excuses it. The check holds only if
- * something that can fail has passed after a fault.
+ * The check `commands`. Each command must end with exit code 0, unless the contract lets it fail. The check holds only
+ * if something that can fail has passed after a fault.
  */
 
 import type { Trigger } from "../../check/triggers.ts";
@@ -14,24 +14,24 @@ import {
   type Violation,
 } from "../../check/verdict.ts";
 import { commandsRow } from "../../drive/checks/table.ts";
-import { type Evidence, evidenceOf, type MadeFault } from "../../drive/excuses/evidence.ts";
-import { byDisk, type Failure, faultReachMs, isBug, rulingOn } from "../../drive/excuses/excuse.ts";
-import { Ledger } from "../../drive/excuses/ledger.ts";
+import type { MadeFault } from "../../drive/excuses/evidence.ts";
+import { isBug } from "../../drive/excuses/excuse.ts";
 import { type ExitStatus, isCrashSignal, statusText } from "../../drive/exit.ts";
 import { endingEntryIn } from "../../drive/logs/crash-log.ts";
-import type { Untested } from "../../findings/untested.ts";
+import { doubtOf, type Untested } from "../../findings/untested.ts";
 import { printable } from "../../log/identity.ts";
 import type { Fault } from "../../plan/faults.ts";
 import type { Destruction, PointFault } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { titleOf } from "../copy/copy.ts";
 import type { Compared } from "../copy/old-or-new.ts";
-import { isDriver, kindOf, type TestFolder } from "../folder.ts";
+import { finalChecksOf, isDriver, kindOf, type TestFolder } from "../folder.ts";
 import { checkRecording } from "../history/history-check.ts";
 import type { Recording } from "../history/recording.ts";
 import { type EndedCommand, outputMax } from "./command.ts";
 import { complaintsIn, errorBeforeNotices } from "./complaints.ts";
-import { type Course, hasGivenUpIn, longOutagesAt } from "./long-outages.ts";
+import { brokenAssertion, type FailedCommand, type Ruling, rulingOnCommand } from "./contract.ts";
+import { type Course, longOutagesAt } from "./long-outages.ts";
 import { isLong } from "./outages.ts";
 import { type ServiceEnd, startRemedyOf, type Unhealthy } from "./service-ends.ts";
 
@@ -47,7 +47,6 @@ const triggersOfServices: readonly (readonly [Fault["fault"], Trigger])[] = [
   ["dropReply", "after a lost reply"],
   ["terminate", "after SIGTERM"],
 ];
-const byLongOutage = { type: "unproven", doubt: "it may have stopped waiting during a long outage" } as const;
 
 /** A result lists this part of the check as not tested, unless one of its runs has a violation. */
 const failingPart = {
@@ -55,23 +54,20 @@ const failingPart = {
   reason:
     "no check was seen to fail, not even after the services had lost all that the drivers gave them; let a check demand that a request has succeeded and left its effect, or let the history have a successful write of a driver and a last read",
 };
-const byOwnFiles = {
-  type: "unproven",
-  doubt: "a disk error of its container has hit its own files; keep them in /notes",
-} as const;
-const byRefusedMove = {
-  type: "unproven",
-  doubt: "it gives up if /tmp is another file system; if that is intended, set except=separateTmp",
-} as const;
+const byRefusedMove: Ruling = {
+  type: "doubt",
+  reason: "it fails if /tmp is another file system; if that is intended, set except=separateTmp",
+};
 const refusalWords = /not (?:supported|permitted|implemented)|unsupported|ioctl|\bE(?:NOSYS|PERM|OPNOTSUPP|NOTSUP)\b/i;
+
+type Disturbance = Pick<FailedCommand, "faults" | "recoveryMs">;
 
 /** Judges the commands of one run. */
 export class CommandCheck {
-  readonly ledger = new Ledger();
+  /** The number of interrupted commands, by the cause. */
+  readonly interruptions: { [by: string]: number } = {};
   /** "repetition": the checks run for the second time, after a fault in the recovery. */
   phase: "drivers" | "recovery" | "repetition" = "drivers";
-  /** The last check whose changes were undone. */
-  undoneCheck: string | undefined;
   readonly #folder: TestFolder;
   readonly #hasRounds: boolean;
   readonly #isUnproven: boolean;
@@ -82,23 +78,24 @@ export class CommandCheck {
   readonly #unfinished = new Set<string>();
   readonly #givenUp: { readonly name: string; readonly atMs: number }[] = [];
   #evidence = 0;
-  /** The first failure that may or may not be a bug. */
-  #doubt: string | undefined;
-  /** The time of the last call that has failed with EXDEV. */
-  #refusedMoveMs: number | undefined;
+  readonly #doubts: Untested[] = [];
+  readonly #sharesFiles: boolean;
+  /** A call has failed with EXDEV. */
+  hasRefusedMove = false;
   #compared: Compared | undefined;
 
   constructor(folder: TestFolder, { faults, commands }: Pick<Plan, "faults" | "commands">) {
     this.#hasRounds = folder.services.length > 0 && faults.length > 0;
     this.#folder = folder;
     this.#pointFaults = commands?.pointFaults ?? [];
+    this.#sharesFiles = commands?.sharesFiles === true;
     this.#isUnproven = commands?.hasUnprovenChecks === true;
   }
 
   get untested(): readonly Untested[] {
     const reason = "it gave up after a fault; let it try again, so that its later steps run too";
     const tests = [...this.#unfinished].map((name): Untested => ({ kind: "test", name, reason, isLasting: true }));
-    return [...tests, ...this.ledger.gaps, ...(this.#compared?.untested ?? [])];
+    return [...tests, ...this.#doubts, ...(this.#compared?.untested ?? [])];
   }
 
   get isViolated(): boolean {
@@ -110,7 +107,7 @@ export class CommandCheck {
   }
 
   get hasFaults(): boolean {
-    return this.#faults.length > 0 || this.#refusedMoveMs !== undefined;
+    return this.#faults.length > 0 || this.hasRefusedMove;
   }
 
   get hasFailedWithoutFault(): boolean {
@@ -136,27 +133,24 @@ export class CommandCheck {
     this.#faults.push(fault);
   }
 
-  noteRefusedMove(atMs: number): void {
-    this.#refusedMoveMs = atMs;
-  }
-
   /** A check has passed, or a program has evaluated an assertion. */
   noteEvidence(): void {
     if (this.hasFaults) this.#evidence += 1;
   }
 
-  /** @param faults those that can have disturbed it. The checks after a phase must pass, so they get none */
-  noteEnd(command: EndedCommand, faults: readonly MadeFault[]): void {
+  /** @param beside the faults that can have disturbed it. The checks after a phase must pass, so they get none */
+  noteEnd(command: EndedCommand, beside: Disturbance): void {
     const { ending } = command;
     const name = titleOf(this.#folder, command.name);
     if (ending.type === "passed" && !isDriver(command.name)) this.noteEvidence();
-    if (ending.type === "failed" && !ending.isReported) this.#noteFailure(command, ending.status, faults);
+    if (ending.type === "failed" && !ending.isReported) this.#noteFailure(command, ending.status, beside);
     if (ending.type === "hangs") this.noteHang(name);
     if (ending.type === "floods") {
       const text = `${name} prints more than ${outputMax.characters} characters, or more than ${outputMax.lines} lines or pieces`;
       this.#add({
         rule: "command-floods",
         identity: name,
+        command: name,
         text,
         remedy: "if that is intended, send its output to /dev/null",
       });
@@ -169,6 +163,7 @@ export class CommandCheck {
       rule: "command-hangs",
       ...(this.#folder.services.some((it) => it.name === name) && { member: name }),
       identity: name,
+      command: name,
       text: `${name} does not end within ${this.#folder.commandMs} ms`,
       remedy: "if it only needs longer, raise the setting commandMs",
     });
@@ -212,7 +207,13 @@ export class CommandCheck {
    * @param destruction what has happened to all files before the checks
    */
   results(destruction: Destruction | undefined, recording: Recording | undefined): CheckResult[] {
-    const context = { folder: this.#folder, hasFaults: this.hasFaults, circumstance: this.#circumstance };
+    const onDoubt = (name: string, reason: string) => this.#doubts.push(doubtOf(this.#folder, name, reason));
+    const context = {
+      ...(!destruction && { onDoubt }),
+      folder: this.#folder,
+      hasFaults: this.hasFaults,
+      circumstance: this.#circumstance,
+    };
     const ofHistory = recording && checkRecording(recording, context);
     if (recording === undefined || ofHistory === undefined) return [this.result(destruction)];
     const own = this.result(destruction, recording.hasAnswerAfterFault && hasEvidence(ofHistory));
@@ -234,7 +235,7 @@ export class CommandCheck {
         `the checks pass although all files were ${destruction}, so they cannot fail; ${remedy}`,
       );
     }
-    const doubt = this.#doubt ?? this.#compared?.doubt;
+    const doubt = this.#compared?.doubt;
     if (!this.isViolated && doubt) return unknownResult(commandsCheck, 0, doubt);
     const judged = this.#evidence + Number(hasCheckedHistory) + this.#violations.length;
     if (judged > 0)
@@ -249,58 +250,34 @@ export class CommandCheck {
     return lackingResult(commandsCheck, lack);
   }
 
-  #noteFailure(
-    { name: file, lines, hasOnlyRead, hasMetDiskFault, circumstances, startedMs = 0, refusals = [] }: EndedCommand,
-    status: ExitStatus,
-    faults: readonly MadeFault[],
-  ): void {
-    const evidence = evidenceOf(faults.length > 0 ? circumstances : {}, faults);
-    const name = titleOf(this.#folder, file);
-    // A program may give up when its own disk fails. The checks then judge what it has left.
-    // A check beside the drivers that only reads has met no error of the disk, unless a daemon has passed it on.
-    const isOnlooker = kindOf(file) === "anytime" && hasOnlyRead === true && this.phase === "drivers";
-    const isAlone = this.#folder.services.length === 0;
-    const mayGiveUp = isAlone && !isOnlooker;
-    // The command on a copy is no test with assertions, so only its files count after a disk error.
-    const mayFailAnyhow = this.#folder.copy !== undefined && isDriver(file) && evidence.diskAgeMs < Infinity;
-    const exception = endingEntryIn(lines)?.exception;
+  #noteFailure(ended: EndedCommand, status: ExitStatus, beside: Disturbance): void {
+    const { name: file, lines, conduct, atMs } = ended;
+    const [name, how, refusals] = [titleOf(this.#folder, file), statusText(status), conduct?.refusals ?? []];
     const complaints = complaintsIn(lines);
-    const how = statusText(status);
-    const { atMs = 0 } = circumstances;
-    const outages = isAlone ? [] : longOutagesAt(atMs, faults);
+    const lastTest = complaints.findLast(({ isOfTest }) => isOfTest);
     for (const complaint of complaints.length > 0 ? complaints : [undefined]) {
       const message = complaint?.message ?? how;
-      const failure: Failure = { status, exception, message, mayGiveUp, isAlone, isOfCommand: true };
-      const mayBeExcused = mayGiveUp || !isCrashSignal(status);
-      const byEvidence = rulingOn(failure, evidence);
-      const failed = { isDriver: isDriver(name), message, startedMs, atMs, calls: evidence.calls };
-      const mayStop = hasGivenUpIn(outages, failed);
-      const isImpatient = mayStop && byEvidence.type === "bug" && !isBug(failure);
-      // A program may demand one file system. The checks still judge what it has left.
-      const followsMove = atMs - (this.#refusedMoveMs ?? -Infinity) <= faultReachMs;
-      const mayNeedMove = followsMove && mayGiveUp && this.phase === "drivers" && byEvidence.type === "bug";
-      // That fault was meant for the server beside the check.
-      const isHit = hasMetDiskFault && !isAlone && !isDriver(file) && faults.length > 0 && !isBug(failure);
-      const ruling = isHit ? byOwnFiles : isImpatient ? byLongOutage : mayNeedMove ? byRefusedMove : byEvidence;
-      // A check that a disk error has hit runs again without faults, which settles the doubt.
-      const lacksData = evidence.diskAgeMs < Infinity && this.#faults.at(-1)?.fault === "failRead";
-      const isInDoubt = ruling.type === "unproven" || lacksData || mayAssertSuccess(failure, evidence);
-      const isRepeated = isInDoubt && mayGiveUp && this.phase === "recovery";
-      if (
-        mayBeExcused &&
-        this.ledger.admits(isRepeated || mayFailAnyhow ? byDisk : ruling, { source: name, message })
-      ) {
-        if (isImpatient && mayStop === "unclear")
-          this.#doubt ??= `${name} fails in a long outage: ${printable(message)}; let it print "assertion failed" if that is wrong data, or "gave up" if it has only waited in vain; except=longOutage+clockJump leaves such faults out`;
-        if (!mayGiveUp) this.#unfinished.add(name);
+      const failure: FailedCommand = {
+        ...{ ...ended, ...beside, status, message, requests: conduct?.requests, isDriver: isDriver(file) },
+        exception: endingEntryIn(lines)?.exception,
+        test: complaint?.isOfTest ? (complaint === lastTest ? "last" : "earlier") : undefined,
+        diskError: beside.faults.length > 0 ? this.#diskErrorOf(ended) : undefined,
+      };
+      const ruling = this.#rulingOn(failure);
+      if (ruling.type === "interrupted") this.interruptions[ruling.by] = (this.interruptions[ruling.by] ?? 0) + 1;
+      if (ruling.type === "doubt")
+        this.#doubts.push(doubtOf(this.#folder, `${name}: ${complaint?.identity ?? how}`, ruling.reason));
+      if (ruling.type !== "violation") {
+        if (this.#folder.services.length > 0) this.#unfinished.add(name);
         if (isDriver(name)) this.#givenUp.push({ name, atMs });
         continue;
       }
       const mayLackCall = refusals.length > 0 && (!this.hasFaults || refusalWords.test(message));
-      const remedy = mayLackCall ? refusals.join("; ") : this.#remedyFor(failure, evidence);
+      const remedy = mayLackCall ? refusals.join("; ") : this.#remedyFor(failure, file);
       const named = (this.#folder.copy && errorBeforeNotices(lines)) ?? complaint;
       this.#add({
         rule: "command-failed",
+        command: name,
         identity: `${name}: ${named?.identity ?? how}`,
         text: `${name} fails with ${how}${named ? `: ${printable(named.message)}` : ", and prints nothing"}`,
         // A tool such as fsck has many messages for one bug.
@@ -311,8 +288,25 @@ export class CommandCheck {
     }
   }
 
-  #remedyFor(failure: Failure, evidence: Evidence): string | undefined {
-    if (mayAssertSuccess(failure, evidence))
+  /** Without services, each fault beside a command is an error of its own disk. A drill cannot see whose call has failed. */
+  #diskErrorOf({ name, conduct }: EndedCommand): FailedCommand["diskError"] {
+    if (conduct?.diskError !== undefined || this.#folder.services.length > 0) return conduct?.diskError;
+    if (conduct === undefined) return "last";
+    // A check that only reads must see good data, whatever happens to the drivers.
+    return kindOf(name) === "anytime" && conduct.hasOnlyRead && this.phase === "drivers" ? undefined : "other";
+  }
+
+  #rulingOn(failure: FailedCommand): Ruling {
+    // A check in the recovery runs again without faults, and the command on a copy is judged by its files.
+    const mayBeOfDisk = !isBug(failure) || isAssertion(failure) || this.#faults.at(-1)?.fault === "failRead";
+    const isJudgedLater = this.phase === "recovery" ? mayBeOfDisk : this.#folder.copy && failure.isDriver;
+    if (failure.diskError && isJudgedLater) return { type: "interrupted", by: "disk error" };
+    const ruling = rulingOnCommand(failure);
+    return ruling.type === "violation" && this.hasRefusedMove && this.phase === "drivers" ? byRefusedMove : ruling;
+  }
+
+  #remedyFor(failure: FailedCommand, file: string): string | undefined {
+    if (failure.diskError && isAssertion(failure))
       return "a call to the disk had failed; if the assertion only demands that a step succeeds, exit with that step's error instead";
     if (this.#pointFaults.some(({ by }) => by === "clockJump"))
       return "if your system may rely on its clocks, set except=clockJump";
@@ -322,14 +316,15 @@ export class CommandCheck {
         : "look for a timeout or a lease that the long outage has outlasted; except=longOutage leaves such outages out";
     if (this.#folder.services.length > 0 && this.#pointFaults.length > 1)
       return "if your system need not survive two faults in a row, set except=recovery";
-    if (evidence.faultAgeMs <= faultReachMs && !isBug(failure))
-      return "if a fault may cause this error, let the command try again or exit with 0";
+    if (failure.faults.length > 0 && !isBug(failure) && !isAssertion(failure))
+      return "if a service may refuse work during a fault, let the command try again, or exit with 75; if it recovers slowly, raise startMs";
     if (this.phase === "repetition")
       return "the checks ran twice; if they fail only on their own leftovers, let them clean up first, or set except=recovery";
-    return (
-      this.undoneCheck &&
-      `Faultline had undone the changes of ${this.undoneCheck}; if this check needs them, set except=separateChecks`
-    );
+    const checks = finalChecksOf(this.#folder);
+    if (this.#folder.services.length > 0 || this.phase === "drivers" || checks.indexOf(file) < 1) return undefined;
+    return this.#sharesFiles
+      ? "if an earlier check has changed the files that this one needs, set checks=separate"
+      : "each check had its own copy of the files; if this one needs the changes of an earlier one, set checks=shared";
   }
 
   #add({ text, identity, ...rest }: Omit<Violation, "calls" | "watches"> & { readonly identity: string }): void {
@@ -342,6 +337,7 @@ export class CommandCheck {
       text: `${when}, ${text}`,
       identity: `${identity}, ${when}`,
       trigger: when,
+      complaint: identity,
       calls: [],
       watches: [],
     });
@@ -366,9 +362,6 @@ export class CommandCheck {
   }
 }
 
-/** Whether it can be a test's assertion about a step that a disk error has hit, as in `assert status == 0`. */
-function mayAssertSuccess(failure: Failure, { diskAgeMs }: Evidence): boolean {
-  const { status, exception, mayGiveUp } = failure;
-  if (!mayGiveUp || diskAgeMs > faultReachMs || (status !== undefined && isCrashSignal(status))) return false;
-  return isBug({ exception }) ? exception?.kind === "assertion" : isBug(failure);
-}
+/** Whether it can be a test's assertion about a step, as in `assert status == 0`. */
+const isAssertion = ({ status, exception, message }: FailedCommand): boolean =>
+  !isCrashSignal(status) && (isBug({ exception }) ? exception?.kind === "assertion" : brokenAssertion.test(message));

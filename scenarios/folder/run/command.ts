@@ -2,11 +2,10 @@
  * Runs one command within its limits.
  */
 
-import type { Circumstances } from "../../drive/excuses/evidence.ts";
 import { type ExitStatus, isSuccess } from "../../drive/exit.ts";
 import { sleep, type Work, waitFor } from "../../drive/work.ts";
 import { plainLineOf } from "../../log/lines.ts";
-import type { FolderWorld, RunningCommand } from "./port.ts";
+import type { Conduct, FolderWorld, RunningCommand } from "./port.ts";
 
 /** In a world without budgets, a command that prints more is ended. Each write counts as at least one line. */
 export const outputMax = { characters: 16_000_000, lines: 200_000 };
@@ -21,12 +20,9 @@ export type Ending =
 export interface EndedCommand {
   readonly name: string;
   readonly ending: Ending;
-  readonly startedMs?: number;
-  /** Absent: it may have changed files. */
-  readonly hasOnlyRead?: boolean;
-  readonly hasMetDiskFault?: boolean;
-  readonly circumstances: Circumstances;
-  readonly refusals?: readonly string[] | undefined;
+  readonly startedMs: number;
+  readonly atMs: number;
+  readonly conduct?: Conduct | undefined;
   /** The end of its output. */
   readonly lines: readonly string[];
 }
@@ -65,15 +61,6 @@ export function* runCommand(
   yield* sleep(world.later, 0);
   const isSpared = ending.type === "passed" || (ending.type === "failed" && sparesBackground);
   if (!isSpared) command?.kill();
-  return {
-    name,
-    ending,
-    startedMs,
-    // Without a view of the calls, each disk fault counts as one that has made a call fail.
-    circumstances: { atMs: world.nowMs(), hasDiskFailed: true, ...command?.circumstances?.() },
-    hasOnlyRead: command?.hasOnlyRead?.() === true,
-    hasMetDiskFault: command?.hasMetDiskFault?.() === true,
-    refusals: command?.refusals?.(),
-    lines: output.text.slice(-keptCharacters).split(/\r?\n/).map(plainLineOf),
-  };
+  const lines = output.text.slice(-keptCharacters).split(/\r?\n/).map(plainLineOf);
+  return { name, ending, startedMs, atMs: world.nowMs(), conduct: command?.conduct?.(), lines };
 }

@@ -14,6 +14,8 @@ export interface Complaint {
   readonly message: string;
   /** Equal for the same assertion with other values. */
   readonly identity: string;
+  /** A test runner has reported it. */
+  readonly isOfTest?: boolean;
 }
 
 type Reader = (lines: readonly string[]) => Complaint[];
@@ -22,7 +24,10 @@ type Reader = (lines: readonly string[]) => Complaint[];
 export function complaintsIn(lines: readonly string[]): Complaint[] {
   const firstOf = (...readers: readonly Reader[]): Complaint[] =>
     readers.map((read) => read(lines)).find(({ length }) => length > 0) ?? [];
-  const ofTests = firstOf(ofPytest, ofPytestSummary, ofGoTest, ofTap, ofOtherRunners);
+  const ofTests = firstOf(ofPytest, ofPytestSummary, ofGoTest, ofTap, ofOtherRunners).map((it) => ({
+    ...it,
+    isOfTest: true,
+  }));
   if (ofTests.length === 0) return firstOf(ofExceptions, ofLastLine);
   // A script may go on after its tests. An accepted test must not hide what the script then finds.
   const last = lines.findLast((line) => /\S/.test(line));

@@ -13,8 +13,8 @@ import type { SavedFiles } from "./port.ts";
 export interface CheckRunner {
   /** Returns undefined if files cannot stand for the state of the run. */
   save(): SavedFiles | undefined;
-  /** Adds a point after this check, before its changes are undone. */
-  reachRestore(name: string): void;
+  /** Adds a point after a check, before its changes are undone. */
+  reachRestore(): void;
   hasCrashed(): boolean;
   perform(name: string): Work;
 }
@@ -31,7 +31,7 @@ export function* onOwnCopies(names: readonly string[], runner: CheckRunner, isFo
     if (runner.hasCrashed()) return;
     yield* runner.perform(name);
     if (position === restores || runner.hasCrashed() || !saved?.hasChanged()) continue;
-    runner.reachRestore(name);
+    runner.reachRestore();
     if (!runner.hasCrashed()) saved.restore();
   }
 }

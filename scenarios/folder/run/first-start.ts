@@ -11,7 +11,7 @@ import { sleep, type Work } from "../../drive/work.ts";
 import { commandsOf, type Dependency, looksIdle, type Service, type TestFolder } from "../folder.ts";
 import { complaintsIn } from "./complaints.ts";
 import { HealthWatch } from "./health.ts";
-import { restartMs } from "./point-faults.ts";
+import { restartMs } from "./outages.ts";
 import type { FolderWorld } from "./port.ts";
 import { pauseMsMax, restartsMax, type ServiceEnd, type StartProblem, type Unhealthy } from "./service-ends.ts";
 

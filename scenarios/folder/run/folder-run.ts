@@ -6,7 +6,7 @@
 import { assert } from "../../../core/index.ts";
 import { type CheckResult, unknownResult } from "../../check/verdict.ts";
 import { type Excused, sumExcused } from "../../drive/excuses/ledger.ts";
-import { statusText } from "../../drive/exit.ts";
+import { isSuccess, statusText } from "../../drive/exit.ts";
 import { shortened } from "../../drive/logs/crash-log.ts";
 import { sdkAssertionsIn } from "../../drive/sdk-output.ts";
 import type { DrivenRun, OwnLoad } from "../../drive/server.ts";
@@ -39,8 +39,8 @@ import { errorBeforeNotices, excerptOf } from "./complaints.ts";
 import { type CheckRunner, chosenChecks, onOwnCopies, untestedOfChecks } from "./final-checks.ts";
 import { type Course, longOutagesAt } from "./long-outages.ts";
 import { Onlookers } from "./onlookers.ts";
-import { delayMsOf } from "./outages.ts";
-import { PointFaults, restartMs } from "./point-faults.ts";
+import { delayMsOf, restartMs, shortOutageMs } from "./outages.ts";
+import { PointFaults } from "./point-faults.ts";
 import type { FolderWorld, SavedFiles, Step } from "./port.ts";
 import {
   firstStartGap,
@@ -67,6 +67,7 @@ const endings = {
 /** One for each run. */
 export class FolderRun implements OwnLoad {
   startedCommands = 0;
+  hasServiceFailed = false;
   /** Undefined until the plan begins, and if no history is checked. */
   history: Recording | undefined;
   /** Undefined without services, and until the drivers and their faults are over. */
@@ -126,9 +127,8 @@ export class FolderRun implements OwnLoad {
 
   /** If a service keeps ending, the exits of this run are a violation. */
   excused(ofNodes: Excused = {}): Excused | undefined {
-    const { hasRestartLoop, ledger } = this.#check;
-    const kept = Object.entries(ofNodes).filter(([by]) => !(hasRestartLoop && by.startsWith("allowed exit")));
-    return sumExcused([Object.fromEntries(kept), ledger.excused]);
+    const { hasRestartLoop, interruptions } = this.#check;
+    return sumExcused([hasRestartLoop ? {} : ofNodes, interruptions]);
   }
 
   checks(): readonly CheckResult[] {
@@ -161,6 +161,7 @@ export class FolderRun implements OwnLoad {
     yield* this.#phase("drivers", all([this.#runDrivers(), this.#makeInTime(faults)]));
     if (this.#hasLatePoints)
       this.course = {
+        isStrict: this.#folder.isStrict,
         clients: clientsOf(this.#folder),
         fromMs,
         toMs: this.#world.nowMs(),
@@ -222,12 +223,13 @@ export class FolderRun implements OwnLoad {
   refusesMove(): boolean {
     const isRefused =
       this.#commands.tmp === "separate" && this.#check.phase === "drivers" && this.#points !== undefined;
-    if (isRefused) this.#check.noteRefusedMove(this.#world.nowMs());
+    this.#check.hasRefusedMove ||= isRefused;
     return isRefused;
   }
 
   /** A service has ended without a fault's signal. */
   noteServiceEnd(end: ServiceEnd): void {
+    this.hasServiceFailed ||= !isSuccess(end.status);
     this.#services.noteEnd(end, this.#check.hasFaults);
   }
 
@@ -291,10 +293,7 @@ export class FolderRun implements OwnLoad {
   #onOwnCopies(names: readonly string[], isFollowed = false): Work {
     const runner: CheckRunner = {
       save: () => this.#saveFiles(),
-      reachRestore: (name) => {
-        this.#check.undoneCheck = name;
-        this.reach(testMachine, { call: "restore", subject: "/data" });
-      },
+      reachRestore: () => this.reach(testMachine, { call: "restore", subject: "/data" }),
       hasCrashed: () => this.#disturbance === "crash",
       perform: (name) => this.#perform(name),
     };
@@ -474,6 +473,8 @@ export class FolderRun implements OwnLoad {
     for (const line of shown) record("output", shortened(line));
     record("exited", ending.type === "failed" ? statusText(ending.status) : endings[ending.type]);
     this.#haveAllPassed &&= ending.type === "passed";
-    this.#check.noteEnd(ended, this.#disturbance === "errors" ? this.#run.log.outcomes : []);
+    const faults = this.#disturbance === "errors" ? this.#run.log.outcomes : [];
+    // A proxy or a pool may avoid a failed service for some more seconds.
+    this.#check.noteEnd(ended, { faults, recoveryMs: this.#services.startMs + shortOutageMs });
   }
 }

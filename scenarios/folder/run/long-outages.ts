@@ -1,10 +1,10 @@
 /*
- * Decides whether a command has only stopped waiting in a long outage. It reads the faults that were made, so points,
- * rounds and drills have the same rule.
+ * Finds the long outages among the faults that were made, so points, rounds and drills have the same rule.
  */
 
-import { type Evidence, type MadeFault, periodsOf } from "../../drive/excuses/evidence.ts";
+import { type MadeFault, periodsOf } from "../../drive/excuses/evidence.ts";
 import type { Fault } from "../../plan/faults.ts";
+import type { FolderSettings } from "../settings.ts";
 import { shortOutageMs } from "./outages.ts";
 
 /** An outage, or a jump of a clock, that exceeds a short outage. */
@@ -16,7 +16,7 @@ export interface LongOutage {
 }
 
 /** What a control run repeats. */
-export interface Course {
+export interface Course extends Pick<FolderSettings, "isStrict"> {
   /** The phase of the drivers, with the waits after its faults. */
   readonly fromMs: number;
   readonly toMs: number;
@@ -53,39 +53,4 @@ export function longOutagesAt(nowMs: number, faults: readonly MadeFault[]): Long
   return [...outages, ...jumps]
     .filter(({ fromMs, lateUntilMs }) => fromMs <= nowMs && nowMs < lateUntilMs)
     .sort((a, b) => a.fromMs - b.fromMs);
-}
-
-/** A command that has failed beside the faults. */
-export interface FailedCommand extends Pick<Evidence, "calls"> {
-  readonly isDriver: boolean;
-  readonly message: string;
-  readonly startedMs: number;
-  readonly atMs: number;
-}
-
-/**
- * After an answer, only words tell a refusal from wrong data. A correct generator refuses an id while its clock is behind,
- * and a broken one repeats an id. Both drivers make the same calls at the same times, and pass when they run again.
- */
-const refusalWords =
-  /time[d ]*out|deadline|\b(?:g[ai]ve|giving) up|\b(?:no|not|never)\b.*\b(?:within|in time|after \d+ ?(?:m?s|seconds|minutes|tries|attempts))|too long|\bstill (?:pending|queued|running|waiting)|unavailable|bad gateway|(?:error|status|code|http)\W+50[0234]\b|(?:session|token) (?:has |is )?expired|clock.*back|code 124\b/i;
-
-/** An answer that has left before an outage arrives within this time. */
-const travelMs = 100;
-/** They prove no bug, because a refusal can have them too. */
-const wrongDataWords = /\b(?:twice|duplicate|double|stale|corrupt|mismatch|although)/i;
-
-/** "unclear": the command may have given up, or may have seen wrong data. */
-export function hasGivenUpIn(outages: readonly LongOutage[], command: FailedCommand): boolean | "unclear" {
-  if (outages.length === 0) return false;
-  const { isDriver, message, startedMs, atMs, calls } = command;
-  const hasWaited =
-    isDriver && outages.some(({ fromMs, toMs }) => atMs < toMs && atMs - Math.max(fromMs, startedMs) > shortOutageMs);
-  const { failureAgeMs = Infinity, wait, answerAgeMs = 0 } = calls?.family ?? {};
-  const requestAgeMs = Math.min(failureAgeMs, wait?.ageMs ?? Infinity);
-  const isUnanswered = requestAgeMs < Infinity && requestAgeMs <= answerAgeMs;
-  const isCutOff = hasWaited && outages.every(({ fromMs }) => atMs - answerAgeMs < fromMs + travelMs);
-  const hasReason = isCutOff || (isUnanswered && answerAgeMs > shortOutageMs) || refusalWords.test(message);
-  if (/\bgave up\b/i.test(message) || (hasReason && !wrongDataWords.test(message))) return true;
-  return (hasReason || hasWaited) && "unclear";
 }

@@ -9,15 +9,6 @@ import type { TestFolder } from "../folder.ts";
 import { aftermathMsOf, endOf, faultOf, lengthMsOf } from "./outages.ts";
 import type { FolderWorld, Step } from "./port.ts";
 
-export { restartMs } from "./outages.ts";
-
-/** Whether the fault ends the processes of its machine. */
-export const isCrash = ({ by }: Pick<PointFault, "by">): boolean => by === "kill" || by === "powerLoss";
-
-/** Whether the fault makes calls to a disk fail. */
-export const isDiskError = ({ by }: Pick<PointFault, "by">): boolean =>
-  by === "failedWrite" || by === "failedSync" || by === "fullDisk" || by === "failedRead";
-
 /** The points of one phase of a run. */
 export class PointFaults {
   readonly #during: PointFault["during"];

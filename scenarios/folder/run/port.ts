@@ -3,7 +3,6 @@
  */
 
 import type { FileCall, InstantCall } from "../../disk/call-faults.ts";
-import type { Circumstances } from "../../drive/excuses/evidence.ts";
 import type { ExitStatus } from "../../drive/exit.ts";
 import type { Work } from "../../drive/work.ts";
 import type { Later } from "../../later.ts";
@@ -11,19 +10,25 @@ import type { CrashState } from "../../plan/crash-state.ts";
 import type { Destruction, PointFault } from "../../plan/folder-plan.ts";
 import type { Comparison } from "../copy/old-or-new.ts";
 import type { HistoryFile } from "../history/lines.ts";
+import type { Requests } from "../requests/requests.ts";
 
 /** A command that has been started. */
 export interface RunningCommand {
   /** Kills it with all its descendants, also if it has ended itself. */
   kill(): void;
-  /** Whether neither it nor a descendant has tried to change the disk. Absent: the world cannot tell. */
-  hasOnlyRead?(): boolean;
-  /** Whether such a change has failed with EIO or ENOSPC. */
-  hasMetDiskFault?(): boolean;
-  /** Sentences about the calls that the world had refused its machine when it failed. */
-  refusals?(): readonly string[];
-  /** What it had met at its end. Absent: the world knows only the periods of the faults. */
-  circumstances?(): Circumstances;
+  /** Absent: the world sees no calls. */
+  conduct?(): Conduct | undefined;
+}
+
+/** What the calls of a command and its descendants have met. */
+export interface Conduct {
+  readonly requests: Requests;
+  /** It has not tried to change the disk. */
+  hasOnlyRead: boolean;
+  /** One of its calls has failed with EIO or ENOSPC. "earlier": it has opened and read a file of that disk since. */
+  diskError?: "last" | "earlier";
+  /** Sentences about the calls that the world has refused its machine. */
+  readonly refusals?: readonly string[];
 }
 
 /** Learns what one command does. */

@@ -81,19 +81,14 @@ export const firstEndText = ({ name, status, log }: ServiceEnd): string =>
     ...excerptOf(log).map((line) => `  ${name}: ${printable(shortened(line))}`),
   ].join("\n");
 
-const failingService = "of the failing service ";
-
 /** A service that fails only after `startMs` counts as started, although it may never work. */
 export const untestedOfEnd = ({ name, status, log }: ServiceEnd): Untested => ({
   kind: "test",
-  name: `${failingService}${name}`,
+  name: `of the failing service ${name}`,
+  failingService: name,
   reason: `it ends with ${statusText(status)} without any fault (${complaintsIn(log)[0]?.identity ?? "no message"}); correct its command, or let it exit with 0 if that end is intended`,
   isLasting: true,
 });
-
-/** Returns the name of the service if {@link untestedOfEnd} has made this entry. */
-export const failingServiceOf = ({ name }: Untested): string | undefined =>
-  name.startsWith(failingService) ? name.slice(failingService.length) : undefined;
 
 /** In production, the kernel has written the files of a first start long before a fault. */
 export const firstStartGap: Untested = {

@@ -11,7 +11,7 @@ import type { Plan } from "../../plan/plan.ts";
 import { type TestFolder, victimsOf } from "../folder.ts";
 import { FirstStart } from "./first-start.ts";
 import { HealthWatch } from "./health.ts";
-import { restartMs } from "./point-faults.ts";
+import { restartMs } from "./outages.ts";
 import type { FolderWorld } from "./port.ts";
 import {
   firstEndText,
@@ -60,6 +60,11 @@ export class Services {
   /** The time of a report for which the commands have not waited. */
   get lateReportMs(): number | undefined {
     return this.#report?.isLate ? this.#report.atMs : undefined;
+  }
+
+  /** The time that they get for a restart. */
+  get startMs(): number {
+    return (this.#report?.atMs ?? 0) + this.#folder.startMs;
   }
 
   /** What its containers leave out. */

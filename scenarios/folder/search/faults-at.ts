@@ -7,29 +7,9 @@ import type { PointFault, PointFaultKind } from "../../plan/folder-plan.ts";
 import { lossKinds } from "../../plan/hazards.ts";
 import { isExcepted } from "../except.ts";
 import { clientsOf, comparesFiles, type TestFolder, testMachine, victimsOf } from "../folder.ts";
+import { pointFaultsWith, pointFaultTable } from "../point-fault-table.ts";
 import { shortOutageMs } from "../run/outages.ts";
-import type { Point, Step } from "../run/port.ts";
-
-/** The faults of each call, beside the crashes. */
-export const furtherFaults: { readonly [Call in Step["call"]]: readonly PointFaultKind[] } = {
-  write: ["failedWrite", "fullDisk"],
-  resize: ["failedWrite", "fullDisk"],
-  create: ["failedWrite", "fullDisk"],
-  rename: ["failedWrite"],
-  remove: ["failedWrite"],
-  sync: ["failedSync"],
-  directorySync: ["failedSync"],
-  read: ["failedRead"],
-  chmod: [],
-  chown: [],
-  utime: [],
-  mmap: ["fullDisk"],
-  msync: [],
-  ipc: [],
-  send: ["partition", "pause"],
-  restore: [],
-  end: [],
-};
+import type { Point } from "../run/port.ts";
 
 /** They outlast the usual timeouts and leases: those of up to a minute, and those of five minutes. */
 const longOutagesMs = [75_000, 330_000] as const;
@@ -97,7 +77,7 @@ function withLengths(fault: PointFault, folder: TestFolder): PointFault[] {
     const lasting = [...usual.slice(-1), ...stated].flatMap((forMs) => jumps.map((it) => ({ ...it, forMs })));
     return [...jumps, ...stated.flatMap(jumpsBy), ...lasting];
   }
-  if (!["kill", "pause", "partition", "peerPartition", "lateRequest"].includes(fault.by)) return [fault];
+  if (!pointFaultTable[fault.by].mayBeLong) return [fault];
   return [fault, ...[...new Set([...usual, ...stated])].map((forMs) => ({ ...fault, forMs }))];
 }
 
@@ -118,8 +98,8 @@ function faultsOfMachine(place: Point, folder: TestFolder): PointFault[] {
     const isOfName = fault.by === "failedSync" && call === "directorySync" && !isExcepted(folder, "powerLoss", node);
     return isOfName ? [fault, { ...fault, loss: "all" }] : [fault];
   };
-  const crashes = call === "read" ? [] : (["kill", "powerLoss"] as const);
-  const kinds: readonly PointFaultKind[] = isInMemory ? ["kill"] : [...crashes, ...furtherFaults[call]];
+  const ofCall = pointFaultsWith(({ effect, calls }) => (effect === "crash" ? call !== "read" : calls?.includes(call)));
+  const kinds: readonly PointFaultKind[] = isInMemory ? ["kill"] : ofCall;
   return kinds.filter((by) => !isExcepted(folder, by, node)).flatMap((by) => formsOf({ by, node, during, point }));
 }
 

@@ -2,10 +2,7 @@
  * The other orders in which a search runs the commands of a folder.
  */
 
-import type { Violation } from "../../check/verdict.ts";
-import { assertionsCheck } from "../../drive/assertions.ts";
 import type { PlannedCommands } from "../../plan/folder-plan.ts";
-import type { RunResult } from "../../run.ts";
 import { commandsOf, isDriver, type TestFolder } from "../folder.ts";
 
 /** The orders of the parallel and serial drivers. Each driver runs twice, and both before and after each other one. */
@@ -34,24 +31,4 @@ export function withOnlookersAt(
 ): Partial<PlannedCommands> | undefined {
   const drivers = starts.filter(({ name }) => isDriver(name));
   return drivers.length === 0 || drivers.length === starts.length ? undefined : { starts: drivers, anytimeAt };
-}
-
-/** Ways to run the final checks. A way works if the plan passes with each of its changes. */
-export interface Arrangements {
-  /** For checks that need the results of earlier ones. */
-  readonly shared: readonly Partial<PlannedCommands>[];
-  /** For checks that destroy what no copy of the files brings back, such as the data of a service. */
-  readonly alone: readonly Partial<PlannedCommands>[];
-}
-
-/** Takes a run without faults. Returns undefined unless the order of its checks can have made it fail. */
-export function arrangementsOf(folder: TestFolder, { checks }: Pick<RunResult, "checks">): Arrangements | undefined {
-  const names = commandsOf(folder, "finally", "eventually", "anytime");
-  const failed = checks.filter(({ verdict }) => verdict === "violated");
-  const isOfLater = ({ identity }: Violation): boolean => names.slice(1).some((name) => identity?.startsWith(name));
-  // An assertion of an SDK does not name its command.
-  const mayBeOrder = failed.every(({ name, violations }) => name === assertionsCheck || violations.every(isOfLater));
-  if (names.length < 2 || failed.length === 0 || !mayBeOrder) return undefined;
-  const shared = folder.services.length === 0 ? [{ sharesFiles: true }] : [];
-  return { shared, alone: names.map((_, soleCheck) => ({ soleCheck })) };
 }

@@ -32,6 +32,7 @@ export function baselinesOf(folder: TestFolder, seed: number): Plan[] {
         ...setUp,
         starts: [...commandsOf(folder, "anytime"), ...drivers].map((name) => ({ atMs: 0, name })),
         pointFaults: [],
+        sharesFiles: folder.checks !== "separate",
       },
       faults: [],
       clients: [],

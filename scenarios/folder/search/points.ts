@@ -7,7 +7,6 @@ import type { Range } from "../../disk/extents.ts";
 import type { TreeImage } from "../../disk/tree-image.ts";
 import type { PointFault } from "../../plan/folder-plan.ts";
 import type { Point } from "../run/port.ts";
-import { furtherFaults } from "./faults-at.ts";
 
 /** All that the machine "test" has when no process runs. */
 export interface MachineState {
@@ -74,6 +73,8 @@ export interface Survey {
   readonly work?: number;
   /** A service has written `antithesis_setup`. */
   readonly reportsSetup: boolean;
+  /** A service has exited with an error. */
+  readonly hasServiceFailed?: boolean;
   /** The part of `work` before the checks. Only a folder without services has this field and the next ones. */
   readonly workOfDrivers?: number | undefined;
   /** One for each crash of `foresees`. Undefined: the run has not reached its point. */
@@ -113,7 +114,7 @@ export function differentFirst(points: readonly Point[]): Point[] {
     .sort((a, b) => a.turn - b.turn)
     .map(({ point }) => point);
   // Some faults need a certain call, such as a sync, so one point of each call leads.
-  const leaders = Object.keys(furtherFaults).flatMap(
+  const leaders = [...new Set(ordered.map(({ call }) => call))].flatMap(
     (call) => ordered.find((point) => point.call === call && !point.isInMemory) ?? [],
   );
   return [

@@ -5,9 +5,8 @@
 import { assert, type Random } from "../../../core/index.ts";
 import { generatePlan } from "../../generate/generate-plan.ts";
 import { countedKindOf, type Possibilities } from "../../plan/counted-faults.ts";
-import type { CountedKind } from "../../plan/fault-traits.ts";
 import { type Fault, faultTable, isRepair } from "../../plan/faults.ts";
-import { type PointFaultKind, pointFaultKinds } from "../../plan/folder-plan.ts";
+import { pointFaultKinds } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
 import { oneOf, someOf } from "../../random-values.ts";
@@ -18,6 +17,7 @@ import { storeScenario } from "../../store/search/store-scenario.ts";
 import { planOnStore } from "../../store/store-plan.ts";
 import { type Exclusion, isExcepted } from "../except.ts";
 import { clientsOf, kindOf, machinesOf, type TestFolder, victimsOf } from "../folder.ts";
+import { pointFaultsWith, pointFaultTable } from "../point-fault-table.ts";
 import { withOwnGrace } from "../run/outages.ts";
 import { baselinesOf, commandsIn, folderScenario, withCommands } from "./plans.ts";
 
@@ -26,25 +26,6 @@ const repetitions = 4;
 
 /** A driver with a shorter time limit could use it up while it waits for the end of long outages. */
 const patientCommandMs = 300_000;
-
-/** The names under which a store file excludes the same faults. */
-const namesInStores: { readonly [Kind in Exclusion]?: readonly string[] } = {
-  kill: ["kill"],
-  powerLoss: ["powerLoss"],
-  failedWrite: ["failFile"],
-  failedSync: ["failSync", "failFile"],
-  fullDisk: ["fillDisk"],
-  partition: ["partition"],
-  pause: ["pause", "stall"],
-  shutDown: ["shutDown", "terminate"],
-};
-
-/** The name in `except` that leaves a fault of the rounds out for one service. */
-const exclusionOf: { readonly [Kind in CountedKind]?: Exclusion } = {
-  ...{ kill: "kill", powerLoss: "powerLoss", shutDown: "shutDown", pause: "pause", stall: "pause" },
-  ...{ failedWrite: "failedWrite", failedSync: "failedSync", fullDisk: "fullDisk" },
-  ...{ partition: "partition", cutOneWay: "partition" },
-};
 
 /** A driver starts one of these times before a fault. */
 const leadsMs = [0, 3, 10, 30, 100, 300] as const;
@@ -59,13 +40,7 @@ export const roundsScenarioOf = (folder: TestFolder) => ({
 });
 
 /** Without services, a folder gets no rounds, and only these faults at its points. */
-const kindsWithoutServices: readonly string[] = [
-  "kill",
-  "powerLoss",
-  "failedWrite",
-  "failedSync",
-  "fullDisk",
-] satisfies PointFaultKind[];
+const kindsWithoutServices: readonly string[] = pointFaultsWith((it) => it.effect !== "outage" && it.inRounds);
 
 function possibilitiesOfFolder(folder: TestFolder, profile: WorldProfile): Possibilities {
   const kindsOf = (of: TestFolder) => possibilitiesOfStore(factsOf(of), profile).faults;
@@ -85,7 +60,7 @@ const isExceptedAtAll = (folder: TestFolder, kind: Exclusion): boolean =>
 const exceptedKindsOf = (folder: TestFolder) => pointFaultKinds.filter((kind) => isExceptedAtAll(folder, kind));
 
 function factsOf(folder: TestFolder): StoreFacts {
-  const excluded = exceptedKindsOf(folder).flatMap((kind) => namesInStores[kind] ?? []);
+  const excluded = exceptedKindsOf(folder).flatMap((kind) => pointFaultTable[kind].inRounds ?? []);
   if (isExceptedAtAll(folder, "longOutage") || folder.commandMs < patientCommandMs) excluded.push("longOutage");
   // An interrupt waits at all machines, so it could hit the commands. The faults at points take its place.
   const except = Object.fromEntries([...excluded, "interrupt", "clockJump"].map((name) => [name, "a folder lacks it"]));
@@ -154,7 +129,7 @@ export function withinLoad(plan: Plan, { durationMs, writers }: Load): Plan {
 /** Whether `except` names this fault for a service that it would hit. @param isLong its round has a long outage */
 function isSpared(fault: Fault, folder: TestFolder, isLong: boolean): boolean {
   const counted = countedKindOf(fault);
-  const kind = counted && exclusionOf[counted];
+  const [kind] = pointFaultsWith(({ forms = [] }, name) => [name, ...forms].some((it) => it === counted));
   if (kind === undefined) return false;
   // A failure of any call can hit a sync.
   const kinds: Exclusion[] = fault.fault === "failFile" ? ["failedWrite", "failedSync"] : [kind];

@@ -8,6 +8,7 @@
 import type { PointFault, PointFaultKind } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { TestFolder } from "../folder.ts";
+import { pointFaultTable } from "../point-fault-table.ts";
 import { delayMsOf, isLong, shortOutageMs } from "../run/outages.ts";
 import type { Point } from "../run/port.ts";
 import { faultsAt } from "./faults-at.ts";
@@ -41,15 +42,6 @@ export interface Attempt {
 export const defaultTurns = 3;
 /** The first turn has at most this many kinds of steps that need an earlier fault. */
 const firstReactionsMax = 12;
-/** The usual bugs of applications need these faults. Each other one has the share 1. */
-const shares: { readonly [Kind in PointFaultKind]?: number } = {
-  kill: 4,
-  lostReply: 4,
-  pause: 3,
-  peerPartition: 3,
-  lateRequest: 2,
-  powerLoss: 2,
-};
 /** A second fault, and a second state of a power loss, get this part of the share. */
 const minorShare = 0.2;
 /** Even the search of a costly system reaches each kind of fault. */
@@ -177,7 +169,7 @@ export class ServiceAgenda {
           ? isWithCommands(point)
           : by !== "kill" || !isLong(fault);
     const isAskedFor = forMs !== undefined && this.#folder.outageMs?.includes(forMs);
-    return (fits ? (shares[by] ?? 1) : 1) * (isAskedFor ? 4 : 1);
+    return (fits ? (pointFaultTable[by].share ?? 1) : 1) * (isAskedFor ? 4 : 1);
   }
 }
 

@@ -8,20 +8,18 @@
  * One run of a branch computes what the crashes of a whole portion would leave. A disk error needs a run of its own.
  */
 
-import { hasExceededBudget } from "../../../scenarios/budget/excess.ts";
 import { assertionsCheck } from "../../../scenarios/drive/assertions.ts";
 import type { TriedStates } from "../../../scenarios/findings/account.ts";
 import { sumUntested } from "../../../scenarios/findings/untested.ts";
-import { commandsOf, comparesFiles } from "../../../scenarios/folder/folder.ts";
-import { isCrash } from "../../../scenarios/folder/run/point-faults.ts";
+import { commandsOf } from "../../../scenarios/folder/folder.ts";
+import { isCrash } from "../../../scenarios/folder/point-fault-table.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { Agenda } from "../../../scenarios/folder/search/agenda.ts";
 import { type Attempt, attemptsIn, nextSliceOf, plainFaultsAt } from "../../../scenarios/folder/search/attempts.ts";
 import { commandsIn, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { courseOf, differentFirst, type Foreseen, type Survey } from "../../../scenarios/folder/search/points.ts";
-import { destructions, type PointFault } from "../../../scenarios/plan/folder-plan.ts";
+import type { PointFault } from "../../../scenarios/plan/folder-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import type { FinishedTask } from "../pool.ts";
 import { type Case, CaseRunner, type Outcome } from "./case-runner.ts";
 import { effortOf, effortOfWork } from "./extent.ts";
 import { type FolderRuns, type Origin, pointsOf, type Runs } from "./folder-runs.ts";
@@ -169,7 +167,6 @@ class SeedSearch {
       ])
         this.#add(this.#lanes.reads, { ...source, points: this.#runs.ofShard(differentFirst(reads)) });
     }
-    for (const origin of origins) yield* this.#tryDestructions(origin);
     for (let lane = this.#nextLane(); lane !== undefined; lane = this.#nextLane()) {
       const before = extent.efforts.spent;
       yield* this.#tryPortion(lane);
@@ -239,21 +236,6 @@ class SeedSearch {
       branch.opened += 1;
       if (attempts.push(...faults.flatMap((fault) => attemptsAt(point, fault))) >= enough) return;
     }
-  }
-
-  /** Yields an unknown run if the checks notice no kind of destruction. */
-  async *#tryDestructions({ plan, finished: baseline }: Origin): Runs {
-    if (comparesFiles(this.#runs.folder)) return;
-    const shortCut = this.#runs.options.takesShortCuts ? baseline.feedback?.survey?.lastState : undefined;
-    let finished: FinishedTask | undefined;
-    for (const destruction of destructions) {
-      finished = await this.#runs.one(withCommands(plan, { destruction }), shortCut && { shortCut });
-      if (finished && (finished.result.verdict === "violated" || hasExceededBudget(finished.result))) return;
-    }
-    // Only a whole run is reported, because a replay repeats it.
-    if (shortCut !== undefined && finished?.task.plan !== undefined)
-      finished = await this.#runs.one(finished.task.plan);
-    if (finished !== undefined && finished.result.verdict !== "violated") yield finished;
   }
 
   async *#tryPortion(lane: Lane): Runs {

@@ -4,7 +4,6 @@
  */
 
 import { victimsOf } from "../../../scenarios/folder/folder.ts";
-import { failingServiceOf } from "../../../scenarios/folder/run/service-ends.ts";
 import { withCommands } from "../../../scenarios/folder/search/plans.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { FinishedTask } from "../pool.ts";
@@ -26,13 +25,13 @@ export class FailingServices {
 
   /** If a service has failed in that run, a longer one without faults shows whether a fault was the reason. */
   async judge(finished: FinishedTask): Promise<FinishedTask> {
-    const { verdict, excused = {}, simulatedMs = 0 } = finished.result;
-    const hasExit = verdict === "holds" && Object.keys(excused).some((by) => by.startsWith("allowed exit"));
+    const { verdict, simulatedMs = 0 } = finished.result;
+    const hasExit = verdict === "holds" && finished.feedback?.survey?.hasServiceFailed;
     if (!hasExit || this.baseline === undefined || this.#watchedMs >= Math.min(simulatedMs, watchedMsMax))
       return finished;
     this.#watchedMs = Math.min(2 * simulatedMs, watchedMsMax);
     const calm = await this.#runs.one(withCommands(this.baseline, { pointsUntilMs: this.#watchedMs }));
-    const failing = calm?.result.untested?.filter(failingServiceOf) ?? [];
+    const failing = calm?.result.untested?.filter((it) => it.failingService) ?? [];
     if (failing.length === 0) return finished;
     this.#watchedMs = watchedMsMax;
     this.#runs.untested.push(...failing);
@@ -41,8 +40,8 @@ export class FailingServices {
       call === "send" ? receiver : call !== "end",
     );
     const idle = victimsOf(this.#runs.folder).filter((name) => !steps?.some(({ node }) => node === name));
-    const broken = failing.find((it) => idle.some((name) => name === failingServiceOf(it)));
-    if (broken !== undefined) return undecided(finished, `${failingServiceOf(broken)} never works: ${broken.reason}`);
+    const broken = failing.find((it) => idle.some((name) => name === it.failingService));
+    if (broken !== undefined) return undecided(finished, `${broken.failingService} never works: ${broken.reason}`);
     return { ...finished, result: { ...finished.result, untested: [...(finished.result.untested ?? []), ...failing] } };
   }
 }

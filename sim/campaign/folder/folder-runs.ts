@@ -2,21 +2,18 @@
  * Makes the runs of both searches of a folder. The runs without faults come first, and list the points.
  */
 
+import { hasExceededBudget } from "../../../scenarios/budget/excess.ts";
 import { unknownResult } from "../../../scenarios/check/verdict.ts";
 import { crashStatesMax } from "../../../scenarios/disk/crash-states.ts";
-import { testedTooLittle } from "../../../scenarios/findings/judgement.ts";
 import { faultsCheck } from "../../../scenarios/findings/run-verdict.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { noChange } from "../../../scenarios/folder/copy/old-or-new.ts";
-import type { TestFolder } from "../../../scenarios/folder/folder.ts";
+import { comparesFiles, type TestFolder } from "../../../scenarios/folder/folder.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
-import { failingServiceOf } from "../../../scenarios/folder/run/service-ends.ts";
+import { Baseline, type BaselineRun, type Preparation } from "../../../scenarios/folder/search/baseline.ts";
 import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
-import { arrangementsOf } from "../../../scenarios/folder/search/orders.ts";
 import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { differentFirst, type Foresight, type Inquiry, type Survey } from "../../../scenarios/folder/search/points.ts";
-import { hasFailedCheck, withUndoneWork } from "../../../scenarios/folder/search/undone-work.ts";
-import type { PlannedCommands } from "../../../scenarios/plan/folder-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { GuestSubject } from "../../guest/servers/subject.ts";
 import { subjectOf } from "../../guest/subject-of.ts";
@@ -56,6 +53,8 @@ export interface Origin {
 /** Yields the runs that count. */
 export type Runs<Result = void> = AsyncGenerator<FinishedTask, Result>;
 
+type Prepared = FinishedTask & BaselineRun;
+
 /** The most states of one power loss, unless the search is exhaustive. */
 const usualStatesMax = 256;
 
@@ -65,8 +64,7 @@ export class FolderRuns {
   readonly folder: TestFolder;
   readonly subject: GuestSubject;
   readonly extent: Extent;
-  /** What all plans get from the runs without faults. */
-  learned: Partial<PlannedCommands> = {};
+  readonly baseline: Baseline<Prepared>;
   /** What the search leaves out. Each later run lists it. */
   readonly untested: Untested[] = [];
   /** The time is up, or the pool makes no more runs, as after Ctrl-C. */
@@ -77,6 +75,7 @@ export class FolderRuns {
     const { guest, seeds, hasBudget, isExhaustive } = options;
     this.options = options;
     this.folder = folder;
+    this.baseline = new Baseline(folder, "sim");
     this.subject = subjectOf(guest);
     const effortOfSeed = hasBudget || isExhaustive ? Infinity : defaultEffort;
     this.extent = new Extent({ effortOfSeed, seeds: seeds.to - seeds.from + 1 });
@@ -87,8 +86,8 @@ export class FolderRuns {
     this.extent.beginSeed();
     const origins: Origin[] = [];
     for (const plan of baselinesOf(this.folder, seed))
-      origins.push(...(yield* this.#trial(this.subject.complete(withCommands(plan, this.learned)))));
-    return origins.map((it) => ({ ...it, plan: withCommands(it.plan, this.learned) }));
+      origins.push(...(yield* this.#trial(this.subject.complete(plan))));
+    return origins.map((it) => ({ ...it, plan: withCommands(it.plan, this.baseline.learned) }));
   }
 
   /** Keeps the order. The pool takes at least eight tasks ahead, so look at the extent between short lists. */
@@ -139,53 +138,49 @@ export class FolderRuns {
 
   /** Runs the plan without faults. Returns the points of this shard, unless faults could show nothing. */
   async *#trial(bare: Plan): Runs<Origin[]> {
-    const baseline = await this.#baselineOf(bare);
-    if (baseline === undefined) return [];
-    this.options.onBaseline?.(baseline);
-    const all = pointsOf(baseline, "drivers");
-    const obstacle = this.#obstacleOf(baseline, all);
-    if (obstacle !== undefined) {
-      yield undecided(baseline, obstacle);
+    const { baseline, folder, options } = this;
+    const tried = await this.#prepare(baseline.pass(bare));
+    if (tried === undefined) return [];
+    const { run } = tried;
+    options.onBaseline?.(run);
+    // The search of services first looks for late steps.
+    const isAlone = folder.services.length === 0;
+    const isUndecided = folder.copy !== undefined && run.result.verdict === "unknown";
+    const obstacle = tried.obstacle
+      ? `no fault was tried${isUndecided ? "" : `, because ${tried.obstacle}`}`
+      : isAlone && this.whyNoFaultAt(pointsOf(run, "drivers"));
+    if (obstacle) {
+      yield !isAlone && hasExceededBudget(run.result) ? run : undecided(run, obstacle);
       return [];
     }
-    const largeBudgets = [...new Set([this.learned, baseline.result.baseline].flatMap((it) => it?.largeBudgets ?? []))];
-    if (largeBudgets.length > 0) this.learned = { ...this.learned, largeBudgets };
-    this.untested.push(...(baseline.result.untested ?? []).filter(failingServiceOf));
-    await this.#tryUndoneWork(bare, baseline);
-    return [{ plan: bare, points: this.ofShard(differentFirst(all)), finished: baseline }];
+    const largeBudgets = [...new Set([baseline.learned, run.result.baseline].flatMap((it) => it?.largeBudgets ?? []))];
+    if (largeBudgets.length > 0) baseline.learned = { ...baseline.learned, largeBudgets };
+    this.untested.push(...(run.result.untested ?? []).filter((it) => it.failingService || it.kind === "doubt"));
+    const passed = { run, plan: withCommands(tried.plan, baseline.learned) };
+    if (!isAlone) await this.#prepare(baseline.undoWork(passed));
+    const shortCut = options.takesShortCuts && run.feedback?.survey?.lastState;
+    const ways =
+      isAlone && !comparesFiles(folder)
+        ? await this.#prepare(baseline.destroyData(passed), shortCut ? { shortCut } : {})
+        : [passed];
+    // Only a whole run is reported, because a replay repeats it.
+    const unfailing = ways?.length === 0 && (await this.one(withCommands(passed.plan, { destruction: "removed" })));
+    if (unfailing && unfailing.result.verdict !== "violated") yield unfailing;
+    return (ways?.length ? ways : [passed]).map(({ plan, run: finished }) => {
+      return { plan, finished, points: this.ofShard(differentFirst(pointsOf(finished, "drivers"))) };
+    });
   }
 
-  /** One baseline whose checks can fail is enough. */
-  async #tryUndoneWork(plan: Plan, { result }: FinishedTask): Promise<void> {
-    if (this.folder.services.length === 0 || this.learned.hasUnprovenChecks === false) return;
-    const undone = withUndoneWork(withCommands(plan, this.learned), result);
-    const finished = await this.one(undone);
-    this.learned = { ...this.learned, hasUnprovenChecks: finished !== undefined && !hasFailedCheck(finished.result) };
-  }
-
-  /** If the checks pass only in another arrangement, all further plans use that arrangement. */
-  async #baselineOf(plan: Plan): Promise<FinishedTask | undefined> {
-    const run = (changes: Partial<PlannedCommands>) => this.one(withCommands(plan, changes), { wantsLastState: true });
-    const first = await run({});
-    const { shared = [], alone = [] } = (first && arrangementsOf(this.folder, first.result)) ?? {};
-    for (const way of [shared, alone]) {
-      for (const changes of way) {
-        const finished = await run(changes);
-        if (finished === undefined || !testedTooLittle(finished.result)) break;
-        if (changes !== way.at(-1)) continue;
-        this.learned = { ...this.learned, ...changes };
-        return finished;
-      }
+  /** Only the first run tells of the ends of services. @param ofDestruction the inquiry of each run that destroys data */
+  async #prepare<Result>(steps: Preparation<Prepared, Result>, ofDestruction?: Inquiry): Promise<Result | undefined> {
+    let step = steps.next();
+    while (!step.done) {
+      const usual: Inquiry = { wantsLastState: true, ...(this.extent.efforts.spent === 0 && { tellsEnds: true }) };
+      const finished = await this.one(step.value, step.value.commands?.destruction ? ofDestruction : usual);
+      if (finished === undefined) return undefined;
+      step = steps.next({ ...finished, reportsSetup: finished.feedback?.survey?.reportsSetup === true });
     }
-    return first;
-  }
-
-  #obstacleOf({ result }: FinishedTask, points: readonly Point[]): string | undefined {
-    if (this.folder.copy !== undefined && result.verdict === "unknown" && !testedTooLittle(result))
-      return "no fault was tried";
-    if (!testedTooLittle(result)) return "no fault was tried, because the test does not pass without faults";
-    // The search of services first looks for late steps.
-    return this.folder.services.length > 0 ? undefined : this.whyNoFaultAt(points);
+    return step.value;
   }
 
   /** Returns undefined if faults at these points can show something. */

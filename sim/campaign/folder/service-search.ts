@@ -20,7 +20,6 @@ import { effortOf } from "./extent.ts";
 import { FailingServices } from "./failing-services.ts";
 import { type FolderRuns, type Origin, type Runs, undecided } from "./folder-runs.ts";
 import { kindsIn, LateSteps } from "./late-steps.ts";
-import { tryStart } from "./service-start.ts";
 import { tryLastFault } from "./whole-runs.ts";
 
 /** The extent of a default search. */
@@ -65,7 +64,6 @@ export class ServiceSearch {
 
   async *#search(): Runs {
     const { seeds, hasBudget } = this.#runs.options;
-    if (!(yield* tryStart(this.#runs))) return;
     for (let seed = seeds.from; seed <= seeds.to; seed++) {
       const agenda = new ServiceAgenda(this.#runs.folder);
       this.#reactions.clear();
@@ -178,8 +176,8 @@ export class ServiceSearch {
   }
 
   #roundsOf(seed: number): RunTask {
-    const { subject, learned } = this.#runs;
-    const plan = withCommands(subject.planOf(subject.searched, seed), learned);
+    const { subject, baseline } = this.#runs;
+    const plan = withCommands(subject.planOf(subject.searched, seed), baseline.learned);
     return this.#runs.taskOf(this.#firstSeeds.includes(seed) ? plan : withinLoad(plan, this.#load));
   }
 }

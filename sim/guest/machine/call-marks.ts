@@ -10,7 +10,6 @@ export type Mark = "failure" | "silence" | "answer" | "socketEnd" | "pipeEnd" | 
 /** A peer owes an answer. `WaitAges` explains the fields. */
 export interface Wait {
   readonly sinceMs: number;
-  readonly workedAtMs: number;
   hasExpired: boolean;
 }
 
@@ -42,7 +41,7 @@ export class CallMarks {
       isCaller,
       failureAgeMs: nowMs - atMs.failure,
       silenceAgeMs: waits.size > 0 ? 0 : nowMs - atMs.silence,
-      wait: wait && { ageMs: nowMs - wait.sinceMs, workedAgeMs: nowMs - wait.workedAtMs, hasExpired: wait.hasExpired },
+      wait: wait && { ageMs: nowMs - wait.sinceMs, hasExpired: wait.hasExpired },
       answerAgeMs: nowMs - atMs.answer,
       socketEndAgeMs: nowMs - atMs.socketEnd,
       pipeEndAgeMs: nowMs - atMs.pipeEnd,

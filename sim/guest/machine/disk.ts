@@ -138,6 +138,8 @@ export class Disk {
   onWritten: ((path: string) => void) | undefined;
   /** Runs before each read that needs stored bytes. Without it, no read fails. */
   onRead: ((read: ComingChange, handle: FileHandle) => AfterChange | undefined) | undefined;
+  /** Gets each file that a native guest opens. */
+  onOpen: ((handle: FileHandle) => void) | undefined;
   /** Runs before each rename and each hard link. True: the call fails with EXDEV. */
   refusesMove: ((move: ComingChange & { readonly from: string }) => boolean) | undefined;
   readonly #options: DiskOptions;

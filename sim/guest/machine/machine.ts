@@ -1,10 +1,13 @@
 /*
  * A simulated machine. Its parts outlive its processes, and all kinds of guests share them.
  */
+
 import type { Meter } from "../../../scenarios/budget/meter.ts";
+import type { ConnectionObserver } from "../../../scenarios/folder/requests/requests.ts";
 import type { MachineVersion } from "../../../scenarios/plan/machine-version.ts";
 import type { Clock } from "./clock.ts";
 import type { Disk } from "./disk.ts";
+import type { Address } from "./net/addresses.ts";
 import type { Network } from "./net/network.ts";
 import type { Stalls } from "./stalls.ts";
 import type { Timeline } from "./timeline.ts";
@@ -20,4 +23,6 @@ export interface Machine {
   readonly stalls: Stalls;
   /** Absent: it has no budgets. Its guests end as soon as a budget is exceeded. */
   readonly meter?: Meter | undefined;
+  /** Runs when a native guest opens a TCP connection. */
+  onDial?: (peer: Address) => ConnectionObserver | undefined;
 }

@@ -50,8 +50,8 @@ export class CallEvidence {
   readonly #own = new WeakMap<Thread | Process, CallMarks>();
   /** By the command. */
   readonly #families = new WeakMap<Process, CallMarks>();
-  /** The sockets that the node has dialled, with the time of that call or of their last answer. */
-  readonly #dialled = new WeakMap<OpenFile, number>();
+  /** The sockets that the node has dialled. */
+  readonly #dialled = new WeakSet<OpenFile>();
   /** The sockets whose peer owes an answer. */
   readonly #waits = new Map<OpenFile, OwnedWait>();
 
@@ -129,7 +129,6 @@ export class CallEvidence {
     } else if (role === "read" && result >= 0) {
       const wait = this.#endWait(socket);
       this.#mark(owners, result > 0 ? "answer" : "socketEnd");
-      if (result > 0 && isDialled) this.#dialled.set(socket, this.#timeline.nowMs);
       if (result === 0 && isDialled && wait !== undefined) this.#mark([...owners, ...wait.owners], "failure");
     } else if (result === E.AGAIN && !(socket.flags & O.nonBlocking)) {
       const timeout = role === "write" ? option.sendTimeout : option.receiveTimeout;
@@ -148,14 +147,14 @@ export class CallEvidence {
   }
 
   #dial(socket: OpenFile, owners: Owners): void {
-    this.#dialled.set(socket, this.#timeline.nowMs);
+    this.#dialled.add(socket);
     this.#await(socket, owners);
   }
 
   #await(socket: OpenFile, owners: Owners, sinceMs = this.#timeline.nowMs): Wait {
     const earlier = this.#waits.get(socket);
     if (earlier !== undefined) return earlier;
-    const wait = { owners, sinceMs, workedAtMs: this.#dialled.get(socket) ?? -Infinity, hasExpired: false };
+    const wait = { owners, sinceMs, hasExpired: false };
     this.#waits.set(socket, wait);
     for (const marks of owners) marks.waits.add(wait);
     return wait;

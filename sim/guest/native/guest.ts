@@ -7,6 +7,7 @@ import { pathOf } from "../../../scenarios/disk/file-tree.ts";
 import { killedLengthsOf } from "../../../scenarios/disk/killed-write.ts";
 import type { Calls } from "../../../scenarios/drive/excuses/evidence.ts";
 import { isOrderly } from "../../../scenarios/drive/exit.ts";
+import type { Conduct } from "../../../scenarios/folder/run/port.ts";
 import type { AfterChange, ComingChange } from "../machine/disk.ts";
 import type { GuestExit, GuestProcess, Launch } from "../machine/process.ts";
 import { sigterm } from "../machine/process.ts";
@@ -60,8 +61,8 @@ export interface NativeOptions extends Start {
 
 /** Learns what a command of `spawn` does. Its optional handlers take the place of those of the guest. */
 interface SpawnObserver extends Partial<Pick<Launch, "onLine" | "onProcessExit">> {
-  /** It or a descendant is about to change the disk. Only a guest with `onStep` reports that. */
-  onChange?(): AfterChange;
+  /** The caller of `spawn` fills it. */
+  readonly conduct?: Conduct;
   onOutput(bytes: Uint8Array): void;
   /** A kill of the whole guest does not call it. */
   onExit(exit: GuestExit): void;
@@ -202,10 +203,10 @@ export class NativeGuest implements GuestProcess {
     };
   }
 
-  /** Whether the present step is one of a command of `spawn`, or of its descendants. */
-  get runsSpawned(): boolean {
+  /** The command of `spawn` that takes the present step, itself or through a descendant. */
+  get runningCommand(): SpawnObserver | undefined {
     const { current } = this.kernel;
-    return current !== undefined && this.#spawned.has(current.process.command);
+    return current && this.#spawned.get(current.process.command);
   }
 
   callsOf(processId: number | undefined): Calls | undefined {
@@ -350,15 +351,8 @@ export class NativeGuest implements GuestProcess {
     if (sent !== undefined) this.#beforeStep(sent)();
   };
 
-  readonly #beforeDiskChange = (change: ComingChange): AfterChange => {
-    const command = this.kernel.current?.process.command;
-    const ofCommand = command && change.call !== "mmap" ? this.#spawned.get(command)?.onChange?.() : undefined;
-    const ofGuest = this.#beforeStep({ ...change, systemCall: this.systemCall });
-    return (error) => {
-      ofCommand?.(error);
-      ofGuest(error);
-    };
-  };
+  readonly #beforeDiskChange = (change: ComingChange): AfterChange =>
+    this.#beforeStep({ ...change, systemCall: this.systemCall });
 
   /** A file without a name ends with its processes, and the file of the SDKs is no state of the program. */
   readonly #beforeMemoryChange = (change: ComingChange): AfterChange =>

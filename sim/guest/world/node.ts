@@ -34,7 +34,7 @@ interface Place {
 }
 
 /** Describes the present moment for an error that the disks of these nodes can explain. */
-export function circumstancesOf(stage: Stage, names: readonly string[], calls?: Circumstances["calls"]): Circumstances {
+function circumstancesOf(stage: Stage, names: readonly string[], calls?: Circumstances["calls"]): Circumstances {
   const failedAtMs = Math.max(...names.map((name) => stage.diskUses.of(name).failedAtMs ?? -Infinity));
   const diskErrorAgeMs = stage.timeline.nowMs - failedAtMs;
   return { atMs: stage.nowMs(), hasDiskFailed: diskErrorAgeMs < Infinity, diskErrorAgeMs, calls };

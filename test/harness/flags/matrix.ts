@@ -1,6 +1,6 @@
 /*
- * Crosses the flags of a command with kinds of targets. On each kind, a flag must be refused by its name, or show its
- * effect in the result. Flags that do not disturb each other share one command.
+ * Crosses the flags of a command with kinds of targets. On each kind, a flag must be refused by its name, get a warning,
+ * or show its effect in the result. Flags that do not disturb each other share one command.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -14,6 +14,7 @@ type Command = (argv: readonly string[]) => Promise<number>;
 export interface FlagUse<Kind extends string> {
   readonly flag: string;
   readonly refusedOn?: readonly Kind[];
+  readonly ignoredOn?: readonly Kind[];
   /** The output must match it, or else a file in DIR with the name `in`. */
   readonly shows: RegExp;
   readonly in?: string;
@@ -52,7 +53,9 @@ export async function expectEffects<Kind extends string>(
   if (taken.length === 0) return folder;
   const { code, stdout, stderr } = await runWith(taken);
   expect([0, 1], stderr).toContain(code);
-  for (const use of taken) {
+  const ignored = taken.filter(({ ignoredOn }) => ignoredOn?.includes(kind));
+  for (const use of ignored) expect.soft(stderr).toContain(`faultline: ${nameOf(use)} `);
+  for (const use of taken.filter((each) => !ignored.includes(each))) {
     const texts = use.in ? filesNamed(use.in, folder).map((path) => readFileSync(path, "utf8")) : [stdout, stderr];
     expect.soft(use.shows.test(texts.join("\n")), `${use.flag} shows ${use.shows}:\n${stderr}`).toBe(true);
   }

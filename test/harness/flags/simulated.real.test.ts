@@ -55,7 +55,7 @@ const out = { flag: "--out DIR/out", in: "report.html", shows: /violated/ };
 const noShrink = { flag: "--no-shrink", in: "shrunk.json", shows: /^$/ };
 const shrinkRuns = { flag: "--shrink-runs 3", in: "shrunk.json", shows: /faultline-plan/ };
 const shrinkS = { flag: "--shrink-s 0", in: "shrunk.json", shows: /^$/ };
-const withoutInvariants = { flag: "--without-invariants", refusedOn: allBut("core"), shows: /--without-invariants/ };
+const withoutInvariants = { flag: "--without-invariants", ignoredOn: allBut("core"), shows: /--without-invariants/ };
 const recorded = { flag: "--build recorded", refusedOn: ["core", ...folders], shows: /^violated /m } as const;
 
 const ofSim: Commands = [
@@ -64,7 +64,12 @@ const ofSim: Commands = [
     { flag: "--keep-going", shows: /^violated 3 runs/m },
     { flag: "--seed 7", in: "plan.json", shows: /"seed": 7/ },
     { flag: "--file-system posix", refusedOn: ["core"], in: "plan.json", shows: /"fileSystem": "posix"/ },
-    { flag: "--drills 1", refusedOn: ["core", ...folders], shows: /real processes (?:broke|did not)|no drill ran/ },
+    {
+      flag: "--drills 1",
+      refusedOn: ["core"],
+      ignoredOn: folders,
+      shows: /real processes (?:broke|did not)|no drill ran/,
+    },
     { flag: "--excuse DIR/excused", in: "cause.json", shows: /faultline-cause/ },
     ...[shrinkRuns, out, json],
   ],

@@ -2,7 +2,6 @@
  * Crosses each place of an error with its words and with the evidence. The places must agree, apart from stated differences.
  */
 import { describe, expect, test } from "vitest";
-import { readTestFolder } from "../../../reports/files/test-folder.ts";
 import { assertions } from "../../../scenarios/drive/checks/assertions.ts";
 import type { Results } from "../../../scenarios/drive/checks/conclusion.ts";
 import { crashes } from "../../../scenarios/drive/checks/crashes.ts";
@@ -14,9 +13,7 @@ import { statusOfCommand } from "../../../scenarios/drive/exit.ts";
 import type { Outcome } from "../../../scenarios/drive/fault-effect.ts";
 import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import { endOf, killedBy } from "../../../scenarios/drive/process-ends.ts";
-import { CommandCheck } from "../../../scenarios/folder/run/command-check.ts";
 import { type Fault, repairOf } from "../../../scenarios/plan/faults.ts";
-import { folderWith } from "../../sim/folder/scripts.ts";
 import { recordedLog } from "../log/recorded.ts";
 import { judgedBy } from "./judged-events.ts";
 
@@ -33,13 +30,11 @@ const outcomeOf = (fault: Fault, ms: number): Outcome => ({
   beganMs: ms,
   atMs: ms,
 });
-/** A longer outage would let a driver give up. */
 const repaired = (fault: Fault, ageMs: number, forMs = 10_000): Outcome[] => [
   outcomeOf(fault, atMs - ageMs - forMs),
   outcomeOf(repairOf(fault) ?? expect.unreachable(), atMs - ageMs),
 ];
 const pause = (ageMs: number, forMs?: number) => repaired({ fault: "pause", target: node }, ageMs, forMs);
-const powerLoss = (ageMs: number) => repaired({ fault: "kill", target: node, powerLoss: true }, ageMs);
 const none: CallAges = {
   usesSockets: false,
   isCaller: false,
@@ -52,8 +47,8 @@ const none: CallAges = {
 };
 const met = (ages: Partial<CallAges>) => ({ own: { ...none, ...ages }, family: { ...none, ...ages } });
 const onSocket = (ages: Partial<CallAges>) => met({ usesSockets: true, ...ages });
-const waiting = (ageMs: number, workedAgeMs: number, answerAgeMs: number, hasExpired = true) =>
-  onSocket({ silenceAgeMs: 0, answerAgeMs, wait: { ageMs, workedAgeMs, hasExpired } });
+const waiting = (ageMs: number, answerAgeMs: number, hasExpired = true) =>
+  onSocket({ silenceAgeMs: 0, answerAgeMs, wait: { ageMs, hasExpired } });
 const fullDisk = (ageMs: number): Scene => ({
   faults: repaired({ fault: "fillDisk", target: node }, ageMs),
   hasDiskFailed: true,
@@ -95,19 +90,6 @@ function logged(lines: readonly string[], scene: Scene, ...others: NodeEvent[]):
   return judgedBy(exceptions, events, { outcomes: () => scene.faults });
 }
 
-function failed(
-  lines: readonly string[],
-  scene: Scene,
-  { hasService = true, name = "singleton_driver_a" } = {},
-): Results {
-  const files = { singleton_driver_a: "", eventually_a: "", ...(hasService && { Procfile: "db: x" }) };
-  const check = new CommandCheck(readTestFolder(folderWith(files)), { faults: [] });
-  if (name === "eventually_a") check.phase = "recovery";
-  const ending = { type: "failed", status: statusOfCommand(1), isReported: false } as const;
-  check.noteEnd({ name, ending, lines, hasOnlyRead: true, circumstances: { atMs, ...scene } }, scene.faults);
-  return { checks: [check.result(undefined)], untested: check.untested, excused: check.ledger.excused };
-}
-
 const places = {
   thread: (error, scene) => logged(ofThread(error), scene),
   process(error, { calls, faults, diskErrorAgeMs }) {
@@ -118,7 +100,6 @@ const places = {
     );
     return judgedBy(crashes, [{ type: "ended", node, atMs, end }], { outcomes: () => faults });
   },
-  driver: (error, scene) => failed(traceback(error), scene),
   assertion(details, scene) {
     const assertion = {
       kind: "Unreachable",
@@ -148,7 +129,6 @@ describe.each<[string, Scene, Expected, { readonly [place: string]: Expected }?]
     "a failed call without a fault",
     { faults: [], calls: onSocket({ failureAgeMs: 1 }) },
     { ...excused, timeout: "unproven" },
-    { driver: {} },
   ],
   [
     "a failed call minutes after a fault",
@@ -158,16 +138,10 @@ describe.each<[string, Scene, Expected, { readonly [place: string]: Expected }?]
   ["a silent peer", { faults: pause(0), calls: onSocket({ silenceAgeMs: 0 }) }, { ...excused, end: "unproven" }],
   [
     "a write that needs no answer",
-    { faults: pause(0), calls: waiting(9, 9, 99, false) },
+    { faults: pause(0), calls: waiting(9, 99, false) },
     { ...unproven, connection: "excused" },
-    { driver: { ...excused, end: "unproven" } },
   ],
-  [
-    "the end of a pipe",
-    { faults: [], calls: met({ pipeEndAgeMs: 0 }) },
-    { ...unproven, timeout: "bug" },
-    { driver: {} },
-  ],
+  ["the end of a pipe", { faults: [], calls: met({ pipeEndAgeMs: 0 }) }, { ...unproven, timeout: "bug" }],
   ["answers during a fault", { faults: pause(0), calls: onSocket({ answerAgeMs: 1 }) }, unproven],
   [
     "an answer, and then the end of a file",
@@ -178,30 +152,27 @@ describe.each<[string, Scene, Expected, { readonly [place: string]: Expected }?]
     "answers since a recent fault",
     { faults: pause(10_000), calls: onSocket({ failureAgeMs: 10_000, answerAgeMs: 1 }) },
     unproven,
-    { driver: { ...unproven, timeout: "bug" } },
   ],
   [
     "answers for minutes",
     { faults: pause(120_000), calls: onSocket({ failureAgeMs: 120_000, answerAgeMs: 1 }) },
     unproven,
-    { driver: {} },
   ],
   [
     "a failed call of a relative",
     { faults: pause(0), calls: { ...onSocket({ failureAgeMs: 1 }), own: none } },
     unproven,
-    { driver: excused },
   ],
   [
     "a failed call to the disk",
     fullDisk(1),
     { disk: "excused" },
-    { process: { ...excused, disk: "excused", other: "excused" }, driver: { disk: "excused", timeout: "unproven" } },
+    { process: { ...excused, disk: "excused", other: "excused" } },
   ],
   ["a disk that has worked for seconds", fullDisk(20_000), { disk: "unproven" }, { process: {} }],
   ["a disk that has worked for minutes", fullDisk(120_000), {}],
   ["a fault in a drill", { faults: pause(0) }, { ...unproven, connection: "excused" }],
-  ["an old fault in a drill", { faults: pause(120_000) }, unproven, { driver: { ...unproven, timeout: "bug" } }],
+  ["an old fault in a drill", { faults: pause(120_000) }, unproven],
 ])("after %s", (_name, scene, usual, differences = {}) => {
   test.each(Object.entries(places))("each error of a %s gets its ruling", (place, judge) => {
     // Only a disk excuses an assertion Unreachable. Its details are plain text, in which a class means nothing.
@@ -231,67 +202,10 @@ test.for([
   expect([after({ fileEndAgeMs: 0 }), after({ socketEndAgeMs: 0 })]).toEqual(["bug", "excused"]);
 });
 
-test.for([
-  ["a connection from before the fault", 30_000, waiting(40_000, 40_000, 50_000), "unproven"],
-  ["such a connection, while others answer", 30_000, waiting(40_000, 40_000, 1), "unproven"],
-  ["such a connection, while others answer for minutes", 120_000, waiting(130_000, 130_000, 1), "bug"],
-  ["an earlier request", 15_000, onSocket({ silenceAgeMs: 20_000, answerAgeMs: 1 }), "unproven"],
-  ["a service that may still be starting", 30_000, waiting(29_000, 29_000, 50_000), "unproven"],
-  ["a service that has been back for minutes", 120_000, waiting(119_000, 119_000, 130_000), "bug"],
-  ["a service that has answered since the fault", 30_000, waiting(28_000, 28_000, 29_000), "bug"],
-  ["such a service, but only briefly", 30_000, waiting(2_000, 2_000, 3_000), "unproven"],
-] as const)("a driver waits in vain for %s", ([, faultAgeMs, calls, expected]) => {
-  for (const line of ["timed out waiting for the job", "read tcp: i/o timeout"])
-    expect(resultOf(failed([line], { faults: powerLoss(faultAgeMs), calls }))).toBe(expected);
-});
-
-test.for(["Input/output error: Broken pipe (os error 32)", "I/O error"])("a connection can cause %s", (line) => {
-  const scenes = [
-    { faults: pause(0), calls: onSocket({ failureAgeMs: 1 }) },
-    fullDisk(1),
-    { faults: pause(0), calls: met({}) },
-  ];
-  expect(scenes.map((scene) => resultOf(failed([line], scene)))).toEqual(["excused", "excused", "bug"]);
-});
-
-test("a power loss can leave a connection silent for minutes, but a pause or a kill cannot", () => {
-  const after = (faults: Outcome[]) =>
-    resultOf(failed([errors.timeout], { faults, calls: waiting(130_000, 130_000, 140_000) }));
-  const kill = repaired({ fault: "kill", target: node, powerLoss: false }, 120_000);
-  expect([powerLoss(120_000), pause(120_000), kill].map(after)).toEqual(["unproven", "bug", "bug"]);
-});
-
-test("only a command may fail with a server's refusal", () => {
-  const scene = { faults: pause(0), calls: onSocket({ failureAgeMs: 1 }) };
-  expect([logged(ofGo("not the leader"), scene), failed(["not the leader"], scene)].map(resultOf)).toEqual([
+test("a server must not panic with a refusal", () => {
+  expect(resultOf(logged(ofGo("not the leader"), { faults: pause(0), calls: onSocket({ failureAgeMs: 1 }) }))).toBe(
     "bug",
-    "excused",
-  ]);
-});
-
-test.for([
-  ...["c-assert", "cpp-assert", "node-assert", "rust-thread", "java-main"].map(
-    (name) => [recordedLog(name), "bug"] as const,
-  ),
-  [traceback("AssertionError: the cache differs"), "bug"],
-  [["FAILED test_kv.py::test_cache - assert 'new' == 'old'"], "bug"],
-  [["cannot write assert.log: No space left on device"], "excused"],
-  [["the cache differs"], "unproven"],
-  [[], "unproven"],
-] as const)("a driver whose own disk has failed, and that prints %j: %s", ([lines, expected]) => {
-  const after = (ageMs: number) => resultOf(failed(lines, fullDisk(ageMs), { hasService: false }));
-  expect([after(1), after(120_000)]).toEqual([expected, "bug"]);
-});
-
-test("a disk error does not excuse a reader that meets a torn file, in either world", () => {
-  for (const calls of [met({ fileEndAgeMs: 0 }), undefined]) {
-    const results = failed(
-      ["reader: unexpected EOF"],
-      { ...fullDisk(1), calls },
-      { hasService: false, name: "anytime_a" },
-    );
-    expect(resultOf(results)).toBe("bug");
-  }
+  );
 });
 
 test("a thread may report the error of its disk after a long pause", () => {
@@ -299,12 +213,6 @@ test("a thread may report the error of its disk after a long pause", () => {
   expect(resultOf(logged(ofThread(errors.disk), { ...scene, faults: [...scene.faults, ...pause(0, 120_000)] }))).toBe(
     "excused",
   );
-});
-
-test("a check that fails after a disk error leaves no doubt, because it is repeated", () => {
-  const after = (lines: string[]) => resultOf(failed(lines, fullDisk(1), { hasService: false, name: "eventually_a" }));
-  const outputs = [["it is corrupt"], traceback("AssertionError: it does not open"), traceback(errors.runtime)];
-  expect(outputs.map(after)).toEqual(["excused", "excused", "bug"]);
 });
 
 test("an unproven error is listed with its message", () => {
@@ -357,12 +265,4 @@ test.for([
   const results = judgedBy(crashes, events, { outcomes: () => [...faults, restart], excepts: (it) => it === "exits" });
   expect(resultOf(results)).toBe(expected);
   expect(Object.keys(results.excused ?? {})).toEqual([expect.stringMatching(/^allowed exit ".*no quorum"$/)]);
-});
-
-test.each([
-  "curl: (35) OpenSSL SSL_connect: SSL_ERROR_SYSCALL in connection to web:4433",
-  "SSL SYSCALL error: EOF detected",
-  "Remote host terminated the handshake",
-])("a broken connection excuses the error of a TLS client: %s", (line) => {
-  expect(resultOf(failed([line], { faults: powerLoss(0), calls: onSocket({ failureAgeMs: 0 }) }))).toBe("excused");
 });

@@ -87,6 +87,25 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
     });
   });
 
+  test("one check may recover for the next, unless the folder gives each its own copy", async () => {
+    const files = { eventually_a: "rm -f t", eventually_b: '[ ! -e t ] || { echo "it is not recovered"; exit 1; }' };
+    expect(await search(files)).toMatchObject({ verdict: "holds" });
+    expect((await search(files, `${onlyKills},checks=separate`)).causes).toEqual([
+      expect.stringContaining("not recovered"),
+    ]);
+  });
+
+  test("a check sees the damage that an earlier check does to a torn file", async () => {
+    const files = {
+      singleton_driver_a: "printf ne >>a; echo w >>a",
+      eventually_a: "echo new >>a",
+      eventually_b: '! grep -q nenew a || { echo "a record is damaged"; exit 1; }',
+    };
+    expect((await search(files, `${onlyKills}+recovery`)).causes).toEqual([
+      expect.stringContaining("record is damaged"),
+    ]);
+  });
+
   test("beside a daemon, checks that destroy the data take turns", async () => {
     const files = { singleton_driver_a: "sleep 99 & : >b", finally_drain: `${intact}; rm a` };
     const { verdict, untested } = await search(files);

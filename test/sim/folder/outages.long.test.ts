@@ -1,7 +1,9 @@
 /*
  * Searches of services whose work follows the drivers, or follows a fault.
  */
+
 import { describe, expect, test } from "vitest";
+import { doubtsIn } from "../../../scenarios/findings/untested.ts";
 import { whyNotNative } from "../native/native.ts";
 import { client, counterFiles } from "./counter-service.ts";
 import { searched } from "./folders.ts";
@@ -27,7 +29,10 @@ describe.skipIf(lack)(`a search of services${lack ? ` (${lack})` : ""}`, () => {
   test("does not blame a long outage for data that expires by itself", async () => {
     const worker = "sleep 7; ask begin; sleep 100; : >/notes/expired";
     const { verdict, untested } = await search(worker, "[ ! -e /notes/expired ]", "kill+pause");
-    expect([verdict, untested.map(({ name }) => name)]).toEqual(["holds", expect.arrayContaining(["long outages"])]);
+    expect([verdict, doubtsIn({ untested })]).toMatchObject([
+      "holds",
+      [{ reason: expect.stringContaining("plain delay") }],
+    ]);
   });
 
   test("keeps another failure beside that of expired data", async () => {
@@ -42,7 +47,7 @@ describe.skipIf(lack)(`a search of services${lack ? ` (${lack})` : ""}`, () => {
     expect(violations.map(({ identity }) => identity?.split(":")[0])).toEqual(["eventually_b"]);
   });
 
-  test("excuses a timeout just after a long outage, and the work that the driver then leaves out", async () => {
+  test("doubts a timeout just after a long outage, and the work that the driver then leaves out", async () => {
     const folder = folderWith({
       ...counterFiles("sleep 7; ask begin; : >/notes/done"),
       singleton_driver_a: client(
@@ -52,7 +57,10 @@ describe.skipIf(lack)(`a search of services${lack ? ` (${lack})` : ""}`, () => {
     });
     const { verdict, untested } = await searched(`${folder}:except=${others}+kill+partition`);
     expect(verdict).toBe("holds");
-    expect(untested.map(({ name }) => name)).toContain("long outages under singleton_driver_a");
+    expect(doubtsIn({ untested }).map(({ name }) => name)).toEqual([
+      "singleton_driver_a: timed out",
+      "eventually_a: exit code 1",
+    ]);
   });
 
   test.each([

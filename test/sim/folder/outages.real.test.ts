@@ -1,10 +1,12 @@
 /*
  * What each fault at a point of a service does, in single runs.
  */
+
 import assert from "node:assert";
 import { describe, expect, test } from "vitest";
 import { findingsOf } from "../../../scenarios/findings/causes.ts";
 import { testedTooLittle } from "../../../scenarios/findings/judgement.ts";
+import { doubtsIn } from "../../../scenarios/findings/untested.ts";
 import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import type { PointFault } from "../../../scenarios/plan/folder-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -36,7 +38,7 @@ async function causesUnder(change: (baseline: Plan) => Plan, files: Files): Prom
   if (result.verdict === "unknown" && !testedTooLittle(result)) return ["unknown"];
   return [
     ...causes,
-    ...(result.untested ?? []).flatMap(({ name }) => (name.startsWith("long outages") ? `untested: ${name}` : [])),
+    ...doubtsIn(result).map(({ reason }) => `doubt: ${/plain delay|ends early|long outage/.exec(reason)?.[0]}`),
   ];
 }
 
@@ -130,23 +132,23 @@ describe.skipIf(lack)(`a fault of a service${lack ? ` (${lack})` : ""}`, () => {
 
   test.each([
     [
-      "expired data is no violation",
+      "expired data is a doubt",
       "echo $EPOCHSECONDS >/notes/t",
       "((EPOCHSECONDS < $(</notes/t) + 100))",
-      ["untested: long outages"],
+      ["doubt: plain delay"],
     ],
     [
-      "expired data does not excuse another number",
+      "expired data with another number is a doubt too",
       "echo $EPOCHSECONDS >/notes/t; sleep 1; ask a || ask a; true",
       "((EPOCHSECONDS < $(</notes/t) + 100)) || { echo found $(wc -l </notes/log); exit 1; }",
-      ["unknown"],
+      ["doubt: plain delay"],
     ],
     ["a failure that needs no delay stays", ":", "echo wrong; exit 1", ["wrong, after rounds of faults"]],
     [
       "a driver without an answer may give up in any words, and leave its work out",
       "sleep 1; ask a || { sleep 75; echo enough; exit 1; }; : >/notes/paid",
       "[ -e /notes/paid ]",
-      ["untested: long outages under singleton_driver_a"],
+      ["doubt: ends early"],
     ],
   ])("in a long round, %s", async (_, text, check, causes) => {
     expect(await causesUnder(withLongRound, { ...driver(text), eventually_a: client(check) })).toEqual(causes);
@@ -163,8 +165,8 @@ describe.skipIf(lack)(`a fault of a service${lack ? ` (${lack})` : ""}`, () => {
 
   test.each([
     ["gave up: it is still stale", []],
-    ["wrote 2, read 1; sleep 20", ["unknown"]],
-    ["charged twice after a timeout", ["unknown"]],
+    ["wrote 2, read 1; sleep 20", ["doubt: long outage"]],
+    ["charged twice after a timeout", ["charged twice after a timeout, after a partition"]],
     ["assertion failed", ["assertion failed, after a partition"]],
   ])("a driver gets an answer in a long outage, and says: %s", async (message, causes) => {
     const files = { ...driver(`ask first; sleep 30; ask again; echo ${message}; exit 1`), eventually_a: "true" };

@@ -14,6 +14,7 @@ import { parseAnyPlan } from "../../../scenarios/plan/any-plan.ts";
 import { isRepair } from "../../../scenarios/plan/faults.ts";
 import { profileWith } from "../../../sim/guest/world/profile.ts";
 import { SimRandom } from "../../../sim/random.ts";
+import { printedBy } from "../../kit/printed.ts";
 import { folderWith } from "./scripts.ts";
 
 const good = { singleton_driver_a: "true", eventually_b: "true" };
@@ -32,13 +33,21 @@ test.each<[{ [name: string]: string }, RegExp]>([
   [{ "docker-compose.yaml": "" }, /docker-compose.yaml: only faultline sim .*nodes:FILE/],
   [{ ".env": "except=powerloss" }, /"powerloss" is no fault and no service; .*powerLoss/],
   [{ ".env": "commandMs=5s" }, /\.env:1: commandMs=5s is no time/],
+  [{ ".env": "strict=yes" }, /\.env:1: strict=yes is not known; write strict=true or strict=false/],
+])("a folder with %j is refused", (files, message) => {
+  expect(() => readTestFolder(folderWith({ ...good, ...files }))).toThrow(message);
+});
+
+test.each<[{ [name: string]: string }, RegExp]>([
+  [{ ".env": "export MODE" }, /\.env:1: this line is no setting/],
   [{ ".env": "A='1\n2'\n\nSYNC off" }, /\.env:4: this line is no setting/],
   [{ ".env": "SYNC: off\nB=2\n" }, /\.env:1: this line is no setting/],
   [{ ".env": 'B=2\nA="{\\"x\\":1}"\n' }, /\.env:2: the value of A goes on after its closing quote/],
   [{ ".env": 'A="1\nB=2\n' }, /\.env:1: the value of A has no closing quote/],
   [{ ".env": 'A="1\nB="2"\n' }, /\.env:1: the value of A has no closing quote/],
-])("a folder with %j is refused", (files, message) => {
-  expect(() => readTestFolder(folderWith({ ...good, ...files }))).toThrow(message);
+])("a folder with %j gets a warning", async (files, message) => {
+  const { stderr } = await printedBy(async () => readTestFolder(folderWith({ ...good, ...files })).commands.length);
+  expect(stderr).toMatch(message);
 });
 
 test("a folder of tests names them", () => {

@@ -9,6 +9,7 @@ import { termsOfFolder } from "../../../../scenarios/budget/limits.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
 import { testMachine } from "../../../../scenarios/folder/folder.ts";
+import { pointFaultsWith } from "../../../../scenarios/folder/point-fault-table.ts";
 import { commandsIn, misfitOf } from "../../../../scenarios/folder/search/plans.ts";
 import { roundsScenarioOf } from "../../../../scenarios/folder/search/rounds.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
@@ -62,7 +63,7 @@ export function folderTarget(folder: TestFolder, fileSystem: Plan["fileSystem"])
     fit: (plan) => adopt({ ...plan, ...(fileSystem && { fileSystem }) }, folder),
     tested: async () => ({ program: name, commands: hash, flags: [] }),
     survey: (drill, world) =>
-      surveyFolder(folder, async (plan) => ({ ...(await drill(plan)), points, reportsSetup }), world),
+      surveyFolder(folder, async (plan) => ({ result: await drill(plan), points, reportsSetup }), world),
     open(options) {
       points = [];
       runs += 1;
@@ -103,10 +104,7 @@ function adopt(plan: Plan, folder: TestFolder): Plan | Problem {
 function untestedOf({ services, except }: TestFolder, capabilities: Capabilities): Untested[] {
   const unless = (reason: string | undefined, names: readonly string[]): Untested[] =>
     reason === undefined ? [] : names.map((name) => ({ kind: "fault", name, reason, isLasting: true }));
-  const ofServices =
-    services.length === 0
-      ? []
-      : ["at single points", "slow links", "stall", "lostReply", "lateRequest", "peerPartition", "clockJump"];
+  const ofServices = services.length === 0 ? [] : ["at single points", "slow links", "stall"];
   return [
     ...unless(whyNot(capabilities.fileCalls), diskFaults),
     ...unless(whyNot(capabilities.cut), services.length === 0 ? [] : ["partition"]),
@@ -114,7 +112,7 @@ function untestedOf({ services, except }: TestFolder, capabilities: Capabilities
       "recovery",
       "in /tmp",
       "eviction after failedSync",
-      "failedRead",
+      ...pointFaultsWith(({ inRounds, effect }) => !inRounds && (effect !== "outage" || services.length > 0)),
       "kill inside a write",
       ...ofServices,
     ]),

@@ -3,18 +3,15 @@
  */
 
 import { assert } from "../../../../core/index.ts";
-import { hasExceededBudget } from "../../../../scenarios/budget/excess.ts";
 import { testedTooLittle } from "../../../../scenarios/findings/judgement.ts";
 import { isExcepted } from "../../../../scenarios/folder/except.ts";
 import { isDriver, type TestFolder, testMachine } from "../../../../scenarios/folder/folder.ts";
-import { restartMs } from "../../../../scenarios/folder/run/point-faults.ts";
-import { keepsEnding } from "../../../../scenarios/folder/run/service-ends.ts";
+import { restartMs } from "../../../../scenarios/folder/run/outages.ts";
+import { Baseline, type BaselineRun, type Preparation } from "../../../../scenarios/folder/search/baseline.ts";
 import { faultsAt } from "../../../../scenarios/folder/search/faults-at.ts";
-import { baselinesOf, commandsIn, withCommands } from "../../../../scenarios/folder/search/plans.ts";
-import type { Survey } from "../../../../scenarios/folder/search/points.ts";
+import { baselinesOf, withCommands } from "../../../../scenarios/folder/search/plans.ts";
 import { roundsPlanOf } from "../../../../scenarios/folder/search/rounds.ts";
-import { hasFailedCheck, withUndoneWork } from "../../../../scenarios/folder/search/undone-work.ts";
-import { destructions, type PointFault } from "../../../../scenarios/plan/folder-plan.ts";
+import type { PointFault } from "../../../../scenarios/plan/folder-plan.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../../scenarios/plan/profile.ts";
 import { shuffled } from "../../../../scenarios/random-values.ts";
@@ -22,32 +19,44 @@ import type { RunResult } from "../../../../scenarios/run.ts";
 import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
 import { seededRandom } from "../../../member/random.ts";
 import type { Planner } from "../target.ts";
-import { drillBaseline } from "./arranged-checks.ts";
 import type { DrillPoint } from "./drill-points.ts";
 
 /** A run has no points if its disks are ordinary directories. */
-type Drill = (plan: Plan) => Promise<RunResult & Omit<Survey, "states">>;
+type Drilled = BaselineRun & { readonly result: RunResult; readonly points: readonly DrillPoint[] };
 
 /** The number of times, spread over the drivers, at which a machine without points is killed. */
 const killTimes = 20;
-/** Beyond `startMs`, the services have this real time to report their set-up. */
-const setupWaitMs = 30_000;
 
 /** See `Target.survey`. @throws ClusterError if no fault is possible */
 export async function surveyFolder(
   folder: TestFolder,
-  drill: Drill,
+  drill: (plan: Plan) => Promise<Drilled>,
   world: WorldProfile,
 ): Promise<Planner | undefined> {
-  if (folder.services.length > 0) return surveyServices(folder, drill, world);
+  const baseline = new Baseline<Drilled>(folder, "real");
   const plans: Plan[] = [];
-  for (const bare of baselinesOf(folder, 0)) {
-    const run = await drillBaseline(bare, folder, drill);
-    const baseline = withCommands(bare, commandsIn(run.plan));
-    if (!testedTooLittle(run)) return undefined;
-    plans.push(...(run.points.length > 0 ? plansAtPoints(baseline, run.points, folder) : timedKills(run, folder)));
-    if (!(await canFail(baseline, drill))) return undefined;
+  let last: Drilled | undefined;
+  async function prepare<Result>(steps: Preparation<Drilled, Result>): Promise<Result> {
+    let step = steps.next();
+    for (; !step.done; step = steps.next(last)) last = await drill(step.value);
+    return step.value;
   }
+  for (const bare of baselinesOf(folder, 0)) {
+    const tried = await prepare(baseline.pass(bare));
+    // Only the last run is kept for a report.
+    if (tried.obstacle && last && testedTooLittle(last.result))
+      throw new ClusterError(`${folder.target}: ${tried.obstacle}`);
+    if (tried.obstacle) return undefined;
+    const { points, result } = tried.run;
+    if (folder.services.length > 0) await prepare(baseline.undoWork(tried));
+    else {
+      plans.push(...(points.length > 0 ? plansAtPoints(tried.plan, points, folder) : timedKills(result, folder)));
+      if ((await prepare(baseline.destroyData(tried))).length === 0) return undefined;
+    }
+  }
+  if (folder.services.length > 0)
+    return (seed) =>
+      withCommands(roundsPlanOf(folder, { seed, random: seededRandom(String(seed)), world }), baseline.learned);
   const order = shuffled(seededRandom("order"), plans);
   if (order.length === 0) throw new OptionError(`${folder.target}: except names each possible fault; remove one`);
   const reason = `a run has only one of ${order.length} planned faults; --seeds ${order.length} makes all of them`;
@@ -57,42 +66,6 @@ export async function surveyFolder(
     return { ...chosen, seed, leftOut: [{ kind: "fault", name: "at other points", reason }] };
   };
   return Object.assign(planner, { plans: order.length });
-}
-
-/** Only a run that fails is worth a wait for a report that may never come. */
-async function surveyServices(folder: TestFolder, drill: Drill, world: WorldProfile): Promise<Planner | undefined> {
-  const waiting = (plan: Plan): Plan => withCommands(plan, { setupMs: folder.startMs + setupWaitMs });
-  let waits = false;
-  let hasSoleCheck = false;
-  let hasUnprovenChecks = true;
-  for (const baseline of baselinesOf(folder, 0)) {
-    let run: Awaited<ReturnType<Drill>> | undefined = waits ? undefined : await drillBaseline(baseline, folder, drill);
-    if (run !== undefined && keepsEnding(run) && !folder.mayReportSetup) return undefined;
-    if (run === undefined || !testedTooLittle(run)) {
-      run = await drillBaseline(waiting(baseline), folder, drill);
-      if (!testedTooLittle(run)) return undefined;
-      if (!run.reportsSetup)
-        throw new ClusterError(
-          `${folder.target} failed without any fault, but passed after a longer wait for its services; raise the setting startMs`,
-        );
-    }
-    waits = run.reportsSetup;
-    hasSoleCheck ||= commandsIn(run.plan).soleCheck !== undefined;
-    const undone = withUndoneWork(waits ? waiting(baseline) : baseline, run);
-    hasUnprovenChecks &&= !hasFailedCheck(await drill(undone));
-  }
-  return (seed) => {
-    const plan = roundsPlanOf(folder, { seed, random: seededRandom(String(seed)), world });
-    return withCommands(waits ? waiting(plan) : plan, { hasUnprovenChecks, ...(hasSoleCheck && { soleCheck: 0 }) });
-  };
-}
-
-async function canFail(baseline: Plan, drill: Drill): Promise<boolean> {
-  for (const destruction of destructions) {
-    const run = await drill(withCommands(baseline, { destruction }));
-    if (run.verdict === "violated" || hasExceededBudget(run)) return true;
-  }
-  return false;
 }
 
 function plansAtPoints(baseline: Plan, all: readonly DrillPoint[], folder: TestFolder): Plan[] {

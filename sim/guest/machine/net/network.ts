@@ -78,6 +78,8 @@ export interface NetworkOptions {
 
 export class Network {
   readonly listeners = new Ports<Listener>();
+  /** The ports on which a machine has ever listened. */
+  readonly servedPorts = new Set<number>();
   readonly datagramPorts = new Ports<(datagram: Datagram) => void>();
   readonly localNames = new LocalNames();
   readonly heldPorts = new HeldPorts();
@@ -145,6 +147,7 @@ export class Network {
    */
   listen(machine: number, wanted: Address, on?: Pick<Binding, "ips" | "isShared">): Listener | number {
     const port = wanted.port || this.freePort(machine);
+    this.servedPorts.add(port);
     return listenOn(this.listeners, { ips: [anyIp], ...on, machine, port }, wanted.ip);
   }
 

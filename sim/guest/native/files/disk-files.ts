@@ -221,6 +221,7 @@ export class DiskFile extends NamedFile {
     this.volume = entry.volume;
     this.node = node;
     this.handle = entry.volume.disk.tree.open(node);
+    entry.volume.disk.onOpen?.(this.handle);
   }
 
   /** Whether O_DIRECT has an effect. It has none for a file in memory. */

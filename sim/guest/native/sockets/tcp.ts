@@ -1,7 +1,9 @@
 /*
  * TCP of a native guest, on the sockets of its machine. Source: tcp(7).
  */
+
 import { assert } from "../../../../core/index.ts";
+import type { ConnectionObserver } from "../../../../scenarios/folder/requests/requests.ts";
 import type { Machine } from "../../machine/machine.ts";
 import { options } from "../../machine/net/guest-socket.ts";
 import { StreamSocket } from "../../machine/net/stream-socket.ts";
@@ -23,6 +25,7 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
   #hasReadUrgent = false;
   /** It has aborted its own connection, and no call has reported that yet. */
   #isAborted = false;
+  #observer: ConnectionObserver | undefined;
 
   static create(machine: Machine, kind: SocketKind, flags: number): TcpSocket {
     const inner = new StreamSocket(machine, familyOnMachine(kind));
@@ -97,6 +100,7 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
     if (this.isListening || ![E.NOTCONN, E.CONNREFUSED, E.TIMEDOUT].includes(status)) return E.ISCONN;
     const address = this.addressOf(bytes, E.NETUNREACH);
     [this.#hasToldOutcome, this.#hasToldError, this.#isAborted] = [false, false, false];
+    this.#observer = this.machine.onDial?.(address);
     const result = resultOf(this.inner.connect(address));
     this.#expectUrgent();
     return result;
@@ -105,6 +109,7 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
   override takeError(): number {
     if (!this.#hasError) return 0;
     this.#hasToldError = true;
+    this.#observer?.ended(true);
     const error = this.#isAborted ? E.CONNRESET : this.#status;
     this.#isAborted = false;
     return error;
@@ -143,11 +148,14 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
     const count = Math.min(length, this.#arrivedBytes - skipped, before > 0 ? before : length);
     if (count <= 0) {
       if (!connection.hasPeerEnded && this.#hasError) return this.takeError();
+      if (length > 0 && connection.hasEnded) this.#observer?.ended(false);
       return length === 0 || connection.hasEnded || this.shutBits & shut.reading ? { bytes: noBytes } : E.AGAIN;
     }
     if (peeks) return { bytes: Buffer.concat(connection.unread, skipped + count).subarray(skipped) };
-    const bytes = Buffer.allocUnsafe(count);
-    return { bytes: bytes.subarray(0, this.inner.read(bytes)) };
+    const buffer = Buffer.allocUnsafe(count);
+    const bytes = buffer.subarray(0, this.inner.read(buffer));
+    this.#observer?.received(bytes.toString("latin1"));
+    return { bytes };
   }
 
   override sendingOf({ bytes }: Message): Sending {
@@ -159,6 +167,8 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
 
   send({ bytes, isUrgent }: Message): number {
     if (this.#status === E.INPROGRESS) return E.AGAIN;
+    this.#observer?.sent(Buffer.from(bytes).toString("latin1"));
+    if (this.#status !== 0) this.#observer?.ended(true);
     if (this.#status !== 0) return (!this.inner.connection?.hasPeerEnded && this.takeError()) || E.PIPE;
     if (this.shutBits & shut.writing) return E.PIPE;
     if (bytes.length === 0) return 0;
@@ -167,6 +177,7 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
   }
 
   protected override close(isSilent: boolean): void {
+    this.#observer?.closed(this.#arrivedBytes > 0);
     if (this.inner.listener === undefined || this.isListening) super.close(isSilent);
   }
 

@@ -5,23 +5,24 @@
 import { basename } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import { assert } from "../../../../core/index.ts";
-import type { FileTree } from "../../../../scenarios/disk/file-tree.ts";
+import type { FileHandle, FileTree } from "../../../../scenarios/disk/file-tree.ts";
 import { pageBytes } from "../../../../scenarios/disk/pages.ts";
 import type { LossRandom, PowerLoss } from "../../../../scenarios/disk/power-loss.ts";
 import { imageOf, pathsBelow } from "../../../../scenarios/disk/tree-image.ts";
 import { type ExitStatus, isFault, isSuccess, statusText } from "../../../../scenarios/drive/exit.ts";
 import { killedBy } from "../../../../scenarios/drive/process-ends.ts";
 import { type Service, testMachine } from "../../../../scenarios/folder/folder.ts";
+import { isDiskError } from "../../../../scenarios/folder/point-fault-table.ts";
+import { Requests } from "../../../../scenarios/folder/requests/requests.ts";
 import type { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
-import { isDiskError } from "../../../../scenarios/folder/run/point-faults.ts";
-import type { CommandObserver, RunningCommand, Step } from "../../../../scenarios/folder/run/port.ts";
+import type { CommandObserver, Conduct, RunningCommand, Step } from "../../../../scenarios/folder/run/port.ts";
 import { lossTexts, type MachineStep, survivorsText } from "../../../../scenarios/folder/run/story.ts";
 import type { PointFault } from "../../../../scenarios/plan/folder-plan.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import type { Source } from "../../../../scenarios/run.ts";
 import type { AfterChange, Disk, Unwritten } from "../../machine/disk.ts";
 import type { Machine } from "../../machine/machine.ts";
-import type { GuestExit, GuestProcess, Launch } from "../../machine/process.ts";
+import type { GuestProcess, Launch } from "../../machine/process.ts";
 import type { NativeCommand } from "../../native/command.ts";
 import type { HostFiles } from "../../native/files/host-files.ts";
 import { type GuestStep, NativeGuest } from "../../native/guest.ts";
@@ -30,7 +31,7 @@ import { initId } from "../../native/kernel/process.ts";
 import { effectOf, signalNamed } from "../../native/kernel/signals.ts";
 import { callName } from "../../native/linux/x86-64.ts";
 import type { Sending } from "../../native/sockets/socket-file.ts";
-import { circumstancesOf, GuestNode } from "../../world/node.ts";
+import { GuestNode } from "../../world/node.ts";
 import type { Stage } from "../../world/stage.ts";
 import { setUpMachine } from "../store/first-start.ts";
 import { logLineOf } from "../store/node.ts";
@@ -60,6 +61,8 @@ interface NodeParts {
   /** Hides the secrets in a text. */
   readonly mask: (text: string) => string;
   readonly machineOf: (service: string) => Machine;
+  /** The present incarnation of the machine with that address. */
+  readonly processAt: (ip: number) => GuestProcess | undefined;
 }
 
 /** The machine of the commands is up while it has no process. */
@@ -90,6 +93,7 @@ export class FolderNode extends GuestNode {
   #crossesTmp = false;
   #hasRefusedMove = false;
   readonly #reads = new ReadSample();
+  readonly #openedAfterError = new WeakSet<FileHandle>();
 
   constructor(stage: Stage, planned: PlannedMember, parts: NodeParts) {
     const ended: Stage["ended"] = (name, end) => {
@@ -112,7 +116,9 @@ export class FolderNode extends GuestNode {
     const number = signalNamed(name);
     assert(number !== undefined, "a container has a known stop signal", this.name);
     this.stopSignal = { name, number };
+    this.machine.onDial = this.#followConnection;
     if (parts.isVictim && this.machine.version >= 4) {
+      this.machine.disk.onOpen = (file) => this.#conduct?.diskError && this.#openedAfterError.add(file);
       this.machine.disk.onRead = this.#beforeRead;
       if (parts.service?.container === undefined) this.machine.disk.refusesMove = this.#refusesMove;
     }
@@ -177,14 +183,7 @@ export class FolderNode extends GuestNode {
     };
     this.#waiting.add(begin);
     this.#startWaiting();
-    return (
-      running ?? {
-        kill: () => this.#waiting.delete(begin) || running?.kill(),
-        hasMetDiskFault: () => running?.hasMetDiskFault() === true,
-        refusals: () => running?.refusals() ?? [],
-        circumstances: () => running?.circumstances() ?? {},
-      }
-    );
+    return { kill: () => this.#waiting.delete(begin) || running?.kill(), conduct: () => running?.conduct() };
   }
 
   /** Only its exit code counts, and the log of the service lacks its lines. */
@@ -288,7 +287,7 @@ export class FolderNode extends GuestNode {
       spinsSlowly: isClient,
       // A command cannot report the set-up, for which it has waited itself.
       onSdkLine: (line) =>
-        run.noteSdkLine(guest.runsSpawned && run.startedCommands > 0 ? testMachine : this.name, line),
+        run.noteSdkLine(guest.runningCommand && run.startedCommands > 0 ? testMachine : this.name, line),
       giveUp: this.stage.giveUp,
     });
     this.#launch = options;
@@ -319,38 +318,36 @@ export class FolderNode extends GuestNode {
   ): Required<RunningCommand> {
     const decoder = new StringDecoder();
     this.#commands.add(observer);
-    let hasOnlyRead = true;
-    let hasMetDiskFault = false;
+    const conduct: Conduct = { requests: new Requests(), hasOnlyRead: true };
     const { refusals } = this.guest.kernel;
-    let lastCalls: GuestExit["calls"];
     const { kill } = this.guest.spawn(command, {
-      onChange: () => {
-        hasOnlyRead = false;
-        return (error) => {
-          hasMetDiskFault ||= error === "EIO" || error === "ENOSPC";
-        };
-      },
+      conduct,
       onOutput: (bytes) => observer.onOutput(this.#parts.mask(decoder.write(bytes))),
       onLine: (line) => isLogged && this.read(this.#parts.mask(line)),
       // The exit code of a command judges its exceptions and those of its children. But no script can excuse a SIGSEGV.
       onProcessExit: (exit) => isLogged && isOwnFault(exit.status) && this.#launch?.onProcessExit?.(exit),
-      onExit: ({ status, calls }) => {
-        lastCalls = calls;
+      onExit: ({ status }) => {
         this.#commands.delete(observer);
         if (isLogged && !isSuccess(status)) this.reportRefusals();
         observer.onEnd(status, isOwnFault(status));
       },
     });
-    // A service passes the errors of its disk on.
-    const names = this.stage.plan.members.map(({ name }) => name);
-    return {
-      kill,
-      refusals: () => refusals.linesOfCalls,
-      hasOnlyRead: () => hasOnlyRead,
-      hasMetDiskFault: () => hasMetDiskFault,
-      circumstances: () => circumstancesOf(this.stage, names, lastCalls),
-    };
+    return { kill, conduct: () => ({ ...conduct, refusals: refusals.linesOfCalls }) };
   }
+
+  /** That of the command which takes the present step. */
+  get #conduct(): Conduct | undefined {
+    return this.process && this.guest.runningCommand?.conduct;
+  }
+
+  readonly #followConnection: NonNullable<Machine["onDial"]> = ({ ip, port }) => {
+    // Without any server at that port, the request fails without a fault too.
+    if (!this.stage.network.servedPorts.has(port)) return undefined;
+    const observer = this.#conduct?.requests.follow(`${ip}:${port}`, this.stage.nowMs);
+    const peer = this.#parts.processAt(ip);
+    const ended = (isBroken: boolean) => observer?.ended(isBroken || this.#parts.processAt(ip) !== peer);
+    return observer && { ...observer, ended };
+  };
 
   /** @param error why the container has ended without a fault. Its commands then fail, as under `docker exec` */
   #endCommands(error?: string): void {
@@ -363,7 +360,7 @@ export class FolderNode extends GuestNode {
 
   /** Beside services, the commands have points only at their sends over TCP. */
   readonly #beforeRequest = (made: GuestStep): AfterChange => {
-    if (this.process?.isRunning && !this.guest.runsSpawned)
+    if (this.process?.isRunning && !this.guest.runningCommand)
       this.#parts.run.noteBusyClient(this.name, !("call" in made) && made.connection?.isReply === true);
     return "call" in made || made.connection === undefined ? () => undefined : this.#beforeStep(made);
   };
@@ -371,7 +368,8 @@ export class FolderNode extends GuestNode {
   /** A report shows a read only if it has failed. */
   readonly #beforeRead: Disk["onRead"] = (read, openFile) => {
     const { kernel, systemCall } = this.guest;
-    const command = kernel.current?.process.command;
+    const [command, conduct] = [kernel.current?.process.command, this.#conduct];
+    if (conduct?.diskError && this.#openedAfterError.has(openFile)) conduct.diskError = "earlier";
     if (command === undefined || !this.#parts.run.mayFailReadOf(basename(command.firstImage.path))) return undefined;
     if (!this.#reads.takes({ openFile, command })) return undefined;
     const afterRead = this.#beforeStep({ ...read, systemCall });
@@ -399,6 +397,8 @@ export class FolderNode extends GuestNode {
     const step: Step = isSend
       ? { call: "send", subject: quotedStartOf(made.bytes), ...routeOf(made, this.name, this.#parts.hosts) }
       : stepOf(made);
+    const conduct = isSend || made.isInMemory ? undefined : this.#conduct;
+    if (conduct && step.call !== "read" && step.call !== "mmap") conduct.hasOnlyRead = false;
     this.#step = step;
     this.#unwritten = isSend || made.isInMemory ? undefined : made.unwritten?.();
     const isDivisible = this.#unwritten !== undefined && this.#unwritten.file.links > 0;
@@ -413,6 +413,7 @@ export class FolderNode extends GuestNode {
     this.#step = undefined;
     this.#fault = undefined;
     return (error) => {
+      if (conduct && (error === "EIO" || error === "ENOSPC")) conduct.diskError = "last";
       if (this.process !== undefined) this.noteStep(step, error);
     };
   };

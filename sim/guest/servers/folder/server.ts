@@ -13,8 +13,8 @@ import { imageOf, pathsBelow, type TreeImage } from "../../../../scenarios/disk/
 import { atOnce, computed, launch, ready, type Work } from "../../../../scenarios/drive/work.ts";
 import { isExcepted } from "../../../../scenarios/folder/except.ts";
 import { machinesOf, placesOf, type TestFolder, testMachine, victimsOf } from "../../../../scenarios/folder/folder.ts";
+import { isDiskError } from "../../../../scenarios/folder/point-fault-table.ts";
 import { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
-import { isDiskError } from "../../../../scenarios/folder/run/point-faults.ts";
 import type { CommandObserver, Point, RunningCommand } from "../../../../scenarios/folder/run/port.ts";
 import { type MachineStep, storyOf } from "../../../../scenarios/folder/run/story.ts";
 import type { Inquiry, MachineState, Survey } from "../../../../scenarios/folder/search/points.ts";
@@ -152,6 +152,7 @@ export class GuestFolder implements GuestServer {
         run: this.ownLoad,
         mask,
         machineOf: (name) => this.#node(name).machine,
+        processAt: (ip) => this.nodes.find(({ machine }) => machine.ip === ip)?.process,
       });
     });
     this.surveyor = new Surveyor({
@@ -175,7 +176,8 @@ export class GuestFolder implements GuestServer {
   }
 
   get survey(): Survey {
-    return { ...this.#survey, workOfState: this.copy?.workOfState, ...this.surveyor.answers };
+    const { hasServiceFailed } = this.ownLoad;
+    return { ...this.#survey, hasServiceFailed, workOfState: this.copy?.workOfState, ...this.surveyor.answers };
   }
 
   /** The machine of the commands. */

@@ -6,7 +6,7 @@
 import { budgetNames } from "../../../../../scenarios/budget/limits.ts";
 import type { Reference } from "../../../../../scenarios/folder/copy/reference.ts";
 import { comparesFiles, type TestFolder } from "../../../../../scenarios/folder/folder.ts";
-import { isCrash } from "../../../../../scenarios/folder/run/point-faults.ts";
+import { isCrash } from "../../../../../scenarios/folder/point-fault-table.ts";
 import { commandsIn } from "../../../../../scenarios/folder/search/plans.ts";
 import type { Plan } from "../../../../../scenarios/plan/plan.ts";
 import { hashOf } from "../../../compile/cache.ts";

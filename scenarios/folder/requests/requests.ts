@@ -1,0 +1,111 @@
+/*
+ * Follows the requests that one command and its descendants make over TCP. Nothing in a run depends on this record, so it
+ * changes no digest.
+ */
+
+import { type Answer, type Protocol, plain, protocolOf, type Received } from "./protocols.ts";
+
+/** A request whose outcome is known. */
+export interface Request {
+  readonly outcome: Answer | "failed" | "unanswered";
+  readonly peer: string;
+  /** Its first bytes, which a retry repeats. */
+  readonly key: string;
+  /** A fault in this period can have caused the outcome. That of a failure begins with its connection. */
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** Learns what the calls on one connection return. Each character of a text is one byte. */
+export interface ConnectionObserver {
+  sent(text: string): void;
+  received(text: string): void;
+  /** @param isBroken a call has failed, or the peer's machine has gone down. Otherwise the peer has chosen to close */
+  ended(isBroken: boolean): void;
+  closed(hasUnreadBytes: boolean): void;
+}
+
+/** A client that closes its connection sooner has not waited for an answer. */
+const waitMsMin = 50;
+const keptBytes = { head: 16_384, tail: 256 };
+const failuresMax = 100;
+const nothing: Received = { head: "", tail: "", length: 0 };
+
+/** Whether a service may have done the work and said so. */
+export const hasAnswer = ({ outcome }: Request): boolean => outcome === "answered" || outcome === "hidden";
+
+/** One for each start of a command. */
+export class Requests {
+  last: Request | undefined;
+  /** The requests without success that no retry has made up for. */
+  failures: readonly Request[] = [];
+  /** The time of the last answer. */
+  answeredMs = -Infinity;
+  /** The time of the last failure that a retry has made up for. */
+  retriedMs: number | undefined;
+  /** Its last two answers were for equal requests. */
+  isPolling = false;
+  #lastAnswered: Request | undefined;
+
+  /** The command dials that address. */
+  follow(peer: string, nowMs: () => number): ConnectionObserver {
+    const dialledMs = nowMs();
+    let protocol: Protocol | undefined;
+    let [request, received, sentMs, activeMs] = ["", nothing, dialledMs, dialledMs];
+    let state: ReturnType<Protocol["answerIn"]>;
+    let [hasWorked, isOver] = [false, false];
+    const note = (outcome: Request["outcome"], fromMs: number): void =>
+      // A careless client gives its retry a new id.
+      this.#note({ outcome, peer, key: request.replace(/[\da-f-]{16,}/gi, ""), fromMs, toMs: nowMs() });
+    return {
+      sent(text) {
+        protocol ??= protocolOf(text);
+        const part = (protocol ?? plain).requestIn(text);
+        // A peer may answer a goodbye, or reset the connection.
+        isOver ||= part === undefined && state !== undefined && state.isWhole === undefined;
+        if (part === undefined) return;
+        if (state !== undefined) [request, received, sentMs, state] = ["", nothing, nowMs(), undefined];
+        [request, activeMs, isOver] = [(request + part).slice(0, keptBytes.head), nowMs(), false];
+      },
+      received(text) {
+        if (isOver || state?.isWhole) return;
+        const { head, tail, length } = received;
+        received = {
+          head: head + text.slice(0, keptBytes.head - head.length),
+          tail: (tail + text).slice(-keptBytes.tail),
+          length: length + text.length,
+        };
+        state = (protocol ?? plain).answerIn(received, request);
+        if (state === undefined) return;
+        [hasWorked, activeMs] = [true, nowMs()];
+        note(state.answer, sentMs);
+      },
+      ended(isBroken) {
+        // In an unknown protocol, a later send without an answer can be a goodbye.
+        const isOwed = state === undefined ? protocol !== undefined || !hasWorked : state.isWhole === false;
+        if (!isOver && !state?.isWhole && (isBroken || isOwed)) note("failed", dialledMs);
+        isOver = true;
+      },
+      closed(hasUnreadBytes) {
+        const isOwed = state === undefined || (state.isWhole === false && !hasUnreadBytes);
+        if (!isOver && isOwed && nowMs() - activeMs >= waitMsMin) note("unanswered", activeMs);
+      },
+    };
+  }
+
+  #note(request: Request): void {
+    // A long poll in the background is not the last request, although it ends last.
+    if (request.outcome !== "unanswered" || request.fromMs >= this.answeredMs) this.last = request;
+    if (!hasAnswer(request)) {
+      this.failures = [...this.failures.slice(-failuresMax), request];
+      return;
+    }
+    const retried = this.failures.filter(
+      ({ peer, key, toMs }) => peer === request.peer && request.key.includes(key) && toMs <= request.fromMs,
+    );
+    this.retriedMs = retried.at(-1)?.toMs ?? this.retriedMs;
+    this.failures = this.failures.filter((it) => !retried.includes(it));
+    if (request.fromMs !== this.#lastAnswered?.fromMs) this.isPolling = request.key === this.#lastAnswered?.key;
+    [this.#lastAnswered, this.answeredMs] = [request, request.toMs];
+  }
+}
