@@ -511,6 +511,17 @@ describe("durable", () => {
     rejects("durable", new Recorder().put(1, "k", "v", 2).put(2, "other", "w", 2), "lost-write");
   });
 
+  test("a revision with two writers counts as one loss, and the write that is seen last is kept", () => {
+    const twice = () =>
+      new Recorder()
+        .put(1, "k", "v", 2)
+        .get(2, "k", 2, kv("k", "v", 2))
+        .put(3, "k", "w", 2);
+    const lost = (recorder: Recorder) => check("durable", recorder)?.violations.map(({ calls }) => calls[0]);
+    expect(lost(twice().get(4, "k", 2, kv("k", "w", 2)))).toEqual([1]);
+    expect(lost(twice().get(4, "k", 2, kv("k", "v", 2)))).toEqual([3]);
+  });
+
   test("no other change may be observed at the revision of an acknowledged write", () => {
     const recorder = new Recorder().put(1, "k", "v", 2).call(2, { op: "range", key: "j" });
     rejects("durable", recorder.ok(2, 2, found(kv("j", "x", 2))), "lost-write");

@@ -2,6 +2,7 @@
  * Checks that every acknowledged write is in the final reads, unless a later write replaced it. The linearizability
  * check also detects a lost write; this one names it.
  */
+import { assert } from "../../../core/index.ts";
 import { counted } from "../../../core/text.ts";
 import type { HistoryKeyValue, OperationAnswer } from "../../history/history.ts";
 import { kvText, opText } from "../../history/operation-text.ts";
@@ -57,7 +58,7 @@ export function checkDurable(context: CheckContext): CheckResult {
     const write = byId.get(violation.calls[0] ?? 0);
     return write === undefined ? [] : { write, violation };
   });
-  const named = new Set(violations.flatMap(({ calls }) => calls));
+  const named = new Set(found.map(({ write }) => write.id));
   const kept = [...byId.values()].filter(
     ({ id, answer }) => answer !== undefined && answerWrote(answer) === true && !named.has(id),
   );
@@ -90,60 +91,80 @@ function lostWrite(history: CompactHistory, key: number, write: LastWrite, read:
   return remover ? undefined : lost("no such key, although no operation can have deleted it");
 }
 
-/** Finds revisions of acknowledged puts at which another change was observed. */
+/** A key-value that a read or a watch has returned. */
+interface Sighting {
+  readonly kv: HistoryKeyValue;
+  /** The call, or the number of the watch. */
+  readonly by: Op | number;
+  /** The position of the answer in the history. */
+  readonly at: number;
+}
+
+/** Finds acknowledged writes whose revision belongs to another change. Of the writers of one revision, one can be right. */
 function replacedWrites(history: CompactHistory): Violation[] {
-  const violations: Violation[] = [];
-  const writers: (Op | undefined)[] = [];
+  const writers: (Op[] | undefined)[] = [];
   for (const op of history.ops) {
     if (op.role !== "ordered" || op.answer === undefined || answerWrote(op.answer) !== true) continue;
-    if (op.revision > revisionsMax) continue;
-    const other = writers[op.revision];
-    if (other !== undefined && op.revision > 0) {
-      violations.push({
-        rule: "lost-write",
-        text: `${opText(other)} and ${opText(op)} were both acknowledged at revision ${op.revision}, so one of the two writes is lost`,
-        revision: op.revision,
-        calls: [other.id, op.id],
-        watches: [],
-      });
-    }
-    if (op.revision > 0) writers[op.revision] = op;
+    if (op.revision <= 0 || op.revision > revisionsMax) continue;
+    const earlier = writers[op.revision];
+    if (earlier === undefined) writers[op.revision] = [op];
+    else earlier.push(op);
   }
-  /** @param seen the call that returned the key-value, or the number of the watch */
-  const compare = (kv: HistoryKeyValue, seen: Op | number): Violation | undefined => {
-    const op = writers[kv.modRevision];
-    if (op === undefined || op.step.kind !== "put" || kv.modRevision <= 0) return undefined;
-    const { source } = op.step;
-    if (source.op !== "put" || (source.key === kv.key && (keepsValue(op.step) || source.value === kv.value)))
-      return undefined;
-    const isWatch = typeof seen === "number";
-    return {
-      rule: "lost-write",
-      text: `${opText(op)} was acknowledged at revision ${op.revision}, where ${isWatch ? `watch ${seen}` : opText(seen)} shows ${kvText(kv)}`,
-      revision: op.revision,
-      calls: isWatch ? [op.id] : [op.id, seen.id],
-      watches: isWatch ? [seen] : [],
-    };
+  const contradicted: Violation[] = [];
+  const lastSightings = new Map<readonly Op[], Sighting>();
+  forEachSighting(history, (sighting) => {
+    const all = writers[sighting.kv.modRevision];
+    const last = all?.at(-1);
+    // An earlier answer says nothing about the fate of that write.
+    if (all === undefined || last === undefined || sighting.at < last.call) return;
+    if (!all.some((op) => mayHaveWritten(op, sighting.kv))) contradicted.push(contradictionOf(last, sighting));
+    else if (all.length > 1 && sighting.at > (lastSightings.get(all)?.at ?? -1)) lastSightings.set(all, sighting);
+  });
+  const shared = writers.flatMap((all = []) => (all.length > 1 ? losersAmong(all, lastSightings.get(all)) : []));
+  return [...shared, ...contradicted];
+}
+
+function forEachSighting({ ops, watches }: CompactHistory, visit: (sighting: Sighting) => void): void {
+  for (const op of ops) {
+    if (op.answer?.op !== "range" || (op.step.source.op === "range" && op.step.source.keysOnly === true)) continue;
+    for (const kv of op.answer.kvs) visit({ kv, by: op, at: op.ret });
+  }
+  for (const { open, replies } of watches) {
+    for (const { reply, at } of replies) {
+      for (const { type, kv } of reply.events) if (type === "put") visit({ kv, by: open.watch, at });
+    }
+  }
+}
+
+const mayHaveWritten = ({ step }: Op, { key, value }: HistoryKeyValue): boolean =>
+  step.kind !== "put" ||
+  step.source.op !== "put" ||
+  (step.source.key === key && (keepsValue(step) || step.source.value === value));
+
+function contradictionOf(write: Op, { kv, by }: Sighting): Violation {
+  const isWatch = typeof by === "number";
+  return {
+    rule: "lost-write",
+    text: `${opText(write)} was acknowledged at revision ${write.revision}, where ${isWatch ? `watch ${by}` : opText(by)} shows ${kvText(kv)}`,
+    revision: write.revision,
+    calls: isWatch ? [write.id] : [write.id, by.id],
+    watches: isWatch ? [by] : [],
   };
-  for (const op of history.ops) {
-    if (op.step.source.op === "range" && op.step.source.keysOnly === true) continue;
-    if (op.answer?.op !== "range") continue;
-    for (const kv of op.answer.kvs) {
-      const violation = compare(kv, op);
-      if (violation !== undefined) violations.push(violation);
-    }
-  }
-  for (const watch of history.watches) {
-    const number = watch.open.watch;
-    for (const { reply } of watch.replies) {
-      for (const event of reply.events) {
-        if (event.type !== "put") continue;
-        const violation = compare(event.kv, number);
-        if (violation !== undefined) violations.push(violation);
-      }
-    }
-  }
-  return violations;
+}
+
+/** The write that was seen last keeps the revision. Without a sighting, the last writer does. */
+function losersAmong(writers: readonly Op[], seen: Sighting | undefined): Violation[] {
+  const kept = writers.findLast((op) => seen === undefined || mayHaveWritten(op, seen.kv));
+  assert(kept !== undefined, "the sighting is that of a writer");
+  return writers
+    .filter((op) => op !== kept)
+    .map((lost) => ({
+      rule: "lost-write",
+      text: `${opText(lost)} and ${opText(kept)} were both acknowledged at revision ${lost.revision}, so one of the two writes is lost`,
+      revision: lost.revision,
+      calls: [lost.id, kept.id],
+      watches: [],
+    }));
 }
 
 /** Returns for each key the acknowledged write with the highest revision, or undefined if there is none. */
