@@ -68,6 +68,8 @@ export interface RunResult<Kind = Plan> {
   readonly lossUndone?: true;
   /** Why the machine was too busy to decide all checks of a drill. Absent: it was not, or all were decided. */
   readonly tooBusy?: string;
+  /** The random plan of a built-in scenario has tested too little of the core. A run of any scenario can stand in for it. */
+  readonly isSample?: true;
   /** A search ran the plan again, because the machine was too busy for this run. */
   readonly wasRepeated?: true;
   /** Only in the summary of a search's run: its findings. */

@@ -35,6 +35,8 @@ function classesOfKinds(kinds: readonly FaultKind[]): readonly FaultClass[] {
   return [...new Set(kinds)].flatMap((kind) => faultKinds[kind]);
 }
 
+const asRandom = (planned: PlannedFault): PlannedFault => ({ ...planned, isRandom: true });
+
 const meanMs = wholeNumber({ min: 1, max: 86_400_000 });
 
 /**
@@ -48,7 +50,7 @@ export function faults(
   timing?: { readonly quietMs: number; readonly lengthMs: number },
 ): FaultGenerator {
   const classes = classesOfKinds(kinds);
-  if (timing === undefined) return (context) => swarm.swarmOf(classes, context);
+  if (timing === undefined) return (context) => swarm.swarmOf(classes, context).map(asRandom);
   requireShape(objectOf({ quietMs: meanMs, lengthMs: meanMs }), timing, "faults");
-  return (context) => classes.flatMap((faultClass) => repeatFault(faultClass, context, timing));
+  return (context) => classes.flatMap((faultClass) => repeatFault(faultClass, context, timing)).map(asRandom);
 }

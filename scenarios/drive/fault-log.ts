@@ -1,6 +1,7 @@
 /*
  * Records what came of each fault, with the signs that later show whether it had an effect.
  */
+
 import type { CheckResult } from "../check/verdict.ts";
 import type { FaultEvent, HistoryEvent } from "../history/history.ts";
 import { isRole } from "../plan/fault-fields.ts";
@@ -8,6 +9,7 @@ import { type Fault, isRepair, type PlannedFault } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
 import { concludeFaults, type FaultResult, faultEventOf, type Outcome, phaseEnded, skipped } from "./fault-effect.ts";
 import { type ObservedRun, type Signs, signsAreTaken } from "./observed-effect.ts";
+import { aimedRepair } from "./role-repairs.ts";
 import type { Work } from "./work.ts";
 
 export interface LogWorld {
@@ -34,6 +36,7 @@ export class FaultLog {
   readonly #open = new Map<number, PlannedFault>();
   /** The planned faults whose time is not in the fault phase. */
   #late: readonly PlannedFault[] = [];
+  #isWritten = false;
 
   constructor(world: LogWorld) {
     this.#world = world;
@@ -49,7 +52,12 @@ export class FaultLog {
   }
 
   /** Returns copies of the plan's faults, by which the log recognizes their results. */
-  expect({ faults, phases }: Pick<Plan, "faults" | "phases">): readonly PlannedFault[] {
+  expect({
+    faults,
+    phases,
+    isWritten = false,
+  }: Pick<Plan, "faults" | "phases" | "isWritten">): readonly PlannedFault[] {
+    this.#isWritten = isWritten;
     const copies = faults.map((planned) => ({ ...planned, fault: { ...planned.fault } }));
     const isPaced = phases.awaitsRestarts === true;
     const isLate = ({ atMs }: PlannedFault): boolean => !isPaced && atMs >= phases.safetyMs;
@@ -59,6 +67,11 @@ export class FaultLog {
     }
     this.#late = this.open.filter(isLate);
     return copies;
+  }
+
+  /** In a user's scenario, replaces the role in a repair with the node that needs the repair. */
+  aimed(fault: Fault): Fault {
+    return this.#isWritten ? aimedRepair(fault, this.sources) : fault;
   }
 
   /** Returns `weaker`, whose result then counts as that of `planned`. */

@@ -104,7 +104,7 @@ export class Faults {
   *make(fault: Fault): Work<FaultResult | undefined> {
     const run = this.#run;
     const reason = run.machines.whyNot(fault);
-    const making = reason === undefined ? makeAtAnyRole(fault, run) : ready(skippedFault(fault, reason));
+    const making = reason === undefined ? makeAtAnyRole(run.log.aimed(fault), run) : ready(skippedFault(fault, reason));
     const result = yield* run.log.observe(fault, making);
     if (fault.fault !== "healAll") return result;
     // Waits for membership changes and operations, because the final reads must know the members.

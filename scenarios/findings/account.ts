@@ -198,7 +198,7 @@ function realGapsOf(untested: readonly Untested[], { skipped, faults, triggers, 
     name === "interrupt"
       ? triggers > 0
       : [name, ...(isFaultName(name) ? kindsOfFault(name) : [])].some((kind) => Object.hasOwn(faults, kind));
-  const listed = new Set<string>();
+  const listed = new Set(untested.filter(({ isWarning }) => isWarning).map(({ name }) => name));
   return untested.filter((entry) => {
     if (entry.isRequired) return true;
     // A page can get the gaps of an earlier account. Those of calls follow from the tally again.

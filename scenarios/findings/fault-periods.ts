@@ -2,7 +2,7 @@
  * How long each fault lasts. A history records a fault and its repair as two events; the table of faults says which
  * repair ends which fault.
  */
-import type { HistoryEvent } from "../history/history.ts";
+import type { FaultEvent, HistoryEvent } from "../history/history.ts";
 import { madeFaults } from "../history/made-faults.ts";
 import { faultTable, isFaultName } from "../plan/faults.ts";
 
@@ -16,6 +16,16 @@ export interface FaultPeriod extends NamedFault {
   readonly toMs: number;
 }
 
+/** The repairs that have a target. */
+export const repairsOfNodes: readonly string[] = ["restart", "resume", "mendDisk"];
+
+/** The faults that take the data of a node away. */
+export const diskReplacements: readonly string[] = ["restoreDisk", "rollBackDisk", "wipeDisk"];
+
+/** Nothing undoes the replacement of a disk, but its node is down until a restart, as after a kill. */
+export const asOutage = (event: FaultEvent): FaultEvent =>
+  diskReplacements.includes(event.fault) ? { ...event, fault: "kill" } : event;
+
 /** Follows the faults of a run in order. */
 export class ActiveFaults {
   readonly #ended: FaultPeriod[] = [];
@@ -23,6 +33,8 @@ export class ActiveFaults {
 
   /** @returns whether it ends a fault, at least for one member */
   note({ name, members }: NamedFault, atMs: number): boolean {
+    // A repair of the network or of a nemesis names no members. These name all that they have repaired.
+    if (members.length === 0 && repairsOfNodes.includes(name)) return false;
     let hasRepaired = false;
     const repair = repairOf(name);
     if (repair !== undefined) this.#active.push({ name, members, fromMs: atMs, repair });

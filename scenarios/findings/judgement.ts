@@ -32,6 +32,7 @@ export type JudgedRun = Pick<
   | "tooBusy"
   | "causes"
   | "wasRepeated"
+  | "isSample"
   | "tally"
   | "excused"
   | "scope"
@@ -171,7 +172,8 @@ const replacementOf = ({ wasRepeated }: JudgedRun): string =>
  *
  * An undecided check can hide a violation, so only a repeat of the same plan replaces it. A run that lacks evidence is
  * one sample of a search or a simulation. One run of its scenario with all evidence replaces it, and in a search one of
- * any scenario, unless the check is required.
+ * any scenario, unless the check is required. The same goes for the built-in scenarios on the core: with fresh seeds, a
+ * rare plan has only faults that miss, such as the kill of a leader before the first election.
  */
 function undecidedChecksIn({ runs, unlisted = [], isSearch = false }: Work): (run: JudgedRun) => CheckResult[] {
   const complete = new Set([...runs.filter((run) => unknownChecksOf(run).length === 0), ...unlisted].map(scenarioOf));
@@ -180,7 +182,7 @@ function undecidedChecksIn({ runs, unlisted = [], isSearch = false }: Work): (ru
     const isReplaced = ({ lacksEvidence, isRequired }: CheckResult): boolean =>
       (lacksEvidence === true || isRequired === true) &&
       (isSearch || run.world === "sim") &&
-      (complete.has(run.scenario) || (isSearch && isRequired !== true && complete.size > 0));
+      (complete.has(run.scenario) || ((isSearch || run.isSample === true) && isRequired !== true && complete.size > 0));
     return unknownChecksOf(run).filter((check) => !isReplaced(check));
   };
 }

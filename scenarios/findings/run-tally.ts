@@ -3,6 +3,7 @@
  * jump, and further fields would change the digests of old plans. So each world counts its run while it still has them.
  */
 
+import { refusals } from "../../core/index.ts";
 import type { FaultEvent, HistoryEvent, Operation } from "../history/history.ts";
 import { madeFaults } from "../history/made-faults.ts";
 import { unreported } from "../history/operations.ts";
@@ -10,7 +11,7 @@ import { countedKindOf, type Possibilities } from "../plan/counted-faults.ts";
 import { type CountedKind, peerPartitionText } from "../plan/fault-traits.ts";
 import { type Fault, faultTable, isFaultName, traitsOfFault } from "../plan/faults.ts";
 import type { RunResult } from "../run.ts";
-import { faultPeriodsOf } from "./fault-periods.ts";
+import { asOutage, faultPeriodsOf } from "./fault-periods.ts";
 import { countsAsFault } from "./fault-tally.ts";
 import { countsOf, emptyTally, OutcomeCounter, skipText, type Tally } from "./tally.ts";
 
@@ -80,7 +81,7 @@ const outages: readonly unknown[] = ["partition", "clogLinks", "lateRequest"] sa
 function longestOutageMsOf(history: readonly HistoryEvent[], made: readonly FaultEvent[]): number {
   const endMs = history.findLast((event) => event.type !== "meta")?.atMs ?? 0;
   const starts = history.filter((event) => event.type === "life").filter(({ event }) => event === "started");
-  const lengthsMs = faultPeriodsOf(made).flatMap(({ name, members, fromMs, toMs }) => {
+  const lengthsMs = faultPeriodsOf(made.map(asOutage)).flatMap(({ name, members, fromMs, toMs }) => {
     const [traits, untilMs] = [traitsOfFault(name), Math.min(toMs, endMs)];
     if (traits?.effect !== "stop") return outages.includes(traits?.kind) ? untilMs - fromMs : [];
     const startMsOf = (node: string) => starts.find(({ member, atMs }) => member === node && atMs > fromMs)?.atMs;
@@ -113,6 +114,8 @@ function outcomesIn(history: readonly HistoryEvent[], sources: FaultSources): Pi
     } else if (event.type === "watchOpen") watches.add(event.watch);
     else if (event.type === "watchReply" && watches.delete(event.watch))
       calls.add("watch", event.canceled ? "failed" : "ok");
+    else if (event.type === "watchEnd" && watches.delete(event.watch))
+      calls.add("watch", isRefusal(event.reason) ? "failed" : "unknown");
     else if (event.type === "fault") countOperation(event, sources.get(event), calls);
     else if (isFolder && event.type === "program" && event.kind === "exited") {
       const { ok, unknown } = outcomeTexts.command;
@@ -123,6 +126,15 @@ function outcomesIn(history: readonly HistoryEvent[], sources: FaultSources): Pi
     if (kind !== undefined) calls.add(kind, "unknown");
   return { calls: calls.byKind, commands: commands.byKind };
 }
+
+const refusalTexts = [
+  "connection refused",
+  "ECONNREFUSED",
+  ...Object.values(refusals).flatMap(({ text, definite }) => (definite ? text : [])),
+];
+
+/** Whether the end of a stream shows that its watch was never created. A broken connection leaves that open. */
+const isRefusal = (reason: string): boolean => refusalTexts.some((text) => reason.includes(text));
 
 /** An operation whose node was down has not been called. */
 function countOperation({ result, detail }: FaultEvent, source: Fault | undefined, calls: OutcomeCounter): void {

@@ -2,6 +2,7 @@
  * The verdict of one run, in every world. A run holds only with evidence: a check has judged something, each required
  * check could have failed, and one of its faults was made.
  */
+
 import { withExpectedLast } from "../check/expected-violation.ts";
 import {
   type CheckResult,
@@ -15,13 +16,14 @@ import type { HistoryEvent } from "../history/history.ts";
 import { isRepair } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
 import { allSkippedText, faultTallyOf } from "./fault-tally.ts";
+import { idleWrittenFaults } from "./idle-written-faults.ts";
 import { keyOfUntested, type Untested, untestedChecks, untestedIn } from "./untested.ts";
 
 export interface CheckedRun {
   readonly checks: readonly CheckResult[];
   readonly history: readonly HistoryEvent[];
   /** Absent: no check and no fault is required. */
-  readonly plan?: Pick<Plan, "faults" | "requires" | "leftOut"> | undefined;
+  readonly plan?: Pick<Plan, "faults" | "requires" | "leftOut" | "isWritten"> | undefined;
   /** What the world has left out, and neither the checks nor the history show. */
   readonly untested?: readonly Untested[] | undefined;
 }
@@ -46,7 +48,8 @@ export function verdictOfRun({ checks: given, history, plan, untested = [] }: Ch
   const lost = leftOut.map(
     (it): Untested => (it.kind === "check" && requires.includes(it.name) ? { ...it, isRequired: true } : it),
   );
-  const others = [...new Map([...lost, ...untested].map((it) => [keyOfUntested(it), it])).entries()]
+  const idle = plan?.isWritten ? idleWrittenFaults(plan.faults, history) : [];
+  const others = [...new Map([...idle, ...lost, ...untested].map((it) => [keyOfUntested(it), it])).entries()]
     .filter(([key]) => !told.has(key))
     .map(([, entry]) => entry);
   const ofChecks = untestedChecks(checks);

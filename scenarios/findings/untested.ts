@@ -30,6 +30,8 @@ export interface Untested {
   readonly isRequired?: true;
   /** A longer search would not test it, for example because the store file excludes it. The terminal shows its reason. */
   readonly isLasting?: true;
+  /** A fault that the user has written did nothing. Each report shows its reason, even if the run holds. */
+  readonly isWarning?: true;
   /** The target has nothing that this check could judge. The run accounts for it, but no report lists it. */
   readonly doesNotApply?: true;
   /** For a doubt of a whole command: the command line that repeats one of its runs. */
@@ -109,5 +111,5 @@ export interface Skipped {
 
 export const skippedOf = (untested: readonly Untested[]): Skipped[] =>
   untested
-    .filter(({ kind }) => kind === "fault" || kind === "setting" || kind === "flag")
+    .filter(({ kind, isWarning }) => (kind === "fault" && !isWarning) || kind === "setting" || kind === "flag")
     .map(({ kind, name, reason, count = 1 }) => ({ text: `${kind === "flag" ? kind : name}: ${reason}`, count }));

@@ -678,6 +678,8 @@ export type Interrupt = FaultOf<"interrupt">;
 export interface PlannedFault {
   readonly atMs: number;
   readonly fault: Fault;
+  /** In a user's scenario: Faultline has generated this fault, so it gets no warning if it does nothing. */
+  readonly isRandom?: boolean;
 }
 
 export const faultTable: { readonly [Name in FaultName]: FaultRow } = rows;

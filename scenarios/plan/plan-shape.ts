@@ -229,7 +229,7 @@ export const planShape = objectOf(
     members: listOf(member),
     link: linkParameters,
     syncMs: objectOf({ min: milliseconds, max: milliseconds }),
-    faults: listOf(objectOf({ atMs: milliseconds, fault: faultShape })),
+    faults: listOf(objectOf({ atMs: milliseconds, fault: faultShape }, { isRandom: trueOrFalse })),
     clients: listOf(client),
     watches: listOf(watch),
     phases: objectOf(
@@ -288,6 +288,7 @@ export const planShape = objectOf(
     features: listOf(name),
     requires: listOf(oneOfTexts(checkNames)),
     audits: listOf(oneOfTexts(auditNames)),
+    isWritten: trueOrFalse,
     ownSettings: listOf(name),
     leftOut: listOf(objectOf({ kind: oneOfTexts(leftOutKinds), name, reason: name })),
     meets: listOf(oneOfTexts(Object.keys(situations))),

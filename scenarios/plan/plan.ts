@@ -309,6 +309,8 @@ export interface Plan extends RecordedRun {
   readonly requires?: readonly string[];
   /** The fields of `cluster` with which a user's scenario has chosen settings of the members. */
   readonly ownSettings?: readonly string[];
+  /** The plan comes from a user's scenario. The role in a repair then means the node that had that role at its fault. */
+  readonly isWritten?: boolean;
   /** What the plan lost when it was fitted to its target. */
   readonly leftOut?: readonly LeftOut[];
   /** Absent: every check must hold. */

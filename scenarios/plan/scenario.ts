@@ -117,7 +117,7 @@ export interface Scenario {
    */
   readonly meant?: ExpectedViolation;
   /** What its plans must note of a user's file. Faultline sets it when it loads one. */
-  readonly asked?: Pick<Plan, "requires" | "ownSettings">;
+  readonly asked?: Pick<Plan, "requires" | "ownSettings" | "isWritten">;
 }
 
 /**

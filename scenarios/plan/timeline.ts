@@ -20,6 +20,7 @@ function methodsAt(atMs: number) {
     powerLoss: (target: FaultTarget) => planned({ fault: "kill", target, powerLoss: true }),
     killAll: () => planned({ fault: "killAll", powerLoss: false }),
     powerLossOfAll: () => planned({ fault: "killAll", powerLoss: true }),
+    /** In a scenario of a user, a role means the node that was stopped in that role. `resume` and `mendDisk` are alike. */
     restart: (target: FaultTarget | "all") => planned({ fault: "restart", target }),
     pause: (target: FaultTarget) => planned({ fault: "pause", target }),
     resume: (target: FaultTarget | "all") => planned({ fault: "resume", target }),

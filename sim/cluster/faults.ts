@@ -9,6 +9,7 @@ import { type FaultResult, faultEventOf, skipped } from "../../scenarios/drive/f
 import { leaderAmong, memberOfTarget, withoutMember } from "../../scenarios/drive/fault-targets.ts";
 import { Interrupts } from "../../scenarios/drive/interrupts.ts";
 import { losesPower } from "../../scenarios/drive/observed-effect.ts";
+import { aimedRepair } from "../../scenarios/drive/role-repairs.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Fault, FaultTarget } from "../../scenarios/plan/faults.ts";
 import { criticalMoments } from "../../scenarios/plan/moments.ts";
@@ -121,7 +122,8 @@ export class Faults {
   make(fault: Fault, salt = this.#salt + 1): void {
     this.#salt = salt;
     for (const host of this.#world.hosts) host.settleCrash();
-    this.#record(fault, withPowerLoss(this.#make(fault), fault));
+    const aimed = this.#world.plan.isWritten ? aimedRepair(fault, this.sources) : fault;
+    this.#record(fault, withPowerLoss(this.#make(aimed), fault));
   }
 
   #record(fault: Fault, result: FaultResult): void {

@@ -7,6 +7,7 @@ import { withFields } from "../../core/index.ts";
 import { checkRun } from "../../scenarios/check/check-run.ts";
 import { type CheckResult, resultOfRule } from "../../scenarios/check/verdict.ts";
 import { withdrawalsOfVoidFaults } from "../../scenarios/drive/observed-effect.ts";
+import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { tallyOfHistory } from "../../scenarios/findings/run-tally.ts";
 import { verdictOfRun, withoutChecks } from "../../scenarios/findings/run-verdict.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
@@ -82,7 +83,9 @@ export function checkHistory({ result, needsChecks }: EndedRun): RunResult {
   const { history, plan } = result;
   const checks = [...result.checks, ...checkRun(history, plan)];
   const wallMs = result.wallMs + Math.round(performance.now() - startedMs);
-  return withFields(result, { ...verdictOfRun({ checks, history, plan }), wallMs });
+  const judged = verdictOfRun({ checks, history, plan });
+  const isSample = testedTooLittle(judged) && !plan.isWritten;
+  return withFields(result, { ...judged, wallMs, ...(isSample && { isSample }) });
 }
 
 /** Checks two runs of a plan side by side. They must not differ in any event. */

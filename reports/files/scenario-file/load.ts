@@ -11,19 +11,14 @@ import { compileFunction } from "node:vm";
 import { nestingMax } from "../../../core/text.ts";
 import { scenarioOfValue } from "../../../scenarios/authoring/define-scenario.ts";
 import * as authoring from "../../../scenarios/authoring/index.ts";
-import { askedChecksOf } from "../../../scenarios/plan/checks.ts";
-import { isRepair } from "../../../scenarios/plan/faults.ts";
+import { type Generate, writtenPlanOf } from "../../../scenarios/authoring/written-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
-import type { GenerationContext, Scenario } from "../../../scenarios/plan/scenario.ts";
+import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import { isRecord } from "../../../scenarios/shape.ts";
 import { UsageError } from "../../exit-code.ts";
 import { type CompiledScenario, compileScenario, placeOf, scriptName } from "./compile.ts";
 import { forbiddenGlobals } from "./forbidden-globals.ts";
 import { entryName } from "./module-places.ts";
-
-/** How a world generates the plan of a seed. */
-type Generate = (scenario: Scenario, seed: number) => Plan;
 
 export interface ScenarioFile {
   readonly compiled: CompiledScenario;
@@ -54,33 +49,9 @@ export async function loadScenarioFiles(
   return files;
 }
 
-const settingFields = ["config", "memberConfig", "clockOffsetMsMax"] as const;
-const afterTheEnd = "it is planned after the end of the fault phase; move it, or raise durationMs";
-
 /** @throws UsageError when the scenario throws, or generates an invalid plan */
 export function planOfFile(compiled: CompiledScenario, seed: number, generate: Generate): Plan {
-  return withPlace(compiled, `seed ${seed}: `, () => {
-    const scenario = evaluate(compiled);
-    const requires = askedChecksOf(scenario.checks);
-    const ownSettings = settingFields.flatMap((field) =>
-      scenario.cluster[field] === undefined ? [] : `cluster.${field}`,
-    );
-    const asked = { ...(requires.length > 0 && { requires }), ...(ownSettings.length > 0 && { ownSettings }) };
-    const late = new Set<string>();
-    const faults = (context: GenerationContext) => {
-      const all = typeof scenario.faults === "function" ? scenario.faults(context) : scenario.faults;
-      for (const { atMs, fault } of all) if (atMs >= context.safetyMs && !isRepair(fault)) late.add(fault.fault);
-      return all;
-    };
-    const plan = generate({ ...scenario, asked, faults }, seed);
-    const leftOut = [
-      ...(plan.leftOut ?? []),
-      ...[...late].map((name) => ({ kind: "fault", name, reason: afterTheEnd })),
-    ];
-    const reading = checkPlan({ ...plan, ...(leftOut.length > 0 && { leftOut }) });
-    if (!reading.ok) throw new Error(reading.error);
-    return reading.plan;
-  });
+  return withPlace(compiled, `seed ${seed}: `, () => writtenPlanOf(evaluate(compiled), seed, generate));
 }
 
 /** As {@link planOfFile}, but generates the plan twice. This detects other sources of randomness, such as node:crypto. */

@@ -1,0 +1,32 @@
+/*
+ * Finds the node that a repair with a role means. After `kill("leader")`, another node leads, so `restart("leader")`
+ * would otherwise go to a node that is running.
+ */
+import { asOutage, repairsOfNodes } from "../findings/fault-periods.ts";
+import type { FaultSources } from "../findings/run-tally.ts";
+import { isRole } from "../plan/fault-fields.ts";
+import { type Fault, faultTable, isFaultName } from "../plan/faults.ts";
+
+/**
+ * Aims the repair at the node that got a fault in that role, and has waited longest for this repair. Any other fault stays
+ * as it is.
+ *
+ * @param earlier the faults of the run so far, in order
+ */
+export function aimedRepair(repair: Fault, earlier: FaultSources): Fault {
+  if (!("target" in repair) || !isRole(repair.target) || !repairsOfNodes.includes(repair.fault)) return repair;
+  const waiting = new Set<string>();
+  const targetsOfCopies = new Map<string, string>();
+  for (const [event, fault] of earlier) {
+    const { fault: name, members, result } = asOutage(event);
+    if (result !== "done" || !isFaultName(name)) continue;
+    if (fault.fault === "copyDisk") targetsOfCopies.set(fault.label, fault.target);
+    const target = "target" in fault ? fault.target : "label" in fault && targetsOfCopies.get(fault.label);
+    for (const member of members) {
+      if (name === repair.fault || name === "healAll") waiting.delete(member);
+      else if (target === repair.target && faultTable[name].repair === repair.fault) waiting.add(member);
+    }
+  }
+  const [target = repair.target] = waiting;
+  return { ...repair, target };
+}

@@ -1,0 +1,40 @@
+import { expect, test } from "vitest";
+import { tallyOfHistory } from "../../scenarios/findings/run-tally.ts";
+import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
+
+test("a refused watch has failed, and one on a broken connection is unknown", () => {
+  const reasons = ["etcdserver: no leader", "UNAVAILABLE: connection refused", "connection lost"];
+  const history = reasons.flatMap((reason, watch): HistoryEvent[] => [
+    {
+      type: "watchOpen",
+      watch,
+      client: 1,
+      member: "n1",
+      atMs: 0,
+      key: "k",
+      startRevision: 0,
+      prevKv: false,
+      progressNotify: false,
+    },
+    { type: "watchEnd", watch, atMs: 1, reason },
+  ]);
+  expect(tallyOfHistory(history).calls).toEqual({ watch: { ok: 0, failed: 2, unknown: 1 } });
+});
+
+test.each([
+  ["kill", "restart"],
+  ["pause", "resume"],
+  ["wipeDisk", "restart"],
+])("after %s, a %s of no member does not end the outage", (fault, repair) => {
+  const made = (atMs: number, name: string, members: string[]): FaultEvent => ({
+    type: "fault",
+    atMs,
+    fault: name,
+    members,
+    result: "done",
+    detail: "",
+  });
+  expect(
+    tallyOfHistory([made(2, fault, ["n1"]), made(4, repair, []), made(12, "healAll", ["n1"])]).longestOutageMs,
+  ).toBe(10);
+});
