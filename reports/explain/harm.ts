@@ -11,6 +11,7 @@
 
 import { lostWritesText } from "../../scenarios/check/guarantees/lost-writes.ts";
 import type { CheckResult, Violation } from "../../scenarios/check/verdict.ts";
+import { diskReplacements } from "../../scenarios/findings/fault-periods.ts";
 import { refusedWriteOf } from "../../scenarios/findings/refused-writes.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
@@ -94,7 +95,16 @@ function lossIn(history: readonly HistoryEvent[], end: number): string | undefin
     firstLateProof(later)?.proof.member === proof.member;
   const revisions = missed.after - proof.before;
   if (isKept) return `a member went back: ${proof.member} serves ${amountText(revisions, "revision")} behind`;
-  return `${revisions === 1 ? "an acknowledged write was" : "acknowledged writes were"} lost in a restart`;
+  const isReplaced = history
+    .slice(missed.returned, proof.called)
+    .some(
+      (it) =>
+        it.type === "fault" &&
+        it.result === "done" &&
+        diskReplacements.includes(it.fault) &&
+        it.members.includes(proof.member),
+    );
+  return `${revisions === 1 ? "an acknowledged write was" : "acknowledged writes were"} lost ${isReplaced ? "with a replaced disk" : "in a restart"}`;
 }
 
 /** In the order of their returns. */

@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import { type Finding, findingsOf, shrunkCauseOf } from "../../scenarios/findings/causes.ts";
 import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.ts";
-import { firstViolationOf } from "../explain/explanation.ts";
+import { explanationOf, firstViolationOf } from "../explain/explanation.ts";
 import { slipText } from "../explain/repeat-line.ts";
 import { escapeHtml } from "../html.ts";
 import { markupText } from "../markup.ts";
@@ -33,6 +33,14 @@ export function causePartsOf(run: PicturedRun, shrunk: PicturedRun | undefined):
   const findings = run.history.length === 0 ? [] : findingsOf({ ...run, plan });
   const top = findings.find(({ violation }) => violation === firstViolationOf(run));
   const others = findings.filter((finding) => finding !== top);
+  const headlines = new Set([explanationOf(shrunk ?? run)?.name]);
+  const sections = others.map((finding, position) => {
+    const shown = showingOnly(run, finding);
+    const headline = explanationOf(shown)?.name;
+    const isRepeated = headlines.has(headline);
+    headlines.add(headline);
+    return sectionOf(shown, finding.cause, { isRepeated, hasPicture: position < picturesMax });
+  });
   const links = others.map(({ cause }) => `<a href="#${causeAnchor(cause)}">${escapeHtml(cause)}</a>`);
   const known = run.causes?.flatMap((it) => (it.known === undefined ? [] : escapeHtml(it.cause))) ?? [];
   return {
@@ -47,23 +55,30 @@ export function causePartsOf(run: PicturedRun, shrunk: PicturedRun | undefined):
         ? ""
         : `<p class="finding"><b>${hasShrunk ? "The whole" : "This"} run also shows:</b> ${links.join(" · ")}</p>`,
     ].join(""),
-    sections: [
-      hasShrunk && others.length > 0 ? "<h2>Further causes of the whole run</h2>" : "",
-      ...others.map((finding, position) => sectionOf(run, finding, position < picturesMax)),
-    ].join("\n"),
+    sections: [hasShrunk && others.length > 0 ? "<h2>Further causes of the whole run</h2>" : "", ...sections].join(
+      "\n",
+    ),
   };
 }
 
-function sectionOf(run: PicturedRun, { cause, check, violation }: Finding, hasPicture: boolean): string {
+function showingOnly(run: PicturedRun, { check, violation }: Finding): PicturedRun {
   // These three explain the first violation only.
   const { explanation: _explanation, story: _story, lastStep: _lastStep, ...rest } = run;
   const checks = run.checks.filter(({ name }) => name === check).map((it) => ({ ...it, violations: [violation] }));
-  const shown = { ...rest, checks };
-  return [
-    `<section class="cause" id="${causeAnchor(cause)}">`,
+  return { ...rest, checks };
+}
+
+/** A cause with the headline of an earlier one is folded, because it mostly shows the same events. */
+function sectionOf(
+  shown: PicturedRun,
+  cause: string,
+  { isRepeated, hasPicture }: { readonly isRepeated: boolean; readonly hasPicture: boolean },
+): string {
+  const body = [
     markupText(verdictHeading(shown, "h3")),
     quietNote(`Cause: ${cause}`),
     hasPicture ? markupText(pictureOf(shown, { rowsMax: 18 })) : "",
-    "</section>",
   ].join("\n");
+  const folded = `<details><summary>The same kind of harm, found as ${escapeHtml(cause)}</summary>${body}</details>`;
+  return `<section class="cause" id="${causeAnchor(cause)}">\n${isRepeated ? folded : body}\n</section>`;
 }

@@ -6,7 +6,7 @@
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import { expectationText, passes } from "../../scenarios/check/expected-violation.ts";
 import { accountOfRun } from "../../scenarios/findings/account.ts";
-import { ranCommands, simulatesOwnCore } from "../../scenarios/history/tested.ts";
+import { ranCommands, ranOnNodes, simulatesOwnCore } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
 import { cyclePicture } from "../diagram/cycle.ts";
@@ -15,7 +15,7 @@ import { drillTrialText } from "../explain/drill-trial.ts";
 import { explanationOf, firstViolationOf } from "../explain/explanation.ts";
 import { pairOperations } from "../explain/history/pairs.ts";
 import { shownHistoryOf } from "../explain/history/shown-history.ts";
-import { timelineOf } from "../explain/history/timeline.ts";
+import { faultEventsOf, timelineOf } from "../explain/history/timeline.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { amountText, countText, escapeHtml } from "../html.ts";
 import { markupText } from "../markup.ts";
@@ -61,12 +61,16 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
   const history = run.shownHistory ?? shownHistoryOf(run.history);
   const pictured = extras.shrunk ?? { ...run, shownHistory: history };
   const explanation = explanationOf(pictured);
-  const buttons = extras.simulator === undefined ? [] : replayButtons(run, extras.shrunk);
+  // Without a violation, a diagram could show only arbitrary events. A small scope has no timeline to show instead.
+  const hasPicture = run.verdict !== "holds" || run.scope !== undefined;
+  const buttons = extras.simulator === undefined ? [] : replayButtons(run, extras.shrunk, hasPicture);
+  const replay = buttons.length === 0 ? "" : replaySection(buttons);
   const sections = [
-    buttons.length === 0 ? "" : replaySection(buttons),
+    hasPicture ? replay : "",
     testSection([run]),
     ranCommands(run) ? messageSection(pictured) : "",
     ...detailSections({ ...run, shownHistory: history }, extras),
+    hasPicture ? "" : replay,
     extras.file === undefined ? aboutSection(run) : "",
     extras.steps === undefined ? "" : eventSection(extras.steps),
   ].join("\n");
@@ -79,7 +83,7 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
     ...notesOf(run, extras),
     extras.file !== undefined && run.tested === undefined ? "" : testedNote([run]),
     commandBox(["repeat", repeatLine(pictured)]),
-    markupText([cyclePicture(firstViolationOf(pictured) ?? {}), pictureOf(pictured)]),
+    hasPicture ? markupText([cyclePicture(firstViolationOf(pictured) ?? {}), pictureOf(pictured)]) : "",
     goroutineSection(pictured),
     drillNote(run),
     issueNote(extras),
@@ -126,6 +130,9 @@ function notesOf(run: PicturedRun, { missing = [], file }: PageExtras): string[]
   return [
     expected,
     ...missing.map((text) => warning("Missing", text)),
+    ...(run.untested ?? [])
+      .filter(({ isWarning }) => isWarning)
+      .map(({ name, reason }) => warning("Warning", `${name}: ${reason}.`)),
     findingNote(run),
     quietNote(passes(run) ? scenarioNamed(run.scenario)?.why : undefined),
   ];
@@ -150,11 +157,11 @@ function drillNote({ drill }: PicturedRun): string {
   return `<p><b>As a drill</b>${link}: ${escapeHtml(drillTrialText(drill))}.</p>`;
 }
 
-function replayButtons(run: PicturedRun, shrunk: PicturedRun | undefined): string[] {
+function replayButtons(run: PicturedRun, shrunk: PicturedRun | undefined, hasPicture: boolean): string[] {
   const button = (offered: PicturedRun, label: string, isFirst: boolean): string[] => {
     const plan = replayablePlanOf(offered);
     if (plan === undefined) return [];
-    const isPictured = isFirst && (offered.events ?? 0) <= eventsReplayedAtOnceMax;
+    const isPictured = hasPicture && isFirst && (offered.events ?? 0) <= eventsReplayedAtOnceMax;
     return [
       replayButton({ label, source: { plan }, digest: offered.digest, isPictured, ...modeOfChecks(offered.checks) }),
     ];
@@ -184,15 +191,13 @@ function detailSections(run: PicturedRun, { shrunk, file }: PageExtras): string[
   const { sentence = "" } = explanationOf(shown) ?? {};
   const told = first !== undefined && (first.includes(sentence) || sentence.endsWith(first)) ? first : undefined;
   const { account, untested } = accountOfRun(run);
+  const sharesMachine = file === undefined && run.world === "real" && !ranOnNodes(run);
   const whole = shrunk === undefined ? "" : " in the whole run";
   return [
     hasEvents ? timeSection(timelineOf(history, shown.checks, trace), `Timeline${label}`) : "",
-    hasEvents && file?.hasTimes !== false ? operationSection(pairOperations(history), label) : "",
+    hasEvents && file?.hasTimes !== false ? operationSection(pairOperations(history), { label, sharesMachine }) : "",
     checkSection(shown.checks, history, { told, label }),
-    faultSection(
-      history.filter((event) => event.type === "fault"),
-      label,
-    ),
+    faultSection(faultEventsOf(history), label),
     accountSection(account, [], whole),
     untestedSection(untested, whole),
   ];

@@ -94,8 +94,15 @@ export function faultSection(faults: readonly FaultEvent[], label: string): stri
   ].join("\n");
 }
 
-export function operationSection(pairs: readonly ShownPair[], label: string): string {
-  if (pairs.length === 0) return "";
+/** Fewer calls give no rate, and the timeline shows each of them. */
+const chartedCallsMin = 50;
+
+/** @param page.sharesMachine the nodes were real processes on the machine of the clients */
+export function operationSection(
+  pairs: readonly ShownPair[],
+  { label, sharesMachine }: { readonly label: string; readonly sharesMachine: boolean },
+): string {
+  if (pairs.length < chartedCallsMin) return "";
   const time = (ms: number | undefined) => (ms === undefined ? "–" : latencyText(ms));
   const numbers = numberColumns("p50", "p99", "longest");
   const columns = { operation: "text", ...numbers } as const;
@@ -105,7 +112,10 @@ export function operationSection(pairs: readonly ShownPair[], label: string): st
   ]);
   return [
     `<h2 id="operations">Latency and throughput${label}</h2>`,
-    '<p class="quiet">The charts follow the zoom of the timeline. Shaded: a fault lasts.</p>',
+    sharesMachine
+      ? '<p class="quiet">This is no benchmark: the nodes share the processor with the clients, and with any runs in parallel.</p>'
+      : "",
+    '<p class="quiet">The charts follow the zoom of the timeline. Shaded: a fault lasts. A p99 needs 100 accepted calls.</p>',
     '<h3>Slowest accepted call of each kind</h3><div id="latency"></div>',
     '<h3>Calls a second</h3><div id="throughput"></div>',
     htmlTable(columns, rows),

@@ -12,6 +12,7 @@ export interface OperationFigures {
   readonly op: string;
   /** Latencies of accepted operations. Undefined if there were none. */
   readonly p50Ms: number | undefined;
+  /** Undefined below 100 operations, where it would only repeat the maximum. */
   readonly p99Ms: number | undefined;
   readonly maxMs: number | undefined;
 }
@@ -27,7 +28,7 @@ export function figuresOf(pairs: readonly ShownPair[]): OperationFigures[] {
     }
     durations.sort((a, b) => a - b);
     const at = (share: number) => durations[Math.min(durations.length - 1, Math.floor(durations.length * share))];
-    return { op, p50Ms: at(0.5), p99Ms: at(0.99), maxMs: durations.at(-1) };
+    return { op, p50Ms: at(0.5), p99Ms: durations.length < 100 ? undefined : at(0.99), maxMs: durations.at(-1) };
   });
 }
 

@@ -2,9 +2,11 @@
  * Converts a history to the timeline that the page of a run draws. Its rows are arrays, not objects, because a large
  * run has a hundred thousand of them. `page/browser/timeline/data.ts` gives their columns names again.
  */
+
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
-import { ActiveFaults, type FaultPeriod } from "../../../scenarios/findings/fault-periods.ts";
+import { ActiveFaults, asOutage, type FaultPeriod } from "../../../scenarios/findings/fault-periods.ts";
 import type { FaultEvent, WatchOpenEvent, WatchReplyEvent } from "../../../scenarios/history/history.ts";
+import { madeFaults } from "../../../scenarios/history/made-faults.ts";
 import { returnText, watchText } from "../../../scenarios/history/operation-text.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import { groupBy } from "../groups.ts";
@@ -99,7 +101,7 @@ export function timelineOf(
   return {
     endMs,
     members: memberLanes(history, endMs),
-    faults: history.filter((event) => event.type === "fault"),
+    faults: faultEventsOf(history),
     faultPeriods: faultPeriodsOf(history, endMs),
     phases: history.filter((event) => event.type === "phase").map(({ atMs, phase }) => ({ atMs, phase })),
     clients: clientLanes(shown, endMs, evidence.calls),
@@ -110,6 +112,10 @@ export function timelineOf(
     sampledEvery: every,
   };
 }
+
+/** A history records a setting that its target lacks as a skipped fault. The page lists it under "Not tested". */
+export const faultEventsOf = (history: readonly ShownEvent[]): FaultEvent[] =>
+  history.filter((event) => event.type === "fault").filter(({ fault }) => fault !== "setting");
 
 /** ":start-partition :majority" → "start-partition". */
 const nemesisAction = (detail: string): string => /[\w-]+/.exec(detail)?.[0] ?? "";
@@ -148,8 +154,8 @@ function logLanes(trace: readonly TraceEvent[]): ProcessLane[] {
 
 function faultPeriodsOf(history: readonly ShownEvent[], endMs: number): FaultPeriod[] {
   const faults = new ActiveFaults();
-  for (const { fault: name, members, result, atMs, detail } of history.filter((event) => event.type === "fault")) {
-    if (result === "done") faults.note({ name: name === "nemesis" ? nemesisAction(detail) : name, members }, atMs);
+  for (const { fault: name, members, atMs, detail } of madeFaults(faultEventsOf(history)).map(asOutage)) {
+    faults.note({ name: name === "nemesis" ? nemesisAction(detail) : name, members }, atMs);
   }
   return faults.periodsUntil(endMs);
 }

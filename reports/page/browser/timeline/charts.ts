@@ -1,7 +1,9 @@
 /*
  * Latency and throughput for each kind of call, over the visible part of the timeline. Periods of faults are shaded.
  */
+
 import uPlot from "uplot";
+import { groupBy } from "../../../explain/groups.ts";
 import { elementOf } from "../dom.ts";
 import { ticksOf, tickText } from "./axis.ts";
 import { type Colours, smallFont } from "./canvas.ts";
@@ -15,11 +17,10 @@ const intervalsMin = 8;
 const intervalsMax = 80;
 /** A logarithmic axis has no zero, and a history records a call within one millisecond as 0 ms. */
 const latencyMinMs = 0.1;
-/** Four of Okabe and Ito's colours, which colour-blind readers can tell apart as thin lines. Further kinds add dashes. */
+/** Four of Okabe and Ito's colours, which colour-blind readers can tell apart as thin lines. */
 const tones = ["#0072b2", "#e69f00", "#009e73", "#cc79a7"];
-/** The border of a box in the legend follows the dashes of its line. */
-const borderOf = ([dashPx]: readonly number[] = []) =>
-  dashPx === undefined ? "solid" : dashPx > 3 ? "dashed" : "dotted";
+/** With more kinds than colours, the rarest kinds share one series. The table below the charts has each kind. */
+const otherKinds = "other kinds";
 
 export class Charts {
   readonly #view: View;
@@ -31,7 +32,10 @@ export class Charts {
   constructor(view: View) {
     this.#view = view;
     const accepted = view.data.clients.flatMap(({ operations }) => operations.filter(({ outcome }) => outcome === 0));
-    this.#kinds = [...new Set(accepted.map(({ kind }) => kind))].sort((a, b) => (a < b ? -1 : 1));
+    const kinds = groupBy(accepted, ({ kind }) => kind)
+      .sort(([, a], [, b]) => b.length - a.length)
+      .map(([kind]) => kind);
+    this.#kinds = kinds.length > tones.length ? [...kinds.slice(0, tones.length - 1), otherKinds] : kinds;
   }
 
   draw(colours: Colours): void {
@@ -46,12 +50,11 @@ export class Charts {
   #create(colours: Colours): void {
     for (const plot of this.#plots) plot.destroy();
     const series = this.#kinds.map((label, position): uPlot.Series => {
-      const stroke = tones[position % tones.length] ?? colours.text;
+      const stroke = tones[position] ?? colours.text;
       return {
         label,
         stroke,
         width: 1.5,
-        ...(position >= tones.length && { dash: [position < 2 * tones.length ? 7 : 3, 3] }),
         points: { size: 4, fill: stroke },
       };
     });
@@ -78,7 +81,7 @@ function optionsOf(view: View, colours: Colours, series: readonly uPlot.Series[]
     width: view.widthPx,
     height: heightPx,
     padding: [8, rightPx, 0, 0],
-    legend: { markers: { dash: (plot, position) => borderOf(plot.series[position]?.dash) } },
+    legend: { markers: { dash: (plot, position) => (plot.series[position]?.dash ? "dotted" : "solid") } },
     cursor: { drag: { x: false, y: false }, y: false },
     scales: {
       x: { time: false, range: () => [view.fromMs, view.toMs] },
@@ -119,7 +122,9 @@ function seriesOf(view: View, kinds: readonly string[]): { latency: uPlot.Aligne
   }
   const times = ended.map((_calls, interval) => view.fromMs + (interval + 0.5) * intervalMs);
   const accepted = kinds.map((name) =>
-    ended.map((calls) => calls.filter(({ kind, outcome }) => kind === name && outcome === 0)),
+    ended.map((calls) =>
+      calls.filter(({ kind, outcome }) => (kinds.includes(kind) ? kind : otherKinds) === name && outcome === 0),
+    ),
   );
   const perSecond = (calls: number): number => (calls * 1_000) / intervalMs;
   const slowest = (calls: readonly Operation[]): number | null =>

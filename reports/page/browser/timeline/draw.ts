@@ -105,15 +105,14 @@ function drawPhases({ context, view, colours }: Painting, { top, height }: Row):
   }
 }
 
+/** The faults alternate between two lines, so that a prompt repair does not cut off the label of its fault. */
 function drawFaults({ context, view, colours }: Painting, { top, height }: Row): void {
-  const middle = top + height / 2;
-  let labelEnd = Number.NEGATIVE_INFINITY;
   const shown = view.data.faults.filter(({ atMs }) => atMs >= view.fromMs && atMs <= view.toMs);
   for (const [position, event] of shown.entries()) {
     const { atMs, members, result } = event;
-    const x = view.xOf(atMs);
+    const [x, y] = [view.xOf(atMs), top + height * (position % 2 === 0 ? 0.27 : 0.73)];
     const isDone = result === "done";
-    drawDiamond(context, x, middle);
+    drawDiamond(context, x, y);
     if (isDone) {
       context.fillStyle = colours.fault;
       context.fill();
@@ -122,14 +121,11 @@ function drawFaults({ context, view, colours }: Painting, { top, height }: Row):
       context.lineWidth = 1.2;
       context.stroke();
     }
-    const next = shown[position + 1];
+    const next = shown[position + 2];
     const labelMax = (next === undefined ? view.widthPx - rightPx : view.xOf(next.atMs) - 10) - x - 10;
     const text = `${[faultLabel(event), members.join(",")].filter((part) => part !== "").join(" ")}${isDone ? "" : " (skipped)"}`;
-    const label = fitText(context, text, labelMax);
-    if (label === "" || x + 9 <= labelEnd) continue;
     context.fillStyle = isDone ? colours.text : colours.quiet;
-    context.fillText(label, x + 9, middle);
-    labelEnd = x + 17 + context.measureText(label).width;
+    context.fillText(fitText(context, text, labelMax), x + 9, y);
   }
 }
 
@@ -228,7 +224,8 @@ function drawClient(painting: Painting, row: Extract<Row, { readonly kind: "clie
     if (height >= 12 && width > 40 && !isDimmed) {
       context.font = smallFont;
       context.fillStyle = darkText;
-      context.fillText(fitText(context, operation.request, width - 8), x + 4, y + height / 2 + 0.5);
+      const text = `${operation.request} → ${operation.answer}`;
+      context.fillText(fitText(context, text, width - 8), x + 4, y + height / 2 + 0.5);
       context.font = normalFont;
     }
     context.globalAlpha = 1;

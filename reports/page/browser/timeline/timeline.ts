@@ -32,8 +32,8 @@ export function showTimeline(timeline: Timeline): void {
   let colours = readColours();
   let counts = countCalls(data, view.innerPx);
   let layout = layoutOf(view);
-  // A history without times has no charts.
-  const charts = document.getElementById("operations") && new Charts(view);
+  // A history without times, or with few calls, has no charts.
+  const charts = document.getElementById("latency") && new Charts(view);
   const draw = (): void => {
     layout = layoutOf(view);
     drawAxis(elements.axis, view, colours);
