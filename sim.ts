@@ -1,8 +1,10 @@
 /*
- * The entry point "faultline/sim": runs a program that uses an etcd client under faults (entry/manual/javascript-clients.md). This
- * file joins the simulator with real processes and reports, which sim/ does not import. Each is loaded on demand.
+ * The entry point "faultline/sim": runs a program that uses an etcd client under faults (entry/manual/javascript-clients.md), or
+ * a scenario (entry/manual/scenarios.md). This file joins the simulator with real processes and reports, which sim/ does not import. Each is loaded on demand.
  */
 
+import type { RunScenarioOptions, ScenarioRun } from "./entry/scenario/types.ts";
+import type { Scenario } from "./scenarios/plan/scenario.ts";
 import type { SimulateOptions } from "./sim/program/options.ts";
 import type { Environment, SimulatedRun, SimulatedRuns } from "./sim/program/run-campaign.ts";
 import type { Program } from "./sim/program/simulation.ts";
@@ -28,7 +30,7 @@ export type {
   Simulation,
   SpawnOptions,
 } from "./sim/program/simulation.ts";
-export type { Program, SimulatedRun, SimulatedRuns, SimulateOptions };
+export type { Program, RunScenarioOptions, ScenarioRun, SimulatedRun, SimulatedRuns, SimulateOptions };
 
 async function load(): Promise<typeof simulate> {
   const [{ simulateIn }, { withServices }, { etcdVersion, storageVersionOf }] = await Promise.all([
@@ -79,4 +81,20 @@ export async function simulate<Result, Fixture = unknown>(
 ): Promise<SimulatedRuns<Result>> {
   loading ??= load();
   return (await loading)(options, program);
+}
+
+/**
+ * Runs a scenario once for each seed, in the simulator or as a drill. It ends after the first run that fails. A failed run
+ * is no error, so assert on the result.
+ *
+ * @example
+ * expect(await runScenario("stale-snapshot-restored", { seeds: 10 })).toHold();
+ * @param scenario the result of `scenario()`, or the name of a built-in scenario
+ * @throws Error when an argument is wrong, or when a drill cannot begin
+ */
+export async function runScenario(
+  scenario: Scenario | string,
+  options: RunScenarioOptions = {},
+): Promise<ScenarioRun[]> {
+  return (await import("./entry/scenario/run-scenario.ts")).runScenario(scenario, options);
 }

@@ -3,6 +3,7 @@
  */
 
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import { type JudgedRun, judge } from "../../../scenarios/findings/judgement.ts";
 import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import { isRecord } from "../../../scenarios/shape.ts";
 import { checkHistory, isHistory, linesOfCheck } from "./check-history.ts";
@@ -21,12 +22,16 @@ declare global {
  * After `expect.extend({ toHold })`, `expect(value).toHold()` asserts that all checks hold, and `.not.toHold()` that one
  * is violated. The verdict "unknown" fails both.
  *
- * @param received a history, a list of events, the result of `checkHistory`, or one or more runs of `simulate`
+ * @param received a history, a list of events, the result of `checkHistory`, or one or more runs of `simulate` or `runScenario`
  */
 export function toHold(this: { readonly isNot: boolean }, received: unknown): { pass: boolean; message: () => string } {
   const { checks, verdict } = verdictOfRun({ checks: checksOf(received), history: [] });
   const expected = this.isNot ? "a violation" : "all checks to hold";
-  const evidence = checks.filter((check) => check.verdict !== "holds").flatMap(linesOfCheck);
+  const failures = [received]
+    .flat()
+    .flatMap((run) => (isRecord(run) && typeof run["failure"] === "string" ? run["failure"] : []));
+  const evidence =
+    failures.length > 0 ? failures : checks.filter((check) => check.verdict !== "holds").flatMap(linesOfCheck);
   return {
     pass: verdict === "unknown" ? Boolean(this.isNot) : verdict === "holds",
     message: () => [`expected ${expected}, but the verdict is "${verdict}"`, ...evidence].join("\n"),
@@ -36,8 +41,16 @@ export function toHold(this: { readonly isNot: boolean }, received: unknown): { 
 const isChecked = (value: unknown): value is { readonly checks: readonly CheckResult[] } =>
   isRecord(value) && Array.isArray(value["checks"]) && value["checks"].every(isRecord);
 
+const isScenarioRun = (value: unknown): value is JudgedRun =>
+  isChecked(value) && "scenario" in value && "failure" in value;
+
 function checksOf(received: unknown): readonly CheckResult[] {
   const all = [received].flat();
+  if (all.every(isScenarioRun)) {
+    // As on the command line, another seed stands in for one that has tested too little.
+    const { excuses } = judge({ runs: all });
+    return all.filter((run) => run.verdict !== "unknown" || !excuses.has(run)).flatMap(({ checks }) => checks);
+  }
   if (all.every(isChecked)) return all.flatMap(({ checks }) => checks);
   if (isHistory(received) || Array.isArray(received)) return checkHistory(received).checks;
   throw new TypeError("toHold needs a history, a list of events, a verdict or simulated runs; await a promise first");

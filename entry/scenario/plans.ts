@@ -1,0 +1,110 @@
+/*
+ * Validates the arguments of `runScenario`, and generates its plans. A seed has the same plan as on the command line.
+ */
+import { seededRandom } from "../../chaos/member/random.ts";
+import { scenarioOfValue } from "../../scenarios/authoring/define-scenario.ts";
+import { type Generate, writtenPlanOf } from "../../scenarios/authoring/written-plan.ts";
+import { scenarios } from "../../scenarios/catalog/index.ts";
+import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
+import type { PlannedFault } from "../../scenarios/plan/faults.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { GenerationContext, Scenario } from "../../scenarios/plan/scenario.ts";
+import { isMemberFault, memberRepairOf, type ProgramFault } from "../../scenarios/program/faults.ts";
+import {
+  either,
+  listOf,
+  name,
+  objectOf,
+  oneOfTexts,
+  requireShape,
+  type Shape,
+  wholeNumber,
+} from "../../scenarios/shape.ts";
+import { didYouMean } from "../../scenarios/similar-names.ts";
+import { planOf } from "../../sim/cluster/runner.ts";
+import { plannedFaultShape } from "../../sim/program/fault-shapes.ts";
+import { isGenerated } from "../../sim/program/properties/generated.ts";
+import type { RunScenarioOptions } from "./types.ts";
+
+const signal: Shape = (value, place) =>
+  value instanceof AbortSignal
+    ? undefined
+    : { place, problem: "it is no AbortSignal", remedy: "give the signal of an AbortController" };
+
+/** The result keeps the history of each run. */
+const seedsMax = 1_000;
+
+const optionsShape = objectOf({}, {
+  world: oneOfTexts(["sim", "real"]),
+  seeds: either(
+    { yes: listOf(wholeNumber({ min: 0, max: 2 ** 32 - 1 })), no: wholeNumber({ min: 1, max: seedsMax }) },
+    (value) => Array.isArray(value) && value.length > 0,
+  ),
+  faults: listOf(plannedFaultShape),
+  target: name,
+  out: name,
+  signal,
+} satisfies { readonly [Field in keyof RunScenarioOptions]-?: Shape });
+
+const generateDrill: Generate = (scenario, seed) =>
+  generatePlan(scenario, { seed, random: seededRandom(String(seed)), world: "real" });
+
+/** Yields one plan for each seed. @throws TypeError that names the wrong argument */
+export function* plansOf(given: Scenario | string, options: RunScenarioOptions): Generator<Plan> {
+  requireShape(optionsShape, options, "options");
+  const { world = "sim", seeds = 1, faults, target } = options;
+  if (world === "sim" && target !== undefined)
+    throw new TypeError('options.target: only a drill takes it; add world: "real", or use faultline sim --target');
+  const chosen = typeof given === "string" ? builtIn(given) : scenarioOfValue(given);
+  if (!chosen.worlds.includes(world))
+    throw new TypeError(`options.world: ${chosen.name} does not run in "${world}"; give "${chosen.worlds[0]}"`);
+  const scenario = faults === undefined ? chosen : withFaults(chosen, faults);
+  const generate = world === "sim" ? planOf : generateDrill;
+  const isWritten = typeof given !== "string" || faults !== undefined;
+  for (const seed of typeof seeds === "number" ? Array.from({ length: seeds }, (_, at) => at + 1) : seeds)
+    yield isWritten ? writtenPlanOf(scenario, seed, generate) : generate(scenario, seed);
+}
+
+function builtIn(wanted: string): Scenario {
+  const found = scenarios.find((scenario) => scenario.name === wanted);
+  if (found !== undefined) return found;
+  const names = scenarios.map((scenario) => scenario.name);
+  const remedy = didYouMean(wanted, names, "give a name from faultline list scenarios, or the result of scenario()");
+  throw new TypeError(`runScenario has no scenario "${wanted}"; ${remedy}`);
+}
+
+/** Leaves out short runs, which would end before most of the faults. */
+function withFaults({ shortRun: _, ...scenario }: Scenario, further: readonly ProgramFault[]): Scenario {
+  if (scenario.variant !== undefined)
+    throw new TypeError(
+      `options.faults: ${scenario.name} chooses all its faults by the seed; use another scenario, such as steady`,
+    );
+  const added = further
+    .flatMap(withRepair)
+    .map((planned) => (isGenerated(further) ? { ...planned, isRandom: true } : planned));
+  const faults = (context: GenerationContext): PlannedFault[] => {
+    const late = further.find(({ atMs }) => atMs >= context.safetyMs);
+    if (late !== undefined)
+      throw new TypeError(
+        `options.faults: ${late.atMs} ms is not before the end of the scenario at ${context.safetyMs} ms; move the fault, or give faultPlan that durationMs`,
+      );
+    return [...(typeof scenario.faults === "function" ? scenario.faults(context) : scenario.faults), ...added];
+  };
+  return { ...scenario, faults };
+}
+
+function withRepair({ atMs, fault, forMs, when }: ProgramFault, position: number): PlannedFault[] {
+  const place = `options.faults[${position}]`;
+  if (when !== undefined) throw new TypeError(`${place}.when: only simulate has this field; use at().interrupt()`);
+  if (!isMemberFault(fault))
+    throw new TypeError(
+      `${place}: only simulate has the fault ${fault.fault}; remove it, or give faultPlan clients: false`,
+    );
+  if (forMs === undefined) return [{ atMs, fault }];
+  const repair = memberRepairOf(fault);
+  if (repair === undefined) throw new TypeError(`${place}: ${fault.fault} has no automatic repair; remove its forMs`);
+  return [
+    { atMs, fault },
+    { atMs: atMs + forMs, fault: repair, isRandom: true },
+  ];
+}

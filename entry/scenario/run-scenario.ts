@@ -1,0 +1,81 @@
+/*
+ * Runs a scenario for a test. A simulation runs in this process, because a property test needs hundreds of them.
+ */
+
+import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
+import { faultlineLine } from "../../reports/command-line.ts";
+import { readRun } from "../../reports/files/read-run.ts";
+import { runNameOf } from "../../reports/files/run-path.ts";
+import { defaultOut } from "../../reports/paths.ts";
+import { passes } from "../../scenarios/check/expected-violation.ts";
+import { worstVerdict } from "../../scenarios/check/verdict.ts";
+import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
+import { faultsCheck } from "../../scenarios/findings/run-verdict.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { Scenario } from "../../scenarios/plan/scenario.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import { runPlan } from "../../sim/cluster/runner.ts";
+import { isGenerated } from "../../sim/program/properties/generated.ts";
+import { type KeptRun, runPlanCommand } from "./plan-command.ts";
+import { plansOf } from "./plans.ts";
+import type { RunScenarioOptions, ScenarioRun } from "./types.ts";
+
+/** See the export of this name in sim.ts. */
+export async function runScenario(scenario: Scenario | string, options: RunScenarioOptions): Promise<ScenarioRun[]> {
+  const runs: ScenarioRun[] = [];
+  for (const plan of plansOf(scenario, options)) {
+    // A simulation blocks the thread, and a test runner needs it for its time limits.
+    await setImmediate();
+    options.signal?.throwIfAborted();
+    const run = await (options.world === "real" ? drilled(plan, options) : simulated(plan, options));
+    runs.push(isGenerated(options.faults) ? withoutNeedOfFaults(run) : run);
+    if (run.failure !== undefined) break;
+  }
+  const warnings = runs.flatMap(({ untested }) => untested.filter(({ isWarning }) => isWarning));
+  for (const line of new Set(warnings.map(({ name, reason }) => `faultline: warning: ${name}: ${reason}\n`)))
+    process.stderr.write(line);
+  return runs;
+}
+
+type Run = Omit<RunResult, "plan">;
+
+const hasFailed = (run: Run): boolean => !passes(run) && !testedTooLittle(run);
+
+async function simulated(plan: Plan, { out = defaultOut, signal }: RunScenarioOptions): Promise<ScenarioRun> {
+  const run = runPlan(plan);
+  if (!hasFailed(run)) return resultOf(run, undefined);
+  const repeat = faultlineLine(["replay", join(out, `${runNameOf(run)}-replay`, "plan.json")]);
+  return resultOf(run, await runPlanCommand(["replay", "--out", out, "--repeat-as", repeat], plan, signal));
+}
+
+async function drilled(
+  plan: Plan,
+  { target = "faultline", out = defaultOut, signal }: RunScenarioOptions,
+): Promise<ScenarioRun> {
+  const kept = await runPlanCommand(["drill", "--target", target, "--out", out, "--plan"], plan, signal);
+  return resultOf(readRun(kept.directory).run, kept);
+}
+
+function resultOf(run: Run, kept: KeptRun | undefined): ScenarioRun {
+  const { scenario, seed, world, verdict, checks, history, untested = [], digest } = run;
+  const report = kept && join(kept.directory, "report.html");
+  return {
+    scenario,
+    seed,
+    world,
+    verdict,
+    checks,
+    history,
+    untested,
+    digest,
+    report,
+    failure: hasFailed(run) ? kept?.printed : undefined,
+  };
+}
+
+/** A generated plan whose faults all miss is no counterexample, just as the empty plan is none. `untested` lists them. */
+function withoutNeedOfFaults(run: ScenarioRun): ScenarioRun {
+  const checks = run.checks.filter(({ name, lacksEvidence }) => name !== faultsCheck || !lacksEvidence);
+  return { ...run, checks, verdict: worstVerdict(checks.map(({ verdict }) => verdict)) };
+}

@@ -1,0 +1,41 @@
+/*
+ * The options and the result of `runScenario`.
+ */
+import type { CheckResult, VerdictWord } from "../../scenarios/check/verdict.ts";
+import type { Untested } from "../../scenarios/findings/untested.ts";
+import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import type { ProgramFault } from "../../scenarios/program/faults.ts";
+
+/** The second argument of `runScenario`. */
+export interface RunScenarioOptions {
+  /** "real": a drill on real processes. Default: "sim". */
+  readonly world?: "sim" | "real";
+  /** A number n means the seeds 1 to n. Default: 1. */
+  readonly seeds?: number | readonly number[];
+  /** Faults of members besides those of the scenario, for example from `faultPlan({ clients: false })`. */
+  readonly faults?: readonly ProgramFault[];
+  /** The server of a drill, as in `faultline drill --target`. Default: Faultline's member. */
+  readonly target?: string;
+  /** The directory for drills and for failed simulations. Default: "reports/out". */
+  readonly out?: string;
+  /** Ends the runs early, and stops the processes of a drill. The promise is then rejected. */
+  readonly signal?: AbortSignal;
+}
+
+/** One run of a scenario. */
+export interface ScenarioRun {
+  readonly scenario: string;
+  readonly seed: number;
+  readonly world: "sim" | "real";
+  readonly verdict: VerdictWord;
+  readonly checks: readonly CheckResult[];
+  readonly history: readonly HistoryEvent[];
+  /** An entry with `isWarning` is a written fault that did nothing. */
+  readonly untested: readonly Untested[];
+  /** A hash of all events of a simulated run. */
+  readonly digest: string | undefined;
+  /** The path of its page. Undefined for a simulated run that has not failed. */
+  readonly report: string | undefined;
+  /** For a failed run: its steps and the command that repeats it, as the command line prints them. */
+  readonly failure: string | undefined;
+}

@@ -1,0 +1,125 @@
+/*
+ * Scenarios that run from a test, and what their results say about written faults.
+ */
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { faultPlan, toHold } from "../../check.ts";
+import { at, faults, type ScenarioOptions, scenario, workload } from "../../scenarios/authoring/index.ts";
+import { writtenPlanOf } from "../../scenarios/authoring/written-plan.ts";
+import leaderKilled from "../../scenarios/catalog/crash/leader-killed.ts";
+import { judge } from "../../scenarios/findings/judgement.ts";
+import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import { madeFaults } from "../../scenarios/history/made-faults.ts";
+import { planOf, runPlan } from "../../sim/cluster/runner.ts";
+import { markGenerated } from "../../sim/program/properties/generated.ts";
+import { type RunScenarioOptions, runScenario } from "../../sim.ts";
+
+expect.extend({ toHold });
+
+type Faults = NonNullable<ScenarioOptions["faults"]>;
+const light = {
+  name: "light",
+  durationMs: 9_000,
+  cluster: { voters: 3, swarm: false },
+  workload: workload({ clients: 2, operationsPerSecond: 4 }),
+};
+const planWith = (planned: Faults) => writtenPlanOf(scenario({ ...light, faults: planned }), 1, planOf);
+const hitBy = (history: readonly HistoryEvent[], name: string) =>
+  madeFaults(history).flatMap(({ fault, members }) => (fault === name ? members : []));
+const warningsOf = (planned: Faults) =>
+  runPlan(planWith(planned)).untested?.flatMap(({ name, reason, isWarning }) =>
+    isWarning ? `${name}: ${reason}` : [],
+  );
+
+test("a built-in scenario has the run that its seed has on the command line", async () => {
+  const runs = await runScenario("leader-killed", { seeds: [17] });
+  expect(runs).toHold();
+  expect(runs.map(({ digest }) => digest)).toEqual([runPlan(planOf(leaderKilled, 17)).digest]);
+});
+
+test.each([
+  ["kill", "restart", [at(3_000).kill("leader"), at(7_000).restart("leader")]],
+  ["pause", "resume", [at(3_000).pause("leader"), at(7_000).resume("leader")]],
+  [
+    "restoreDisk",
+    "restart",
+    [at(2_900).copyDisk("follower", "a"), at(3_000).restoreDisk("a"), at(7_000).restart("follower")],
+  ],
+])("after %s, a role in %s means the same node", (fault, repair, planned) => {
+  const { history, tally, untested = [] } = runPlan(planWith(planned));
+  expect(hitBy(history, repair)).toEqual(hitBy(history, fault));
+  expect(tally?.longestOutageMs).toBe(4_000);
+  expect(untested.filter(({ kind }) => kind === "fault")).toEqual([]);
+});
+
+test("in a released plan, a restart still goes to the present leader", () => {
+  const { isWritten: _, ...plan } = planWith([at(3_000).kill("leader"), at(7_000).restart("leader")]);
+  expect(hitBy(runPlan(plan).history, "restart")).toEqual([]);
+});
+
+test("each written fault that does nothing has a warning with a remedy, and no random one has", () => {
+  const idle = [at(0).powerLoss("leader"), at(1).restart("all"), at(2).healNetwork(), at(3).copyDisk("n1", "a")];
+  expect(
+    warningsOf([
+      ...idle,
+      at(4).kill("n1"),
+      at(900).kill("n1"),
+      at(901).interrupt({ after: "transferStarted", by: "kill" }),
+    ]),
+  ).toEqual(
+    [
+      /^powerLoss: it did nothing at 0 ms: no member knows a leader now; plan it later/,
+      /^restart: .* 1 ms: there was nothing to repair; plan it after/,
+      /^healNetwork: .* 2 ms: there was nothing to repair; plan it after/,
+      /^copyDisk: .* 3 ms: .*; add restoreDisk/,
+      /^kill: .* 900 ms: it is already stopped; restart/,
+      /^interrupt: .* 901 ms: its moment never came; change/,
+    ].map((pattern) => expect.stringMatching(pattern)),
+  );
+  expect(warningsOf([at(0).killAll(), faults(["pauses"], { quietMs: 500, lengthMs: 500 })])).toEqual([]);
+});
+
+test("if all faults miss, only a written plan fails its command or its test", async () => {
+  const missing = [at(0).kill("leader")];
+  const other = { ...runPlan(planWith([])), scenario: "other" };
+  expect(judge({ runs: [other, runPlan(planWith(missing))] }).verdict).toBe("unknown");
+  const builtIn = runPlan({ ...planOf(leaderKilled, 17), faults: missing });
+  expect([judge({ runs: [builtIn] }).verdict, judge({ runs: [other, builtIn] }).verdict]).toEqual(["unknown", "holds"]);
+  expect(await runScenario(scenario(light), { faults: markGenerated(missing) })).toHold();
+});
+
+test("a plan of heavy-load that waits only for moments of drills has a fault too", async () => {
+  expect(await runScenario("heavy-load", { seeds: [1_753_019] })).toHold();
+});
+
+const plans = faultPlan({ kinds: ["crashes", "partitions", "staleSnapshots"], clients: false, durationMs: 9_000 });
+
+test("generated stale snapshots are restored, and the store holds", async () => {
+  const restored: string[] = [];
+  for (const generated of fc.sample(plans, { seed: 1, numRuns: 5 })) {
+    const runs = await runScenario(scenario(light), { faults: generated });
+    expect(runs).toHold();
+    restored.push(...runs.flatMap(({ history }) => hitBy(history, "restoreDisk")));
+  }
+  expect(restored).not.toEqual([]);
+});
+
+test("a stale snapshot shrinks as a whole", () => {
+  const property = fc.property(plans, (plan) => plan.every(({ fault }) => fault.fault !== "restoreDisk"));
+  expect(fc.check(property, { seed: 1 }).counterexample).toMatchObject([
+    [at(0).copyDisk("n1", "copy-1"), at(1).restoreDisk("copy-1"), { fault: { fault: "restart", target: "n1" } }],
+  ]);
+  expect(() => faultPlan({ kinds: ["staleSnapshots"], members: 2 })).toThrow("give 3 or more");
+  expect(() => faultPlan({ kinds: ["lostReplies"], clients: false })).toThrow("lostReplies has no fault of members");
+});
+
+test.each<[string, RunScenarioOptions, string]>([
+  ["leader-kiled", {}, "leader-killed"],
+  ["steady", { seeds: [] }, "options.seeds"],
+  ["steady", { target: "etcd" }, 'add world: "real"'],
+  ["heavy-load", { world: "real" }, 'give "sim"'],
+  ["heavy-load", { faults: [] }, "such as steady"],
+  ["steady", { faults: [{ atMs: 1, fault: { fault: "compact" } }] }, "clients: false"],
+  ["steady", { faults: [at(999_000).kill("n1")] }, "not before the end"],
+  ["steady", { faults: [at(1).kill("n9")] }, "n9"],
+])("runScenario refuses %s with %j", (name, options, text) => expect(runScenario(name, options)).rejects.toThrow(text));
