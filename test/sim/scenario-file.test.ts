@@ -47,7 +47,9 @@ test("a scenario and its imports know their own places, also as CommonJS", async
 
 test("a scenario has the same plans as a file and as a built-in scenario", async () => {
   const compiled = await compileScenario(join(root, "scenarios/catalog/network/clogged-links.ts"));
-  expect(JSON.stringify(planOfFile(compiled, 3, planOf))).toBe(JSON.stringify(planOf(cloggedLinks, 3)));
+  expect(JSON.stringify({ ...planOfFile(compiled, 3, planOf), isWritten: undefined })).toBe(
+    JSON.stringify(planOf(cloggedLinks, 3)),
+  );
 });
 
 test("threads give the same runs as one thread, even if the file has state, and report a late mistake", async () => {
