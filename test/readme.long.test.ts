@@ -18,4 +18,4 @@ for (const { typed, commands } of shells.filter((shell) => takesLong(shell.typed
 }
 
 test("the command of npm start simulates and drills", () =>
-  expectToWork([{ text: "npx faultline all --seeds 2", output: [] }]));
+  expectToWork([{ text: "npx faultline all --seeds 2", output: ["held     linearizable", "1 restoreDisk"] }]));

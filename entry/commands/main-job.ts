@@ -17,11 +17,14 @@ import { defaultOut, flag } from "../../reports/cli/flags.ts";
 import { chooseRuns, countOf, rangeFrom, rangeText, requireAtMost, type SeedRange } from "../../reports/cli/seeds.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
 import type { JudgedCampaign } from "../../reports/explain/campaign/campaign.ts";
+import { madeFaultsText } from "../../reports/explain/fault-names.ts";
 import { groupBy } from "../../reports/explain/groups.ts";
+import { details, row } from "../../reports/explain/screen.ts";
 import { requireWritableDirectory } from "../../reports/files/output.ts";
 import { amountText, countText, durationText } from "../../reports/html.ts";
 import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
 import { tourScenarios } from "../../scenarios/catalog/search/tour.ts";
+import { failsAsExpected } from "../../scenarios/check/expected-violation.ts";
 import { CoverageCounter } from "../../sim/campaign/coverage-counter.ts";
 import { defaultJobs } from "../../sim/campaign/default-jobs.ts";
 import { Pool } from "../../sim/campaign/pool.ts";
@@ -38,6 +41,7 @@ interface Flags {
   readonly out: string;
   readonly shrinkS?: number;
   readonly shrink: boolean;
+  readonly verbose?: true;
 }
 
 const seedsDefault: SeedRange = { from: 1, to: 154 };
@@ -56,6 +60,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(flag("--seed", "the drills use it (default: the first of --seeds)"))
     .addOption(flag("--shrink-s", `the time applies to each failure signature (default: ${shrinkSDefault})`))
     .addOption(flag("--no-shrink"))
+    .addOption(flag("--verbose"))
     .addOption(flag("--out").default(defaultOut));
   return runVerb(program, argv, mainJob);
 }
@@ -76,15 +81,17 @@ async function mainJob(given: Flags): Promise<number> {
     const options = { target, machine: await probeMachine(target, "proxy"), out, signal };
     const plans = tourScenarios.map((scenario) => generateDrill(scenario, flags.seed));
     process.stderr.write(
-      `simulating ${amountText(countOf(seeds), "run")}, then drilling real processes: ${tourScenarios.map(({ name }) => name).join(", ")}\n`,
+      `world    Faultline's etcd-compatible store: ${amountText(countOf(seeds), "simulated run")}, then ${amountText(plans.length, "drill")} on real processes\n`,
     );
     return await runCampaign({
       stages: [simulatedSeeds(flags, counter, signal), plannedDrills(plans, options, plans.length)],
       ...{ shrinking: shrinkLimitsOf(flags), out, page: "index.html", json: false, text: "stdout", signal },
+      verbose: flags.verbose,
+      viewsDrills: true,
       coverage: () => counter.coverage,
       view: ({ campaign }) => {
         isViolated = campaign.judgement.verdict === "violated";
-        return [tableOf(campaign)];
+        return [...linesOfDrills(campaign), ...details([tableOf(campaign)])];
       },
     });
   } catch (error) {
@@ -100,18 +107,35 @@ function simulatedSeeds({ seeds, out }: Flags, counter: CoverageCounter, signal:
     ({ scenario, seed }): RunTask[] => [{ scope: scenarioScope, scenario: scenario.name, seed, variations: [] }],
   );
   const world = new SimulatedWorld({ out, mode: defaultMode, signal });
+  const caught = new Set<string>();
   const run = async (sink: RunSink): Promise<void> => {
     const pool = new Pool({ jobs: defaultJobs(), mode: defaultMode, signal, plannedRuns: batches.length });
     try {
       for await (const finished of pool.run(batches)) {
         counter.add(finished);
-        await sink.add(world.finished(finished.result));
+        // The overview links to the page of one expected violation of each scenario.
+        const { result } = finished;
+        const isWanted = failsAsExpected(result) && !caught.has(result.scenario);
+        if (isWanted) caught.add(result.scenario);
+        await sink.add(world.finished(result, isWanted));
       }
     } finally {
       await pool.close();
     }
   };
   return { world, extent: batches.length, run };
+}
+
+function linesOfDrills({ runs }: JudgedCampaign): string[] {
+  const drills = runs.map(({ summary }) => summary).filter(({ world }) => world === "real");
+  const cells = drills.map((run) => [
+    run.scenario,
+    run.verdict,
+    madeFaultsText([run]),
+    amountText(run.operations, "operation"),
+    run.unavailableMs === undefined ? "" : `at most ${durationText(run.unavailableMs)} without a write`,
+  ]);
+  return tableLines(cells, [3]).flatMap((line) => row("drill", line));
 }
 
 /** A table with one line for each scenario, simulated and on real processes. */

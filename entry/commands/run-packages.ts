@@ -5,11 +5,12 @@
 
 import { Interruption } from "../../chaos/cluster/process/interruption.ts";
 import type { RunFlags } from "../../chaos/program/commands/options.ts";
-import { linesOfVerdict } from "../../reports/campaign/ending.ts";
+import { linesOfProgramEnding } from "../../reports/campaign/ending.ts";
 import type { JsonOutput } from "../../reports/campaign/json-output.ts";
 import { exitCodeOf, exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
 import type { ListedRun } from "../../reports/explain/campaign/causes.ts";
+import { shown } from "../../reports/explain/screen.ts";
 import { exitCodeOfJudgement } from "../../reports/explain/verdict.ts";
 import { writeCampaign } from "../../reports/files/campaign.ts";
 import { requireWritableDirectory } from "../../reports/files/output.ts";
@@ -73,9 +74,8 @@ export async function runPackages(job: PackagesJob): Promise<number> {
   for (const [written, { word, untested }] of results)
     say(`${word.padEnd(8)} ${written}${word === noCall ? `: ${untested[0]?.reason}` : ""}`);
   const page = writeCampaign(flags.out, campaign);
-  say(`overview ${page}`);
   if (flags.json) job.json.conclude("packages", campaign.judgement, page);
-  for (const line of linesOfVerdict(campaign)) say(line);
+  for (const line of shown(linesOfProgramEnding(campaign, { page }), flags.verbose)) say(line);
   if (all.length > 0 && all.every(({ word }) => word === noCall))
     throw new UsageError(`no test of ${patterns.join(" ")} has called the store; tests find it in $ETCD_ENDPOINTS`);
   if (all.some(({ word }) => word === "violated")) return exitCodes.failed;

@@ -14,6 +14,7 @@ import { exitCodes } from "../exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "../explain/campaign/campaign.ts";
 import type { Coverage } from "../explain/campaign/coverage.ts";
 import { listedRunsMax } from "../explain/campaign/totals.ts";
+import { type Line, shown } from "../explain/screen.ts";
 import { exitCodeOfJudgement, headlineOf } from "../explain/verdict.ts";
 import { blobVersion, removeBlob, writeBlob } from "../files/blob.ts";
 import { writeCampaign } from "../files/campaign.ts";
@@ -45,6 +46,10 @@ export interface CampaignOrder {
   readonly shard?: (Shard & { readonly config: string; readonly blob: string }) | undefined;
   /** Whether standard output gets a JSON object for each run. */
   readonly json: boolean;
+  /** Whether the text has the full account. */
+  readonly verbose?: boolean | undefined;
+  /** `view` describes each drill, so none gets a line when it ends. */
+  readonly viewsDrills?: true;
   /** The stream for the results in words. Findings and progress always go to standard error. */
   readonly text: "stdout" | "stderr";
   /** If it has a time limit, the stages and the shrinking share that time. */
@@ -58,7 +63,7 @@ export interface CampaignOrder {
   /** Returns the command for a sufficient search. @param runMs the time that this command has needed for each run */
   longerSearch?(runMs: number): string;
   /** Writes the command's own view of the result. @returns lines that precede the verdict */
-  view?(result: CampaignResult): readonly string[];
+  view?(result: CampaignResult): readonly Line[];
 }
 
 /** A campaign that has ended. */
@@ -95,13 +100,18 @@ class Campaign {
     this.#order = order;
     this.#out = out;
     this.#excused = causes && new KnownCauses(causes, out);
-    this.#list = new RunList(this.#progress, this.#excused, Math.ceil(listedRunsMax / (shard?.count ?? 1)));
+    this.#list = new RunList(
+      this.#progress,
+      this.#excused,
+      Math.ceil(listedRunsMax / (shard?.count ?? 1)),
+      order.verbose,
+    );
     // An interrupted campaign writes no new file. The file of an earlier one would then be merged as its result.
     if (shard !== undefined) removeBlob(shard.blob);
   }
 
   async run(): Promise<number> {
-    const { stages, shard, signal, text } = this.#order;
+    const { stages, shard, signal, text, verbose } = this.#order;
     for (const stage of stages) await this.#unlessBroken(() => this.#runStage(stage));
     if (this.#error !== undefined && this.#counts.done + this.#list.runs.length === 0) throw this.#error.thrown;
     const runsMs = performance.now() - this.#beganMs;
@@ -115,7 +125,7 @@ class Campaign {
       this.#cutOff.push(...(await shrinkCauses(this.#list, { ...this.#order, progress: this.#progress })));
     });
     const campaign = this.#judge(wasInterrupted);
-    const notes: string[] = [];
+    const notes: Line[] = [];
     let page: string | undefined;
     try {
       page = this.#writeResults(campaign, runsMs, notes);
@@ -126,8 +136,11 @@ class Campaign {
     const isIdle = shard !== undefined && campaign.planned === 0 && !campaign.isSearch && !wasInterrupted;
     const hasEndedEarly = this.#error !== undefined || (this.#counts.done < this.#askedRuns && !isTimeUp(signal));
     if (this.#order.json) this.#json.end(isIdle || hasEndedEarly ? undefined : campaign.judgement, page);
-    if (isIdle) this.#progress.print([...notes, "no seed belongs to this shard"]);
-    else process[text].write(`${linesOfEnding(campaign, { notes, runsMs }).join("\n")}\n`);
+    // `faultline merge` has the commands for the signatures of shards.
+    const acceptOf = shard === undefined ? this.#excused?.acceptCommands([this.#out]) : undefined;
+    if (isIdle) this.#progress.print([...shown(notes, verbose), "no seed belongs to this shard"]);
+    else
+      process[text].write(`${shown(linesOfEnding(campaign, { notes, runsMs, page, acceptOf }), verbose).join("\n")}\n`);
     if (this.#error !== undefined) throw this.#error.thrown;
     return isIdle ? exitCodes.passed : exitCodeOfJudgement(campaign.judgement);
   }
@@ -182,7 +195,8 @@ class Campaign {
 
   async #add(finished: FinishedRun, stage: Stage): Promise<boolean> {
     // Real runs are few and slow, so each gets a line.
-    if (!stage.world.repeatsExactly && stage.extent !== 1) this.#progress.print([headlineOf(finished.run)]);
+    if (!stage.world.repeatsExactly && stage.extent !== 1 && !this.#order.viewsDrills)
+      this.#progress.print([headlineOf(finished.run)]);
     const added = await this.#list.add(finished, stage);
     this.#counts.done += 1;
     this.#longestRunMs = Math.max(this.#longestRunMs ?? 0, finished.run.wallMs);
@@ -218,14 +232,13 @@ class Campaign {
   }
 
   /** @param notes receives a line for each result, as soon as it is written @returns the path of the overview */
-  #writeResults(campaign: JudgedCampaign, runsMs: number, notes: string[]): string | undefined {
+  #writeResults(campaign: JudgedCampaign, runsMs: number, notes: Line[]): string | undefined {
     const { out, page: name, shard, causes, known, view } = this.#order;
     const { isSearch, planned = 0, judgement } = campaign;
     const hasPage = isSearch === true || (planned > 1 && (out !== undefined || judgement.failed.length > 0));
     const page = hasPage ? writeCampaign(this.#out, campaign, name) : undefined;
     const foundAfterMs = (cause: string): number => (this.#list.foundAtMs.get(cause) ?? this.#beganMs) - this.#beganMs;
     notes.push(...(view?.({ campaign, runsMs, foundAfterMs, page }) ?? []));
-    if (page !== undefined) notes.push(`report   ${page}`);
     if (shard === undefined) {
       // Shards may still be writing to these directories, so `faultline merge` does this for them.
       const settled = [causes, known].flatMap((directory) => directory?.settle() ?? []);

@@ -1,73 +1,126 @@
 /*
- * What a campaign prints: each finding when it appears, and its result. The result ends with the verdict, the causes with
- * their pages, and one line that counts what was not tested. All details come before those lines.
+ * What a campaign prints: one line for each finding when it appears, and its result in the layout of explain/screen.ts.
  */
 
 import { join } from "node:path";
 import { verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
-import { isCutOff } from "../../scenarios/findings/untested.ts";
 import type { RunCause } from "../../scenarios/run.ts";
 import { linesOfAccount } from "../explain/account-text.ts";
-import { causesOfCampaign, failingCausesOf, type JudgedCampaign } from "../explain/campaign/campaign.ts";
-import { type Cause, type ListedRun, linesOfCause, runsText } from "../explain/campaign/causes.ts";
+import {
+  caughtRunsOf,
+  caughtText,
+  causesOfCampaign,
+  failingCausesOf,
+  failureNamesOf,
+  heldRunsOf,
+  type JudgedCampaign,
+} from "../explain/campaign/campaign.ts";
+import { type Cause, type ListedRun, runsText } from "../explain/campaign/causes.ts";
 import { linesOfCoverage } from "../explain/campaign/coverage.ts";
+import { linesOfCause } from "../explain/campaign/entry-text.ts";
 import { countOfDoubts, linesOfDoubts } from "../explain/doubt-text.ts";
-import { explanationOf, shortened, storedExplanationOf } from "../explain/explanation.ts";
+import { explanationOf, shortened } from "../explain/explanation.ts";
+import { linesOfHeld } from "../explain/held-text.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
-import { linesOfUntestedCount, linesOfUntestedReasons } from "../explain/untested-text.ts";
-import { linesOfHarms, linesOfProblems, linesOfRun, linesOfTested } from "../explain/verdict.ts";
+import { linesOfRun, linesOfTested } from "../explain/run-text.ts";
+import { details, firstNames, indented, type Line, linesOfScreen, row } from "../explain/screen.ts";
+import { linesOfGaps } from "../explain/untested-text.ts";
+import { linesOfProblems } from "../explain/verdict.ts";
 import { amountText, countText, durationText } from "../html.ts";
 import { causeAnchor } from "../page/cause-sections.ts";
 
 /** The notice of a failed run, before it is shrunk. @param causes those that no earlier run has shown */
-export function linesOfFound({ summary, directory }: ListedRun, causes: readonly RunCause[] = []): string[] {
+export function linesOfFound({ summary, directory }: ListedRun, causes: readonly RunCause[] = []): Line[] {
+  const place = directory === undefined ? repeatLine(summary) : join(directory, "report.html");
   return [
-    `found    ${explanationOf(summary)?.name ?? "an undecided run"}: ${repeatLine(summary)}`,
-    ...causes.map(({ cause }) => `  cause    ${shortened(cause)}`),
-    ...(directory === undefined ? [] : [`  page     ${join(directory, "report.html")}`]),
+    ...row("found", `${explanationOf(summary)?.name ?? "an undecided run"}: ${place}`),
+    ...details(indented(causes.flatMap(({ cause }) => row("cause", shortened(cause))))),
   ];
 }
 
-/** The time that the runs took, or for a merge the number of its shards. */
-interface Extent {
+/** What a command knows about its campaign besides the runs. */
+export interface Ending {
+  /** The time that the runs took. A merge has the number of its shards instead. */
   readonly runsMs?: number;
   readonly shards?: number;
+  /** The command's own lines, which precede the verdict. */
+  readonly notes?: readonly Line[];
+  /** The path of the overview. */
+  readonly page?: string | undefined;
+  /** Returns the command that accepts these signatures, if there is one. */
+  readonly acceptOf?: ((causes: readonly RunCause[]) => string | undefined) | undefined;
 }
 
-/** The last lines of a campaign. @param ending.notes lines about the files that the command has written */
-export function linesOfEnding(
-  campaign: JudgedCampaign,
-  ending: Extent & { readonly notes: readonly string[] },
-): string[] {
+/** The result of a campaign. */
+export function linesOfEnding(campaign: JudgedCampaign, ending: Ending): Line[] {
   const { runs, coverage, judgement, isSearch = false } = campaign;
+  const { shards, acceptOf, page } = ending;
   const causes = causesOfCampaign(campaign);
   const [only] = runs;
-  const notes = [...linesOfAgreement(campaign), ...ending.notes];
-  const isSingle = judgement.total === 1 && !isSearch && ending.shards === undefined;
-  // The lines of a single run have the same order.
-  if (
-    isSingle &&
-    only &&
-    verdictForCommand(only.summary) === judgement.verdict &&
-    causes.length <= 1 &&
-    judgement.problems.length === 0
-  )
-    return [...notes, ...linesOfRun(only.summary, only.directory)];
+  const notes = [...linesOfAgreement(campaign), ...(ending.notes ?? [])];
+  const isSingle = judgement.total === 1 && !isSearch && shards === undefined && judgement.problems.length === 0;
+  if (isSingle && only && verdictForCommand(only.summary) === judgement.verdict && causes.length <= 1)
+    return linesOfRun(only.summary, only.directory, { notes, accept: acceptOf?.(only.summary.causes ?? []) });
   const failing = causes.filter(({ excuse }) => excuse === undefined);
-  return [
-    ...causes.filter((cause) => needsDetails(cause, failing)).flatMap(linesOfCause),
-    ...linesOfTested(runs.map(({ summary }) => summary)).map((line) => line.trimStart()),
-    ...(coverage === undefined ? [] : linesOfCoverage(coverage)),
-    ...linesOfUntestedReasons({ ...judgement, untested: judgement.untested.filter((it) => !isCutOff(it)) }, isSearch),
-    // The required entries follow the verdict.
-    ...judgement.untested.filter((it) => isCutOff(it) && !it.isRequired).map(({ reason }) => `limit    ${reason}`),
-    ...notes,
-    ...linesOfAccount(judgement.account),
-    ...linesOfDoubts(judgement),
-    ...linesOfVerdict(campaign, ending),
-  ];
+  // The verdict counts the runs that others have replaced.
+  const excused = causes.filter(({ excuse, example }) => excuse !== undefined && !testedTooLittle(example.summary));
+  return linesOfScreen({
+    failures: failing.map((entry) => [
+      ...linesOfCause(entry),
+      ...indented([...row("accept", acceptOf?.(entry.causes)), ...row("page", pageOf(entry))]),
+    ]),
+    summary: [
+      ...linesOfTested(
+        runs.map(({ summary }) => summary),
+        { hasWorldLine: shards === undefined },
+      ),
+      ...linesOfEvidence(campaign),
+      ...details(coverage === undefined ? [] : linesOfCoverage(coverage), judgement.verdict === "violated"),
+      ...linesOfGaps(judgement, campaign),
+      ...excused.flatMap(linesOfCause),
+      ...linesOfCaught(campaign),
+      ...linesOfDoubts(judgement),
+      ...notes,
+      ...linesOfProblems(judgement),
+    ],
+    verdict: verdictLineOf(campaign, ending),
+    page: page ?? (failing[0] && pageOf(failing[0])),
+  });
 }
+
+/** The result of `faultline run`. It has explained each failure when it occurred, so this only lists their pages. */
+export function linesOfProgramEnding(campaign: JudgedCampaign, { notes = [], page }: Ending): Line[] {
+  const { judgement } = campaign;
+  const failing = failingCausesOf(campaign);
+  const listed = failing.flatMap((entry) => [
+    ...row("cause", `${shortened(entry.key.trim())} (${runsText(entry)})`),
+    ...indented(pageOf(entry) ? row("page", pageOf(entry)) : row("repeat", repeatLine(entry.example.summary))),
+  ]);
+  return linesOfScreen({
+    failures: [],
+    summary: [
+      ...linesOfEvidence(campaign),
+      ...linesOfGaps(judgement, { wantsEachFault: true }),
+      ...details(listed, failing.length === 1 && page === undefined),
+      ...notes,
+      ...linesOfProblems(judgement),
+    ],
+    verdict: verdictLineOf(campaign, {}),
+    page: page ?? (failing[0] && pageOf(failing[0])),
+  });
+}
+
+function linesOfEvidence(campaign: JudgedCampaign): Line[] {
+  const { account, verdict } = campaign.judgement;
+  return [...details(linesOfHeld(heldRunsOf(campaign)), verdict === "violated"), ...linesOfAccount(account, verdict)];
+}
+
+const linesOfCaught = (campaign: JudgedCampaign): Line[] =>
+  caughtRunsOf(campaign).flatMap(({ summary }) => [
+    ...row("caught", caughtText(summary)),
+    ...row("", `see it with: ${repeatLine(summary)}`),
+  ]);
 
 /** The result of `--verify`, if the campaign holds. */
 function linesOfAgreement({ runs, judgement }: JudgedCampaign): string[] {
@@ -77,31 +130,15 @@ function linesOfAgreement({ runs, judgement }: JudgedCampaign): string[] {
   return [`verified the two runs of ${judgement.total === 1 ? "the" : "each"} plan were equal`];
 }
 
-/** The verdict, each cause that fails the command with its page, and the count of what was not tested. */
-export function linesOfVerdict(campaign: JudgedCampaign, extent: Extent = {}): string[] {
-  const { judgement } = campaign;
-  return [
-    `${judgement.verdict.padEnd(8)} ${figuresOf(campaign, extent)}`,
-    ...linesOfProblems(judgement),
-    ...failingCausesOf(campaign).flatMap(linesOfEntry),
-    ...linesOfUntestedCount(judgement.untested),
-  ];
-}
+const namedFailuresMax = 3;
 
-/**
- * An entry without steps of its own is left out if another explains its run, unless it has further signatures, which only
- * its details name. The verdict counts the runs that others have replaced.
- */
-function needsDetails({ example: { summary, directory }, excuse, harms }: Cause, failing: readonly Cause[]): boolean {
-  if (excuse !== undefined) return !testedTooLittle(summary);
-  if (harms.length > 0) return true;
-  const explainsRun = ({ example }: Cause): boolean =>
-    example.directory === directory && example.summary.explanation !== undefined;
-  return storedExplanationOf(summary) !== undefined || directory === undefined || !failing.some(explainsRun);
+function verdictLineOf(campaign: JudgedCampaign, ending: Ending): string {
+  const names = firstNames(failureNamesOf(campaign), namedFailuresMax);
+  return `${campaign.judgement.verdict.padEnd(8)} ${figuresOf(campaign, ending)}${names && `: ${names}`}`;
 }
 
 /** For example "12 runs, 3 failed, 1 excused, in 14.0 s (1.17 s for each)". */
-function figuresOf({ planned = 0, judgement }: JudgedCampaign, { runsMs, shards }: Extent): string {
+function figuresOf({ planned = 0, judgement }: JudgedCampaign, { runsMs, shards }: Ending): string {
   const { total, failed, excuses } = judgement;
   const lacking = [...failed, ...excuses.keys()].filter(testedTooLittle).length;
   const countOf = (runs: Iterable<(typeof failed)[number]>): number =>
@@ -125,16 +162,9 @@ function figuresOf({ planned = 0, judgement }: JudgedCampaign, { runsMs, shards 
 const paceText = (runMs: number): string =>
   runMs < 100 ? `${countText(1_000 / runMs)} each second` : `${durationText(runMs)} for each`;
 
-function linesOfEntry(entry: Cause): string[] {
-  const { summary, directory } = entry.example;
+function pageOf({ example: { summary, directory } }: Cause): string | undefined {
   const [cause] = summary.causes ?? [];
   // The top of a page has another cause of the same run.
   const anchor = cause !== undefined && summary.explanation === undefined ? `#${causeAnchor(cause.cause)}` : "";
-  return [
-    `cause    ${shortened(entry.key.trim())} (${runsText(entry)})`,
-    directory === undefined
-      ? `  repeat   ${repeatLine(summary)}`
-      : `  page     ${join(directory, "report.html")}${anchor}`,
-    ...linesOfHarms(entry.sideEffects),
-  ];
+  return directory && `${join(directory, "report.html")}${anchor}`;
 }

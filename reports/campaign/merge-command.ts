@@ -11,8 +11,9 @@ import { toolVersion } from "../../scenarios/version.ts";
 import { newCommand, runVerb } from "../cli/command.ts";
 import { flag } from "../cli/flags.ts";
 import { UsageError } from "../exit-code.ts";
-import { judgeCampaign } from "../explain/campaign/campaign.ts";
+import { failingCausesOf, judgeCampaign } from "../explain/campaign/campaign.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
+import { row, shown } from "../explain/screen.ts";
 import { exitCodeOfJudgement } from "../explain/verdict.ts";
 import { mergeBlobs, readBlob } from "../files/blob.ts";
 import { writeCampaign } from "../files/campaign.ts";
@@ -27,6 +28,7 @@ interface Flags {
   readonly known?: string;
   readonly excuse?: string;
   readonly accepted?: string;
+  readonly verbose?: true;
   readonly json?: true;
 }
 
@@ -47,6 +49,7 @@ export function runMerge(argv: readonly string[]): Promise<number> {
     .addOption(flag("--known", "give the directory that the shards used"))
     .addOption(flag("--excuse", "give the directory that the shards used").conflicts("known"))
     .addOption(flag("--accepted", "give the directory that the shards used"))
+    .addOption(flag("--verbose"))
     .addOption(flag("--json"))
     .addHelpText("after", help);
   return runVerb(program, argv, merge);
@@ -76,11 +79,9 @@ function merge(paths: readonly string[], flags: Flags): number {
   const failures = failed.map(({ scenario, seed, verdict }) => ({ scenario, seed, verdict }));
   const unseen = problems.filter(({ name }) => name === "unseen").map(({ text }) => text);
   const { numbers: missing, count } = merged.missingShards;
-  const fresh = failed.flatMap(({ causes = [] }) => causes.filter((cause) => cause.known === undefined));
-  for (const cause of new Set(fresh.map((it) => it.cause))) {
-    const line = accepted?.acceptLineOf(cause, files.map(dirname));
-    if (line !== undefined) process.stderr.write(`${line}\n`);
-  }
+  const acceptOf = accepted?.acceptCommands(files.map(dirname));
+  for (const { causes } of flags.json ? failingCausesOf(campaign) : [])
+    for (const line of row("accept", acceptOf?.(causes))) process.stderr.write(`${line}\n`);
   const gap = problems.find(({ name }) => name === "all shards");
   if (gap !== undefined) {
     process.stderr.write(
@@ -89,7 +90,7 @@ function merge(paths: readonly string[], flags: Flags): number {
   }
   const tested = testedByAll(merged.runs.map(({ summary }) => summary));
   const { account, untested } = judgement;
-  const notes = [...known.filter(({ isNew }) => isNew).map(lineOfFailure), `report   ${page}`];
+  const notes = known.filter(({ isNew }) => isNew).map(lineOfFailure);
   const lines = flags.json
     ? [
         JSON.stringify({
@@ -106,7 +107,7 @@ function merge(paths: readonly string[], flags: Flags): number {
           tool: toolVersion,
         }),
       ]
-    : linesOfEnding(campaign, { notes, shards: files.length });
+    : shown(linesOfEnding(campaign, { notes, page, acceptOf, shards: files.length }), flags.verbose);
   process.stdout.write(`${lines.join("\n")}\n`);
   return exitCodeOfJudgement(judgement);
 }

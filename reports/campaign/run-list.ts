@@ -23,6 +23,7 @@ import { isTrial } from "../../scenarios/store/trial.ts";
 import type { Progress } from "../cli/command.ts";
 import { causesOf, groupOf, type ListedRun } from "../explain/campaign/causes.ts";
 import { RunCounter, type RunTotals } from "../explain/campaign/totals.ts";
+import { shown } from "../explain/screen.ts";
 import type { KnownCauses } from "../files/known-causes.ts";
 import { summaryOf } from "../files/run-directory.ts";
 import { linesOfFound } from "./ending.ts";
@@ -48,6 +49,7 @@ export class RunList {
   /** For each cause: the value of `performance.now()` at the end of its first run. */
   readonly foundAtMs = new Map<string, number>();
   readonly #progress: Progress;
+  readonly #isVerbose: boolean;
   readonly #excused: KnownCauses | undefined;
   readonly #counter: RunCounter;
   /** The causes that this campaign has offered to `#excused`. */
@@ -64,7 +66,8 @@ export class RunList {
   #trial: Pick<Run, "checks" | "causes"> = { checks: [] };
 
   /** @param listedMax further passed runs are only counted */
-  constructor(progress: Progress, excused: KnownCauses | undefined, listedMax: number) {
+  constructor(progress: Progress, excused: KnownCauses | undefined, listedMax: number, isVerbose = false) {
+    this.#isVerbose = isVerbose;
     this.#progress = progress;
     this.#excused = excused;
     this.#counter = new RunCounter(listedMax);
@@ -216,7 +219,7 @@ export class RunList {
     const fresh = all?.filter((cause) => !this.#printed.has(groupOfCause(cause)));
     if (fresh === undefined ? this.#printed.has(keyOf(summary)) : fresh.length === 0) return;
     for (const key of fresh?.map(groupOfCause) ?? [keyOf(summary)]) this.#printed.add(key);
-    this.#progress.print(linesOfFound(listed, fresh));
+    this.#progress.print(shown(linesOfFound(listed, fresh), this.#isVerbose));
   }
 
   /** Keeps the smallest run with the mildest fault of each cause. Real runs take long, so only a search shrinks them. */

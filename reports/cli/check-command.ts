@@ -15,12 +15,16 @@ import { toolVersion } from "../../scenarios/version.ts";
 import { type LevelName, levelNames } from "../../scenarios/workload/transactions/isolation/levels.ts";
 import { UsageError } from "../exit-code.ts";
 import { linesOfAccount } from "../explain/account-text.ts";
-import { linesOfOrigin, linesOfSteps, violationOf } from "../explain/explanation.ts";
-import { linesOfUntested, untoldOf } from "../explain/untested-text.ts";
+import { violationOf } from "../explain/explanation.ts";
+import { linesOfChecks } from "../explain/failure-text.ts";
+import { linesOfHeldInRun } from "../explain/held-text.ts";
+import { details, firstRows, indented, type Line, linesOfScreen, row, shown } from "../explain/screen.ts";
+import { linesOfGaps, untoldOf } from "../explain/untested-text.ts";
 import { exitCodeOfVerdict } from "../explain/verdict.ts";
-import { checkHistory, type HistoryVerdict, linesOfCheck, otherFormatsSteps } from "../files/history/check-history.ts";
+import { checkHistory, type HistoryVerdict, otherFormatsSteps } from "../files/history/check-history.ts";
 import { formatOf, type History, readHistory, workloadOf } from "../files/history/read-history.ts";
 import { replaceTextFile, requireOutputFile } from "../files/output.ts";
+import { durationText } from "../html.ts";
 import { newCommand, runVerb, wholeNumber } from "./command.ts";
 import { flag } from "./flags.ts";
 
@@ -53,6 +57,7 @@ interface Options {
   readonly allowNegativeBalances?: boolean;
   readonly budgetS?: number;
   readonly report?: string;
+  readonly verbose?: true;
   readonly json?: boolean;
 }
 
@@ -87,6 +92,7 @@ export function runCheck(argv: readonly string[]): Promise<number> {
       wholeNumber({ min: 1, max: 1_000_000 }),
     )
     .option("--report <FILE>", "also write a page with the picture and the timeline of the history")
+    .addOption(flag("--verbose"))
     .addOption(flag("--json"))
     .addHelpText("after", examples);
   return runVerb(program, argv, (path: string, options: Options) => check(path, options, argv));
@@ -102,7 +108,9 @@ async function check(path: string, options: Options, argv: readonly string[]): P
   const steps = options.budgetS === undefined ? undefined : options.budgetS * stepsPerSecond;
   const verdict = checkHistory(history, { ...options, steps });
   process.stdout.write(
-    options.json === true ? `${JSON.stringify({ ...verdict, tool: toolVersion })}\n` : textOf(verdict, history),
+    options.json === true
+      ? `${JSON.stringify({ ...verdict, tool: toolVersion })}\n`
+      : `${shown(linesOfHistory(verdict, history), options.verbose).join("\n")}\n`,
   );
   if (options.report !== undefined) await writePage(options.report, history, verdict, argv);
   return exitCodeOfVerdict(verdictForCommand(verdict));
@@ -124,31 +132,43 @@ async function writePage(
 ): Promise<void> {
   const { pageOfHistory } = await import("../files/history/history-page.ts");
   replaceTextFile(path, pageOfHistory(history, verdict, argv));
-  process.stderr.write(`  report   ${path}\n`);
+  process.stderr.write(`report   ${path}\n`);
 }
 
-function textOf(verdict: HistoryVerdict, { contents }: History): string {
-  const told = violationOf({ checks: verdict.checks, history: contents.type === "events" ? contents.events : [] });
-  const lines = [
-    `${verdict.history}: ${verdict.verdict} (${counted(verdict.operations, "operation")}, ${verdict.wallMs} ms)`,
-    `  format   ${verdict.format}${verdict.workload === undefined ? "" : `, workload ${verdict.workload}`}`,
-    ...(verdict.tested === undefined ? [] : [`  tested   ${testedText(verdict.tested)}`]),
-    ...(verdict.otherLines
-      ? [
-          `  skipped  ${counted(verdict.otherLines, "line that is not an operation was", "lines that are not operations were")} passed over`,
-        ]
-      : []),
-    ...verdict.checks.filter((check) => check.judged > 0 || check.verdict !== "holds").flatMap(linesOfCheck),
-    ...(told === undefined
-      ? []
-      : [`  cause    ${told.name}`, ...linesOfOrigin(told.origin), ...linesOfSteps(told.steps)]),
-    ...[...linesOfAccount(verdict.account), ...linesOfUntested(untoldOf(verdict))].map((line) => `  ${line}`),
-    ...verdict.missing.map((text) => `  missing  ${text}`),
-  ];
-  if (expectationText(verdict) !== undefined) lines.push(`  expected ${expectationText(verdict)}`);
-  if (verdict.verdict === "unknown") {
-    const isLimited = verdict.checks.some(({ isOutOfSteps }) => isOutOfSteps);
-    lines.push(`  unknown is not a pass${isLimited ? "; --budget-s raises the limit of the search" : ""}`);
-  }
-  return `${lines.join("\n")}\n`;
+function linesOfHistory(result: HistoryVerdict, { contents }: History): Line[] {
+  const { verdict, checks, account, workload, otherLines = 0 } = result;
+  const told = violationOf({ checks, history: contents.type === "events" ? contents.events : [] });
+  // The detail of the check has the whole message, with its remarks about the format.
+  const sentence = checks.find(({ name }) => name === told?.check)?.detail;
+  const further = checks.flatMap(({ violations }) => violations.slice(1)).map(({ rule, text }) => `${rule}: ${text}`);
+  const argument = checks.flatMap(
+    ({ violations }) => violations[0]?.argument?.flatMap((line, at) => row(at === 0 ? "why" : "", line)) ?? [],
+  );
+  const skipped = counted(otherLines, "line that is not an operation was", "lines that are not operations were");
+  const remedy = checks.some(({ isOutOfSteps }) => isOutOfSteps) ? "; --budget-s raises the limit of the search" : "";
+  return linesOfScreen({
+    failures:
+      verdict === "holds"
+        ? []
+        : [
+            [
+              ...linesOfChecks(result, told && { ...told, sentence: sentence ?? told.sentence }),
+              ...indented([...argument, ...firstRows("also", further, 2)]),
+            ],
+          ],
+    summary: [
+      ...row("format", `${result.format}${workload === undefined ? "" : `, workload ${workload}`}`),
+      ...row("tested", result.tested && testedText(result.tested)),
+      ...row("skipped", otherLines > 0 && `${skipped} passed over`),
+      ...details(linesOfHeldInRun(checks), verdict === "violated"),
+      ...linesOfAccount(account, verdict),
+      ...linesOfGaps({ verdict, account, untested: untoldOf(result) }),
+      ...result.missing.flatMap((text) => row("missing", text)),
+      ...row("expected", expectationText(result)),
+      ...row("note", verdict === "unknown" && `unknown is not a pass${remedy}`),
+    ],
+    verdict: `${verdict.padEnd(8)} ${result.history}: ${counted(result.operations, "operation")}, ${durationText(result.wallMs)}`,
+    // The page can take long, and its line goes to standard error.
+    page: undefined,
+  });
 }

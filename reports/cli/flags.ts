@@ -16,7 +16,7 @@ export const termsHelp = `
 Terms:
   A store file is a TypeScript file that says how to start and call your server; faultline init kv.ts writes one.
   A plan lists the calls and faults of one run. Shrinking removes those that a failure does not need.
-  A failure signature is the text that groups similar failures. The output shows it after the label "cause".
+  A failure signature is the text that groups similar failures. --verbose shows it after the label "cause".
 `;
 
 /** The meaning of `--file-system`, without its default. */
@@ -106,6 +106,7 @@ const rows = {
     parse: repeated,
   },
   "--out": { value: "dir", meaning: "directory for reports" },
+  "--verbose": { meaning: "also print the full account: each check, call, fault, signature and gap" },
   "--json": { meaning: "print JSON to standard output" },
 } satisfies { readonly [flag: string]: SharedFlag };
 

@@ -3,23 +3,28 @@
  */
 
 import { verdictForCommand } from "../../scenarios/check/expected-violation.ts";
-import { exitCodeOfVerdict, linesOfRun } from "../explain/verdict.ts";
+import { linesOfRun } from "../explain/run-text.ts";
+import { row, shown } from "../explain/screen.ts";
+import { exitCodeOfVerdict } from "../explain/verdict.ts";
 import { rewriteReport } from "../files/rewrite-report.ts";
 import { simulatorScript } from "../page/scripts.ts";
 import { newCommand, runVerb } from "./command.ts";
+import { flag } from "./flags.ts";
 
 /** @param argv after the command @returns the exit code of the process */
 export function runReport(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline report")
     .description("Writes report.html and junit.xml of a run again, from its plan, history and verdict.")
     .argument("<RUN>", "directory of the run")
+    .addOption(flag("--verbose"))
     .addHelpText(
       "after",
       "\nIf files are missing or cut off, the page says so, and a run that had passed is unknown.\n\nExample:\n  faultline report reports/out/leader-killed-7-etcd\n",
     );
-  return runVerb(program, argv, (path: string) => {
+  return runVerb(program, argv, (path: string, { verbose }: { readonly verbose?: true }) => {
     const { run, missing } = rewriteReport(path, simulatorScript());
-    process.stdout.write(`${[...linesOfRun(run, path), ...missing.map((text) => `  missing  ${text}`)].join("\n")}\n`);
+    const notes = missing.flatMap((text) => row("missing", text));
+    process.stdout.write(`${shown(linesOfRun(run, path, { notes }), verbose).join("\n")}\n`);
     return exitCodeOfVerdict(verdictForCommand(run));
   });
 }

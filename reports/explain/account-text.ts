@@ -1,10 +1,15 @@
 /*
- * The account of what was tried, in words. A terminal gets at most seven lines, one for each part that has something to say.
+ * The account of what was tried, in words.
  */
-import { type Account, type Shortfall, sumOfStates } from "../../scenarios/findings/account.ts";
-import { type Counts, type OutcomesByKind, totalOf } from "../../scenarios/findings/tally.ts";
+
+import type { VerdictWord } from "../../scenarios/check/verdict.ts";
+import { type Account, type Shortfall, sumOfStates, type TriedPoints } from "../../scenarios/findings/account.ts";
+import { type Counts, type OutcomesByKind, sumCounts, totalOf } from "../../scenarios/findings/tally.ts";
 import { amountText, countText, durationText } from "../html.ts";
 import { shortened } from "./explanation.ts";
+import { madeFaultsOf } from "./fault-names.ts";
+import { groupBy } from "./groups.ts";
+import { details, firstNames, type Line, row } from "./screen.ts";
 
 /** The words for the three outcomes. */
 export const outcomeWords = {
@@ -12,27 +17,55 @@ export const outcomeWords = {
   commands: { ok: "passed", failed: "failed", unknown: "killed" },
 } as const;
 
-/** The page and JSON have all kinds of calls. */
-const kindsShownMax = 6;
+const faultsShownMax = 8;
+const commandsShownMax = 4;
 
-/** Each line begins with a label of eight columns, as the other lines of a result do. */
-export function linesOfAccount(account: Account): string[] {
-  const { never, short, points = [] } = account;
-  const tried = points.map(
-    ({ name, runs, total }, at) =>
-      `${countText(runs)} of ${at === 0 ? amountText(total, "point") : countText(total)} with ${name}`,
-  );
-  const texts = {
-    faults: faultsText(account),
-    never: never?.join(", "),
-    commands: commandsText(account),
-    calls: outcomesText(account.calls, "calls"),
-    tried: `${tried.join(", ")}${sharesRuns(account) ? "; points with the same outcome can share one run" : ""}`,
-    states: statesText(account),
-    excused: excusedText(account.excused),
-    short: short && `${shortText(short)}${short.command === null ? "" : `; run: ${short.command}`}`,
-  };
-  return Object.entries(texts).flatMap(([label, text]) => (text ? `${label.padEnd(8)} ${text}` : []));
+/** After a violation, all but the faults are details, and the search was not too short to find a bug. */
+export function linesOfAccount(account: Account, verdict: VerdictWord): Line[] {
+  const isViolated = verdict === "violated";
+  const short = isViolated ? undefined : account.short;
+  const excused = excusedText(account.excused);
+  const load = [
+    ...linesOfCalls(account),
+    ...linesOfCommands(account),
+    ...row("excused", excused && `${excused}; these do not count as failures`),
+  ];
+  return [
+    ...details(load, isViolated),
+    ...linesOfFaults(account),
+    ...details([...linesOfPoints(account), ...row("states", statesText(account))], isViolated),
+    ...row("short", short && `${shortText(short)}${short.command === null ? "" : `; run: ${short.command}`}`),
+  ];
+}
+
+const inRecovery = " in the recovery";
+
+/** One line for the drivers, and one for the recoveries. */
+function linesOfPoints(account: Account): Line[] {
+  const { points = [] } = account;
+  const parts = groupBy(points, ({ name }) => (name.endsWith(inRecovery) ? "recoveries" : "drivers"));
+  const each = points.map(({ name, runs, total }) => `${countText(runs)} of ${countText(total)} with ${name}`);
+  return [
+    ...parts.flatMap(([part, rows]) =>
+      row("tried", `${parts.length > 1 ? `in the ${part}: ` : ""}${pointsText(rows)}`),
+    ),
+    ...details(
+      row("", `${each.join(", ")}${sharesRuns(account) ? "; points with the same outcome can share one run" : ""}`),
+    ),
+  ];
+}
+
+/** For example "kill, powerLoss at each possible point (12); fullDisk at 3 of 40 points". */
+function pointsText(points: readonly TriedPoints[]): string {
+  const groups = groupBy(points, ({ runs, total }) => (runs === total ? "all" : runs === 0 ? "none" : "some"));
+  const texts = groups.map(([share, rows]) => {
+    const sumOf = (field: "runs" | "total"): number => rows.reduce((sum, it) => sum + it[field], 0);
+    const names = rows.map(({ name }) => name.replace(inRecovery, "")).join(", ");
+    return share === "all"
+      ? `${names} at each possible point (${countText(sumOf("total"))})`
+      : `${names} at ${countText(sumOf("runs"))} of ${amountText(sumOf("total"), "point")}`;
+  });
+  return texts.join("; ");
 }
 
 /** Whether more points have had a crash than the faults of the runs suggest. */
@@ -56,45 +89,63 @@ export function statesText({ points = [] }: Account): string {
   ].join("; ");
 }
 
-function faultsText(account: Account): string {
-  const { faults, skipped, longestOutageMs, never, runs, uncountedRuns } = account;
-  const kinds = Object.entries(faults).map(([kind, count]) => `${countText(count)} ${kind}`);
+function linesOfFaults(account: Account): Line[] {
+  const { skipped, longestOutageMs, never, runs, uncountedRuns } = account;
+  const made = madeFaultsOf(account).map(([name, count]) => `${countText(count)} ${name}`);
   if (runs === 0 && uncountedRuns > 0)
-    return `not counted in ${amountText(uncountedRuns, "run")}; only runs with a history count, and small scopes have none`;
-  if (kinds.length + skipped.length === 0 && never === null) return "";
-  const reason = skipped.length === 1 ? skipped.map(({ text }) => ` (${shortened(text)})`) : "";
-  return [
-    kinds.join(", ") || "none",
+    return row(
+      "faults",
+      `not counted in ${amountText(uncountedRuns, "run")}; only runs with a history count, and small scopes have none`,
+    );
+  if (made.length + skipped.length === 0 && never === null) return [];
+  const rest = made.length > faultsShownMax + 1 ? made.slice(faultsShownMax) : [];
+  const texts = [
+    `${firstNames(made, faultsShownMax) || "none"}${rest.length > 0 ? " kinds" : ""}`,
     ...(longestOutageMs > 0 ? [`longest outage ${durationText(longestOutageMs)}`] : []),
-    ...(skipped.length > 0 ? [`${skippedText(account)}${reason}`] : []),
+    ...(skipped.length > 0 ? [skippedText(account)] : []),
     ...(uncountedRuns > 0 ? [`counted in ${countText(runs)} of ${amountText(runs + uncountedRuns, "run")}`] : []),
-  ].join("; ");
+  ];
+  const reasons = skipped.flatMap(({ text, count }) => row("skipped", `${countText(count)} ${shortened(text)}`));
+  return [...row("faults", texts.join("; ")), ...details([...row("", rest.join(", ")), ...reasons])];
 }
 
 /** For example "3 skipped or without effect". */
 export const skippedText = ({ skipped }: Account): string =>
   `${countText(skipped.reduce((sum, { count }) => sum + count, 0))} skipped or without effect`;
 
+/** A kind without any success also has an entry among the gaps. */
+function linesOfCalls({ calls }: Account): Line[] {
+  const all = Object.values(calls);
+  if (all.length === 0) return [];
+  const { ok = 0, failed = 0, unknown = 0 } = sumCounts(all);
+  const sums = [
+    `${countText(ok)} answered`,
+    ...(failed > 0 ? [`${countText(failed)} refused`] : []),
+    ...(unknown > 0 ? [`${countText(unknown)} with an unknown outcome`] : []),
+  ];
+  return [...row("calls", sums.join(", ")), ...details(row("", outcomeTexts(calls, "calls").join("; ")))];
+}
+
 /** In a search of points, a correct command can fail in every counted run. */
-function commandsText({ commands, points = [] }: Account): string {
+function linesOfCommands({ commands, points = [] }: Account): Line[] {
   const needsNote = points.some(({ runs }) => runs > 0) && Object.values(commands).some(({ ok }) => ok === 0);
   const note = needsNote
     ? " (not counted: successful runs without faults, and drivers whose crash states come from such a run)"
     : "";
-  return `${outcomesText(commands, "commands")}${note}`;
+  const texts = outcomeTexts(commands, "commands");
+  const rest = texts.splice(commandsShownMax);
+  const more = rest.length > 0 ? `; ${amountText(rest.length, "more command")}` : "";
+  return [...row("commands", `${texts.join("; ")}${more}${note}`), ...details(row("", rest.join("; ")))];
 }
 
-/** The most frequent kinds come first. A kind without any success also has an entry among the gaps. */
-function outcomesText(byKind: OutcomesByKind, load: keyof typeof outcomeWords): string {
-  const texts = Object.entries(byKind)
+/** The most frequent kinds come first. */
+const outcomeTexts = (byKind: OutcomesByKind, load: keyof typeof outcomeWords): string[] =>
+  Object.entries(byKind)
     .sort(([, a], [, b]) => totalOf(b) - totalOf(a))
     .map(([kind, outcomes]) => {
       const shown = (["ok", "failed", "unknown"] as const).filter((it) => it === "ok" || outcomes[it] > 0);
       return `${shortened(kind)} ${shown.map((it) => `${countText(outcomes[it])} ${outcomeWords[load][it]}`).join(", ")}`;
     });
-  const more = texts.length - kindsShownMax;
-  return (more > 1 ? [...texts.slice(0, kindsShownMax), `${more} more kinds`] : texts).join("; ");
-}
 
 /** For example "4 errors: broken connection (3), disk error (1)". Empty if there were none. */
 export function excusedText(excused: Counts): string {

@@ -17,5 +17,5 @@ export const linesOfDoubts = (result: Result): string[] =>
   doubtsIn(result).flatMap(({ name, reason, replay }) => [
     `doubt    ${shortened(name)}`,
     `  why      ${reason}`,
-    ...(replay === undefined ? [] : [`  replay   ${replay}`]),
+    ...(replay === undefined ? [] : [`  repeat   ${replay}`]),
   ]);

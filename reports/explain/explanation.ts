@@ -263,20 +263,6 @@ function oneLineOf(text: string, lengthMax: number): string {
 /** The last digits of a lease id are enough to tell the leases of a few steps apart. */
 export const withShortLeases = (text: string): string => text.replace(/(?<=lease )\d{8,}(?=\d{4}\b)/g, "…");
 
-/** The broken promise and the steps, indented for a terminal. */
-export function linesOfExplanation({ name, check, rule, sentence, origin, advice, steps }: Explanation): string[] {
-  const promise = name === rule.replaceAll("-", " ") ? rule : `${name} (${rule})`;
-  return [
-    `  violated ${check}: ${promise}: ${sentence}`,
-    ...linesOfOrigin(origin),
-    ...linesOfSteps(steps),
-    ...(advice === undefined ? [] : [`  advice   ${advice}`]),
-  ];
-}
-
-export const linesOfOrigin = (origin: string | undefined): string[] =>
-  origin === undefined ? [] : [`  origin   ${origin}`];
-
 /** Steps for a terminal. An arrow marks the evidence. The beliefs of the members follow a step if they have changed. */
 export function linesOfSteps(steps: readonly StoryStep[]): string[] {
   let told: string | undefined;

@@ -3,11 +3,13 @@
  */
 
 import type { Judgement } from "../../scenarios/findings/judgement.ts";
-import type { Untested } from "../../scenarios/findings/untested.ts";
+import { isCutOff, type Untested } from "../../scenarios/findings/untested.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { amountText } from "../html.ts";
 import { shortened } from "./explanation.ts";
+import { isAmongNever, nameOfKind } from "./fault-names.ts";
 import { groupBy } from "./groups.ts";
+import { details, firstNames, firstRows, type Line, row } from "./screen.ts";
 
 /** For example "fault kill: n1 is down already (2 times)". */
 export function untestedText({ kind, name, reason, count = 1, replay }: Untested): string {
@@ -18,7 +20,7 @@ export function untestedText({ kind, name, reason, count = 1, replay }: Untested
 
 const linesMax = 10;
 
-/** For a terminal. The checks that the user has not asked for share one line, because most runs have some. */
+/** For the error of a test. The checks that the user has not asked for share one line, because most runs have some. */
 export function linesOfUntested(untested: readonly Untested[]): string[] {
   const isIdle = ({ kind, isRequired, isLasting }: Untested): boolean => kind === "check" && !isRequired && !isLasting;
   const idle = [...new Set(untested.filter(isIdle).map(({ name }) => name))];
@@ -34,42 +36,70 @@ export function linesOfUntested(untested: readonly Untested[]): string[] {
   ].map((text) => `untested ${text}`);
 }
 
+const reasonsShownMax = 3;
+const namesShownMax = 6;
+
+type Gaps = Pick<Judgement, "verdict" | "account" | "untested"> & Partial<Pick<Judgement, "problems">>;
+
 /**
- * The entries that a user may have to act on, each with its reason. After a violation there are none, because the failure
- * matters more.
+ * One line names the gaps that matter. An entry on which the user may have to act has its own line, with its reason. After a
+ * violation these are details, because the failure matters more.
  *
- * @param isSearch the faults and settings were generated, so those that were skipped are only counted
+ * @param how.isSearch the faults and settings were generated. Otherwise the user has chosen them, and misses no others
+ * @param how.wantsEachFault each kind that the target can get should have occurred
  */
-export function linesOfUntestedReasons(
-  { verdict, untested, problems }: Pick<Judgement, "verdict" | "untested" | "problems">,
-  isSearch = false,
-): string[] {
-  const isOnlyCounted = ({ kind, isRequired, isLasting }: Untested): boolean =>
-    !isRequired &&
-    !isLasting &&
-    (kind === "check" || kind === "point" || (isSearch && (kind === "fault" || kind === "setting")));
-  const isProblem = ({ kind, reason }: Untested): boolean =>
-    kind === "doubt" || problems.some((problem) => (problem.reason ?? problem.check?.detail) === reason);
-  return verdict === "violated" ? [] : linesOfUntested(untested.filter((it) => !isOnlyCounted(it) && !isProblem(it)));
+export function linesOfGaps(
+  { verdict, account, untested, problems = [] }: Gaps,
+  {
+    isSearch = false,
+    wantsEachFault = isSearch,
+  }: { readonly isSearch?: boolean; readonly wantsEachFault?: boolean } = {},
+): Line[] {
+  const isProblem = ({ reason }: Untested): boolean =>
+    problems.some((problem) => (problem.reason ?? problem.check?.detail) === reason);
+  const entries = untested.filter((it) => it.kind !== "doubt" && !it.isWarning && !isProblem(it));
+  const entriesOf = (...weights: Weight[]): Untested[] =>
+    entries.filter((it) => !isCutOff(it) && weights.includes(weightOf(it, isSearch)));
+  const never = wantsEachFault ? (account.never ?? []).map((kind) => nameOfKind(kind, account)) : [];
+  const named = entriesOf("name").filter(
+    ({ kind, name }) => !(wantsEachFault && kind === "fault" && isAmongNever(name, account)),
+  );
+  const urgent = entriesOf("reason").sort((a, b) => Number(b.isRequired === true) - Number(a.isRequired === true));
+  const lines = [
+    ...firstRows("untested", urgent.map(untestedText), reasonsShownMax),
+    ...row("untested", namesText([...never.map((name) => ({ kind: "fault", name }) as const), ...named])),
+    ...details([
+      ...row("never", never.join(", ")),
+      ...entriesOf("name", "detail").flatMap((it) => row("untested", untestedText(it))),
+    ]),
+  ];
+  return [
+    ...details(lines, verdict === "violated"),
+    ...untested.filter(({ isWarning }) => isWarning).flatMap((it) => row("warning", untestedText(it))),
+    ...entries.filter(isCutOff).flatMap(({ reason }) => row("limit", reason)),
+  ];
 }
 
-const namesLengthMax = 100;
+/** How much a terminal shows of an entry without `--verbose`. */
+type Weight = "reason" | "name" | "detail";
 
-/** The last line of a command, such as "untested 2 checks (leases, locks), 1 file (a.go)". None if all was tested. */
-export function linesOfUntestedCount(untested: readonly Untested[]): string[] {
-  // The verdict of an interrupted command says so.
-  const kinds = groupBy(
-    untested.filter(({ kind }) => kind !== "interruption" && kind !== "doubt"),
-    ({ kind }) => kind,
-  );
-  const parts = kinds.map(([kind, entries]) => {
-    const names = [...new Set(entries.flatMap(({ name }) => (kind === "key" ? name.split(", ") : name)))];
-    const isEach = kind === "point" || kind === "setting";
-    const count = isEach ? entries.reduce((sum, entry) => sum + (entry.count ?? 1), 0) : names.length;
-    const list = shortened(names.join(", "));
-    return `${amountText(count, kind)}${list === kind || list.length > namesLengthMax ? "" : ` (${list})`}`;
+function weightOf({ kind, name, isRequired, isLasting }: Untested, isSearch: boolean): Weight {
+  if (isRequired) return "reason";
+  // The lines `tried` and `short` have the points.
+  if (kind === "point") return "detail";
+  if (kind === "check") return isLasting ? "reason" : isSearch ? "name" : "detail";
+  if (kind === "fault") return isLasting || isSearch ? "name" : "reason";
+  if (kind === "setting") return isSearch && !isLasting ? "detail" : "reason";
+  return kind === "test" || kind === "file" || (kind === "situation" && name !== "all") ? "name" : "reason";
+}
+
+/** For example "faults pause, stall; check leases". */
+function namesText(entries: readonly Pick<Untested, "kind" | "name">[]): string {
+  const parts = groupBy(entries, ({ kind }) => kind).map(([kind, group]) => {
+    const names = [...new Set(group.map(({ name }) => shortened(name)))];
+    return `${kind}${names.length > 1 ? "s" : ""} ${firstNames(names, namesShownMax)}`;
   });
-  return parts.length === 0 ? [] : [`untested ${parts.join(", ")}; the page and --json give the reasons`];
+  return parts.length === 0 ? "" : `${parts.join("; ")} (see --verbose)`;
 }
 
 /** The entries of a run that the lines about its unknown checks do not tell already. */

@@ -12,6 +12,7 @@ import { shellWord } from "../../core/text.ts";
 import { causeTextOf, type Finding, recordableCausesOf } from "../../scenarios/findings/causes.ts";
 import { signatureText } from "../../scenarios/log/signature.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import type { RunCause } from "../../scenarios/run.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 import { UsageError } from "../exit-code.ts";
 import { type EarlierRecord, excuses } from "./earlier-causes.ts";
@@ -41,8 +42,7 @@ export class KnownCauses {
   readonly #failures: KnownFailures;
   /** Where new causes go, if not to the directory itself. */
   readonly #proposals: string | undefined;
-  /** The names of the causes that this command has written there. */
-  readonly #proposed = new Set<string>();
+  #hasProposed = false;
   /** The causes that are too vague to record. */
   readonly #refused = new Set<string>();
   /** The directories at the start. A cause that this search adds stays new to it. */
@@ -101,16 +101,14 @@ export class KnownCauses {
     const text = `${JSON.stringify({ format, version, cause, example: violation.text, source }, undefined, 2)}\n`;
     replaceTextFile(causeFileIn(failures.directoryOf(name)), text, { sync: true });
     failures.offer(name, plan);
-    if (failures !== this.#failures) this.#proposed.add(name);
+    this.#hasProposed ||= failures !== this.#failures;
   }
 
-  /** Keeps the smallest plan of each cause that `--accepted` lacks. Returns the commands that accept them, and the refusals. */
+  /** Keeps the smallest plan of each cause that `--accepted` lacks. Returns a line for each that cannot be accepted. */
   settleProposals(): string[] {
     const proposals = this.#proposals;
-    const refusals = [...this.#refused].map((cause) => `refused  ${cause}: ${vagueRemedy}`);
-    if (proposals === undefined || this.#proposed.size === 0) return refusals;
-    new KnownFailures(proposals, "--out").settle();
-    return [...[...this.#proposed].map((name) => this.#acceptLine(join(proposals, name))), ...refusals];
+    if (proposals !== undefined && this.#hasProposed) new KnownFailures(proposals, "--out").settle();
+    return [...this.#refused].map((cause) => `refused  ${cause}: ${vagueRemedy}`);
   }
 
   /** Whether a directory of this name was there at the start. */
@@ -118,15 +116,19 @@ export class KnownCauses {
     return this.#names.includes(name);
   }
 
-  /** For a merge: the command that accepts a new cause, if one of the shards with these `--out` has written it. */
-  acceptLineOf(cause: string, outs: readonly string[]): string | undefined {
-    const written = outs.map((out) => join(out, proposalsFolder, directoryNameOf(cause))).find(existsSync);
-    return written && this.#acceptLine(written);
-  }
-
-  #acceptLine(proposal: string): string {
+  /** Returns a function that gives one command for new causes, as far as commands with these `--out` have written them. */
+  acceptCommands(outs: readonly string[]): (causes: readonly RunCause[]) => string | undefined {
+    const folders = this.#proposals === undefined ? [] : outs.map((out) => join(out, proposalsFolder));
     const directory = shellWord(this.#failures.directoryOf("."));
-    return `accept   mkdir -p ${directory} && cp -R ${shellWord(proposal)} ${directory}`;
+    return (causes) => {
+      const patterns = causes.flatMap(({ cause, known }) => {
+        const name = directoryNameOf(cause);
+        const folder = folders.find((it) => known === undefined && existsSync(join(it, name)));
+        // The hash at the end identifies the directory. Its whole name would repeat the message.
+        return folder === undefined ? [] : `${shellWord(folder)}/*${name.slice(name.lastIndexOf("-"))}`;
+      });
+      return patterns.length === 0 ? undefined : `mkdir -p ${directory} && cp -R ${patterns.join(" ")} ${directory}`;
+    };
   }
 }
 

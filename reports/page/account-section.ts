@@ -4,7 +4,9 @@
 import type { Account } from "../../scenarios/findings/account.ts";
 import { totalOf } from "../../scenarios/findings/tally.ts";
 import { kindMeanings } from "../../scenarios/plan/fault-traits.ts";
+import { faultTable, isFaultName } from "../../scenarios/plan/faults.ts";
 import { excusedText, outcomeWords, sharesRuns, shortText, skippedText, statesText } from "../explain/account-text.ts";
+import { madeFaultsOf, nameOfKind } from "../explain/fault-names.ts";
 import { amountText, countText, durationText, escapeHtml, htmlTable, numberColumns } from "../html.ts";
 import { quietNote } from "./notes.ts";
 
@@ -51,15 +53,15 @@ const meanings = new Map<string, string>(
 );
 
 function faultsOf(account: Account): string {
-  const { faults, never, skipped, triggers } = account;
-  const counts = Object.entries(faults).sort(([, a], [, b]) => b - a);
+  const { never, skipped, triggers } = account;
+  const counts = madeFaultsOf(account);
   const most = counts[0]?.[1] ?? 1;
   const bars = counts.map(
     ([kind, count]) =>
-      `<div title="${escapeHtml(meanings.get(kind) ?? kind)}"><span>${escapeHtml(kind)}</span><i style="width: ${Math.round((100 * count) / most)}%"></i><span>${countText(count)}</span></div>`,
+      `<div title="${escapeHtml(isFaultName(kind) ? faultTable[kind].meaning : (meanings.get(kind) ?? kind))}"><span>${escapeHtml(kind)}</span><i style="width: ${Math.round((100 * count) / most)}%"></i><span>${countText(count)}</span></div>`,
   );
   const absent = (never ?? []).map(
-    (kind) => `<b>${escapeHtml(kind)}</b>${meanings.has(kind) ? ` (${meanings.get(kind)})` : ""}`,
+    (kind) => `<b>${escapeHtml(nameOfKind(kind, account))}</b>${meanings.has(kind) ? ` (${meanings.get(kind)})` : ""}`,
   );
   if (bars.length + absent.length + skipped.length === 0) return "";
   const reasons = skipped.map(({ text, count }) => [countText(count), escapeHtml(text)]);
@@ -84,7 +86,8 @@ function outcomeTable(account: Account, load: keyof typeof outcomeWords): string
     ...[failed, unknown].map(countText),
   ]);
   const columns = { [column]: "name", ...numberColumns(...Object.values(outcomeWords[load])) } as const;
-  return rows.length === 0 ? "" : `<h3>${title}</h3>${htmlTable(columns, rows)}`;
+  if (rows.length === 0) return "";
+  return `<details${load === "calls" ? "" : " open"}><summary>${title}</summary>${htmlTable(columns, rows)}</details>`;
 }
 
 function pointTable(account: Account): string {

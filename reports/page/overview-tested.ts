@@ -1,19 +1,60 @@
 /*
- * The part of an overview that shows what was tested: totals, the account, and the availability and latency of
- * drills.
+ * The part of an overview that shows what was tested: the checks that held, the drills, the violations that scenarios cause
+ * on purpose, and the account.
  */
 
+import { allChecks } from "../../scenarios/check/all.ts";
+import { furtherChecks } from "../../scenarios/check/further-checks.ts";
+import { commandsRow, nodeChecks } from "../../scenarios/drive/checks/table.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
-import type { JudgedCampaign } from "../explain/campaign/campaign.ts";
+import { caughtRunsOf, caughtText, heldRunsOf, type JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { runsIn } from "../explain/campaign/totals.ts";
+import { madeFaultsText } from "../explain/fault-names.ts";
 import { groupBy } from "../explain/groups.ts";
-import { countText, escapeHtml, htmlTable, latencyText, numberColumns } from "../html.ts";
+import { rankedChecks } from "../explain/held-text.ts";
+import { amountText, countText, escapeHtml, htmlTable, latencyText, numberColumns } from "../html.ts";
 import { accountSection } from "./account-section.ts";
 import { type OverviewRow, openerOf } from "./overview-rows.ts";
 
+/** The first screen of a command without a failure. @param replays whether the page has the simulator */
+export function evidenceSection(rows: readonly OverviewRow[], campaign: JudgedCampaign, replays: boolean): string {
+  const drills = rows.filter(({ summary }) => summary.world === "real");
+  const caught = caughtRunsOf(campaign).flatMap((run) => rows.find(({ summary }) => summary === run.summary) ?? []);
+  return [
+    '<section class="evidence-of-runs">',
+    checkList(campaign),
+    ...caught.map(
+      (row) =>
+        `<p class="finding"><b>Caught:</b> ${escapeHtml(caughtText(row.summary))}. See ${openerOf(row, replays)}, seed ${row.summary.seed}.</p>`,
+    ),
+    drills.length === 0 ? "" : `<h2>Drills on real processes</h2>${drillTable(drills)}`,
+    "</section>",
+  ].join("\n");
+}
+
+function checkList(campaign: JudgedCampaign): string {
+  const meanings = new Map<string, string>([
+    ...Object.entries(furtherChecks).map(([name, { meaning }]) => [name, meaning] as const),
+    ...[...allChecks(), ...nodeChecks, commandsRow].map(({ name, meaning }) => [name, meaning] as const),
+  ]);
+  // A check that has failed the command must not look like one that held.
+  const broken = new Set(
+    campaign.judgement.failed.flatMap(({ checks }) =>
+      checks.filter(({ verdict }) => verdict === "violated").map(({ name }) => name),
+    ),
+  );
+  const items = rankedChecks(heldRunsOf(campaign))
+    .filter(([name]) => !broken.has(name))
+    .map(
+      ([name, runs]) =>
+        `<li><span class="word holds">${escapeHtml(name)}</span> in ${amountText(runs, "run")}. <span class="quiet">${escapeHtml(meanings.get(name) ?? "")}</span></li>`,
+    );
+  return items.length === 0 ? "" : `<h2>Checks that held</h2><ul>${items.join("")}</ul>`;
+}
+
 export function testedSection(
   rows: readonly OverviewRow[],
-  { unlisted = [], coverage, judgement }: JudgedCampaign,
+  { unlisted = [], coverage, judgement, isSearch }: JudgedCampaign,
 ): string {
   const summaries = rows.map(({ summary }) => summary);
   const drills = rows.filter(({ summary }) => summary.world === "real");
@@ -25,16 +66,21 @@ export function testedSection(
     [operations, "calls and steps"],
     [points.filter(({ runs }) => runs > 0).length, `of ${points.length} coverage points`],
   ] as const;
-  return [
-    accountSection(judgement.account, tiles),
-    drills.length === 0 ? "" : `<h3>Drills</h3>${drillTable(drills)}`,
-  ].join("\n");
+  // A named scenario has chosen its faults, so it misses no others.
+  return accountSection(isSearch ? judgement.account : { ...judgement.account, never: null }, tiles);
 }
 
 /** One row for each scenario and target, with the worst value of its runs. It opens the first of them. */
 function drillTable(drills: readonly OverviewRow[]): string {
-  const figures = numberColumns("runs", "longest time without a write", "median latency", "p99 latency");
-  const columns = { scenario: "name", target: "name", ...figures } as const;
+  const figures = numberColumns(
+    "runs",
+    "hold",
+    "operations",
+    "longest time without a write",
+    "median latency",
+    "p99 latency",
+  );
+  const columns = { scenario: "name", target: "name", faults: "text", ...figures } as const;
   const rows = groupBy(drills, ({ summary }) => `${summary.scenario} ${summary.target}`).map(([, group]) => {
     const [[first], runs] = [group, group.map(({ summary }) => summary)];
     const worst = (timeOf: (run: RunSummary) => number | undefined): string => {
@@ -44,11 +90,14 @@ function drillTable(drills: readonly OverviewRow[]): string {
     return [
       openerOf(first, false),
       escapeHtml(first.summary.target),
+      escapeHtml(madeFaultsText(runs)),
       countText(runs.length),
+      countText(runs.filter(({ verdict }) => verdict === "holds").length),
+      countText(runs.reduce((sum, run) => sum + run.operations, 0)),
       worst((run) => run.unavailableMs),
       worst((run) => run.latency?.medianMs),
       worst((run) => run.latency?.p99Ms),
     ];
   });
-  return `${htmlTable(columns, rows)}<p class="quiet">Each time is that of the worst run.</p>`;
+  return `${htmlTable(columns, rows)}<p class="quiet">Each time is that of the worst run. These times are no benchmark, because local nodes share the processor with their clients and with other runs.</p>`;
 }

@@ -4,11 +4,10 @@
 
 import type { VerdictWord } from "../../scenarios/check/verdict.ts";
 import { verdictBadge } from "../diagram/picture.ts";
-import { failingCausesOf, type JudgedCampaign, tallyText } from "../explain/campaign/campaign.ts";
+import { failureNamesOf, type JudgedCampaign, tallyText } from "../explain/campaign/campaign.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
 import { type Coverage, limitsText, lossUndoneText, mixText, rarestFirst } from "../explain/campaign/coverage.ts";
 import { type RunTotals, runsIn } from "../explain/campaign/totals.ts";
-import { explanationOf } from "../explain/explanation.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { amountText, countText, durationText, escapeHtml, htmlTable, numberColumns } from "../html.ts";
 import { markupText } from "../markup.ts";
@@ -17,7 +16,7 @@ import { documentOf } from "./document.ts";
 import { testedNote, warning } from "./notes.ts";
 import { causeSection, type PicturedCause } from "./overview-causes.ts";
 import { buttonOf, isReplayable, type OverviewRow, openerOf } from "./overview-rows.ts";
-import { testedSection } from "./overview-tested.ts";
+import { evidenceSection, testedSection } from "./overview-tested.ts";
 import { replaySection } from "./replay-section.ts";
 import { testSection } from "./test-section.ts";
 import { untestedSection } from "./untested-section.ts";
@@ -50,8 +49,9 @@ export function overviewOf(campaign: JudgedCampaign, { linkOf, causes = [], simu
     `<div class="head"><h1>${escapeHtml(heading)}</h1>${markupText(verdictBadge(judgement.verdict))}</div>`,
     ...judgement.problems.map(({ text }) => warning("Not passed", `${text}.`)),
     testedNote(rows.map(({ summary }) => summary)),
-    shortNote(judgement.account),
+    judgement.verdict === "violated" ? "" : shortNote(judgement.account),
     causeSection(causes),
+    evidenceSection(sorted, campaign, replays),
     causes.length === 0 && replays ? invitation(sorted) : "",
     replays ? replaySection() : "",
     testedSection(sorted, campaign),
@@ -68,10 +68,7 @@ const namedFailuresMax = 3;
 
 /** For example "Found: lost write (3 of 4 runs hold)". */
 function headingOf(campaign: JudgedCampaign): string {
-  const violated = failingCausesOf(campaign)
-    .map(({ example }) => example.summary)
-    .filter(({ verdict }) => verdict === "violated");
-  const names = [...new Set(violated.flatMap((run) => (run.explanation ?? explanationOf(run))?.name ?? []))];
+  const names = failureNamesOf(campaign);
   if (names.length === 0) return tallyText(campaign);
   const more = names.length > namedFailuresMax ? ` and ${names.length - namedFailuresMax} more` : "";
   return `Found: ${names.slice(0, namedFailuresMax).join(", ")}${more} (${tallyText(campaign)})`;

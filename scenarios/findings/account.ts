@@ -153,10 +153,9 @@ function neverOf({ possible, faults, calls, skipped, longestOutageMs }: Tally, p
     points.some(({ name, runs, states }) => name === kind && runs > 0 && (states === undefined || !hasEmptyLoss));
   const hasOccurred = (kind: string): boolean =>
     kind === "longOutage" ? longestOutageMs > 60_000 : Object.hasOwn(faults, kind) || isForeseen(kind);
-  return [
-    ...[...new Set(possible.faults)].filter((kind) => !hasOccurred(kind)).sort(byKind),
-    ...(possible.calls ?? []).filter((kind) => !Object.hasOwn(calls, kind)),
-  ];
+  const operations = (possible.calls ?? []).filter((kind) => !Object.hasOwn(calls, kind));
+  const missing = [...new Set(possible.faults)].filter((kind) => !hasOccurred(kind)).sort(byKind);
+  return [...missing.filter((kind) => kind !== "operation" || operations.length === 0), ...operations];
 }
 
 function shortfallOf(attempts: Attempts, uncounted: number): Shortfall | undefined {

@@ -46,15 +46,19 @@ export function tallyOfHistory(history: readonly HistoryEvent[], sources: FaultS
   const repairs = isOfFolder(history)
     ? made.filter(({ fault }) => fault === "clockJump").filter((_, at) => at % 2)
     : [];
-  const kinds = made
-    .filter((event) => !repairs.includes(event))
-    .flatMap((event) => kindOfEvent(event, sources.get(event)) ?? []);
   // A power loss that found no data was only a kill.
   let emptyLosses = skipped.filter(({ fault, withdraws }) => fault === "powerLoss" && withdraws === undefined).length;
+  const counted = made.flatMap((event) => {
+    const planned = repairs.includes(event) ? undefined : kindOfEvent(event, sources.get(event));
+    const kind = planned === "powerLoss" && emptyLosses-- > 0 ? "kill" : planned;
+    return kind === undefined ? [] : { kind, name: writtenNameOf(event.fault, kind, sources.get(event)) };
+  });
+  const hasOtherNames = !isOfFolder(history) && counted.some(({ kind, name }) => kind !== name);
   return {
     ...emptyTally,
     runs: 1,
-    faults: countsOf(kinds.map((kind) => (kind === "powerLoss" && emptyLosses-- > 0 ? "kill" : kind))),
+    faults: countsOf(counted.map(({ kind }) => kind)),
+    ...(hasOtherNames && { faultsByName: countsOf(counted.map(({ name }) => name)) }),
     triggers: made.filter(({ fault }) => fault === "interrupt").length,
     skipped: countsOf(skipped.map(({ fault, detail }) => skipText({ name: fault, reason: detail }))),
     longestOutageMs: longestOutageMsOf(history, made),
@@ -73,6 +77,13 @@ function kindOfEvent({ fault: name, powerLoss, detail }: FaultEvent, source: Fau
   const { traits, variant } = faultTable[name];
   if (variant?.kind === "powerLoss") return powerLoss ? variant.kind : traits.kind;
   return variant === undefined ? traits.kind : name;
+}
+
+/** The method of `at` that plans the fault. */
+function writtenNameOf(name: string, kind: string, source: Fault | undefined): string {
+  if (kind === "powerLoss") return name === "killAll" ? "powerLossOfAll" : kind;
+  if (source?.fault === "addMember") return source.learner ? "addLearner" : "addVoter";
+  return name === "linkLaw" ? "links" : name;
 }
 
 const outages: readonly unknown[] = ["partition", "clogLinks", "lateRequest"] satisfies CountedKind[];

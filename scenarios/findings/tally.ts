@@ -16,6 +16,8 @@ export interface Tally {
   readonly runs: number;
   /** The faults that had an effect, by kind. */
   readonly faults: Counts;
+  /** The same faults, by the names that a scenario has for them. Absent: these are their kinds, as for a folder. */
+  readonly faultsByName?: Counts;
   /** How often the moment of an `interrupt` came. */
   readonly triggers: number;
   /** The faults that were skipped or had no effect, by {@link skipText}. */
@@ -85,6 +87,9 @@ export function sumTallies(all: readonly Tally[]): Tally {
   return {
     runs: all.reduce((sum, it) => sum + it.runs, 0),
     faults: sumCounts(all.map((it) => it.faults)),
+    ...(all.some((it) => it.faultsByName) && {
+      faultsByName: sumCounts(all.map((it) => it.faultsByName ?? it.faults)),
+    }),
     triggers: all.reduce((sum, it) => sum + it.triggers, 0),
     skipped: sumCounts(all.map((it) => it.skipped)),
     longestOutageMs: all.reduce((most, it) => Math.max(most, it.longestOutageMs), 0),

@@ -78,6 +78,7 @@ export interface CampaignFlags {
   readonly verify?: true;
   readonly withoutInvariants?: true;
   readonly out?: string;
+  readonly verbose?: true;
   readonly json?: true;
 }
 
@@ -107,6 +108,7 @@ export interface Campaign {
   /** Undefined: failed runs go to the default directory, which gets an overview only after a search or a failure. */
   readonly out: string | undefined;
   readonly json: boolean;
+  readonly verbose: boolean;
   readonly listsPoints: boolean;
 }
 
@@ -185,6 +187,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
     shrinking: shrinkLimitsOf(flags, isOfGuest),
     out: flags.out,
     json: flags.json === true,
+    verbose: flags.verbose === true,
     listsPoints: flags.points === true,
   };
 }

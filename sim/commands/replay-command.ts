@@ -3,14 +3,18 @@
  */
 
 import { once } from "node:events";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Option } from "commander";
 import { isEmpty, noBudget } from "../../reports/campaign/budget.ts";
 import { linesOfFound } from "../../reports/campaign/ending.ts";
 import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { defaultOut, flag, simulatedTargets, targetFlag } from "../../reports/cli/flags.ts";
+import { faultlineLine } from "../../reports/command-line.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
-import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
+import { linesOfRun } from "../../reports/explain/run-text.ts";
+import { row, shown } from "../../reports/explain/screen.ts";
+import { exitCodeOfVerdict, jsonOfRun } from "../../reports/explain/verdict.ts";
 import { isWithin, requireWritableDirectory } from "../../reports/files/output.ts";
 import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import { passes, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
@@ -48,9 +52,12 @@ interface Flags {
   readonly shrinkRuns?: number;
   readonly shrink: boolean;
   readonly out: string;
+  readonly verbose?: true;
   readonly json?: true;
   /** For `faultline bugs`: a plain replay would run without the planted bug. */
   readonly repeatAs?: string;
+  /** It is only read to name the right command. */
+  readonly seed?: number;
 }
 
 /** Events printed before the time at which the replay stops. */
@@ -91,12 +98,25 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(flag("--shrink-runs"))
     .addOption(flag("--no-shrink"))
     .addOption(flag("--out", "it gets the run if it fails").default(defaultOut))
+    .addOption(flag("--verbose"))
     .addOption(flag("--json"))
+    .addOption(Object.assign(flag("--seed"), { description: "" }).hideHelp())
     .addOption(new Option("--repeat-as <command>").hideHelp());
   return runVerb(program, argv, replay);
 }
 
 async function replay(path: string, flags: Flags): Promise<number> {
+  if (flags.seed !== undefined) {
+    const target = flags.target === undefined ? [] : ["--target", flags.target];
+    const command = faultlineLine([
+      "sim",
+      existsSync(path) ? "SCENARIO" : path,
+      "--seed",
+      String(flags.seed),
+      ...target,
+    ]);
+    throw new UsageError(`--seed: replay runs a saved plan, which has its own seed. To repeat a seed, run: ${command}`);
+  }
   const given = readPlan(path);
   const isRecorded = flags.build === "recorded";
   const plan = isRecorded ? readWithRecordedBuilds(path) : await withPresentBuilds(given, flags.target);
@@ -143,8 +163,8 @@ async function replay(path: string, flags: Flags): Promise<number> {
   // A further schedule has another digest by design, and `--verify` changes that of Faultline's core.
   const isComparable = flags.target === undefined && ran.seed === plan.seed && (isGuestPlan(plan) || !flags.verify);
   const difference = isComparable ? noteOnDigest(path, result) : undefined;
-  const notes = [agreement?.detail, noteOnDrill(path, plan), difference, noteOnShrunk(path, result)].filter(
-    (note) => note !== undefined,
+  const notes = [agreement?.detail, noteOnDrill(path, plan), difference, noteOnShrunk(path, result)].flatMap((note) =>
+    row("note", note),
   );
   const usual = join(flags.out, `${runNameOf(result)}-replay`);
   // The report of this replay must not replace the files that it has read.
@@ -152,10 +172,10 @@ async function replay(path: string, flags: Flags): Promise<number> {
   const kept = result.verdict === "holds" ? undefined : directory;
   if (kept !== undefined) moveFailureAside(kept, result);
   if (kept !== undefined && !isEmpty(budget))
-    progress.print(linesOfFound({ summary: writeRun(kept, result), directory: kept }));
+    progress.print(shown(linesOfFound({ summary: writeRun(kept, result), directory: kept })));
   const summary =
     kept === undefined ? {} : await explainRun(kept, result, { mode, budget, progress, repeat: flags.repeatAs });
-  progress.print([`digest   ${result.digest}`, ...notes, ...linesOfRun({ ...result, ...summary }, kept)]);
+  progress.print(shown(linesOfRun({ ...result, ...summary }, kept, { notes }), flags.verbose));
   if (flags.json) process.stdout.write(`${JSON.stringify(jsonOfRun(result, kept))}\n`);
   return exitCodeOfVerdict(verdictForCommand(result));
 }

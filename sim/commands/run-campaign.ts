@@ -115,6 +115,7 @@ class Simulation {
       ];
       return await runCampaign({
         ...{ stages, shrinking, out, shard, json, causes, known: this.#known, text: "stderr", signal: this.#signal },
+        verbose: this.#campaign.verbose,
         coverage: () => ({ ...this.#counter.coverage, ...(this.#points && { tried: this.#points.tried }) }),
         neededRuns: neededRunsOf(this.#campaign),
         longerSearch: () =>

@@ -12,7 +12,8 @@ import { linesOfFound } from "../../reports/campaign/ending.ts";
 import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { flag, simulatedTargets, targetFlag } from "../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
-import { linesOfRun } from "../../reports/explain/verdict.ts";
+import { linesOfRun } from "../../reports/explain/run-text.ts";
+import { shown } from "../../reports/explain/screen.ts";
 import { replaceTextFile, requireOutputFile } from "../../reports/files/output.ts";
 import { rewriteReport } from "../../reports/files/rewrite-report.ts";
 import {
@@ -43,6 +44,7 @@ interface Flags {
   readonly shrinkRuns?: number;
   readonly budgetS?: number;
   readonly withoutInvariants?: true;
+  readonly verbose?: true;
   readonly json?: true;
 }
 
@@ -67,6 +69,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(flag("--build"))
     .addOption(targetFlag(simulatedTargets, "(default: that of the plan)"))
     .addOption(flag("--without-invariants").hideHelp())
+    .addOption(flag("--verbose"))
     .addOption(flag("--json"));
   return runVerb(program, argv, shrink);
 }
@@ -112,7 +115,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   // The report of a drill, or of other code, may describe another failure.
   const isRepeated = isDirectory && recordedDigest(path) === failed.digest;
   const summary = summaryOf({ ...failed, repeat: replayLine(path, mode, flags.target) });
-  progress.print(linesOfFound({ summary, directory: isRepeated ? path : undefined }));
+  progress.print(shown(linesOfFound({ summary, directory: isRepeated ? path : undefined })));
   const sizeBefore = sizeOfEarlier(file);
   const earlier = isRepeated && sizeBefore !== undefined ? await planAt(file, flags) : undefined;
   const from = earlier && showingCauseOf(failed, await scopeOf(earlier).run(earlier, mode));
@@ -149,7 +152,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
     ...(isDirectory && !isRepeated
       ? [`the page in ${path} stays, because it shows another run; the replay of this plan writes its own`]
       : []),
-    ...linesOfRun(told, isRepeated ? path : undefined),
+    ...shown(linesOfRun(told, isRepeated ? path : undefined), flags.verbose),
   ];
   process.stderr.write(`${lines.join("\n")}\n`);
   return isInterrupted ? exitCodes.interrupted : exitCodes.passed;

@@ -107,6 +107,7 @@ export function run(argv: readonly string[]): Promise<number> {
         `it gets the first runs of each failure signature; with this option, a single run is kept even if it holds (default: ${defaultOut})`,
       ),
     )
+    .addOption(flag("--verbose"))
     .addOption(
       flag(
         "--json",

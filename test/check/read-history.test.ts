@@ -102,7 +102,7 @@ test("the command reads standard input, and names the format and what is missing
   vi.spyOn(process.stdin, Symbol.asyncIterator).mockImplementation(() => Readable.from([stale]).iterator());
   const { code, stdout } = await printedBy(() => runCheck(["-"]));
   expect(code).toBe(1);
-  expect(stdout).toMatch(/^standard input: violated.*format +jepsen/s);
+  expect(stdout).toMatch(/^format +jepsen.*^violated standard input: /ms);
   expect(stdout).not.toMatch(/missing +(revisions|watches)/);
 });
 

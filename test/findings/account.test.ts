@@ -9,9 +9,10 @@ import { runMerge } from "../../reports/campaign/merge-command.ts";
 import { runCheck } from "../../reports/cli/check-command.ts";
 import { linesOfAccount } from "../../reports/explain/account-text.ts";
 import { RunCounter } from "../../reports/explain/campaign/totals.ts";
-import { linesOfUntestedCount } from "../../reports/explain/untested-text.ts";
+import { shown } from "../../reports/explain/screen.ts";
+import { linesOfGaps } from "../../reports/explain/untested-text.ts";
 import { scenario } from "../../scenarios/authoring/define-scenario.ts";
-import { accountOfRun } from "../../scenarios/findings/account.ts";
+import { type Account, accountOfRun } from "../../scenarios/findings/account.ts";
 import { judge } from "../../scenarios/findings/judgement.ts";
 import { tallyOfHistory } from "../../scenarios/findings/run-tally.ts";
 import { emptyTally } from "../../scenarios/findings/tally.ts";
@@ -141,20 +142,47 @@ test("a search is short below 150 runs in all its shards, and a folder's until i
   const ofServices = { ...search, neededRuns: 150, points: [{ name: "kill", runs: 9, total: 9 }] };
   expect(judge(ofServices).account.short).toMatchObject({ unit: "runs", done: 1 });
   const small = { scenario: "raft", runs: 500, tally: emptyTally };
-  expect(linesOfAccount(judge({ ...search, unlisted: [small], shardCount: 2 }).account).at(-1)).toContain(
+  expect(linesOfAccount(judge({ ...search, unlisted: [small], shardCount: 2 }).account, "holds").at(-1)).toContain(
     "1 counted run in each of 2 shards",
   );
   const { account, untested } = judge({ ...search, points: [{ name: "kill", runs: 2, total: 9 }] });
-  expect(linesOfAccount(account).slice(3)).toEqual([
-    "tried    2 of 9 points with kill; points with the same outcome can share one run",
-    "excused  2 errors: disk error (2)",
+  expect(shown(linesOfAccount(account, "holds")).slice(1)).toEqual([
+    "excused  2 errors: disk error (2); these do not count as failures",
+    expect.stringMatching(/^faults /),
+    "tried    kill at 2 of 9 points",
     "short    the search has tried only 2 of 9 points; run: faultline sim",
   ]);
-  expect(linesOfAccount({ ...account, faults: { kill: 2 } })).toContain("tried    2 of 9 points with kill");
-  expect(linesOfUntestedCount(untested)[0]).toContain("7 points (kill)");
-  expect(linesOfAccount({ ...account, commands: { sh: { ok: 0, failed: 7, unknown: 0 } } })).toContain(
+  const fullTextOf = (faults: Account["faults"]) =>
+    shown(linesOfAccount({ ...account, faults }, "violated"), true).join("\n");
+  expect(fullTextOf({ kill: 1 })).toMatch(/2 of 9 with kill; points with the same outcome can share one run$/);
+  expect(fullTextOf({ kill: 2 })).toMatch(/2 of 9 with kill$/);
+  expect(shown(linesOfGaps({ verdict: "holds", account, untested }), true)).toContain(
+    "untested 7 points with kill: the search ended earlier",
+  );
+  expect(linesOfAccount({ ...account, commands: { sh: { ok: 0, failed: 7, unknown: 0 } } }, "holds")).toContain(
     "commands sh 0 passed, 7 failed (not counted: successful runs without faults, and drivers whose crash states come from such a run)",
   );
+});
+
+test("the points of the drivers and of the recoveries have one line each", () => {
+  const points = ["kill", "powerLoss", "fullDisk"].flatMap((name, at) => [
+    { name, runs: at < 2 ? 9 : 0, total: 9 },
+    { name: `${name} in the recovery`, runs: 2, total: 50 },
+  ]);
+  const lines = shown(linesOfAccount(judge({ runs: [run], points }).account, "holds"));
+  expect(lines.filter((line) => line.startsWith("tried"))).toEqual([
+    "tried    in the drivers: kill, powerLoss at each possible point (18); fullDisk at 0 of 9 points",
+    "tried    in the recoveries: kill, powerLoss, fullDisk at 6 of 150 points",
+  ]);
+});
+
+test("only a search names the faults that never occurred, each once and as a user writes it", () => {
+  const possible = { faults: ["lostDisk", "fullDisk", "operation"], calls: ["operation compact"] };
+  const judgement = judge({ runs: [{ ...run, untested: [], tally: { ...emptyTally, runs: 1, possible } }] });
+  expect(shown(linesOfGaps(judgement, { isSearch: true }))).toEqual([
+    "untested faults fillDisk, restoreDisk, operation compact (see --verbose)",
+  ]);
+  expect(linesOfGaps(judgement)).toEqual([]);
 });
 
 test("the command for a longer search keeps all but the limits", () => {
@@ -177,7 +205,7 @@ async function merged(second: object) {
   const merge = async (...flags: string[]) =>
     (await printedBy(() => runMerge([folder, "--out", folder, ...flags]))).stdout;
   return {
-    text: await merge(),
+    text: await merge("--verbose"),
     json: JSON.parse(await merge("--json")),
     page: readFileSync(join(folder, "overview.html"), "utf8"),
   };
@@ -186,11 +214,11 @@ async function merged(second: object) {
 test("a merge adds up the accounts of its shards in each output", async () => {
   const { text, json, page } = await merged({});
   expect(text).toMatch(
-    /^faults +2 kill, 2 powerLoss, 2 clockAhead; longest outage 1.20 s; 4 skipped.*\nnever .*clockBack/m,
+    /^faults +2 kill, 2 powerLoss, 2 clockJump; longest outage 1.20 s; 4 skipped[\s\S]*^never .*clockJump back/m,
   );
   expect(text).toMatch(/^short .* 2 runs .*; run: faultline sim --search-runs 150$/m);
   expect(json.account).toMatchObject({ runs: 2, faults: { kill: 2 } });
-  expect(page).toMatch(/Short search.*Faults by kind.*Never occurred.*clockBack.*Calls by kind/s);
+  expect(page).toMatch(/Short search.*Faults by kind.*Never occurred.*clockJump back.*Calls by kind/s);
 });
 
 test("a shard of an earlier release leaves open which kinds have never occurred", async () => {
@@ -203,12 +231,14 @@ test("a shard of an earlier release leaves open which kinds have never occurred"
 async function checked(...lines: string[]): Promise<string> {
   const path = join(temporaryFolder(), "history.txt");
   writeFileSync(path, ["0 :invoke :write 1", "0 :ok :write 1", "0 :invoke :read nil", ...lines, ""].join("\n"));
-  return (await printedBy(() => runCheck([path]))).stdout;
+  return (await printedBy(() => runCheck([path, "--verbose"]))).stdout;
 }
 
 test("check lists a kind of call that never succeeded as not tested", async () => {
   const text = await checked("0 :ok :read 1", "1 :invoke :cas [1 2]", "1 :info :cas [1 2]", "2 :invoke :cas [1 3]");
-  expect(text).toContain("calls    cas 0 ok, 2 unknown; read 1 ok; write 1 ok");
+  expect(text).toContain(
+    "calls    2 answered, 2 with an unknown outcome\n         cas 0 ok, 2 unknown; read 1 ok; write 1 ok",
+  );
   expect(text).toContain("untested call cas: it never succeeded in 2 calls");
 });
 

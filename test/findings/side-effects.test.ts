@@ -2,7 +2,7 @@
  * Failures that often occur together with another, and what the end of a campaign prints about them.
  */
 import { expect, test } from "vitest";
-import { linesOfEnding, linesOfVerdict } from "../../reports/campaign/ending.ts";
+import { linesOfEnding } from "../../reports/campaign/ending.ts";
 import { causesOfCampaign, judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
 import { causesOf, type ListedRun } from "../../reports/explain/campaign/causes.ts";
 import { githubAnnotationsOf, markdownOf } from "../../reports/explain/campaign/ci-texts.ts";
@@ -97,8 +97,8 @@ test("the short reports name the side effect of an entry", () => {
   const runs = [...times(2, crash, stall), [{ ...stall, cause: "late stall" }, crash], ...times(20)].map(runWith);
   const campaign = judgeCampaign({ runs });
   const text = `late stall (3 runs with 2 signatures, such as ${template.scenario} 2)`;
-  expect(linesOfVerdict(campaign)).toEqual(
-    expect.arrayContaining(["cause    crash (3 runs, 3 signatures)", `  with     ${text}`]),
+  expect(linesOfEnding(campaign, {})).toEqual(
+    expect.arrayContaining(["  cause    crash", expect.stringMatching(/^ {2}seen +in 3 runs/), `  with     ${text}`]),
   );
   expect(markdownOf(campaign)).toMatch(/late stall.*<details>/s);
   expect(githubAnnotationsOf(campaign)[0]).toContain(`with: ${text}`);

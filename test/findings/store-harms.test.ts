@@ -4,7 +4,8 @@
 
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { causesOf, type ListedRun, linesOfCause, runsText } from "../../reports/explain/campaign/causes.ts";
+import { causesOf, type ListedRun, runsText } from "../../reports/explain/campaign/causes.ts";
+import { linesOfCause } from "../../reports/explain/campaign/entry-text.ts";
 import { shortened, violationOf } from "../../reports/explain/explanation.ts";
 import { checkHistory } from "../../reports/files/history/check-history.ts";
 import { pageOfHistory } from "../../reports/files/history/history-page.ts";
@@ -308,7 +309,7 @@ test("causes that shrink to the same one are one entry, which has the words of t
   const after = "durable: lost-write during a cut";
   const runs = [lossInCut().killOne(), lossInCut().killAll()].map((it) => shrunkRun(it, lossInCut()));
   expect(causesOf(runs).map(({ key }) => key)).toEqual([after]);
-  expect(causesOf(runs).flatMap(linesOfCause)).toContain(`  new      ${after}`);
+  expect(causesOf(runs).flatMap(linesOfCause)).toContain(`  cause    ${after}`);
   expect(causesOf(runs.map((run) => ({ ...run, directory: "out" }))).flatMap(linesOfCause)).toContainEqual(
     expect.stringMatching(/confirm .*another bug.*faultline replay out\/plan.json$/),
   );

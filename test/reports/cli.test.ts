@@ -63,12 +63,12 @@ test("check gives the history of a run the verdict of that run: the checks and b
   const writeRun = (change: Partial<Plan>) => RunDirectory.create(path, { ...plan, ...change }).writeHistory(history);
   writeRun({ checks: ["leases"] });
   expect(await run(["check", path])).toBe(1);
-  expect(printed.stdout).toMatch(/: unknown .*unknown +evidence: no lease was granted/s);
+  expect(printed.stdout).toMatch(/unknown +evidence: no lease was granted.*^unknown /ms);
   writeRun({ checks: ["linearizable"] });
   expect(await run(["check", path])).toBe(1);
   writeRun({ checks: ["linearizable"], meant: { violated: "linearizable", withinSeeds: 5 } });
   expect(await run(["check", join(path, "history.jsonl")])).toBe(0);
-  expect(printed.stdout).toMatch(/history.jsonl: violated .*violates linearizable on purpose/s);
+  expect(printed.stdout).toMatch(/violates linearizable on purpose.*\nviolated \S+history.jsonl: /);
   rmSync(join(path, "plan.json"));
   expect(await run(["check", path])).toBe(1);
 });

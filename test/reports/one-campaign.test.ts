@@ -95,21 +95,25 @@ async function search(
 
 const skipped: Untested = { kind: "fault", name: "pause", reason: "n1 is down", count: 7 };
 
-test("the output ends with the verdict, each cause with its page, and one line that counts what was not tested", async () => {
+test("each failure has one command and its page, and the output ends with the verdict and the overview", async () => {
   const { code, stdout, stderr, shrunk } = await search([{ ...passed, untested: [skipped] }, afterKill, other]);
   expect([code, shrunk]).toEqual([1, [2, 4]]);
-  expect(stderr).toMatch(/^found .*\n {2}cause {4}linearizable: .*\n(?:.*\n)* {2}page +\S+outage-2\/report\.html$/m);
+  expect(stderr).toMatch(/^found .*: \S+outage-2\/report\.html$/m);
   expect(stdout).toMatch(
-    /\nviolated 3 runs, 2 failed, in .*\n(?:cause .*\n {2}page .*\n){2,}untested .*1 fault \(pause\).*\n$/,
+    /^(?:\nfailure .*\n(?: (?! repeat).*\n)+ {2}repeat .*\n {2}page .*\n){2,}\ntested .*\nfaults .*\nviolated 3 runs, 2 failed, in .*\nreport +\S+overview\.html\n$/,
   );
   expect(stdout).not.toContain(skipped.reason);
 });
 
-test("a search that holds only counts its skipped faults, and gives the reason for other entries", async () => {
+test("a search that holds names its gaps in one line, and --verbose only adds lines", async () => {
   const untested: Untested[] = [skipped, { kind: "file", name: "a.go", reason: "only Linux compiles it" }];
   const { code, stdout, kept } = await search([{ ...passed, untested }]);
   expect([code, kept]).toEqual([0, []]);
-  expect(stdout).toMatch(/^untested file a\.go: only Linux.*^holds +1 run, 0 failed.*1 fault \(pause\), 1 file/ms);
+  expect(stdout).toMatch(/^untested fault pause; file a\.go .*\nholds +1 run, 0 failed/m);
+  const full = (await search([{ ...passed, untested }], { verbose: true })).stdout.split("\n");
+  expect(full).toEqual(
+    expect.arrayContaining([...stdout.split("\n").slice(0, -3), "untested file a.go: only Linux compiles it"]),
+  );
   expect(stdout).not.toContain(skipped.reason);
 });
 
@@ -123,9 +127,11 @@ test("a rule that breaks without faults is one entry, comes first, and is not sh
     afterKill,
     afterPowerLoss,
   ]);
-  expect(stdout.match(/^cause .*\n.*/gm)).toEqual([
-    expect.stringMatching(/linearizable: [\w-]+ \(3 runs, 3 signatures, also without any fault\)\n.*store-trial-2/),
-    expect.stringContaining("progress: no-progress (4 runs)"),
+  expect(stdout.match(/^failure .*(?:\n .*)+/gm)).toEqual([
+    expect.stringMatching(
+      /cause +linearizable: [\w-]+\n.*3 runs, 3 signatures, also without any fault.*page +\S+store-trial-2/s,
+    ),
+    expect.stringMatching(/progress: no-progress\n +seen +in 4 runs:/),
   ]);
   expect([stderr.match(/^found /gm)?.length, shrunk]).toEqual([2, [4]]);
   expect(overview).toMatch(/<h1>Found: [a-z ]+, [a-z ]+ \(\d+ of \d+ runs hold\)<\/h1>/);
@@ -224,9 +230,9 @@ test("each entry of one run has its own steps, with the faults", async () => {
   const { stdout } = await search([
     { ...afterKill, checks: [...afterKill.checks, resultOf("assertions", [broken], 1, "")] },
   ]);
-  const entries = stdout.split(/^violated outage /m).slice(1);
-  expect(entries.length).toBe(stdout.match(/^cause /gm)?.length);
-  expect(entries.find((it) => /new +assertions/.test(it))).toMatch(/fault +n1 /);
+  const entries = stdout.split(/^failure /m).slice(1);
+  expect(entries.length).toBe(stdout.match(/^ {2}page /gm)?.length);
+  expect(entries.find((it) => /violated assertions \(/.test(it))).toMatch(/fault +n1 /);
 });
 
 test("a run is shrunk for its entry, and not for the side effect that it has shown first", async () => {

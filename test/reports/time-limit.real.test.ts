@@ -92,7 +92,7 @@ test("the time begins after the runs of --seeds, which cannot stand in for the s
   const { code, stderr } = await printedBy(() => run([...words, temporaryFolder()]));
   expect([code, stderr]).toEqual([
     3,
-    expect.stringMatching(/^unknown +2 runs, 0 failed.*\n.*before a run of its search/m),
+    expect.stringMatching(/before a run of its search.*\nunknown +2 runs, 0 failed/m),
   ]);
 });
 

@@ -10,7 +10,7 @@ import { at } from "../../scenarios/plan/timeline.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import { planOf } from "../../sim/cluster/runner.ts";
 import { scopes } from "../../sim/scopes.ts";
-import { catchOutput, type Printed } from "../kit/printed.ts";
+import { catchOutput, type Printed, printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
 
 let folder = "";
@@ -182,4 +182,9 @@ describe("faultline replay and shrink", () => {
     expect(await run(["replay", join(folder, "new.json")])).toBe(2);
     expect(printed.stderr).toContain("99");
   });
+});
+
+test("replay with a seed names the command that repeats a seed", async () => {
+  const { code, stderr } = await printedBy(() => run(["replay", "leader-killed", "--seed", "17"]));
+  expect([code, stderr]).toEqual([2, expect.stringContaining("faultline sim leader-killed --seed 17")]);
 });

@@ -45,11 +45,11 @@ async function tell(runs: number) {
 
 test("a cause is told once, by its shrunk smallest run, and only its first runs get a directory too", async () => {
   const { text, keptSeeds } = await tell(60_000);
-  expect(text.match(/violated progress: no progress after healing/g)).toHaveLength(1);
-  expect(text).toMatch(/shrunk {3}from 5 to \d parts: faultline replay \S+-5\/shrunk.json/);
-  expect(text).toMatch(/4 more runs fail in this way: \S+ 1, 2, 3, 4$/m);
+  expect(text.match(/^failure +no progress after healing/gm)).toHaveLength(1);
+  expect(text).toMatch(/shrunk {3}from 5 to \d parts\n {2}repeat {3}faultline replay \S+-5\/shrunk.json/);
+  expect(text).toMatch(/seen +in 5 runs: \S+ 5, 1, 2, 3, 4$/m);
   expect(text).not.toContain("is paused");
-  expect(text).toMatch(/^found {4}no progress after healing: .*\n {2}page {5}\S+-1\/report.html\n/);
+  expect(text).toMatch(/^found {4}no progress after healing: \S+-1\/report.html\n/);
   expect(keptSeeds).toEqual(["1", "2", "3", "5"]);
 });
 

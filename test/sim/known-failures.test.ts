@@ -143,7 +143,7 @@ test("an excused run in which no call was answered is unknown", async () => {
   }
   expect(await sim("--excuse", causes)).toMatchObject({
     code: 1,
-    stderr: expect.stringMatching(/^unknown .*its unknown check linearizable: no call was answered/m),
+    stderr: expect.stringMatching(/^problem .*its unknown check linearizable: no call was answered.*\nunknown /m),
   });
 });
 
@@ -153,13 +153,13 @@ test.each(["--known", "--excuse"])("a violation is told although %s is on a full
     throw new UsageError("no space left on device");
   });
   const { code, stderr } = await sim(flag, causes);
-  expect(stderr).toMatch(/violated mine seed 1.*repeat .*no space left on device/s);
+  expect(stderr).toMatch(/failure .*repeat .*violated .*no space left on device/s);
   expect(code).toBe(2);
 });
 
 /** Runs the commands that a failed command has printed for its new causes. */
-function accept(stderr: string): void {
-  const commands = stderr.match(/(?<=^accept +)\S.*/gm) ?? [];
+function accept(output: string): void {
+  const commands = output.match(/(?<=^ {2}accept +)\S.*/gm) ?? [];
   expect(commands).not.toEqual([]);
   execSync(commands.join(" && "));
 }
@@ -182,7 +182,7 @@ test("merge --accepted prints how to accept the causes of its shards, and trusts
   await sim("--accepted", causes, "--shard", "1/1");
   const first = await merge(causes);
   expect([first.code, existsSync(causes)]).toEqual([1, false]);
-  accept(first.stderr);
+  accept(first.stdout);
   await sim("--accepted", causes, "--shard", "1/1");
   expect([(await merge(causes)).code, (await merge(`${causes} of another project`)).code]).toEqual([0, 1]);
 });

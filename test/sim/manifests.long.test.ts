@@ -82,7 +82,7 @@ test.each(manifests)(
     }
     const merged = await job(merging, manifest.mergeCommand, variables);
     expect(merged.output).toMatch(
-      /known\/mine\S+ \(new\).*^unknown +\d+ runs of 1 shard, 0 failed.*shards 2 to \d+ of \d+ are missing/ms,
+      /known\/mine\S+ \(new\).*shards 2 to \d+ of \d+ are missing\nunknown +\d+ runs of 1 shard, 0 failed/ms,
     );
     expect(merged.code).toBe(2);
 
@@ -110,7 +110,7 @@ test.skipIf(whyNoGo()).each(goManifests)(
     expect(shard).toMatchObject({ code: 0, output: expect.not.stringContaining("compiling") });
 
     const merged = await job(checkout, manifest.mergeCommand, variables);
-    expect(merged.output).toMatch(/^unknown +\d+ runs? of 1 shard, 0 failed.*shards 2 to \d+ of \d+ are missing/ms);
+    expect(merged.output).toMatch(/shards 2 to \d+ of \d+ are missing\nunknown +\d+ runs? of 1 shard, 0 failed/ms);
   },
 );
 

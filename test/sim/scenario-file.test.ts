@@ -68,7 +68,9 @@ test("threads give the same runs as one thread, even if the file has state, and 
 
 test("a failed run names its file, and replay, shrink and report work without the file", async () => {
   const { folder, file, sim } = projectWith(failingScenario);
-  expect((await sim("--verify")).stderr).toContain(`repeat   faultline sim --from ${file} --seed 1 --verify`);
+  expect((await sim("--verify", "--verbose")).stderr).toContain(
+    `original faultline sim --from ${file} --seed 1 --verify`,
+  );
   rmSync(file);
   const directory = join(folder, "mine-1");
   expect((await printedBy(() => run(["report", directory]))).stdout).toContain("violated mine seed 1");

@@ -2,7 +2,8 @@
  * The check of isolation: against a search over all orders, and on a planted anomaly of each kind.
  */
 import { expect, test } from "vitest";
-import { linesOfUntestedReasons } from "../../reports/explain/untested-text.ts";
+import { shown } from "../../reports/explain/screen.ts";
+import { linesOfGaps } from "../../reports/explain/untested-text.ts";
 import { checkHistory } from "../../reports/files/history/check-history.ts";
 import { pageOfHistory } from "../../reports/files/history/history-page.ts";
 import { historyOfText } from "../../reports/files/history/read-history.ts";
@@ -350,7 +351,7 @@ test("the page draws the cycle with its reasons, and the levels", () => {
 
 test("transactions on several keys that never commit are listed as not tested, with the reason", () => {
   const aborted = ["[:w :x 1]", "fail [:w :x 2] [:w :y 2]", "[:r :x 1] [:r :y nil]"];
-  const linesOf = (text: string) => linesOfUntestedReasons({ ...checkHistory(read(text)), problems: [] });
+  const linesOf = (text: string) => shown(linesOfGaps(checkHistory(read(text))));
   expect(linesOf(edn(...aborted))).toEqual([
     expect.stringContaining("each transaction that writes several keys was aborted"),
   ]);

@@ -91,11 +91,11 @@ describe.skipIf(reason)(`PostgreSQL${reason ? ` (${reason})` : ""}`, () => {
 
   test("lacks the write skew of 12.3, and its version is reported", async () => {
     const { code, stderr } = await replayWriteSkew("postgres");
-    expect([code, stderr]).toEqual([0, expect.stringMatching(/^holds .*tested +postgres \d+\.\d+/ms)]);
+    expect([code, stderr]).toEqual([0, expect.stringMatching(/^tested +postgres \d+\.\d+.*^holds /ms)]);
   });
 });
 
 test.skipIf(noOld)(`PostgreSQL 12.3 has a write skew at serializable${noOld ? ` (${noOld})` : ""}`, async () => {
   const { code, stderr } = await replayWriteSkew(`postgres:bin=${oldBin}`);
-  expect([code, stderr]).toEqual([1, expect.stringMatching(/write skew \(G2-item\).*version 12\.3/s)]);
+  expect([code, stderr]).toEqual([1, expect.stringMatching(/write skew\n[^\n]*\(G2-item\).*version 12\.3/s)]);
 });

@@ -60,6 +60,7 @@ export interface DrillFlags extends TargetOptions {
   /** For `faultline sim`: refuses a plan if this machine can make none of its faults. */
   readonly needsFault?: true;
   readonly out: string;
+  readonly verbose?: true;
   readonly json?: boolean;
 }
 
@@ -112,7 +113,7 @@ export async function chooseCampaign(request: Request): Promise<DrillCampaign> {
     return found !== undefined && "stage" in found ? { stages: [found.stage] } : stagesOf(options, found?.planner);
   };
   return async (options) => ({
-    ...{ out, causes, json, text: json ? "stderr" : "stdout", signal: options.signal },
+    ...{ out, causes, json, verbose: flags.verbose, text: json ? "stderr" : "stdout", signal: options.signal },
     shrinking: { cause: { ms: Infinity, runs: Infinity }, totalMs: shrinkS * 1_000 },
     shard: shard && { ...shard, config: await configOf(choice), blob: join(out, shardFileOf(shard)) },
     ...(await surveyed(options)),

@@ -105,6 +105,7 @@ export function run(argv: readonly string[], compiler?: TargetOptions["compiler"
       "list the faults that this machine supports, test a store file in a baseline run without faults, and exit",
     )
     .addOption(flag("--out").default(defaultOut))
+    .addOption(flag("--verbose"))
     .addOption(flag("--json", "one object for each run, or one for a whole search"))
     .addOption(new Option("--needs-fault").hideHelp())
     .addHelpText("after", help);
@@ -316,7 +317,9 @@ async function runDrills(
       return warned !== undefined && hasCrashed(warned.run) ? exitCodes.failed : exitCodes.passed;
     }
     const summary = `${title} ${capabilitySummary(capabilities, target.possibleAbilities)}`;
-    if (!isTimeUp(signal)) process.stderr.write(`${[summary, ...lines].join("\n")}\n`);
+    // The machine limits the faults of a search. A scenario reports each of its own faults that is skipped.
+    const told = flags.searchS !== undefined || flags.verbose ? [summary, ...lines] : lines;
+    if (!isTimeUp(signal)) for (const line of told) process.stderr.write(`${line}\n`);
     const options = { target, machine, out: flags.out, signal };
     const order = await campaign(options);
     return await runCampaign({ ...order, stages: [...trialStages(warned, drilledWorld(options)), ...order.stages] });

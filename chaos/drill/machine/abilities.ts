@@ -4,6 +4,7 @@
 
 import { type Ability, abilities, abilityNames } from "../../../scenarios/plan/abilities.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
+import { faultNames, faultTable } from "../../../scenarios/plan/faults.ts";
 import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
 
 export type { Ability };
@@ -44,8 +45,17 @@ const titleOf = (ability: Ability, answer: Answer): string =>
 
 /** The abilities in one line, without their methods and reasons. */
 export function capabilitySummary(capabilities: Capabilities, shown: readonly Ability[] = abilityNames): string {
-  const titles = shown.filter((it) => "how" in capabilities[it]).map((it) => titleOf(it, capabilities[it]));
+  const titles = shown
+    .filter((it) => "how" in capabilities[it])
+    .map((it) => faultOf(it, capabilities[it]) ?? titleOf(it, capabilities[it]));
   return `${titles.join(", ") || "none"}${titles.length === shown.length ? "" : "; --probe explains the others"}`;
+}
+
+/** The first fault that needs the ability stands for it, because users know the names of faults. */
+function faultOf(ability: Ability, answer: Capabilities[Ability]): string | undefined {
+  if (ability === "processes" || ("part" in answer && answer.part !== undefined)) return undefined;
+  if (ability === "powerLoss") return ability;
+  return faultNames.find((name) => faultTable[name].needs === ability && faultTable[name].traits.kind !== "none");
 }
 
 /** One line of text for each ability. */

@@ -44,6 +44,7 @@ export interface RunFlags {
   readonly jobs?: number;
   readonly out: string;
   readonly reportAll?: true;
+  readonly verbose?: true;
   readonly json?: true;
 }
 
@@ -202,6 +203,7 @@ export function runCommand(): Command {
     )
     .addOption(flag("--out").default(defaultOut))
     .option("--report-all", "write a report of each run, also if it passes")
+    .addOption(flag("--verbose"))
     .addOption(
       flag(
         "--json",

@@ -4,16 +4,15 @@
  */
 
 import { dirname } from "node:path";
-import { linesOfVerdict } from "../../../reports/campaign/ending.ts";
+import { linesOfProgramEnding } from "../../../reports/campaign/ending.ts";
 import type { JsonOutput } from "../../../reports/campaign/json-output.ts";
 import { Progress } from "../../../reports/cli/command.ts";
 import { exitCodes } from "../../../reports/exit-code.ts";
-import { linesOfAccount } from "../../../reports/explain/account-text.ts";
 import { type JudgedCampaign, judgeCampaign } from "../../../reports/explain/campaign/campaign.ts";
 import type { ListedRun } from "../../../reports/explain/campaign/causes.ts";
-import { shortened } from "../../../reports/explain/explanation.ts";
+import { explanationOf, shortened } from "../../../reports/explain/explanation.ts";
 import { linesOfTests, summedTests, testCountsText } from "../../../reports/explain/program/test-results.ts";
-import { linesOfUntestedCount, linesOfUntestedReasons } from "../../../reports/explain/untested-text.ts";
+import { row, shown } from "../../../reports/explain/screen.ts";
 import { exitCodeOfJudgement, headlineOf, jsonOfRun, linesOfProblems } from "../../../reports/explain/verdict.ts";
 import { writeCampaign } from "../../../reports/files/campaign.ts";
 import {
@@ -96,7 +95,7 @@ export class RunPrinter {
     discardLogs(run);
     this.#print(run, { aimed, word: run.verdict, report, warnings: [] });
     this.#count(run, selection, report);
-    if (message !== undefined) this.#note(`\n${message}\n`);
+    if (message !== undefined) this.#note(`\nfailure  ${message}\n`);
   };
 
   printWorld(world: string, firstSeed: number | undefined): void {
@@ -113,7 +112,7 @@ export class RunPrinter {
     if (this.#found !== undefined) return;
     this.#found = explain(failure, this.#flags.out, this.#test);
     const { report } = this.#found;
-    this.#note(`found    ${shortened(failure.text)}${report === undefined ? "" : `\n  page     ${report}`}`);
+    this.#note(`found    ${explanationOf(failure.run)?.name ?? "a failure"}: ${report ?? shortened(failure.text)}`);
   }
 
   printShrinking(): void {
@@ -133,31 +132,29 @@ export class RunPrinter {
     this.campaign = { ...campaign, runs };
     // The repeat of a warning has no run that counts.
     const isJudged = this.#counted.length > 0 || work.wasInterrupted === true;
+    if (message !== undefined) this.#note(`\nfailure  ${message}\n`);
     for (const line of linesOfTests(summedTests(this.#counted.map(({ summary }) => summary)))) this.#say(line);
-    if (reached.length > 0) this.#say(`reached  ${reached.join(", ")}`);
-    if (isJudged && !json)
-      for (const line of [...linesOfAccount(judgement.account), ...linesOfUntestedReasons(judgement)]) this.#say(line);
-    if (message !== undefined) this.#note(`\n${message}`);
-    else if (judgement.untested.some(({ kind, isRequired }) => kind === "situation" && isRequired)) {
-      this.#say("unknown  the verdict needs each situation that applies; leave one out with --ignore NAME");
-    }
-    for (const text of remarks?.warnings ?? []) this.#say(`warning  ${text}`);
-    this.#printWarnings();
     // The report of a failure has the whole list already.
     const needsPage = failure === undefined && this.#counted.length > 0 && (reportAll || judgement.verdict !== "holds");
     const page = needsPage ? writeCampaign(reportPathOf(out, this.#test, "all"), campaign) : undefined;
-    if (page !== undefined && !json) this.#say(`overview ${page}`);
-    if (failure === undefined && this.#warned.size === 0)
-      for (const text of remarks?.advice ?? []) this.#say(`note     ${text}`);
-    const { verdict, untested } = judgement;
-    // The line of a sole run is the verdict of its command.
-    const isSole = runs.length === 1 && verdict === "holds";
-    const ending = json
-      ? linesOfProblems(judgement)
-      : isSole
-        ? linesOfUntestedCount(untested)
-        : linesOfVerdict(this.campaign);
-    if (isJudged && !this.#omitsVerdict) for (const line of ending) this.#say(line);
+    const lacksSituation =
+      failure === undefined && judgement.untested.some(({ kind, isRequired }) => kind === "situation" && isRequired);
+    const advice = failure === undefined && this.#warned.size === 0 ? (remarks?.advice ?? []) : [];
+    const notes = [
+      ...row("reached", reached.join(", ")),
+      ...row(
+        "problem",
+        lacksSituation && "the verdict needs each situation that applies; leave one out with --ignore NAME",
+      ),
+      ...[...(remarks?.warnings ?? []), this.#warningsText()].flatMap((text) => row("warning", text)),
+      ...advice.flatMap((text) => row("note", text)),
+    ];
+    const hasVerdict = isJudged && !this.#omitsVerdict;
+    const ending =
+      hasVerdict && !json
+        ? linesOfProgramEnding(this.campaign, { notes, page })
+        : [...notes, ...(hasVerdict ? linesOfProblems(judgement) : [])];
+    for (const line of shown(ending, this.#flags.verbose)) this.#say(line);
     this.#progress.clear();
     if (json && isJudged) this.#json.conclude("command", judgement, page);
     return isJudged ? exitCodeOfJudgement(judgement) : exitCodes.passed;
@@ -182,11 +179,11 @@ export class RunPrinter {
     return { message: `${message}${run.world === "real" ? caveat : ""}`, report };
   }
 
-  #printWarnings(): void {
+  #warningsText(): string {
     const { size } = this.#warned;
     const remedy =
       this.#flags.checks === undefined ? "; with --checks all, findings about the program fail the command" : "";
-    if (size > 0) this.#say(`warning  ${size} ${size === 1 ? "finding does" : "findings do"} not count${remedy}`);
+    return size === 0 ? "" : `${size} ${size === 1 ? "finding does" : "findings do"} not count${remedy}`;
   }
 
   #count(run: RunResult, selection: string, report: string | undefined): void {

@@ -7,7 +7,9 @@ import { join, resolve } from "node:path";
 import { shellWord } from "../../../core/text.ts";
 import { faultlineLine } from "../../../reports/command-line.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
-import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../../reports/explain/verdict.ts";
+import { linesOfRun } from "../../../reports/explain/run-text.ts";
+import { shown } from "../../../reports/explain/screen.ts";
+import { exitCodeOfVerdict, jsonOfRun } from "../../../reports/explain/verdict.ts";
 import { fileNameOf, RunDirectory } from "../../../reports/files/run-directory.ts";
 import { pathBesideFailures } from "../../../reports/files/run-path.ts";
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
@@ -162,7 +164,7 @@ function writeReport(
   report.writeVerdict(result);
   terminal.print(
     "stdout",
-    job.json ? [JSON.stringify(jsonOfRun(result, report.path))] : linesOfRun(result, report.path),
+    job.json ? [JSON.stringify(jsonOfRun(result, report.path))] : shown(linesOfRun(result, report.path)),
   );
   return result;
 }

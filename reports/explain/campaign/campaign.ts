@@ -1,12 +1,17 @@
 /*
  * The runs of one command with their judgement. All reports about several runs show this value.
  */
+
+import { assert } from "../../../core/index.ts";
+import { failsAsExpected } from "../../../scenarios/check/expected-violation.ts";
 import { type Judgement, judge, type Work } from "../../../scenarios/findings/judgement.ts";
+import { type Counts, sumCounts } from "../../../scenarios/findings/tally.ts";
 import { amountText, countText } from "../../html.ts";
-import type { ExplainedSummary } from "../explanation.ts";
+import { type ExplainedSummary, explanationOf } from "../explanation.ts";
+import { groupBy } from "../groups.ts";
 import { type Cause, causesOf, type ListedRun } from "./causes.ts";
 import { type Coverage, missedPoints } from "./coverage.ts";
-import type { RunTotals } from "./totals.ts";
+import { heldCountsOf, type RunTotals } from "./totals.ts";
 
 export interface CampaignRuns extends Omit<Work, "runs" | "missedPoints" | "points"> {
   readonly runs: readonly ListedRun[];
@@ -28,6 +33,29 @@ export const causesOfCampaign = ({ runs, judgement }: JudgedCampaign): Cause[] =
 /** The causes that fail the command. */
 export const failingCausesOf = (campaign: JudgedCampaign): Cause[] =>
   causesOfCampaign(campaign).filter(({ excuse }) => excuse === undefined);
+
+/** What the failed runs have shown, such as "lost write". */
+export const failureNamesOf = (campaign: JudgedCampaign): string[] => [
+  ...new Set(failingCausesOf(campaign).flatMap(({ example }) => explanationOf(example.summary)?.name ?? [])),
+];
+
+/** For each scenario that expects a violation: the first listed run that has it. */
+export const caughtRunsOf = ({ runs }: CampaignRuns): ListedRun[] =>
+  groupBy(
+    runs.filter(({ summary }) => failsAsExpected(summary)),
+    ({ summary }) => summary.scenario,
+  ).map(([, [first]]) => first);
+
+/** Describes such a run. */
+export function caughtText(run: ExplainedSummary): string {
+  const told = explanationOf(run);
+  assert(told !== undefined, "a run with its expected violation has an explanation");
+  return `${told.name}, which ${run.scenario} causes on purpose to show that the check ${told.check} can fail`;
+}
+
+/** For each check: the runs in which it held with evidence. The shards of earlier releases count only their listed runs. */
+export const heldRunsOf = ({ runs, unlisted = [] }: CampaignRuns): Counts =>
+  sumCounts([...runs.map(({ summary }) => heldCountsOf(summary)), ...unlisted.map(({ held = {} }) => held)]);
 
 /** For example "7 of 10 runs hold, 2 with known causes, 1 unknown". */
 export function tallyText({

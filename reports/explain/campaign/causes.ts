@@ -17,7 +17,6 @@ import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
 import { amountText, countText } from "../../html.ts";
 import { type ExplainedSummary, firstViolationOf } from "../explanation.ts";
 import { groupBy } from "../groups.ts";
-import { linesOfFinding, linesOfHarms } from "../verdict.ts";
 import { groupsOfCauses } from "./cause-groups.ts";
 import { originsOfSideEffects } from "./side-effects.ts";
 
@@ -38,6 +37,8 @@ export interface Cause {
   readonly harms: readonly string[];
   /** One text for each group that has joined it as a side effect. Even short reports name these, because each can be a second bug. */
   readonly sideEffects: readonly string[];
+  /** All its causes, with those that follow from them. To accept the entry, a user accepts each. */
+  readonly causes: readonly RunCause[];
   /** How many causes it groups, without those that only follow from them. */
   readonly signatures: number;
   /** A run without any fault has shown it. */
@@ -146,7 +147,19 @@ function toldTogether(own: readonly Found[], joined: readonly (readonly Found[])
   const needsNoFault = own.some(({ run }) => isViolatedWithoutFaults(run.summary));
   const harms = [...new Set(following), ...others];
   const sideEffects = joined.map(otherCauseText);
-  return { key, excuse, harms, sideEffects, signatures: byCause.size, needsNoFault, example, runs: [...runs.values()] };
+  const all = new Map(ofRuns.flat().map((it) => [it.cause, it]));
+  const causes = [...new Set([...byCause.keys(), ...following])].flatMap((name) => all.get(name) ?? []);
+  return {
+    key,
+    excuse,
+    causes,
+    harms,
+    sideEffects,
+    signatures: byCause.size,
+    needsNoFault,
+    example,
+    runs: [...runs.values()],
+  };
 }
 
 /** Describes a further cause or group of an entry. Its number of runs and its shrunk result help the reader to see a second bug. */
@@ -220,20 +233,4 @@ export function seedsText(runs: readonly ListedRun[]): string {
   );
   const more = runs.length > seedsShownMax ? [`and ${countText(runs.length - seedsShownMax)} more`] : [];
   return [...seeds, ...more].join("; ");
-}
-
-/** The example in full, and the seeds of the other runs. An excused cause has one line. */
-export function linesOfCause({ example, runs, excuse, harms }: Cause): string[] {
-  if (excuse !== undefined)
-    return [`excused  ${excuse}: ${areAtPoints(runs) ? amountText(runs.length, "run") : seedsText(runs)}`];
-  const others = runs.filter((run) => run !== example);
-  const count = others.length === 1 ? "1 more run fails" : `${countText(others.length)} more runs fail`;
-  const ofOthers = areAtPoints(others)
-    ? `  also     ${count} in this way`
-    : `  seeds    ${count} in this way: ${seedsText(others)}`;
-  return [
-    ...linesOfFinding(example.summary, example.directory),
-    ...linesOfHarms(harms),
-    ...(others.length === 0 ? [] : [ofOthers]),
-  ];
 }

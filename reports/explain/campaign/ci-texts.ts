@@ -7,11 +7,15 @@ import { createHash } from "node:crypto";
 import { toolVersion } from "../../../scenarios/version.ts";
 import { codeBlock, markdownText } from "../../markdown.ts";
 import { linesOfAccount } from "../account-text.ts";
+import { linesOfDoubts } from "../doubt-text.ts";
 import { explanationOf, shortened } from "../explanation.ts";
+import { linesOfHeld } from "../held-text.ts";
 import { repeatLine } from "../repeat-line.ts";
-import { linesOfUntested } from "../untested-text.ts";
-import { causesOfCampaign, failingCausesOf, type JudgedCampaign, tallyText } from "./campaign.ts";
-import { type Cause, causesOf, linesOfCause, runsAndSignaturesText } from "./causes.ts";
+import { shown } from "../screen.ts";
+import { linesOfGaps } from "../untested-text.ts";
+import { causesOfCampaign, failingCausesOf, heldRunsOf, type JudgedCampaign, tallyText } from "./campaign.ts";
+import { type Cause, causesOf, runsAndSignaturesText } from "./causes.ts";
+import { linesOfCause } from "./entry-text.ts";
 
 /** GitHub shows ten errors of a step, and a summary of at most 1 MiB. */
 const causesShownMax = 10;
@@ -31,13 +35,21 @@ function noticeOf({ example: { summary }, runs, signatures }: Cause): Notice {
 
 /** The summary of a job: the totals, then each cause with its sentence, its repeat command and its steps. */
 export function markdownOf(campaign: JudgedCampaign): string {
-  const { problems, untested, account } = campaign.judgement;
-  const tried = [...linesOfAccount(account), ...linesOfUntested(untested)];
+  const { problems, verdict, account } = campaign.judgement;
+  const tried = shown(
+    [
+      ...linesOfHeld(heldRunsOf(campaign)),
+      ...linesOfAccount(account, verdict),
+      ...linesOfGaps(campaign.judgement, campaign),
+      ...linesOfDoubts(campaign.judgement),
+    ],
+    true,
+  );
   const causes = causesOfCampaign(campaign);
   const sections = causes.slice(0, causesShownMax).map((cause) => {
     const { title, sentence, repeat } = noticeOf(cause);
     const { excuse } = cause;
-    const steps = `<details><summary>Steps and seeds</summary>\n\n${codeBlock(linesOfCause(cause).join("\n"))}\n\n</details>`;
+    const steps = `<details><summary>Steps and seeds</summary>\n\n${codeBlock(shown(linesOfCause(cause), true).join("\n"))}\n\n</details>`;
     const note = excuse === undefined ? [] : [`**Excused:** ${markdownText(excuse)}`];
     const sideEffects = cause.sideEffects.map((it) => `**Possible side effect:** ${markdownText(it)}`);
     return [

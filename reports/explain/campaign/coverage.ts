@@ -4,6 +4,7 @@
 import { counted } from "../../../core/text.ts";
 import { sumOfStates, type TriedPoints } from "../../../scenarios/findings/account.ts";
 import { amountText, durationText } from "../../html.ts";
+import { details, type Line, row } from "../screen.ts";
 
 export interface Coverage {
   /** Only the search of a folder has them. */
@@ -86,7 +87,7 @@ export const limitsText = ({ limits }: Coverage): string =>
 export const lossUndoneText = (runs: number): string =>
   `${amountText(runs, "run")} gave a member its lost state back, because no answer revealed the loss`;
 
-export function linesOfCoverage(coverage: Coverage): readonly string[] {
+export function linesOfCoverage(coverage: Coverage): readonly Line[] {
   const { scopes, points, lossUndoneRuns = 0 } = coverage;
   const areAssertions = points.every(({ meaning }) => meaning === assertionMeaning);
   const never = points.filter(({ runs }) => runs === 0).map(({ name }) => name);
@@ -98,7 +99,9 @@ export function linesOfCoverage(coverage: Coverage): readonly string[] {
     ...(lossUndoneRuns > 0 ? [`undone   ${lossUndoneText(lossUndoneRuns)}`] : []),
     ...(points.length === 0
       ? []
-      : [areAssertions ? `met      ${amountText(points.length, "assertion")}` : `points   ${reached}`]),
+      : areAssertions
+        ? row("met", amountText(points.length, "assertion"))
+        : details(row("points", reached))),
   ];
 }
 

@@ -7,9 +7,10 @@ import { failsAsExpected, passes } from "../../../scenarios/check/expected-viola
 import { testedNamesOf } from "../../../scenarios/check/verdict.ts";
 import type { CountedRuns } from "../../../scenarios/findings/judgement.ts";
 import { type TalliedRun, tallyOfRun } from "../../../scenarios/findings/run-tally.ts";
-import { emptyTally, sumTallies } from "../../../scenarios/findings/tally.ts";
+import { type Counts, countsOf, emptyTally, sumCounts, sumTallies } from "../../../scenarios/findings/tally.ts";
 import { sumUntested } from "../../../scenarios/findings/untested.ts";
 import type { RunSummary } from "../../../scenarios/run.ts";
+import { heldChecksOf } from "../held-text.ts";
 
 /** Passed runs that all shards of a campaign list together. Failed runs are always listed. */
 export const listedRunsMax = 10_000;
@@ -18,7 +19,13 @@ export const listedRunsMax = 10_000;
 export interface RunTotals extends CountedRuns {
   readonly operations: number;
   readonly wallMs: number;
+  /** For each check: the runs in which it held with evidence. Absent in the shards of earlier releases. */
+  readonly held?: Counts;
 }
+
+/** Counts each check that held in this run once. */
+export const heldCountsOf = ({ checks }: Pick<RunSummary, "checks">): Counts =>
+  countsOf(heldChecksOf(checks).map(({ name }) => name));
 
 export const runsIn = (totals: readonly RunTotals[]): number => totals.reduce((sum, { runs }) => sum + runs, 0);
 
@@ -55,6 +62,7 @@ export class RunCounter {
       operations = 0,
       wallMs = 0,
       testedChecks = [],
+      held = {},
       untested = [],
       tally = emptyTally,
     } = this.#totals.get(scenario) ?? {};
@@ -64,6 +72,7 @@ export class RunCounter {
       ...{ scenario, runs: runs + 1, operations: operations + run.operations, wallMs: wallMs + run.wallMs },
       ...((expected > 0 || failsAsExpected(run)) && { expected: expected + Number(failsAsExpected(run)) }),
       tally: added?.runs ? sumTallies([tally, added]) : tally,
+      held: sumCounts([held, heldCountsOf(run)]),
       testedChecks: [...testedChecks, ...newlyTested],
       untested: run.untested?.length ? sumUntested([...untested, ...run.untested]) : untested,
     });

@@ -29,9 +29,15 @@ const dense = {
   settleMs: 500,
 } satisfies Partial<Scenario>;
 
+const cluster: Scenario["cluster"] = {
+  voters: 3,
+  swarm: false,
+  config: { tickMs: 50, snapshotEntries: 100, snapshotCatchUpEntries: 20 },
+};
+
 /** Each fault lasts longer than the other members need for an election. */
 const repeating = (generate: FaultClass["generate"]): Partial<Scenario> => ({
-  cluster: { voters: 3, swarm: false, config: { tickMs: 50, snapshotEntries: 100, snapshotCatchUpEntries: 20 } },
+  cluster,
   faults: inSuccession([{ name: "leader", generate }], {
     quietMs: { min: 700, max: 1_000 },
     lengthMs: { min: 1_100, max: 1_400 },
@@ -49,5 +55,6 @@ export const tourScenarios: readonly Scenario[] = [
     ...dense,
     ...repeating(({ fromMs, untilMs }) => [at(fromMs).isolate("leader"), at(untilMs).healNetwork()]),
   },
-  { ...staleSnapshotRestored, ...dense },
+  // A real member has no flags for the limits of appends that the simulated scenario sets.
+  { ...staleSnapshotRestored, ...dense, cluster },
 ];

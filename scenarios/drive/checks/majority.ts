@@ -64,7 +64,7 @@ export class MajorityAudit implements Observer {
     if (this.#gap !== undefined) return { ...conclusion, gaps: [this.#gap] };
     if (!this.#world.server.needsOnlyMajority || conclusion.type === "violated") return conclusion;
     if (this.#passed.some((period) => lacksLeader(period, history))) return { ...conclusion, parts: ["failover"] };
-    const reason = "no leader was away long enough for the check majority to demand a write without it; search longer";
+    const reason = "no leader was away long enough for the check majority to demand a write without it";
     return { ...conclusion, gaps: [{ kind: "check", name: "failover", reason }] };
   }
 

@@ -124,7 +124,7 @@ function observerOf<Needed extends keyof Means>(
     assert(lack !== undefined, "a world gives the reason for each of the means that it lacks");
     return lack.doesNotApply ? { conclude: () => notApplicable(lack.lack) } : absent(lack.lack);
   }
-  if (isAudit && !audits.includes(name)) return absent("only some runs of a search have this check; search longer");
+  if (isAudit && !audits.includes(name)) return absent("only some runs of a search have this check");
   return begin({ ...run, ...offers });
 }
 

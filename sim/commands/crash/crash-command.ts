@@ -66,6 +66,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(flag("--out", "(default: a new temporary directory)"));
   for (const name of ["--search-s", "--search-runs", "--seed", "--seeds", "--jobs", "--accepted", "--json"] as const)
     program.addOption(flag(name));
+  program.addOption(flag("--verbose"));
   for (const name of ["--verify", "--no-shrink"] as const) program.addOption(flag(name).hideHelp());
   return runVerb(program.addHelpText("after", help), argv, async (words: readonly string[], flags: Flags) => {
     const folder = generateFolder(words, flags);

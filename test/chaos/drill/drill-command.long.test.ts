@@ -95,7 +95,7 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
   const withNamespaces =
     (target: string, wrap = (command: readonly string[]) => command) =>
     async (plan: Plan) => {
-      const args = ["--plan", planFile(plan), "--target", target, "--network", "netns", "--json"];
+      const args = ["--plan", planFile(plan), "--target", target, "--network", "netns", "--json", "--verbose"];
       const { code, stdout, stderr } = await begin(wrap(drillCommand(...args, "--out", join(directory, "out")))).ended;
       if (stdout === "") throw new Error(stderr);
       const json: { verdict: string; network: string; run: string; faults: FaultRow[] } = JSON.parse(stdout);
@@ -203,7 +203,7 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
     const hidden = "for nft in /usr/sbin/nft /sbin/nft; do [ ! -e $nft ] || mount --bind /dev/null $nft; done";
     const plan = patientPlanOf({ voters: 1, faults: [now.isolate("n1")], safetyMs: 100 });
     const { stderr, faults } = await withNamespaces("faultline", (command) => inside(hidden, command))(plan);
-    expect(stderr).toContain("--network netns: kill, pause, clog,");
+    expect(stderr).toContain("--network netns: kill, pause, clogLinks,");
     expect(faults[0]).toMatchObject({
       fault: "isolate",
       result: "skipped",

@@ -67,7 +67,7 @@ test("a drill kills and restarts a member, holds, and writes its page", async ()
   const out = join(directory, "out");
   const plan = patientPlanOf({ voters: 1, faults: [at(200).kill("n1"), at(250).restart("n1")], safetyMs: 300 });
   const { code, stdout, stderr } = await drill("--plan", planFile(plan), "--out", out);
-  expect(stdout, stderr).toMatch(/^holds +steady seed 11 on faultline/);
+  expect(stdout, stderr).toMatch(/^holds +steady seed 11 on faultline/m);
   expect(code).toBe(0);
   const run = join(out, "steady-11-faultline");
   expect(faultsIn(runIn(run))).toMatchObject(

@@ -16,7 +16,14 @@ import { createFolders, directory, drill, nothingIsLeft, planFile, temporary } f
 import { whyNoNamespaces } from "./namespaces/why.ts";
 
 async function drilled(target: string, ...flags: readonly string[]) {
-  const { code, stdout, stderr } = await drill("--target", target, "--out", join(directory, "out"), ...flags);
+  const { code, stdout, stderr } = await drill(
+    "--verbose",
+    "--target",
+    target,
+    "--out",
+    join(directory, "out"),
+    ...flags,
+  );
   nothingIsLeft();
   return { code, text: stdout + stderr };
 }

@@ -51,10 +51,11 @@ test.skipIf(whyNoStockEtcd !== undefined)(
   async () => {
     writeScenario();
     const first = await faultline(`${search} --target etcd --excuse known --shrink-s 2`);
-    expect(first.stdout).toContain("new      watch: watch-progress-early");
+    expect(first.stdout).toContain("cause    watch: watch-progress-early");
     expect(first.stdout).toMatch(/repeats {2}([1-5]) of \1 times?$/m);
     expect(first.code).toBe(1);
-    const [, page = ""] = /^cause {4}watch: watch-progress-early.*\n {2}page {5}(\S+)/m.exec(first.stdout) ?? [];
+    const [, page = ""] =
+      /^ {2}cause {4}watch: watch-progress-early.*\n(?: .*\n)*? {2}page {5}(\S+)/m.exec(first.stdout) ?? [];
     expect(readFileSync(join(directory, page), "utf8")).toContain("watch-progress-early");
     const [name = ""] = readdirSync(join(directory, "known"));
     expect(readdirSync(join(directory, "known", name))).toEqual(["cause.json", "plan.json"]);
@@ -74,7 +75,7 @@ test.skipIf(whyNoStockEtcd !== undefined)("with --no-keep-going, a search ends a
   writeScenario();
   const endless = search.replace("--search-s 1", "--search-s 1000000");
   const { code, stdout } = await faultline(`${endless} --target etcd --no-keep-going --no-shrink`);
-  expect([code, stdout]).toEqual([1, expect.stringContaining("new      watch: watch-progress-early")]);
+  expect([code, stdout]).toEqual([1, expect.stringContaining("cause    watch: watch-progress-early")]);
 });
 
 test.skipIf(whyNoStockEtcd !== undefined)(
@@ -83,7 +84,7 @@ test.skipIf(whyNoStockEtcd !== undefined)(
     writeScenario();
     const drill = "drill --from future.ts --seed 1 --target etcd --excuse known --out out";
     const cause = "watch: watch-progress-early";
-    expect(await faultline(drill)).toMatchObject({ code: 1, stdout: expect.stringContaining(`new      ${cause}`) });
+    expect(await faultline(drill)).toMatchObject({ code: 1, stdout: expect.stringContaining(`cause    ${cause}`) });
     expect(await faultline(drill)).toMatchObject({ code: 0, stdout: expect.stringContaining(`known cause: ${cause}`) });
     const textOf = (file: string): string => readFileSync(join(directory, "out", "future-1-etcd-2", file), "utf8");
     expect(textOf("junit.xml")).not.toContain("<failure");

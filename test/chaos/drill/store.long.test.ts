@@ -104,7 +104,7 @@ test.each([
   ["makes a mistake", "map.put();", 2, /s\.ts:\d+:\d+: write: .*not a function/],
 ])("the run of a file that %s is unknown", async (_case, failure, code, message) => {
   const files = { ...killed, "s.ts": failingAfterRestart(failure) };
-  const result = await drill("--from faults.ts --target s.ts --json", files);
+  const result = await drill("--from faults.ts --target s.ts --json --verbose", files);
   expect(result).toMatchObject({ code, stderr: expect.stringMatching(message) });
   expect(JSON.parse(result.stdout)).toMatchObject({ verdict: "unknown" });
   expect(result.stderr).toMatch(/^faults supported .*: kill, pause.*\n(?! )/m);

@@ -74,7 +74,7 @@ test("a fault between the last call of a command and its end does not count", as
   const script = `${once}; touch called; until [ -e compacted ]; do sleep 0.1; done`;
   const { code, stdout } = await start(options, ["sh", "-c", script]).ended;
   expect(stdout).toMatch(
-    /, 0 faults\n.*fault compact: it began after the program's last call.*^unknown +faults were requested/ms,
+    /, 0 faults\n.*fault compact: it began after the program's last call.*^problem +faults were requested.*^unknown /ms,
   );
   expect(code).toBe(1);
 });

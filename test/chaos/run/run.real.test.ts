@@ -38,7 +38,9 @@ test("a command that ends before its first fault has no verdict", async () => {
   // These faults wait for calls on keys and leases.
   const options = ["--members", "1", "--seed", "1", "--faults", "criticalMoments"];
   const { code, stdout } = await start(options, [node, "-e", "fetch('{endpoint}/version')"]).ended;
-  expect(stdout).toMatch(/^unknown +faults were requested, but no seed made one; the program must run longer$/m);
+  expect(stdout).toMatch(
+    /^problem +faults were requested, but no seed made one; the program must run longer\nunknown /m,
+  );
   expect(code).toBe(1);
 });
 
@@ -64,7 +66,7 @@ test.each(["SIGINT", "SIGKILL"] as const)("no instance is left after %s", async 
   expect(child.signalCode ?? child.exitCode).toBe(signal === "SIGINT" ? 130 : signal);
   await waitUntil(() => !pids().some(isAlive), "the end of the instance");
   if (signal === "SIGKILL") return;
-  expect(stdout).toMatch(/^unknown +the command was interrupted after 0 runs$/m);
+  expect(stdout).toMatch(/^problem +the command was interrupted after 0 runs\nunknown /m);
   expect(readdirSync(join(cwd, "out"))).toEqual([]);
 });
 

@@ -23,9 +23,11 @@ const aimed = [
 test("with --checks, a service that never registers again fails in the situation that lets its lease expire", async () => {
   const { code, stdout, stderr } = await start([...aimed, "--checks", "all"], [node, "register.mjs"]).ended;
   expect(stdout).toMatch(
-    /^holds .* baseline run .*\nviolated .* situation holder-cut-off .*\nreached +holder-cut-off\nfaults .*\ncalls .*\nviolated 2 runs, 1 failed\ncause .*\n {2}page .*\nuntested [^\n]*\n$/,
+    /^holds .* baseline run .*\nviolated .* situation holder-cut-off .*\nfaults .*\nreached +holder-cut-off\nviolated 2 runs, 1 failed: .*\nreport .*\n$/,
   );
-  expect(stderr).toMatch(/^leased-key-lost: instance 1 lost "svc\/1".*with 1 fault:.*FAULTLINE_SEED=holder-cut-off /ms);
+  expect(stderr).toMatch(
+    /^failure +leased-key-lost: instance 1 lost "svc\/1".*with 1 fault:.*FAULTLINE_SEED=holder-cut-off /ms,
+  );
   const [, page = ""] = /^report +(.*)/m.exec(stderr) ?? [];
   expect(readFileSync(page, "utf8")).toMatch(/<title>.* · situation holder-cut-off · /);
   expect(code).toBe(1);
@@ -43,12 +45,12 @@ test("with --checks, a server that ends with exit code 0 after a fault has faile
   const options = [...aimed, "--checks", "all", "--recover-s", "200"];
   const { code, stderr } = await start(options, [node, "register.mjs", "ends"], { FAULTLINE_SEED: "holder-cut-off" })
     .ended;
-  expect(stderr).toMatch(/^instance 1 ended with exit code 0; .* give --restart/m);
+  expect(stderr).toMatch(/^failure +instance 1 ended with exit code 0; .* give --restart/m);
   expect(code).toBe(1);
 });
 
 test("a calm run that has missed the leased key of the seeds is repeated", async () => {
-  const options = [...aimed, "--checks", "all", "--ignore", "holder-cut-off"];
+  const options = [...aimed, "--checks", "all", "--ignore", "holder-cut-off", "--verbose"];
   const script = `if mkdir first; then ${once}; echo registered; sleep 600; else '${node}' register.mjs; fi`;
   const { stdout, stderr } = await start(options, ["sh", "-c", script]).ended;
   expect(stderr).toMatch(/^note +the seeds had leased keys, but the baseline run had none/m);
@@ -133,7 +135,7 @@ test("a client that is cut off gets no answer to its pings", async () => {
 test("shrinking does not take the failure of --then for that of an instance", async () => {
   const options = ["--members", "1", "--seed", "1", "--faults", "lostReplies", "--server", "--then", "false"];
   const { stderr } = await start([...options, "--faults-s", "5"], [node, "gives-up.mjs"]).ended;
-  expect(stderr).toMatch(/\n\ninstance 1 ended with exit code 5.*1 fault/s);
+  expect(stderr).toMatch(/\n\nfailure +instance 1 ended with exit code 5.*1 fault/s);
 });
 
 test("--jobs runs seeds at the same time, and leaves no logs", async () => {

@@ -23,6 +23,6 @@ export function runbookCommand(): {
 /** Expects that the command ends with the verdict "holds". */
 export async function passes(...args: string[]): Promise<void> {
   const { exitCode, stdout, stderr } = await runbookCommand().runbook(...args, "--seed=1", "--keep=0");
-  expect(stdout, `${stderr}${stdout}`).toMatch(/^holds /);
+  expect(stdout, `${stderr}${stdout}`).toMatch(/^holds /m);
   expect(exitCode).toBe(0);
 }

@@ -43,7 +43,7 @@ exec ${process.execPath} ${builtProgram} etcdctl --command-timeout=120s "$@"
 
   const continued = await runbook("--continue", kept);
   expect(continued.stderr).toBe(" 15. Read the key through m3\n");
-  expect(continued.stdout).toMatch(/^holds +runbook-new-cluster-systemd seed 1 on faultline/);
+  expect(continued.stdout).toMatch(/^holds +runbook-new-cluster-systemd seed 1 on faultline/m);
   expect([continued.exitCode, existsSync(kept)]).toEqual([0, false]);
   const report = join(directory, "reports/out/runbook-new-cluster-systemd-1-faultline");
   expect(await printedBy(() => runReports(["check", report]))).toMatchObject({ code: 0 });

@@ -46,7 +46,18 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
   ])("a command on %j ends with %i", (settings, code, line) => {
     const file = `import { at, scenario } from "faultline";
       export default scenario({ name: "kill", durationMs: 8000, faults: [at(7000).kill("n1"), at(7100).restart("n1")] });`;
-    const args = ["sim", "--from", "./kill.ts", "--seed", "1", "--jobs", "1", "--target", targetOf(settings)];
+    const args = [
+      "sim",
+      "--verbose",
+      "--from",
+      "./kill.ts",
+      "--seed",
+      "1",
+      "--jobs",
+      "1",
+      "--target",
+      targetOf(settings),
+    ];
     const { status, stdout, stderr } = faultline(args, { "kill.ts": file });
     expect([stdout + stderr, status]).toEqual([expect.stringMatching(line), code]);
   });

@@ -92,7 +92,12 @@ test("the table has each flag that a target can read", async () => {
     "--shrink-s",
     "--no-shrink",
   ];
-  expect(await unusedFlagsOf(command, [...commandsOf().flat(), probe])).toEqual(["--target", ...ofCampaign, "--plan"]);
+  expect(await unusedFlagsOf(command, [...commandsOf().flat(), probe])).toEqual([
+    "--target",
+    ...ofCampaign,
+    "--plan",
+    "--verbose",
+  ]);
 });
 
 test.for(kinds)("each flag works or is refused on %s", { timeout: 900_000 }, async (kind) => {

@@ -51,6 +51,7 @@ const allBut = (...others: Kind[]): Kind[] => kinds.filter((kind) => !others.inc
 const folders: Kind[] = ["folder", "services"];
 
 const json = { flag: "--json", shows: /^\{.*"seed":\d/m };
+const verbose = { flag: "--verbose", shows: /^(?:calls|commands|held|untested|tested .*commands) /m };
 const out = { flag: "--out DIR/out", in: "report.html", shows: /violated/ };
 const noShrink = { flag: "--no-shrink", in: "shrunk.json", shows: /^$/ };
 const shrinkRuns = { flag: "--shrink-runs 3", in: "shrunk.json", shows: /faultline-plan/ };
@@ -71,13 +72,13 @@ const ofSim: Commands = [
       shows: /real processes (?:broke|did not)|no drill ran/,
     },
     { flag: "--excuse DIR/excused", in: "cause.json", shows: /faultline-cause/ },
-    ...[shrinkRuns, out, json],
+    ...[shrinkRuns, out, json, verbose],
   ],
   [
     { flag: "--search-s 60", shows: /a search of 60 s/ },
     { flag: "--no-keep-going", shows: /^violated \d+ runs?, 1 failed/m },
     { flag: "--verify", shows: /--verify/ },
-    { flag: "--accepted DIR/accepted", shows: /^accept /m },
+    { flag: "--accepted DIR/accepted", shows: /^ {2}accept /m },
     { flag: "--known DIR/known", shows: /\/known\/\S+/ },
     ...[noShrink, withoutInvariants, out],
   ],
@@ -93,7 +94,7 @@ const ofSim: Commands = [
 
 const ofReplay: Commands = [
   [{ flag: "--verify", in: "verdict.json", shows: /"repeatable"/ }, recorded, withoutInvariants, noShrink, out, json],
-  [shrinkRuns, out],
+  [shrinkRuns, out, verbose],
   [shrinkS, out],
   [{ flag: "--trace", shows: /^(?:start\+)?[\d.]+ ms /m }],
   [
@@ -116,7 +117,7 @@ const debuggingOf = (node: string): readonly FlagUse<Kind>[] => [
 
 const ofShrink: Commands = [
   [{ flag: "--shrink-runs 1", shows: /after [0-2] tr/ }, recorded, withoutInvariants, json],
-  [{ flag: "--shrink-s 1", shows: /before, \d+ after/ }],
+  [{ flag: "--shrink-s 1", shows: /before, \d+ after/ }, verbose],
 ];
 
 test("the tables have each flag whose effect could depend on the kind of target", async () => {

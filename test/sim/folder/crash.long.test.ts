@@ -43,8 +43,8 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
       1,
       /file-damaged: a, after a disk error/,
     ],
-    [`${stamp}; [ $(date +%m) = 01 ] || { sleep 8 & }`, noPowerLoss, 1, /unknown commands: a has another result/],
-    [`[ $(date +%m) = 01 ] || exit 1; ${stamp}`, noPowerLoss, 1, /unknown commands: a has another result/],
+    [`${stamp}; [ $(date +%m) = 01 ] || { sleep 8 & }`, noPowerLoss, 1, /unknown +commands: a has another result/],
+    [`[ $(date +%m) = 01 ] || exit 1; ${stamp}`, noPowerLoss, 1, /unknown +commands: a has another result/],
     [stamp, noPowerLoss, 0, /^holds/m],
     ["(sleep 6; echo new) >a &", [], 1, /work \(sh, sleep\) still runs .* contents of the files are unknown/],
     ["(sleep 7; sed -i s/o/xx/ a) & sed -i s/o/x/ b", [], 1, /new contents of the files are unknown/],
@@ -81,8 +81,8 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     const cwd = temporaryFolder({ ".gitignore": "build\nbig\n.env", ".env": "old", "build/x": "old", big: "", script });
     truncateSync(join(cwd, "big"), 200e6);
     const { text } = crashIn(cwd, [...onlyKills, "--keep", "kept", "--", "sh", "script", ".env"]);
-    expect(text).toMatch(/disk error: \.env$[\s\S]*untested.*build\/x/m);
-    expect(faultlineIn(cwd, ["sim", "--jobs", "1", "--target", "./kept"]).text).toContain(
+    expect(text).toMatch(/untested.*build\/x[\s\S]*disk error: \.env$/m);
+    expect(faultlineIn(cwd, ["sim", "--verbose", "--jobs", "1", "--target", "./kept"]).text).toContain(
       "file-damaged: .env, after a kill",
     );
   });

@@ -53,7 +53,7 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     const script = facts.map((fact) => `[ ${fact} ]`).join(";");
     expect(crashIn(folder, ["--out", "o", "--", "sh", "-exc", script])).toEqual({
       status: 1,
-      text: expect.stringContaining("unknown commands: the command changes no file"),
+      text: expect.stringContaining("unknown  commands: the command changes no file"),
     });
   });
 

@@ -17,5 +17,6 @@ export function faultlineIn(cwd: string, words: readonly string[]) {
   return { status, text: stderr + stdout };
 }
 
-/** The same for `faultline crash`. */
-export const crashIn = (cwd: string, words: readonly string[]) => faultlineIn(cwd, ["crash", "--jobs", "1", ...words]);
+/** The same for `faultline crash`, with the signatures of its failures. */
+export const crashIn = (cwd: string, words: readonly string[]) =>
+  faultlineIn(cwd, ["crash", "--verbose", "--jobs", "1", ...words]);

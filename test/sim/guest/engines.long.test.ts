@@ -25,6 +25,9 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
 
   test.for(engines)("%s loses writes without a sync", async (engine) => {
     const { code, stderr } = await simulate(engine, "no-sync");
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/violated durable: \d+ acknowledged writes were lost/)]);
+    expect([code, stderr]).toEqual([
+      1,
+      expect.stringMatching(/\d+ acknowledged writes were lost\n {2}violated durable/),
+    ]);
   });
 });

@@ -5,7 +5,9 @@ import { chmodSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { Progress } from "../../../reports/cli/command.ts";
-import { causesOf, linesOfCause } from "../../../reports/explain/campaign/causes.ts";
+import { causesOf } from "../../../reports/explain/campaign/causes.ts";
+import { linesOfCause } from "../../../reports/explain/campaign/entry-text.ts";
+import { shown } from "../../../reports/explain/screen.ts";
 import { readShrunk, summaryOf, writeShrunk } from "../../../reports/files/run-directory.ts";
 import { resultOf } from "../../../scenarios/check/verdict.ts";
 import { focusedOn } from "../../../scenarios/findings/causes.ts";
@@ -60,9 +62,9 @@ test("the shrinking and the drill of a run are told only for the cause that they
   const drill = { attempts: 1, isShown: true, directory: "drill", skipped: [] };
   const summary = { ...summaryOf(run), drill, shrinking: { parts: 1, partsBefore: 9 } };
   const told = causesOf([{ summary, directory: "out" }]).map((cause) =>
-    linesOfCause(cause).flatMap((line) => /^ {2}(shrunk|drill)/.exec(line)?.[1] ?? []),
+    shown(linesOfCause(cause)).flatMap((line) => /^ {2}(shrunk|drill)/.exec(line)?.[1] ?? []),
   );
-  expect(told).toEqual([["shrunk", "drill"], []]);
+  expect(told).toEqual([["drill", "shrunk"], []]);
 });
 
 test("a cache that was deleted during a search is an error of the user, not of the scenario", async () => {

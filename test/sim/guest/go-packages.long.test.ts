@@ -44,7 +44,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     expect(stdout.match(/^violated \D.*/gm)).toEqual([
       expect.stringContaining("situation holder-cut-off+holder-cut-off"),
     ]);
-    expect(stderr).toMatch(/^leased-key-lost: .*FAULTLINE_SEED=holder-cut-off\+holder-cut-off /ms);
+    expect(stderr).toMatch(/^failure +leased-key-lost: .*FAULTLINE_SEED=holder-cut-off\+holder-cut-off /ms);
     expect(code).toBe(1);
   });
 

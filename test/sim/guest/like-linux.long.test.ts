@@ -78,7 +78,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
       "poll_linux_test.go": testFile("Poll", "syscall.EpollCreate(1)", '"syscall"'),
     });
     vi.stubEnv("GOFLAGS", "-race");
-    const strict = await runIn(folder, [], folder);
+    const strict = await runIn(folder, ["--verbose"], folder);
     expect(strict.stdout).toMatch(/^unknown .*^untested file \S*poll_linux_test\.go: Linux compiles it/ms);
     expect(strict.stdout).toMatch(/^untested test TestSkips: /m);
     expect(strict.stdout).toMatch(/^untested flag: .*-race/m);

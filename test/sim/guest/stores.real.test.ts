@@ -49,7 +49,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     const flags = ["--seeds", "6", "--jobs", "1", "--shrink-runs", "5", "--drills", "0", "--out", out];
     const { code, stderr } = await faultline(["sim", ...flags, "--target", `${file}:server=no-sync`]);
     expect([code, stderr]).toEqual([1, expect.stringContaining("lost")]);
-    const directory = /report +(\S+)\/report\.html/.exec(stderr)?.[1] ?? "";
+    const directory = /page +(\S+)\/report\.html/.exec(stderr)?.[1] ?? "";
     expect(readFileSync(join(directory, "members/n1.log"), "utf8")).toContain("serving");
     const stopped = await faultline([
       "replay",

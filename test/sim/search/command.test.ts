@@ -55,7 +55,7 @@ test.each([
 });
 
 test("a campaign mixes the scopes and reports its coverage, and still gives one result for each seed", async () => {
-  const { code, runs, stderr } = await faultline("sim --seeds 2 --jobs 1 --json --points");
+  const { code, runs, stderr } = await faultline("sim --seeds 2 --jobs 1 --json --points --verbose");
   expect([code, runs.length]).toEqual([0, 2]);
   expect(stderr).toMatch(/^holds +2 runs, 0 failed/m);
   expect(stderr).toMatch(/^scopes +raft 20 runs .*store 20 runs .*server 20 runs .*cluster 2 runs/m);
@@ -81,7 +81,7 @@ test("shards of a search leave their interesting runs for each other, and can be
     faultline(`sim --scope raft --search-s 1 --jobs 1 --shard ${index}/2 --known ${known} --out ${out}`);
   expect([await shard(1), await shard(2)]).toMatchObject([{ code: 0 }, { code: 0 }]);
   expect(readdirSync(known).sort().join(" ")).toMatch(/^corpus-1-\w+\.json corpus-2-\w+\.json$/);
-  expect(await printedBy(() => run(["merge", out, "--out", out]))).toMatchObject({
+  expect(await printedBy(() => run(["merge", out, "--out", out, "--verbose"]))).toMatchObject({
     code: 0,
     stdout: expect.stringMatching(/^points +[1-9].*^holds /ms),
   });

@@ -1,0 +1,34 @@
+/*
+ * One entry of a campaign in a terminal: its example in full, and one line for its other runs.
+ */
+import type { RunCause } from "../../../scenarios/run.ts";
+import { amountText } from "../../html.ts";
+import { linesOfFinding, linesOfHarms } from "../failure-text.ts";
+import { details, type Line, row } from "../screen.ts";
+import { areAtPoints, type Cause, runsText, seedsText } from "./causes.ts";
+
+/** An excused entry has one line. */
+export function linesOfCause(entry: Cause): Line[] {
+  const { example, runs, excuse, harms, sideEffects } = entry;
+  if (excuse !== undefined)
+    return row("excused", `${excuse}: ${areAtPoints(runs) ? amountText(runs.length, "run") : seedsText(runs)}`);
+  const twins = twinsOf(entry);
+  const triggers = [...new Set(twins.map(({ trigger }) => trigger))].join(", ").replaceAll(", after ", ", ");
+  const seeds = areAtPoints(runs) ? "" : `: ${seedsText([example, ...runs.filter((run) => run !== example)])}`;
+  const others = harms.filter((harm) => !sideEffects.includes(harm));
+  const isTwin = (harm: string): boolean => twins.some(({ cause }) => harm.startsWith(cause));
+  return linesOfFinding(example.summary, example.directory, [
+    ...sideEffects.flatMap((text) => row("with", text)),
+    ...linesOfHarms(others.filter((harm) => !isTwin(harm))),
+    ...details(others.filter(isTwin).flatMap((harm) => row("with", harm))),
+    ...row("seen", `in ${runsText(entry)}${seeds}${triggers && `; also ${triggers}`}`),
+  ]);
+}
+
+/** The causes that have the message of the example, after other faults. */
+function twinsOf({ example, causes }: Cause): RunCause[] {
+  const [own] = example.summary.causes ?? [];
+  if (own?.trigger === undefined) return [];
+  const messageOf = ({ cause, trigger }: RunCause): string => cause.replace(`, ${trigger}`, "");
+  return causes.filter((it) => it.cause !== own.cause && messageOf(it) === messageOf(own));
+}

@@ -1,0 +1,128 @@
+/*
+ * One failure in a terminal: its name, its message, its steps, and the command that repeats those steps.
+ */
+import { failsAsExpected } from "../../scenarios/check/expected-violation.ts";
+import type { CheckResult } from "../../scenarios/check/verdict.ts";
+import { harmsOf, shrunkCauseOf, toldCausesOf } from "../../scenarios/findings/causes.ts";
+import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
+import { faultlineLine } from "../command-line.ts";
+import { amountText, countText } from "../html.ts";
+import { drillTrialText } from "./drill-trial.ts";
+import {
+  type ExplainableRun,
+  type Explanation,
+  explanationOf,
+  extraLegend,
+  firstViolationOf,
+  linesOfSteps,
+  shortened,
+} from "./explanation.ts";
+import { groupBy } from "./groups.ts";
+import { repeatLine, slipText } from "./repeat-line.ts";
+import { details, firstRows, indented, type Line, row } from "./screen.ts";
+import { findingOf } from "./verdict.ts";
+
+type Told = Omit<Explanation, "repeat">;
+
+/** For a run that does not hold. @param others lines about the other runs with this failure */
+export function linesOfFinding(
+  run: ExplainableRun,
+  directory: string | undefined,
+  others: readonly Line[] = [],
+): Line[] {
+  const explanation = explanationOf(run);
+  const { failed, of = 0 } = run.reduced ?? {};
+  return [
+    ...linesOfChecks(run, explanation),
+    ...indented([
+      ...row("finding", findingOf(run)),
+      ...row("known", run.known),
+      ...linesOfSignatures(run),
+      ...others,
+      ...row("drill", run.drill && drillTrialText(run.drill)),
+      ...row("repeats", of > 0 && `${failed} of ${amountText(of, "time")}`),
+      ...linesOfCommands(run, explanation, directory),
+    ]),
+  ];
+}
+
+/** The heading, the explanation of the first violation, and a line for each other check that does not hold. */
+export function linesOfChecks(
+  run: Pick<ExplainableRun, "verdict" | "checks" | "shrinking">,
+  told: Told | undefined,
+): Line[] {
+  const { checks, shrinking } = run;
+  const [, ...also] = checks.filter(({ verdict }) => verdict === "violated");
+  const undecided = checks.filter(({ verdict }) => verdict === "unknown");
+  // A violation leaves other checks without the order of writes that they need.
+  const isConsequence = ({ needs }: CheckResult): boolean => told !== undefined && needs !== undefined;
+  return [
+    ...(told === undefined
+      ? row("problem", testedTooLittle(run) ? "too little was tested for a verdict" : "a check could not be decided")
+      : [...row(failsAsExpected(run) ? "caught" : "failure", told.name), ...linesOfExplanation(told)]),
+    ...indented([
+      ...also.flatMap(({ name, detail }) =>
+        row("violated", `${name}: ${shortened(detail)}${shrinking ? " (before shrinking)" : ""}`),
+      ),
+      ...groupBy(undecided, ({ detail }) => detail).flatMap(([reason, group]) =>
+        details(
+          row("unknown", `${group.map(({ name }) => name).join(", ")}: ${reasonText(reason)}`),
+          group.every(isConsequence),
+        ),
+      ),
+    ]),
+  ];
+}
+
+/** The message and the steps, indented. */
+export const linesOfExplanation = ({ check, rule, sentence, origin, advice, steps }: Told): string[] => [
+  `  violated ${check} (${rule}): ${sentence}`,
+  ...row(origin === extraLegend ? "" : "origin", origin).map((line) => `  ${line}`),
+  ...linesOfSteps(steps),
+  ...row("advice", advice).map((line) => `  ${line}`),
+];
+
+const reasonLinesMax = 12;
+
+/** The first line of a reason can be a client's error. The next ones then say which node was not ready, and the remedy. */
+const reasonText = (reason: string): string =>
+  reason
+    .split("\n", reasonLinesMax)
+    .map((line) => shortened(line))
+    .join("\n    ");
+
+/** The further signatures of a failure. Each can be a second bug. */
+export const linesOfHarms = (harms: readonly string[]): readonly Line[] => firstRows("with", harms, 3);
+
+function linesOfSignatures(run: ExplainableRun): Line[] {
+  const { causes = [] } = run;
+  const { trigger, signature, identity, text = "" } = firstViolationOf(run) ?? {};
+  const quotesMessage = (trigger ?? signature) !== undefined || (identity !== undefined && text.includes(identity));
+  return toldCausesOf(causes).flatMap(({ cause, known }, at) => {
+    const told = shrunkCauseOf(cause, run);
+    return [
+      ...(known === undefined ? details(row("cause", told), at === 0 && quotesMessage) : row("known", told)),
+      ...details(row("was", told !== cause && `${cause} (before shrinking)`)),
+      ...linesOfHarms(harmsOf(cause, [causes])),
+    ];
+  });
+}
+
+function linesOfCommands(
+  run: ExplainableRun,
+  explanation: Explanation | undefined,
+  directory: string | undefined,
+): Line[] {
+  const original = repeatLine(run);
+  if (run.shrinking === undefined || explanation === undefined) return row("repeat", original);
+  const { parts, partsBefore, cause } = run.shrinking;
+  const change =
+    parts === partsBefore ? "no part was removed" : `from ${countText(partsBefore)} to ${amountText(parts, "part")}`;
+  const found = directory === undefined ? original : faultlineLine(["replay", `${directory}/plan.json`]);
+  return [
+    ...details(row("shrunk", change), parts === partsBefore),
+    ...details(row("original", original)),
+    ...row("confirm", cause && slipText(`the found plan: ${found}`)),
+    ...row("repeat", explanation.repeat),
+  ];
+}

@@ -1,0 +1,56 @@
+/*
+ * The result of a command with one run, for a terminal.
+ */
+import { expectationText } from "../../scenarios/check/expected-violation.ts";
+import { accountOfRun } from "../../scenarios/findings/account.ts";
+import { testedByAll, testedText } from "../../scenarios/history/tested.ts";
+import { linesOfAccount } from "./account-text.ts";
+import { linesOfDoubts } from "./doubt-text.ts";
+import type { ExplainableRun } from "./explanation.ts";
+import { linesOfFinding } from "./failure-text.ts";
+import { linesOfHeldInRun } from "./held-text.ts";
+import { details, indented, type Line, linesOfScreen, row } from "./screen.ts";
+import { linesOfGaps, untoldOf } from "./untested-text.ts";
+import { headlineOf } from "./verdict.ts";
+
+/** What a command adds to the result of its run. */
+export interface RunNotes {
+  /** They precede the verdict. */
+  readonly notes?: readonly Line[];
+  /** The command that accepts the failure. */
+  readonly accept?: string | undefined;
+}
+
+/** @param directory undefined if the run was not kept */
+export function linesOfRun(
+  run: ExplainableRun,
+  directory: string | undefined,
+  { notes = [], accept }: RunNotes = {},
+): Line[] {
+  const { verdict } = run;
+  const { account, untested } = accountOfRun(run);
+  return linesOfScreen({
+    failures: verdict === "holds" ? [] : [[...linesOfFinding(run, directory), ...indented(row("accept", accept))]],
+    summary: [
+      ...linesOfTested([run]),
+      ...details(linesOfHeldInRun(run.checks), verdict === "violated"),
+      ...(account.runs === 0 ? [] : linesOfAccount(account, verdict)),
+      ...linesOfGaps({ verdict, account, untested: untoldOf({ ...run, untested }) }),
+      ...row("limit", run.limit && `the run ended early: ${run.limit}`),
+      ...row("undone", run.lossUndone && "a member got its lost state back, because no answer revealed the loss"),
+      ...row("known", verdict === "holds" && run.known),
+      ...row("expected", expectationText(run)),
+      ...row("digest", run.digest),
+      ...linesOfDoubts(run),
+      ...notes,
+    ],
+    verdict: headlineOf(run),
+    page: directory && `${directory}/report.html`,
+  });
+}
+
+/** One line for each program that these runs tested. For a folder, it adds only a hash to the line `world`. */
+export const linesOfTested = (runs: Parameters<typeof testedByAll>[0], { hasWorldLine = true } = {}): Line[] =>
+  testedByAll(runs).flatMap((tested) =>
+    details(row("tested", testedText(tested)), hasWorldLine && tested.commands !== undefined),
+  );
