@@ -51,12 +51,8 @@ export interface Scope<Kind extends AnyPlan = AnyPlan, Draft = object> extends P
   run(plan: Kind | Draft, mode?: RunMode): RunResult<Kind>;
   explain(plan: Kind, mode?: RunMode): RunResult<Kind>;
   trace(plan: Kind, options: TraceOptions): Trace;
-  /**
-   * The first half of {@link run}, for callers that simulate many plans before they check any.
-   *
-   * @param onClock receives a function that returns the current moment (see {@link Variation}), or 0 after the faults
-   */
-  simulate(plan: Kind | Draft, mode: RunMode, onClock?: (now: () => number) => void): SimulatedRun<Kind>;
+  /** The first half of {@link run}, for callers that simulate many plans before they check any. */
+  simulate(plan: Kind | Draft, mode: RunMode, onClock?: OnClock): SimulatedRun<Kind>;
   /** One step of a small scope's plan in plain words. */
   stepText?(step: unknown): string;
   /** As {@link explain}, with all events and with the members at each of them, for a replay. Recording does not change the run. */
@@ -110,3 +106,9 @@ export interface TraceOptions {
   /** Receives the disk of each Go server at the end, by the name of its member. */
   readonly onDisks?: ((roots: ReadonlyMap<string, DirectoryNode>) => void) | undefined;
 }
+
+/**
+ * @param now returns the current moment (see {@link Variation}), or 0 after the faults
+ * @param progress returns another number after each step. Default: `now`
+ */
+export type OnClock = (now: () => number, progress?: () => number) => void;

@@ -12,7 +12,7 @@ import type { RunResult, Trace } from "../../scenarios/run.ts";
 import type { GuestPlan } from "../guest/world/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scenarioScope } from "../scopes.ts";
-import { cpuMsMaxOf } from "./endless-run.ts";
+import { firstLimitMsOf } from "./endless-run.ts";
 import { SlowRuns } from "./slow-runs.ts";
 import { setV8Flags, youngGenerationMb } from "./v8-flags.ts";
 import {
@@ -94,7 +94,7 @@ export class Pool {
         const next = source.next();
         if (next.done === true) break;
         const tasks = next.value;
-        queue.push(this.#submit({ tasks, mode, cpuMsMax: cpuMsMaxOf(tasks, jobs) }));
+        queue.push(this.#submit({ tasks, mode, firstLimitMs: firstLimitMsOf(tasks) }));
       }
       const [first] = queue;
       if (first === undefined) return;

@@ -10,6 +10,7 @@ import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import type { CompiledScenario } from "../../reports/files/scenario-file/compile.ts";
 import { planOfFile, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
 import { doubtsIn } from "../../scenarios/findings/untested.ts";
+import { withinMs } from "../../reports/interruptible.ts";
 import type { Inquiry, Survey } from "../../scenarios/folder/search/points.ts";
 import { faultCountsOf } from "../../scenarios/history/figures.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
@@ -21,9 +22,9 @@ import { guestScope, runOnGuests } from "../guest/scope.ts";
 import type { GuestSubject } from "../guest/servers/subject.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import type { GuestTarget } from "../guest/world/target.ts";
-import type { RunMode, SimulatedRun, TraceOptions } from "../scope.ts";
+import type { OnClock, RunMode, SimulatedRun, TraceOptions } from "../scope.ts";
 import { scopes } from "../scopes.ts";
-import { endlessRunOf, withinCpuMs } from "./endless-run.ts";
+import { endlessRunOf } from "./endless-run.ts";
 import type { ScenarioRecipe } from "./search/guided-search.ts";
 import { type Recording, record } from "./search/point-recorder.ts";
 import { pointsOf, type ReachedPoints } from "./search/points.ts";
@@ -53,8 +54,8 @@ export interface Batch {
   /** All of one scope. */
   readonly tasks: readonly RunTask[];
   readonly mode: RunMode;
-  /** A run that takes longer is endless. Absent: no limit. */
-  readonly cpuMsMax?: number | undefined;
+  /** See `simulateWithin`. Absent: no limit. */
+  readonly firstLimitMs?: number | undefined;
 }
 export interface TaskOutcome {
   readonly result: RunResult<AnyPlan | undefined>;
@@ -85,10 +86,10 @@ export const runBatch = (batch: Batch): BatchOutcome | Promise<BatchOutcome> =>
  * Plans all tasks, then simulates all, then checks all, so that the code of each phase stays in the CPU's caches. Larger
  * batches gain nothing more, because the garbage collector must copy their histories.
  */
-export function runOnCore({ tasks, mode, cpuMsMax }: Batch): BatchOutcome {
+export function runOnCore({ tasks, mode, firstLimitMs }: Batch): BatchOutcome {
   try {
     const planned = tasks.map((task) => ({ task, plan: forTask(task, () => planOfTask(task, mode)) }));
-    const { runs, endless } = simulateWithin(cpuMsMax, planned, mode);
+    const { runs, endless } = simulateWithin(firstLimitMs, planned, mode);
     const outcomes = runs.map(({ task, run, reached }) => {
       return { result: resultToSend(task, mode, forTask(task, run.check)), reached };
     });
@@ -96,7 +97,7 @@ export function runOnCore({ tasks, mode, cpuMsMax }: Batch): BatchOutcome {
     const result = { ...endlessRunOf(endless), ...originOf(endless, mode) };
     const rest = scopes[endless.scope].isSmall
       ? []
-      : runOnCore({ tasks: tasks.slice(runs.length + 1), mode, cpuMsMax });
+      : runOnCore({ tasks: tasks.slice(runs.length + 1), mode, firstLimitMs });
     return "usageError" in rest ? rest : [...outcomes, { result, reached: { points: [], moments: [] } }, ...rest];
   } catch (error) {
     return usageErrorOf(error);
@@ -128,18 +129,36 @@ async function runGuestTask(task: RunTask, { planOf, searched }: GuestSubject, m
 
 type Planned = readonly { readonly task: RunTask; readonly plan: object }[];
 
-/** @returns the runs that have ended, and the task after them if it never ends */
-function simulateWithin(cpuMsMax: number | undefined, planned: Planned, mode: RunMode) {
+/**
+ * A run that reaches the limit starts again with four times as much. It is endless only if it stops in the same step
+ * again, because a slow machine gets further.
+ *
+ * @returns the runs that have ended, and the task after them if it never ends
+ */
+function simulateWithin(firstLimitMs: number | undefined, planned: Planned, mode: RunMode) {
   const runs: Simulated[] = [];
+  let steps = (): number => 0;
   const simulateRest = (): true => {
-    for (const run of simulateAll(planned.slice(runs.length), mode)) runs.push(run);
+    for (const { task, plan } of planned.slice(runs.length)) {
+      const scope = scopes[task.scope];
+      const recording: Recording = { moments: new Map(), now: () => 0 };
+      const onClock: OnClock = (now, progress = now) => {
+        recording.now = now;
+        steps = progress;
+      };
+      const run = forTask(task, () => record(recording, () => scope.simulate(plan, mode, onClock)));
+      runs.push({ task, run, reached: pointsOf(recording) });
+      // A failure in a small scope ends the batch, because it also ends that scope.
+      if (run.hasFailed && scope.isSmall) break;
+    }
     return true;
   };
-  // One limit covers all runs, because each limit starts a thread. Only a run that has used it alone is endless.
-  for (;;) {
-    const before = runs.length;
-    if (cpuMsMax === undefined ? simulateRest() : withinCpuMs(cpuMsMax, simulateRest)) return { runs };
-    if (runs.length === before) return { runs, endless: planned[before]?.task };
+  // One limit covers all runs, because each limit starts a thread.
+  for (let factor = 1, lastStop = ""; ; factor *= 4) {
+    if (firstLimitMs === undefined ? simulateRest() : withinMs(factor * firstLimitMs, simulateRest)) return { runs };
+    const stop = `${runs.length} ${steps()}`;
+    if (stop === lastStop) return { runs, endless: planned[runs.length]?.task };
+    lastStop = stop;
   }
 }
 
@@ -147,20 +166,6 @@ interface Simulated {
   readonly task: RunTask;
   readonly run: SimulatedRun<AnyPlan>;
   readonly reached: ReachedPoints;
-}
-
-/** A failure in a small scope ends the batch, because it also ends that scope. */
-function* simulateAll(planned: Planned, mode: RunMode): Generator<Simulated> {
-  for (const { task, plan } of planned) {
-    const scope = scopes[task.scope];
-    const recording: Recording = { moments: new Map(), now: () => 0 };
-    const onClock = (now: () => number): void => {
-      recording.now = now;
-    };
-    const run = forTask(task, () => record(recording, () => scope.simulate(plan, mode, onClock)));
-    yield { task, run, reached: pointsOf(recording) };
-    if (run.hasFailed && scope.isSmall) return;
-  }
 }
 
 const isForUser = (error: unknown): error is Error => error instanceof UsageError || error instanceof BuildError;

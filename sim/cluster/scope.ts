@@ -10,7 +10,7 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { SimRandom } from "../random.ts";
 import { essentialsOf } from "../recording/recorder.ts";
-import { defaultMode, type RunMode, type Scope, type SimulatedRun } from "../scope.ts";
+import { defaultMode, type OnClock, type RunMode, type Scope, type SimulatedRun } from "../scope.ts";
 import { recordCluster } from "./recording.ts";
 import { verifyPlan } from "./replay.ts";
 import { checkHistory, type EndedRun, endedRunOf, planOf, resultOfBoth } from "./runner.ts";
@@ -42,14 +42,15 @@ function explain(plan: Plan, mode = defaultMode): RunResult {
   return { ...result, trace: essentialsOf(trace) };
 }
 
-function simulate(plan: Plan, { verify, invariants }: RunMode, onClock?: (now: () => number) => void) {
+function simulate(plan: Plan, { verify, invariants }: RunMode, onClock?: OnClock) {
   const startedMs = performance.now();
   const newWorld = (): World => {
     const world = new World(plan, verify ? { recodeEvery: 1, invariants } : { invariants });
-    onClock?.(() => {
+    const now = (): number => {
       const nextMs = Math.floor(world.timeUs / 1_000) + 1;
       return nextMs < plan.phases.safetyMs ? nextMs : 0;
-    });
+    };
+    onClock?.(now, () => world.events);
     return world;
   };
   if (verify)

@@ -10,7 +10,7 @@ import type { RunResult, StoryStep, Trace } from "../../scenarios/run.ts";
 import { listOf } from "../../scenarios/shape.ts";
 import { SimRandom } from "../random.ts";
 import { essentialsOf } from "../recording/recorder.ts";
-import { defaultMode, type RunMode, type Scope, type Variation } from "../scope.ts";
+import { defaultMode, type OnClock, type RunMode, type Scope, type Variation } from "../scope.ts";
 import { recordSteps, snapshotsOfSteps } from "./recording.ts";
 import { runSeed, runSteps, type StepRun } from "./run-steps.ts";
 import type { SmallScope } from "./small-scope.ts";
@@ -53,7 +53,7 @@ function resultOf(
   small: SmallScope,
   given: StepPlan | StepDraft,
   { verify }: RunMode,
-  onClock?: (now: () => number) => void,
+  onClock?: OnClock,
 ): RunResult<StepPlan> {
   const startedMs = performance.now();
   let step = 0;

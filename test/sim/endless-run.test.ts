@@ -17,7 +17,7 @@ test("an endless loop in a member is a violation with the command that repeats i
   vi.spyOn(Store.prototype, "tick").mockImplementation(() => {
     for (;;);
   });
-  expect(runOnCore({ tasks: storeTasks(3), mode: defaultMode, cpuMsMax: 100 })).toMatchObject([
+  expect(runOnCore({ tasks: storeTasks(3), mode: defaultMode, firstLimitMs: 100 })).toMatchObject([
     {
       result: {
         verdict: "violated",
@@ -26,6 +26,26 @@ test("an endless loop in a member is a violation with the command that repeats i
       },
     },
   ]);
+});
+
+test("a run that outlasts its limit again and again holds while it gets further", () => {
+  const { tick } = Store.prototype;
+  // Only the limit ends these waits, and each comes later in the run than the last.
+  const ticksUntilWait: number[] = [];
+  let ticks = 0;
+  vi.spyOn(Store.prototype, "tick").mockImplementation(function (this: Store, ...values) {
+    if (++ticks === ticksUntilWait[0]) {
+      ticks = 0;
+      ticksUntilWait.shift();
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+    }
+    return tick.apply(this, values);
+  });
+  runOnCore({ tasks: storeTasks(1), mode: defaultMode });
+  ticksUntilWait.push(1, ticks);
+  ticks = 0;
+  const outcomes = runOnCore({ tasks: storeTasks(1), mode: defaultMode, firstLimitMs: 200 });
+  expect([ticksUntilWait, outcomes]).toMatchObject([[], [{ result: { verdict: "holds" } }]]);
 });
 
 test("a snapshot whose chunks never end breaks a rule, and keeps its plan", () => {

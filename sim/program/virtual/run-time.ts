@@ -7,7 +7,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Later } from "../../../scenarios/later.ts";
 import type { Transport } from "../../../scenarios/program/calls/transport.ts";
-import { CommandFailed, HostError } from "../../../scenarios/program/run-errors.ts";
+import { HostError, RunStopped } from "../../../scenarios/program/run-errors.ts";
 import { advance } from "../../guest/world/watchdog.ts";
 import type { Stage } from "./stage.ts";
 
@@ -35,7 +35,7 @@ export class VirtualRunTime {
   /** The timers end with the stage. */
   close(): void {}
 
-  /** @throws RunStopped, HostError, or CommandFailed if a program never yields */
+  /** @throws HostError, or RunStopped, also if a program never yields: a slow machine looks the same */
   async until(isOver: () => boolean, timeoutMs: number): Promise<void> {
     let isLate = false;
     const realEndMs = performance.now() + timeoutMs;
@@ -110,11 +110,8 @@ export class VirtualRunTime {
       return guest ?? stage.cluster.interrupted();
     };
     const obstacle = this.#failure === undefined && condition() ? advance({ step, interrupted }) : undefined;
-    if (obstacle !== undefined) {
-      this.#failure ??= {
-        error: isInMember ? new HostError(obstacle) : new CommandFailed(obstacle, "a goroutine does not yield"),
-      };
-    }
+    if (obstacle !== undefined)
+      this.#failure ??= { error: isInMember ? new HostError(obstacle) : new RunStopped(obstacle) };
     if (this.#failure !== undefined) throw this.#failure.error;
     const { stop } = stage;
     if (stop !== undefined) throw stop;
