@@ -2,10 +2,12 @@
  * Decides which causes a campaign reports as one bug. Each cause gets the best traits that any run has for it, and then joins
  * the simplest traits that fit. The groups change no verdict, and each cause needs its own excuse.
  */
+import { entryOf } from "../../../scenarios/check/triggers.ts";
 import { shrunkCauseOf, toldCausesOf } from "../../../scenarios/findings/causes.ts";
 import { countOf, isCoreOf, type Traits, traitsOfText } from "../../../scenarios/findings/traits.ts";
 import { compareText } from "../../../scenarios/history/operations.ts";
 import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
+import { groupBy } from "../groups.ts";
 
 type Run = Pick<RunSummary, "seed" | "causes" | "shrinking">;
 type TraitsOf = (cause: RunCause) => Traits;
@@ -25,7 +27,11 @@ export function groupsOfCauses(runs: readonly Run[]): (cause: RunCause) => strin
     const [core = name] = simplestFirst.find(([, other]) => isCoreOf(other, traits)) ?? [];
     groups.set(name, groups.get(core) ?? name);
   }
-  return (cause) => groups.get(nameOf(traitsOf(cause))) ?? cause.cause;
+  const groupOf = (cause: RunCause): string => groups.get(nameOf(traitsOf(cause))) ?? cause.cause;
+  const triggers = new Map(
+    groupBy(runs.flatMap(newCausesOf), groupOf).map(([group, all]) => [group, all.map((it) => it.trigger)]),
+  );
+  return (cause) => groupOf(cause) + entryOf(cause.trigger, triggers.get(groupOf(cause)) ?? []);
 }
 
 /** A large run has incidental signs, and may show a loss only as a stale read. So a cause gets the traits of its shrunk run. */

@@ -63,6 +63,14 @@ test("one message is one entry, under its mildest fault", () => {
   ]);
 });
 
+test("without a kill, a disk error and a power loss have their own entries", () => {
+  const triggers = ["after a disk error", "after a power loss", "after rounds of faults"] as const;
+  expect(causesOf(triggers.map((it) => failed("lost", it)))).toMatchObject([
+    { key: "commands: r: lost, after a disk error", signatures: 2 },
+    { key: "commands: r: lost, after a power loss", signatures: 1 },
+  ]);
+});
+
 test("an accepted signature does not hide the same message after another fault", () => {
   expect(causesOf([failed("lost", "after a kill", "accepted"), failed("lost", "after a power loss")])).toMatchObject([
     { key: "commands: r: lost, after a power loss", excuse: undefined },
