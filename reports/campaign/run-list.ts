@@ -6,6 +6,7 @@
 import { assert } from "../../core/index.ts";
 import { passes, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import { severityOf } from "../../scenarios/check/triggers.ts";
+import { resultOf } from "../../scenarios/check/verdict.ts";
 import {
   findingsOf,
   focusedOn,
@@ -121,7 +122,7 @@ export class RunList {
       this.#counter.count(finished.run);
       return undefined;
     }
-    const run = this.#withCauses(finished.run);
+    const run = this.#withCauses(this.#asAccepted(finished.run));
     const { plan } = run;
     const isKept =
       (this.#decideDirectory(run, world, finished.isWanted === true) || doubts.length > 0) && plan !== undefined;
@@ -172,6 +173,19 @@ export class RunList {
     const position = this.runs.findLastIndex(({ summary }) => summary.scenario === scenario && summary.seed === seed);
     const first = this.runs[position];
     if (first !== undefined) this.runs[position] = { ...first, summary: { ...first.summary, wasRepeated: true } };
+  }
+
+  /** A user who has accepted a violation need not hear that it is only suspected. */
+  #asAccepted(run: Run): Run {
+    if (!run.checks.some(({ suspected }) => suspected)) return run;
+    const checks = run.checks.map((it) => (it.suspected ? resultOf(it.name, it.suspected, 1, "") : it));
+    const violated: Run = {
+      ...run,
+      checks,
+      verdict: "violated",
+      untested: run.untested?.filter((it) => !it.isRequired) ?? [],
+    };
+    return findingsOf(violated).every((it) => this.#excused?.nameOf(it) !== undefined) ? violated : run;
   }
 
   /** Puts the rarest cause of the run first, because a bug that shows in most runs must not hide a rare one. */

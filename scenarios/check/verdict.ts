@@ -180,6 +180,8 @@ export interface CheckResult extends Pick<Judgement, "untestedParts"> {
    * one must fail.
    */
   readonly meant?: { readonly wasSeen: boolean; readonly withinSeeds: number };
+  /** For "unknown": the violations that it can neither prove nor exclude. */
+  readonly suspected?: readonly Violation[];
 }
 
 /** Limits of a check. They count steps and not time, so that a history has the same verdict on every machine. */

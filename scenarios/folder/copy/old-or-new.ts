@@ -15,12 +15,10 @@ export interface Comparison {
   readonly old: Versions;
   readonly reference: Reference;
   /**
-   * The result at another time and with other random numbers. Only a run with a disk error has it: up to a crash, a run
-   * equals its reference byte for byte.
+   * The result at another time and with other random numbers. Undefined: that run has failed or left a daemon, so any
+   * file may vary.
    */
   readonly other?: Versions | undefined;
-  /** The run for `other` has failed or left a daemon, so any file may depend on the time or on random numbers. */
-  readonly lacksOther?: boolean | undefined;
   readonly now: Versions;
   /** The path that a file has in the steps of a report. Default: its path in these lists. */
   readonly absolutePathOf?: (path: string) => string;
@@ -33,8 +31,12 @@ export type Damage = Required<Pick<Violation, "rule" | "text" | "identity" | "fi
 export interface Compared {
   readonly damages: readonly Damage[];
   readonly untested: readonly Untested[];
-  /** Why no run can show anything. */
-  readonly doubt?: string;
+  /** Why the rules cannot decide this run. */
+  readonly doubt?: string | undefined;
+  /** The possible damage behind that doubt. */
+  readonly suspected?: readonly Damage[];
+  /** Why a file that is neither old nor new is no damage. */
+  readonly excuse?: string;
 }
 
 /** The names of the two rules. */
@@ -42,38 +44,31 @@ export const fileRules = { damaged: "file-damaged", falseSuccess: "false-success
 
 /** More files than this with one extension share a signature, because one bug would have an entry for each. */
 const namedFilesMax = 3;
-/** A result that depends on the time or on random numbers can be shorter by this share and these bytes. */
-const variation = { share: 0.1, bytes: 4 };
 
 const gapReasons = {
   database: "a database changes in place, so give --check a command that opens and verifies it",
   ignored: "git ignores it, or it belongs to a cache or an installed package; --include compares it too",
   varying:
-    "its result depends on the time or on random numbers, so only its rough size and its end count after a disk error",
+    "its result depends on the time or on random numbers, so only its size and its separators count after a disk error",
 };
 
 /** @param claimsSuccess the command has exited with 0, and no power loss has followed */
 export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Compared {
-  const exact = applyRules(comparison, claimsSuccess);
-  const [suspect] = exact.damages;
-  if (!comparison.lacksOther || suspect === undefined) return exact;
-  // A second result with only the files that the reference deletes makes each file count as varying.
-  const other = new Map([...comparison.old].filter(([path]) => !comparison.reference.files.has(path)));
-  const { damages } = applyRules({ ...comparison, other }, claimsSuccess);
-  if (damages.length > 0) return { ...exact, damages };
-  return {
-    damages,
-    untested: exact.untested,
-    doubt: `${suspect.identity} has another result than without a fault; ${unknownVariation}`,
-  };
+  const proven = applyRules(comparison, claimsSuccess, "proven");
+  if (proven.damages.length > 0) return proven;
+  const suspected = applyRules(comparison, claimsSuccess, "possible").damages;
+  return suspected[0] === undefined ? proven : { ...proven, suspected, doubt: `${suspected[0].text}; ${undecided}` };
 }
 
-const unknownVariation =
-  "it may depend on the time or on random numbers; Faultline cannot tell, because its second run without faults fails or leaves a process running; let the command pass at any date and wait for its processes, or give --check";
+const undecided =
+  "Faultline cannot tell whether that is damage, because a result may vary from run to run, or a removed file may be obsolete; give --check a command that verifies your data";
 
-function applyRules(comparison: Comparison, claimsSuccess: boolean): Compared {
+/** Which damage counts. Only "possible" includes guessed successors, and varying contents that may be complete. */
+type Standard = "proven" | "possible";
+
+function applyRules(comparison: Comparison, claimsSuccess: boolean, standard: Standard): Compared {
   const { old, reference, now, other, absolutePathOf = (path) => path } = comparison;
-  const rules = new Rules(comparison);
+  const rules = new Rules(comparison, standard);
   const exemptionOf = (path: string) => (old.get(path) ?? reference.files.get(path))?.exemption;
   const changed = [...new Set([...changedPaths(old, reference.files), ...reference.successors.keys()])];
   const results = changed.filter((path) => exemptionOf(path) === undefined);
@@ -89,8 +84,8 @@ function applyRules(comparison: Comparison, claimsSuccess: boolean): Compared {
       gapReasons.varying,
     ),
   ];
-  const touched = changedPaths(now, old).filter((path) => exemptionOf(path) === undefined);
-  const lost = touched.filter((path) => rules.isLost(path));
+  const broken = changedPaths(now, old).filter((path) => exemptionOf(path) === undefined && rules.isBroken(path));
+  const lost = broken.filter((path) => !rules.hasBackup(path));
   // A loss makes the result wrong too, and is the same bug.
   const wrong = claimsSuccess && lost.length === 0 ? results.filter((path) => !rules.isNew(path)) : [];
   const groupOf = groupsAmong(lost.length > 0 ? [...results.filter((path) => old.has(path)), ...lost] : results);
@@ -102,13 +97,18 @@ function applyRules(comparison: Comparison, claimsSuccess: boolean): Compared {
       text: `the command exits with 0, but ${rules.sizesOf(path)}`,
     })),
   ].map(({ path, ...found }) => {
-    const damage = { ...found, files: [path, ...(reference.successors.get(path) ?? [])].map(absolutePathOf) };
+    const damage = { ...found, files: [path, ...rules.successorsOf(path)].map(absolutePathOf) };
     const { pattern, count } = groupOf(path);
     if (count <= namedFilesMax) return { ...damage, identity: printable(path) };
     const identity = printable(pattern);
     return { ...damage, identity, text: `${damage.text}; it is one of ${count} changed files ${identity}` };
   });
-  if (results.length > 0) return { damages, untested };
+  if (results.length > 0)
+    return {
+      damages,
+      untested,
+      ...(lost.length < broken.length && { excuse: "only a backup has the contents of a file" }),
+    };
   const [gap] = untested;
   return { damages, untested, doubt: gap ? `the command changes only ${gap.name}: ${gap.reason}` : noChange };
 }
@@ -154,17 +154,19 @@ const isNamedAfter = (backup: string, path: string): boolean =>
 
 class Rules {
   readonly #files: Comparison;
+  readonly #standard: Standard;
   /** The versions that the run has written or moved. */
   readonly #written: readonly (readonly [path: string, Version])[];
 
-  constructor(files: Comparison) {
+  constructor(files: Comparison, standard: Standard) {
+    this.#standard = standard;
     this.#files = files;
     this.#written = [...files.now].filter(([path, { hash }]) => files.old.get(path)?.hash !== hash);
   }
 
   varies(path: string): boolean {
-    const { reference, other = reference.files } = this.#files;
-    return other.get(path)?.hash !== reference.files.get(path)?.hash;
+    const { reference, other } = this.#files;
+    return other === undefined || other.get(path)?.hash !== reference.files.get(path)?.hash;
   }
 
   isNew(path: string): boolean {
@@ -172,22 +174,20 @@ class Rules {
     const [wanted, second, present] = [reference.files.get(path), other?.get(path), now.get(path)];
     if (present?.hash === wanted?.hash || (wanted?.isSealed && present?.isSealed)) return true;
     if (!this.varies(path)) return false;
+    if (other === undefined && this.#standard === "possible") return false;
     if (wanted === undefined) return true;
-    // The name varies too, so any unexpected file can be this one.
-    if (present === undefined)
-      return (
-        second === undefined && this.#written.some(([name, it]) => !reference.files.has(name) && isAsLong(it, wanted))
-      );
-    const isShorter = present.sizeBytes < Math.min(wanted.sizeBytes, second?.sizeBytes ?? 0);
-    if (isShorter && wanted.ending === second?.ending && present.ending !== wanted.ending) return false;
-    return present.hash !== old.get(path)?.hash && [wanted, second ?? wanted].some((it) => isAsLong(present, it));
+    const isComplete = (it: Version): boolean =>
+      completenessOf(it, [wanted, second ?? wanted]) ?? this.#standard === "proven";
+    if (present !== undefined) return present.hash !== old.get(path)?.hash && isComplete(present);
+    // If the name varies too, any unexpected file can be this one.
+    return second === undefined && this.#written.some(([name, it]) => !reference.files.has(name) && isComplete(it));
   }
 
   /** The file must have existed, and must no longer be old. */
-  isLost(path: string): boolean {
+  isBroken(path: string): boolean {
     const { old, reference, now } = this.#files;
     const [before, wanted, present] = [old.get(path), reference.files.get(path), now.get(path)];
-    if (before?.sizeBytes === 0 || this.#hasBackup(path)) return false;
+    if (before?.sizeBytes === 0) return false;
     if (this.#incompleteSuccessorOf(path) !== undefined) return true;
     if (wanted === undefined || (present === undefined && reference.successors.get(path)?.length)) return false;
     if (present === undefined) return true;
@@ -225,7 +225,7 @@ class Rules {
     return `${printable(path)} ${state} (old: ${before ? bytesOf(before) : "no file"}, new: ${wanted ? bytesOf(wanted) : "no file"})`;
   }
 
-  #hasBackup(path: string): boolean {
+  hasBackup(path: string): boolean {
     const { old, reference, now } = this.#files;
     const hash = old.get(path)?.hash;
     if (this.#written.some(([, it]) => reference.intermediates?.get(path)?.includes(it.hash))) return true;
@@ -240,13 +240,22 @@ class Rules {
     return [...this.#written.map(([name]) => name), ...renewed].some((name) => hasOld(now, name) && !isOfTwin(name));
   }
 
+  successorsOf(path: string): string[] {
+    const all = this.#files.reference.successors.get(path) ?? [];
+    return all.flatMap(({ output, isGuess }) => (isGuess && this.#standard === "proven" ? [] : output));
+  }
+
   #incompleteSuccessorOf(path: string): string | undefined {
-    return this.#files.reference.successors.get(path)?.find((successor) => !this.isNew(successor));
+    return this.successorsOf(path).find((successor) => !this.isNew(successor));
   }
 }
 
-/** A full disk cuts a file off at the end of a page, which can be very near its real end. */
-function isAsLong({ sizeBytes }: Version, wanted: Version): boolean {
-  if (sizeBytes >= wanted.sizeBytes) return true;
-  return sizeBytes % pageBytes !== 0 && sizeBytes >= (1 - variation.share) * wanted.sizeBytes - variation.bytes;
+/** Compares a varying file with what two runs without faults have in common. Undefined if that decides nothing. */
+function completenessOf(present: Version, [one, other]: readonly [Version, Version]): boolean | undefined {
+  const lacksParts = one.separators === other.separators && (present.separators ?? 0) < (one.separators ?? 0);
+  // A disk error leaves a file empty, or cuts it off at the end of a page.
+  if (present.sizeBytes < Math.min(one.sizeBytes, other.sizeBytes))
+    return lacksParts || present.sizeBytes % pageBytes === 0 ? false : undefined;
+  const agreeIn = (measure: keyof Version): boolean => [one, other].every((it) => it[measure] === present[measure]);
+  return !lacksParts && (agreeIn("sizeBytes") || agreeIn("separators")) ? true : undefined;
 }

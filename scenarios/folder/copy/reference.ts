@@ -10,8 +10,8 @@ export interface Version {
   readonly extendsOld?: boolean;
   /** Its format has a checksum, which is right. A program may then choose other contents after an error. */
   readonly isSealed?: boolean;
-  /** The hash of its last few bytes. */
-  readonly ending?: string | undefined;
+  /** For changed contents: the number of line ends, spaces and commas. Another date leaves it equal, and a lost row does not. */
+  readonly separators?: number | undefined;
   /** Why the rules do not apply to this file. It can still be the backup of another. */
   readonly exemption?: Exemption | undefined;
 }
@@ -22,13 +22,20 @@ export type Exemption = "ignored" | "database" | "scratch";
 /** The files at one moment, by their paths. */
 export type Versions = ReadonlyMap<string, Version>;
 
+/** An output that takes the place of a removed or emptied file. */
+export interface Successor {
+  readonly output: string;
+  /** It has neither the contents nor the whole name of that file, so the two may be unrelated. */
+  readonly isGuess: boolean;
+}
+
 /** The result of a run without faults. */
 export interface Reference {
   readonly files: Versions;
   /** The hashes of the versions that one rename has published, and a later one has replaced. */
   readonly interim: ReadonlyMap<string, readonly string[]>;
-  /** For each removed or emptied file, the outputs that take its place. */
-  readonly successors: ReadonlyMap<string, readonly string[]>;
+  /** Those of each removed or emptied file. */
+  readonly successors: ReadonlyMap<string, readonly Successor[]>;
   /** For each such file, the hashes of the temporary files through which its contents reach the successors. */
   readonly intermediates?: ReadonlyMap<string, readonly string[]>;
   /** The files that have arrived by a rename. */
@@ -45,6 +52,8 @@ export interface FileUse {
   wasRead(path: string): boolean;
   /** It has read the old file only after the new one was complete, as the rotation of a log does. */
   wasReplacedUnread?(path: string): boolean;
+  /** The output has all old bytes of the input in one piece. */
+  contains(files: { readonly input: string; readonly output: string }): boolean;
 }
 
 /** The paths of `after` that have other contents in `before`, or none. */
@@ -59,8 +68,8 @@ const stemOf = (path: string): string => path.replace(/(?<=[^/])\.[^./]*$/, "");
  */
 export function successorsOf(
   { old, files }: { readonly old: Versions; readonly files: Versions },
-  { lastChangeOf, wasRead, wasReplacedUnread }: FileUse,
-): Map<string, readonly string[]> {
+  { lastChangeOf, wasRead, wasReplacedUnread, contains }: FileUse,
+): Map<string, readonly Successor[]> {
   const changed = changedPaths(old, files).filter((path) => files.get(path)?.exemption !== "scratch");
   const emptied = new Set(
     changed.filter((path) => old.has(path) && (files.get(path)?.sizeBytes === 0 || wasReplacedUnread?.(path))),
@@ -73,19 +82,20 @@ export function successorsOf(
     inputs,
   );
   const stems = new Map(outputs.map((path) => [path, stemOf(path)]));
-  const successorsOfOne = (path: string): readonly string[] => {
+  const successorsOfOne = (path: string): readonly Successor[] => {
     const moved = outputs.find((output) => files.get(output)?.hash === old.get(path)?.hash);
-    if (moved !== undefined) return [moved];
+    if (moved !== undefined) return [{ output: moved, isGuess: false }];
     if (!inputs.has(path)) return [];
     const stem = stemOf(path);
     const namesake =
       outputs.find((output) => stems.get(output) === path || output === stem) ??
       outputs.find((output) => stems.get(output) === stem);
     const found = namesake === undefined ? (byOrder.get(path) ?? []) : [namesake];
+    const hasName = (output: string): boolean => output.startsWith(`${path}.`) || (output === stem && !old.has(output));
     // A formatter empties a blank file, and that has not gone into the other files which it edits.
-    return emptied.has(path)
-      ? found.filter((it) => !old.has(it) || it.startsWith(path) || files.get(it)?.extendsOld)
-      : found;
+    return found
+      .filter((it) => !emptied.has(path) || !old.has(it) || it.startsWith(path) || files.get(it)?.extendsOld)
+      .map((output) => ({ output, isGuess: !hasName(output) && !contains({ input: path, output }) }));
   };
   return new Map(removed.map((path) => [path, successorsOfOne(path)]));
 }

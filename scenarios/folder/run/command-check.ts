@@ -61,6 +61,7 @@ const byRefusedMove: Ruling = {
 const refusalWords = /not (?:supported|permitted|implemented)|unsupported|ioctl|\bE(?:NOSYS|PERM|OPNOTSUPP|NOTSUP)\b/i;
 
 type Disturbance = Pick<FailedCommand, "faults" | "recoveryMs">;
+type Found = Omit<Violation, "calls" | "watches"> & { readonly identity: string };
 
 /** Judges the commands of one run. */
 export class CommandCheck {
@@ -124,6 +125,7 @@ export class CommandCheck {
   /** Faultline has compared the files of a copy. */
   noteCompared(compared: Compared): void {
     this.#compared = compared;
+    if (compared.excuse) this.interruptions[compared.excuse] = 1;
     this.noteEvidence();
     for (const damage of compared.damages) this.#add(damage);
   }
@@ -236,7 +238,9 @@ export class CommandCheck {
       );
     }
     const doubt = this.#compared?.doubt;
-    if (!this.isViolated && doubt) return unknownResult(commandsCheck, 0, doubt);
+    const suspected = this.#compared?.suspected?.map((it) => this.#violationOf(it));
+    if (!this.isViolated && doubt)
+      return { ...unknownResult(commandsCheck, 0, doubt), ...(suspected && { suspected }) };
     const judged = this.#evidence + Number(hasCheckedHistory) + this.#violations.length;
     if (judged > 0)
       return {
@@ -327,11 +331,15 @@ export class CommandCheck {
       : "each check had its own copy of the files; if this one needs the changes of an earlier one, set checks=shared";
   }
 
-  #add({ text, identity, ...rest }: Omit<Violation, "calls" | "watches"> & { readonly identity: string }): void {
+  #add(found: Found): void {
+    this.#violations.push(this.#violationOf(found));
+  }
+
+  #violationOf({ text, identity, ...rest }: Found): Violation {
     const when = this.#circumstance;
     const unused = !this.hasFaults && this.#folder.unusedComposeFile;
     const advice = unused && `no service has run; if the commands need those of ${unused}, give that file to --target`;
-    this.#violations.push({
+    return {
       ...rest,
       ...(advice && { remedy: rest.remedy ? `${advice}; ${rest.remedy}` : advice }),
       text: `${when}, ${text}`,
@@ -340,7 +348,7 @@ export class CommandCheck {
       complaint: identity,
       calls: [],
       watches: [],
-    });
+    };
   }
 
   /**

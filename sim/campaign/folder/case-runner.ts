@@ -6,6 +6,7 @@
 import { assert } from "../../../core/index.ts";
 import { causeOf, findingsOf } from "../../../scenarios/findings/causes.ts";
 import { isCrash } from "../../../scenarios/folder/point-fault-table.ts";
+import { comparesFiles } from "../../../scenarios/folder/folder.ts";
 import { commandsIn, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import type { MachineState, Survey } from "../../../scenarios/folder/search/points.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -18,6 +19,8 @@ import { type FolderRuns, type Runs, undecided } from "./folder-runs.ts";
 /** What a run has shown. */
 export interface Outcome {
   readonly holds: boolean;
+  /** No command has failed, not even with an excuse. */
+  readonly haveAllPassed: boolean;
   readonly survey: Survey | undefined;
   readonly effort: number;
 }
@@ -59,7 +62,8 @@ export class CaseRunner {
       const [holds, survey] = [finished.result.verdict === "holds", finished.feedback?.survey];
       const reported = holds || first.state === undefined ? [finished] : await this.#confirm(first.plan, finished);
       if (reported === undefined) return;
-      trial.outcome = { holds, survey, effort: effortOf(finished) };
+      const haveAllPassed = Object.values(finished.result.tally?.commands ?? {}).every(({ failed }) => failed === 0);
+      trial.outcome = { holds, haveAllPassed, survey, effort: effortOf(finished) };
       if (first.state !== undefined) this.#checkedFor(first.plan).add(first.state, trial, survey?.footprint);
       for (const each of trial.waiting.splice(0)) each.onOutcome(trial.outcome, each === first);
       yield* reported;
@@ -85,7 +89,9 @@ export class CaseRunner {
       if (state === undefined) yield this.#runs.taskOf(plan);
       else {
         this.#checkedFor(plan).add(state, trial);
-        yield this.#runs.taskOf(withCommands(plan, { pointFaults: pointFaults.filter(isCrash) }), { shortCut: state });
+        // A comparison must know of a disk error, after which a file may vary.
+        const kept = comparesFiles(this.#runs.folder) ? pointFaults : pointFaults.filter(isCrash);
+        yield this.#runs.taskOf(withCommands(plan, { pointFaults: kept }), { shortCut: state });
       }
     }
   }

@@ -276,11 +276,14 @@ class SeedSearch {
 
   #errorOf(branch: Branch, { fault }: Attempt): Case {
     const plan = withFault(branch.plan, fault);
-    const onOutcome = ({ holds, survey, effort }: Outcome): void => {
+    const onOutcome = ({ holds, haveAllPassed, survey, effort }: Outcome): void => {
       this.#runs.extent.noteTried(fault);
       if (!holds || fault.during !== "drivers" || fault.by === "failedRead") return;
       const isLater = (it: Point): boolean => it.during === "drivers" && it.point > fault.point && !it.isInMemory;
-      const points = survey?.points.filter((it) => isLater(it) && it.followsNote).slice(0, notesAfterError) ?? [];
+      // The command on a copy writes no notes, so its exit code is its only promise.
+      const hasPromised = haveAllPassed && this.#runs.folder.copy !== undefined;
+      const followsPromise = (it: Point) => it.followsNote || (hasPromised && it.call === "end");
+      const points = survey?.points.filter((it) => isLater(it) && followsPromise(it)).slice(0, notesAfterError) ?? [];
       const efforts = { ...branch.efforts, whole: effort };
       this.#add(this.#lanes.afterErrors, { plan, points, survey: undefined, efforts });
     };

@@ -2,7 +2,7 @@
  * Whole searches of `faultline crash`: safe commands must give no noise, and each kind of loss must be found.
  */
 import { execSync } from "node:child_process";
-import { truncateSync } from "node:fs";
+import { chmodSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
@@ -43,13 +43,24 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
       1,
       /file-damaged: a, after a disk error/,
     ],
-    [`${stamp}; [ $(date +%m) = 01 ] || { sleep 8 & }`, noPowerLoss, 1, /unknown +commands: a has another result/],
-    [`[ $(date +%m) = 01 ] || exit 1; ${stamp}`, noPowerLoss, 1, /unknown +commands: a has another result/],
+    [`${stamp}; [ $(date +%m) = 01 ] || { sleep 8 & }`, noPowerLoss, 1, /unknown +commands: a has .* give\s+--check/s],
+    [`[ $(date +%m) = 01 ] || exit 1; ${stamp}`, noPowerLoss, 1, /unknown +commands: a has .* give\s+--check/s],
     [stamp, noPowerLoss, 0, /^holds/m],
     ["(sleep 6; echo new) >a &", [], 1, /work \(sh, sleep\) still runs .* contents of the files are unknown/],
     ["(sleep 7; sed -i s/o/xx/ a) & sed -i s/o/x/ b", [], 1, /new contents of the files are unknown/],
     ["(sed -i s/o/x/ a || (sleep 8; echo new) >a) &", noPowerLoss, 1, /new contents of the files are unknown/],
     ["(sleep 9; :) & sed -i s/o/x/ a", [...onlyKills, "--check", "grep ld a"], 0, /untested.*sleep.*runs 5 s after/],
+    [
+      "set -e; date >t; for i in $(seq 12); do echo row $i >>t || :; done; echo end >>t; mv t a",
+      noPowerLoss,
+      1,
+      /file-damaged: a, after a disk error/,
+    ],
+    ["set -e; grep -q old a; rm a; echo 1 >c; sync c", [], 1, /^unknown(?![\s\S]*file-damaged)/m],
+    ["tar cf x.tar a && rm a", [], 1, /file-damaged: a, after a power loss/],
+    ["set -e; echo new >t; sync t; mv a a.old; mv t a; sync .; rm a.old", [], 0, /^excused .*only a backup/m],
+    ["echo new >t && sync t && mv t a || { echo new >u && mv u a; }", [], 1, /file-damaged: a, after a power loss/],
+    ["save() { date +%s%N >t && sync t && mv t a; }; save || { sleep 11; save; }", [], 0, /^holds/m],
     ["sleep 1000", [], 2, /input or for the network/],
   ])("%s with %j", (script, flags, status, shows) => {
     const result = crashIn(temporaryFolder({ a: "old\n", b: "other\n" }), [...flags, "--", "sh", "-c", script]);
@@ -64,6 +75,12 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
   ])("with equal files and ignored logs: %s", (script, flags, status, shows) => {
     const cwd = temporaryFolder({ a: "old\n", b: "old\n", ".gitignore": "*.log" });
     expect(crashIn(cwd, [...flags, "--", "sh", "-c", script])).toEqual({ status, text: expect.stringMatching(shows) });
+  });
+
+  test.each(["./save", "sh -e save"])("the reads of the script in %s do not fail", (line) => {
+    const cwd = temporaryFolder({ a: "b\na\n", save: "#!/bin/sh -e\nsort a >t; sync t; mv t a\n" });
+    chmodSync(join(cwd, "save"), 0o755);
+    expect(crashIn(cwd, ["--", ...line.split(" ")])).toEqual({ status: 0, text: expect.stringMatching(/^holds/m) });
   });
 
   test("a commit from a subfolder damages nothing without a power loss", () => {

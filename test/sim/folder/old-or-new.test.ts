@@ -21,23 +21,37 @@ function compared({ old, wanted, other, lacksOther, order = [] }: Case, now: Tex
     new Map(
       Object.entries(texts).map(([path, hash]) => [
         path,
-        { hash, sizeBytes: hash.length, extendsOld: hash.startsWith(old[path] ?? "\0") },
+        {
+          hash,
+          sizeBytes: hash.length,
+          separators: hash.split(" ").length - 1,
+          extendsOld: hash.startsWith(old[path] ?? "\0"),
+        },
       ]),
     );
   const [before, files] = [versionsOf(old), versionsOf(wanted)];
   const successors = successorsOf(
     { old: before, files },
-    { lastChangeOf: (path) => order.indexOf(path), wasRead: (path) => order.includes(path) },
+    {
+      lastChangeOf: (path) => order.indexOf(path),
+      wasRead: (path) => order.includes(path),
+      contains: ({ input, output }) => wanted[output]?.includes(old[input] ?? "") === true,
+    },
   );
   const reference = { files, successors, interim: new Map() };
   return compareFiles(
-    { old: before, reference, other: other && versionsOf(other), lacksOther, now: versionsOf(now) },
+    { old: before, reference, other: lacksOther ? undefined : versionsOf(other ?? wanted), now: versionsOf(now) },
     claimsSuccess,
   );
 }
 
 const damaged = (...given: Parameters<typeof compared>): string[] =>
   compared(...given).damages.map(({ rule, identity }) => `${rule} ${identity}`);
+
+function verdictOf(...given: Parameters<typeof compared>): string {
+  const { damages, doubt } = compared(...given);
+  return damages.length > 0 ? "violated" : doubt ? "unknown" : "holds";
+}
 
 const edit = { old: { a: "old", b: "old" }, wanted: { a: "newer", b: "old" } };
 
@@ -47,7 +61,10 @@ test("a file must be old or new, and a twin that existed before is no backup", (
     { text: "a has 2 bytes (old: 3 bytes, new: 5 bytes)" },
   ]);
   expect(damaged(edit, { a: "newer" })).toEqual(["file-damaged b"]);
-  expect(damaged(edit, { a: "", "a~": "old", b: "old" })).toEqual([]);
+  expect(compared(edit, { a: "", "a~": "old", b: "old" })).toMatchObject({
+    damages: [],
+    excuse: expect.stringContaining("backup"),
+  });
 });
 
 test("exit code 0 needs the new contents, and a loss is not reported twice", () => {
@@ -57,7 +74,7 @@ test("exit code 0 needs the new contents, and a loss is not reported twice", () 
 
 test("without a second result, contents that may vary give no verdict, and an emptied file is damage", () => {
   const stamped = { old: { a: "old" }, wanted: { a: "at 10:00" }, lacksOther: true };
-  const doubt = expect.stringContaining("a has another result");
+  const doubt = expect.stringContaining("give --check");
   expect(compared(stamped, { a: "at 10:11" }, true)).toMatchObject({ damages: [], doubt });
   expect(compared(stamped, stamped.wanted, true)).toEqual({ damages: [], untested: [] });
   expect(damaged(stamped, { a: "" })).toEqual(["file-damaged a"]);
@@ -73,17 +90,21 @@ test("a log must keep its beginning", () => {
 });
 
 test.each([
-  ["a.gz", "b.gz"],
-  ["x", "y"],
-])("a removed input needs only its own output, such as %s", (x, y) => {
+  ["a.gz", "b.gz", "violated"],
+  ["x", "y", "unknown"],
+])("a removed input needs only its own output, such as %s", (x, y, verdict) => {
   const pack = { old: { a: "aaa", b: "bbb" }, wanted: { [x]: "3a", [y]: "3b" }, order: [x, "a", y, "b"] };
-  expect([damaged(pack, { [x]: "3a", b: "bbb" }), damaged(pack, { a: "aaa", [y]: "3b" })]).toEqual([[], []]);
-  expect(damaged(pack, { [x]: "3a", [y]: "" })).toEqual(["file-damaged b"]);
+  expect([verdictOf(pack, { [x]: "3a", b: "bbb" }), verdictOf(pack, { a: "aaa", [y]: "3b" })]).toEqual([
+    "holds",
+    "holds",
+  ]);
+  expect(verdictOf(pack, { [x]: "3a", [y]: "" })).toBe(verdict);
 });
 
-test("a removal before the output is a loss only if the file was read or moved", () => {
+test("a removal before the output is a loss only if that output has its contents", () => {
   const files = { old: { a: "aaa" }, wanted: { x: "3a" } };
-  expect(damaged({ ...files, order: ["a", "x"] }, {})).toEqual(["file-damaged a"]);
+  expect(verdictOf({ ...files, order: ["a", "x"] }, {})).toBe("unknown");
+  expect(damaged({ ...files, wanted: { x: "<aaa>" }, order: ["a", "x"] }, {})).toEqual(["file-damaged a"]);
   expect(damaged({ ...files, wanted: { x: "aaa" } }, {})).toEqual(["file-damaged a"]);
   expect(damaged(files, {})).toEqual([]);
 });
@@ -94,6 +115,19 @@ test("a result with the time in its name or its contents needs only its size", (
   expect(compared(timed, at(3), true)).toMatchObject({ damages: [], untested: [{ name: "a and 1 other file" }] });
   expect(damaged(timed, { ...at(3), a: "wri" })).toEqual(["file-damaged a"]);
   expect(damaged(timed, { ...at(3), log3: "" }, true)).toEqual(["false-success log1"]);
+});
+
+const rows = (count: number): string => " row".repeat(count);
+test.each([
+  ["another date", `333${rows(99)}`, "holds"],
+  ["a longer date", `3333${rows(99)}`, "holds"],
+  ["a shorter date", `33${rows(99)}`, "unknown"],
+  ["a lost row", `111${rows(98)}`, "violated"],
+  ["a repeated row", `111${rows(100)}`, "unknown"],
+  ["zeros in place of a row", `111\0\0\0\0${rows(98)}`, "unknown"],
+])("a dated file with %s", (_, a, verdict) => {
+  const dated = { old: { a: "old" }, wanted: { a: `111${rows(99)}` }, other: { a: `222${rows(99)}` } };
+  expect(verdictOf(dated, { a }, true)).toBe(verdict);
 });
 
 test("many files of one kind share a signature", () => {

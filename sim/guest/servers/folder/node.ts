@@ -41,7 +41,7 @@ import { takePreparedFiles, watchSharedMounts } from "./container/shared-mounts.
 import type { Initialization } from "./initialization.ts";
 import { quotedStartOf } from "./messages.ts";
 import type { Notes } from "./notes.ts";
-import { ReadSample } from "./read-sample.ts";
+import { isScriptOf, ReadSample } from "./read-sample.ts";
 import { setUpRoot } from "./root.ts";
 import { routeOf } from "./sends.ts";
 import { stepText, Trail } from "./trail.ts";
@@ -371,6 +371,8 @@ export class FolderNode extends GuestNode {
     const [command, conduct] = [kernel.current?.process.command, this.#conduct];
     if (conduct?.diskError && this.#openedAfterError.has(openFile)) conduct.diskError = "earlier";
     if (command === undefined || !this.#parts.run.mayFailReadOf(basename(command.firstImage.path))) return undefined;
+    if (this.machine.version >= 5 && kernel.current && isScriptOf(kernel.current.process.image, read.path))
+      return undefined;
     if (!this.#reads.takes({ openFile, command })) return undefined;
     const afterRead = this.#beforeStep({ ...read, systemCall });
     return (error) => error && afterRead(error);

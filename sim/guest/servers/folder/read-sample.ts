@@ -2,6 +2,17 @@
  * Chooses the reads that get a point. A program reads far more often than it writes, and a failed read needs a whole run.
  */
 
+import { basename } from "node:path";
+import type { Image } from "../../native/kernel/loader.ts";
+
+const interpreters = /^(?:(?:a|ba|da|k|z)?sh|lua|node|perl|php|python|ruby)[\d.]*$/;
+
+/** An interpreter may take a failed read of its script for the end, and exit with 0. No script can prevent that. */
+export function isScriptOf({ path, words: [program = "", ...words] }: Image, file: string): boolean {
+  const operand = words.find((word) => !word.startsWith("-") && word !== "pipefail");
+  return basename(file) === basename((interpreters.test(basename(program)) && operand) || path);
+}
+
 /** Whether the sample has the nth item: it has all at first, and then this many in each doubling. */
 const isSampled = (count: number, perDoubling: number): boolean =>
   count % Math.max(1, 2 ** (31 - Math.clz32(count)) / perDoubling) === 0;

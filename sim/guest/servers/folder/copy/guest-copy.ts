@@ -17,7 +17,7 @@ import type { CopiedNode, Snapshot } from "./snapshot.ts";
 import { nodeAtPath, VersionReader } from "./versions.ts";
 
 /** What a run knows about its copy. */
-export interface CopyParts extends Pick<Comparison, "other" | "lacksOther"> {
+export interface CopyParts extends Pick<Comparison, "other"> {
   readonly snapshot: Snapshot;
   /** Absent: the run is its own reference, or checks take the place of the comparison. */
   readonly reference?: Reference;
@@ -96,14 +96,13 @@ export class GuestCopy {
 
   compare(): Comparison {
     this.recorded = this.#recorder?.finish();
-    const { snapshot, other, lacksOther, reference = this.recorded } = this.#parts;
+    const { snapshot, other, reference = this.recorded } = this.#parts;
     assert(reference !== undefined, "a run that begins at a crash state has a reference");
     const reader = VersionReader.of(snapshot);
     const comparison = {
       old: reader.old,
       reference,
       other,
-      lacksOther,
       absolutePathOf: (path: string) => resolve(snapshot.directory, path),
       now: this.recorded?.files ?? reader.read(this.#machine.disk),
     };

@@ -5,7 +5,13 @@
 import { dirname, resolve } from "node:path";
 import { isBelow } from "../../../../../reports/paths.ts";
 import type { TreeNode } from "../../../../../scenarios/disk/file-tree.ts";
-import { type Reference, successorsOf, type Versions } from "../../../../../scenarios/folder/copy/reference.ts";
+import {
+  type FileUse,
+  type Reference,
+  type Successor,
+  successorsOf,
+  type Versions,
+} from "../../../../../scenarios/folder/copy/reference.ts";
 import type { Point } from "../../../../../scenarios/folder/run/port.ts";
 import type { Disk } from "../../../machine/disk.ts";
 import { ignoredAmong } from "./ignored.ts";
@@ -77,11 +83,14 @@ export class Recorder {
       wasRead(name) &&
       this.#lastChangeAt(this.#pathOf(name)) <= useOfOld(name).read &&
       nodeAtPath(this.#disk, this.#pathOf(name)) !== this.#oldNodes.get(name);
-    const successors = successorsOf({ old, files }, { lastChangeOf, wasRead, wasReplacedUnread });
-    const hashesBetween = (input: string, outputs: readonly string[]): string[] =>
+    const successors = successorsOf(
+      { old, files },
+      { lastChangeOf, wasRead, wasReplacedUnread, contains: this.#contains },
+    );
+    const hashesBetween = (input: string, outputs: readonly Successor[]): string[] =>
       this.#intermediates
         .filter(({ written, changed }) => written > useOfOld(input).read && changed > lastChangeOf(input))
-        .flatMap(({ read, hash }) => (outputs.some((output) => read < lastChangeOf(output)) ? hash : []));
+        .flatMap(({ read, hash }) => (outputs.some(({ output }) => read < lastChangeOf(output)) ? hash : []));
     return {
       files,
       interim: this.#interim,
@@ -93,6 +102,16 @@ export class Recorder {
       ),
     };
   }
+
+  readonly #contains: FileUse["contains"] = ({ input, output }) => {
+    const [path, node] = [this.#pathOf(input), nodeAtPath(this.#disk, this.#pathOf(output))];
+    const bytes = this.#snapshot.nodes.find((it) => it.path === path)?.bytes;
+    return (
+      bytes !== undefined &&
+      node?.type === "file" &&
+      Buffer.from(node.content.read(0, node.content.size)).indexOf(bytes) >= 0
+    );
+  };
 
   #pathOf(name: string): string {
     return resolve(this.#snapshot.directory, name);

@@ -47,10 +47,11 @@ export class References {
       throw new BuildError(
         `the command of ${this.#folder.target} now fails without any fault; restore the files on which the plan ran`,
       );
-    if (pointFaults.every(isCrash) && tmp === undefined) return { snapshot, reference };
+    // Up to a crash, a run equals its reference byte for byte, so no file varies.
+    if (pointFaults.every(isCrash) && tmp === undefined) return { snapshot, reference, other: reference.files };
     const otherPlan = { ...this.#baseline, seed: Math.abs(this.#baseline.seed - 1) };
     const other = this.#recallOr("other", () => record(otherPlan, { snapshot, delayMs: otherDelayMs }));
-    return { snapshot, reference, other: other?.files, lacksOther: other === undefined };
+    return { snapshot, reference, other: other?.files };
   }
 
   /** Takes the result of a run that was its own reference. */

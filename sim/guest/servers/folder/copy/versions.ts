@@ -16,7 +16,6 @@ import { type CopiedNode, hashOfBytes, type Snapshot } from "./snapshot.ts";
 const scratchOfGit = /\/\.git\/(?:.*\/)?(?:[A-Z_]+(?:MSG|_HEAD)|AUTO_MERGE|MERGE_\w+|gc\.(?:log|pid)|logs\/.*)$/;
 /** It has optional parts, which git leaves out after an error. Source: gitformat-index(5). */
 const indexOfGit = /\/\.git\/(?:.*\/)?index$/;
-const endingBytes = 4;
 const cacheFolder = /\/(?:node_modules|__pycache__|\.cache)$/;
 const sqlite = { header: Buffer.from("SQLite format 3\0"), companion: /(?:\.\w+|db)-(?:wal|shm|journal)$/ };
 
@@ -123,15 +122,18 @@ export class VersionReader {
       sizeBytes: content.size,
       extendsOld,
       isSealed,
-      ending: hash === old?.hash ? undefined : endingOf(content),
+      separators: hash === old?.hash ? undefined : separatorsIn(content),
       exemption: exemptionOf(path, content.pageAt(0), isIgnored),
     };
   }
 }
 
-function endingOf(content: FileContent): string {
-  const lengthBytes = Math.min(content.size, endingBytes);
-  return hashOfBytes(content.read(content.size - lengthBytes, lengthBytes));
+function separatorsIn(content: FileContent): number {
+  let count = 0;
+  for (const [offset, page] of content.storedPages())
+    for (const byte of page.subarray(0, content.size - offset))
+      if (byte === 0x0a || byte === 0x20 || byte === 0x2c) count += 1;
+  return count;
 }
 
 const endsWithChecksum = (bytes: Uint8Array): boolean =>
