@@ -14,6 +14,7 @@ import { isOfRegister } from "../workload/registers/calls.ts";
 import type { Rewrite, RewriteCalls } from "../workload/workload.ts";
 import { itemBytesMaxOf, largeBytesMin, largestValueBytesOf } from "./data-limits.ts";
 import { probeKey, type StoreFacts, takesCalls } from "./facts.ts";
+import { operationMsOf } from "./operations.ts";
 import { ask, type CallingWorld } from "./timed-call.ts";
 
 /** What the writer needs of a run. */
@@ -76,6 +77,28 @@ export class StoreWriter implements FinalWriter {
       return { name: "a write at each node", node, calls: [...ids], attempt: () => this.#attemptAt(node) };
     });
     return [...atAnyNode, ...atEachNode];
+  }
+
+  *failingOperations(history: readonly HistoryEvent[]): Work<readonly WriteError[]> {
+    const hasFailed = history.some((it) => it.type === "fault" && it.fault === "operation" && it.result === "skipped");
+    // An operation that needs `restore` would disturb the later checks.
+    if (!hasFailed || this.#store.has.includes("restore")) return [];
+    const errors = new Map<string, WriteError>();
+    for (const name of this.#store.operations ?? []) {
+      for (const [position, node] of this.#world.names.entries()) {
+        const result = yield* ask(this.#world, operationMsOf(this.#store), position, {
+          method: "operation",
+          args: [name],
+        });
+        if ("value" in result) {
+          errors.delete(name);
+          break;
+        }
+        if (!errors.has(name) || node === this.#lastWriter)
+          errors.set(name, { name, node, message: result.error.message });
+      }
+    }
+    return [...errors.values()];
   }
 
   /** The nodes that must each accept a write. A node that was damaged or removed need not. */

@@ -18,11 +18,14 @@ interface OperationsWorld extends CallingWorld {
   readonly nowMs: () => number;
 }
 
+/** The time limit of one operation. */
+export const operationMsOf = (store: StoreFacts): number => callMsOf(store.limits) + 3 * failoverMsOf(store);
+
 /** Returns undefined if the store has none. */
 export function storeOperations(store: StoreFacts, world: OperationsWorld): Operations | undefined {
   if (store.operations === undefined) return undefined;
   const { names, nowMs, later } = world;
-  const limitMs = callMsOf(store.limits) + 3 * failoverMsOf(store);
+  const limitMs = operationMsOf(store);
   /** Returns the error of the call, or undefined if it has succeeded. */
   function* errorOf(method: "operation" | "restore", name: string, args: readonly string[]) {
     const result = yield* ask(world, limitMs, names.indexOf(name), { method, args });

@@ -44,6 +44,8 @@ export interface AuditedServer {
 export interface FinalWriter {
   /** Returns none if the run had no fault, or no write has succeeded after its healing. */
   writesAfter(history: readonly HistoryEvent[]): readonly FinalWrite[];
+  /** If an operation of the store has failed in the run, calls each again. Returns those that no node carries out. */
+  failingOperations(history: readonly HistoryEvent[]): Work<readonly WriteError[]>;
   /** Whether all nodes run. A node that is down may be the only one for some keys. */
   isWhole(): boolean;
 }

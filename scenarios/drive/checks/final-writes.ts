@@ -4,6 +4,8 @@
  * explains an error. The history is complete by then, so these writes hide no loss.
  */
 import type { Violation } from "../../check/verdict.ts";
+import { operationKind } from "../../findings/run-tally.ts";
+import type { Untested } from "../../findings/untested.ts";
 import { identityOf } from "../../log/identity.ts";
 import { shortened } from "../logs/crash-log.ts";
 import { sleep, type Work } from "../work.ts";
@@ -51,7 +53,8 @@ class FinalWrites implements Observer {
       return;
     }
     const evidence = `these writes worked after the faults: ${[...new Set(writes.map(({ name }) => name))].join(", ")}`;
-    this.#conclusion = conclusionOf({ violations: [], judged: writes.length, evidence, lack });
+    const gaps = writes.length === 0 ? [] : (yield* writer.failingOperations(history)).map(gapOfOperation);
+    this.#conclusion = { ...conclusionOf({ violations: [], judged: writes.length, evidence, lack }), gaps };
   }
 
   #canJudge(): boolean {
@@ -67,6 +70,14 @@ class FinalWrites implements Observer {
     }
   }
 }
+
+/** It is no violation, because a correct server may refuse an operation that has nothing to do. */
+const gapOfOperation = ({ name, message }: WriteError): Untested => ({
+  kind: "error",
+  name: `of ${operationKind(name)} "${identityOf(message)}"`,
+  reason: "this may be a bug: it fails at each node after all faults have ended",
+  isLasting: true,
+});
 
 function violationOf(
   { key, node, valueBytes, calls }: FinalWrite,

@@ -1,6 +1,7 @@
 /*
  * The rounds of the run that has each kind of fault once, with the calls that it needs for an effect. Random rounds leave
- * the rarer kinds out of a short search. The crashes come first, because a restart cures the harm of the other faults.
+ * the rarer kinds out of a short search. The crashes come early, because a restart cures the harm of the other faults.
+ * The disk errors come before them too, because only a start reads what they have left.
  */
 import { pageBytes } from "../../disk/pages.ts";
 import { anyMember } from "../../generate/swarm.ts";
@@ -39,12 +40,16 @@ export function eachFault(stage: Stage): Choice[] {
   };
   const briefMs = Math.min(200, 1 + (unitMs >> 5));
   const crashes = [...new Set(outages)].filter(isCrash);
-  return [
-    ...crashes.map((by): Choice => ({ by, victim, lengthMs: unitMs >> 1, parts: ["commits"] })),
-    // A node may end at an error of its disk, and only a checkpoint starts it again.
+  // A node may end at an error of its disk, and only a checkpoint starts it again.
+  const diskErrors = [
     ...roundOf([(it) => it.failFile(victim, { call: "write" })]),
     ...roundOf([(it) => it.failSync(victim, { persistent: false })]),
     ...roundOf([(it) => it.fillDisk(victim)]),
+  ];
+  return [
+    ...diskErrors,
+    ...crashes.map((by): Choice => ({ by, victim, lengthMs: unitMs >> 1, parts: ["commits"] })),
+    ...diskErrors,
     ...roundOf(...operations.map((name): FaultAt[] => [(it) => it.operation("leader", name)])),
     ...roundOf(
       [(it) => it.slowDisk(victim, briefMs)],

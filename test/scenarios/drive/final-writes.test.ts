@@ -39,6 +39,7 @@ const operations: Operation[] = [
 const when = { atMs: 0, client: 1 };
 const history: HistoryEvent[] = [
   { type: "fault", atMs: 0, fault: "kill", members: ["n2"], result: "done", detail: "" },
+  { type: "fault", atMs: 0, fault: "operation", members: ["n2"], result: "skipped", detail: "" },
   ...operations.flatMap((operation, id): HistoryEvent[] => [
     { type: "call", ...when, id, member: "n2", operation },
     { type: "return", ...when, id, outcome: "unknown", error: "reset" },
@@ -110,11 +111,15 @@ function textOf(changes: Partial<File>, baseline: Baseline = {}): string {
   launch(observer.afterPlan?.(end) ?? atOnce());
   while (step());
   const conclusion = observer.conclude(end);
-  return conclusion.type === "violated" ? conclusion.violations[0].text : conclusion.type;
+  return conclusion.type === "violated"
+    ? conclusion.violations[0].text
+    : (conclusion.gaps?.[0]?.name ?? conclusion.type);
 }
 
 test.for<[string, Partial<File>, RegExp]>([
   ["works", {}, /^holds$/],
+  ["has an operation that works again", { operations: { compact: () => true } }, /^holds$/],
+  ["keeps refusing an operation", { operations: { compact: () => fail("busy") } }, /^of operation compact "busy"$/],
   ["frees a lock after a minute", { write: (nowMs) => nowMs() > 60_000, remove: works }, /^holds$/],
   ["refuses one call of its model in the state of an old key", { model: modelOf(locked, works) }, /^holds$/],
   ["keeps one of many keys locked", { write: locked }, /write of "old" failed.* at n2: locked/],
