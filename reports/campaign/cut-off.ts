@@ -27,7 +27,11 @@ export function entryOfCutRun({ name, ranMs, repeat }: CutRun, longestMs: number
 }
 
 /** A search without any result cannot hold, even if the runs before it do. */
-export const searchWithoutRun = cutOff("the command before a run of its search had ended", "raise --search-s", true);
+export const searchWithoutRun = cutOff(
+  "the command before a run of its search had ended",
+  "if a node or a command stays busy, look for an endless loop in it; otherwise raise --search-s",
+  true,
+);
 
 /** @param lostMs the part of `--search-s` that the earlier stages have used */
 export const shortenedSearch = (lostMs: number): Untested =>

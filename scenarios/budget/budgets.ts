@@ -57,6 +57,11 @@ export class Budgets {
     return budgetNames.filter((name) => this.#demanded.has(name));
   }
 
+  /** The node with the most work so far. */
+  get busiest(): string | undefined {
+    return [...this.#meters.values()].sort((a, b) => b.work - a.work)[0]?.node;
+  }
+
   limitOf(name: BudgetName): number {
     return this.enlarged.includes(name) ? (this.terms.stated[name] ?? this.#world.large[name]) : this.usualOf(name);
   }

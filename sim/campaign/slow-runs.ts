@@ -81,9 +81,9 @@ export class SlowRuns {
     return [...this.#runs.values()].flatMap(({ lines }) => lines.flat());
   }
 
-  /** The log lines of that plan's run so far. */
-  linesOf(plan: Plan): readonly TraceEvent[] {
-    return [...this.#runs.values()].find((run) => isDeepStrictEqual(run.plan, plan))?.lines.flat() ?? [];
+  /** Undefined if that plan does not run, or has not reported yet. */
+  runOf(plan: Plan): SlowRun | undefined {
+    return [...this.#runs.values()].find((run) => isDeepStrictEqual(run.plan, plan));
   }
 
   /** Writes the plan and the logs of each run below `out`. @returns a line for each directory */

@@ -32,6 +32,8 @@ export function keepCutBatch(
   // All runs of a folder have one seed.
   const hash = hashOfTexts([serialisePlan(plan)]).slice(0, 6);
   const path = join(out, fileNameOf(`${scenario}-${seed}-cut-off-${hash}`));
-  RunDirectory.create(path, plan).writeLogs(slowRuns.linesOf(plan));
-  return { name, repeat: replayLine(join(path, "plan.json"), mode) };
+  const { lines = [], position } = slowRuns.runOf(plan) ?? {};
+  RunDirectory.create(path, plan).writeLogs(lines.flat());
+  const state = position?.busy ? ` (busy: ${position.busy}; last fault: ${position.lastFault ?? "none"})` : "";
+  return { name: name + state, repeat: replayLine(join(path, "plan.json"), mode) };
 }

@@ -36,7 +36,7 @@ import { connectBudgets, heapExcessOf, limitOf } from "./limits.ts";
 import { settingsOf } from "./links.ts";
 import { GuestMachines } from "./machines.ts";
 import type { GuestNode } from "./node.ts";
-import { RunLog, type RunPosition, type RunProgress } from "./run-log.ts";
+import { activityOf, RunLog, type RunPosition, type RunProgress } from "./run-log.ts";
 import type { GuestServer, ServerKind } from "./server.ts";
 import type { LogLine, Stage } from "./stage.ts";
 import { nativeOf } from "./target.ts";
@@ -208,7 +208,8 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
 
   readonly reportProgress = (): void => {
     const lines = this.#onProgress && this.runLog.takeDue();
-    if (lines !== undefined) this.#onProgress?.({ ...this.#position, lines });
+    if (lines !== undefined)
+      this.#onProgress?.({ ...this.#position, ...activityOf(this.run.recorder.history, this.budgets?.busiest), lines });
   };
 
   get #position(): RunPosition {
