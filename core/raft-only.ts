@@ -3,7 +3,6 @@
  * watches. Everything else enters core through index.ts.
  */
 export { assert, unreachable } from "./assert.ts";
-export { equalBytes } from "./bytes/bytes.ts";
 export { defaultMemberConfig, type MemberConfig } from "./config.ts";
 export * from "./ids.ts";
 export type { LogOperation, Output } from "./output.ts";

@@ -3,7 +3,7 @@
  */
 
 import { asPassed, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
-import type { CheckResult, VerdictWord } from "../../scenarios/check/verdict.ts";
+import type { VerdictWord } from "../../scenarios/check/verdict.ts";
 import { accountOfRun } from "../../scenarios/findings/account.ts";
 import type { Judgement } from "../../scenarios/findings/judgement.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
@@ -63,13 +63,6 @@ export function faultRows(history: readonly HistoryEvent[]): FaultRow[] {
   return history
     .filter((event): event is FaultEvent => event.type === "fault")
     .map(({ atMs, fault, members, result, detail }) => ({ atMs, fault, member: members.join(","), result, detail }));
-}
-
-/** Violated checks first, then unknown ones, then those that hold; each group in the order the checks ran. */
-export function worstFirst(checks: readonly CheckResult[]): CheckResult[] {
-  return (["violated", "unknown", "holds"] as const).flatMap((word) =>
-    checks.filter(({ verdict }) => verdict === word),
-  );
 }
 
 /**

@@ -1,7 +1,7 @@
 /*
  * The simulated cluster of a run: the world of the cluster scope, with its invariants, but without its clients.
  */
-import { defaultMemberConfig, type Input, type Member, type Output, startMember } from "../../core/index.ts";
+import { type Input, type Member, type Output, startMember } from "../../core/index.ts";
 import { type Plan, planFormat, planVersion } from "../../scenarios/plan/plan.ts";
 import type { StartMember } from "../cluster/machine/host-world.ts";
 import type { MemberHost } from "../cluster/machine/member-host.ts";
@@ -21,8 +21,6 @@ const baseSettings = {
   learnersMax,
   txnOperationsMax: 5_000,
 };
-
-export const configOf = ({ settings }: ServerSetup) => ({ ...defaultMemberConfig, ...baseSettings, ...settings });
 
 /** One step of a member, before its outputs are carried out. */
 export interface MemberStep {

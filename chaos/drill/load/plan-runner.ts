@@ -37,11 +37,6 @@ export interface RunningPlan {
   close(): void;
 }
 
-export function runPlan(options: PlanRunnerOptions): Promise<PlanOutcome> {
-  const { outcome, close } = startPlan(options);
-  return outcome.finally(close);
-}
-
 export function startPlan(options: PlanRunnerOptions): RunningPlan {
   const { clients, observers = clients, clientsOf, makeFault, allServe, signal } = options;
   const timers = new Timers();
