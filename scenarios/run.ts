@@ -173,6 +173,8 @@ export interface StoryStep {
   readonly text: string;
   /** The member or the process of a program that acts by itself. */
   readonly actor?: string;
+  /** The file that it changes or fails on. A rename or a link has its old path first. */
+  readonly changes?: readonly string[];
   /** The container in which that actor runs, if it is a command of a folder. */
   readonly container?: string;
   /** The role and term of each member after the step. */

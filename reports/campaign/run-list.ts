@@ -32,7 +32,6 @@ import type { FinishedRun, Stage, World } from "./world.ts";
 
 /** A directory can take 100 MB, and one bug can fail thousands of runs. */
 const directoriesPerCauseMax = 3;
-const withoutFaults = " without any fault";
 
 type Run = RunResult<AnyPlan | undefined>;
 
@@ -212,9 +211,12 @@ export class RunList {
 
   /** If a rule breaks without any fault, the faults before its later violations are no evidence for other bugs. */
   #joinedWithTrial(cause: RunCause, run: Pick<Run, "checks">): RunCause {
-    const symptom = symptomOfCause(cause, run);
-    const needsNoFault = symptom !== undefined && symptomsOf(this.#trial).includes(symptom);
-    return needsNoFault ? { ...cause, mechanism: `${symptom}${withoutFaults}` } : cause;
+    const symptom = this.#symptomOfTrial(cause, run);
+    return symptom === undefined ? cause : { ...cause, mechanism: `${symptom} without any fault` };
+  }
+
+  #symptomOfTrial(cause: RunCause, run: Pick<Run, "checks">): string | undefined {
+    return symptomsOf(this.#trial).find((it) => it === symptomOfCause(cause, run));
   }
 
   #decideDirectory(run: Run, { repeatsExactly }: World, isWanted: boolean): boolean {
@@ -241,7 +243,7 @@ export class RunList {
     const { world, run } = example;
     const cause = run.causes?.[0];
     const ofTrial = this.#trial.causes?.filter(({ known }) => known === undefined) ?? [];
-    const followsTrial = ofTrial.length > 0 && cause?.mechanism?.endsWith(withoutFaults) === true;
+    const followsTrial = ofTrial.length > 0 && cause !== undefined && this.#symptomOfTrial(cause, run) !== undefined;
     if (!world.repeatsExactly && (typeof extent === "number" || followsTrial)) return;
     // Shrinking keeps the cause, and with it a fault that the trial has not needed.
     if (followsTrial && !ofTrial.some((it) => it.cause === cause.cause)) return;

@@ -7,11 +7,11 @@ import type { StoryStep } from "../../scenarios/run.ts";
 /** Makes the changes and losses of these files the evidence, with those of each file that was renamed to one of them. */
 export function withEvidenceOfFiles(steps: readonly StoryStep[], files: readonly string[]): readonly StoryStep[] {
   const paths = [...files];
-  const changes = steps.toReversed().filter(({ kind, text, actor, isEvidence }) => {
-    const isChange = kind === "step" && (!/^\S+ \w*sync /.test(text) || text.includes(" fails with "));
-    const isLoss = isEvidence && actor === testMachine;
-    if (!(isChange || isLoss) || !paths.some((path) => `${text} `.includes(` ${path} `))) return false;
-    paths.push(...(/^\S+ rename (.+?) to \//.exec(text)?.slice(1) ?? []));
+  const changes = steps.toReversed().filter(({ changes: own = [], text, actor, isEvidence }) => {
+    // A loss is a line of the history, where a further field would change the digests of released plans.
+    if (isEvidence && actor === testMachine) return paths.some((path) => `${text} `.includes(` ${path} `));
+    if (!own.some((path) => paths.includes(path))) return false;
+    paths.push(...own.slice(0, 1));
     return true;
   });
   if (changes.length === 0) return steps;

@@ -36,7 +36,7 @@ export const hangsBusily = ({
   events > busyHangEvents && checks.some(({ violations }) => violations.some(({ rule }) => rule === "command-hangs"));
 
 /** The use of a node that has ended its run. */
-export interface Excess extends Violation {
+export interface Excess extends Violation, Pick<CheckResult, "obstacle"> {
   /** The target has promised that limit. Beyond a default, the work may be finite and correct. */
   readonly isViolation?: boolean;
 }
@@ -46,10 +46,10 @@ export const mayBeData = ({ rule }: Excess): boolean =>
   rule === wording.diskMb.rule || rule === wording.residentMb.rule;
 
 /** The rest of the plan has not run. The second result says so, and stays if the user accepts the violation. */
-export const resultsOfExcess = ({ isViolation, ...excess }: Excess): CheckResult[] => [
+export const resultsOfExcess = ({ isViolation, obstacle, ...excess }: Excess): CheckResult[] => [
   isViolation
     ? resultOf(budgetsCheck, [excess], 1, "")
-    : unknownResult(budgetsCheck, 0, [excess.text, ...remediesOf(excess)].join("; ")),
+    : { ...unknownResult(budgetsCheck, 0, [excess.text, ...remediesOf(excess)].join("; ")), obstacle },
   unknownResult(runCompleteCheck, 0, `the run ended early, because ${excess.member} exceeded a budget`),
 ];
 
@@ -72,11 +72,10 @@ const wording: { readonly [Name in BudgetName]: { readonly rule: string; readonl
 };
 
 /** @param limit in the unit of that budget */
-export const excessOf = (member: string, name: BudgetName, limit: number, { text, identity }: Culprit): Violation => ({
-  rule: wording[name].rule,
-  text: `${member} exceeds the budget of ${limit} ${wording[name].unit}: ${text}`,
-  ...{ member, identity, calls: [], watches: [] },
-});
+export function excessOf(member: string, name: BudgetName, limit: number, { text, identity }: Culprit): Excess {
+  const obstacle = `${member} exceeds the budget of ${limit} ${wording[name].unit}`;
+  return { rule: wording[name].rule, text: `${obstacle}: ${text}`, obstacle, member, identity, calls: [], watches: [] };
+}
 
 const shown = { calls: 5, characters: 160 };
 

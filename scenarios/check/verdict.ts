@@ -180,6 +180,8 @@ export interface CheckResult extends Pick<Judgement, "untestedParts"> {
    * one must fail.
    */
   readonly meant?: { readonly wasSeen: boolean; readonly withinSeeds: number };
+  /** For "unknown": the part of `detail` that all runs with this cause share. */
+  readonly obstacle?: string | undefined;
   /** For "unknown": the violations that it can neither prove nor exclude. */
   readonly suspected?: readonly Violation[];
 }

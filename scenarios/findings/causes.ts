@@ -7,7 +7,6 @@
  * own, but reports tell it with the cause that it follows.
  */
 
-import { budgetsCheck } from "../budget/excess.ts";
 import { isExpected } from "../check/expected-violation.ts";
 import { broaderTriggers } from "../check/triggers.ts";
 import { type CheckResult, findsHangs, type Violation, withoutValues } from "../check/verdict.ts";
@@ -41,8 +40,8 @@ type Checked = { readonly checks: readonly CheckResult[] };
 export function causeOf({ checks }: Checked): string | undefined {
   const check = checks.find((it) => it.verdict === "violated" && !isExpected(it));
   if (check !== undefined) return symptomOf(check.name, check.violations[0] ?? { rule: "violated" });
-  const excess = checks.find(({ name }) => name === budgetsCheck);
-  if (excess !== undefined) return `unknown: ${excess.detail.split(":")[0]}`;
+  const obstacle = checks.find((it) => it.obstacle)?.obstacle;
+  if (obstacle !== undefined) return `unknown: ${obstacle}`;
   const undecided = checks.filter(({ verdict }) => verdict === "unknown").map(({ name }) => name);
   return undecided.length === 0 ? undefined : `unknown: ${undecided.join(", ")}`;
 }

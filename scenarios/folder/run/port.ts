@@ -101,6 +101,8 @@ export interface Step {
   readonly call: FileCall["call"] | InstantCall | "send" | "restore" | "end";
   /** A path, the name of a call of System V, or the first bytes that are sent. */
   readonly subject: string;
+  /** For a rename or a link: the old path and the new one. */
+  readonly paths?: readonly [from: string, to: string];
   /** It changes something that a kill keeps, and that a power loss removes. */
   readonly isInMemory?: true;
   /** As strace names it, if the world knows it. The sync of a write with O_SYNC has the name of that write. */
@@ -128,6 +130,9 @@ export interface Step {
   /** The byte of a binary send that most likely names its operation. */
   readonly frameType?: number | undefined;
 }
+
+/** The paths that a step on files names. */
+export const pathsOf = ({ subject, paths }: Step): readonly string[] => paths ?? [subject];
 
 /** A place for a fault. */
 export interface Point extends Step, Pick<PointFault, "node" | "during" | "point"> {

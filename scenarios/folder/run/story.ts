@@ -11,7 +11,7 @@ import type { Plan } from "../../plan/plan.ts";
 import type { StoryStep } from "../../run.ts";
 
 /** A change of a file, or a send. The history has none of them. */
-export interface MachineStep {
+export interface MachineStep extends Pick<StoryStep, "changes"> {
   /** "send": it goes to another machine, so a recorded run has it as a message too. */
   readonly kind: "step" | "send";
   readonly text: string;
@@ -33,7 +33,7 @@ export function storyOf(history: readonly HistoryEvent[], plan: Plan, unrecorded
       ? step.programEvent === (startEvents[starts - 1] ?? 0)
       : step === recorded.find(({ kind, atMs = 0 }) => kind === "fault" && atMs >= errorAtMs);
   const after = (step: StoryStep): StoryStep[] =>
-    unrecorded.filter((it) => follows(it, step)).map(({ atMs, kind, text }) => ({ atMs, kind, text }));
+    unrecorded.filter((it) => follows(it, step)).map(({ starts: _, errorAtMs: __, ...told }) => told);
   return recorded.flatMap((step) => [step, ...after(step)]).sort((a, b) => (a.atMs ?? 0) - (b.atMs ?? 0));
 }
 

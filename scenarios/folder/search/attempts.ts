@@ -83,7 +83,7 @@ const isSync = ({ call }: Point): boolean => call === "sync" || call === "direct
 function scratchTestOf(all: readonly Point[], footprint: Footprint | undefined): (point: Point) => boolean {
   if (footprint === undefined) return () => false;
   const read = footprint.filter(({ ranges, hasStatus }) => ranges.length > 0 || hasStatus).map(({ path }) => path);
-  const renamed = all.filter(({ call }) => call === "rename").flatMap(({ subject }) => subject.split(" to "));
+  const renamed = all.filter(({ call }) => call === "rename").flatMap(({ paths = [] }) => paths);
   const kinds = new Set([...read, ...renamed, ...all.filter(isSync).map(({ subject }) => subject)].map(kindOfName));
   const missed = new Set(footprint.flatMap(({ path, missing }) => missing.map((name) => `${path}/${name}`)));
   return ({ call, subject, followsNote, isInMemory }) =>

@@ -13,7 +13,7 @@ import type { TriedStates } from "../../../scenarios/findings/account.ts";
 import { sumUntested } from "../../../scenarios/findings/untested.ts";
 import { commandsOf } from "../../../scenarios/folder/folder.ts";
 import { isCrash } from "../../../scenarios/folder/point-fault-table.ts";
-import type { Point } from "../../../scenarios/folder/run/port.ts";
+import { type Point, pathsOf } from "../../../scenarios/folder/run/port.ts";
 import { Agenda } from "../../../scenarios/folder/search/agenda.ts";
 import { type Attempt, attemptsIn, nextSliceOf, plainFaultsAt } from "../../../scenarios/folder/search/attempts.ts";
 import { commandsIn, withCommands } from "../../../scenarios/folder/search/plans.ts";
@@ -193,8 +193,8 @@ class SeedSearch {
   #addDrivers(source: Source): void {
     const { copy } = this.#runs.folder;
     if (copy === undefined) return void this.#add(this.#lanes.drivers, source);
-    const isOfHome = ({ subject }: Point): boolean => {
-      const hidden = /^\/data(\/\.[^/]+)/.exec(subject.split(" to ").at(-1) ?? "")?.[1];
+    const isOfHome = ({ subject, paths }: Point): boolean => {
+      const hidden = /^\/data(\/\.[^/]+)/.exec(paths?.[1] ?? subject)?.[1];
       return hidden !== undefined && !copy.from.includes(hidden);
     };
     this.#add(this.#lanes.ofCopy, { ...source, points: source.points.filter((it) => !isOfHome(it)) });
@@ -399,4 +399,4 @@ function unforeseen({ fault, slice }: Attempt): Foreseen {
   return { crashes, count: 1, extent: "sample" };
 }
 
-const isInData = ({ subject }: Point): boolean => /(?:^| )\/data(?:\/|$)/.test(subject);
+const isInData = (point: Point): boolean => pathsOf(point).some((path) => `${path}/`.startsWith("/data/"));

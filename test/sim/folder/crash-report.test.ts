@@ -8,8 +8,9 @@ import type { StoryStep } from "../../../scenarios/run.ts";
 import { Extent } from "../../../sim/campaign/folder/extent.ts";
 
 test("the evidence has the changes of the damaged file and of its temporary file", () => {
-  const texts = ["write to /t (3 bytes at 0)", "fsync /t", "create /a.bak", "rename /t to /a"];
-  const steps = texts.map((text): StoryStep => ({ kind: "step", text: `test: ${text}` }));
+  const steps = [["/t"], [], ["/a bak"], ["/t", "/a"]].map(
+    (changes): StoryStep => ({ kind: "step", text: "", changes }),
+  );
   expect(withEvidenceOfFiles(steps, ["/a"]).flatMap(({ isEvidence }, at) => (isEvidence ? at : []))).toEqual([0, 3]);
 });
 

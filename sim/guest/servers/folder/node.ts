@@ -449,5 +449,6 @@ export const stepOf = ({
   ...(systemCall !== undefined && { systemCall }),
   ...(range && { offset: range.start, lengthBytes: range.end - range.start }),
   ...(newBlocks && { newBlocks: newBlocks() }),
+  ...(from !== undefined && { paths: [from, path] }),
   subject: from === undefined ? path || "a file without a name" : `${from} to ${path}`,
 });

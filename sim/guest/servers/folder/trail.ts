@@ -3,10 +3,11 @@
  */
 
 import { counted } from "../../../../core/text.ts";
-import type { Step } from "../../../../scenarios/folder/run/port.ts";
+import { pathsOf, type Step } from "../../../../scenarios/folder/run/port.ts";
 import type { MachineStep } from "../../../../scenarios/folder/run/story.ts";
 
 const stepsMax = 8;
+const syncs: readonly Step["call"][] = ["sync", "directorySync", "msync"];
 
 const verbs: { readonly [Call in Step["call"]]: string } = {
   write: "write to",
@@ -93,9 +94,11 @@ export class Trail {
       const { step, failure, ...when } = series.last;
       const told = (kind: MachineStep["kind"], text: string) => ({ ...when, kind, text: `${this.#machine}: ${text}` });
       const gap = position === this.#firstCount && this.#omitted > 0;
+      const isChange = step.call !== "send" && (failure !== undefined || !syncs.includes(step.call));
+      const text = `${textOf(step, series.parts, series.count)}${failure ? ` fails with ${failure}` : ""}`;
       return [
         ...(gap ? [told(kindOf(this.#steps), `${counted(this.#omitted, "step")} not shown`)] : []),
-        told(kindOf([series]), `${textOf(step, series.parts, series.count)}${failure ? ` fails with ${failure}` : ""}`),
+        { ...told(kindOf([series]), text), ...(isChange && { changes: pathsOf(step) }) },
       ];
     });
   }

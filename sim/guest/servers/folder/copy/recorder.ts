@@ -59,9 +59,9 @@ export class Recorder {
   }
 
   /** The step of that point has not happened yet. */
-  notePoint({ call, subject, point }: Point): void {
+  notePoint({ call, subject, paths, point }: Point): void {
     if (!changingCalls.includes(call)) return;
-    const [path = "", target] = subject.split(/ to (?=\/)/);
+    const [path, target] = paths ?? [subject];
     this.#point = point;
     this.#noteChange(call, path);
     this.#lastChanges.set(path, point);
