@@ -47,9 +47,11 @@ const hazards: { readonly [Name in Hazard]: { readonly text: string; readonly pe
   hashedListings: { text: "a directory lists its names in no useful order", percent: 100 },
 };
 
-/** The hazards of a new plan. */
-export const someHazards = (random: Random): readonly Hazard[] =>
-  hazardNames.filter((name) => random.fork(name).below(100) < hazards[name].percent);
+/** The hazards of a new plan. In a short search, only the run with each kind of fault is sure to restart after a full disk. */
+export function someHazards(random: Random, features: readonly string[] = []): readonly Hazard[] {
+  const needed = features.includes("rounds/eachFault") && "tornAppends";
+  return hazardNames.filter((name) => name === needed || random.fork(name).below(100) < hazards[name].percent);
+}
 
 /**
  * Returns the hazards that shrinking could not remove. It tries that last, so a plan that still has every default hazard

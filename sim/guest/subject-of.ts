@@ -21,7 +21,7 @@ export function subjectOf({ builds, store, folder, fileSystem }: GuestTarget): G
   const complete = (generated: Plan): Plan => ({
     ...subject.complete(generated),
     machine: newestMachine,
-    ...(hasHazards && { hazards: someHazards(new SimRandom(generated.seed).fork("hazards")) }),
+    ...(hasHazards && { hazards: someHazards(new SimRandom(generated.seed).fork("hazards"), generated.features) }),
     ...(store && { asksSeldom: true }),
     ...(fileSystem && { fileSystem }),
   });

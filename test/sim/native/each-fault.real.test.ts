@@ -17,6 +17,7 @@ const [source, file] = [join(import.meta.dirname, "lasting/server.c"), join(impo
 const cases: [string, RegExp][] = [
   ["takes-sigpipe", /^members-stay-up: .*SIGPIPE/],
   ["trusts-clock", /durable: .* is lost/],
+  ["tears-log", /members-stay-up: .*the journal is torn/],
   ["polls", /^idle: .*polls or computes .* in poll_closed_pipe/],
   ["redials", /^idle: .*connection attempts/],
   ["leaks-sockets", /^leaks: n1 gathers sockets with clients that have left/],
@@ -27,7 +28,7 @@ const cases: [string, RegExp][] = [
   ]),
 ];
 
-test.for(cases.slice(0, repetitions({ short: 7, full: cases.length })))(
+test.for(cases.slice(0, repetitions({ short: 8, full: cases.length })))(
   "a server that %s gets the findings %s",
   async ([habit, findings], { skip }) => {
     const reason = whyNotNative();

@@ -14,6 +14,8 @@
 
 static const char *habit;
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static int journal;
+static char record[3001];
 static int has(const char *name) { return strcmp(habit, name) == 0; }
 
 static void *poll_closed_pipe(void *unused) {
@@ -50,8 +52,10 @@ static void save(const char *key, const char *value) {
   static int pooled;
   if (has("trusts-clock") && time(0) < newest) return;
   newest = time(0);
+  if (has("tears-log")) write(journal, record, sizeof record);
   int is_new = access(key, F_OK) != 0, file = open(key, O_CREAT | O_WRONLY, 0600);
-  write(file, value, strlen(value) + 1);
+  // A failed write gets no answer.
+  if (write(file, value, strlen(value) + 1) < 0) pthread_mutex_unlock(&mutex), pthread_exit(0);
   if (has("keeps-segments") && is_new) open(key, O_RDONLY);
   else if (!has("leaks-files")) close(file);
   if (has("has-pool") && pooled++ < 40) open("started", O_RDONLY);
@@ -82,6 +86,10 @@ int main(int count, char **words) {
   habit = words[1];
   chdir(words[2]);
   if (!has("takes-sigpipe")) signal(SIGPIPE, SIG_IGN);
+  if (has("tears-log")) {
+    journal = open("journal", O_CREAT | O_WRONLY | O_APPEND, 0600);
+    if (lseek(journal, 0, SEEK_END) % sizeof record) fputs("the journal is torn\n", stderr), abort();
+  }
   int is_restart = open("started", O_CREAT | O_EXCL, 0600) < 0;
   if (has("always-polls") || (is_restart && (has("polls") || has("polls-briefly"))))
     pthread_create(&thread, 0, poll_closed_pipe, 0);

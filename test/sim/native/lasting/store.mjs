@@ -13,7 +13,7 @@ export default store({
   ports: ["client"],
   failoverMs: 100,
   promises: ["linearizable-writes", "linearizable-reads", "durable"],
-  except: { powerLoss: "it never syncs", failingDisk: "it ignores errors" },
+  except: { powerLoss: "it never syncs", ...(habit !== "tears-log" && { failingDisk: "it ignores errors" }) },
   limits: { descriptors: 45 },
   start: ({ directory, host, ports }) => [program, habit, directory, host, ports.client],
   async connect({ host, ports }) {
