@@ -41,7 +41,8 @@ function upgradedSkip({ text, count }: Skipped): Untested {
 const rulesWithMessage = ["assertion", "exception", "member-stopped", "member-refused-to-start"];
 
 function upgradedViolation(violation: Violation): Violation {
-  const { rule, text, watches } = violation;
+  const { rule, text, watches, trigger, identity = "" } = violation;
+  if (trigger !== undefined) return { complaint: identity.slice(0, -`, ${trigger}`.length), ...violation };
   if (rulesWithMessage.includes(rule)) return { message: text.replace(/[\n(].*/s, ""), ...violation };
   const digits = watches.length === 0 ? undefined : /(?:^|(?:received|missed) .*?)revision (\d+)/.exec(text)?.[1];
   return digits === undefined ? violation : { revision: Number(digits), ...violation };

@@ -63,8 +63,12 @@ export function recordableCausesOf(finding: Finding): string[] {
   const former = [formerCircumstance, blockedCircumstance].flatMap((circumstance) =>
     circumstance === undefined || violation.isVague ? [] : causeTextOf({ ...finding, circumstance }),
   );
-  const { trigger } = violation;
-  const broader = trigger && broaderTriggers[trigger]?.map((it) => cause.replace(`, ${trigger}`, `, ${it}`));
+  const { trigger, complaint } = violation;
+  const broader =
+    trigger &&
+    broaderTriggers[trigger]?.map((it) =>
+      causeTextOf({ ...finding, violation: { ...violation, identity: `${complaint}, ${it}` } }),
+    );
   return isVague ? former : [...new Set([cause, ...former, ...(broader ?? [])])];
 }
 

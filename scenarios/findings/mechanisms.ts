@@ -10,8 +10,8 @@ import type { Evidence, StoreFinding } from "./store-findings.ts";
 export function mechanismOf(evidence: Evidence, ofStore: readonly StoreFinding[]): string | undefined {
   const { check, violation, signs } = evidence;
   if (signs !== undefined) return signs;
-  const { rule, identity, trigger, place } = violation;
-  if (trigger !== undefined) return `${check}: ${rule}: ${place ?? identity?.slice(0, -`, ${trigger}`.length)}`;
+  const { rule, complaint, trigger, place } = violation;
+  if (trigger !== undefined) return `${check}: ${rule}: ${place ?? complaint}`;
   const damages = ofStore.flatMap(({ damage }) => damage ?? []);
   const own = ofStore.find((finding) => finding === evidence);
   if (own !== undefined) {

@@ -84,6 +84,7 @@ test.each([
 ] as const)("a failure that is accepted after a kill is accepted %s: %s", (trigger, isAccepted) => {
   const violation = {
     rule: "command-failed",
+    complaint: "a: lost",
     identity: `a: lost, ${trigger}`,
     trigger,
     text: "",

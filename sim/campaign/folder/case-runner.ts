@@ -5,8 +5,8 @@
 
 import { assert } from "../../../core/index.ts";
 import { causeOf, findingsOf } from "../../../scenarios/findings/causes.ts";
-import { isCrash } from "../../../scenarios/folder/point-fault-table.ts";
 import { comparesFiles } from "../../../scenarios/folder/folder.ts";
+import { isCrash } from "../../../scenarios/folder/point-fault-table.ts";
 import { commandsIn, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import type { MachineState, Survey } from "../../../scenarios/folder/search/points.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";

@@ -30,8 +30,8 @@ export function refuseFailure({ checks, history }: Pick<RunResult, "checks" | "h
   const [violation] = checks.flatMap(({ violations }) => violations);
   if (violation === undefined) return;
   const output = history.flatMap((event) => (event.type === "program" && event.kind === "output" ? event.text : []));
-  const { rule, text, identity } = violation;
-  const fallback = identity?.startsWith(checkTitle) ? "--check must pass on the result of the command" : usualRemedy;
+  const { rule, text, place, complaint } = violation;
+  const fallback = (place ?? complaint) === checkTitle ? "--check must pass on the result of the command" : usualRemedy;
   const remedy =
     rule === "command-hangs"
       ? "It may wait for input or for the network, and the simulated machine has neither. Give it a flag such as --yes or --offline. If it only needs longer, raise --command-s"
@@ -46,10 +46,8 @@ const namesMax = 8;
 export function linesOfDamage({ judgement }: JudgedCampaign): string[] {
   const found = judgement.failed
     .flatMap(({ checks }) => checks.find(({ name }) => name === commandsCheck)?.violations ?? [])
-    .map(({ rule, trigger, identity = "" }) => ({
-      name: Object.values<string>(fileRules).includes(rule)
-        ? identity.slice(0, -`, ${trigger}`.length)
-        : `${identity.replace(/[:,].*/s, "")} fails`,
+    .map(({ rule, trigger, place, complaint = "" }) => ({
+      name: Object.values<string>(fileRules).includes(rule) ? complaint : `${place ?? complaint} fails`,
       needsPowerLoss: trigger === "after a power loss",
     }));
   const mild = new Set(found.flatMap(({ name, needsPowerLoss }) => (needsPowerLoss ? [] : name)));

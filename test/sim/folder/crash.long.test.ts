@@ -2,7 +2,7 @@
  * Whole searches of `faultline crash`: safe commands must give no noise, and each kind of loss must be found.
  */
 import { execSync } from "node:child_process";
-import { chmodSync, truncateSync } from "node:fs";
+import { chmodSync, mkdirSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
@@ -81,6 +81,26 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     const cwd = temporaryFolder({ a: "b\na\n", save: "#!/bin/sh -e\nsort a >t; sync t; mv t a\n" });
     chmodSync(join(cwd, "save"), 0o755);
     expect(crashIn(cwd, ["--", ...line.split(" ")])).toEqual({ status: 0, text: expect.stringMatching(/^holds/m) });
+  });
+
+  test("an accepted cause covers the same damage if it is only suspected", () => {
+    const [cwd, results] = [temporaryFolder({ a: "old\n" }), temporaryFolder()];
+    const search = (accepted: string, out: string, text: string) =>
+      crashIn(cwd, [
+        ...onlyKills,
+        "--accepted",
+        join(results, accepted),
+        "--out",
+        join(results, out),
+        "--",
+        "sh",
+        "-c",
+        `cat a; rm a; echo ${text} >b`,
+      ]);
+    mkdirSync(join(results, "none"));
+    expect(search("none", "proven", "old")).toEqual({ status: 1, text: expect.stringMatching(/^violated/m) });
+    expect(search("none", "guessed", "new")).toEqual({ status: 1, text: expect.stringMatching(/^unknown/m) });
+    expect(search("proven/new-causes", "last", "new")).toMatchObject({ status: 0 });
   });
 
   test("a commit from a subfolder damages nothing without a power loss", () => {

@@ -42,7 +42,15 @@ test.for(["  at least one row is lost", "  3: missing", "#2 is lost", "index.db"
 });
 
 function failed(message: string, trigger: Trigger, known?: string): ListedRun {
-  const violation = { rule: "r", text: "", identity: `${message}, ${trigger}`, trigger, calls: [], watches: [] };
+  const violation = {
+    rule: "r",
+    text: "",
+    identity: `${message}, ${trigger}`,
+    trigger,
+    complaint: message,
+    calls: [],
+    watches: [],
+  };
   const run = { checks: [resultOf("commands", [violation], 1, "")], history: [] };
   const { checks, causes } =
     focusedOn(
