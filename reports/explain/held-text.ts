@@ -12,7 +12,7 @@ import { details, type Line, row } from "./screen.ts";
 
 /** These checks are the reason for most tests, so they come first, each with its promise. */
 const promises = new Map([
-  [commandsCheck, "each test command succeeded, unless a fault explains its error"],
+  [commandsCheck, "the checks of the test passed after the faults"],
   [programCheck, "the program did not fail"],
   ["linearizable", "one legal order of the calls explains all answers"],
 ]);

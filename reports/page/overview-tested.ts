@@ -49,7 +49,9 @@ function checkList(campaign: JudgedCampaign): string {
       ([name, runs]) =>
         `<li><span class="word holds">${escapeHtml(name)}</span> in ${amountText(runs, "run")}. <span class="quiet">${escapeHtml(meanings.get(name) ?? "")}</span></li>`,
     );
-  return items.length === 0 ? "" : `<h2>Checks that held</h2><ul>${items.join("")}</ul>`;
+  return items.length === 0
+    ? ""
+    : `<h2>Checks that held <small class="quiet">A run counts only if it had evidence for the check.</small></h2><ul>${items.join("")}</ul>`;
 }
 
 export function testedSection(

@@ -60,7 +60,7 @@ nav { display: flex; flex-wrap: wrap; gap: 0 14px; }
 .repeat { background: var(--panel); border: 1px solid var(--line); border-radius: 6px; padding: 3px 10px; margin: 6px 0 0; }
 .cause { border-top: 1px solid var(--line); padding: 12px 0; } .cause h3 { font-size: 17px; }
 .evidence-of-runs h2 { margin: 16px 0 6px; } .evidence-of-runs ul { columns: 480px; column-gap: 28px; list-style: none; margin: 0 0 10px; padding: 0; }
-.evidence-of-runs li { break-inside: avoid; padding: 2px 0; }
+.evidence-of-runs small { font-size: 12.5px; font-weight: 400; margin-left: 8px; } .evidence-of-runs li { break-inside: avoid; padding: 2px 0; }
 .stack { max-height: 240px; margin: 6px 0; }
 .repeat code { user-select: all; }
 .scroll { overflow-x: auto; }

@@ -2,7 +2,6 @@
  * The runs of one command with their judgement. All reports about several runs show this value.
  */
 
-import { assert } from "../../../core/index.ts";
 import { failsAsExpected } from "../../../scenarios/check/expected-violation.ts";
 import { type Judgement, judge, type Work } from "../../../scenarios/findings/judgement.ts";
 import { type Counts, sumCounts } from "../../../scenarios/findings/tally.ts";
@@ -49,7 +48,7 @@ export const caughtRunsOf = ({ runs }: CampaignRuns): ListedRun[] =>
 /** Describes such a run. */
 export function caughtText(run: ExplainedSummary): string {
   const told = explanationOf(run);
-  assert(told !== undefined, "a run with its expected violation has an explanation");
+  if (told === undefined) throw new Error("a run with its expected violation has no explanation");
   return `${told.name}, which ${run.scenario} causes on purpose to show that the check ${told.check} can fail`;
 }
 

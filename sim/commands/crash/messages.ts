@@ -54,7 +54,8 @@ export function linesOfDamage({ judgement }: JudgedCampaign): string[] {
   const severe = new Set(found.flatMap(({ name }) => (mild.has(name) ? [] : name)));
   const listOf = (names: ReadonlySet<string>): string =>
     `${[...names].sort().slice(0, namesMax).join(", ")}${names.size > namesMax ? ` and ${names.size - namesMax} more` : ""}`;
-  if (found.length === 0) return [];
+  if (found.length === 0)
+    return judgement.verdict === "holds" && judgement.excuses.size === 0 ? ["damage   none found"] : [];
   return [
     `damage   after a kill or a disk error: ${listOf(mild) || "none found"}`,
     ...(severe.size === 0
