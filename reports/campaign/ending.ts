@@ -143,11 +143,13 @@ function figuresOf({ planned = 0, judgement }: JudgedCampaign, { runsMs, shards 
   const lacking = [...failed, ...excuses.keys()].filter(testedTooLittle).length;
   const countOf = (runs: Iterable<(typeof failed)[number]>): number =>
     [...runs].filter((it) => !testedTooLittle(it)).length;
-  const [failures, excused] = [countOf(failed), countOf(excuses.keys())];
+  const undecided = countOf(failed.filter((run) => verdictForCommand(run) === "unknown"));
+  const [failures, excused] = [countOf(failed) - undecided, countOf(excuses.keys())];
   const runs = total < planned ? `${countText(total)} of ${amountText(planned, "run")}` : amountText(total, "run");
   return [
     shards === undefined ? runs : `${runs} of ${amountText(shards, "shard")}`,
     `${countText(failures)} failed`,
+    ...(undecided === 0 ? [] : [`${countText(undecided)} undecided`]),
     ...(judgement.expected === 0 ? [] : [`${countText(judgement.expected)} violated as expected`]),
     ...countOfDoubts(judgement),
     ...(excused === 0 ? [] : [`${countText(excused)} excused`]),

@@ -40,7 +40,7 @@ export function linesOfRun(
       ...row("undone", run.lossUndone && "a member got its lost state back, because no answer revealed the loss"),
       ...row("known", verdict === "holds" && run.known),
       ...row("expected", expectationText(run)),
-      ...row("digest", run.digest),
+      ...row("digest", run.digest && `${run.digest}${run.shrinking ? " (before shrinking)" : ""}`),
       ...linesOfDoubts(run),
       ...notes,
     ],

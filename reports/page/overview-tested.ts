@@ -37,18 +37,10 @@ function checkList(campaign: JudgedCampaign): string {
     ...Object.entries(furtherChecks).map(([name, { meaning }]) => [name, meaning] as const),
     ...[...allChecks(), ...nodeChecks, commandsRow].map(({ name, meaning }) => [name, meaning] as const),
   ]);
-  // A check that has failed the command must not look like one that held.
-  const broken = new Set(
-    campaign.judgement.failed.flatMap(({ checks }) =>
-      checks.filter(({ verdict }) => verdict === "violated").map(({ name }) => name),
-    ),
+  const items = rankedChecks(heldRunsOf(campaign)).map(
+    ([name, runs]) =>
+      `<li><span class="word holds">${escapeHtml(name)}</span> in ${amountText(runs, "run")}. <span class="quiet">${escapeHtml(meanings.get(name) ?? "")}</span></li>`,
   );
-  const items = rankedChecks(heldRunsOf(campaign))
-    .filter(([name]) => !broken.has(name))
-    .map(
-      ([name, runs]) =>
-        `<li><span class="word holds">${escapeHtml(name)}</span> in ${amountText(runs, "run")}. <span class="quiet">${escapeHtml(meanings.get(name) ?? "")}</span></li>`,
-    );
   return items.length === 0
     ? ""
     : `<h2>Checks that held <small class="quiet">A run counts only if it had evidence for the check.</small></h2><ul>${items.join("")}</ul>`;

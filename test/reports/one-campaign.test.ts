@@ -105,6 +105,14 @@ test("each failure has one command and its page, and the output ends with the ve
   expect(stdout).not.toContain(skipped.reason);
 });
 
+test("a check that leaves the command undecided is not among those that held", async () => {
+  const checks = passed.checks.map((it) => (it.name === "linearizable" ? { ...it, verdict: "unknown" as const } : it));
+  expect((await search([passed])).stdout).toContain("held     linearizable in 1 run");
+  const { stdout, overview } = await search([passed, { ...passed, checks, verdict: "unknown" }]);
+  expect(stdout).toMatch(/^unknown +2 runs, 0 failed, 1 undecided/m);
+  expect(stdout + overview).not.toMatch(/held +linearizable|holds">linearizable/);
+});
+
 test("a search that holds names its gaps in one line, and --verbose only adds lines", async () => {
   const untested: Untested[] = [skipped, { kind: "file", name: "a.go", reason: "only Linux compiles it" }];
   const { code, stdout, kept } = await search([{ ...passed, untested }]);

@@ -52,9 +52,19 @@ export function caughtText(run: ExplainedSummary): string {
   return `${told.name}, which ${run.scenario} causes on purpose to show that the check ${told.check} can fail`;
 }
 
-/** For each check: the runs in which it held with evidence. The shards of earlier releases count only their listed runs. */
-export const heldRunsOf = ({ runs, unlisted = [] }: CampaignRuns): Counts =>
-  sumCounts([...runs.map(({ summary }) => heldCountsOf(summary)), ...unlisted.map(({ held = {} }) => held)]);
+/**
+ * For each check: the runs in which it held with evidence. A check that fails the command is left out. The shards of earlier
+ * releases count only their listed runs.
+ */
+export function heldRunsOf({ runs, unlisted = [], judgement }: JudgedCampaign): Counts {
+  const failing = judgement.failed.flatMap(({ checks }) => checks.filter(({ verdict }) => verdict !== "holds"));
+  const names = new Set(failing.map(({ name }) => name));
+  const all = sumCounts([
+    ...runs.map(({ summary }) => heldCountsOf(summary)),
+    ...unlisted.map(({ held = {} }) => held),
+  ]);
+  return Object.fromEntries(Object.entries(all).filter(([name]) => !names.has(name)));
+}
 
 /** For example "7 of 10 runs hold, 2 with known causes, 1 unknown". */
 export function tallyText({
