@@ -12,6 +12,16 @@ export const defaultOut = join("reports", "out");
 export const isBelow = (path: string, directory: string): boolean =>
   path === directory || path.startsWith(`${directory}/`);
 
+/** Returns undefined if the system call fails with one of these codes, such as "ENOENT". It throws each other error. */
+export function unlessFailsWith<Result>(codes: readonly string[], call: () => Result): Result | undefined {
+  try {
+    return call();
+  } catch (error) {
+    if (!codes.includes(Object(error).code)) throw error;
+    return undefined;
+  }
+}
+
 /** @param rights bits such as `constants.R_OK` */
 export function mayAccess(path: string, rights: number): boolean {
   try {

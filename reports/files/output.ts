@@ -28,7 +28,7 @@ import {
 import { dirname, join, resolve } from "node:path";
 import { messageOf } from "../../core/text.ts";
 import { UsageError } from "../exit-code.ts";
-import { mayAccess, syncPathTo } from "../paths.ts";
+import { mayAccess, syncPathTo, unlessFailsWith } from "../paths.ts";
 
 export interface WriteOptions {
   /**
@@ -216,13 +216,11 @@ const isOwn = ({ from, inode }: Rename): boolean =>
 /** The umask takes permissions from a new file, and a job that runs as root would take the file from its user. */
 function copyAccess({ mode, uid, gid }: Stats, handle: number): void {
   const now = fstatSync(handle);
-  try {
+  // Network shares and user namespaces may refuse this. The content matters more.
+  unlessFailsWith(["EPERM", "EINVAL", "ENOTSUP", "ENOSYS"], () => {
     if (now.mode !== mode) fchmodSync(handle, mode);
     if (process.getuid?.() === 0 && (now.uid !== uid || now.gid !== gid)) fchownSync(handle, uid, gid);
-  } catch (error) {
-    // Network shares and user namespaces may refuse this. The content matters more.
-    if (!["EPERM", "EINVAL", "ENOTSUP", "ENOSYS"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
-  }
+  });
 }
 
 function moveOver({ from, to }: Rename): void {

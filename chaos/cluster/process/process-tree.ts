@@ -8,6 +8,7 @@ import { randomUUID } from "node:crypto";
 import { existsSync, openSync, readdirSync, readFileSync, readlinkSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { unlessFailsWith } from "../../../reports/paths.ts";
 
 interface ProcessEntry {
   readonly pid: number;
@@ -144,16 +145,8 @@ export const sendSignal = (pid: number, signal: NodeJS.Signals | 0): boolean =>
 
 /** A process can end at any moment. macOS reports EPERM for a group of zombies. */
 export function unlessGone<Result>(body: () => Result): Result | undefined {
-  try {
-    return body();
-  } catch (error) {
-    if (isGoneOrForeign(error)) return undefined;
-    throw error;
-  }
+  return unlessFailsWith(["ENOENT", "ESRCH", "EACCES", "EPERM"], body);
 }
-
-const isGoneOrForeign = (error: unknown): boolean =>
-  error instanceof Error && "code" in error && ["ENOENT", "ESRCH", "EACCES", "EPERM"].includes(String(error.code));
 
 /** The paths behind descriptor 2 of a process, and of the descendants that first threads have started. Empty without /proc. */
 export function errorFilesOf(pid: number): string[] {

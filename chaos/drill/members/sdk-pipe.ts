@@ -6,6 +6,7 @@ import { execFileSync } from "node:child_process";
 import { closeSync, constants, openSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { StringDecoder } from "node:string_decoder";
+import { unlessFailsWith } from "../../../reports/paths.ts";
 import { LineStreams } from "../../../scenarios/drive/line-streams.ts";
 import { sdkFileName } from "../../../scenarios/drive/sdk-output.ts";
 
@@ -44,10 +45,5 @@ export class SdkPipe {
 
 /** Reads from a pipe that does not block. Returns 0 if it is empty. */
 export function readWaiting(file: number, buffer: Uint8Array): number {
-  try {
-    return readSync(file, buffer);
-  } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === "EAGAIN") return 0;
-    throw error;
-  }
+  return unlessFailsWith(["EAGAIN"], () => readSync(file, buffer)) ?? 0;
 }

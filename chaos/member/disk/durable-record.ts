@@ -9,6 +9,7 @@
  * the new line.
  */
 import { closeSync, constants, openSync, readFileSync, writeSync } from "node:fs";
+import { unlessFailsWith } from "../../../reports/paths.ts";
 import { contentEnd } from "./content-end.ts";
 
 /** The log is durable up to here. An empty segment name: nothing is durable. */
@@ -48,12 +49,6 @@ export function endOfLog(segments: readonly { readonly name: string; readonly by
 
 /** @returns undefined if no member has written a record */
 export function readDurableRecord(path: string): DurablePlace | undefined {
-  let line: string;
-  try {
-    line = readFileSync(path, "utf8").split("\n")[0] ?? "";
-  } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
-    throw error;
-  }
+  const line = unlessFailsWith(["ENOENT"], () => readFileSync(path, "utf8"))?.split("\n")[0] ?? "";
   return line === "" ? undefined : (JSON.parse(line) as DurablePlace);
 }

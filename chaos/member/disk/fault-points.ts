@@ -14,6 +14,7 @@
  * file with the suffix ".failed" or ".delayed" whenever a point acts, so that the drill learns its effect and its time.
  */
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
+import { unlessFailsWith } from "../../../reports/paths.ts";
 
 export const faultPointsVariable = "FAULTLINE_FAULT_POINTS";
 
@@ -77,13 +78,9 @@ export class FaultPoints {
   }
 
   #words(): readonly string[] {
-    if (this.#path === undefined) return [];
-    try {
-      return readFileSync(this.#path, "utf8").split(/\s+/);
-    } catch (error) {
-      if (error instanceof Error && "code" in error && error.code === "ENOENT") return [];
-      throw error;
-    }
+    const path = this.#path;
+    if (path === undefined) return [];
+    return unlessFailsWith(["ENOENT"], () => readFileSync(path, "utf8"))?.split(/\s+/) ?? [];
   }
 }
 

@@ -16,6 +16,7 @@ import {
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { unlessFailsWith } from "../../../reports/paths.ts";
 import { BuildError, RemovedFromCache } from "./go/build-error.ts";
 
 export interface CachedProgram {
@@ -127,11 +128,7 @@ export const markAsUsed = (path: string): void => unlessReadOnly(() => utimesSyn
 
 /** Makes an optional change. A cache that this user cannot change still serves its content. */
 export function unlessReadOnly(change: () => void): void {
-  try {
-    change();
-  } catch (error) {
-    if (!["EROFS", "EPERM", "EACCES"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
-  }
+  unlessFailsWith(["EROFS", "EPERM", "EACCES"], change);
 }
 
 /** Each edit of a folder gives a new program of many megabytes. */
@@ -157,12 +154,8 @@ function removeAbandonedLocks(folder: string): void {
 /** Frees the name first. The removal takes seconds, in which another command may take the lock and begin to build. */
 function removeLock(lock: string): void {
   const aside = join(dirname(lock), `go-${randomUUID()}.building`);
-  try {
-    renameSync(lock, aside);
-  } catch (error) {
-    // Another command was faster.
-    if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
-  }
+  // Another command may be faster.
+  unlessFailsWith(["ENOENT"], () => renameSync(lock, aside));
   removeFolder(aside);
 }
 

@@ -5,6 +5,7 @@
 
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
+import { unlessFailsWith } from "../../../reports/paths.ts";
 import { cacheFolder, hashOf } from "./cache.ts";
 import { BuildError } from "./go/build-error.ts";
 import { GoFailure } from "./go/go-failure.ts";
@@ -134,10 +135,6 @@ function absolutePaths({ Use: uses, Replace: replacements }: WorkFile, base: str
 function linkTo(folder: string): string {
   const link = join(cacheFolder(), "modules", hashOf(folder));
   mkdirSync(dirname(link), { recursive: true });
-  try {
-    symlinkSync(folder, link);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
-  }
+  unlessFailsWith(["EEXIST"], () => symlinkSync(folder, link));
   return link;
 }

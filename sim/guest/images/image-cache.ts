@@ -20,10 +20,10 @@ import { rm } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import type Koffi from "koffi";
+import { unlessFailsWith } from "../../../reports/paths.ts";
 import { cacheFolder, hashOf, markAsUsed, unlessReadOnly } from "../compile/cache.ts";
 import type { ImageConfig } from "./archive/documents.ts";
 import { blockBytes } from "./limits.ts";
-import { codeOf } from "./problem.ts";
 
 /** What the cache knows about an image besides its tree. */
 export interface Summary {
@@ -50,14 +50,7 @@ function lock(file: number, mode: number): boolean {
   return flock(file, mode) === 0;
 }
 
-function unlessMissing<Value>(read: () => Value): Value | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (codeOf(error) !== "ENOENT") throw error;
-    return undefined;
-  }
-}
+const unlessMissing = <Value>(read: () => Value): Value | undefined => unlessFailsWith(["ENOENT"], read);
 
 /** The text follows its hash, so that a reader recognizes a damaged or half-written file. */
 const writeChecked = (path: string, text: string): void => writeFileSync(path, `${hashOf(text)}\n${text}`);

@@ -6,7 +6,7 @@
 
 import { accessSync, lstatSync, readdirSync, readlinkSync, type Stats } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { isBelow } from "../../../../reports/paths.ts";
+import { isBelow, unlessFailsWith } from "../../../../reports/paths.ts";
 import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import type { Source } from "../../../../scenarios/run.ts";
 import { hashName } from "../../../random.ts";
@@ -21,13 +21,7 @@ import { RealBytes } from "./real-bytes.ts";
 
 /** Returns undefined if the file is missing, or if this user may not use it. */
 export function unlessRefused<Value>(use: () => Value): Value | undefined {
-  try {
-    return use();
-  } catch (error) {
-    if (["ENOENT", "EACCES", "EPERM", "ENOTDIR", "ENAMETOOLONG", "ELOOP"].includes(Object(error).code))
-      return undefined;
-    throw error;
-  }
+  return unlessFailsWith(["ENOENT", "EACCES", "EPERM", "ENOTDIR", "ENAMETOOLONG", "ELOOP"], use);
 }
 
 /** Returns the sources for these real paths. */
