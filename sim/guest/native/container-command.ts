@@ -12,7 +12,7 @@ import { type Image, imageOf } from "./kernel/loader.ts";
 import type { Process } from "./kernel/process.ts";
 import { longs } from "./linux/bytes.ts";
 import { type Credentials, credentialsOf } from "./linux/credentials.ts";
-import { E, Refusal, resultText } from "./linux/errors.ts";
+import { E, Refusal, resultText, unlessRefusal } from "./linux/errors.ts";
 import { standardFolders } from "./search-path.ts";
 
 /** How a command runs in its container. The fields other than `role` are those of `Container`. */
@@ -56,7 +56,7 @@ export function startInContainer(kernel: Kernel, command: ContainerCommand, outp
   const { words, role, user } = command;
   const [word = ""] = words;
   const credentials = credentialsOf(user);
-  const directory = unlessRefused(() => files.entryAt(files.root, command.directory));
+  const directory = unlessRefusal(() => files.entryAt(files.root, command.directory));
   if (directory?.type !== fileType.directory)
     refuse(word, `its working directory ${command.directory} is no directory; correct working_dir`);
   const find = (path: string): Entry => files.entryAt(directory, path, true, credentials);
@@ -83,17 +83,8 @@ function refuse(word: string, reason: string, code = exitCodes.notFound): never 
   throw new StartFailure(`faultline cannot start ${word}: ${reason}`, code);
 }
 
-function unlessRefused<Result>(work: () => Result): Result | undefined {
-  try {
-    return work();
-  } catch (error) {
-    if (error instanceof Refusal) return undefined;
-    throw error;
-  }
-}
-
 function homeOf({ files }: Kernel, { uid }: ContainerUser): string {
-  const entry = unlessRefused(() => files.entryAt(files.root, "/etc/passwd"));
+  const entry = unlessRefusal(() => files.entryAt(files.root, "/etc/passwd"));
   const file = entry?.type === fileType.file ? entry.open(O.readOnly) : undefined;
   if (!(file instanceof NamedFile)) return "/";
   const bytes = file.readAt(0, file.status().size);
@@ -111,7 +102,7 @@ function search(word: string, variables: readonly string[], find: (path: string)
       .split(":") ?? [];
   const paths = folders
     .map((folder) => posix.join(folder, word))
-    .filter((path) => unlessRefused(() => find(path))?.type === fileType.file);
+    .filter((path) => unlessRefusal(() => find(path))?.type === fileType.file);
   return (
     paths.find((path) => find(path).allows(rights.execute, who)) ??
     paths[0] ??

@@ -46,6 +46,16 @@ export class Refusal {
   }
 }
 
+/** Returns undefined if the work throws a {@link Refusal}. */
+export function unlessRefusal<Result>(work: () => Result): Result | undefined {
+  try {
+    return work();
+  } catch (error) {
+    if (error instanceof Refusal) return undefined;
+    throw error;
+  }
+}
+
 /** Thrown when the simulator cannot go on with a guest. Its run ends without a verdict. */
 export class Obstacle extends Error {
   /** Follows the name of the program: "needs …". */

@@ -2,7 +2,7 @@
  * The state of a thread as one range of bytes. Memory has its own addresses, and registers and flags have negative ones.
  */
 import { assert } from "../../../../core/index.ts";
-import { Refusal } from "../linux/errors.ts";
+import { unlessRefusal } from "../linux/errors.ts";
 import type { Tracee } from "../linux/tracee.ts";
 
 /** A register, a flag, or a part of the memory. */
@@ -64,12 +64,7 @@ export const furtherRegistersOf = ({ extended }: Tracee): Buffer =>
 
 /** Returns no bytes if the thread itself could not read them. */
 export function readIfMapped(tracee: Tracee, { at, sizeBytes }: Place): Uint8Array {
-  try {
-    return tracee.read(at, sizeBytes);
-  } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
-    return new Uint8Array();
-  }
+  return unlessRefusal(() => tracee.read(at, sizeBytes)) ?? new Uint8Array();
 }
 
 /** Joins bytes, of which the lowest comes first. */

@@ -6,7 +6,7 @@
 
 import { UnreadableTable } from "../elf/dwarf-reader.ts";
 import { get64 } from "../linux/bytes.ts";
-import { Refusal } from "../linux/errors.ts";
+import { unlessRefusal } from "../linux/errors.ts";
 import type { Tracee } from "../linux/tracee.ts";
 import { handledSignalOffset, Registers } from "../linux/x86-64.ts";
 import { describedCaller, type RegisterValues, register } from "./frame-rules.ts";
@@ -143,11 +143,6 @@ class StackReader {
 
   /** Returns undefined for a bad address. */
   #read(address: number, length: number): Buffer | undefined {
-    try {
-      return this.#tracee.read(address, length);
-    } catch (error) {
-      if (error instanceof Refusal) return undefined;
-      throw error;
-    }
+    return unlessRefusal(() => this.#tracee.read(address, length));
   }
 }
