@@ -1,13 +1,9 @@
 /*
- * Groups the items of a list, as `Map.groupBy` does from Node 21 on.
+ * Groups items into a list, which a report then sorts or maps.
  */
+import { groupMap } from "../../scenarios/grouping.ts";
 
 /** The groups are in the order of their first items. */
 export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key): [Key, [Item, ...Item[]]][] {
-  const groups = new Map<Key, [Item, ...Item[]]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item]);
-  }
-  return [...groups];
+  return [...groupMap(items, keyOf)];
 }

@@ -4,6 +4,7 @@
  */
 
 import { assert, type Random, unreachable } from "../../core/index.ts";
+import { groupMap } from "../grouping.ts";
 import type { CrashClass } from "../plan/crash-state.ts";
 import { type LossKind, lossKinds } from "../plan/hazards.ts";
 import type { Range } from "./extents.ts";
@@ -69,7 +70,7 @@ export function someSectors<Page extends WrittenPage>(
       keepSomePrefix(pages, random.below(2) === 0 ? 0 : 2 ** random.below(sectorsPerPage) - 1);
       return kept;
     case "pages":
-      for (const versions of versionsByPage(pages)) {
+      for (const versions of groupMap(pages, ({ start }) => start).values()) {
         // A page with many versions would otherwise almost never keep its oldest or its newest.
         const fate = random.below(3);
         if (fate === 1) keep(versions);
@@ -79,16 +80,6 @@ export function someSectors<Page extends WrittenPage>(
     default:
       return unreachable(kind);
   }
-}
-
-function versionsByPage<Page extends WrittenPage>(pages: readonly Page[]): Iterable<readonly Page[]> {
-  const groups = new Map<number, Page[]>();
-  for (const page of pages) {
-    const group = groups.get(page.start) ?? [];
-    group.push(page);
-    groups.set(page.start, group);
-  }
-  return groups.values();
 }
 
 /** What one file has lost. */

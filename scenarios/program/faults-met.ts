@@ -4,7 +4,8 @@
 
 import { countsAsFault } from "../findings/fault-tally.ts";
 import type { Untested } from "../findings/untested.ts";
-import type { FaultEvent, HistoryEvent } from "../history/history.ts";
+import { groupMap } from "../grouping.ts";
+import type { HistoryEvent } from "../history/history.ts";
 import { countedKindOf } from "../plan/counted-faults.ts";
 import { type Fault, isFaultName } from "../plan/faults.ts";
 import type { MadeFault } from "./fault-driver.ts";
@@ -26,13 +27,8 @@ export const lastCallMsOf = ({ networks, helpers }: Clients): number =>
 /** @param made with the times of the networks */
 export function faultsMetBy(made: readonly MadeFault[], history: readonly HistoryEvent[], targets: Clients): FaultsMet {
   const lastCallMs = lastCallMsOf(targets);
-  const events = new Map<string, FaultEvent[]>();
-  for (const event of history.toReversed()) {
-    if (event.type !== "fault") continue;
-    const ofName = events.get(event.fault) ?? [];
-    ofName.push(event);
-    events.set(event.fault, ofName);
-  }
+  const newestFirst = history.filter((event) => event.type === "fault").reverse();
+  const events = groupMap(newestFirst, ({ fault }) => fault);
   const unnoticed: Untested[] = [];
   const kinds: string[] = [];
   for (const { fault, atMs } of made) {

@@ -6,6 +6,7 @@
  */
 
 import type { Violation } from "../../check/verdict.ts";
+import { groupMap } from "../../grouping.ts";
 import { compareText } from "../../history/operations.ts";
 import { identityOf } from "../../log/identity.ts";
 import { logLineOf } from "../../log/lines.ts";
@@ -156,9 +157,8 @@ class IdleAudit implements Observer {
 
 /** Returns the message that occurs most often, apart from its numbers. A tie goes to the first in the alphabet. */
 function commonestOf(lines: readonly string[]): string | undefined {
-  const byForm = new Map<string, string[]>();
-  for (const { message } of lines.map(logLineOf))
-    byForm.set(identityOf(message), [...(byForm.get(identityOf(message)) ?? []), message]);
+  const messages = lines.map((line) => logLineOf(line).message);
+  const byForm = groupMap(messages, identityOf);
   const most = Math.max(...[...byForm.values()].map(({ length }) => length));
   // A period can begin or end in the middle of one turn of the loop.
   const [form = ""] = [...byForm].flatMap(([each, { length }]) => (length >= most - 1 ? each : [])).sort(compareText);

@@ -83,13 +83,3 @@ export const loadMsOf = ({ history }: RecordedRun): number =>
   history
     .filter((event) => event.type === "program")
     .find(({ kind, caller }) => kind === "started" && kindOf(caller) !== "first")?.atMs ?? 0;
-
-/** The items with each key, in their order. */
-export function grouped<Item>(items: readonly Item[], keyOf: (item: Item) => string): Map<string, Item[]> {
-  const groups = new Map<string, Item[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item]);
-  }
-  return groups;
-}

@@ -3,13 +3,14 @@
  * what a machine did around its fault, and then all else that the run without faults lacks.
  */
 
+import { groupMap } from "../../grouping.ts";
 import type { FaultEvent } from "../../history/history.ts";
 import { isOfNetwork, reportsError } from "../../log/end-reason.ts";
 import { logLineOf } from "../../log/lines.ts";
 import { isRepairName } from "../../plan/faults.ts";
 import { testMachine } from "../folder.ts";
 import type { Comparison } from "./comparison.ts";
-import { grouped, type Output } from "./outputs.ts";
+import type { Output } from "./outputs.ts";
 
 /** A log line, or a message with its reply. */
 export interface Exchange {
@@ -157,7 +158,7 @@ function exchangesOf(outputs: readonly Output[], { extras, routine }: Comparison
       const isPush = reply !== undefined && routine.has(first) && reply.sentMs - first.atMs > delayMs;
       return isPush ? { first: reply, reply: undefined, count } : { first, reply, count };
     });
-  const equal = grouped(all, ({ first, reply = first }) => {
+  const equal = groupMap(all, ({ first, reply = first }) => {
     const period = faults.findLastIndex(({ atMs }) => atMs <= first.atMs);
     return [
       period,

@@ -10,6 +10,7 @@ import { type PageChunk, pagesPerChunk } from "../../../../scenarios/disk/page-t
 import { pageBytes } from "../../../../scenarios/disk/pages.ts";
 import type { ContentImage, NodeImage, TreeImage } from "../../../../scenarios/disk/tree-image.ts";
 import type { Footprint, MachineState } from "../../../../scenarios/folder/search/points.ts";
+import { groupMap } from "../../../../scenarios/grouping.ts";
 
 const hashOf = (data: string | Uint8Array): string => createHash("sha256").update(data).digest("base64");
 
@@ -67,21 +68,15 @@ export const hashedState = (state: Omit<MachineState, "hash">): MachineState => 
  */
 export function viewsOf({ disk, notes, memory }: MachineState): (footprint: Footprint) => string {
   const nodes = new Map(disk.map((node) => [node.path, node]));
-  const listings = new Map<string, string[]>();
-  const links = new Map<number, number>();
-  for (const { path, inode } of disk) {
-    const directory = path.slice(0, path.lastIndexOf("/"));
-    const listing = listings.get(directory) ?? [];
-    listing.push(path);
-    listings.set(directory, listing);
-    links.set(inode, (links.get(inode) ?? 0) + 1);
-  }
+  const paths = disk.map(({ path }) => path);
+  const listings = groupMap(paths, (path) => path.slice(0, path.lastIndexOf("/")));
+  const links = groupMap(disk, ({ inode }) => inode);
   const identityAt = (path: string) => {
     const node = nodes.get(path);
     return node && [path, node.inode, attributesOf(node)];
   };
   const statusOf = ({ inode, bornMs, modifiedMs, givenModifiedNs, content }: NodeImage) => [
-    [links.get(inode), bornMs, modifiedMs, `${givenModifiedNs}`, content?.size, content?.isReserved],
+    [links.get(inode)?.length, bornMs, modifiedMs, `${givenModifiedNs}`, content?.size, content?.isReserved],
     Array.from(content?.chunks ?? [], ([number, chunk]) => [number, holesOfChunk(chunk)]),
   ];
   return (footprint) => {

@@ -8,6 +8,7 @@ import { ImageBase } from "../../../../scenarios/disk/image-base.ts";
 import type { Point } from "../../../../scenarios/folder/run/port.ts";
 import { firstStates } from "../../../../scenarios/folder/search/attempts.ts";
 import type { Foreseen, Foresight, Inquiry, MachineState, Survey } from "../../../../scenarios/folder/search/points.ts";
+import { groupMap } from "../../../../scenarios/grouping.ts";
 import { losesNothing } from "../../../../scenarios/plan/crash-state.ts";
 import type { PointFault } from "../../../../scenarios/plan/folder-plan.ts";
 import { BuildError } from "../../compile/go/build-error.ts";
@@ -31,17 +32,14 @@ export class Surveyor {
   readonly #base: ImageBase;
   readonly #foreseen: Foreseen[] = [];
   /** The questions that are still open, by the number of their point. */
-  readonly #open = new Map<number, (readonly [number, Foresight])[]>();
+  readonly #open: Map<number, (readonly [number, Foresight])[]>;
   #afterDrivers: Answers = {};
   #recorder: FootprintRecorder | undefined;
 
   constructor(run: Surveyed) {
     this.#run = run;
     this.#base = new ImageBase(run.base?.disk ?? []);
-    for (const entry of run.foresees?.crashes.entries() ?? []) {
-      const { point } = entry[1].fault;
-      this.#open.set(point, [...(this.#open.get(point) ?? []), entry]);
-    }
+    this.#open = groupMap(run.foresees?.crashes.entries() ?? [], ([, { fault }]) => fault.point);
   }
 
   get answers(): Answers {
