@@ -1,6 +1,7 @@
 /*
  * A set of offsets, stored as ranges: the part of a file that has blocks on the disk.
  */
+import { firstIndex } from "../binary-search.ts";
 
 /** In bytes. `end` is the first offset after the range. */
 export interface Range {
@@ -77,18 +78,6 @@ export class Extents {
   }
 
   #touching({ start, end }: Range): [from: number, to: number] {
-    return [this.#countWhile((each) => each.end < start), this.#countWhile((each) => each.start <= end)];
-  }
-
-  /** A binary search. */
-  #countWhile(holds: (range: Range) => boolean): number {
-    let [low, high] = [0, this.#ranges.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      const range = this.#ranges[middle];
-      if (range !== undefined && holds(range)) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return [firstIndex(this.#ranges, (it) => it.end >= start), firstIndex(this.#ranges, (it) => it.start > end)];
   }
 }
