@@ -45,42 +45,38 @@ export function describeValue(value: unknown): string {
   return text.length > 60 ? `${text.slice(0, 57)}…` : text;
 }
 
-export const wholeNumber =
-  ({ min, max }: { readonly min: number; readonly max: number }): Shape<number> =>
+/** The shape of the values that pass a test. @param problem follows the value in the message */
+export const satisfying =
+  <Value>(isValid: (value: unknown) => boolean, problem: string, remedy: string): Shape<Value> =>
   (value, place) =>
-    typeof value === "number" && Number.isInteger(value) && value >= min && value <= max
-      ? undefined
-      : {
-          place,
-          problem: `${describeValue(value)} is not an integer in ${min}..${max}`,
-          remedy: "write an integer in this range",
-        };
+    isValid(value) ? undefined : { place, problem: `${describeValue(value)} ${problem}`, remedy };
+
+/** A string that matches the pattern. @param what describes a valid one */
+export const matching = (pattern: Pick<RegExp, "test">, what: string, problem = "is not valid"): Shape<string> =>
+  satisfying((value) => typeof value === "string" && pattern.test(value), problem, `write ${what}`);
+
+export const wholeNumber = ({ min, max }: { readonly min: number; readonly max: number }): Shape<number> =>
+  satisfying(
+    (value) => typeof value === "number" && Number.isInteger(value) && value >= min && value <= max,
+    `is not an integer in ${min}..${max}`,
+    "write an integer in this range",
+  );
 
 /** Adds the values from which a generator may choose. */
 export const withChoices = <Value>(choices: readonly Value[], shape: Shape<Value>): Shape<Value> =>
   Object.assign(shape, { choices });
 
-export const trueOrFalse = withChoices([true, false], (value, place) =>
-  typeof value === "boolean"
-    ? undefined
-    : { place, problem: `${describeValue(value)} is neither true nor false`, remedy: "write true or false" },
+export const trueOrFalse = withChoices(
+  [true, false],
+  satisfying<boolean>((value) => typeof value === "boolean", "is neither true nor false", "write true or false"),
 );
 
-export const aFunction: Shape = (value, place) =>
-  typeof value === "function"
-    ? undefined
-    : { place, problem: `${describeValue(value)} is not a function`, remedy: "write a function" };
+export const aFunction = satisfying((value) => typeof value === "function", "is not a function", "write a function");
 
-export const text: Shape<string> = (value, place) =>
-  typeof value === "string"
-    ? undefined
-    : { place, problem: `${describeValue(value)} is not a string`, remedy: "write a string" };
+export const text = satisfying<string>((value) => typeof value === "string", "is not a string", "write a string");
 
 /** A string that is not empty. */
-export const name: Shape<string> = (value, place) =>
-  typeof value === "string" && value.length > 0
-    ? undefined
-    : { place, problem: `${describeValue(value)} is not a name`, remedy: "write a string of at least one character" };
+export const name = matching(/./s, "a string of at least one character", "is not a name");
 
 /** Bytes as a string with one character for each byte. */
 export const bytes: Shape<string> = (value, place) => {

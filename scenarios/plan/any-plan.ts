@@ -3,7 +3,7 @@
  * setup and its steps.
  */
 
-import { describeValue, isRecord, issueText, listOf, objectOf, oneOfTexts, type Shape, wholeNumber } from "../shape.ts";
+import { isRecord, issueText, listOf, objectOf, oneOfTexts, type Shape, satisfying, wholeNumber } from "../shape.ts";
 import type { Plan } from "./plan.ts";
 import { checkPlan, type PlanReading, parsePlanWith } from "./plan-format.ts";
 import { type StepPlan, smallScopeNames, stepPlanFormat, stepPlanVersion } from "./step-plan.ts";
@@ -17,14 +17,11 @@ const anything: Shape = () => undefined;
 
 const stepPlanShape = objectOf({
   format: anything,
-  version: (value, place) =>
-    value === stepPlanVersion
-      ? undefined
-      : {
-          place,
-          problem: `${describeValue(value)} is not the version ${stepPlanVersion} this program reads`,
-          remedy: "use the program that wrote it",
-        },
+  version: satisfying(
+    (value) => value === stepPlanVersion,
+    `is not the version ${stepPlanVersion} this program reads`,
+    "use the program that wrote it",
+  ),
   scope: oneOfTexts(smallScopeNames),
   seed: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
   setup: anything,

@@ -2,8 +2,8 @@
  * The shapes of the fields that faults have. The types of faults follow from them.
  */
 import {
-  describeValue,
   listOf,
+  matching,
   name,
   objectOf,
   oneOfTexts,
@@ -19,10 +19,8 @@ export const signedMs = wholeNumber({ min: -86_400_000_000, max: 86_400_000_000 
 export const driftPpm = wholeNumber({ min: -999_999, max: 1_000_000 });
 const partsPerMillion = wholeNumber({ min: 0, max: 1_000_000 });
 
-export const version: Shape<string> = (value, place) =>
-  typeof value === "string" && /^[1-9]\d{0,3}(\.(0|[1-9]\d{0,3})){2}$/.test(value)
-    ? undefined
-    : { place, problem: `${describeValue(value)} is not a version`, remedy: 'write three numbers, such as "3.6.0"' };
+const versionPattern = /^[1-9]\d{0,3}(\.(0|[1-9]\d{0,3})){2}$/;
+export const version = matching(versionPattern, 'three numbers, such as "3.6.0"', "is not a version");
 
 export const linkParameters = objectOf({
   minDelayMs: milliseconds,
@@ -107,8 +105,7 @@ export const bytesPerSecond: Shape<number> = (value, place) =>
 export const lastSite = 4_096 ** 2;
 export const site = wholeNumber({ min: 1, max: lastSite });
 
-export const failpointName = withChoices(["*"], (value, place) =>
-  typeof value === "string" && /^[\w*]+$/.test(value)
-    ? undefined
-    : { place, problem: `${describeValue(value)} is not a failpoint`, remedy: "write its name; * stands for any text" },
+export const failpointName = withChoices(
+  ["*"],
+  matching(/^[\w*]+$/, "its name; * stands for any text", "is not a failpoint"),
 );

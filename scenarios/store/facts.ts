@@ -18,6 +18,7 @@ import {
   objectOf,
   oneOfTexts,
   type Shape,
+  satisfying,
   wholeNumber,
 } from "../shape.ts";
 import {
@@ -59,14 +60,11 @@ const word: Shape = (value, place) => (typeof value === "number" || value === ""
 export const commandShape = listOf(word);
 const nodesMax = 9;
 const nodeCount = wholeNumber({ min: 1, max: nodesMax });
-const logPattern: Shape = (value, place) =>
-  typeof value !== "string" || /^$|^\/|\/$|\*\*|(?:^|\/)\.\.(?:\/|$)/.test(value)
-    ? {
-        place,
-        problem: `${describeValue(value)} names no files in a node's directory`,
-        remedy: 'give a relative path without ".." and "**", such as "logs/*.log"',
-      }
-    : undefined;
+const logPattern = satisfying(
+  (value) => typeof value === "string" && !/^$|^\/|\/$|\*\*|(?:^|\/)\.\.(?:\/|$)/.test(value),
+  "names no files in a node's directory",
+  'give a relative path without ".." and "**", such as "logs/*.log"',
+);
 const goPackages: Shape = (value, place) => {
   if (!isRecord(value) || Object.keys(value).length === 0) {
     return { place, problem: "it names no command", remedy: 'write { kv: "./cmd/kv" }' };

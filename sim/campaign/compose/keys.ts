@@ -7,12 +7,12 @@
 import { isIPv4 } from "node:net";
 import { UsageError } from "../../../reports/exit-code.ts";
 import {
-  describeValue,
   either,
   type Fields,
   isRecord,
   issueText,
   listOf,
+  matching,
   name,
   oneOfTexts,
   type Shape,
@@ -254,13 +254,6 @@ function refused(reason: string, remedy = "remove it"): Shape {
 /** A value that matches is obeyed, or has the class `usual`. */
 function unless(pattern: RegExp, other: Shape, usual?: Shape): Shape {
   return (value, place) => (pattern.test(String(value)) ? usual : other)?.(value, place);
-}
-
-function matching(pattern: Pick<RegExp, "test">, what: string): Shape<string> {
-  return (value, place) =>
-    typeof value === "string" && pattern.test(value)
-      ? undefined
-      : { place, problem: `${describeValue(value)} is not valid`, remedy: `write ${what}` };
 }
 
 function optional<Value>(shape: Shape<Value>): Shape<Value | undefined> {

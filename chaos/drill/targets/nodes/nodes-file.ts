@@ -6,8 +6,8 @@ import { dirname, resolve } from "node:path";
 import type * as Yaml from "yaml";
 import { messageOf } from "../../../../core/text.ts";
 import {
-  describeValue,
   listOf,
+  matching,
   objectOf,
   type Shape,
   type ValidationIssue,
@@ -68,13 +68,6 @@ interface Written {
   readonly cert?: string;
   readonly key?: string;
 }
-
-const matching =
-  (pattern: RegExp, what: string): Shape =>
-  (value, place) =>
-    typeof value === "string" && pattern.test(value)
-      ? undefined
-      : { place, problem: `${describeValue(value)} is not valid`, remedy: `write ${what}` };
 
 const endpointPattern = /^(?:https?:\/\/)?(?:\[([\da-f:.]+)\]|([\w.-]+)):\d{1,5}\/?$/i;
 const text = matching(/\S/, "a string that is not empty");
