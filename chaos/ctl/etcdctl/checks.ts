@@ -9,7 +9,7 @@ import { Progress } from "../../../reports/cli/command.ts";
 import { CtlError, ctlExit } from "../failure.ts";
 import { bytesOf } from "../raw-text.ts";
 import type { CtlCommand } from "./command.ts";
-import { type LoadResult, runLoad } from "./load.ts";
+import { type LoadOptions, type LoadResult, runLoad } from "./load.ts";
 import { type RangeFlags, rangeOf } from "./operands.ts";
 import { write } from "./print.ts";
 import type { Session } from "./session.ts";
@@ -159,11 +159,8 @@ const errorLines = (errors: ReadonlyMap<string, number>): string[] =>
 
 // ---- the load, and the cluster as it was before -----------------------------------------------------------------
 
-interface CheckLoad {
+interface CheckLoad extends Pick<LoadOptions, "writesPerSecond" | "durationMs" | "writesMax"> {
   readonly clients: number;
-  readonly writesPerSecond: number | undefined;
-  readonly durationMs?: number;
-  readonly writesMax?: number;
   /** The part of the key after the prefix. */
   readonly keyOf: (position: number) => Uint8Array;
   /** The completed fraction, 0 to 1. */

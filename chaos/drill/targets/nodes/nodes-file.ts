@@ -11,6 +11,7 @@ import {
   objectOf,
   type Shape,
   type ValidationIssue,
+  type ValueOf,
   wholeNumber,
 } from "../../../../scenarios/shape.ts";
 import { builtInStores, namesStore } from "../../../../scenarios/store/store-name.ts";
@@ -54,26 +55,13 @@ export interface NodesFile {
   readonly commandSeconds: number;
 }
 
-interface Written {
-  readonly nodes: readonly (Pick<Node, "endpoint" | "ssh" | "container" | "ports"> &
-    Partial<Pick<Node, "address" | "commands">>)[];
-  readonly store?: string;
-  readonly commands?: Commands;
-  readonly "ssh-options"?: readonly (string | number)[];
-  readonly "election-timeout"?: number;
-  readonly "command-timeout"?: number;
-  readonly user?: string;
-  readonly password?: string;
-  readonly cacert?: string;
-  readonly cert?: string;
-  readonly key?: string;
-}
+type Written = ValueOf<typeof file>;
 
 const endpointPattern = /^(?:https?:\/\/)?(?:\[([\da-f:.]+)\]|([\w.-]+)):\d{1,5}\/?$/i;
 const text = matching(/\S/, "a string that is not empty");
 const commands = objectOf({}, { kill: text, start: text, pause: text, resume: text, cut: text, heal: text });
 const port = wholeNumber({ min: 1, max: 65_535 });
-const ports: Shape = (value, place) =>
+const ports: Shape<{ readonly [name: string]: number }> = (value, place) =>
   objectOf(Object.fromEntries(Object.keys(Object(value)).map((name) => [name, port])))(value, place);
 const node = objectOf(
   { endpoint: matching(endpointPattern, "a client URL such as https://10.0.0.1:2379") },
@@ -85,9 +73,9 @@ const node = objectOf(
     commands,
   },
 );
-const word: Shape = (value, place) => (typeof value === "number" ? undefined : text(value, place));
+const word: Shape<string | number> = (value, place) => (typeof value === "number" ? undefined : text(value, place));
 /** A message must not repeat the value. */
-const secret: Shape = (value, place) =>
+const secret: Shape<string> = (value, place) =>
   typeof value === "string" ? undefined : { place, problem: "is not a string", remedy: "put it in quotes" };
 /** Longer than the 90 s for which systemd waits for a service. */
 const standardCommandSeconds = 120;
