@@ -1,7 +1,6 @@
 /*
  * Opens an image that `prepareImages` has put into the cache.
  */
-import { readFileSync } from "node:fs";
 import type { LowerDirectory, LowerFile } from "../../../scenarios/disk/lower-node.ts";
 import { cacheFolder } from "../compile/cache.ts";
 import { RemovedFromCache } from "../compile/go/build-error.ts";
@@ -54,10 +53,4 @@ export function nodeAt(root: LowerDirectory, path: string): LowerDirectory | Low
     }
   }
   return trail.at(-1) ?? root;
-}
-
-/** Returns undefined unless the path leads to a file. */
-export function readImageFile(root: LowerDirectory, path: string): Buffer | undefined {
-  const node = nodeAt(root, path);
-  return node?.type === "file" ? readFileSync(node.realPath) : undefined;
 }

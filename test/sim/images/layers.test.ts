@@ -1,7 +1,7 @@
-import { readdirSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { beforeEach, expect, test } from "vitest";
 import { TarReader } from "../../../sim/guest/images/archive/tar.ts";
-import { nodeAt, readImageFile } from "../../../sim/guest/images/image.ts";
+import { nodeAt } from "../../../sim/guest/images/image.ts";
 import { type LayerFiles, tarOf } from "../../kit/images.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { folderWith, isolate, legacyArchive, prepared } from "./prepared.ts";
@@ -107,7 +107,8 @@ test("links lead only to files of the image", async () => {
   };
   const { root } = await imageOf(links, { "a/x": "2", "b/y": "3", "a/.wh.own": "" });
   expect(readdirSync(outside)).toEqual(["own"]);
-  const contents = ["b/x", "a/y", "a/own", "loop"].map((path) => readImageFile(root, path)?.toString());
+  const nodes = ["b/x", "a/y", "a/own", "loop"].map((path) => nodeAt(root, path));
+  const contents = nodes.map((node) => (node?.type === "file" ? readFileSync(node.realPath, "utf8") : undefined));
   expect(contents).toEqual(["2", "3", undefined, undefined]);
   await expect(imageOf({ h: { type: "Link", linkpath: `${outside}/own` } })).rejects.toThrow("not a file of the image");
 });
