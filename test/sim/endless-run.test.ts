@@ -30,22 +30,22 @@ test("an endless loop in a member is a violation with the command that repeats i
 
 test("a run that outlasts its limit again and again holds while it gets further", () => {
   const { tick } = Store.prototype;
-  // Only the limit ends these waits, and each comes later in the run than the last.
-  const ticksUntilWait: number[] = [];
+  // Only the limit ends these loops, and each comes later in the run than the last.
+  const ticksUntilLoop: number[] = [];
   let ticks = 0;
   vi.spyOn(Store.prototype, "tick").mockImplementation(function (this: Store, ...values) {
-    if (++ticks === ticksUntilWait[0]) {
+    if (++ticks === ticksUntilLoop[0]) {
       ticks = 0;
-      ticksUntilWait.shift();
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+      ticksUntilLoop.shift();
+      for (;;);
     }
     return tick.apply(this, values);
   });
   runOnCore({ tasks: storeTasks(1), mode: defaultMode });
-  ticksUntilWait.push(1, ticks);
+  ticksUntilLoop.push(1, ticks);
   ticks = 0;
   const outcomes = runOnCore({ tasks: storeTasks(1), mode: defaultMode, firstLimitMs: 200 });
-  expect([ticksUntilWait, outcomes]).toMatchObject([[], [{ result: { verdict: "holds" } }]]);
+  expect([ticksUntilLoop, outcomes]).toMatchObject([[], [{ result: { verdict: "holds" } }]]);
 });
 
 test("a snapshot whose chunks never end breaks a rule, and keeps its plan", () => {
