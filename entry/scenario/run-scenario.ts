@@ -9,9 +9,8 @@ import { readRun } from "../../reports/files/read-run.ts";
 import { runNameOf } from "../../reports/files/run-path.ts";
 import { defaultOut } from "../../reports/paths.ts";
 import { passes } from "../../scenarios/check/expected-violation.ts";
-import { worstVerdict } from "../../scenarios/check/verdict.ts";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
-import { faultsCheck } from "../../scenarios/findings/run-verdict.ts";
+import { faultsCheck, verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import type { RunResult } from "../../scenarios/run.ts";
@@ -77,5 +76,5 @@ function resultOf(run: Run, kept: KeptRun | undefined): ScenarioRun {
 /** A generated plan whose faults all miss is no counterexample, just as the empty plan is none. `untested` lists them. */
 function withoutNeedOfFaults(run: ScenarioRun): ScenarioRun {
   const checks = run.checks.filter(({ name, lacksEvidence }) => name !== faultsCheck || !lacksEvidence);
-  return { ...run, checks, verdict: worstVerdict(checks.map(({ verdict }) => verdict)) };
+  return { ...run, ...verdictOfRun({ checks, history: [] }), untested: run.untested };
 }

@@ -132,7 +132,7 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
       : "";
   const loss =
     losses && divergence === undefined ? new FaultEvidence(run.history ?? []).ofLosses(violation) : undefined;
-  const ofData = divergence ? divergenceText(divergence) : losses && loss && lossesText(losses, loss, run.history);
+  const ofData = divergence ? divergenceText(divergence) : losses && loss && lossesText(losses, loss);
   // Node's assertions give their values below the first line.
   const words = violation.rule === "AssertionError" && /^.*:\n/.test(text) ? text.replace(/\s+/g, " ").trim() : text;
   const story =

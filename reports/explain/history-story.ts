@@ -129,10 +129,10 @@ function writersOf(reads: readonly OperationPair[], pairs: readonly OperationPai
   });
 }
 
-const faultTimesOf = ({ during, before, jumps = [], crashes, next }: LossEvidence): number[] =>
+const faultTimesOf = ({ during, before, jumps = [], replacements = [], crashes, next }: LossEvidence): number[] =>
   [
     ...during.map(({ fromMs }) => fromMs),
-    ...jumps.map(({ atMs }) => atMs),
+    ...[...jumps, ...replacements].map(({ atMs }) => atMs),
     before?.fromMs,
     before?.toMs,
     next?.fromMs,
@@ -153,12 +153,19 @@ function unrelatedProbes(history: readonly HistoryEvent[], evidence: readonly Op
 }
 
 /** The time of an episode with its faults. The faults between it and the final read would only mislead. */
-function spanOf({ firstMs, lastMs, during, crashes, next }: LossEvidence, history: readonly HistoryEvent[]): Span {
+function spanOf(
+  { firstMs, lastMs, during, crashes, next, replacements = [] }: LossEvidence,
+  history: readonly HistoryEvent[],
+): Span {
   const periods = [...during, ...(next === undefined ? [] : [next])];
   const crashesMs = crashes.map(({ event }) => event.atMs);
   const faults = history.filter((event) => event.type === "fault");
   const restarts = crashes.flatMap(({ event }) => (event.type === "fault" ? restartsAfter(event, faults) : []));
-  const ends = [...periods.map(({ toMs }) => toMs), ...crashesMs, ...restarts.map(({ atMs }) => atMs)];
+  const ends = [
+    ...periods.map(({ toMs }) => toMs),
+    ...crashesMs,
+    ...[...restarts, ...replacements].map(({ atMs }) => atMs),
+  ];
   return {
     fromMs: Math.min(firstMs, ...ends, ...periods.map(({ fromMs }) => fromMs)),
     toMs: Math.max(lastMs, ...ends),

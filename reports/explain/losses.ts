@@ -1,22 +1,17 @@
 /*
  * Says when the writes of an episode were lost, and which fault they belong to.
  */
-
 import type { Losses } from "../../scenarios/check/verdict.ts";
 import { type Crash, widestOf } from "../../scenarios/findings/crashes.ts";
 import type { LossEvidence } from "../../scenarios/findings/fault-evidence.ts";
 import type { FaultPeriod } from "../../scenarios/findings/fault-periods.ts";
-import { diskReplacements } from "../../scenarios/findings/fault-periods.ts";
-import type { HistoryEvent } from "../../scenarios/history/history.ts";
-import { madeFaults } from "../../scenarios/history/made-faults.ts";
 import { faultText } from "../../scenarios/plan/fault-text.ts";
 import { durationText, secondsText } from "../html.ts";
 
 /** For example "All 37 were acknowledged from 10.807 s to 12.553 s, during one fault: n1 is cut off …". */
 export function lossesText(
   { count, total }: Losses,
-  { firstMs, lastMs, during, before, jumps = [], crashes, next }: LossEvidence,
-  history: readonly HistoryEvent[] = [],
+  { firstMs, lastMs, during, before, jumps = [], crashes, next, replacements = [] }: LossEvidence,
 ): string {
   const subject = count === 1 ? "It was" : `${count === total ? `All ${count}` : `${count} of them`} were`;
   const when = count === 1 ? `at ${secondsText(firstMs)}` : `from ${secondsText(firstMs)} to ${secondsText(lastMs)}`;
@@ -28,12 +23,13 @@ export function lossesText(
       : `, ${durationText(firstMs - before.toMs)} after the end of this fault: ${periodText(before)}`;
   const clocks = jumps.map((jump) => `${faultText(jump)} (${secondsText(jump.atMs)})`).join(", and ");
   const earlier = clocks && ` Before ${count === 1 ? "that" : "the first"} write, ${clocks}.`;
+  const replaced = replacements.map((it) => `${faultText(it)} (${secondsText(it.atMs)})`).join("; ");
   const crash = widestOf(crashes);
   const then = crash
     ? `${crashText(crash)} (${secondsText(crash.event.atMs)})`
     : next
       ? periodText(next)
-      : replacementsText(history, lastMs);
+      : replaced || undefined;
   // The answer to a write can arrive after the fault that lost it.
   const link = (crash?.event.atMs ?? next?.fromMs ?? lastMs) < lastMs ? "Before the answer," : "Then";
   const end =
@@ -43,14 +39,6 @@ export function lossesText(
         : ""
       : ` ${link} ${then}.`;
   return `${subject} acknowledged ${when}${since}${within}.${end}${earlier}`;
-}
-
-/** The disks that were replaced directly after the write. Signatures do not name these faults. */
-function replacementsText(history: readonly HistoryEvent[], lastMs: number): string | undefined {
-  const later = madeFaults(history).filter(({ atMs }) => atMs >= lastMs);
-  const end = later.findIndex(({ fault }) => !diskReplacements.includes(fault));
-  const texts = later.slice(0, end < 0 ? undefined : end).map((it) => `${faultText(it)} (${secondsText(it.atMs)})`);
-  return texts.length === 0 ? undefined : texts.join("; ");
 }
 
 function crashText({ event, isJoint }: Crash): string {

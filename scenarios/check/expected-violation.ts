@@ -8,7 +8,7 @@
  */
 import { counted } from "../../core/text.ts";
 import type { ExpectedViolation } from "../plan/plan.ts";
-import { type CheckResult, type VerdictWord, worstVerdict } from "./verdict.ts";
+import { type CheckResult, isExpected, type Verdicts, verdictForCommand } from "./verdict.ts";
 
 /** Marks the check that must fail, unless it is unknown. */
 export function withExpectedViolation(
@@ -22,19 +22,7 @@ export function withExpectedViolation(
   });
 }
 
-interface Verdicts {
-  readonly verdict: VerdictWord;
-  readonly checks: readonly CheckResult[];
-}
-
-/** Whether the check is violated, as its scenario expects. */
-export const isExpected = ({ meant }: CheckResult): boolean => meant?.wasSeen === true;
-
-/** The verdict of a run without its expected violation. It decides the exit code. */
-export const verdictForCommand = ({ verdict, checks }: Verdicts): VerdictWord =>
-  checks.some(isExpected)
-    ? worstVerdict(checks.map((check) => (isExpected(check) ? "holds" : check.verdict)))
-    : verdict;
+export { isExpected, verdictForCommand };
 
 /** Whether the run holds, or has only the violation that its scenario expects. */
 export const passes = (run: Verdicts): boolean => verdictForCommand(run) === "holds";

@@ -205,6 +205,21 @@ export function worstVerdict(words: readonly VerdictWord[]): VerdictWord {
   return words.length === 0 || words.includes("unknown") ? "unknown" : "holds";
 }
 
+/** The verdict of a run, and those of its checks. */
+export interface Verdicts {
+  readonly verdict: VerdictWord;
+  readonly checks: readonly CheckResult[];
+}
+
+/** Whether the check is violated, as its scenario expects. */
+export const isExpected = ({ meant }: CheckResult): boolean => meant?.wasSeen === true;
+
+/** The verdict of a run without its expected violation. It decides the exit code. */
+export const verdictForCommand = ({ verdict, checks }: Verdicts): VerdictWord =>
+  checks.some(isExpected)
+    ? worstVerdict(checks.map((check) => (isExpected(check) ? "holds" : check.verdict)))
+    : verdict;
+
 /** The first violated check and its rule, for example `linearizable: real-time`. Undefined if no check is violated. */
 export function firstRuleOf({ checks }: { readonly checks: readonly CheckResult[] }): string | undefined {
   const check = checks.find(({ verdict }) => verdict === "violated");

@@ -10,7 +10,7 @@ import { answerWrote, compareText } from "../history/operations.ts";
 import { faultTable, isFaultName, traitsOfFault } from "../plan/faults.ts";
 import { operationsIn } from "./circumstances.ts";
 import { asRecorded, type Crash, crashesIn, crashTextOf } from "./crashes.ts";
-import { type FaultPeriod, faultPeriodsOf } from "./fault-periods.ts";
+import { diskReplacements, type FaultPeriod, faultPeriodsOf } from "./fault-periods.ts";
 import { sightingsOf } from "./sightings.ts";
 
 /** An episode of lost writes, with the faults that can explain it. */
@@ -27,6 +27,8 @@ export interface LossEvidence {
   /** The crashes, or else the other fault, that followed before the store kept a write again. */
   readonly crashes: readonly Crash[];
   readonly next: FaultPeriod | undefined;
+  /** The disks that were replaced before the store kept a write again. No signature names them. */
+  readonly replacements?: readonly FaultEvent[];
   /** The words for each, such as "during a cut". Empty if no fault explains the episode. */
   readonly faults: readonly string[];
 }
@@ -149,7 +151,10 @@ export class FaultEvidence {
       next && `after ${kindOf(next)}`,
     ];
     const evidence = { firstMs, lastMs, during, crashes, next, faults: listed(...words) };
-    return { ...evidence, ...this.#faultsBefore(first, evidence) };
+    const replacements = madeFaults(this.#history).filter(
+      ({ fault, atMs }) => diskReplacements.includes(fault) && fromMs <= atMs && atMs <= toMs,
+    );
+    return { ...evidence, replacements, ...this.#faultsBefore(first, evidence) };
   }
 
   /**

@@ -14,6 +14,8 @@ test("a refused watch has failed, and one on a broken connection is unknown", ()
       key: "k",
       startRevision: 0,
       prevKv: false,
+      noPut: false,
+      noDelete: false,
       progressNotify: false,
     },
     { type: "watchEnd", watch, atMs: 1, reason },

@@ -21,6 +21,20 @@ function lanesOf(page: string): Timeline {
 }
 
 describe("the page of a run", () => {
+  test("a run that holds has no diagram, and few calls have no charts", () => {
+    const run = syntheticRun({ operations: 20 });
+    const page = pageOf({ ...run, verdict: "holds", checks: run.checks.filter(({ verdict }) => verdict === "holds") });
+    expect(page).toContain('<h2 id="time">');
+    expect(page).not.toMatch(/<div class="picture">|<h2 id="operations">/);
+  });
+
+  test("the timeline shades a restored disk until its restart, and has no settings", () => {
+    const common = { type: "fault", members: ["n1"], result: "done", detail: "" } as const;
+    const made = ["restoreDisk", "restart"].map((fault, at) => ({ ...common, fault, atMs: at + 1 }));
+    const timeline = timelineOf([{ ...common, fault: "setting", atMs: 0, result: "skipped" }, ...made], []);
+    expect(timeline).toMatchObject({ faults: made, faultPeriods: [{ fromMs: 1, toMs: 2 }] });
+  });
+
   test("every check has its verdict, failed checks come first", () => {
     const page = pageOf(syntheticRun());
     const table = page.slice(page.indexOf('id="verdicts"'));

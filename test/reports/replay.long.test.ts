@@ -44,12 +44,13 @@ describe.skipIf(process.env["CI"] !== "true" && executablePath === undefined)("i
     ["raft", ["--scope", "raft"]],
     ["store", ["--scope", "store"]],
     ["cluster", ["leader-killed"]],
-  ])("the page of a %s run, in a folder with a space, replays it with Node's digest", async (_scope, words) => {
+  ])("the page of a %s run, in a folder with a space, replays it with Node's digest", async (scope, words) => {
     const out = join(temporaryFolder({}), "my runs");
     const { digest, run: directory } = JSON.parse(
       (await faultline("sim", ...words, "--seed", "3", "--json", "--out", out)).stdout,
     );
     const page = await open(join(directory, "report.html"));
+    if (scope === "cluster") await page.getByRole("button", { name: "Replay the run" }).click();
     expect(await statusOf(page)).toContain(`the digests match (${digest})`);
     await page.locator("#cards .card").first().waitFor();
   });
@@ -82,6 +83,7 @@ describe.skipIf(process.env["CI"] !== "true" && executablePath === undefined)("i
     writeRun(path, scopes.cluster.run(hostile));
     const page = await open(join(path, "report.html"));
     await page.setViewportSize({ width: 400, height: 900 });
+    await page.getByRole("button", { name: "Replay the run" }).click();
     await page.locator("[data-move=last]").click();
     await page.locator("#cards", { hasText: "<img src=x" }).waitFor();
     expect(await page.locator("img").count()).toBe(0);
