@@ -223,6 +223,8 @@ export type AuthAnswer =
       readonly token: string;
       readonly user: string;
       readonly authRevision: number;
+      /** For a signed token, which must contain it. */
+      readonly passwordStamp?: number;
     }
   | { readonly type: "userAdd" }
   | { readonly type: "userGet"; readonly roles: readonly string[] }
@@ -381,6 +383,8 @@ export interface WatchCreateRequest extends KeyRange {
   /** 0n: the member chooses one. */
   readonly watchId: WatchId;
   readonly fragment: boolean;
+  /** The watch will probably end after its first event, so it gets small replies. The API of etcd lacks this field. */
+  readonly wantsOneEvent?: true;
 }
 export type StreamRequest =
   | WatchCreateRequest

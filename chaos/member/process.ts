@@ -199,7 +199,7 @@ export class MemberProcess {
     return new CallBridge({
       durations: this.#metrics.durations,
       submit: (input) => this.#loop.step(input),
-      ...(tokens === undefined ? {} : { signToken: (user, authRevision) => tokens.sign(user, authRevision) }),
+      ...(tokens === undefined ? {} : { signToken: (...login) => tokens.sign(...login) }),
       chooseMemberId: (peerUrls) => addedMemberId(peerUrls, Date.now()),
       fragmentBytesMax: messageBytesMaxOf(flags.config),
       facts: {

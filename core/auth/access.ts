@@ -165,7 +165,7 @@ function isCovered(rights: UserRights, leases: LeaseKeys, request: Covered): boo
  * True for a transaction without compares and operations, except nested transactions of the same kind. It has no keys
  * to check.
  */
-const touchesNothing = ({ compares, success, failure }: TxnRequest): boolean =>
+export const touchesNothing = ({ compares, success, failure }: TxnRequest): boolean =>
   compares.length === 0 &&
   [success, failure].every((branch) =>
     branch.every((operation) => operation.type === "txn" && touchesNothing(operation)),

@@ -19,7 +19,7 @@ import type { Backend, Bucket } from "../ports.ts";
 import type { AuthAnswer, KeyRange, Permission } from "../request.ts";
 import { withFields } from "../with-fields.ts";
 import type { AuthChange } from "./change.ts";
-import { decodeRole, decodeUser, encodeRole, encodeUser, type Role, type User } from "./record.ts";
+import { decodeRole, decodeUser, encodeRole, encodeUser, passwordStampOf, type Role, type User } from "./record.ts";
 import { allRights, type Interval, intervalOf, Rights, type UserRights } from "./rights.ts";
 import { TokenTable } from "./token-table.ts";
 
@@ -140,7 +140,8 @@ export class AuthStore {
       const { name, tokenPrefix } = change;
       const token = tokenPrefix === "" ? "" : `${tokenPrefix}.${at.index}`;
       if (token !== "") this.tokens.assign(token, name, at.nowMs);
-      return { ok: true, answer: { type: "authenticate", token, user: name, authRevision: this.#revision } };
+      const stamp = token === "" && { passwordStamp: passwordStampOf(this.#knownUser(name)) };
+      return { ok: true, answer: { type: "authenticate", token, user: name, authRevision: this.#revision, ...stamp } };
     }
     if (this.#carryOut(change)) {
       this.#revision += 1;

@@ -5,12 +5,20 @@
  * Source: etcd v3 API, Auth, identity of a call.
  */
 
+/** The contents of a signed token. */
+export interface SignedLogin {
+  readonly user: string;
+  readonly authRevision: number;
+  /** See signed-login.ts. Absent in the tokens of etcd and of earlier releases. */
+  readonly passwordStamp?: number | undefined;
+}
+
 /** What the client sent with a call. A call without a credential is anonymous. */
 export type Credential =
   /** A simple token created by this cluster. */
   | { readonly type: "token"; readonly token: string }
   /** The world has verified a signed token with these contents. */
-  | { readonly type: "signed"; readonly user: string; readonly authRevision: number }
+  | ({ readonly type: "signed" } & SignedLogin)
   /** The world has verified a client certificate with this common name. */
   | { readonly type: "certificate"; readonly user: string }
   /** The world has rejected what the client presented. */

@@ -5,9 +5,11 @@
  *    User  1 name, 2 password hash, 3 role name (repeated), 4 options { 1 no_password }
  *    Role  1 name, 2 permission (repeated) { 1 type, 2 key, 3 range_end }
  */
+
 import { assert } from "../assert.ts";
 import { ByteReader, ByteWriter } from "../bytes/byte-io.ts";
 import { emptyBytes, utf8Decode, utf8Encode } from "../bytes/bytes.ts";
+import { crc32c } from "../bytes/crc32c.ts";
 import type { Permission, PermissionType } from "../request.ts";
 
 export interface User {
@@ -18,6 +20,9 @@ export interface User {
   /** In byte order, without duplicates. */
   readonly roles: readonly string[];
 }
+
+/** Differs after each change of the password, because each hash has a random salt. Without that salt, it reveals nothing. */
+export const passwordStampOf = ({ passwordHash }: User): number => crc32c(utf8Encode(passwordHash));
 
 export interface Role {
   readonly name: string;

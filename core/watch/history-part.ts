@@ -19,6 +19,9 @@ export type HistoryBounds = Pick<
   "watchRevisionsPerReplyMax" | "watchBytesPerReplyMax" | "watchStreamBytesMax" | "keysPerStepMax"
 >;
 
+/** The size of a part for a watch that wants one event. */
+const fewRevisions = 16;
+
 export class HistoryPart {
   readonly #source: HistorySource;
   readonly #from: Revision;
@@ -108,7 +111,7 @@ export class HistoryParts<Stream> {
     const { watchRevisionsPerReplyMax, keysPerStepMax } = this.#bounds;
     // A large revision takes a reply of its own. If it were smaller than a full reply, a watch might never catch up.
     const changesMax = Math.max(keysPerStepMax, watchRevisionsPerReplyMax);
-    const read = this.#source.changesFrom(from, watchRevisionsPerReplyMax, this.#bytesMax(), changesMax);
+    const read = this.#source.changesFrom(from, this.#revisionsMax(watcher), this.#bytesMax(), changesMax);
     if (read.next === from) {
       this.#largeRevision = from;
       return undefined;
@@ -126,10 +129,18 @@ export class HistoryParts<Stream> {
     const { next, range } = watcher;
     if (watcher.isWide || this.#source.currentRevision - next < watchRevisionsPerReplyMax) return undefined;
     const keys = range.singleKey ? { from: range.from, to: `${range.from}\0` } : range;
-    const read = this.#source.changesOf(keys, next, watchRevisionsPerReplyMax, this.#bytesMax());
+    const read = this.#source.changesOf(keys, next, this.#revisionsMax(watcher), this.#bytesMax());
     if (read !== undefined) return new HistoryPart(this.#source, next, read);
     watcher.isWide = true;
     return undefined;
+  }
+
+  /** A watch for one event reads a full part only after a part without any event. */
+  #revisionsMax({ wantsOneEvent, isSearching }: Watcher<Stream>): number {
+    const { watchRevisionsPerReplyMax } = this.#bounds;
+    return wantsOneEvent && !isSearching
+      ? Math.min(fewRevisions, watchRevisionsPerReplyMax)
+      : watchRevisionsPerReplyMax;
   }
 
   #bytesMax(): number {

@@ -33,6 +33,7 @@ export class Watcher<Stream> {
   readonly wantsDeletes: boolean;
   readonly wantsPrevious: boolean;
   readonly wantsProgress: boolean;
+  readonly wantsOneEvent: boolean;
   state: WatcherState = "synced";
   /**
    * No event below this revision is sent again. For a synced watch it is exact only while it is in the future:
@@ -64,6 +65,7 @@ export class Watcher<Stream> {
     this.next = watch.next;
     this.range = watch.range;
     this.startRevision = request.startRevision;
+    this.wantsOneEvent = request.wantsOneEvent === true;
     this.wantsPuts = !request.noPut;
     this.wantsDeletes = !request.noDelete;
     this.wantsPrevious = request.prevKv;

@@ -150,11 +150,12 @@ export const userChangePassword = {
   path: "/etcdserverpb.Auth/UserChangePassword",
   input: rpc.AuthUserChangePasswordRequestSchema,
   output: rpc.AuthUserChangePasswordResponseSchema,
-  requestFromWire: (wire: rpc.AuthUserChangePasswordRequest): RequestOf<"userChangePassword"> => ({
-    type: "userChangePassword",
-    name: wire.name,
-    password: wire.password,
-  }),
+  requestFromWire: (wire: rpc.AuthUserChangePasswordRequest): RequestOf<"userChangePassword"> => {
+    // Ignoring the hash would open the account to the empty password.
+    if (wire.password === "" && wire.hashedPassword !== "")
+      throw new Error("hashedPassword is not supported; send the field password");
+    return { type: "userChangePassword", name: wire.name, password: wire.password };
+  },
   requestToWire: ({ name, password }: RequestOf<"userChangePassword">) =>
     create(rpc.AuthUserChangePasswordRequestSchema, { name, password }),
   answerToWire: (_answer: AnswerOf<"userChangePassword">, header: Header) =>

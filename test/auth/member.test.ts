@@ -3,7 +3,7 @@
  */
 import { describe, expect, test } from "vitest";
 import type { Credential } from "../../core/auth/identity.ts";
-import { leaseIdOf, watchIdOf } from "../../core/ids.ts";
+import { type LeaseId, leaseIdOf, watchIdOf } from "../../core/ids.ts";
 import type { Permission, Reply, Request } from "../../core/request.ts";
 import { callsOf, keyRange, permission, usersAndRoles } from "../kit/auth.ts";
 import { TestCluster, type TestMember } from "../kit/cluster.ts";
@@ -236,6 +236,73 @@ describe("tokens", () => {
     expect(refusalOf(cluster.call(cluster.leader, rangeOf("k"), signed))).toBe("authOldRevision");
     const simple: Credential = { type: "token", token: "abc.1" };
     expect(refusalOf(cluster.call(cluster.leader, rangeOf("k"), simple))).toBe("invalidAuthToken");
+  });
+});
+
+describe("a signed token from before a change of users or roles", () => {
+  const [bare, keyed] = [leaseIdOf(1n), leaseIdOf(2n)];
+  const grant = (leaseId: LeaseId): Request => ({ type: "leaseGrant", leaseId, ttlSeconds: 600 });
+  const makeRoot: Request = { type: "userGrantRole", name: "u", role: "root" };
+  const unrelated: Request = { type: "roleAdd", role: "later" };
+  const deletion: Request = { type: "userDelete", name: "u" };
+  const calls: { readonly [name: string]: Request } = {
+    put: putOf("k", "v"),
+    range: rangeOf("k"),
+    status: { type: "status" },
+    grant: grant(leaseIdOf(3n)),
+    ttl: { type: "leaseTimeToLive", leaseId: keyed, keys: false },
+    keys: { type: "leaseTimeToLive", leaseId: keyed, keys: true },
+    list: { type: "leaseLeases" },
+    revokeBare: { type: "leaseRevoke", leaseId: bare },
+    revokeKeyed: { type: "leaseRevoke", leaseId: keyed },
+    manage: { type: "roleAdd", role: "own" },
+  };
+
+  /** The names of the accepted calls. The member restarts before them, so that only its stored state decides. */
+  function accepted(before: readonly Request[], after: readonly Request[], { hasStamp = true } = {}): string {
+    const cluster = authCluster({ u: [permission("readWrite", "k")] }, 1, { simpleTokens: false });
+    const { leader } = cluster;
+    const make = (request: Request) => expect(cluster.call(leader, request, { type: "member" }).ok).toBe(true);
+    for (const request of [grant(bare), grant(keyed), { ...putOf("k", "v"), lease: keyed }, ...before]) make(request);
+    const reply = cluster.call(leader, login("u"));
+    if (!reply.ok || reply.answer.type !== "authenticate") throw new Error("no answer");
+    const token: Credential = { ...reply.answer, type: "signed", ...(!hasStamp && { passwordStamp: undefined }) };
+    for (const request of after) make(request);
+    cluster.stop(leader);
+    cluster.start(leader);
+    cluster.pass(5_000);
+    const renewed = Object.entries({ renewBare: bare, renewKeyed: keyed }).filter(([, leaseId]) => {
+      const { id, stream } = cluster.openStream(leader, "leaseKeepAlive", false, token);
+      cluster.send(leader, id, { type: "leaseKeepAlive", leaseId });
+      cluster.pass(300);
+      return stream.replies.length > 0;
+    });
+    const made = Object.entries(calls).filter(([, request]) => cluster.call(leader, request, token).ok);
+    return [...renewed, ...made].map(([name]) => name).join(" ");
+  }
+
+  const withoutKeys = "renewBare status grant ttl revokeBare";
+
+  test("serves the calls that look up no permission for a key", () => {
+    expect(accepted([], [unrelated])).toBe(withoutKeys);
+    expect(accepted([makeRoot], [unrelated])).toBe(
+      "renewBare renewKeyed status grant ttl keys list revokeBare revokeKeyed manage",
+    );
+  });
+
+  test("loses the rights of a revoked or deleted role", () => {
+    expect(accepted([makeRoot], [{ type: "userRevokeRole", name: "u", role: "root" }])).toBe(withoutKeys);
+    expect(accepted([], [{ type: "roleDelete", role: "u" }])).toBe(withoutKeys);
+  });
+
+  test.each<[string, Request[]]>([
+    ["deleted", [deletion]],
+    ["created again", [deletion, { type: "userAdd", name: "u", password: "new", noPassword: false }, makeRoot]],
+    ["given a new password", [{ type: "userChangePassword", name: "u", password: "new" }]],
+  ])("serves no call after its user was %s", (_, changes) => expect(accepted([makeRoot], changes)).toBe(""));
+
+  test("serves no lease without a stamp", () => {
+    expect(accepted([makeRoot], [unrelated], { hasStamp: false })).toBe("manage");
   });
 });
 

@@ -260,7 +260,7 @@ suite(`signed tokens${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () =
     const login = await fetch(`${url}/v3/auth/authenticate`, { method: "POST", body: '{"name":"u","password":"upw"}' });
     const { token } = (await login.json()) as { token: string };
     const claims = JSON.parse(Buffer.from(token.split(".")[1] ?? "", "base64url").toString()) as object;
-    expect(claims).toEqual({ username: "u", revision: 8, exp: expect.any(Number) });
+    expect(claims).toEqual({ username: "u", revision: 8, stamp: expect.any(Number), exp: expect.any(Number) });
     const read = async (shown: string): Promise<string> => {
       const body = JSON.stringify({ key: Buffer.from("k").toString("base64") });
       const response = await fetch(`${url}/v3/kv/range`, { method: "POST", headers: { authorization: shown }, body });

@@ -1,5 +1,8 @@
+import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { stockEtcd, whyNoStockEtcd } from "../chaos/stock-etcd.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
+import { authSequences } from "./auth-arbitraries.ts";
 import { families, runCampaign } from "./campaign.ts";
 import { Lane } from "./lane.ts";
 import type { Plain } from "./messages.ts";
@@ -52,6 +55,32 @@ suite(`leases that expire${reason}`, () => {
         ],
       ];
       expect((await lane.compare(sequence)).unexplained).toBeUndefined();
+    } finally {
+      await lane.close();
+    }
+  });
+});
+
+suite(`signed tokens${reason}`, () => {
+  // The end of a token with its password is a documented difference, which test/auth/member.test.ts covers.
+  const keepsLogins = (step: Step) => step.do !== "call" || !["UserChangePassword", "UserDelete"].includes(step.method);
+  // etcd 3.4 refuses an old token of root for a lease with keys, and 3.7 accepts it.
+  const isRootRevoke = (step: Step) => step.do === "call" && step.method === "LeaseRevoke" && step.as === "root";
+  const sequences = authSequences.map((sequence) =>
+    sequence.map((steps) => steps.filter((step) => keepsLogins(step) && !isRootRevoke(step))),
+  );
+
+  test("get equal answers to the sequences of family auth", async () => {
+    const jwtKey = join(temporaryFolder({ key: "a secret of at least thirty-two bytes" }), "key");
+    const lane = await Lane.start({ stock: stockEtcd.binary, members: 3, seed, jwtKey });
+    try {
+      const result = await runCampaign({
+        lane,
+        seed,
+        requests: 1_500,
+        families: [{ name: "auth", share: 1, sequences }],
+      });
+      expect(result.failure).toBeUndefined();
     } finally {
       await lane.close();
     }

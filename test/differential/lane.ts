@@ -21,7 +21,7 @@ export interface Verdict {
   readonly explained: ReadonlyMap<string, number>;
 }
 
-const flags = [`--max-txn-ops=${txnOperationsMax}`, "--bcrypt-cost=4"];
+const commonFlags = [`--max-txn-ops=${txnOperationsMax}`, "--bcrypt-cost=4"];
 const config: Partial<MemberConfig> = { txnOperationsMax };
 
 export class Lane {
@@ -42,9 +42,15 @@ export class Lane {
     readonly stock: string;
     readonly members: number;
     readonly seed: number;
+    /** The file with the secret of signed tokens. Absent: simple tokens. */
+    readonly jwtKey?: string;
   }): Promise<Lane> {
-    const { stock, members: size, seed } = options;
-    const simulated = await SimTarget.start({ size, seed, config });
+    const { stock, members: size, seed, jwtKey } = options;
+    const flags = [
+      ...commonFlags,
+      ...(jwtKey === undefined ? [] : [`--auth-token=jwt,priv-key=${jwtKey},sign-method=HS256`]),
+    ];
+    const simulated = await SimTarget.start({ size, seed, config: { ...config, simpleTokens: jwtKey === undefined } });
     const process = await GrpcTarget.start(ours, flags);
     try {
       return new Lane([simulated, process, await GrpcTarget.start(stock, flags)]);

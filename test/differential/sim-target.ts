@@ -97,6 +97,7 @@ class SimCluster implements HostWorld<MemberHost> {
         new CallBridge({
           submit: (input) => this.#submit(host, input),
           facts: { version: "3.7.1", storageVersion: "3.7.0", quotaBytes: defaultMemberConfig.quotaBytes },
+          ...(options.config.simpleTokens === false && { signToken }),
           chooseMemberId: () => memberIdOf(100n + BigInt(++this.#membersChosen)),
         }),
     );
@@ -330,7 +331,13 @@ export class SimTarget implements Target {
 }
 
 const optionsOf = ({ token }: Caller) =>
-  token === undefined ? { requireLeader: false } : { requireLeader: false, credential: credentialOf(token) };
+  token === undefined
+    ? { requireLeader: false }
+    : { requireLeader: false, credential: token.startsWith("{") ? JSON.parse(token) : credentialOf(token) };
+
+/** The simulated cluster needs no signature, so such a token is its credential as JSON. */
+const signToken = (user: string, authRevision: number, passwordStamp?: number): Promise<string> =>
+  Promise.resolve(JSON.stringify({ type: "signed", user, authRevision, passwordStamp }));
 
 const named = ({ code, text }: CallStatus): { readonly code: string; readonly text: string } => ({
   code: codeNames.get(code) ?? String(code),

@@ -97,3 +97,9 @@ test("a password hash from a client and an unknown kind of permission are ignore
     permission: undefined,
   });
 });
+
+test("a new password that is only a hash does not become the empty password", () => {
+  const schema = rpc.AuthUserChangePasswordRequestSchema;
+  const bytes = toBinary(schema, create(schema, { name: "u", hashedPassword: "aGFzaA==" }));
+  expect(() => unaryCalls.userChangePassword.decodeRequest(bytes)).toThrow("send the field password");
+});

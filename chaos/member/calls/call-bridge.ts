@@ -66,6 +66,8 @@ export interface CallOptions {
   readonly credential?: Credential;
   /** Metadata `client-api-version`, if any. */
   readonly clientApiVersion?: string;
+  /** For a watch stream of the member itself. See `WatchCreateRequest`. */
+  readonly wantsOneEvent?: boolean;
 }
 
 /** Parses an HTTP header with a token, with or without `Bearer`. */
@@ -93,7 +95,7 @@ export interface CallBridgeOptions {
    * Signs a token for a user. Absent with simple tokens, which the core creates. Resolves to undefined if this member
    * cannot sign.
    */
-  readonly signToken?: (user: string, authRevision: number) => Promise<string | undefined>;
+  readonly signToken?: (user: string, authRevision: number, passwordStamp?: number) => Promise<string | undefined>;
   /** Returns the id of a member that is added with these URLs. */
   readonly chooseMemberId: (peerUrls: readonly string[]) => MemberId;
 }
@@ -114,6 +116,7 @@ interface Stream {
   readonly queue: SendQueue;
   /** Keep-alive requests without a response. A half-closed stream ends when there are none. */
   unanswered: number;
+  readonly wantsOneEvent: boolean;
   halfClosed: boolean;
 }
 
@@ -210,7 +213,8 @@ export class CallBridge {
       this.#close(streamId);
       to.end(tooLarge(error));
     });
-    this.#streams.set(streamId, { call, to, fragments, queue, unanswered: 0, halfClosed: false });
+    const { wantsOneEvent = false } = options;
+    this.#streams.set(streamId, { call, to, fragments, queue, wantsOneEvent, unanswered: 0, halfClosed: false });
     this.#options.submit({
       type: "streamOpened",
       streamId,
@@ -238,6 +242,7 @@ export class CallBridge {
     if (request === undefined) return;
     if (request.type === "leaseKeepAlive") stream.unanswered += 1;
     else stream.fragments.requested(request);
+    if (stream.wantsOneEvent && request.type === "watchCreate") request = { ...request, wantsOneEvent: true };
     this.#options.submit({ type: "streamRequest", streamId, request });
   }
 
@@ -280,9 +285,9 @@ export class CallBridge {
     this.#waiting.delete(requestId);
     const { signToken } = this.#options;
     if (reply.ok && reply.answer.type === "authenticate" && signToken !== undefined) {
-      const { user, authRevision } = reply.answer;
+      const { user, authRevision, passwordStamp } = reply.answer;
       const { header, answer } = reply;
-      signToken(user, authRevision)
+      signToken(user, authRevision, passwordStamp)
         .then((token) => this.#answerSigned(waiting, header, answer, token))
         .catch((error: unknown) => {
           const text = messageOf(error);

@@ -93,11 +93,11 @@ export class SignedTokens {
   }
 
   /** @returns undefined if this member can only verify tokens */
-  async sign(user: string, authRevision: number): Promise<string | undefined> {
+  async sign(user: string, authRevision: number, passwordStamp?: number): Promise<string | undefined> {
     if (this.#signKey === undefined) return undefined;
     const expirySeconds = Math.floor((Date.now() + this.#ttlMs) / 1_000);
     const { SignJWT } = await jose();
-    return new SignJWT({ username: user, revision: authRevision })
+    return new SignJWT({ username: user, revision: authRevision, stamp: passwordStamp })
       .setProtectedHeader({ alg: this.#method, typ: "JWT" })
       .setExpirationTime(expirySeconds)
       .sign(this.#signKey);
@@ -107,11 +107,16 @@ export class SignedTokens {
     const { jwtVerify } = await jose();
     try {
       const { payload } = await jwtVerify(token, this.#verifyKey, { algorithms: [this.#method] });
-      const { username, revision } = payload;
+      const { username, revision, stamp } = payload;
       if (typeof username !== "string" || typeof revision !== "number" || !Number.isSafeInteger(revision)) {
         return { type: "invalid" };
       }
-      return { type: "signed", user: username, authRevision: revision };
+      return {
+        type: "signed",
+        user: username,
+        authRevision: revision,
+        ...(typeof stamp === "number" && { passwordStamp: stamp }),
+      };
     } catch {
       return { type: "invalid" };
     }

@@ -106,7 +106,18 @@ export function readFlags(argv: readonly string[], environment: Environment, ver
 /** @throws FlagError */
 export function interpretFlags(given: Given): { readonly flags: MemberFlags; readonly warnings: readonly string[] } {
   const flags = interpret(given);
-  return { flags, warnings: [...withoutEffect(given), ...schemeWarnings(flags), ...raisedTimeouts(given)] };
+  return {
+    flags,
+    warnings: [...withoutEffect(given), ...schemeWarnings(flags), ...raisedTimeouts(given), ...growthWarnings(flags)],
+  };
+}
+
+/** A client of API v2 cannot compact. A default retention would delete history that clients of API v3 may need. */
+function growthWarnings({ apiV2, config }: MemberFlags): readonly string[] {
+  if (!apiV2 || config.autoCompactionPeriodMs > 0 || config.autoCompactionRevisions > 0) return [];
+  return [
+    "--enable-v2 keeps each write until a compaction, even after its TTL, so the database will fill up; add --auto-compaction-retention=10m",
+  ];
 }
 
 /** Reads the command line and the environment. If they name a configuration file, everything else is ignored. */

@@ -7,6 +7,8 @@ import type { CallStatus } from "../calls/call-bridge.ts";
 import type { LocalService } from "../calls/call-router.ts";
 
 const serving = new Uint8Array([0x08, 0x01]);
+/** A map with one entry: the empty name is SERVING. */
+const allServices = new Uint8Array([0x0a, 0x06, 0x0a, 0x00, 0x12, 0x02, ...serving]);
 /** SERVICE_UNKNOWN. The watch stays open, because the service may appear later. */
 const serviceUnknown = new Uint8Array([0x08, 0x03]);
 
@@ -26,6 +28,18 @@ export const healthService = (refusal: () => CallStatus | undefined): ReadonlyMa
           if (refused !== undefined) to.fail(refused);
           else if (bytes.length === 0) to.answer(serving);
           else to.fail({ code: rpcCodeNumbers.NOT_FOUND, text: "unknown service" });
+          return () => {};
+        },
+      },
+    ],
+    [
+      "/grpc.health.v1.Health/List",
+      {
+        kind: "unary",
+        run(_bytes, _options, to) {
+          const refused = refusal();
+          if (refused === undefined) to.answer(allServices);
+          else to.fail(refused);
           return () => {};
         },
       },

@@ -203,6 +203,7 @@ function callKinds(): ReadonlyMap<string, CallKind> {
     kinds.set(path, kind === "unary" ? "unary" : kind === "server_streaming" ? "singleRequest" : "stream");
   }
   kinds.set("/grpc.health.v1.Health/Check", "unary");
+  kinds.set("/grpc.health.v1.Health/List", "unary");
   kinds.set("/grpc.health.v1.Health/Watch", "singleRequest");
   return kinds;
 }

@@ -207,7 +207,13 @@ function tryContext(context: SecureContextOptions, { certFile, keyFile }: TlsFil
     throw new FileError(
       mismatch
         ? `the key in ${keyFile} does not belong to the certificate in ${certFile}`
-        : `certificate ${certFile} with key ${keyFile} cannot be used: ${messageOf(error)}`,
+        : `certificate ${certFile} with key ${keyFile} cannot be used: ${messageOf(error)}${remedyFor(error)}`,
     );
   }
 }
+
+/** OpenSSL refuses some old certificates that etcd serves. */
+const remedyFor = (error: unknown): string =>
+  /md too weak|key too small/.test(messageOf(error))
+    ? "; issue it again with a SHA-256 signature, and with at least 2048 bits for an RSA key"
+    : "";

@@ -79,11 +79,13 @@ export class OwnClient {
       readonly prevKv?: boolean;
     },
     visit: (reply: WatchReply) => boolean | Promise<boolean>,
+    { wantsOneEvent = false } = {},
   ): Promise<"enough" | "compacted"> {
     const wire = streamCalls.watch;
+    const options = { ...this.#options, wantsOneEvent };
     return this.#ending((resolve, reject) => {
       let close: () => void = () => {};
-      const stream = this.#target.open(wire.path, this.#options, {
+      const stream = this.#target.open(wire.path, options, {
         send(bytes, taken) {
           const reply = wire.decodeReply(bytes);
           if (reply.type !== "watch") return;

@@ -1,9 +1,10 @@
 /*
  * The entry point of API v2: identifies the user, selects the route, and turns errors into answers.
  */
+
 import { setMaxListeners } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { hexOf, type MemberConfig } from "../../../core/index.ts";
+import { hexOf, type MemberConfig, refusals } from "../../../core/index.ts";
 import type { CallTarget } from "../calls/call-router.ts";
 import { allowsMethod, closeSignal, sendJson, sendJsonLine, sendPlain } from "../http/responses.ts";
 import type { Log } from "../log/log.ts";
@@ -120,10 +121,13 @@ function checkOrigin({ method, headers: { origin, host } }: IncomingMessage, all
   throw new RouteError(403, `a page of ${origin} may not post to this member; name that origin in --cors`);
 }
 
+const spaceRemedy =
+  "old revisions count too, so start the members with --auto-compaction-retention, and run etcdctl compaction, defrag and alarm disarm";
+
 function errorOfCall(failure: CallFailure, url: URL): KeyError | RouteError {
   const isKey = keyOf(url) !== undefined;
-  if (!isUnauthorized(failure))
-    return isKey ? new KeyError("internal", failure.message) : new RouteError(500, failure.message);
+  const cause = failure.message === refusals.noSpace.text ? `${failure.message}; ${spaceRemedy}` : failure.message;
+  if (!isUnauthorized(failure)) return isKey ? new KeyError("internal", cause) : new RouteError(500, failure.message);
   const text = "Insufficient credentials";
   return isKey ? new KeyError("unauthorized", text) : new RouteError(401, text);
 }

@@ -63,10 +63,14 @@ export function watchChanges(
     return false;
   };
   let isDone = Promise.resolve(false);
-  return client.watch({ ...request.range, startRevision: waitIndex, prevKv: true }, ({ events }) => {
-    isDone = isDone.then((done) => done || reportAll(events));
-    return isDone;
-  });
+  return client.watch(
+    { ...request.range, startRevision: waitIndex, prevKv: true },
+    ({ events }) => {
+      isDone = isDone.then((done) => done || reportAll(events));
+      return isDone;
+    },
+    { wantsOneEvent: !stream },
+  );
 }
 
 /** @param events of whole revisions, with previous values */
@@ -104,9 +108,13 @@ async function causeOf(client: OwnClient, change: Change): Promise<Change> {
     throw error;
   }
   let above: Change | undefined;
-  await client.watch({ key, rangeEnd: undefined, startRevision: modifiedIndex, prevKv: true }, ({ events }) => {
-    above ??= changesOf(events)[0];
-    return true;
-  });
+  await client.watch(
+    { key, rangeEnd: undefined, startRevision: modifiedIndex, prevKv: true },
+    ({ events }) => {
+      above ??= changesOf(events)[0];
+      return true;
+    },
+    { wantsOneEvent: true },
+  );
   return above === undefined ? change : causeOf(client, above);
 }

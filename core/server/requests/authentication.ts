@@ -7,11 +7,14 @@
 
 import type { StateMachine } from "../../apply/state-machine.ts";
 import { unreachable } from "../../assert.ts";
-import { anonymous, type Credential, type Identity, memberItself } from "../../auth/identity.ts";
+import { anonymous, type Credential, type Identity, memberItself, type SignedLogin } from "../../auth/identity.ts";
+import { passwordStampOf } from "../../auth/record.ts";
+import { acceptsOlderToken } from "../../auth/signed-login.ts";
 import { indexOfToken } from "../../auth/token-table.ts";
 import type { MemberConfig } from "../../config.ts";
 import { reached } from "../../coverage/reached.ts";
 import type { RefusalName } from "../../errors.ts";
+import type { Request, StreamRequest } from "../../request.ts";
 
 export type Identified =
   | { readonly type: "known"; readonly identity: Identity }
@@ -40,7 +43,7 @@ export class Authenticator {
   }
 
   /** While authentication is disabled, credentials are ignored and every client is anonymous. */
-  identify(credential: Credential | undefined, nowMs: number): Identified {
+  identify(credential: Credential | undefined, nowMs: number, request?: Request | StreamRequest): Identified {
     const { auth, appliedIndex } = this.#machine;
     if (credential === undefined || !auth.enabled)
       return credential?.type === "member" ? memberCaller : anonymousCaller;
@@ -50,7 +53,7 @@ export class Authenticator {
       case "invalid":
         return invalidToken;
       case "signed":
-        return userCaller(credential.user, credential.authRevision);
+        return this.#identifySigned(credential, request);
       case "certificate":
         return userCaller(credential.user, auth.revision);
       case "token": {
@@ -65,6 +68,21 @@ export class Authenticator {
       default:
         return unreachable(credential);
     }
+  }
+
+  /** A token without a stamp keeps its age, because nothing shows that its password is still valid. */
+  #identifySigned(
+    { user: name, authRevision, passwordStamp }: SignedLogin,
+    request: Request | StreamRequest | undefined,
+  ): Identified {
+    const { auth, lessor } = this.#machine;
+    if (passwordStamp === undefined || authRevision >= auth.revision) return userCaller(name, authRevision);
+    const user = auth.user(name);
+    if (user === undefined || passwordStampOf(user) !== passwordStamp)
+      return { type: "refused", refusal: "authOldRevision" };
+    const isAccepted =
+      request !== undefined && acceptsOlderToken(request, { isRoot: auth.isRoot(name), leases: lessor });
+    return userCaller(name, isAccepted ? auth.revision : authRevision);
   }
 
   /**

@@ -133,7 +133,7 @@ export class RequestHandler {
     const { nowMs } = call;
     // A client that authenticates may still send an old token, which is ignored.
     const credential = request.type === "authenticate" ? undefined : call.credential;
-    const caller = authenticator.identify(credential, nowMs);
+    const caller = authenticator.identify(credential, nowMs, request);
     if (caller.type === "known") this.#accept(requestId, request, { identity: caller.identity, credential, nowMs });
     else if (caller.type === "refused") outbox.refuse(requestId, caller.refusal);
     else {
@@ -263,7 +263,7 @@ export class RequestHandler {
     startedMs = nowMs,
   ): void {
     const { machine, raft, outbox, authenticator, authHandler } = this.#options;
-    const caller = authenticator.identify(credential, nowMs);
+    const caller = authenticator.identify(credential, nowMs, request);
     if (caller.type !== "known") {
       reached("auth/token-lost-during-read");
       // The member has applied every entry that can have created a valid token.

@@ -88,7 +88,7 @@ export class StreamRequestHandler {
       this.#forward(streamId, request, nowMs);
       return;
     }
-    const caller = authenticator.identify(this.#streams.credentialOf(streamId), nowMs);
+    const caller = authenticator.identify(this.#streams.credentialOf(streamId), nowMs, request);
     if (caller.type === "refused") this.#refuse(streamId, request, caller.refusal);
     else if (caller.type === "known") {
       const refusal = this.#refusalOf(request, caller.identity);

@@ -182,3 +182,9 @@ describe("beside other sources", () => {
     });
   });
 });
+
+test("--enable-v2 has a warning unless the member compacts by itself", () => {
+  const warnings = [expect.stringContaining("add --auto-compaction-retention")];
+  expect(readFlags(["--enable-v2"], {}, [])).toMatchObject({ warnings });
+  expect(readFlags(["--enable-v2", "--auto-compaction-retention=10m"], {}, [])).toMatchObject({ warnings: [] });
+});

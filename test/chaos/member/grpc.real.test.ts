@@ -90,6 +90,8 @@ describe("gRPC", () => {
     const path = "/grpc.health.v1.Health/Check";
     expect(await call(client, path, new Uint8Array(0))).toEqual(Buffer.from([0x08, 0x01]));
     expect(await call(client, path, new Uint8Array([0x0a, 1, 0x78]))).toEqual([5, "unknown service"]);
+    const list = await call(client, "/grpc.health.v1.Health/List", new Uint8Array(0));
+    expect(list).toEqual(Buffer.from("0a060a0012020801", "hex"));
   });
 
   const status = "/etcdserverpb.Maintenance/Status";
