@@ -3,6 +3,7 @@
  * checks. It takes the place of a plan's clients in `Run`.
  */
 
+import type { MadeFault } from "../../drive/excuses/evidence.ts";
 import { assert } from "../../../core/index.ts";
 import { type CheckResult, unknownResult } from "../../check/verdict.ts";
 import { type Excused, sumExcused } from "../../drive/excuses/ledger.ts";
@@ -86,6 +87,8 @@ export class FolderRun implements OwnLoad {
   #points: PointFaults | undefined;
   /** What the faults of the present phase have done. */
   #disturbance: "errors" | "crash" | undefined;
+  /** The log gets a fault only when it has been made, which for a shutdown can take long. */
+  readonly #making = new Set<MadeFault>();
   #onlookers: Onlookers | undefined;
   #daemons: readonly string[] = [];
   #haveAllPassed = true;
@@ -445,7 +448,11 @@ export class FolderRun implements OwnLoad {
         kind: "log",
         text: "Faultline asks it to shut down",
       });
+    const [atMs, members] = [this.#world.nowMs(), "target" in fault ? [fault.target] : []];
+    const making = { fault, result: { members }, beganMs: atMs, atMs };
+    if (!isRepair(fault)) this.#making.add(making);
     yield* this.#run.makeFault(fault);
+    this.#making.delete(making);
   }
 
   /** No command starts in the rest of a phase in which its machine has crashed. */
@@ -473,7 +480,7 @@ export class FolderRun implements OwnLoad {
     for (const line of shown) record("output", shortened(line));
     record("exited", ending.type === "failed" ? statusText(ending.status) : endings[ending.type]);
     this.#haveAllPassed &&= ending.type === "passed";
-    const faults = this.#disturbance === "errors" ? this.#run.log.outcomes : [];
+    const faults = this.#disturbance === "errors" ? [...this.#run.log.outcomes, ...this.#making] : [];
     // A proxy or a pool may avoid a failed service for some more seconds.
     this.#check.noteEnd(ended, { faults, recoveryMs: this.#services.startMs + shortOutageMs });
   }

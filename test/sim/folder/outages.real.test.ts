@@ -173,6 +173,12 @@ describe.skipIf(lack)(`a fault of a service${lack ? ` (${lack})` : ""}`, () => {
     expect(await causesOf({ ...longPause, by: "peerPartition" }, files)).toEqual(causes);
   });
 
+  test("a driver may give up while a service is still shutting down", async () => {
+    const files = { ...counterFiles("trap 'sleep 25; exit' TERM; sleep 7; : >file"), ...driver("sleep 20; exit 75") };
+    const result = await runOf(withFirst({ by: "shutDown", node: "worker" }), { ...files, eventually_a: "true" });
+    expect(result).toMatchObject({ verdict: "holds", excused: { "gave up": 1 } });
+  });
+
   test("a long outage excuses no complaint about an answer after its repair", async () => {
     const files = { ...driver("ask first; sleep 80; ask again; echo sold twice; exit 1"), eventually_a: "true" };
     expect(await causesOf(longPause, files)).toEqual(["sold twice, after a pause"]);
