@@ -10,7 +10,7 @@ import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { sizeOf } from "../../scenarios/findings/shrink/shrink-plan.ts";
 import { FolderRun } from "../../scenarios/folder/run/folder-run.ts";
 import type { Course } from "../../scenarios/folder/run/long-outages.ts";
-import { compareWithControls } from "../../scenarios/folder/search/controls.ts";
+import { compareWithControls, doubtCopies, type Revised } from "../../scenarios/folder/search/controls.ts";
 import { shrinkFolderPlan, sizeOfFolderPlan } from "../../scenarios/folder/search/plans.ts";
 import type { Inquiry } from "../../scenarios/folder/search/points.ts";
 import { possibilitiesOf } from "../../scenarios/generate/recipe.ts";
@@ -25,6 +25,7 @@ import type { GuestProcess } from "./machine/process.ts";
 import { releaseProcesses, writeCoreFiles } from "./native/debuggers.ts";
 import { NativeGuest } from "./native/guest.ts";
 import { effectOfFaults } from "./servers/folder/effect.ts";
+import { keptFolder } from "./servers/folder/subject.ts";
 import { keptScript } from "./servers/store/store-script.ts";
 import { subjectOf } from "./subject-of.ts";
 import { blockedFunctionsOf, blockedText } from "./world/goroutines.ts";
@@ -138,22 +139,32 @@ async function checkedRunOf<Seen>(
     const course = world.run.isComplete && ownLoad instanceof FolderRun ? ownLoad.course : undefined;
     return { result, course, missedRule, seen: look(world, result), isUndecided: inspects && world.leaks?.isUndecided };
   });
-  const compared = first.course ? await withControls(plan, first.course, first.result) : first.result;
+  const compared = await withControls(plan, first.course, first.result);
   const decided = first.isUndecided ? await withLeaksDecided(plan, compared) : compared;
   const result = runsOn ? withOverrun(decided, await overrunOf(plan, first.missedRule)) : decided;
   return { result: { ...result, wallMs: Math.round(performance.now() - startedMs) }, seen: first.seen };
 }
 
 /** A search, a replay and the shrinker all get the compared result. */
-async function withControls(plan: Plan, course: Course, result: Omit<RunResult, "wallMs">): Promise<typeof result> {
+async function withControls(
+  plan: Plan,
+  course: Course | undefined,
+  result: Omit<RunResult, "wallMs">,
+): Promise<typeof result> {
+  if (plan.commands?.passesShared && plan.folder)
+    return withRevised(result, doubtCopies(result.checks, keptFolder(plan.folder)));
+  if (course === undefined) return result;
   const comparison = compareWithControls(plan, course, result.checks);
   let step = comparison.next();
   while (!step.done) step = comparison.next((await withWorld(step.value, {}, resultOfWorld)).checks);
-  const { checks, untested } = step.value;
+  return withRevised(result, step.value);
+}
+
+function withRevised(result: Omit<RunResult, "wallMs">, { checks, untested }: Revised): typeof result {
   if (untested.length === 0) return result;
   return {
     ...result,
-    ...verdictOfRun({ ...result, plan, checks, untested: [...(result.untested ?? []), ...untested] }),
+    ...verdictOfRun({ ...result, checks, untested: [...(result.untested ?? []), ...untested] }),
   };
 }
 

@@ -321,7 +321,7 @@ export class CommandCheck {
     if (this.#folder.services.length > 0 && this.#pointFaults.length > 1)
       return "if your system need not survive two faults in a row, set except=recovery";
     if (failure.faults.length > 0 && !isBug(failure) && !isAssertion(failure))
-      return "if a service may refuse work during a fault, let the command try again, or exit with 75; if it recovers slowly, raise startMs";
+      return "if this error is only a refusal, let the command try again, or exit with 75 before the recovery ends; startMs lengthens that time";
     if (this.phase === "repetition")
       return "the checks ran twice; if they fail only on their own leftovers, let them clean up first, or set except=recovery";
     const checks = finalChecksOf(this.#folder);

@@ -13,7 +13,7 @@
 import { type MadeFault, periodsOf } from "../../drive/excuses/evidence.ts";
 import { type Failure, faultReachMs, isBug } from "../../drive/excuses/excuse.ts";
 import { claimOf } from "../../drive/excuses/words.ts";
-import { type ExitStatus, isCrashSignal } from "../../drive/exit.ts";
+import { type ExitStatus, isCrashSignal, statusText } from "../../drive/exit.ts";
 import { diskWords } from "../../log/runtimes/expected.ts";
 import { testMachine } from "../folder.ts";
 import { hasAnswer, type Request, type Requests } from "../requests/requests.ts";
@@ -24,6 +24,8 @@ import { shortOutageMs } from "./outages.ts";
 export interface FailedCommand extends Failure {
   readonly status: ExitStatus;
   readonly message: string;
+  /** The end of its output. */
+  readonly lines: readonly string[];
   /** For a failed test of a test runner. The last request cannot belong to an earlier one. */
   readonly test?: "last" | "earlier" | undefined;
   readonly isDriver: boolean;
@@ -68,17 +70,27 @@ export function rulingOnCommand(command: FailedCommand): Ruling {
   const isCrash = isBug(command) || (isCrashSignal(status) && diskError === undefined);
   if (faults.length === 0 || isCrash || brokenAssertion.test(message)) return { type: "violation" };
   const by = interruptionOf(command);
+  // A clean-up can print its own error after an assertion. But a retry can also have overcome that assertion.
+  if (by !== undefined && !command.test && command.lines.some((line) => /assertion failed|AssertionError/i.test(line)))
+    return {
+      type: "doubt",
+      reason: "it was interrupted, but had reported a broken assertion; let it exit at that assertion",
+    };
   if (by !== undefined) return { type: "interrupted", by };
+  if (hasGaveUpCode(status) && calmMsOf(command) <= faultReachMs)
+    return { type: "doubt", reason: "it gave up after the recovery; if the services need longer, raise startMs" };
   // After a failed read, a correct program may call its data wrong.
   const isAccused = wrongDataWords.test(message) && faults.every(({ fault }) => fault.fault !== "failRead");
   const doubt = isAccused ? undefined : doubtAbout(command);
   return doubt === undefined ? { type: "violation" } : { type: "doubt", reason: `${doubt}; ${remedy}` };
 }
 
+const hasGaveUpCode = (status: ExitStatus): boolean => status.type === "code" && status.code === gaveUpCode;
+
 function interruptionOf(command: FailedCommand): string | undefined {
   const { status, message, diskError, requests, test, atMs } = command;
   const last = test === "earlier" ? undefined : requests?.last;
-  const isDeclared = (status.type === "code" && status.code === gaveUpCode) || /\bgave up\b/i.test(message);
+  const isDeclared = hasGaveUpCode(status) || /\bgave up\b/i.test(message);
   if (isDeclared && (diskError || isDisturbed(command, { fromMs: last?.fromMs ?? atMs, toMs: atMs }))) return "gave up";
   if (diskError === "last") return "disk error";
   if (last === undefined || hasAnswer(last)) return undefined;
@@ -94,7 +106,8 @@ const isDisturbed = ({ faults, recoveryMs }: FailedCommand, period: Pick<Request
 
 function doubtAbout(command: FailedCommand): string | undefined {
   const { diskError, requests, faults, message, isDriver, startedMs, atMs } = command;
-  if (diskError === "earlier") return "it has gone on after a disk error, so it may have seen wrong data";
+  if (diskError === "earlier")
+    return "it has gone on after a disk error, so it may be reporting that error or wrong data";
   if (diskError === "other") return "a disk error has hit its machine, but none of its own calls has failed";
   const outages = longOutagesAt(atMs, faults);
   const hasWaited = outages.some((it) => atMs < it.toMs && atMs - Math.max(it.fromMs, startedMs) > shortOutageMs);
@@ -103,10 +116,11 @@ function doubtAbout(command: FailedCommand): string | undefined {
   if (outages.length > 0 && (impatientWords.test(message) || (isDriver && hasWaited && mayHaveWaited)))
     return "it may only have stopped waiting in a long outage";
   if (mayHaveWaited && mayHaveTimedOut(command)) return "it reports a timeout, which a fault may have caused";
-  if (isRetried) return undefined;
-  if (requests?.last?.outcome === "hidden" && isDisturbed(command, requests.last))
-    return "TLS or HTTP/2 hides whether its last answer was a refusal";
-  if (!mayPassErrorOn(command)) return undefined;
+  // Even a retry can get a refusal, and the session tickets of TLS look like an answer.
+  const isHidden = requests?.last?.outcome === "hidden" && isDisturbed(command, { ...requests.last, toMs: atMs });
+  if (isHidden && (!isRetried || impatientWords.test(message) || message === statusText(command.status)))
+    return "TLS or HTTP/2 hides whether its last request has succeeded";
+  if (isRetried || !mayPassErrorOn(command)) return undefined;
   return requests
     ? "it reports an error of a connection or a disk, but no fault has hit its last request"
     : "a drill cannot see whether a fault has hit its last request";

@@ -3,9 +3,9 @@
  * checks. It takes the place of a plan's clients in `Run`.
  */
 
-import type { MadeFault } from "../../drive/excuses/evidence.ts";
 import { assert } from "../../../core/index.ts";
 import { type CheckResult, unknownResult } from "../../check/verdict.ts";
+import type { MadeFault } from "../../drive/excuses/evidence.ts";
 import { type Excused, sumExcused } from "../../drive/excuses/ledger.ts";
 import { isSuccess, statusText } from "../../drive/exit.ts";
 import { shortened } from "../../drive/logs/crash-log.ts";

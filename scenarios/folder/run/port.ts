@@ -25,7 +25,7 @@ export interface Conduct {
   readonly requests: Requests;
   /** It has not tried to change the disk. */
   hasOnlyRead: boolean;
-  /** One of its calls has failed with EIO or ENOSPC. "earlier": it has opened and read a file of that disk since. */
+  /** One of its calls has failed with EIO or ENOSPC. "earlier": it has gone on with its work since. */
   diskError?: "last" | "earlier";
   /** Sentences about the calls that the world has refused its machine. */
   readonly refusals?: readonly string[];

@@ -9,6 +9,7 @@ import { testedTooLittle } from "../../findings/judgement.ts";
 import { destructions, type PlannedCommands } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RunResult } from "../../run.ts";
+import { isExcepted } from "../except.ts";
 import { finalChecksOf, type TestFolder } from "../folder.ts";
 import { historyCheck } from "../history/history-check.ts";
 import { keepsEnding } from "../run/service-ends.ts";
@@ -90,7 +91,7 @@ export class Baseline<Run extends BaselineRun> {
    */
   *destroyData(tried: Tried<Run>): Preparation<Run, Tried<Run>[]> {
     const { plan } = tried;
-    const mayHide = this.#mayCopy && commandsIn(plan).sharesFiles;
+    const mayHide = this.mayCopy && commandsIn(plan).sharesFiles;
     let [canFail, hides] = [false, false];
     for (const destruction of destructions) {
       const run = yield withCommands(plan, { destruction });
@@ -130,13 +131,15 @@ export class Baseline<Run extends BaselineRun> {
     const others = result.checks.flatMap(({ name, violations }) => (name === assertionsCheck ? [] : violations));
     const mayBeOrder = result.verdict === "violated" && others.every(({ command = "" }) => names.indexOf(command) > 0);
     if (names.length < 2 || !mayBeOrder || this.#folder.checks === "shared") return [];
-    const copies = this.#mayCopy ? [{ sharesFiles: false }] : [];
+    const copies = this.mayCopy ? [{ sharesFiles: false }] : [];
     return [copies, names.map((_, soleCheck) => ({ ...copies[0], soleCheck }))];
   }
 
-  get #mayCopy(): boolean {
+  /** Whether the folder leaves it open that each check gets its own copy of the files. */
+  get mayCopy(): boolean {
     const { services, checks } = this.#folder;
-    return this.#world === "sim" && services.length === 0 && !checks && finalChecksOf(this.#folder).length > 1;
+    const isOpen = checks === undefined && !isExcepted(this.#folder, "separateChecks");
+    return this.#world === "sim" && services.length === 0 && isOpen && finalChecksOf(this.#folder).length > 1;
   }
 
   *#try(bare: Plan, changes: Partial<PlannedCommands> = {}): Preparation<Run, Tried<Run>> {

@@ -7,7 +7,7 @@ import { type CheckResult, resultOf, type Violation } from "../../check/verdict.
 import { assertionsCheck } from "../../drive/assertions.ts";
 import { doubtOf, type Untested } from "../../findings/untested.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { isDriver } from "../folder.ts";
+import { isDriver, type TestFolder } from "../folder.ts";
 import { historyCheck } from "../history/history-check.ts";
 import type { Course } from "../run/long-outages.ts";
 import { shortOutageMs } from "../run/outages.ts";
@@ -21,15 +21,14 @@ interface Control {
 
 type Checks = readonly CheckResult[];
 
+/** The checks of a run without the failures that have become doubts, and those doubts. */
+export type Revised = { readonly checks: Checks; readonly untested: readonly Untested[] };
+
 /** Each check must cope with the delay of a short outage. */
 const usualDelayMs = 15_000;
 
 /** Yields the plans that it needs, and takes their checks. Returns the checks without the failures that they explain. */
-export function* compareWithControls(
-  plan: Plan,
-  course: Course,
-  checks: Checks,
-): Generator<Plan, { readonly checks: Checks; readonly untested: readonly Untested[] }, Checks> {
+export function* compareWithControls(plan: Plan, course: Course, checks: Checks): Generator<Plan, Revised, Checks> {
   const explained = new Map<Violation, Untested>();
   let usual: readonly Violation[] | undefined;
   for (const { plan: control, keyOf, reason } of controlsOf(plan, course)) {
@@ -46,12 +45,27 @@ export function* compareWithControls(
       explained.set(failure, doubtOf(course, failure.complaint ?? complaintOf(failure), reason));
     }
   }
+  return withDoubts(checks, explained);
+}
+
+/** For a plan with `passesShared`. An earlier check may have recovered the data, or may have hidden its loss. */
+export function doubtCopies(checks: Checks, folder: TestFolder): Revised {
+  const reason =
+    "it passes only after the changes of an earlier check; set checks=shared if that is a recovery, or else checks=separate";
+  const failures = checks.flatMap(({ violations }) => violations);
+  return withDoubts(
+    checks,
+    new Map(failures.map((it) => [it, doubtOf(folder, it.complaint ?? complaintOf(it), reason)])),
+  );
+}
+
+function withDoubts(checks: Checks, doubts: ReadonlyMap<Violation, Untested>): Revised {
   const revised = checks.map((check) => {
-    const own = check.violations.filter((it) => !explained.has(it));
+    const own = check.violations.filter((it) => !doubts.has(it));
     if (own.length === check.violations.length) return check;
-    return { ...check, ...resultOf(check.name, own, check.judged, "a run without faults fails in the same way") };
+    return { ...check, ...resultOf(check.name, own, check.judged, "each of its failures is a doubt") };
   });
-  return { checks: revised, untested: [...explained.values()] };
+  return { checks: revised, untested: [...doubts.values()] };
 }
 
 function* controlsOf(plan: Plan, { fromMs, toMs, givenUp }: Course): Generator<Control> {

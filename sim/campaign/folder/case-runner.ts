@@ -5,6 +5,7 @@
 
 import { assert } from "../../../core/index.ts";
 import { causeOf, findingsOf } from "../../../scenarios/findings/causes.ts";
+import { doubtsIn } from "../../../scenarios/findings/untested.ts";
 import { comparesFiles } from "../../../scenarios/folder/folder.ts";
 import { isCrash } from "../../../scenarios/folder/point-fault-table.ts";
 import { commandsIn, withCommands } from "../../../scenarios/folder/search/plans.ts";
@@ -45,7 +46,7 @@ interface Trial {
 export class CaseRunner {
   readonly #runs: FolderRuns;
   readonly #checked = new Map<string, CheckedStates<Trial>>();
-  /** The failures that a whole run has shown too. */
+  /** The failures and doubts that a whole run has shown too. */
   readonly #confirmed = new Set<string>();
 
   constructor(runs: FolderRuns) {
@@ -60,7 +61,9 @@ export class CaseRunner {
       const first = trial?.waiting[0];
       assert(trial !== undefined && first !== undefined, "each run has its case");
       const [holds, survey] = [finished.result.verdict === "holds", finished.feedback?.survey];
-      const reported = holds || first.state === undefined ? [finished] : await this.#confirm(first.plan, finished);
+      const hasNewDoubt = doubtsIn(finished.result).some(({ name }) => !this.#confirmed.has(name));
+      const reported =
+        (holds && !hasNewDoubt) || first.state === undefined ? [finished] : await this.#confirm(first.plan, finished);
       if (reported === undefined) return;
       const haveAllPassed = Object.values(finished.result.tally?.commands ?? {}).every(({ failed }) => failed === 0);
       trial.outcome = { holds, haveAllPassed, survey, effort: effortOf(finished) };
@@ -115,7 +118,8 @@ export class CaseRunner {
     const whole = await this.#runs.one(plan);
     if (whole === undefined) return undefined;
     for (const key of keysOf(whole.result)) this.#confirmed.add(key);
-    if (whole.result.verdict !== "holds") return [whole];
+    for (const { name } of doubtsIn(result)) this.#confirmed.add(name);
+    if (whole.result.verdict !== "holds" || result.verdict === "holds") return [whole];
     const problem = `the checks pass after this fault, but did not on a copy of its files (${causeOf(result)})`;
     return [
       undecided(whole, `${problem}; they may depend on process ids or times; --verify runs each plan as a whole`),

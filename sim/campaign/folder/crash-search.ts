@@ -133,7 +133,7 @@ class SeedSearch {
   readonly #courses = new Set<string>();
   /** The power losses whose first list of states is counted. Their first two slices share it, and come in any order. */
   readonly #listed = new WeakSet<PointFault>();
-  /** The kills of the present portion that are tried again with another first check. */
+  /** The faults of the present portion that are tried again with another arrangement of the checks. */
   readonly #reordered: Case[] = [];
   readonly #repeats: RepeatedChecks;
   /** The drivers keep files in /data, so those that a check has in /tmp are only its own scratch files. */
@@ -278,6 +278,7 @@ class SeedSearch {
     const plan = withFault(branch.plan, fault);
     const onOutcome = ({ holds, haveAllPassed, survey, effort }: Outcome): void => {
       this.#runs.extent.noteTried(fault);
+      this.#tryCopies({ plan }, { holds, survey });
       if (!holds || fault.during !== "drivers" || fault.by === "failedRead") return;
       const isLater = (it: Point): boolean => it.during === "drivers" && it.point > fault.point && !it.isInMemory;
       // The command on a copy writes no notes, so its exit code is its only promise.
@@ -317,6 +318,7 @@ class SeedSearch {
           const recoveryOf = (plan: Plan) => (it: Outcome) =>
             this.#noteRecovery({ plan, efforts: branch.efforts, files }, attempt, it);
           recoveryOf(plan)(outcome);
+          this.#tryCopies({ plan, state: shortCut }, outcome);
           for (const other of this.#otherOrdersOf(plan, outcome))
             this.#reordered.push({ plan: other, state: shortCut, onOutcome: recoveryOf(other) });
         };
@@ -329,6 +331,16 @@ class SeedSearch {
     );
     branch.attempts = branch.attempts.filter(({ fault, depth }) => depth === 0 || !complete.has(fault));
     return cases.sort((a, b) => a.turn - b.turn);
+  }
+
+  /** If the checks have changed their shared files, one of them may have hidden a loss from the next. */
+  #tryCopies({ plan, state }: Pick<Case, "plan" | "state">, { holds, survey }: Pick<Outcome, "holds" | "survey">): void {
+    const { sharesFiles, pointFaults } = commandsIn(plan);
+    const hasChanged = survey?.points.some((it) => it.during === "recovery" && (isInData(it) || it.followsNote));
+    if (!holds || !hasChanged || !sharesFiles || !this.#runs.baseline.mayCopy) return;
+    if (pointFaults.some(({ during }) => during === "recovery")) return;
+    const onCopies = withCommands(plan, { sharesFiles: false, passesShared: true });
+    this.#reordered.push({ plan: onCopies, state, onOutcome: () => undefined });
   }
 
   /** Restored files are synced. So each check must once be the first, to meet the unsynced data that a kill has left. */

@@ -110,6 +110,10 @@ const grpcAnswer = `<${frame(1, 4)}${frame(0, 0, "2")}${frame(1, 5)}` as const;
 const lost = ["dial", ">add", "reset", 2] as const;
 const polls = (...timesS: number[]) => timesS.flatMap((timeS): Event[] => [timeS, "dial", ">get", "<pending"]);
 
+const retriedInTls: Situation = {
+  events: [...tls, "reset", 2, ...tls.slice(0, 3), 2.1, tls[3], "<\x17\x032", ">\x15\x03", "reset"],
+};
+
 const interrupted: Record<string, Situation> = {
   "its connection is refused": { events: ["dial", "reset"] },
   "it reports a lost reply minutes later": { events: [...post, "reset", 200] },
@@ -133,9 +137,6 @@ const wrong: Record<string, Situation> = {
   "a retry after a 503 has succeeded": { events: [...post, http(503), 2, ...post, http(200), "reset"] },
   "it says goodbye after a retry": { events: [...lost, "dial", ">add", "<2", ">X\0\0\0\x04", "reset", 4] },
   "it says goodbye in an unknown protocol": { events: [...lost, "dial", ">add", "<2", ">bye", "end"] },
-  "a retry inside TLS has succeeded": {
-    events: [...tls, "reset", 2, ...tls.slice(0, 3), 2.1, tls[3], "<\x17\x032", ">\x15\x03", "reset"],
-  },
   "gRPC pings after a retry": { events: [...grpc, "reset", 2, ...grpc, grpcAnswer, `>${frame(6, 0)}`, 4] },
   "it polls for minutes after the fault": { events: polls(30, 60, 120) },
   "it gets a 500 minutes after the fault": { events: [120, ...post, http(500)] },
@@ -147,6 +148,8 @@ const open: Record<string, readonly [Situation, string]> = {
   "it polls during a long outage": [{ events: polls(20, 40, 60), faultS: 75 }, "the job is not done"],
   "it polls in vain just after a retry": [{ events: ["dial", "reset", ...polls(2, 3)] }, "timed out"],
   "TLS hides an answer during a fault": [{ events: [...tls, "<\x17\x03no"] }, ""],
+  "TLS hides the answer to a retry": [retriedInTls, "ERROR 502: Bad Gateway"],
+  "only session tickets precede the fault": [{ events: [-1, ...tls, "<\x17\x03ticket", 4], faultS: 10 }, ""],
   "gRPC answers with an error": [{ events: [...grpc, `<${frame(1, 5)}`] }, "the order has failed"],
   "a clean-up follows its failed request": [{ events: [...lost, "dial", ">unlock", "<ok"] }, "connection reset"],
   "a service answers during a fault": [{ events: ["dial", ">add", "<error"] }, "db: connection refused"],
@@ -183,7 +186,16 @@ describe("a driver fails", () => {
   });
 
   test("and may not give up long after the recovery", () => {
-    expect(verdictOf({ events: polls(30, 60) }, "gave up", { code: 75 })).toBe("violated");
+    const after = (timeS: number, code: number) => verdictOf({ events: polls(timeS) }, "gave up", { code });
+    expect([after(30, 1), after(30, 75), after(90, 75)]).toEqual(["violated", "unknown with a doubt", "violated"]);
+  });
+
+  test("and an old error does not excuse wrong data after a retry inside TLS", () => {
+    expect(verdictOf(retriedInTls, "found 2 (last error: connection reset)", { strict: false })).toBe("violated");
+  });
+
+  test("and a clean-up does not hide its assertion", () => {
+    expect(verdictOf({ events: lost }, "assertion failed: 2 orders\ncleaning up")).toBe("unknown with a doubt");
   });
 
   test("and a timeout is lost work if the service has recovered", () => {

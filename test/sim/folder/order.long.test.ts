@@ -3,6 +3,7 @@
  */
 
 import { describe, expect, test } from "vitest";
+import { doubtsIn } from "../../../scenarios/findings/untested.ts";
 import { whyNotNative } from "../native/native.ts";
 import { searched } from "./folders.ts";
 import { folderWith } from "./scripts.ts";
@@ -89,7 +90,12 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
 
   test("one check may recover for the next, unless the folder gives each its own copy", async () => {
     const files = { eventually_a: "rm -f t", eventually_b: '[ ! -e t ] || { echo "it is not recovered"; exit 1; }' };
-    expect(await search(files)).toMatchObject({ verdict: "holds" });
+    const undeclared = await search(files);
+    expect([undeclared.verdict, ...doubtsIn(undeclared)]).toMatchObject([
+      "holds",
+      { name: "eventually_b: it is not recovered" },
+    ]);
+    expect(await search(files, `${onlyKills},checks=shared,strict=true`)).toMatchObject({ verdict: "holds" });
     expect((await search(files, `${onlyKills},checks=separate`)).causes).toEqual([
       expect.stringContaining("not recovered"),
     ]);

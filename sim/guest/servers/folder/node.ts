@@ -5,7 +5,7 @@
 import { basename } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import { assert } from "../../../../core/index.ts";
-import type { FileHandle, FileTree } from "../../../../scenarios/disk/file-tree.ts";
+import type { FileTree } from "../../../../scenarios/disk/file-tree.ts";
 import { pageBytes } from "../../../../scenarios/disk/pages.ts";
 import type { LossRandom, PowerLoss } from "../../../../scenarios/disk/power-loss.ts";
 import { imageOf, pathsBelow } from "../../../../scenarios/disk/tree-image.ts";
@@ -38,6 +38,7 @@ import { logLineOf } from "../store/node.ts";
 import { commandIn, commandOf, type Shell } from "./commands.ts";
 import type { Hosts } from "./container/hosts.ts";
 import { takePreparedFiles, watchSharedMounts } from "./container/shared-mounts.ts";
+import { DiskErrors } from "./disk-errors.ts";
 import type { Initialization } from "./initialization.ts";
 import { quotedStartOf } from "./messages.ts";
 import type { Notes } from "./notes.ts";
@@ -93,7 +94,7 @@ export class FolderNode extends GuestNode {
   #crossesTmp = false;
   #hasRefusedMove = false;
   readonly #reads = new ReadSample();
-  readonly #openedAfterError = new WeakSet<FileHandle>();
+  readonly #diskErrors = new DiskErrors();
 
   constructor(stage: Stage, planned: PlannedMember, parts: NodeParts) {
     const ended: Stage["ended"] = (name, end) => {
@@ -118,7 +119,7 @@ export class FolderNode extends GuestNode {
     this.stopSignal = { name, number };
     this.machine.onDial = this.#followConnection;
     if (parts.isVictim && this.machine.version >= 4) {
-      this.machine.disk.onOpen = (file) => this.#conduct?.diskError && this.#openedAfterError.add(file);
+      this.machine.disk.onOpen = (file) => this.#conduct && this.#diskErrors.noteOpen(this.#conduct, file);
       this.machine.disk.onRead = this.#beforeRead;
       if (parts.service?.container === undefined) this.machine.disk.refusesMove = this.#refusesMove;
     }
@@ -369,7 +370,7 @@ export class FolderNode extends GuestNode {
   readonly #beforeRead: Disk["onRead"] = (read, openFile) => {
     const { kernel, systemCall } = this.guest;
     const [command, conduct] = [kernel.current?.process.command, this.#conduct];
-    if (conduct?.diskError && this.#openedAfterError.has(openFile)) conduct.diskError = "earlier";
+    if (conduct) this.#diskErrors.noteRead(conduct, openFile);
     if (command === undefined || !this.#parts.run.mayFailReadOf(basename(command.firstImage.path))) return undefined;
     if (this.machine.version >= 5 && kernel.current && isScriptOf(kernel.current.process.image, read.path))
       return undefined;
@@ -415,7 +416,7 @@ export class FolderNode extends GuestNode {
     this.#step = undefined;
     this.#fault = undefined;
     return (error) => {
-      if (conduct && (error === "EIO" || error === "ENOSPC")) conduct.diskError = "last";
+      if (conduct) this.#diskErrors.noteStep(conduct, step, error);
       if (this.process !== undefined) this.noteStep(step, error);
     };
   };
