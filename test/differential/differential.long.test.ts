@@ -62,7 +62,7 @@ suite(`leases that expire${reason}`, () => {
 });
 
 suite(`signed tokens${reason}`, () => {
-  // The end of a token with its password is a documented difference, which test/auth/member.test.ts covers.
+  // test/auth/member.test.ts covers the calls that end a token.
   const keepsLogins = (step: Step) => step.do !== "call" || !["UserChangePassword", "UserDelete"].includes(step.method);
   // etcd 3.4 refuses an old token of root for a lease with keys, and 3.7 accepts it.
   const isRootRevoke = (step: Step) => step.do === "call" && step.method === "LeaseRevoke" && step.as === "root";
