@@ -78,6 +78,8 @@ export const plannedCommands = objectOf(
     /** While the drivers run, a rename or a link from or to /tmp fails with EXDEV. */
     tmp: oneOfTexts(["separate"]),
     destruction: oneOfTexts([...destructions, "undone"]),
+    /** "overwritten" hits only the files with these paths. */
+    destroyedFiles: listOf(name),
     /** Replaces a longer time limit of the folder. */
     commandMs: milliseconds,
     /** No check has failed after the destruction "undone". */

@@ -320,7 +320,7 @@ export class CommandCheck {
         : "look for a timeout or a lease that the long outage has outlasted; except=longOutage leaves such outages out";
     if (this.#folder.services.length > 0 && this.#pointFaults.length > 1)
       return "if your system need not survive two faults in a row, set except=recovery";
-    if (failure.faults.length > 0 && !isBug(failure) && !isAssertion(failure))
+    if (failure.faults.length > 0 && !failure.diskError && !isBug(failure) && !isAssertion(failure))
       return "if this error is only a refusal, let the command try again, or exit with 75 before the recovery ends; startMs lengthens that time";
     if (this.phase === "repetition")
       return "the checks ran twice; if they fail only on their own leftovers, let them clean up first, or set except=recovery";

@@ -88,16 +88,19 @@ export class Baseline<Run extends BaselineRun> {
   /**
    * Destroys the data of a crash test. Returns each arrangement of the checks that gets faults, or none if they cannot fail.
    * No recovery brings destroyed data back. So if a check notices that only on its own copy, an earlier one hides losses.
+   *
+   * @param destroyedFiles those that the drivers change. A check may repair them only while the other files are intact
    */
-  *destroyData(tried: Tried<Run>): Preparation<Run, Tried<Run>[]> {
+  *destroyData(tried: Tried<Run>, destroyedFiles: readonly string[] = []): Preparation<Run, Tried<Run>[]> {
     const { plan } = tried;
     const mayHide = this.mayCopy && commandsIn(plan).sharesFiles;
     let [canFail, hides] = [false, false];
-    for (const destruction of destructions) {
-      const run = yield withCommands(plan, { destruction });
+    const partial = mayHide ? [{ destruction: "overwritten", destroyedFiles } as const] : [];
+    for (const way of [...destructions.map((destruction) => ({ destruction })), ...partial]) {
+      const run = yield withCommands(plan, way);
       canFail ||= run.result.verdict === "violated" || hasExceededBudget(run.result);
       if (canFail && !mayHide) break;
-      const onCopies = mayHide ? failedChecksOf(yield withCommands(plan, { destruction, sharesFiles: false })) : [];
+      const onCopies = mayHide ? failedChecksOf(yield withCommands(plan, { ...way, sharesFiles: false })) : [];
       hides ||= onCopies.some((name) => !failedChecksOf(run).includes(name));
     }
     const separate = hides ? [yield* this.#try(plan, { sharesFiles: false })] : [];

@@ -334,7 +334,10 @@ class SeedSearch {
   }
 
   /** If the checks have changed their shared files, one of them may have hidden a loss from the next. */
-  #tryCopies({ plan, state }: Pick<Case, "plan" | "state">, { holds, survey }: Pick<Outcome, "holds" | "survey">): void {
+  #tryCopies(
+    { plan, state }: Pick<Case, "plan" | "state">,
+    { holds, survey }: Pick<Outcome, "holds" | "survey">,
+  ): void {
     const { sharesFiles, pointFaults } = commandsIn(plan);
     const hasChanged = survey?.points.some((it) => it.during === "recovery" && (isInData(it) || it.followsNote));
     if (!holds || !hasChanged || !sharesFiles || !this.#runs.baseline.mayCopy) return;

@@ -159,9 +159,10 @@ export class FolderRuns {
     const passed = { run, plan: withCommands(tried.plan, baseline.learned) };
     if (!isAlone) await this.#prepare(baseline.undoWork(passed));
     const shortCut = options.takesShortCuts && run.feedback?.survey?.lastState;
+    const changed = [...new Set(pointsOf(run, "drivers").flatMap(({ paths, subject }) => paths ?? (subject || [])))];
     const ways =
       isAlone && !comparesFiles(folder)
-        ? await this.#prepare(baseline.destroyData(passed), shortCut ? { shortCut } : {})
+        ? await this.#prepare(baseline.destroyData(passed, changed), shortCut ? { shortCut } : {})
         : [passed];
     // Only a whole run is reported, because a replay repeats it.
     const unfailing = ways?.length === 0 && (await this.one(withCommands(passed.plan, { destruction: "removed" })));

@@ -88,6 +88,18 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
     });
   });
 
+  test("a check that repairs a file only while another one is intact hides no loss either", async () => {
+    const { causes } = await search(
+      {
+        first_a: "echo old >a; echo good >meta",
+        singleton_driver_a: "echo new >a",
+        eventually_a: "grep -q good meta || exit; grep -q 'old\\|new' a || echo old >a",
+      },
+      `${onlyKills}+recovery`,
+    );
+    expect(causes).toEqual([expect.stringContaining("a is lost, after a kill")]);
+  });
+
   test("one check may recover for the next, unless the folder gives each its own copy", async () => {
     const files = { eventually_a: "rm -f t", eventually_b: '[ ! -e t ] || { echo "it is not recovered"; exit 1; }' };
     const undeclared = await search(files);

@@ -352,7 +352,7 @@ export class GuestFolder implements GuestServer {
 
   #destroyData(node: FolderNode, how: Destruction): void {
     if (this.copy !== undefined) return void this.copy.destroyResults(how);
-    for (const { tree } of node.disks) destroyFiles(tree, how);
+    for (const { tree } of node.disks) destroyFiles(tree, how, this.#stage.plan.commands?.destroyedFiles);
     const image = this.#disksAfterSetUp.get(node);
     if (image !== undefined) node.machine.disk.restore(image);
     node.tellAfterFault([`all files are ${how}, to see whether the checks can fail`]);
@@ -371,11 +371,11 @@ function inverted(page: Uint8Array): Uint8Array {
   return new Uint8Array(words.buffer);
 }
 
-function destroyFiles(tree: FileTree, how: Destruction): void {
+function destroyFiles(tree: FileTree, how: Destruction, only: readonly string[] | undefined): void {
   for (const [path, node] of [...pathsBelow(tree.root)]) {
     if (how !== "overwritten" && node.type === "directory")
       for (const name of node.entries.keys()) if (!isOfMachine(`${path}/${name}`)) node.entries.delete(name);
-    if (node.type !== "file" || how === "undone") continue;
+    if (node.type !== "file" || how === "undone" || only?.includes(path) === false) continue;
     for (const [offset, page] of [...node.content.storedPages()])
       tree.store(node, offset, inverted(page).subarray(0, node.content.size - offset));
   }
