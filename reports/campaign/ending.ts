@@ -25,7 +25,7 @@ import { linesOfHeld } from "../explain/held-text.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { linesOfRun, linesOfTested } from "../explain/run-text.ts";
 import { details, firstNames, indented, type Line, linesOfScreen, row } from "../explain/screen.ts";
-import { linesOfGaps } from "../explain/untested-text.ts";
+import { linesOfGaps, untoldOf } from "../explain/untested-text.ts";
 import { linesOfProblems } from "../explain/verdict.ts";
 import { amountText, countText, durationText } from "../html.ts";
 import { causeAnchor } from "../page/cause-sections.ts";
@@ -65,6 +65,7 @@ export function linesOfEnding(campaign: JudgedCampaign, ending: Ending): Line[] 
   const failing = causes.filter(({ excuse }) => excuse === undefined);
   // The verdict counts the runs that others have replaced.
   const excused = causes.filter(({ excuse, example }) => excuse !== undefined && !testedTooLittle(example.summary));
+  const untested = untoldOf({ ...judgement, checks: failing.flatMap(({ example }) => example.summary.checks) });
   return linesOfScreen({
     failures: failing.map((entry) => [
       ...linesOfCause(entry),
@@ -77,7 +78,7 @@ export function linesOfEnding(campaign: JudgedCampaign, ending: Ending): Line[] 
       ),
       ...linesOfEvidence(campaign),
       ...details(coverage === undefined ? [] : linesOfCoverage(coverage), judgement.verdict === "violated"),
-      ...linesOfGaps(judgement, campaign),
+      ...linesOfGaps({ ...judgement, untested }, campaign),
       ...excused.flatMap(linesOfCause),
       ...linesOfCaught(campaign),
       ...linesOfDoubts(judgement),
