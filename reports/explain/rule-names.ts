@@ -23,7 +23,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
     loss-not-durable registration-not-durable log-read-differs state-lost`,
   "an acknowledged write can be lost": `acknowledged-not-compared acknowledged-other-entry commit-beyond-log commit-fell
     commit-by-previous-voters commit-of-earlier-term committed-not-compared applied-beyond-commit log-commits-too-much
-    log-end-misreported vote-for-outdated-log hint-below-commit impossible-message impossible-word`,
+    log-end-misreported vote-for-outdated-log hint-below-commit impossible-message impossible-word copy-unnoticed`,
   "a member that lost data can spread the loss": `loss-unnoticed doubt-ignored check-ended-early counted-during-recovery
     recovered-early evidence-withheld incarnation-fell incarnation-repeated later-incarnation-ignored`,
   "data appeared that no client wrote": "set-unexpected unwritten-value",

@@ -15,6 +15,7 @@ const patterns = {
   go: "sim/guest/(go-packages|like-linux|limits|markers|probing-store|releases|test-kinds)",
   etcd: "sim/guest/(checkout|engines|etcd|exercises)",
   native: "sim/native/(attach|go|java|paged-lists|stack/.*)|(sim/images|workload|harness/languages)/.*",
+  "native-members": "sim/native/(each-fault|lost-disks)",
   "crash-tests": "sim/folder/(crash|litmus|order|own|search|stores)",
   services: "sim/folder/(examples|outages)",
   clients: "sim/folder/clients",

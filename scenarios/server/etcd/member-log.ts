@@ -58,6 +58,9 @@ export const rolesIn = (text: string): { readonly memberId: bigint; readonly bel
 export const showsServing = (line: string): boolean =>
   line.includes('"ready to serve client requests"') || line.includes('"serving client traffic');
 
+/** Whether Faultline's member says that it has recognized its files as copies. */
+export const showsCopy = (line: string): boolean => line.includes('"msg":"the data directory is a copy');
+
 /** The member whose removal the line reports. */
 export function removedPeerIn(line: string): { readonly memberId: bigint; readonly peerUrl: string } | undefined {
   const [, id, peerUrl] = removalLine.exec(line) ?? [];

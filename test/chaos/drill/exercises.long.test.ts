@@ -118,6 +118,7 @@ test.each<[string, Partial<PlannedExercises>, string]>([
     { after: Array(5).fill("watches"), gatewayPercent: 100 },
     "watch-ends-when-healed",
   ],
+  ["v2-refresh-wakes-watches", { after: ["httpOptions"] }, "v2-watch-differs"],
   ["snapshot-hash-misses-first-pages", { after: ["backups"] }, "snapshot-damaged"],
 ])("the exercises find the bug %s", async (name, planned, rule) => {
   const bug = bugs.find((each) => each.name === name);
@@ -126,7 +127,7 @@ test.each<[string, Partial<PlannedExercises>, string]>([
   const check = await withPlantedMember(bug, (member) => {
     vi.stubEnv("FAULTLINE_MEMBER", member);
     // Some of these bugs show only when a call reaches its time limit.
-    const plan = planOf(planned);
+    const plan = planOf(planned, name.startsWith("v2-") ? { flags: ["--bcrypt-cost=4", "--enable-v2=true"] } : {});
     return exercised({ ...plan, phases: { ...plan.phases, progressBoundMs: 20_000 } });
   });
   expect(new Set(check?.violations.map((violation) => violation.rule))).toEqual(new Set([rule]));

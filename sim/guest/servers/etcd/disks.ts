@@ -36,6 +36,8 @@ export function disksOf({ nowMs, timeline, random }: Stage, nodes: readonly Etcd
         owner.kill({ powerLoss: wholeDisk });
         empty(tree, tree.root);
         restoreImage(tree, wholeDisk ? image : asNewFiles(image, tree));
+        // The member recognizes a copy by this mark, which it writes soon after its first start.
+        owner.hasUnnoticedCopy = !wholeDisk && image.some(({ path }) => path.endsWith("/original.json"));
         return owner.name;
       }),
     wipe: (name) => atOnce(() => named(name).wipe()),

@@ -7,7 +7,13 @@ import { logMessageOf } from "../../../../scenarios/drive/logs/crash-log.ts";
 import { type Work, within } from "../../../../scenarios/drive/work.ts";
 import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
-import { logMomentNames, momentFinder, rolesIn, showsServing } from "../../../../scenarios/server/etcd/member-log.ts";
+import {
+  logMomentNames,
+  momentFinder,
+  rolesIn,
+  showsCopy,
+  showsServing,
+} from "../../../../scenarios/server/etcd/member-log.ts";
 import type { MemberSettings } from "../../../../scenarios/server/etcd/member-settings.ts";
 import { ipText } from "../../machine/net/network.ts";
 import type { GuestExit, GuestProcess, Launch } from "../../machine/process.ts";
@@ -37,6 +43,8 @@ export class EtcdMember extends GuestNode {
   /** The members with which its first process starts. */
   initialCluster: readonly EtcdMember[] = [];
   loggedId: MemberId | undefined;
+  /** Its files are a restored backup, and it has not said so yet. */
+  hasUnnoticedCopy = false;
   readonly #observer: MemberObserver;
   readonly #finders = logMomentNames.map((moment) => ({ moment, showsMoment: momentFinder(moment) }));
   #servingProcess: GuestProcess | undefined;
@@ -84,6 +92,7 @@ export class EtcdMember extends GuestNode {
     const data = tree.root.entries.get(homePath.slice(1));
     assert(data?.type === "directory", "a native member has its data directory from the start");
     this.kill({ powerLoss: false });
+    this.hasUnnoticedCopy = false;
     empty(tree, data);
     tree.syncAll();
   }
@@ -128,12 +137,21 @@ export class EtcdMember extends GuestNode {
   protected read(line: string): void {
     this.stage.log(this.name, logLineOf(line));
     this.#observer.line(this, line);
+    if (this.hasUnnoticedCopy) this.#expectCopy(line);
     if (showsServing(line)) this.#servingProcess = this.process;
     for (const { memberId, belief } of rolesIn(line)) {
       this.loggedId = memberIdOf(memberId);
       this.believe(belief);
     }
     for (const { moment, showsMoment } of this.#finders) if (showsMoment(line)) this.stage.notice(this.name, moment);
+  }
+
+  /** While its peers run, they repair a member that trusts an old copy. So no client would notice that mistake. */
+  #expectCopy(line: string): void {
+    this.hasUnnoticedCopy = !showsCopy(line) && !showsServing(line);
+    if (!showsServing(line)) return;
+    const text = `${this.name} serves clients from a restored copy of its data directory, and has not noticed that`;
+    this.stage.logs.note({ rule: "copy-unnoticed", text, calls: [], watches: [], member: this.name });
   }
 
   #placeFlags(): readonly string[] {
