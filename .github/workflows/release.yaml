@@ -23,6 +23,7 @@ jobs:
           - go
           - etcd
           - native
+          - native-members
           - crash-tests
           - services
           - clients
