@@ -6,7 +6,9 @@
  * The check and its run stay violated. The expectation only decides whether the command passes. A single seed may produce
  * no violation, so `missingViolations` looks at many runs together.
  */
+
 import { counted } from "../../core/text.ts";
+import { groupMap } from "../grouping.ts";
 import type { ExpectedViolation } from "../plan/plan.ts";
 import { type CheckResult, isExpected, type Verdicts, verdictForCommand } from "./verdict.ts";
 
@@ -65,20 +67,14 @@ interface CheckedRun {
  * name.
  */
 export function missingViolations(runs: readonly CheckedRun[]): readonly string[] {
-  const sums = new Map<string, { check: string; withinSeeds: number; runs: number; seen: number }>();
-  for (const { scenario, checks } of runs) {
-    for (const { name, meant } of checks) {
-      if (meant === undefined) continue;
-      const sum = sums.get(scenario) ?? { check: name, withinSeeds: meant.withinSeeds, runs: 0, seen: 0 };
-      sum.runs += 1;
-      if (meant.wasSeen) sum.seen += 1;
-      sums.set(scenario, sum);
-    }
-  }
-  return [...sums.entries()]
-    .filter(([, sum]) => sum.seen === 0 && sum.runs >= sum.withinSeeds)
-    .map(([scenario, { check, runs: count }]) => {
-      return `${scenario} expects that ${check} is violated, but none of ${counted(count, "run")} did so: either its faults no longer break the assumption, or the check no longer detects it`;
+  const expecting = runs.flatMap(({ scenario, checks }) =>
+    checks.flatMap(({ name, meant }) => (meant === undefined ? [] : { scenario, check: name, ...meant })),
+  );
+  return [...groupMap(expecting, ({ scenario }) => scenario).values()]
+    .filter((all) => all.length >= all[0].withinSeeds && !all.some(({ wasSeen }) => wasSeen))
+    .map((all) => {
+      const [{ scenario, check }] = all;
+      return `${scenario} expects that ${check} is violated, but none of ${counted(all.length, "run")} did so: either its faults no longer break the assumption, or the check no longer detects it`;
     })
     .sort((a, b) => (a < b ? -1 : 1));
 }

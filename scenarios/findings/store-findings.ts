@@ -5,6 +5,7 @@
  */
 
 import type { CheckResult, Violation } from "../check/verdict.ts";
+import { groupMap } from "../grouping.ts";
 import { returnText } from "../history/operation-text.ts";
 import { unreported } from "../history/operations.ts";
 import { conditions } from "../workload/conditions/conditions.ts";
@@ -194,12 +195,8 @@ export const keyAndAnswerOf = ({ history }: FailedRun, id: number | undefined): 
  * Its fault lies between the last of its other calls and its read.
  */
 function findingsOfWorkload(run: CheckedRun, check: string, ask: Ask): StoreFinding[] {
-  const firsts = new Map<string, Violation>();
-  for (const violation of violationsOf(run, check)) {
-    const kind = `${violation.rule} ${violation.place}`;
-    if (!firsts.has(kind)) firsts.set(kind, violation);
-  }
-  return [...firsts.values()].map((violation) => {
+  const kinds = groupMap(violationsOf(run, check), ({ rule, place }) => `${rule} ${place}`);
+  return [...kinds.values()].map(([violation]) => {
     // Concurrency alone causes an anomaly that a weaker level allows, so a fault near it is no evidence.
     const words: Circumstances = violation.levels?.meets.length ? { circumstance: "" } : ofLastCalls(ask, violation);
     const finding = { check, violation, ...words, recordedAs: [] };

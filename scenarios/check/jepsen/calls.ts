@@ -3,6 +3,7 @@
  * keeps twelve integers for each call.
  */
 
+import { groupMap } from "../../grouping.ts";
 import { enlarged } from "../../history/integer-lists.ts";
 import { never } from "../../history/operations.ts";
 import { type EdnValue, EdnValues, nil } from "../../history/text/edn-values.ts";
@@ -207,18 +208,8 @@ export class JepsenCalls {
 
   /** The calls of each key, in the order of the first calls. Use it only after all calls have their keys. */
   get byKey(): ReadonlyMap<EdnValue, readonly number[]> {
-    this.#byKey ??= this.#grouped();
+    this.#byKey ??= groupMap(Array(this.length).keys(), this.key);
     return this.#byKey;
-  }
-
-  #grouped(): Map<EdnValue, number[]> {
-    const groups = new Map<EdnValue, number[]>();
-    for (let index = 0; index < this.length; index++) {
-      const group = groups.get(this.key(index));
-      if (group === undefined) groups.set(this.key(index), [index]);
-      else group.push(index);
-    }
-    return groups;
   }
 
   at(index: number): DescribedCall {

@@ -4,6 +4,7 @@
 
 import type { Violation } from "../../check/verdict.ts";
 import type { Untested } from "../../findings/untested.ts";
+import { groupMap } from "../../grouping.ts";
 import { announces } from "../../log/end-reason.ts";
 import type { ExceptionEntry, LogEntry } from "../../log/entries.ts";
 import { identityOf } from "../../log/identity.ts";
@@ -207,12 +208,8 @@ const gapOfUnread = ([node, message]: readonly [string, string]): Untested => ({
 });
 
 function firstOfEachKind(violations: readonly Violation[]): Violation[] {
-  const first = new Map<string, Violation>();
-  for (const violation of violations) {
-    const key = `${violation.member} ${violation.rule} ${violation.identity}`;
-    if (!first.has(key)) first.set(key, violation);
-  }
-  return [...first.values()];
+  const kinds = groupMap(violations, ({ member, rule, identity }) => `${member} ${rule} ${identity}`);
+  return [...kinds.values()].map(([first]) => first);
 }
 
 function deedOf({ kind, ends }: Exception): string {

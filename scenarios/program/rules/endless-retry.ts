@@ -2,6 +2,7 @@
  * The rule `endless-retry`. It judges only definite refusals, such as "lease not found" or "compacted". A timeout says
  * nothing about the request, and a call that was refused before the first fault is refused by design.
  */
+import { groupMap } from "../../grouping.ts";
 import type { Operation } from "../../history/history.ts";
 import { operationText, watchText } from "../../history/operation-text.ts";
 import { type Concern, type Evidence, recoveryMs, secondsText } from "./concern.ts";
@@ -35,10 +36,7 @@ export function endlessRetries({ activity, instances, nowMs, recoverMs = recover
       if (refusal === undefined) series.delete(request);
       else if (atMs < firstFault.atMs) byDesign.add(request);
       else if (atMs >= healedMs && !byDesign.has(request)) {
-        series
-          .set(request, series.get(request) ?? [])
-          .get(request)
-          ?.push(attempt);
+        if (series.get(request)?.push(attempt) === undefined) series.set(request, [attempt]);
       }
     }
     return [...series.values()].flatMap(([first, ...later]): Concern[] => {
@@ -66,12 +64,8 @@ const refusalKindOf = ({ request, refusal }: Attempt): string => `${request} ${r
 
 /** The kinds of requests that the instance has repeated in spite of their refusal. */
 export function repeatedRefusalsOf(instance: Instance): string[] {
-  const counts = new Map<string, number>();
-  for (const attempt of attemptsOf(instance)) {
-    const kind = refusalKindOf(attempt);
-    if (attempt.refusal !== undefined) counts.set(kind, (counts.get(kind) ?? 0) + 1);
-  }
-  return [...counts].flatMap(([kind, count]) => (count >= refusalsMin ? kind : []));
+  const refused = [...attemptsOf(instance)].filter(({ refusal }) => refusal !== undefined);
+  return [...groupMap(refused, refusalKindOf)].flatMap(([kind, { length }]) => (length >= refusalsMin ? kind : []));
 }
 
 function* attemptsOf({ calls, watches }: Instance): Generator<Attempt> {

@@ -6,7 +6,9 @@
  * The history does not say which keys a lock protects. A key counts as protected if instances write it only while they
  * have a key of that lock, and no two of them take turns while both are in its queue.
  */
+
 import type { LogEntry } from "../../check/revision-log.ts";
+import { groupMap } from "../../grouping.ts";
 import { quoteBytes } from "../../history/operation-text.ts";
 import type { Activity } from "./activity.ts";
 import type { Concern } from "./concern.ts";
@@ -23,12 +25,7 @@ type HeldWrite = Write & { readonly held: LeasedKey };
 
 /** @param logOf returns the changes by revision. They include writes whose replies were lost, and expiries */
 export function unfencedWrites(activity: Activity, logOf: () => readonly (LogEntry | undefined)[]): Concern[] {
-  const locks = new Map<string | undefined, LeasedKey[]>();
-  for (const held of activity.leases.ofLocks)
-    locks
-      .set(held.lock, locks.get(held.lock) ?? [])
-      .get(held.lock)
-      ?.push(held);
+  const locks = groupMap(activity.leases.ofLocks, ({ lock }) => lock);
   const lost = [...locks.values()].filter((keys) => keys.some((held) => mayHaveLost(held, keys, activity)));
   if (lost.length === 0) return [];
   const log = logOf().flatMap((entry) => entry ?? []);
@@ -70,17 +67,12 @@ function mayHaveLost(held: LeasedKey, keys: readonly LeasedKey[], { faults }: Ac
 }
 
 function writesByKey(log: readonly LogEntry[], { calls }: Activity): ReadonlyMap<string, readonly Write[]> {
-  const writes = new Map<string, Write[]>();
-  for (const { op, changes, revision } of log) {
+  const writes = log.flatMap(({ op, changes, revision }) => {
     const call = calls.get(op?.id ?? 0);
-    if (call?.instance === undefined || call.event.operation.op === "leaseRevoke") continue;
-    for (const { key } of changes)
-      writes
-        .set(key, writes.get(key) ?? [])
-        .get(key)
-        ?.push({ call, revision });
-  }
-  return writes;
+    if (call?.instance === undefined || call.event.operation.op === "leaseRevoke") return [];
+    return changes.map(({ key }) => ({ key, call, revision }));
+  });
+  return groupMap(writes, ({ key }) => key);
 }
 
 function overwrittenSuccessor(

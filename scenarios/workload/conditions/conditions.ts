@@ -4,10 +4,11 @@
  */
 
 import { counted } from "../../../core/text.ts";
+import { groupMap } from "../../grouping.ts";
 import { someOf } from "../../random-values.ts";
 import { aFunction, name, namedOf, objectOf, wholeNumber } from "../../shape.ts";
 import { anyJson, jsonOf, jsonText, shownJson } from "../json.ts";
-import type { Anomaly, Awaitable, Call, Calls, Judgement, Offer, StoreWorkload } from "../workload.ts";
+import type { Anomaly, Awaitable, Calls, Judgement, Offer, StoreWorkload } from "../workload.ts";
 
 /** It has the type of a method, so that a file with any client is also a file with an unknown one. */
 type Condition<Client, Node, Nodes> = { ask(client: Client, node: Node, nodes: Nodes): Awaitable<unknown> }["ask"];
@@ -118,19 +119,12 @@ function checkConditions({ calls, finalAt }: Calls<ConditionRequest, ConditionAn
 
 /** Compares the last answers of the nodes in each series. The final reads report a node that gives none. */
 function compareAnswers(calls: Calls<ConditionRequest, ConditionAnswer>["calls"]): Judgement {
-  const lastAnswers = new Map<
-    string,
-    Map<string, { readonly call: Call<ConditionRequest>; readonly value: unknown }>
-  >();
-  for (const call of calls) {
-    const { request, answer, member } = call;
-    if (answer === undefined) continue;
-    const series = `${request.series} ${request.condition}`;
-    lastAnswers.set(series, (lastAnswers.get(series) ?? new Map()).set(member, { call, value: answer.value }));
-  }
+  const answered = calls.flatMap((call) => (call.answer === undefined ? [] : { call, value: call.answer.value }));
+  const bySeries = groupMap(answered, ({ call: { request } }) => `${request.series} ${request.condition}`);
   let judged = 0;
-  const anomalies = [...lastAnswers.values()].flatMap((byMember): Anomaly[] => {
-    const answers = [...byMember.values()];
+  const anomalies = [...bySeries.values()].flatMap((series): Anomaly[] => {
+    const lastByMember = new Map(series.map((it) => [it.call.member, it]));
+    const answers = [...lastByMember.values()];
     const [first] = answers;
     const condition = first?.call.request.condition ?? "";
     const denied = answers.find(({ value }) => !value);

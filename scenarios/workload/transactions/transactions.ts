@@ -4,6 +4,7 @@
 
 import { assert } from "../../../core/index.ts";
 import { counted } from "../../../core/text.ts";
+import { groupMap } from "../../grouping.ts";
 import { byTag, describeValue, either, listOf, name, objectOf, oneOfTexts, text, wholeNumber } from "../../shape.ts";
 import { namedValue, sizeOfValue, wholeValue } from "../large-values.ts";
 import { itemsOf } from "../lists/calls.ts";
@@ -255,16 +256,10 @@ function readsOf(result: unknown, session: number, [steps]: readonly unknown[]):
 
 /** By key: all appends, also those that failed. */
 function appendsOf({ calls }: TransactionCalls) {
-  const byKey = new Map<string, { readonly item: string; readonly call: TransactionCall }[]>();
-  for (const call of calls) {
-    for (const step of call.request.steps) {
-      if (step.op !== "append") continue;
-      const appends = byKey.get(step.key) ?? [];
-      byKey.set(step.key, appends);
-      appends.push({ item: step.item, call });
-    }
-  }
-  return byKey;
+  const appends = calls.flatMap((call) =>
+    call.request.steps.flatMap((step) => (step.op === "append" ? { key: step.key, item: step.item, call } : [])),
+  );
+  return groupMap(appends, ({ key }) => key);
 }
 
 /** An item is lost if the last read of its key through each member lacks it. The final reads report a member that lags. */
@@ -283,14 +278,9 @@ function finalWritesOf(history: TransactionCalls): FinalWrites {
     const reads = [...(lastReads.get(key)?.values() ?? [])];
     const [read] = reads;
     const acknowledged = appends.filter(({ call }) => call.outcome === "ok" && call.ret < history.finalAt);
-    return read === undefined
-      ? []
-      : acknowledged.map((it) => ({
-          ...it,
-          key,
-          read: read.call,
-          isKept: reads.some(({ items }) => items.includes(it.item)),
-        }));
+    if (read === undefined) return [];
+    const isKept = (item: string): boolean => reads.some(({ items }) => items.includes(item));
+    return acknowledged.map((it) => ({ ...it, read: read.call, isKept: isKept(it.item) }));
   });
   const found = judged
     .filter(({ isKept }) => !isKept)
