@@ -7,7 +7,8 @@
  */
 
 import { assert, unreachable } from "../../core/index.ts";
-import type { HistoryEvent, Operation, OperationAnswer, PhaseEvent } from "../history/history.ts";
+import type { HistoryEvent, Operation, PhaseEvent } from "../history/history.ts";
+import { answerWrote } from "../history/operations.ts";
 import { mayDoubtDisk } from "../plan/doubted-disk.ts";
 import type { Fault, PlannedFault } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -209,8 +210,9 @@ export class PhaseSchedule {
 
   #checkForWrite(event: HistoryEvent): void {
     if (event.type === "call" && mayWrite(event.operation)) this.#writes.add(event.id);
-    else if (event.type === "return" && event.outcome === "ok" && this.#writes.has(event.id) && wrote(event.answer)) {
-      this.#progressAfterMs = event.atMs - this.#healedAtMs;
+    else if (event.type === "return" && event.outcome === "ok" && this.#writes.has(event.id)) {
+      // Only a change of the store proves that a quorum works.
+      if (answerWrote(event.answer)) this.#progressAfterMs = event.atMs - this.#healedAtMs;
     }
   }
 
@@ -235,19 +237,4 @@ export class PhaseSchedule {
 
 function mayWrite(operation: Operation): boolean {
   return operation.op === "put" || operation.op === "deleteRange" || operation.op === "txn" || isStoreWrite(operation);
-}
-
-/** Returns true if the operation changed the store. Only that proves that a quorum works. */
-function wrote(answer: OperationAnswer): boolean {
-  switch (answer.op) {
-    case "put":
-      return true;
-    case "deleteRange":
-      return answer.deleted > 0;
-    case "txn":
-      return answer.responses.some(wrote);
-    default:
-      // The other calls of etcd write no key.
-      return isStoreWrite(answer);
-  }
 }
