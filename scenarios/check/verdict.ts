@@ -233,6 +233,11 @@ export const withoutValues = (text: string): string =>
     .replace(/\b\w*\d\w*\b/g, "N")
     .replace(/\s+/g, " ");
 
+/** A violation whose only evidence is these calls. */
+export function violationBy(rule: string, text: string, ...calls: readonly { readonly id: number }[]): Violation {
+  return { rule, text, calls: calls.map(({ id }) => id), watches: [] };
+}
+
 /** A result lists at most this many violations of each rule, so that a frequent bug hides no other. */
 export const violationsMax = 10;
 

@@ -4,7 +4,7 @@
 
 import type { Random } from "../../core/index.ts";
 import { counted } from "../../core/text.ts";
-import { type CheckResult, resultOf } from "../check/verdict.ts";
+import { type CheckResult, resultOf, violationBy } from "../check/verdict.ts";
 import { generatePlan } from "../generate/generate-plan.ts";
 import { mix } from "../generate/workload/mix.ts";
 import { deletes, gets, puts, serializableGets } from "../generate/workload/register.ts";
@@ -62,14 +62,7 @@ export function checkNoFailedRequest(history: readonly HistoryEvent[], plan: Pic
   const violations = sent.flatMap((event) =>
     event.outcome === "ok"
       ? []
-      : [
-          {
-            rule: "failed-request",
-            text: `call ${event.id} failed at ${Math.round(event.atMs)} ms: ${event.error}`,
-            calls: [event.id],
-            watches: [],
-          },
-        ],
+      : violationBy("failed-request", `call ${event.id} failed at ${Math.round(event.atMs)} ms: ${event.error}`, event),
   );
   return resultOf(
     "no-failed-request",

@@ -4,9 +4,9 @@
  */
 import { counted } from "../../../core/text.ts";
 import type { AlarmsEvent } from "../../history/history.ts";
-import { type ClusterEvent, compareText, mayWrite } from "../../history/operations.ts";
+import { type ClusterEvent, compareText, mayWrite, type Op } from "../../history/operations.ts";
 import type { CheckContext } from "../context.ts";
-import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
+import { type CheckResult, resultOf, type Violation, violationBy } from "../verdict.ts";
 
 export function checkCorruption(context: CheckContext): CheckResult {
   const { events, history } = context;
@@ -21,25 +21,20 @@ export function checkCorruption(context: CheckContext): CheckResult {
     }
   }
   const violations: Violation[] = [];
+  const report = (text: string, ...calls: Op[]) => violations.push(violationBy("corruption-alarm", text, ...calls));
   for (const member of [...alarmed].sort(compareText)) {
     if (changed.has(member)) continue;
     const whose = member === "" ? "an unnamed member" : member;
-    violations.push(
-      wrong(`the CORRUPT alarm was raised for ${whose}, but no fault changed the data of that member`, []),
-    );
+    report(`the CORRUPT alarm was raised for ${whose}, but no fault changed the data of that member`);
   }
   for (const member of [...changed].sort(compareText)) {
     if (!alarmed.has(member))
-      violations.push(
-        wrong(`a fault changed the stored data of ${member}, but the CORRUPT alarm was not raised for it`, []),
-      );
+      report(`a fault changed the stored data of ${member}, but the CORRUPT alarm was not raised for it`);
   }
   for (const op of history.ops) {
     const { source } = op.step;
     if (op.outcome !== "ok" || op.call < raisedAt || !(mayWrite(op.step) || source.op === "compact")) continue;
-    violations.push(
-      wrong(`call ${op.id} was accepted while the CORRUPT alarm was active; expected it to be refused`, [op.id]),
-    );
+    report(`call ${op.id} was accepted while the CORRUPT alarm was active; expected it to be refused`, op);
     break;
   }
   const detail = `the alarm was raised for ${changed.size === 1 ? "the" : "all"} ${counted(changed.size, "member")} with changed data and for no others`;
@@ -57,10 +52,3 @@ function changedMembers(events: readonly ClusterEvent[]): ReadonlySet<string> {
   }
   return changed;
 }
-
-const wrong = (text: string, calls: readonly number[]): Violation => ({
-  rule: "corruption-alarm",
-  text,
-  calls,
-  watches: [],
-});

@@ -10,7 +10,7 @@ import { firstIndex } from "../../binary-search.ts";
 import { mayWrite, never, type Op, type Step } from "../../history/operations.ts";
 import { type LeaseEvent, leaseWindow } from "../../model/lease.ts";
 import type { CheckContext } from "../context.ts";
-import { type CheckResult, resultOf, unorderedResult, type Violation } from "../verdict.ts";
+import { type CheckResult, resultOf, unorderedResult, type Violation, violationBy } from "../verdict.ts";
 import {
   clockFaultOf,
   guaranteesAt,
@@ -193,12 +193,8 @@ class LeaseCheck {
       if (renewal.call >= seen) continue;
       const early = renewal.callMs + ttlMsOf(renewal) - this.#context.options.leaseEarlySlackMs - event.atMs;
       if (early <= 0) continue;
-      yield {
-        rule: "lease-early",
-        text: `lease ${operations.lease} ended at revision ${revision}, observed at ${event.atMs} ms; expected it to last until ${event.atMs + early} ms, ${ttlMsOf(renewal)} ms after call ${renewal.id}`,
-        calls: [renewal.id],
-        watches: [],
-      };
+      const text = `lease ${operations.lease} ended at revision ${revision}, observed at ${event.atMs} ms; expected it to last until ${event.atMs + early} ms, ${ttlMsOf(renewal)} ms after call ${renewal.id}`;
+      yield violationBy("lease-early", text, renewal);
       return;
     }
   }
@@ -217,12 +213,8 @@ class LeaseCheck {
     // The call may have waited for a quorum to return, and so may the end of the lease.
     const bound = this.#latestEnd(operations, { callsMs: observer.callMs, restartsMs: observer.retMs });
     if (bound === undefined || observer.callMs <= bound.latestEndMs + this.#context.options.leaseLateSlackMs) return;
-    yield {
-      rule: "lease-late",
-      text: `lease ${operations.lease} had to end by ${bound.latestEndMs} ms, but its keys still existed for call ${observer.id} at ${observer.callMs} ms`,
-      calls: [...bound.renewals.slice(-1), observer].map((op) => op.id),
-      watches: [],
-    };
+    const text = `lease ${operations.lease} had to end by ${bound.latestEndMs} ms, but its keys still existed for call ${observer.id} at ${observer.callMs} ms`;
+    yield violationBy("lease-late", text, ...bound.renewals.slice(-1), observer);
   }
 
   /**
@@ -263,24 +255,16 @@ class LeaseCheck {
         if (renewal.ret > query.call) continue;
         const guaranteedMs = renewal.callMs + ttlMsOf(renewal) - leaseEarlySlackMs;
         if (query.retMs + reportedMs >= guaranteedMs) continue;
-        yield {
-          rule: "lease-time-left",
-          text: `call ${query.id} at ${query.retMs} ms returned that lease ${operations.lease} has ${answer.ttlSeconds} s left; call ${renewal.id} guaranteed it until ${guaranteedMs} ms`,
-          calls: [renewal.id, query.id],
-          watches: [],
-        };
+        const text = `call ${query.id} at ${query.retMs} ms returned that lease ${operations.lease} has ${answer.ttlSeconds} s left; call ${renewal.id} guaranteed it until ${guaranteedMs} ms`;
+        yield violationBy("lease-time-left", text, renewal, query);
         return;
       }
       const bound = this.#latestEnd(operations, { callsMs: query.retMs, restartsMs: query.retMs });
       if (bound === undefined) continue;
       const endMs = query.callMs + answer.ttlSeconds * 1_000;
       if (endMs <= bound.latestEndMs + leaseLateSlackMs) continue;
-      yield {
-        rule: "lease-time-left",
-        text: `call ${query.id} at ${query.callMs} ms returned that lease ${operations.lease} has ${answer.ttlSeconds} s left; it must end by ${bound.latestEndMs} ms`,
-        calls: [...bound.renewals.slice(-1), query].map((op) => op.id),
-        watches: [],
-      };
+      const text = `call ${query.id} at ${query.callMs} ms returned that lease ${operations.lease} has ${answer.ttlSeconds} s left; it must end by ${bound.latestEndMs} ms`;
+      yield violationBy("lease-time-left", text, ...bound.renewals.slice(-1), query);
       return;
     }
   }
@@ -290,12 +274,8 @@ class LeaseCheck {
       if (renewal.call <= endedAt) continue;
       const again = operations.grants.some((grant) => grant.ret > endedAt && grant.call < renewal.ret);
       if (again) continue;
-      yield {
-        rule: "lease-renewed-after-end",
-        text: `lease ${operations.lease} ${what}, but call ${renewal.id} renewed it afterwards`,
-        calls: [renewal.id],
-        watches: [],
-      };
+      const text = `lease ${operations.lease} ${what}, but call ${renewal.id} renewed it afterwards`;
+      yield violationBy("lease-renewed-after-end", text, renewal);
       return;
     }
   }
@@ -313,12 +293,8 @@ class LeaseCheck {
         const endMs = renewal.callMs + ttlMsOf(renewal) - this.#context.options.leaseEarlySlackMs;
         if (missing.retMs >= endMs) continue;
         if (this.#restarts.some(({ atMs }) => atMs >= renewal.callMs && atMs <= missing.retMs)) continue;
-        yield {
-          rule: "lease-early",
-          text: `call ${missing.id} at ${missing.retMs} ms returned that lease ${operations.lease} does not exist; expected it to last until ${endMs} ms because of call ${renewal.id}`,
-          calls: [renewal.id, missing.id],
-          watches: [],
-        };
+        const text = `call ${missing.id} at ${missing.retMs} ms returned that lease ${operations.lease} does not exist; expected it to last until ${endMs} ms because of call ${renewal.id}`;
+        yield violationBy("lease-early", text, renewal, missing);
         return;
       }
     }

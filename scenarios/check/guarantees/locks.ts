@@ -10,7 +10,7 @@ import type { HistoryKeyValue } from "../../history/history.ts";
 import { opText } from "../../history/operation-text.ts";
 import type { Op, Step } from "../../history/operations.ts";
 import type { CheckContext } from "../context.ts";
-import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
+import { type CheckResult, resultOf, type Violation, violationBy } from "../verdict.ts";
 
 /** At `revision` a client observed the key with that create revision: as the oldest one, or only that it existed. */
 interface HolderObservation {
@@ -34,12 +34,8 @@ export function checkLocks(context: CheckContext): CheckResult {
     const holder = holders.get(observation.lock);
     // An older key still exists at a later revision, so the previous holder did not hold the lock.
     if (holder !== undefined && observation.createRevision < holder.createRevision) {
-      violations.push({
-        rule: "two-holders",
-        text: `lock ${JSON.stringify(observation.lock)}: ${opText(holder.op)} shows at revision ${holder.revision} that the key created at ${holder.createRevision} holds it, and ${opText(observation.op)} shows at revision ${observation.revision} that the older key created at ${observation.createRevision} does`,
-        calls: [holder.op.id, observation.op.id],
-        watches: [],
-      });
+      const text = `lock ${JSON.stringify(observation.lock)}: ${opText(holder.op)} shows at revision ${holder.revision} that the key created at ${holder.createRevision} holds it, and ${opText(observation.op)} shows at revision ${observation.revision} that the older key created at ${observation.createRevision} does`;
+      violations.push(violationBy("two-holders", text, holder.op, observation.op));
     }
     if (observation.oldest && (holder === undefined || observation.createRevision > holder.createRevision)) {
       holders.set(observation.lock, observation);

@@ -10,7 +10,7 @@ import { callsOf } from "../../history/workload-calls.ts";
 import { workloads } from "../../workload/index.ts";
 import { registers } from "../../workload/registers/registers.ts";
 import { RegisterWrites } from "../../workload/registers/writes.ts";
-import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
+import { type CheckResult, resultOf, type Violation, violationBy } from "../verdict.ts";
 import { resultOfLostWrites } from "./lost-writes.ts";
 import { readsGoingBack } from "./monotonic-reads.ts";
 
@@ -31,7 +31,7 @@ export function checkStaleValues(history: CompactHistory): CheckResult {
     const calledAt = writes.writerOf(source.key, value)?.call;
     if (calledAt !== undefined && calledAt < op.ret) return [];
     const text = `${opText(op)} returns ${quoteBytes(value)}, which no earlier call can have written`;
-    return [{ rule: "unwritten-value", text, calls: [op.id], watches: [] }];
+    return [violationBy("unwritten-value", text, op)];
   });
   return resultOf(
     "serializable",

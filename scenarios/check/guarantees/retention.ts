@@ -7,7 +7,7 @@ import { counted } from "../../../core/text.ts";
 import type { AutoCompactionEvent } from "../../history/history.ts";
 import type { Op } from "../../history/operations.ts";
 import type { CheckContext } from "../context.ts";
-import { type CheckResult, resultOf, unorderedResult, type Violation } from "../verdict.ts";
+import { type CheckResult, resultOf, unorderedResult, type Violation, violationBy } from "../verdict.ts";
 
 export function checkRetention(context: CheckContext): CheckResult {
   const violations: Violation[] = [];
@@ -38,18 +38,18 @@ function violationOf(context: CheckContext, event: AutoCompactionEvent, at: numb
     const newest = revision + retention.revisions;
     const what = `its setting protects the newest ${counted(retention.revisions, "revision")}`;
     if (context.log.exact && newest > context.log.maxRevision) {
-      return wrong(`${asked}; ${what}, but revision ${newest} never existed`, []);
+      return wrong(`${asked}; ${what}, but revision ${newest} never existed`);
     }
     const op = lastWriteUpTo(context, newest);
     if (op === undefined || op.call < at) return undefined;
-    return wrong(`${asked}; ${what}, but call ${op.id} wrote revision ${op.revision} only later`, [op.id]);
+    return wrong(`${asked}; ${what}, but call ${op.id} wrote revision ${op.revision} only later`, op);
   }
   const op = lastWriteUpTo(context, revision);
   const beganMs = atMs - retention.periodMs;
   if (op === undefined || op.callMs <= beganMs) return undefined;
   return wrong(
     `${asked}; its setting protects the state of ${retention.periodMs} ms before, but call ${op.id}, which wrote revision ${op.revision}, was sent only at ${op.callMs} ms`,
-    [op.id],
+    op,
   );
 }
 
@@ -65,9 +65,4 @@ function lastWriteUpTo({ log }: CheckContext, revision: number): Op | undefined 
   return undefined;
 }
 
-const wrong = (text: string, calls: readonly number[]): Violation => ({
-  rule: "retention-broken",
-  text,
-  calls,
-  watches: [],
-});
+const wrong = (text: string, ...calls: Op[]): Violation => violationBy("retention-broken", text, ...calls);

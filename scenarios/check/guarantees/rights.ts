@@ -13,7 +13,7 @@ import {
   type Window,
 } from "../../model/rights.ts";
 import type { CheckContext } from "../context.ts";
-import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
+import { type CheckResult, resultOf, type Violation, violationBy } from "../verdict.ts";
 
 const deniedText = "etcdserver: permission denied";
 
@@ -80,7 +80,7 @@ function wrong(rule: string, op: Op, what: string, need?: RequiredRight): Violat
       ? "had all required rights during the whole call"
       : `had at no time of the call ${need.bit} access to all of ${stretchText(need)}`;
   const text = `${opText(op)} of ${op.user} at ${op.member} ${what}, although ${op.user} ${why}`;
-  return { rule, text, calls: [op.id], watches: [] };
+  return violationBy(rule, text, op);
 }
 
 function stretchText({ from, to }: KeyInterval): string {
@@ -98,7 +98,7 @@ function staleLogin(op: Op, logins: ReadonlyMap<number, Op>, passwords: readonly
   });
   if (change === undefined) return undefined;
   const text = `${opText(op)} at ${op.member} was accepted with the token of ${opText(login)}, although ${opText(change)} had invalidated it`;
-  return { rule: "token-outlives-password", text, calls: [op.id, login.id, change.id], watches: [] };
+  return violationBy("token-outlives-password", text, op, login, change);
 }
 
 // ---- keys of leases --------------------------------------------------------------------------------------------

@@ -8,7 +8,7 @@ import { opText } from "../../history/operation-text.ts";
 import type { Op } from "../../history/operations.ts";
 import type { CheckContext } from "../context.ts";
 import { staleReadsOf } from "../stale-reads.ts";
-import { type CheckResult, resultOf, unknownResult, unorderedResult, type Violation } from "../verdict.ts";
+import { type CheckResult, resultOf, unknownResult, unorderedResult, type Violation, violationBy } from "../verdict.ts";
 
 export function checkSerializable(context: CheckContext): CheckResult {
   const { history, log } = context;
@@ -73,12 +73,8 @@ function readsThatGoBack({ events, history }: CheckContext): Violation[] {
     if (known === undefined || known.revision < op.revision) floors.set(op.member, op);
     const { floor } = before;
     if (op.role !== "read" || floor === undefined || op.revision >= floor.revision) continue;
-    violations.push({
-      rule: "serializable-back",
-      text: `${opText(op)} at ${op.member} reports revision ${op.revision}, although ${opText(floor)} had already reported ${floor.revision} at this member`,
-      calls: [floor.id, op.id],
-      watches: [],
-    });
+    const text = `${opText(op)} at ${op.member} reports revision ${op.revision}, although ${opText(floor)} had already reported ${floor.revision} at this member`;
+    violations.push(violationBy("serializable-back", text, floor, op));
   }
   return violations;
 }

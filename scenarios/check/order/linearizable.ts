@@ -115,8 +115,7 @@ function decideByPlacement(history: CompactHistory, claims: RevisionClaims, step
       const judged = placed.order.entries.length - placed.order.expiries.filter((name) => name === otherClient).length;
       return { verdict: "holds", detail: holdsText(judged, "revisions"), violations: [], steps, order: placed.order };
     }
-    const detail = `the order that was found failed its verification (${faultText(fault)}); this is a bug of the check`;
-    return { verdict: "unknown", detail, violations: [], steps };
+    return unverified(fault, steps);
   }
   return violated(contradictionViolation(history, contradiction as Contradiction), steps);
 }
@@ -128,13 +127,7 @@ function decideByValues(history: CompactHistory, stepsMax: number): PartialDecis
   switch (result.type) {
     case "order": {
       const fault = verifyOrder(history, result.order, []);
-      if (fault !== undefined) {
-        return {
-          ...base,
-          verdict: "unknown",
-          detail: `the order that was found failed its verification (${faultText(fault)}); this is a bug of the check`,
-        };
-      }
+      if (fault !== undefined) return { ...base, ...unverified(fault, steps) };
       const detail = holdsText(result.order.entries.length, "a search over values");
       return { ...base, verdict: "holds", detail, order: result.order };
     }
@@ -169,31 +162,23 @@ const holdsText = (count: number, by: string): string =>
 function claimViolation(fault: ClaimFault): Violation {
   const { op, other, revision, limit } = fault;
   const calls = idsOf([other, op]);
+  const violation = (rule: string, text: string): Violation => ({ rule, text, calls, watches: [], revision });
   switch (fault.rule) {
     case "claimed-twice":
-      return {
-        rule: "revision-claimed-twice",
-        text: `${other === undefined ? otherClient : opText(other)} and ${opText(op)} both report that they wrote revision ${revision}, but a revision has only one write`,
-        calls,
-        watches: [],
-        revision,
-      };
+      return violation(
+        "revision-claimed-twice",
+        `${other === undefined ? otherClient : opText(other)} and ${opText(op)} both report that they wrote revision ${revision}, but a revision has only one write`,
+      );
     case "revision-beyond-writes":
-      return {
-        rule: "revision-without-author",
-        text: `revision ${revision} was reported, but all writes of the history together reach at most revision ${limit}`,
-        calls,
-        watches: [],
-        revision,
-      };
+      return violation(
+        "revision-without-author",
+        `revision ${revision} was reported, but all writes of the history together reach at most revision ${limit}`,
+      );
     case "revision-before-start":
-      return {
-        rule: "revision-before-start",
-        text: `${opText(op)} reports revision ${revision}; expected at least ${limit}`,
-        calls,
-        watches: [],
-        revision,
-      };
+      return violation(
+        "revision-before-start",
+        `${opText(op)} reports revision ${revision}; expected at least ${limit}`,
+      );
     default:
       return unreachable(fault.rule);
   }
@@ -263,6 +248,10 @@ const puts = (step: Step, value: string): boolean =>
   (step.kind === "put" && step.value === value) ||
   [...(step.txn?.success ?? []), ...(step.txn?.failure ?? [])].some((inner) => puts(inner, value));
 
-const faultText = (fault: OrderFault): string => `${fault.rule}: ${opText(fault.op)} at revision ${fault.revision}`;
+function unverified({ rule, op, revision }: OrderFault, steps: number): PartialDecision {
+  const fault = `${rule}: ${opText(op)} at revision ${revision}`;
+  const detail = `the order that was found failed its verification (${fault}); this is a bug of the check`;
+  return { verdict: "unknown", detail, violations: [], steps };
+}
 
 const idsOf = (ops: readonly (Op | undefined)[]): number[] => ops.filter((op) => op !== undefined).map((op) => op.id);
