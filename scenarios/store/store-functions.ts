@@ -51,6 +51,8 @@ const withClient = <Args extends readonly unknown[], Value>(
   checked: (result: unknown, connection: number) => Value,
 ): StoreFunction<Args, Value> => ({ needsClient: true, invoke, checked });
 
+const withoutClient: typeof withClient = (invoke, checked) => ({ needsClient: false, invoke, checked });
+
 const ignored = (): undefined => undefined;
 
 /** A workload says which arguments its functions get. */
@@ -79,15 +81,12 @@ const tryOut: StoreFunction<[Invocation<WorkloadMethod>], unknown> = {
 
 const rows = {
   ...ofWorkloads,
-  prepare: { ...withClient(({ store, node, nodes }) => store.prepare?.(node, nodes), ignored), needsClient: false },
-  initialize: {
-    ...withClient(
-      ({ store, node, nodes }) => store.initialize?.(node, nodes),
-      (result) => (result === undefined ? [] : commandsOf(result)),
-    ),
-    needsClient: false,
-  },
-  start: { ...withClient(({ store, node, nodes }) => store.start?.(node, nodes), commandsOf), needsClient: false },
+  prepare: withoutClient(({ store, node, nodes }) => store.prepare?.(node, nodes), ignored),
+  initialize: withoutClient(
+    ({ store, node, nodes }) => store.initialize?.(node, nodes),
+    (result) => (result === undefined ? [] : commandsOf(result)),
+  ),
+  start: withoutClient(({ store, node, nodes }) => store.start?.(node, nodes), commandsOf),
   connect: withClient(ignored, ignored),
   setUp: withClient(({ store, client, nodes }) => store.setUp?.(client, nodes), ignored),
   isReady: withClient(({ store, client, node, nodes }) => store.isReady?.(client, node, nodes), trueOrFalse),
@@ -97,26 +96,20 @@ const rows = {
     notFalse,
   ),
   restore: withClient(({ store, client, node, nodes }) => store.restore?.(client, node, nodes), notFalse),
-  detours: {
-    ...withClient(
-      (context, { method, args }: Invocation<WorkloadMethod>, given: Pick<TracedCall, "key" | "limitMs">) =>
-        context.detoursOf?.({
-          ...context,
-          ...given,
-          invoke: (client) => ofWorkloads[method].invoke({ ...context, client }, ...args),
-        }),
-      (result) => result,
-    ),
-    needsClient: false,
-  },
-  dropClient: {
-    ...withClient(
-      ({ dropClient, nodes }, names: readonly string[], how: Omit<ClientDrop, "nodes">) =>
-        dropClient?.({ ...how, nodes: nodes.filter(({ name }) => names.includes(name)) }),
-      (result) => result,
-    ),
-    needsClient: false,
-  },
+  detours: withoutClient(
+    (context, { method, args }: Invocation<WorkloadMethod>, given: Pick<TracedCall, "key" | "limitMs">) =>
+      context.detoursOf?.({
+        ...context,
+        ...given,
+        invoke: (client) => ofWorkloads[method].invoke({ ...context, client }, ...args),
+      }),
+    (result) => result,
+  ),
+  dropClient: withoutClient(
+    ({ dropClient, nodes }, names: readonly string[], how: Omit<ClientDrop, "nodes">) =>
+      dropClient?.({ ...how, nodes: nodes.filter(({ name }) => names.includes(name)) }),
+    (result) => result,
+  ),
   tryOut,
 };
 
