@@ -6,7 +6,7 @@
 import { memberConfigFields } from "../../../core/index.ts";
 import { compareText } from "../../history/operations.ts";
 import { isRepair } from "../../plan/faults.ts";
-import type { Plan, PlannedMember, PlannedOperation } from "../../plan/plan.ts";
+import type { Plan, PlannedCall, PlannedMember, PlannedOperation } from "../../plan/plan.ts";
 import { checkPlan } from "../../plan/plan-format.ts";
 import { isOfStore, storeWorkloadOf } from "../../workload/index.ts";
 import { shortenedValue } from "../../workload/large-values.ts";
@@ -22,7 +22,7 @@ export const shrinkPlan = (smallest: SmallestPlan<Plan>): Attempts<Plan> =>
     shortenFaultPhase,
     // A run with constant delays changes less when a call is removed, so the links come before the lists.
     simplifyLinks,
-    () => smallest.removeItems([watchList, clientList, faultList, callList]),
+    () => smallest.removeItems([listIn("watches"), listIn("clients"), faultList, callList]),
     mergeClients,
     lowerThresholds,
     simplifyCalls,
@@ -43,20 +43,12 @@ export function* shrinkSlowPlan(smallest: SmallestPlan<Plan>, likely: readonly P
     ({ faults }) => faults.flatMap(({ fault }) => (isRepair(fault) ? [] : fault.fault)),
     (plan, kind) => readable({ ...plan, faults: plan.faults.filter(({ fault }) => fault.fault !== kind) }),
   );
-  yield* smallest.removeItems([watchList]);
+  yield* smallest.removeItems([listIn("watches")]);
   yield* smallest.removeKinds(
     (plan) => loadOf(plan).map(({ operation }) => operation.op),
-    (plan, kind) =>
-      withoutCalls(
-        plan,
-        loadOf(plan).filter(({ operation }) => operation.op === kind),
-      ),
+    (plan, kind) => withoutLoad(plan, ({ operation }) => operation.op === kind),
   );
-  const thinned = (plan: Plan) =>
-    withoutCalls(
-      plan,
-      loadOf(plan).filter((_, position) => position % 2 === 1),
-    );
+  const thinned = (plan: Plan) => withoutLoad(plan, (_, position) => position % 2 === 1);
   while (loadOf(smallest.plan).length > 1 && (yield* smallest.offer(thinned(smallest.plan))));
   yield* smallest.removeItems([faultList]);
   yield* shortenValues(smallest);
@@ -83,15 +75,10 @@ export function shrinkFaults<Item extends TimedFault>(
   });
 }
 
-const watchList: PlanList<Plan> = {
-  length: ({ watches }) => watches.length,
-  without: (plan, from, count) => ({ ...plan, watches: plan.watches.toSpliced(from, count) }),
-};
-
-const clientList: PlanList<Plan> = {
-  length: ({ clients }) => clients.length,
-  without: (plan, from, count) => ({ ...plan, clients: plan.clients.toSpliced(from, count) }),
-};
+const listIn = (field: "watches" | "clients"): PlanList<Plan> => ({
+  length: (plan) => plan[field].length,
+  without: (plan, from, count) => ({ ...plan, [field]: plan[field].toSpliced(from, count) }),
+});
 
 const faultList: PlanList<Plan> = {
   length: ({ faults }) => faults.length,
@@ -103,6 +90,9 @@ const callList: PlanList<Plan> = {
   length: ({ clients }) => clients.reduce((sum, { calls }) => sum + calls.length, 0),
   without: (plan, from, count) => withoutCalls(plan, callsOf(plan.clients).slice(from, from + count)),
 };
+
+const withoutLoad = (plan: Plan, isRemoved: (call: PlannedCall, position: number) => boolean): Plan =>
+  withoutCalls(plan, loadOf(plan).filter(isRemoved));
 
 function withoutCalls(plan: Plan, calls: ReturnType<typeof callsOf>): Plan {
   const removed = new Set(calls);
