@@ -3,9 +3,7 @@
  * or has one of the excuses in process-exit.ts.
  */
 
-import type { Violation } from "../check/verdict.ts";
 import type { Exit } from "./exit.ts";
-import { crashViolation } from "./logs/crash-log.ts";
 import { type EndedProcess, type ExitReason, isCrash, reasonOfExit } from "./process-exit.ts";
 
 export const stayUpCheck = "members-stay-up";
@@ -33,10 +31,6 @@ export const killedBy = (cause: "SIGKILL" | "powerLoss"): End => ({
   wasAsked: false,
   log: [],
 });
-
-/** The violation of a process that has ended with an error after SIGTERM. */
-export const shutdownError = (name: string, end: End, endedAtMs: number): Violation =>
-  crashViolation(name, { ...end, endedAtMs }, end.log);
 
 export class ProcessEnds {
   /** The nodes that have a process, according to the starts and ends so far. */

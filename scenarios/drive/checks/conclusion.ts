@@ -49,14 +49,9 @@ export interface Results {
 }
 
 /** Returns at least one entry with that name. */
-export const resultsOf = (name: string, conclusion: Conclusion): Results => ({
-  ...entriesOf(name, conclusion),
-  excused: conclusion.excused,
-});
-
-function entriesOf(name: string, conclusion: Conclusion): Results {
-  const { parts, gaps = [] } = conclusion;
-  const only = (result: CheckResult): Results => ({ checks: [{ ...result, ...(parts && { parts }) }], untested: gaps });
+export function resultsOf(name: string, conclusion: Conclusion): Results {
+  const { parts, gaps = [], excused } = conclusion;
+  const only = (result: CheckResult) => ({ checks: [{ ...result, ...(parts && { parts }) }], untested: gaps, excused });
   switch (conclusion.type) {
     case "holds":
       assert(conclusion.judged > 0, "a check that holds has judged something");
@@ -72,6 +67,7 @@ function entriesOf(name: string, conclusion: Conclusion): Results {
           { kind: "check", name, reason: conclusion.reason, ...(conclusion.doesNotApply && { doesNotApply: true }) },
           ...gaps,
         ],
+        excused,
       };
     default:
       return unreachable(conclusion);

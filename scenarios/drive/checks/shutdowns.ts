@@ -5,7 +5,7 @@
 
 import type { Violation } from "../../check/verdict.ts";
 import type { Outcome } from "../fault-effect.ts";
-import { shutdownError } from "../process-ends.ts";
+import { crashViolation } from "../logs/crash-log.ts";
 import { conclusionOf, notTested } from "./conclusion.ts";
 import { CrashedProcesses, mayBeAllowed } from "./crashes.ts";
 import type { NodeCheck } from "./row.ts";
@@ -56,7 +56,8 @@ export const shutdowns: NodeCheck<"machines"> = {
 /** Returns the violation of a node that has answered the fault `shutDown` with an error, or too late. */
 export function disordersOf({ result: { brokenRule: rule, members, detail, end }, atMs }: Outcome): Violation[] {
   return members.flatMap((member) => {
-    if (end !== undefined) return end.reason === "errorAtStop" ? shutdownError(member, end, atMs) : [];
+    if (end !== undefined)
+      return end.reason === "errorAtStop" ? crashViolation(member, { ...end, endedAtMs: atMs }, end.log) : [];
     return rule === undefined
       ? []
       : { rule, text: `${member} did not end in order: ${detail}`, calls: [], watches: [] };
