@@ -83,8 +83,7 @@ export type EtcdOperation =
   | LoginOperation;
 
 /** Whether an operation, a planned one or an answer reads or writes keys. */
-export const isKv = <Of extends { readonly op: string }>(item: Of): item is Extract<Of, { op: KvOperation["op"] }> =>
-  item.op === "range" || item.op === "put" || item.op === "deleteRange" || item.op === "txn";
+export { isOfRegister as isKv } from "../workload/registers/calls.ts";
 
 /** Bodies of replies. Each inner reply of a transaction has the `revision` of its own header. */
 export type OperationAnswer =

@@ -18,6 +18,7 @@ import {
   objectOf,
   oneOfTexts,
   type Shape,
+  satisfying,
   trueOrFalse,
   wholeNumber,
 } from "../shape.ts";
@@ -44,14 +45,11 @@ const namedTexts: Shape = (value, place) =>
 
 const isLeaseId = (id: bigint): boolean => id !== 0n && id === BigInt.asIntN(64, id);
 /** A signed 64-bit integer. With 0 the member would choose the id, but the plan has to know it. */
-export const lease: Shape = (value, place) =>
-  typeof value === "string" && /^-?[0-9]{1,19}$/.test(value) && isLeaseId(BigInt(value))
-    ? undefined
-    : {
-        place,
-        problem: `${describeValue(value)} is not a lease id`,
-        remedy: "write a decimal string in −2^63..2^63−1, other than 0",
-      };
+export const lease: Shape = satisfying(
+  (value) => typeof value === "string" && /^-?[0-9]{1,19}$/.test(value) && isLeaseId(BigInt(value)),
+  "is not a lease id",
+  "write a decimal string in −2^63..2^63−1, other than 0",
+);
 
 // ---- operations ------------------------------------------------------------------------------------------------
 
