@@ -15,17 +15,11 @@ import type { Fault, FaultTarget } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
 import { type CallOutput, OperatorCall, type OperatorResult } from "./operator-call.ts";
 
-export type MembershipFault = Extract<
-  Fault,
-  { fault: "addMember" | "removeMember" | "promoteMember" | "changeMembers" | "transferLeader" }
->;
+export type MembershipFault = Extract<Fault, { fault: (typeof membershipFaults)[number] }>;
+const membershipFaults = ["addMember", "removeMember", "promoteMember", "changeMembers", "transferLeader"] as const;
 
 export const isMembershipFault = (fault: Fault): fault is MembershipFault =>
-  fault.fault === "addMember" ||
-  fault.fault === "removeMember" ||
-  fault.fault === "promoteMember" ||
-  fault.fault === "changeMembers" ||
-  fault.fault === "transferLeader";
+  membershipFaults.some((name) => name === fault.fault);
 
 /** Whether the plan contains membership changes, or faults after which alarms must be disarmed. */
 export const needsOperator = ({ faults, members }: Pick<Plan, "faults" | "members">): boolean =>
@@ -287,10 +281,8 @@ function withTargets(fault: MembershipFault): MemberChange {
       return { ...none, promote: [fault.target] };
     case "transferLeader":
       return { ...none, transferTo: [fault.target] };
-    case "changeMembers": {
-      const { add, addLearners, remove, promote, demote } = fault;
-      return { ...none, add, addLearners, remove, promote, demote };
-    }
+    case "changeMembers":
+      return { ...none, ...fault };
     default:
       return unreachable(fault);
   }
