@@ -207,18 +207,15 @@ export class FinalSession {
     this.#steps = ofStore?.flatMap(stepsOf) ?? (withoutHashes === true ? reads : [...reads, ...hashes]);
   }
 
-  /** `stop` abandons all remaining steps. */
-  step(input: ClientInput): readonly FinalOutput[] {
+  step(input: Exclude<ClientInput, { type: "stop" }>): readonly FinalOutput[] {
     const outputs: FinalOutput[] = [];
     if (this.#finished) return outputs;
     const { nowMs } = input;
     if (input.type === "wake") this.#wakeTimer.woke(nowMs);
-    else if (input.type !== "stop" && this.#attempt?.callId === input.callId) {
+    else if (this.#attempt?.callId === input.callId) {
       this.#handleOutcome(this.#attempt, outcomeOf(this.#attempt.operation, input, this.#recorder.keyValues), nowMs);
     }
     if (this.#attempt !== undefined && nowMs >= this.#attempt.deadlineMs) this.#giveUp(outputs, this.#attempt, nowMs);
-    if (input.type === "stop") this.#unclosed = undefined;
-    if (input.type === "stop") while (this.#position < this.#steps.length) this.#skip("stopped");
     if (this.#attempt === undefined) this.#maybeStartAttempt(outputs, nowMs);
     if (this.#finished) return outputs;
     const wakeAtMs = this.#attempt?.deadlineMs ?? this.#notBeforeMs;
