@@ -332,9 +332,11 @@ export class CommandRun {
       const isTest = this.#commands.hasTests(name);
       const remedy = `raise --wait-s${isTest ? "" : ", or give --server if it runs until it is stopped"}`;
       const stacks = await this.#commands.stacksOf(name);
-      const { message, kind } = this.#commands.failureOf(name, `did not end ${late}`, { remedy, stacks });
+      const failureOf = (when: string) => this.#commands.failureOf(name, `did not end ${when}`, { remedy, stacks });
+      const failure = failureOf(late);
       // In real time, only its stacks may show that it has tests.
-      throw new (this.#commands.hasTests(name) ? CommandFailed : KeepsRunning)(message, kind);
+      if (this.#commands.hasTests(name)) throw failure;
+      throw new KeepsRunning(failure.message, failure.kind, failureOf(within(waitMs)).message);
     }
     const isSteady = (): boolean => !this.#lastExit || this.#cluster.nowMs() > this.#lastExit.atMs + againMs + steadyMs;
     if ((await this.#waits.until(isSteady, waitMs + steadyMs)) || this.#lastExit === undefined) return;

@@ -74,7 +74,7 @@ export async function runCampaign(parts: CommandCampaign): Promise<number> {
   const { failure, work } = campaign;
   if (failure?.cause instanceof KeepsRunning && failure.made.length === 0) {
     discardLogs(failure.run);
-    throw new MisuseError(`without any fault, ${failure.text.replace(" after healing", "")}`);
+    throw new MisuseError(`without any fault, ${failure.cause.withoutFaults}`);
   }
   // A rule or a check of the store judges only the history of its own run.
   if (pool.hasOverlapped && failure?.cause !== undefined)

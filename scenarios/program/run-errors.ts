@@ -14,7 +14,15 @@ export class CommandFailed extends Error {
 }
 
 /** An instance has not ended. If that needs no fault, it is a server, and the command line is wrong. */
-export class KeepsRunning extends CommandFailed {}
+export class KeepsRunning extends CommandFailed {
+  /** The message for a run that had nothing to heal. */
+  readonly withoutFaults: string;
+
+  constructor(message: string, kind: string, withoutFaults: string) {
+    super(message, kind);
+    this.withoutFaults = withoutFaults;
+  }
+}
 
 /** The run cannot go on, and the program is not to blame. Its verdict is unknown, unless a check of the store objects. */
 export class RunStopped extends Error {}

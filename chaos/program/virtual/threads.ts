@@ -33,7 +33,7 @@ interface SentResult {
     readonly type: number;
     readonly text: string;
     readonly kind: string | undefined;
-    readonly keepsRunning: boolean;
+    readonly withoutFaults: string | undefined;
   };
 }
 
@@ -45,15 +45,16 @@ export function sendable(result: CommandResult): SentResult {
   const text = type < 0 && kind === undefined ? `internal error\n${stackOf(error)}` : messageOf(error);
   return {
     result: { ...result, outcome: { result: undefined } },
-    error: { type, text, kind, keepsRunning: error instanceof KeepsRunning },
+    error: { type, text, kind, withoutFaults: error instanceof KeepsRunning ? error.withoutFaults : undefined },
   };
 }
 
 export function received({ result, error: sent }: SentResult): CommandResult {
   if (sent === undefined) return result;
-  const { type, text, kind, keepsRunning } = sent;
-  const Failed = keepsRunning ? KeepsRunning : CommandFailed;
-  const error = kind === undefined ? new (errorClasses[type] ?? HostError)(text) : new Failed(text, kind);
+  const { type, text, kind, withoutFaults } = sent;
+  if (kind === undefined) return { ...result, outcome: { error: new (errorClasses[type] ?? HostError)(text) } };
+  const error =
+    withoutFaults === undefined ? new CommandFailed(text, kind) : new KeepsRunning(text, kind, withoutFaults);
   return { ...result, outcome: { error } };
 }
 

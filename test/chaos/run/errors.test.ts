@@ -1,13 +1,14 @@
 /*
  * Whose failure an error is, also after it has come from another thread.
  */
+
 import { expect, test } from "vitest";
 import { ClusterError } from "../../../chaos/cluster/cluster-error.ts";
 import type { CommandResult } from "../../../chaos/program/command-run.ts";
 import { obstacleOf } from "../../../chaos/program/trial-runner.ts";
 import { received, sendable } from "../../../chaos/program/virtual/threads.ts";
 import { MisuseError, PlanError } from "../../../scenarios/program/misuse.ts";
-import { CommandFailed, HostError, MembersFailed } from "../../../scenarios/program/run-errors.ts";
+import { CommandFailed, HostError, KeepsRunning, MembersFailed } from "../../../scenarios/program/run-errors.ts";
 
 test.each([
   [new CommandFailed("instance 1 ended", "instance ended"), CommandFailed, true],
@@ -22,4 +23,11 @@ test.each([
   const arrived = received(structuredClone(sendable(result)));
   expect(arrived.outcome).toEqual({ error: expect.any(kind) });
   expect([result, arrived].map((each) => obstacleOf(each) === undefined)).toEqual([getsVerdict, getsVerdict]);
+});
+
+test("an instance that keeps running has both of its messages in another thread", () => {
+  const error = new KeepsRunning("did not end after healing", "kind", "did not end");
+  const { outcome } = received(structuredClone(sendable({ outcome: { error } } as CommandResult)));
+  expect(outcome).toEqual({ error: expect.any(KeepsRunning) });
+  expect(outcome).toMatchObject({ error: { message: error.message, kind: "kind", withoutFaults: "did not end" } });
 });
