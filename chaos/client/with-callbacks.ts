@@ -4,11 +4,8 @@
 import type { Cancel, MemberClient } from "../../scenarios/drive/clients/member-client.ts";
 import type { EtcdClient, Pending } from "./client.ts";
 
-/** What the sessions of a plan need of a client. */
-export type PlanClient = Pick<EtcdClient, "call" | "keepAlive" | "watch">;
-
 /** @param broken receives the error of a call that failed without a result */
-export function withCallbacks(client: PlanClient, broken: (error: unknown) => void): MemberClient {
+export function withCallbacks(client: EtcdClient, broken: (error: unknown) => void): MemberClient {
   const follow = <Result>({ result, cancel }: Pending<Result>, done: (result: Result) => void): Cancel => {
     result.then(done, broken);
     return cancel;

@@ -2,13 +2,16 @@
  * The applications of a runbook: the clients, watches and final reads of a drill, started and stopped by steps. With
  * TLS, the clients use the certificate of the user app, and all observers that of root.
  */
+
 import { join } from "node:path";
+import { type PlanOutcome, PlanRunner, type PlanWorld } from "../../scenarios/drive/plan-runner.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { clientUrl, type Site } from "../../scenarios/runbooks/site.ts";
 import type { Recorder } from "../../scenarios/session/recorder.ts";
 import { EtcdClient } from "../client/client.ts";
 import { Transport } from "../client/transport.ts";
-import { type PlanOutcome, type RunningPlan, startPlan } from "../drill/load/plan-runner.ts";
+import { withCallbacks } from "../client/with-callbacks.ts";
+import { Timers } from "../drill/load/timers.ts";
 import { statusOf } from "../drill/members/cluster.ts";
 import { RoleObserver } from "../drill/observe/roles.ts";
 import type { LocalSite } from "./local-site.ts";
@@ -24,7 +27,11 @@ export interface LoadOptions {
 
 export class Load {
   readonly #clients: readonly EtcdClient[];
-  readonly #run: RunningPlan;
+  readonly #timers = new Timers();
+  readonly #closing = new AbortController();
+  readonly #runner: PlanRunner;
+  /** Resolves when the run has ended or was interrupted; rejects when Faultline itself failed. */
+  readonly #outcome: Promise<PlanOutcome>;
   readonly #roles: RoleObserver;
 
   /** Starts the load. The certificates of the site must exist. */
@@ -34,12 +41,20 @@ export class Load {
     const names = plan.members.map(({ name }) => name);
     const [clients, observers] = [connect("app", options), connect("root", options)];
     this.#clients = [...clients, ...observers];
-    this.#run = startPlan({
-      ...{ plan, recorder, nowMs, signal, clients, observers, members: names },
+    let [ended, broken]: [PlanWorld["ended"], (error: unknown) => void] = [() => undefined, () => undefined];
+    this.#outcome = new Promise((resolve, reject) => {
+      [ended, broken] = [resolve, reject];
+    });
+    this.#runner = new PlanRunner({
+      ...{ plan, recorder, nowMs, members: names, later: this.#timers.later, ended, broken },
+      clientsOf: ({ isObserver }) => (isObserver ? observers : clients).map((client) => withCallbacks(client, broken)),
       servesClients: (member) => processes.stateOf(names[member] ?? "") !== "down",
       // The only fault of the plan is the final healing. The steps must have repaired everything themselves.
-      makeFault: async () => {},
+      makeFault: (_fault, done) => void Promise.resolve().then(done).catch(broken),
     });
+    signal.addEventListener("abort", () => this.#runner.interrupt(), { signal: this.#closing.signal });
+    this.#runner.begin();
+    if (signal.aborted) this.#runner.interrupt();
     const status = (member: number, timeoutMs: number) => statusOf(observers[member], timeoutMs);
     this.#roles = new RoleObserver({
       cluster: {
@@ -56,23 +71,25 @@ export class Load {
 
   /** Resolves when no call is in flight. */
   pause(): Promise<void> {
-    const drained = new Promise<void>((resolve) => this.#run.runner.pauseClients(resolve));
-    return Promise.race([drained, this.#run.outcome.then(() => undefined)]);
+    const drained = new Promise<void>((resolve) => this.#runner.pauseClients(resolve));
+    return Promise.race([drained, this.#outcome.then(() => undefined)]);
   }
 
   resume(): void {
-    this.#run.runner.resumeClients();
+    this.#runner.resumeClients();
   }
 
   /** Waits for one more write, then reads all keys and the hash of each running member. */
   finish(): Promise<PlanOutcome> {
-    this.#run.runner.resumeClients();
-    this.#run.runner.endFaults();
-    return this.#run.outcome;
+    this.#runner.resumeClients();
+    this.#runner.endFaults();
+    return this.#outcome;
   }
 
   close(): void {
-    this.#run.close();
+    this.#closing.abort();
+    this.#timers.close();
+    this.#runner.close();
     this.#roles.close();
     for (const client of this.#clients) client.close();
   }
