@@ -49,10 +49,10 @@ export interface ClientOptions {
   /** Absent: plain TCP. */
   readonly credentials?: ChannelCredentials;
   /** Interval of pings on an idle connection; at least 10 s. Absent: no pings. */
-  readonly keepaliveMs?: number;
-  readonly keepaliveTimeoutMs?: number;
+  readonly keepaliveMs?: number | undefined;
+  readonly keepaliveTimeoutMs?: number | undefined;
   /** Absent: no limit. */
-  readonly answerBytesMax?: number;
+  readonly answerBytesMax?: number | undefined;
 }
 
 /** Reconnect quickly: a drill measures when a member is available again. */
@@ -63,7 +63,6 @@ const channelOptions = {
   "grpc.enable_retries": 0,
   "grpc.enable_channelz": 0,
   "grpc.use_local_subchannel_pool": 1,
-  "grpc.max_receive_message_length": -1,
   "grpc.max_send_message_length": -1,
 };
 
@@ -88,7 +87,7 @@ export class EtcdClient {
         ? {}
         : { "grpc.keepalive_time_ms": Math.max(options.keepaliveMs, keepaliveLeastMs) }),
       ...(options.keepaliveTimeoutMs === undefined ? {} : { "grpc.keepalive_timeout_ms": options.keepaliveTimeoutMs }),
-      ...(options.answerBytesMax === undefined ? {} : { "grpc.max_receive_message_length": options.answerBytesMax }),
+      "grpc.max_receive_message_length": options.answerBytesMax ?? -1,
     });
   }
 

@@ -45,12 +45,12 @@ export class Transport {
       );
     }
     const material = {
-      ...read("ca", `${prefix}cacert`, cacert),
-      ...read("cert", `${prefix}cert`, cert),
-      ...read("key", `${prefix}key`, key),
+      ca: read(`${prefix}cacert`, cacert),
+      cert: read(`${prefix}cert`, cert),
+      key: read(`${prefix}key`, key),
     };
     try {
-      if (Object.keys(material).length > 0) this.#secureContext = createSecureContext(material);
+      if (cacert !== undefined || cert !== undefined) this.#secureContext = createSecureContext(material);
     } catch (error) {
       const files = [cacert, cert, key].filter((path) => path !== undefined).join(", ");
       throw new TransportError(`${files} cannot be used: ${messageOf(error)}`);
@@ -139,12 +139,8 @@ function withoutAddressAsName(secure: ChannelCredentials): ChannelCredentials {
   return secure;
 }
 
-function read<Name extends string>(
-  name: Name,
-  flag: string,
-  path: string | undefined,
-): { readonly [Key in Name]?: string } {
-  if (path === undefined) return {};
+function read(flag: string, path: string | undefined): string | undefined {
+  if (path === undefined) return undefined;
   let text: string;
   try {
     text = pemText(path, readCertificateFile(path));
@@ -155,5 +151,5 @@ function read<Name extends string>(
   if (!/-----BEGIN [A-Z ]+-----/.test(text)) {
     throw new TransportError(`${flag}: ${path} is not a PEM file`);
   }
-  return { [name]: text } as { readonly [Key in Name]?: string };
+  return text;
 }

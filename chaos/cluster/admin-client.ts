@@ -93,8 +93,7 @@ export class AdminClient {
 
   async #send(endpoint: string, request: Request, signal: AbortSignal): Promise<CallResult> {
     if (signal.aborted) return { type: "connectionRefused" };
-    const token = this.#tokens.get(endpoint);
-    const settings = { timeoutMs: attemptMs, ...(token === undefined ? {} : { token }) };
+    const settings = { timeoutMs: attemptMs, token: this.#tokens.get(endpoint) };
     const { result, cancel } = this.#clientOf(endpoint).call(request, settings);
     signal.addEventListener("abort", cancel);
     return result.finally(() => signal.removeEventListener("abort", cancel));

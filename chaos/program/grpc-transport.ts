@@ -20,7 +20,7 @@ export function grpcTransport(clients: readonly EtcdClient[]): Transport {
     const client = clients[member];
     assert(client !== undefined, "a call goes to a member of the cluster", member);
     const open = callsByPath.get(path)?.kind === "unary" ? openUnary : openStream;
-    return open(client, path, { requireLeader, ...(token === undefined ? undefined : { token }) }, listener);
+    return open(client, path, { requireLeader, token }, listener);
   };
 }
 

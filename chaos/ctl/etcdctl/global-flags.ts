@@ -134,9 +134,7 @@ export function transportOf(program: Command): Transport {
 export function newTransport(flags: Partial<GlobalFlags>): Transport {
   try {
     return new Transport({
-      cacert: flags.cacert,
-      cert: flags.cert,
-      key: flags.key,
+      ...flags,
       insecureTransport: switchOf("--insecure-transport", flags.insecureTransport ?? "true"),
       insecureSkipTlsVerify: switchOf("--insecure-skip-tls-verify", flags.insecureSkipTlsVerify ?? "false"),
     });

@@ -56,9 +56,9 @@ export function addMirrorVerb(program: CtlCommand): void {
     .option("--dest-password <password>", "password of the user at the destination")
     .withSession(async (source, destination: string, flags: MirrorFlags) => {
       const tls = {
-        ...given("cacert", flags.destCacert),
-        ...given("cert", flags.destCert),
-        ...given("key", flags.destKey),
+        cacert: flags.destCacert,
+        cert: flags.destCert,
+        key: flags.destKey,
         insecureTransport: String(switchOf("--dest-insecure-transport", flags.destInsecureTransport)),
       };
       const target = new Session(
@@ -66,8 +66,8 @@ export function addMirrorVerb(program: CtlCommand): void {
           endpoints: [destination],
           writeOut: "simple",
           commandTimeout: source.flags.commandTimeout,
-          ...given("user", flags.destUser),
-          ...given("password", flags.destPassword),
+          user: flags.destUser,
+          password: flags.destPassword,
         },
         newTransport(tls),
       );
@@ -81,9 +81,6 @@ export function addMirrorVerb(program: CtlCommand): void {
       }
     });
 }
-
-const given = <Name extends string>(name: Name, value: string | undefined): { readonly [name in Name]?: string } =>
-  value === undefined ? {} : ({ [name]: value } as { readonly [name in Name]: string });
 
 type Operation = MessageInitShape<typeof RequestOpSchema>;
 

@@ -24,6 +24,7 @@ import { unreachable } from "../../../core/index.ts";
 import { Auth, Cluster, KV } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type BytesResult, type CallSettings, EtcdClient } from "../../client/client.ts";
 import { type Transport, TransportError } from "../../client/transport.ts";
+import type { TransportFlags } from "../../client/transport-flags.ts";
 import { badArguments, CtlError, ctlExit } from "../failure.ts";
 import { plain } from "../raw-text.ts";
 import { readPassword } from "./input.ts";
@@ -33,7 +34,7 @@ export const formats = ["simple", "fields", "json", "protobuf", "table"] as cons
 export type Format = (typeof formats)[number];
 
 /** The global flags as commander parses them. */
-export interface GlobalFlags {
+export interface GlobalFlags extends Pick<TransportFlags, "cacert" | "cert" | "key"> {
   readonly endpoints: readonly string[];
   readonly writeOut: Format;
   readonly hex?: boolean;
@@ -45,12 +46,9 @@ export interface GlobalFlags {
   readonly maxRequestBytes?: number;
   readonly maxRecvBytes?: number;
   readonly debug?: boolean;
-  readonly user?: string;
-  readonly password?: string;
+  readonly user?: string | undefined;
+  readonly password?: string | undefined;
   readonly authJwtToken?: string;
-  readonly cacert?: string;
-  readonly cert?: string;
-  readonly key?: string;
   readonly insecureTransport?: string;
   readonly insecureSkipTlsVerify?: string;
 }
@@ -138,7 +136,7 @@ export class Session {
   ): Promise<ClientDuplexStream<Buffer, Buffer>> {
     const token = await this.#tokenAt("");
     const client = await this.#reachable();
-    const stream = client.open(pathOf(method), { ...settings, ...credentialOf(token) });
+    const stream = client.open(pathOf(method), { ...settings, token });
     this.#streams.push(stream);
     return stream;
   }
@@ -150,11 +148,7 @@ export class Session {
   ): Promise<ClientReadableStream<Buffer>> {
     const token = await this.#tokenAt("");
     const client = await this.#reachable();
-    const stream = client.serverStream(
-      pathOf(method),
-      toBinary(method.input, create(method.input, init)),
-      credentialOf(token),
-    );
+    const stream = client.serverStream(pathOf(method), toBinary(method.input, create(method.input, init)), { token });
     this.#streams.push(stream);
     return stream;
   }
@@ -185,7 +179,7 @@ export class Session {
       this.#loadClients.push(client);
       return async (key, value) => {
         const request = toBinary(KV.method.put.input, create(KV.method.put.input, { key, value }));
-        const settings = { timeoutMs: this.flags.commandTimeout, ...credentialOf(token) };
+        const settings = { timeoutMs: this.flags.commandTimeout, token };
         const result = await client.callBytes(pathOf(KV.method.put), request, settings).result;
         return result.type === "bytes" ? undefined : failureText(result);
       };
@@ -276,7 +270,7 @@ export class Session {
     if (bytes.length > (bytesMax ?? standardRequestBytesMax)) {
       throw new CtlError(`the request is larger than max (${bytes.length} vs. ${bytesMax}); give --max-request-bytes`);
     }
-    const settings = { ...(timeoutMs === Number.POSITIVE_INFINITY ? {} : { timeoutMs }), ...credentialOf(token) };
+    const settings = { ...(timeoutMs === Number.POSITIVE_INFINITY ? {} : { timeoutMs }), token };
     const beganMs = performance.now();
     const client = this.#client(endpoint);
     const call = client.callBytes(pathOf(method), bytes, settings);
@@ -357,13 +351,12 @@ export class Session {
 
   #newClient(endpoint: string): EtcdClient {
     const { target, credentials } = this.#reach(endpoint);
-    const { keepaliveTime, keepaliveTimeout, maxRecvBytes } = this.flags;
     return new EtcdClient({
       endpoint: target,
       credentials,
-      ...(keepaliveTime === undefined ? {} : { keepaliveMs: keepaliveTime }),
-      ...(keepaliveTimeout === undefined ? {} : { keepaliveTimeoutMs: keepaliveTimeout }),
-      ...(maxRecvBytes === undefined || maxRecvBytes === 0 ? {} : { answerBytesMax: maxRecvBytes }),
+      keepaliveMs: this.flags.keepaliveTime,
+      keepaliveTimeoutMs: this.flags.keepaliveTimeout,
+      answerBytesMax: this.flags.maxRecvBytes || undefined,
     });
   }
 
@@ -387,8 +380,6 @@ function answered<Method extends Unary>(method: Method, result: BytesResult): An
 const isServed = (result: BytesResult): boolean =>
   result.type === "bytes" ||
   (result.type === "status" && result.code !== "UNAVAILABLE" && result.text.startsWith("etcdserver: "));
-
-const credentialOf = (token: string | undefined): Pick<CallSettings, "token"> => (token === undefined ? {} : { token });
 
 /** @throws CtlError for a name or password that is not UTF-8. The encoder would replace its invalid bytes. */
 function checkTexts(value: unknown): void {

@@ -36,7 +36,7 @@ export interface CallMetadata {
   /** Fail immediately if the member knows no leader. */
   readonly requireLeader?: boolean;
   /** The token that Authenticate returned. */
-  readonly token?: string;
+  readonly token?: string | undefined;
 }
 
 export interface WatchHandlers {
