@@ -74,13 +74,7 @@ export class Transport {
   /** @throws TransportError when the text is not an endpoint */
   reach(endpoint: string): Reached {
     const unix = /^unixs?:(?:\/\/)?(.+)$/s.exec(endpoint)?.[1];
-    if (unix !== undefined) {
-      return {
-        target: `unix:${unix}`,
-        credentials: this.isSecure(endpoint) ? this.#secure : credentials.createInsecure(),
-      };
-    }
-    const target = addressOfEndpoint(endpoint);
+    const target = unix === undefined ? addressOfEndpoint(endpoint) : `unix:${unix}`;
     if (target === undefined) {
       throw new TransportError(
         `${this.#prefix}endpoints: "${endpoint}" is not an endpoint; use host:port, http://host:port, https://host:port, unix://path or unixs://path`,
