@@ -22,7 +22,7 @@ import type { CtlCommand } from "./command.ts";
 import { readInput } from "./input.ts";
 import { countFrom, leaseIdFrom, type RangeFlags, rangeOf } from "./operands.ts";
 import { bytesLine, fieldLine, goJson, goQuote, headerFields, keyValueFields, keyValueLines, print } from "./print.ts";
-import type { Answered, GlobalFlags, Session } from "./session.ts";
+import type { Answered, Session } from "./session.ts";
 
 const sortTargets: { readonly [name: string]: SortTarget } = {
   KEY: SortTarget.KEY,
@@ -115,11 +115,10 @@ export function addKeyVerbs(program: CtlCommand): void {
         ? streamedRange(session, request)
         : session.call(KV.method.range, request));
       const { message } = answer;
+      const shown = decoder && writeOut === "simple" ? { ...message, kvs: message.kvs.map(decoder.withYaml) } : message;
       print(session, answer, {
-        simple: () =>
-          rangeLines(decoder ? { ...message, kvs: message.kvs.map(decoder.withYaml) } : message, flags, hex),
+        ...rangeTexts(shown, hex, flags.printValueOnly),
         json: () => goJson(answer.schema, message, decoder?.jsonFields),
-        fields: () => rangeFields(message),
       });
     },
   );
@@ -136,10 +135,7 @@ export function addKeyVerbs(program: CtlCommand): void {
     const bytes =
       flags.ignoreValue === true ? Buffer.alloc(0) : value === undefined ? await readValue() : bytesOf(value);
     const answer = await session.call(KV.method.put, putRequest(key, bytes, flags));
-    print(session, answer, {
-      simple: () => putLines(answer.message, session.flags),
-      fields: () => putFields(answer.message),
-    });
+    print(session, answer, putTexts(answer.message, session.flags.hex));
   });
 
   const del = program
@@ -152,10 +148,7 @@ export function addKeyVerbs(program: CtlCommand): void {
     const request = deleteRequest(key, rangeEnd, flags);
     await warnOfRange(key, rangeEnd, flags);
     const answer = await session.call(KV.method.deleteRange, request);
-    print(session, answer, {
-      simple: () => deleteLines(answer.message, session.flags),
-      fields: () => deleteFields(answer.message),
-    });
+    print(session, answer, deleteTexts(answer.message, session.flags.hex));
   });
 
   program
@@ -264,30 +257,32 @@ export const deleteRequest = (
 
 // ---- answers ---------------------------------------------------------------------------------------------------
 
-export function rangeLines(
-  { kvs }: RangeResponse,
-  flags: Pick<GetFlags, "printValueOnly">,
-  hex: boolean | undefined,
-): Buffer {
-  return Buffer.concat(
-    kvs.map((each) => (flags.printValueOnly === true ? bytesLine(each.value, hex) : keyValueLines(each, hex))),
-  );
+/** The texts of an answer, alone or inside a transaction. */
+export interface KeyTexts {
+  readonly simple: () => Buffer;
+  readonly fields: () => string;
 }
 
-export const rangeFields = ({ header, kvs, more, count }: RangeResponse): string =>
-  headerFields(header) +
-  kvs.map((each) => keyValueFields(each)).join("") +
-  fieldLine("More", more) +
-  fieldLine("Count", count);
+export const rangeTexts = (
+  { header, kvs, more, count }: RangeResponse,
+  hex?: boolean,
+  valueOnly = false,
+): KeyTexts => ({
+  simple: () => Buffer.concat(kvs.map((each) => (valueOnly ? bytesLine(each.value, hex) : keyValueLines(each, hex)))),
+  fields: () =>
+    headerFields(header) +
+    kvs.map((each) => keyValueFields(each)).join("") +
+    fieldLine("More", more) +
+    fieldLine("Count", count),
+});
 
-export const putLines = ({ prevKv }: PutResponse, { hex }: Pick<GlobalFlags, "hex">): Buffer =>
-  Buffer.concat([Buffer.from("OK\n"), ...(prevKv === undefined ? [] : [keyValueLines(prevKv, hex)])]);
+export const putTexts = ({ header, prevKv }: PutResponse, hex?: boolean): KeyTexts => ({
+  simple: () => Buffer.concat([Buffer.from("OK\n"), ...(prevKv === undefined ? [] : [keyValueLines(prevKv, hex)])]),
+  fields: () => headerFields(header) + (prevKv === undefined ? "" : keyValueFields(prevKv, "Prev")),
+});
 
-export const putFields = ({ header, prevKv }: PutResponse): string =>
-  headerFields(header) + (prevKv === undefined ? "" : keyValueFields(prevKv, "Prev"));
-
-export const deleteLines = ({ deleted, prevKvs }: DeleteRangeResponse, { hex }: Pick<GlobalFlags, "hex">): Buffer =>
-  Buffer.concat([Buffer.from(`${deleted}\n`), ...prevKvs.map((each) => keyValueLines(each, hex))]);
-
-export const deleteFields = ({ header, deleted, prevKvs }: DeleteRangeResponse): string =>
-  headerFields(header) + fieldLine("Deleted", deleted) + prevKvs.map((each) => keyValueFields(each, "Prev")).join("");
+export const deleteTexts = ({ header, deleted, prevKvs }: DeleteRangeResponse, hex?: boolean): KeyTexts => ({
+  simple: () => Buffer.concat([Buffer.from(`${deleted}\n`), ...prevKvs.map((each) => keyValueLines(each, hex))]),
+  fields: () =>
+    headerFields(header) + fieldLine("Deleted", deleted) + prevKvs.map((each) => keyValueFields(each, "Prev")).join(""),
+});

@@ -21,18 +21,16 @@ import { bytesOf } from "../raw-text.ts";
 import type { CtlCommand } from "./command.ts";
 import { InputLines } from "./input.ts";
 import {
-  deleteFields,
-  deleteLines,
   deleteRequest,
+  deleteTexts,
   delOptions,
   getOptions,
-  putFields,
-  putLines,
+  type KeyTexts,
   putOptions,
   putRequest,
-  rangeFields,
-  rangeLines,
+  putTexts,
   rangeRequest,
+  rangeTexts,
   warnOfRange,
 } from "./keys.ts";
 import { leaseIdFrom, unescaped, wordsOf } from "./operands.ts";
@@ -58,10 +56,7 @@ export function addTxnVerb(program: CtlCommand): void {
         prompt("failure requests (get, put, del):");
         const failure = await partOf(lines, operationOf);
         const answer = await session.call(KV.method.txn, { compare, success, failure });
-        print(session, answer, {
-          simple: () => simple(answer.message, session.flags.hex),
-          fields: () => fields(answer.message),
-        });
+        print(session, answer, txnTexts(answer.message, session.flags.hex));
       } finally {
         await lines.close();
       }
@@ -171,46 +166,28 @@ function parsed<Flags>(
 
 // ---- what is printed -------------------------------------------------------------------------------------------
 
-function simple({ succeeded, responses }: TxnResponse, hex: boolean | undefined): Buffer {
-  return Buffer.concat([
-    Buffer.from(succeeded ? "SUCCESS\n" : "FAILURE\n"),
-    ...responses.flatMap((response) => [Buffer.from("\n"), simpleOf(response, hex)]),
-  ]);
+function txnTexts({ header, succeeded, responses }: TxnResponse, hex: boolean | undefined): KeyTexts {
+  const inner = responses.map((response) => textsOf(response, hex));
+  const outcome = Buffer.from(succeeded ? "SUCCESS\n" : "FAILURE\n");
+  return {
+    simple: () => Buffer.concat([outcome, ...inner.flatMap((each) => [Buffer.from("\n"), each.simple()])]),
+    fields: () =>
+      headerFields(header) + fieldLine("Succeeded", succeeded) + inner.map((each) => each.fields()).join(""),
+  };
 }
 
-function simpleOf({ response }: ResponseOp, hex: boolean | undefined): Buffer {
+function textsOf({ response }: ResponseOp, hex: boolean | undefined): KeyTexts {
   switch (response.case) {
     case "responseRange":
-      return rangeLines(response.value, {}, hex);
+      return rangeTexts(response.value, hex);
     case "responsePut":
-      return putLines(response.value, { hex: hex === true });
+      return putTexts(response.value, hex);
     case "responseDeleteRange":
-      return deleteLines(response.value, { hex: hex === true });
+      return deleteTexts(response.value, hex);
     case "responseTxn":
-      return simple(response.value, hex);
+      return txnTexts(response.value, hex);
     case undefined:
-      return Buffer.alloc(0);
-    default:
-      return unreachable(response);
-  }
-}
-
-function fields({ header, succeeded, responses }: TxnResponse): string {
-  return headerFields(header) + fieldLine("Succeeded", succeeded) + responses.map(fieldsOf).join("");
-}
-
-function fieldsOf({ response }: ResponseOp): string {
-  switch (response.case) {
-    case "responseRange":
-      return rangeFields(response.value);
-    case "responsePut":
-      return putFields(response.value);
-    case "responseDeleteRange":
-      return deleteFields(response.value);
-    case "responseTxn":
-      return fields(response.value);
-    case undefined:
-      return "";
+      return { simple: () => Buffer.alloc(0), fields: () => "" };
     default:
       return unreachable(response);
   }

@@ -22,7 +22,6 @@ import type { CtlCommand } from "./command.ts";
 import { InputLines } from "./input.ts";
 import { countFrom, type RangeFlags, rangeOf, wordsOf } from "./operands.ts";
 import {
-  bytesLine,
   fieldLine,
   goJson,
   goQuote,
@@ -202,7 +201,7 @@ function eventLines(event: Event, hex: boolean | undefined, decoder: Decoder | u
   return Buffer.concat([
     Buffer.from(`${typeOf(event)}\n`),
     ...(prevKv === undefined ? [] : [keyValueLines(prevKv, hex)]),
-    ...(kv === undefined ? [] : [bytesLine(kv.key, hex), bytesLine(kv.value, hex)]),
+    ...(kv === undefined ? [] : [keyValueLines(kv, hex)]),
   ]);
 }
 
