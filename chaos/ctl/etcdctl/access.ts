@@ -56,17 +56,19 @@ async function ensureRootRole(session: Session): Promise<void> {
 
 // ---- users -----------------------------------------------------------------------------------------------------
 
+const interactiveOption = [
+  "--interactive [boolean]",
+  "ask for the password at the terminal; false: read it from standard input",
+  "true",
+] as const;
+
 export function addUserVerbs(program: CtlCommand): void {
   const user = program.command("user").description("manage users");
   user
     .command("add")
     .description("add a user")
     .argument("<user>", "user name, or name:password")
-    .option(
-      "--interactive [boolean]",
-      "ask for the password at the terminal; false: read it from standard input",
-      "true",
-    )
+    .option(...interactiveOption)
     .option("--new-user-password <password>", "password of the new user")
     .option("--no-password", "create a user without a password, who authenticates by certificate")
     .withSession(
@@ -127,11 +129,7 @@ export function addUserVerbs(program: CtlCommand): void {
     .command("passwd")
     .description("change the password of a user")
     .argument("<user>")
-    .option(
-      "--interactive [boolean]",
-      "ask for the password at the terminal; false: read it from standard input",
-      "true",
-    )
+    .option(...interactiveOption)
     .withSession(async (session, name: string, { interactive }: { readonly interactive: string }) => {
       const answer = await session.call(Auth.method.userChangePassword, {
         name,

@@ -2,8 +2,9 @@
  * The commands lock and elect. Each holds its place in the queue with a lease of its own, which it keeps alive. The
  * server's Lock and Election services decide the order. A signal releases the place.
  */
+
 import { spawn } from "node:child_process";
-import { fromBinary } from "@bufbuild/protobuf";
+import { fromBinary, type MessageInitShape, type MessageShape } from "@bufbuild/protobuf";
 import type { ServiceError } from "@grpc/grpc-js";
 import { Lease } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { Election, LeaderResponseSchema } from "../../../core/wire/gen/v3electionpb/election_pb.ts";
@@ -14,7 +15,7 @@ import type { CtlCommand } from "./command.ts";
 import { keepAlive } from "./leases.ts";
 import { countFrom } from "./operands.ts";
 import { bytesLine, keyValueLines, write } from "./print.ts";
-import { type Session, streamErrorText } from "./session.ts";
+import { type Session, streamErrorText, type Unary } from "./session.ts";
 
 /** Waiting for a lock or an election has no time limit. */
 const patienceMs = Number.POSITIVE_INFINITY;
@@ -32,21 +33,13 @@ export function addLockVerbs(program: CtlCommand, afterDashes: readonly string[]
       const command = [...typed, ...(afterDashes ?? [])];
       const lease = await holdLease(session, countFrom("TTL", ttl), "session expired");
       try {
-        const asked = session.callAt(
-          first(session),
-          Lock.method.lock,
-          { name: bytesOf(name), lease: lease.id },
-          patienceMs,
-        );
-        const granted = await lease.during(asked);
-        if (granted === undefined) throw new CtlError("context canceled");
-        const { key, header } = granted.message;
+        const { key, header } = await lease.awaitTurn(Lock.method.lock, { name: bytesOf(name), lease: lease.id });
         if (command.length === 0) {
           write(Buffer.concat([bytesLine(key, session.flags.hex), Buffer.from("\n")]));
           await lease.until;
           return undefined;
         }
-        return await lease.during(runHolding(command, { key, revision: header?.revision ?? 0n }));
+        return await Promise.race([runHolding(command, { key, revision: header?.revision ?? 0n }), lease.until]);
       } finally {
         await lease.giveUp();
       }
@@ -68,15 +61,8 @@ export function addLockVerbs(program: CtlCommand, afterDashes: readonly string[]
         const lease = await holdLease(session, BigInt(electionTtlSeconds), "elect: session expired");
         try {
           const value = bytesOf(proposal);
-          const asked = session.callAt(
-            first(session),
-            Election.method.campaign,
-            { name: bytesOf(name), lease: lease.id, value },
-            patienceMs,
-          );
-          const elected = await lease.during(asked);
-          if (elected === undefined) throw new CtlError("context canceled");
-          const { leader } = elected.message;
+          const candidate = { name: bytesOf(name), lease: lease.id, value };
+          const { leader } = await lease.awaitTurn(Election.method.campaign, candidate);
           if (leader === undefined) return;
           write(Buffer.concat([bytesLine(leader.key, session.flags.hex), bytesLine(value, session.flags.hex)]));
           await lease.until;
@@ -88,16 +74,14 @@ export function addLockVerbs(program: CtlCommand, afterDashes: readonly string[]
     );
 }
 
-const first = (session: Session): string => session.endpoints[0] ?? "";
-
 // ---- a lease of one's own --------------------------------------------------------------------------------------
 
 interface HeldLease {
   readonly id: bigint;
   /** Resolves on SIGINT or SIGTERM; rejects when the lease is lost. */
   readonly until: Promise<undefined>;
-  /** The result of `work`; undefined if a signal came first. */
-  during<Result>(work: Promise<Result>): Promise<Result | undefined>;
+  /** Makes the call that waits in the queue. @throws CtlError if a signal comes first */
+  awaitTurn<Of extends Unary>(method: Of, init: MessageInitShape<Of["input"]>): Promise<MessageShape<Of["output"]>>;
   giveUp(): Promise<void>;
 }
 
@@ -118,7 +102,11 @@ async function holdLease(session: Session, TTL: bigint, lostText: string): Promi
   return {
     id,
     until,
-    during: (work) => Promise.race([work, until]),
+    async awaitTurn(method, init) {
+      const granted = await Promise.race([session.callAt(session.endpoints[0] ?? "", method, init, patienceMs), until]);
+      if (granted === undefined) throw new CtlError("context canceled");
+      return granted.message;
+    },
     async giveUp() {
       stop.abort();
       await session.call(Lease.method.leaseRevoke, { ID: id }).catch((error: unknown) => {

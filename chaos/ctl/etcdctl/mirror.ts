@@ -25,7 +25,8 @@ import { Session, streamErrorText } from "./session.ts";
 interface MirrorFlags {
   readonly prefix: string;
   readonly rev: string;
-  readonly destPrefix: string;
+  /** commander sets an option to `false` for its "--no-" flag. */
+  readonly destPrefix: string | false;
   readonly maxTxnOps: string;
   readonly destCacert?: string;
   readonly destCert?: string;
@@ -98,14 +99,7 @@ class Mirror {
     this.#source = source;
     this.#target = target;
     this.#prefix = bytesOf(flags.prefix);
-    // commander sets an option to `false` for its "--no-" flag.
-    const dropsPrefix = (flags.destPrefix as unknown) === false;
-    this.#targetPrefix =
-      dropsPrefix || flags.destPrefix === ""
-        ? dropsPrefix
-          ? Buffer.alloc(0)
-          : this.#prefix
-        : bytesOf(flags.destPrefix);
+    this.#targetPrefix = bytesOf(flags.destPrefix === false ? "" : flags.destPrefix || flags.prefix);
     this.#operationsMax = Math.max(1, Number(countFrom("number of operations", flags.maxTxnOps)));
     this.#startRevision = countFrom("revision", flags.rev);
   }

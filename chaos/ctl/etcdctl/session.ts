@@ -77,7 +77,7 @@ interface CallOptions {
   readonly mayWait?: boolean;
 }
 
-type Unary = DescMethod & { readonly methodKind: "unary" };
+export type Unary = DescMethod & { readonly methodKind: "unary" };
 
 export class Session {
   readonly flags: GlobalFlags;

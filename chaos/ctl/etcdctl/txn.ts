@@ -122,11 +122,11 @@ async function operationOf(line: string): Promise<OperationInit> {
   const [verb = "", ...words] = wordsOf(line);
   switch (verb) {
     case "get": {
-      const { operands, flags } = parsed<Parameters<typeof rangeRequest>[2]>(line, getOptions, words, [1, 2]);
+      const { operands, flags } = parsed<Parameters<typeof rangeRequest>[2]>(line, getOptions, words);
       return { request: { case: "requestRange", value: rangeRequest(operands[0] ?? "", operands[1], flags) } };
     }
     case "put": {
-      const { operands, flags } = parsed<Parameters<typeof putRequest>[2]>(line, putOptions, words, [1, 2]);
+      const { operands, flags } = parsed<Parameters<typeof putRequest>[2]>(line, putOptions, words);
       if (operands.length < 2 && flags.ignoreValue !== true) {
         throw invalid(`invalid txn request: ${line}; put needs a value, "" for an empty one`);
       }
@@ -134,7 +134,7 @@ async function operationOf(line: string): Promise<OperationInit> {
       return { request: { case: "requestPut", value: putRequest(operands[0] ?? "", value, flags) } };
     }
     case "del": {
-      const { operands, flags } = parsed<Parameters<typeof deleteRequest>[2]>(line, delOptions, words, [1, 2]);
+      const { operands, flags } = parsed<Parameters<typeof deleteRequest>[2]>(line, delOptions, words);
       await warnOfRange(operands[0] ?? "", operands[1], flags);
       return { request: { case: "requestDeleteRange", value: deleteRequest(operands[0] ?? "", operands[1], flags) } };
     }
@@ -147,7 +147,6 @@ function parsed<Flags>(
   line: string,
   options: readonly Option[],
   words: readonly string[],
-  [fewest, most]: readonly [number, number],
 ): { readonly operands: readonly string[]; readonly flags: Flags } {
   const command = new Command("operation")
     .exitOverride()
@@ -160,7 +159,7 @@ function parsed<Flags>(
     throw invalid(`invalid txn request: ${line}; ${messageOf(error)}`);
   }
   const operands = command.args;
-  if (operands.length < fewest || operands.length > most) throw invalid(`invalid txn request: ${line}`);
+  if (operands.length < 1 || operands.length > 2) throw invalid(`invalid txn request: ${line}`);
   return { operands, flags: command.opts() as Flags };
 }
 
