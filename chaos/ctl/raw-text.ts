@@ -3,6 +3,7 @@
  * bytes, so that different keys would become the same one. A raw text keeps an invalid byte 0xNN as the lone surrogate
  * U+DCNN, which valid UTF-8 never contains.
  */
+import { isUtf8 } from "node:buffer";
 import { readFileSync } from "node:fs";
 import { badArguments } from "./failure.ts";
 
@@ -62,29 +63,17 @@ export function originalArguments(argv: readonly string[], commandLine = ownComm
 
 /** The arguments of this process as bytes; empty where Linux's /proc is not available. */
 function ownCommandLine(): readonly Buffer[] {
-  let all: Buffer;
   try {
-    all = readFileSync("/proc/self/cmdline");
+    const words = readFileSync("/proc/self/cmdline", "latin1").replace(/\0$/, "").split("\0");
+    return words.map((word) => Buffer.from(word, "latin1"));
   } catch {
     return [];
   }
-  const words: Buffer[] = [];
-  for (let start = 0; start < all.length; ) {
-    const end = all.indexOf(0, start);
-    words.push(all.subarray(start, end < 0 ? all.length : end));
-    start = end < 0 ? all.length : end + 1;
-  }
-  return words;
 }
 
 /** Length of the UTF-8 character at this position; 0 if there is none. */
 export function characterBytes(buffer: Buffer, at: number): number {
   const first = buffer[at] ?? 0;
   const length = first < 0x80 ? 1 : first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : first >= 0xc2 ? 2 : 0;
-  if (length === 0 || at + length > buffer.length) return 0;
-  const text = buffer.toString("utf8", at, at + length);
-  // U+FFFD itself is a valid character of three bytes.
-  return text.includes("\ufffd") && !(length === 3 && text === "\ufffd" && buffer.readUIntBE(at, 3) === 0xefbfbd)
-    ? 0
-    : length;
+  return isUtf8(buffer.subarray(at, at + length)) ? length : 0;
 }
