@@ -77,3 +77,16 @@ export function characterBytes(buffer: Buffer, at: number): number {
   const length = first < 0x80 ? 1 : first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : first >= 0xc2 ? 2 : 0;
   return isUtf8(buffer.subarray(at, at + length)) ? length : 0;
 }
+
+/** The characters that Go writes as a backslash and one more character. */
+export const shortEscapes: { readonly [char: string]: string } = {
+  "\x07": "\\a",
+  "\b": "\\b",
+  "\f": "\\f",
+  "\n": "\\n",
+  "\r": "\\r",
+  "\t": "\\t",
+  "\v": "\\v",
+  '"': '\\"',
+  "\\": "\\\\",
+};

@@ -3,7 +3,7 @@
  */
 
 import { badArguments, CtlError, ctlExit } from "../failure.ts";
-import { bytesOf, rawText } from "../raw-text.ts";
+import { bytesOf, rawText, shortEscapes } from "../raw-text.ts";
 
 export interface RangeFlags {
   readonly prefix?: boolean;
@@ -73,17 +73,7 @@ export function wordsOf(line: string): string[] {
   });
 }
 
-const shortEscapes: { readonly [letter: string]: string } = {
-  n: "\n",
-  t: "\t",
-  r: "\r",
-  a: "\x07",
-  b: "\b",
-  f: "\f",
-  v: "\v",
-  "\\": "\\",
-  '"': '"',
-};
+const byEscape = new Map(Object.entries(shortEscapes).map(([character, written]) => [written, character]));
 
 /**
  * Decodes the text between Go's double quotes. `\xff` and `\377` are bytes, not characters.
@@ -99,7 +89,7 @@ export function unescaped(text: string): string {
     if (plain !== undefined) pieces.push(bytesOf(plain));
     else if (hex !== undefined) pieces.push(Buffer.from([Number.parseInt(hex, 16)]));
     else if (octal !== undefined) pieces.push(Buffer.from([Number.parseInt(octal, 8)]));
-    else if (letter !== undefined) pieces.push(Buffer.from(shortEscapes[letter] ?? unknownEscape(letter)));
+    else if (letter !== undefined) pieces.push(Buffer.from(byEscape.get(`\\${letter}`) ?? unknownEscape(letter)));
     else pieces.push(Buffer.from(characterOf(short ?? long ?? "")));
   }
   return rawText(Buffer.concat(pieces));

@@ -8,7 +8,7 @@ import { unreachable } from "../../../core/index.ts";
 import type { ResponseHeader } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import type { KeyValue } from "../../../core/wire/gen/mvccpb/kv_pb.ts";
 import { CtlError, ctlExit } from "../failure.ts";
-import { bytesOf, characterBytes } from "../raw-text.ts";
+import { bytesOf, characterBytes, shortEscapes } from "../raw-text.ts";
 import type { Answered, Format, Session } from "./session.ts";
 
 /** Prints the text for the requested format. @throws CtlError if there is none */
@@ -130,18 +130,6 @@ export const keyValueFields = (keyValue: KeyValue, prefix = ""): string =>
   fieldLine(`${prefix}Version`, keyValue.version) +
   fieldLine(`${prefix}Value`, goQuote(keyValue.value)) +
   fieldLine(`${prefix}Lease`, keyValue.lease);
-
-const shortEscapes: { readonly [char: string]: string } = {
-  "\x07": "\\a",
-  "\b": "\\b",
-  "\f": "\\f",
-  "\n": "\\n",
-  "\r": "\\r",
-  "\t": "\\t",
-  "\v": "\\v",
-  '"': '\\"',
-  "\\": "\\\\",
-};
 
 /** Formats bytes like Go's %q: printable text unchanged, all other bytes escaped. */
 export function goQuote(bytes: Uint8Array): string {
