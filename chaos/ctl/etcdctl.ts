@@ -2,10 +2,10 @@
  * `faultline etcdctl`: the command-line client of etcd 3.7 with the same commands, flags, environment variables, texts
  * and exit codes. This file parses the global flags and selects the command; the commands are in `etcdctl/`.
  */
-import { etcdVersion } from "../member/version.ts";
+
 import { addCompletionVerb } from "./completion.ts";
 import { addAuthVerbs, addRoleVerbs, addUserVerbs } from "./etcdctl/access.ts";
-import { runTool } from "./etcdctl/arguments.ts";
+import { addVersionVerb, runTool } from "./etcdctl/arguments.ts";
 import { addCheckVerbs } from "./etcdctl/checks.ts";
 import { CtlCommand } from "./etcdctl/command.ts";
 import { addEndpointVerbs, addMaintenanceVerbs, addSnapshotVerb } from "./etcdctl/endpoints.ts";
@@ -72,17 +72,9 @@ const commandGroups: readonly ((program: CtlCommand, afterDashes: readonly strin
   addAuthVerbs,
   addUserVerbs,
   addRoleVerbs,
-  addVersion,
+  (program) => addVersionVerb(program, "etcdctl"),
   (program) => addCompletionVerb(program, "etcdctl"),
 ];
-
-function addVersion(program: CtlCommand): void {
-  const [major, minor] = etcdVersion.split(".");
-  program
-    .command("version")
-    .description("print the versions of etcdctl and of the API")
-    .action(() => void process.stdout.write(`etcdctl version: ${etcdVersion}\nAPI version: ${major}.${minor}\n`));
-}
 
 /**
  * Only `watch` and `lock` run the words after a bare "--" as a command. For other commands it marks the end of the

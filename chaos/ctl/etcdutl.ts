@@ -23,9 +23,8 @@ import { stagingNames } from "../member/bootstrap/unfinished-directory.ts";
 import { readFlags } from "../member/flags/flags.ts";
 import { openLog } from "../member/log/log.ts";
 import { BackendError } from "../member/start-error.ts";
-import { etcdVersion } from "../member/version.ts";
 import { addCompletionVerb } from "./completion.ts";
-import { runTool } from "./etcdctl/arguments.ts";
+import { addVersionVerb, runTool } from "./etcdctl/arguments.ts";
 import { timeMs } from "./etcdctl/global-flags.ts";
 import { printAs, tableText } from "./etcdctl/print.ts";
 import { CtlError, ctlExit } from "./failure.ts";
@@ -92,13 +91,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .action(({ dataDir, targetVersion }: { readonly dataDir: string; readonly targetVersion: string }) =>
       migrate(dataDir, targetVersion),
     );
-  program
-    .command("version")
-    .description("print the versions of etcdutl and of the API")
-    .action(() => {
-      const [major, minor] = etcdVersion.split(".");
-      process.stdout.write(`etcdutl version: ${etcdVersion}\nAPI version: ${major}.${minor}\n`);
-    });
+  addVersionVerb(program, "etcdutl");
   addInspectVerbs(program);
   addCompletionVerb(program, "etcdutl");
   return runTool(program, argv, () => 0).catch(reportExpected);

@@ -3,7 +3,9 @@
  * flags can have a value. It also translates commander's errors into etcdctl's texts and exit codes. etcdutl uses it
  * too.
  */
+
 import { type Command, CommanderError, type Option } from "commander";
+import { etcdVersion } from "../../member/version.ts";
 import { CtlError, ctlExit } from "../failure.ts";
 
 export interface NormalizedArguments {
@@ -192,4 +194,12 @@ export async function runTool(
 function captureOutput(command: Command, hold: (text: string) => void): void {
   command.configureOutput({ writeOut: hold, writeErr: hold });
   for (const each of command.commands) captureOutput(each, hold);
+}
+
+export function addVersionVerb(program: Command, tool: string): void {
+  const [major, minor] = etcdVersion.split(".");
+  program
+    .command("version")
+    .description(`print the versions of ${tool} and of the API`)
+    .action(() => void process.stdout.write(`${tool} version: ${etcdVersion}\nAPI version: ${major}.${minor}\n`));
 }
