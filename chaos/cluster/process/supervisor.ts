@@ -55,17 +55,13 @@ export interface SupervisorOptions {
 export class Supervisor {
   readonly #runs = new Map<string, ProcessRun>();
   readonly #lastEnds = new Map<string, ProcessEnd>();
-  readonly #onEnd: (end: ProcessEnd) => void;
-  readonly #onStart: SupervisorOptions["onStart"];
-  readonly #gracefulMs: number;
+  readonly #options: SupervisorOptions;
   #closed = false;
   readonly #directories: string[] = [];
   readonly #guard = new ExitGuard();
 
   constructor(options: SupervisorOptions = {}) {
-    this.#onEnd = options.onEnd ?? (() => {});
-    this.#onStart = options.onStart;
-    this.#gracefulMs = options.gracefulMs ?? 5_000;
+    this.#options = options;
   }
 
   /** Creates a directory that is deleted after the processes have ended. */
@@ -128,7 +124,7 @@ export class Supervisor {
     }
     this.#runs.set(start.name, { commands, ended: this.#awaitEnd(start, commands), paused: false });
     this.#updateGuard();
-    this.#onStart?.(start.name);
+    this.#options.onStart?.(start.name);
   }
 
   async #awaitEnd({ name, onGone }: ProcessStart, commands: readonly RunningCommand[]): Promise<ProcessEnd> {
@@ -138,7 +134,7 @@ export class Supervisor {
     this.#runs.delete(name);
     this.#lastEnds.set(name, end);
     this.#updateGuard();
-    this.#onEnd(end);
+    this.#options.onEnd?.(end);
     return end;
   }
 
@@ -165,7 +161,7 @@ export class Supervisor {
   }
 
   /** Sends SIGTERM, and SIGKILL if the process does not end in time. Waits for its end. Returns false after SIGKILL. */
-  async stop(name: string, withinMs = this.#gracefulMs): Promise<boolean> {
+  async stop(name: string, withinMs = this.#options.gracefulMs ?? 5_000): Promise<boolean> {
     const run = this.#runs.get(name);
     if (run === undefined) return true;
     this.expectEnd(name);

@@ -174,7 +174,7 @@ function chooseSearch(choice: Choice, ms: number): StagesOf {
   const memberFlags = (flags.memberFlag ?? []).map((flag) => `--member-flag=${flag}`);
   return (options, planner) => {
     const seed = "seed" in seeds ? seeds.seed : seeds.from;
-    const source = planSourceOf({ ...choice, searched: searchedOf(choice.target), planner, seed }, options);
+    const nextPlan = planSourceOf({ ...choice, searched: searchedOf(choice.target), planner, seed }, options);
     const load = new SearchLoad();
     const repeatOf = (plan: Plan): string => {
       const file = files.find(({ scenario }) => scenario.name === plan.scenario);
@@ -183,7 +183,7 @@ function chooseSearch(choice: Choice, ms: number): StagesOf {
     };
     const extent = { budget: { ms, runs: Infinity }, keepsGoing: flags.keepGoing ?? true };
     return {
-      stages: [searchedDrills({ extent, source, load, jobs, repeatOf }, options)],
+      stages: [searchedDrills({ extent, nextPlan, load, jobs, repeatOf }, options)],
       json: false,
       neededRuns: planner?.plans,
       longerSearch(runMs) {

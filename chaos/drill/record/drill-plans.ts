@@ -124,7 +124,7 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
   };
   const flush = setInterval(() => record(() => history.flush()), 100);
   try {
-    const { failure: clusterFailure, ...checked } = await runOrFail(plan, {
+    const { failure: clusterFailure, ...checked } = await runOrFail({
       plan,
       target,
       ...machine,
@@ -202,9 +202,9 @@ async function explained(run: RunResult, directory: string | undefined): Promise
 
 /** Runs the plan. If the cluster does not start, the result has no history and says why. */
 async function runOrFail(
-  plan: Plan,
   options: Parameters<typeof runDrill>[0],
 ): Promise<RunResult & { readonly failure?: ClusterError }> {
+  const { plan } = options;
   const beganMs = performance.now();
   try {
     return await runDrill(options);

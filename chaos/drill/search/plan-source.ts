@@ -14,11 +14,6 @@ import { type DrillOptions, generateDrill, profileOf } from "../record/drill-pla
 import type { Planner } from "../targets/target.ts";
 import type { ChosenScenarios } from "./choose-scenarios.ts";
 
-/** Where a search gets its plans. */
-export interface PlanSource {
-  next(): Plan;
-}
-
 /** More than a search has scenarios. */
 const unfitPlansMax = 100;
 
@@ -35,7 +30,7 @@ export function planSourceOf(
     readonly shard: Shard | undefined;
   },
   options: DrillOptions,
-): PlanSource {
+): () => Plan {
   const { scenarios, files, searched, seed, shard: { index, count } = { index: 1, count: 1 } } = chosen;
   const firstSeed = seed + ((((index - 1 - seed) % count) + count) % count);
   const randomOf = (of: number) => seededRandom(String(of));
@@ -56,13 +51,11 @@ export function planSourceOf(
     if (file !== undefined) return verifiedPlanOfFile(file.compiled, next, generateDrill);
     return scenario === searched ? guided.next() : generateDrill(scenario, next);
   };
-  return {
-    next() {
-      for (let attempt = 1; ; attempt++) {
-        const fitted = fitPlan(generate(), options.target);
-        if (!("problem" in fitted)) return fitted;
-        if (attempt === unfitPlansMax) throw new UsageError(fitted.problem);
-      }
-    },
+  return () => {
+    for (let attempt = 1; ; attempt++) {
+      const fitted = fitPlan(generate(), options.target);
+      if (!("problem" in fitted)) return fitted;
+      if (attempt === unfitPlansMax) throw new UsageError(fitted.problem);
+    }
   };
 }

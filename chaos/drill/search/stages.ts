@@ -6,7 +6,6 @@ import type { Search, Stage } from "../../../reports/campaign/world.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { OptionError, RecurringError } from "../../cluster/cluster-error.ts";
 import { type DrillOptions, drillOne, noteIfCutOff } from "../record/drill-plans.ts";
-import type { PlanSource } from "./plan-source.ts";
 import { drilledWorld } from "./reduce.ts";
 import type { SearchLoad } from "./summary.ts";
 
@@ -40,7 +39,7 @@ export const plannedDrills = (plans: readonly Plan[], options: DrillOptions, job
 
 interface DrillSearch {
   readonly extent: Search;
-  readonly source: PlanSource;
+  readonly nextPlan: () => Plan;
   readonly load: SearchLoad;
   /** The number of clusters at a time. */
   readonly jobs: number;
@@ -94,7 +93,7 @@ export const searchedDrills = (search: DrillSearch, options: DrillOptions): Stag
       while (hasTime() && doubtful.length === 0) {
         let current = previous;
         const finalReads = new Promise<void>((resolve) => {
-          const runNext = async (): Promise<void> => runOne(search.source.next(), resolve);
+          const runNext = async (): Promise<void> => runOne(search.nextPlan(), resolve);
           current = runNext().catch((error: unknown) => failing.abort(error));
         });
         await (overlaps ? Promise.race([finalReads, current]) : current);

@@ -303,15 +303,9 @@ class DrillWorld {
   }
 
   #server(): Server {
-    const [
-      target,
-      {
-        plan,
-        random,
-        signal,
-        target: { facilities },
-      },
-    ] = [this.#target, this.#options];
+    const target = this.#target;
+    const { plan, random, signal } = this.#options;
+    const { facilities } = this.#options.target;
     const server = target.cluster.serverOf(this.#broken, { plan, nowMs: this.#nowMs });
     if (target.cluster.clients.length === 0) return server;
     const beside = {

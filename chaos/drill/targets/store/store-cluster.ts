@@ -44,10 +44,9 @@ export class StoreCluster extends Cluster {
   /** The store's keys that a call may have created. */
   readonly usedKeys = new Set<string>();
   readonly #store: LoadedStore;
-  readonly #nodes: StoreNodes;
+  readonly #place: Place;
   readonly #signal: AbortSignal;
   readonly #server: StoreServer;
-  readonly #beforeCalls: Place["beforeCalls"];
   readonly #clientLog: string;
   #broken: ((error: unknown) => void) | undefined;
   /** The nodes that claim to lead, the newest claim last. A deposed leader may not know its successor yet. */
@@ -57,11 +56,10 @@ export class StoreCluster extends Cluster {
   constructor(store: LoadedStore, place: Place, options: ClusterOptions) {
     super(place.members, { clients: [] }, options);
     this.#store = store;
-    this.#nodes = place.nodes;
+    this.#place = place;
     const { prefix = "" } = place;
     for (const key of probesOf(store, prefix + probeKey).keys) this.usedKeys.add(key);
     this.#signal = options.signal;
-    this.#beforeCalls = place.beforeCalls;
     this.#clientLog = options.logFileOf("client");
     this.host = new StoreProcess(store.file, this.#clientLog);
     // `prepare` and `setUp` can take minutes. A run gives up first, so that no check sees the calls that fail here.
@@ -97,7 +95,7 @@ export class StoreCluster extends Cluster {
       writesAtEachNode: _nodes,
       ...usual
     } = this.#store;
-    const problem = problemOfVaried(await this.host.load(this.#nodes), usual, file.planned);
+    const problem = problemOfVaried(await this.host.load(this.#place.nodes), usual, file.planned);
     if (problem !== undefined) throw new OptionError(`${file.name}: ${problem}`);
   }
 
@@ -145,7 +143,7 @@ export class StoreCluster extends Cluster {
       if (this.#signal.aborted) throw new ClusterError("interrupted before the cluster was ready");
       check?.();
     };
-    await this.#beforeCalls?.(checkAll);
+    await this.#place.beforeCalls?.(checkAll);
     const late = await this.untilServing(checkAll);
     if (late === undefined) {
       this.host.watch();
@@ -175,7 +173,7 @@ export class StoreCluster extends Cluster {
       // A file that cannot run twice fails each call there, and so is not blamed.
       const { code, settings, planned } = used.file;
       await second.ask(onThisMachine(loadMs), "load", { code, settings, planned });
-      await second.ask(onThisMachine(loadMs), "place", this.#nodes);
+      await second.ask(onThisMachine(loadMs), "place", this.#place.nodes);
       return second.call;
     };
     const stuck = await promiseOf(this.#server.stuckCall(workOf(startSecond))).finally(() => second?.close());
@@ -184,7 +182,7 @@ export class StoreCluster extends Cluster {
   }
 
   #clientAddressOf(node: number): { readonly host: string; readonly port: number } {
-    const { host, ports } = this.#nodes[node] ?? this.#nodes[0];
+    const { host, ports } = this.#place.nodes[node] ?? this.#place.nodes[0];
     return { host, port: ports[this.#store.ports[0]] ?? 0 };
   }
 
