@@ -23,3 +23,9 @@ export class CtlError extends Error {
 }
 
 export const badArguments = (text: string): CtlError => new CtlError(text, ctlExit.badArguments);
+
+/** Returns the text of a CtlError, and throws any other error. */
+export function failureOf(error: unknown): string {
+  if (error instanceof CtlError) return error.message;
+  throw error;
+}

@@ -118,10 +118,7 @@ function requireDirectoryOrNothing(path: string): void {
 }
 
 /** Returns the place of a path below `from` after that directory has moved; undefined if the path is not below it. */
-export function movedPath(
-  path: string,
-  { from, to }: { readonly from: string; readonly to: string },
-): string | undefined {
+export function movedPath(path: string, { from, to }: Move): string | undefined {
   const rest = relative(from, path);
   return /^\.\.(\/|$)/.test(rest) ? undefined : join(to, rest);
 }
@@ -196,7 +193,7 @@ class Staging implements StagedMember {
   }
 }
 
-type Move = { readonly from: string; readonly to: string };
+export type Move = { readonly from: string; readonly to: string };
 
 const partOf = (log: string): string => `${log}.part`;
 

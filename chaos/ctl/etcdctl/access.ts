@@ -1,9 +1,10 @@
 /*
  * The commands auth, user and role. Passwords come from a flag, from standard input, or from the terminal without echo.
  */
+
 import { type Permission, Permission_Type as PermissionType } from "../../../core/wire/gen/authpb/auth_pb.ts";
 import { Auth, type AuthRoleGetResponse } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { badArguments, CtlError } from "../failure.ts";
+import { badArguments, failureOf } from "../failure.ts";
 import { rawText } from "../raw-text.ts";
 import type { CtlCommand } from "./command.ts";
 import { readPassword } from "./input.ts";
@@ -18,8 +19,7 @@ export function addAuthVerbs(program: CtlCommand): void {
     .description("enable authentication; grants the role root to the user root if it lacks it")
     .withSession(async (session) => {
       const answer = await session.call(Auth.method.authEnable, {}).catch(async (error: unknown) => {
-        if (!(error instanceof CtlError) || error.message !== "etcdserver: root user does not have root role")
-          throw error;
+        if (failureOf(error) !== "etcdserver: root user does not have root role") throw error;
         await ensureRootRole(session);
         return session.call(Auth.method.authEnable, {});
       });
@@ -49,7 +49,7 @@ const quotedList = (names: readonly string[]): string => names.map((name) => ` $
 
 async function ensureRootRole(session: Session): Promise<void> {
   await session.call(Auth.method.roleAdd, { name: "root" }).catch((error: unknown) => {
-    if (!(error instanceof CtlError) || error.message !== "etcdserver: role name already exists") throw error;
+    if (failureOf(error) !== "etcdserver: role name already exists") throw error;
   });
   await session.call(Auth.method.userGrantRole, { user: "root", role: "root" });
 }

@@ -1,6 +1,7 @@
 /*
  * Commands for single endpoints: health, status, hash, defragmentation, alarms, downgrades and snapshots.
  */
+
 import { type DescMessage, fromBinary } from "@bufbuild/protobuf";
 import type { ServiceError } from "@grpc/grpc-js";
 import {
@@ -13,7 +14,7 @@ import {
   SnapshotResponseSchema,
 } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { sizeText } from "../../client/size-text.ts";
-import { CtlError, ctlExit } from "../failure.ts";
+import { CtlError, ctlExit, failureOf } from "../failure.ts";
 import { plain } from "../raw-text.ts";
 import type { CtlCommand } from "./command.ts";
 import { countFrom } from "./operands.ts";
@@ -112,10 +113,6 @@ const downgrades = [
 const defragmentMs = 3_600_000;
 
 const ok = (): undefined => undefined;
-function failureOf(error: unknown): string {
-  if (error instanceof CtlError) return error.message;
-  throw error;
-}
 const tookText = (beganMs: number): string => `${(performance.now() - beganMs).toFixed(6)}ms`;
 
 const alarmName = (type: AlarmType): string =>

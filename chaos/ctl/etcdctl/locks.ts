@@ -9,7 +9,7 @@ import type { ServiceError } from "@grpc/grpc-js";
 import { Lease } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { Election, LeaderResponseSchema } from "../../../core/wire/gen/v3electionpb/election_pb.ts";
 import { Lock } from "../../../core/wire/gen/v3lockpb/lock_pb.ts";
-import { badArguments, CtlError } from "../failure.ts";
+import { badArguments, CtlError, failureOf } from "../failure.ts";
 import { bytesOf, plain } from "../raw-text.ts";
 import type { CtlCommand } from "./command.ts";
 import { keepAlive } from "./leases.ts";
@@ -109,10 +109,8 @@ async function holdLease(session: Session, TTL: bigint, lostText: string): Promi
     },
     async giveUp() {
       stop.abort();
-      await session.call(Lease.method.leaseRevoke, { ID: id }).catch((error: unknown) => {
-        // An expired lease holds no lock.
-        if (!(error instanceof CtlError)) throw error;
-      });
+      // An expired lease holds no lock.
+      await session.call(Lease.method.leaseRevoke, { ID: id }).catch(failureOf);
     },
   };
 }

@@ -1,11 +1,12 @@
 /*
  * The member commands and move-leader. Ids are hexadecimal.
  */
+
 import type { DescMessage } from "@bufbuild/protobuf";
 import { Cluster, Maintenance, type Member, type ResponseHeader } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { findMember, isMemberId } from "../../client/member-names.ts";
 import { listOf } from "../../member/flags/urls.ts";
-import { badArguments, CtlError } from "../failure.ts";
+import { badArguments, failureOf } from "../failure.ts";
 import type { CtlCommand } from "./command.ts";
 import { memberIdFrom } from "./operands.ts";
 import { fieldLine, goJson, headerFields, idText, paddedId, print, tableText } from "./print.ts";
@@ -143,13 +144,11 @@ export function addMoveLeaderVerb(program: CtlCommand): void {
 
 async function leaderOf(session: Session): Promise<{ readonly endpoint: string; readonly leader: bigint }> {
   for (const endpoint of session.endpoints) {
-    const status = await session.callAt(endpoint, Maintenance.method.status, {}).catch((error: unknown) => {
-      // A member that does not answer is not used as the leader.
-      if (error instanceof CtlError) return undefined;
-      throw error;
-    });
-    const { leader, header } = status?.message ?? {};
-    if (leader !== undefined && leader !== 0n && leader === header?.memberId) return { endpoint, leader };
+    const status = await session.callAt(endpoint, Maintenance.method.status, {}).catch(failureOf);
+    // A member that does not answer is not used as the leader.
+    if (typeof status === "string") continue;
+    const { leader, header } = status.message;
+    if (leader !== 0n && leader === header?.memberId) return { endpoint, leader };
   }
   throw badArguments(`no leader endpoint given at [${session.endpoints.join(" ")}]`);
 }

@@ -17,7 +17,7 @@ import { BackendError } from "../../member/start-error.ts";
 import { findLog } from "../inspect/log.ts";
 import { locate, metaNumber, withSource } from "../inspect/source.ts";
 import { SnapshotError } from "../snapshot-file.ts";
-import { requireOutside, stageMember } from "../staging.ts";
+import { type Move, requireOutside, stageMember } from "../staging.ts";
 import { v2Error, v2Exit } from "./client.ts";
 
 export interface BackupFlags {
@@ -68,9 +68,7 @@ async function copyMember({ dataDir, backupDir, walDir, backupWalDir }: BackupFl
   });
 }
 
-type Copy = { readonly from: string; readonly to: string };
-
-async function copyBackend({ from, to }: Copy): Promise<void> {
+async function copyBackend({ from, to }: Move): Promise<void> {
   mkdirSync(to, { recursive: true, mode: 0o700 });
   const environment = openAt(from, { readOnly: true });
   try {
@@ -84,7 +82,7 @@ async function copyBackend({ from, to }: Copy): Promise<void> {
   syncDirectory(to);
 }
 
-function copyLog({ from, to }: Copy, appliedIndex: number): void {
+function copyLog({ from, to }: Move, appliedIndex: number): void {
   const segments = readSegments(from);
   const log = readLog(segments);
   if (!log.ok || log.base.index > appliedIndex) {

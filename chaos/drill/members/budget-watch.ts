@@ -2,6 +2,7 @@
  * Measures the memory, the threads and the files of real nodes, so that a runaway one cannot fill this machine. It polls,
  * so a node can overshoot its budget. Without /proc, it sees only the files.
  */
+
 import { lstat, readdir } from "node:fs/promises";
 import { totalmem } from "node:os";
 import { join, relative } from "node:path";
@@ -13,6 +14,7 @@ import { bytesPerMb, type Meter } from "../../../scenarios/budget/meter.ts";
 import { proportionalMbOf, residentMbOf } from "../../../scenarios/budget/process-memory.ts";
 import { pageBytes } from "../../../scenarios/disk/pages.ts";
 import { readProc } from "../../cluster/process/process-tree.ts";
+import { unlessMissing } from "./growing-files.ts";
 
 /** What the watch needs of a cluster. */
 export interface WatchedNodes {
@@ -112,9 +114,9 @@ export class BudgetWatch {
 export async function fileSizesBelow(root: string, shownAs: string): Promise<FileSizes> {
   const [directories, sizes]: [string[], [string, number][]] = [[root], []];
   for (const directory of directories) {
-    for (const name of (await unlessHidden(readdir(directory))) ?? []) {
+    for (const name of (await unlessMissing(readdir(directory), hidden)) ?? []) {
       const path = join(directory, name);
-      const status = await unlessHidden(lstat(path));
+      const status = await unlessMissing(lstat(path), hidden);
       if (status?.isDirectory()) directories.push(path);
       if (status) sizes.push([join(shownAs, relative(root, path)), Math.max(pageBytes, 512 * status.blocks)]);
     }
@@ -123,7 +125,4 @@ export async function fileSizesBelow(root: string, shownAs: string): Promise<Fil
 }
 
 /** A server may change its user, and close its directory to that of the drill. */
-const unlessHidden = <Result>(call: Promise<Result>): Promise<Result | undefined> =>
-  call.catch((error: NodeJS.ErrnoException) =>
-    ["ENOENT", "ENOTDIR", "EACCES"].includes(`${error.code}`) ? undefined : Promise.reject(error),
-  );
+const hidden = ["ENOENT", "ENOTDIR", "EACCES"];

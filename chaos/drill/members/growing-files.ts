@@ -83,8 +83,8 @@ export async function pathsMatching(pattern: string): Promise<string[]> {
   return paths;
 }
 
-/** Resolves to undefined if the file of that call is not there. */
-export const unlessMissing = <Result>(call: Promise<Result>): Promise<Result | undefined> =>
-  call.catch((error: NodeJS.ErrnoException) =>
-    ["ENOENT", "ENOTDIR", "ESTALE"].some((code) => code === error.code) ? undefined : Promise.reject(error),
-  );
+const missing = ["ENOENT", "ENOTDIR", "ESTALE"];
+
+/** Resolves to undefined if the file of that call is not there. @param codes the errors that say so */
+export const unlessMissing = <Result>(call: Promise<Result>, codes = missing): Promise<Result | undefined> =>
+  call.catch((error: NodeJS.ErrnoException) => (codes.includes(`${error.code}`) ? undefined : Promise.reject(error)));

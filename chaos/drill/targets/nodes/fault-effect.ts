@@ -2,8 +2,10 @@
  * Tests whether the operator's commands had an effect. A command that exits with 0 proves nothing: it may name another
  * service, or filter another port.
  */
+
 import { setTimeout as pause } from "node:timers/promises";
 import type { CheckResult } from "../../../../scenarios/check/verdict.ts";
+import { unknownResult } from "../../../../scenarios/check/verdict.ts";
 import type { NodeFault } from "./node-commands.ts";
 import type { Node } from "./nodes-file.ts";
 
@@ -59,6 +61,4 @@ export function cutOffNodes(nodes: readonly Node[], faults: readonly NodeFault[]
 
 /** A run with a fault that had no effect has not tested what its scenario is about. */
 export const effectChecks = (faultsWithoutEffect: readonly string[]): CheckResult[] =>
-  faultsWithoutEffect
-    .slice(0, 1)
-    .map((detail) => ({ name: "faults-take-effect", verdict: "unknown", detail, violations: [], judged: 0 }));
+  faultsWithoutEffect.slice(0, 1).map((detail) => unknownResult("faults-take-effect", 0, detail));

@@ -28,7 +28,7 @@ export function capabilitiesOnNodes(file: NodesFile): Capabilities {
 }
 
 /** Checks that need users, automatic compaction or damaged data. */
-const impossibleChecks = ["rights", "retention", "corruption"];
+export const impossibleChecks = ["rights", "retention", "corruption"];
 
 /** Removes compactions, which would delete the history of other keys too, and gives the checks the nodes' timing. */
 export function planOnNodes(plan: Plan, { electionTimeoutMs }: NodesFile): Plan | { readonly problem: string } {

@@ -7,13 +7,12 @@ import { rareCommits } from "../../../../scenarios/catalog/search/search-scenari
 import { isKv } from "../../../../scenarios/history/history.ts";
 import { abilitiesOf, type Fault, isRepair } from "../../../../scenarios/plan/faults.ts";
 import type { Plan, PlannedKvOperation, PlannedOperation, PlannedWatch } from "../../../../scenarios/plan/plan.ts";
+import { impossibleChecks } from "../nodes/node-plan.ts";
 import { guardedWrite, has, needsOf, needsOfCheck, type ServerApi } from "./features.ts";
 import { formsCluster } from "./template.ts";
 
 /** The drill cannot pass settings to the server, so the checks assume etcd's timing. */
 const config = { tickMs: 100, electionTicks: 10 };
-/** These need users, automatic compaction or damaged data. */
-const impossibleChecks = ["rights", "retention", "corruption"];
 
 const memberFaults = /^(?:\w+Members?|transferLeader|defragment|disarmAlarms)$/;
 const linkAbilities = ["cut", "loss", "delay", "clog", "slowLinks"];
