@@ -12,19 +12,15 @@ import { scenarioScope } from "../scopes.ts";
 import type { Campaign, ChosenSearch } from "./choose-campaign.ts";
 
 export interface CampaignSearch {
-  /** Ends with the runs of the budget. Each batch uses the results that `learn` has received before it is requested. */
+  /** Never ends. Each batch uses the results that `learn` has received before it is requested. */
   readonly batches: Iterable<readonly RunTask[]>;
   learn?(finished: FinishedTask): void;
   /** Saves what a later search can continue from. */
   save?(): void;
 }
 
-export function searchOf(options: ChosenSearch, campaign: Campaign): CampaignSearch {
-  const search = endlessSearchOf(options, campaign);
-  return { ...search, batches: firstRuns(search.batches, options.budget.runs) };
-}
-
-function* firstRuns(batches: CampaignSearch["batches"], runs: number): Generator<readonly RunTask[]> {
+/** Ends the batches after this many runs. */
+export function* firstRuns(batches: CampaignSearch["batches"], runs: number): Generator<readonly RunTask[]> {
   let left = runs;
   for (const batch of batches) {
     yield batch.slice(0, left);
@@ -33,9 +29,9 @@ function* firstRuns(batches: CampaignSearch["batches"], runs: number): Generator
   }
 }
 
-function endlessSearchOf(options: ChosenSearch, { guest, known }: Campaign): CampaignSearch {
+export function searchOf(options: ChosenSearch, { guest, flags }: Campaign): CampaignSearch {
   if (options.turns.length > 0) return { batches: inTurn(options) };
-  return guest === undefined ? ofCore(options, known) : { batches: ofGuest(options, guest) };
+  return guest === undefined ? ofCore(options, flags.known) : { batches: ofGuest(options, guest) };
 }
 
 function* inTurn({ turns, firstSeed, seedStep }: ChosenSearch): Generator<readonly RunTask[]> {

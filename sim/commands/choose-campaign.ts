@@ -84,6 +84,7 @@ export interface CampaignFlags {
 
 /** The runs that one `faultline sim` makes, and what it does with their results. */
 export interface Campaign {
+  readonly flags: CampaignFlags;
   readonly scenarios: readonly Scenario[];
   /** The programs of the members. Undefined: Faultline's core. */
   readonly guest: GuestTarget | undefined;
@@ -93,23 +94,12 @@ export interface Campaign {
   readonly firstSeed: number;
   readonly lastSeed: number;
   readonly search: ChosenSearch | undefined;
-  /** The flags that limit the time of the whole command. */
-  readonly time: { readonly searchS: number; readonly shrinkS: number | undefined } | undefined;
   readonly mode: RunMode;
   readonly jobs: number;
   /** `config` is equal for all shards of one campaign. `blob` is the path of the result file. */
   readonly shard: (Shard & { readonly config: string; readonly blob: string }) | undefined;
-  /** The directory of known failures, and those of excused causes. `excuse` excludes the other two. */
-  readonly known: string | undefined;
-  readonly excuse: string | undefined;
-  readonly accepted: string | undefined;
   /** `drills`: the most drills in which each shrunk failure of a Go server is tried. */
   readonly shrinking: ShrinkLimits & { readonly drills: number };
-  /** Undefined: failed runs go to the default directory, which gets an overview only after a search or a failure. */
-  readonly out: string | undefined;
-  readonly json: boolean;
-  readonly verbose: boolean;
-  readonly listsPoints: boolean;
 }
 
 export interface ChosenSearch extends Omit<SearchOptions, "inherited">, Search {
@@ -167,13 +157,13 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   const threads = flags.jobs ?? defaultJobs();
   const jobs = search === undefined ? Math.min(threads, Math.max(1, seeds.count)) : threads;
   return {
+    flags,
     scenarios,
     guest,
     seeds,
     firstSeed: "seed" in range ? range.seed : range.from,
     lastSeed: "seed" in range ? range.seed : range.to,
     search,
-    time: flags.searchS === undefined ? undefined : { searchS: flags.searchS, shrinkS: flags.shrinkS },
     mode: { verify: flags.verify === true, invariants: flags.withoutInvariants !== true },
     jobs,
     shard: shard && {
@@ -181,14 +171,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
       config: configOf(selection, flags),
       blob: flags.blob ?? join(flags.out ?? defaultOut, shardFileOf(shard)),
     },
-    known: flags.known,
-    excuse: flags.excuse,
-    accepted: flags.accepted,
     shrinking: shrinkLimitsOf(flags, isOfGuest),
-    out: flags.out,
-    json: flags.json === true,
-    verbose: flags.verbose === true,
-    listsPoints: flags.points === true,
   };
 }
 

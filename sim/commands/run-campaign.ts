@@ -28,7 +28,7 @@ import { arePointsRecorded } from "../campaign/search/points.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import type { GuestTarget } from "../guest/world/target.ts";
 import { scopes } from "../scopes.ts";
-import { searchOf } from "./campaign-search.ts";
+import { firstRuns, searchOf } from "./campaign-search.ts";
 import type { Campaign, ChosenSearch } from "./choose-campaign.ts";
 import { keepCutBatch } from "./cut-runs.ts";
 import { tryTarget } from "./simulated-trial.ts";
@@ -46,7 +46,7 @@ export interface FolderHooks {
 /** @param argv the arguments of the command @returns the exit code */
 export const simulate = (campaign: Campaign, argv: readonly string[], hooks?: FolderHooks): Promise<number> =>
   withAbortSignal((signal) =>
-    new Simulation(campaign, campaign.time ? new TimeLimit(signal).signal : signal, hooks).run(argv),
+    new Simulation(campaign, campaign.flags.searchS ? new TimeLimit(signal).signal : signal, hooks).run(argv),
   );
 
 class Simulation {
@@ -62,7 +62,8 @@ class Simulation {
   #points: PointSearch | undefined;
 
   constructor(campaign: Campaign, signal: AbortSignal, hooks?: FolderHooks) {
-    const { seeds, scenarios, mode, jobs, known, guest, shrinking, out = defaultOut } = campaign;
+    const { seeds, scenarios, mode, jobs, guest, shrinking } = campaign;
+    const { known, out = defaultOut } = campaign.flags;
     this.#campaign = campaign;
     this.#signal = signal;
     this.#hooks = hooks;
@@ -83,7 +84,8 @@ class Simulation {
   }
 
   async run(argv: readonly string[]): Promise<number> {
-    const { search, guest, firstSeed, excuse, accepted, seeds, shrinking, out, shard, json } = this.#campaign;
+    const { search, guest, firstSeed, seeds, shrinking, shard, flags } = this.#campaign;
+    const { excuse, accepted, out, verbose, json = false } = flags;
     const causes = openKnownFailures({ excuse, accepted });
     const length =
       search === undefined
@@ -115,7 +117,7 @@ class Simulation {
       ];
       return await runCampaign({
         ...{ stages, shrinking, out, shard, json, causes, known: this.#known, text: "stderr", signal: this.#signal },
-        verbose: this.#campaign.verbose,
+        verbose,
         coverage: () => ({ ...this.#counter.coverage, ...(this.#points && { tried: this.#points.tried }) }),
         neededRuns: neededRunsOf(this.#campaign),
         longerSearch: () =>
@@ -138,12 +140,12 @@ class Simulation {
 
   /** The search of a folder can be as short as the start of a thread. At a time limit, this pool would report cut runs. */
   get #mayKeepThreads(): boolean {
-    return this.#points !== undefined && this.#campaign.time === undefined && this.#pool.isIdle;
+    return this.#points !== undefined && this.#campaign.flags.searchS === undefined && this.#pool.isIdle;
   }
 
   #startTime(): void {
-    const { time } = this.#campaign;
-    if (time !== undefined) timeLimitOf(this.#signal)?.start(time);
+    const { searchS, shrinkS } = this.#campaign.flags;
+    if (searchS !== undefined) timeLimitOf(this.#signal)?.start({ searchS, shrinkS });
   }
 
   #noteCut(run: CutRun): void {
@@ -159,7 +161,8 @@ class Simulation {
   }
 
   async #runKnown(sink: RunSink, causes: KnownFailures | undefined): Promise<void> {
-    const { known = "", mode, guest, out = defaultOut } = this.#campaign;
+    const { mode, guest, flags } = this.#campaign;
+    const { known = "", out = defaultOut } = flags;
     const target = guest && subjectOf(guest).name;
     const onCutOff = (file: string, ranMs: number): void =>
       this.#noteCut({ name: "the run of a known failure", ranMs, repeat: replayLine(file, mode, target) });
@@ -197,7 +200,7 @@ class Simulation {
     if (guest?.folder !== undefined) return this.#searchPoints(sink, guest, options);
     const search = searchOf(options, this.#campaign);
     let runaways = 0;
-    for await (const finished of this.#pool.run(search.batches, sink.isOver)) {
+    for await (const finished of this.#pool.run(firstRuns(search.batches, options.budget.runs), sink.isOver)) {
       search.learn?.(finished);
       if ((await this.#add(finished, sink)) && !options.keepsGoing) break;
       runaways = hasExceededBudget(finished.result) ? runaways + 1 : 0;
@@ -248,10 +251,10 @@ class Simulation {
   }
 
   #linesOfPoints(): string[] {
-    const { listsPoints, guest } = this.#campaign;
+    const { flags, guest } = this.#campaign;
     if (!arePointsRecorded && guest === undefined)
       return ["points   not recorded, because the bundles are outdated; run: npm run build"];
-    const listed = listsPoints ? rarestFirst(this.#counter.coverage) : [];
+    const listed = flags.points ? rarestFirst(this.#counter.coverage) : [];
     return listed.map(({ name, meaning, runs }) => `${countText(runs).padStart(9)} runs  ${name}: ${meaning}`);
   }
 }
