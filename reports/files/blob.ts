@@ -5,12 +5,12 @@
 
 import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { Work } from "../../scenarios/findings/judgement.ts";
 import { sumUntested, type Untested } from "../../scenarios/findings/untested.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 import { upgradedRun } from "../../scenarios/upgrade-run.ts";
 import { withRunDirectory } from "../command-line.ts";
 import { UsageError } from "../exit-code.ts";
+import type { CampaignRuns } from "../explain/campaign/campaign.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
 import { type Coverage, mergeCoverage } from "../explain/campaign/coverage.ts";
 import type { RunTotals } from "../explain/campaign/totals.ts";
@@ -48,17 +48,8 @@ export interface ShardBlob {
   readonly untested?: readonly Untested[];
 }
 
-export interface MergedShards {
-  /** In order of scenario and seed. */
-  readonly runs: readonly ListedRun[];
-  readonly unlisted: readonly RunTotals[];
-  readonly coverage: Coverage;
-  readonly missingShards: NonNullable<Work["missingShards"]>;
-  readonly isSearch: boolean;
-  readonly longerSearch: string | undefined;
-  readonly neededRuns: number | undefined;
-  readonly untested: readonly Untested[];
-}
+/** Its runs are in order of scenario and seed. */
+type MergedShards = CampaignRuns & Required<Pick<CampaignRuns, "missingShards">>;
 
 /** Replaces the file atomically, so that a merge never reads half of it. */
 export function writeBlob(path: string, blob: ShardBlob): void {
