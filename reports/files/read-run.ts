@@ -5,12 +5,12 @@
 
 import { existsSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
-import { messageOf, shellWord, tooDeepAt } from "../../core/text.ts";
+import { messageOf, shellWord } from "../../core/text.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import { upgradedEvent } from "../../scenarios/history/upgrade.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
-import { splitTool } from "../../scenarios/plan/plan-format.ts";
+import { parseJson, splitTool } from "../../scenarios/plan/plan-format.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 import { upgradedRun } from "../../scenarios/upgrade-run.ts";
@@ -79,11 +79,6 @@ class RunFiles {
   }
 
   /** @param consequence what the reader loses without the file, as a sentence */
-  expect(name: string, consequence: string): boolean {
-    if (!this.has(name)) this.missing.push(`${name} does not exist. ${consequence}`);
-    return this.has(name);
-  }
-
   json<Content>(name: string, isValid: (value: unknown) => value is Content, consequence: string): Content | undefined {
     const text = this.#text(name, consequence);
     const value = text === undefined ? undefined : parsed(text);
@@ -116,25 +111,20 @@ class RunFiles {
   }
 
   #text(name: string, consequence: string): string | undefined {
-    if (!this.expect(name, consequence)) return undefined;
     try {
-      return readTextFile(join(this.#path, name));
+      if (this.has(name)) return readTextFile(join(this.#path, name));
+      this.missing.push(`${name} does not exist. ${consequence}`);
     } catch (error) {
       this.missing.push(`${name} cannot be read: ${messageOf(error)}. ${consequence}`);
-      return undefined;
     }
+    return undefined;
   }
 }
 
 /** @returns undefined if the text is not JSON, or nests too deeply */
 function parsed(text: string): unknown {
-  if (tooDeepAt(text) !== undefined) return undefined;
-  try {
-    return JSON.parse(text);
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
+  const json = parseJson(text);
+  return json.ok ? json.value : undefined;
 }
 
 /** These checks tell the files of a run from other JSON. Faultline wrote the files, so their details are trusted. */
