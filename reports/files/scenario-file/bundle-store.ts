@@ -38,16 +38,6 @@ const isOfPackage = (path: string): boolean => /(?:^|[\\/])node_modules[\\/]/.te
  * @throws UsageError
  */
 export async function bundleStore(path: string, advice: string): Promise<BundledStore> {
-  let inputs: Metafile["inputs"] = {};
-  let entry = "";
-  const recordsInputs: Plugin = {
-    name: "inputs",
-    setup: ({ onEnd }) =>
-      onEnd(({ metafile }) => {
-        inputs = metafile?.inputs ?? {};
-        entry = Object.values(metafile?.outputs ?? {}).find(({ entryPoint }) => entryPoint)?.entryPoint ?? "";
-      }),
-  };
   const compiled = await compileUsersFile(
     path,
     {
@@ -55,10 +45,12 @@ export async function bundleStore(path: string, advice: string): Promise<Bundled
       resolveExtensions: [".tsx", ".ts", ".jsx", ".js", ".json", ".node"],
       // Node's own `import` would give a client the real network.
       supported: { "dynamic-import": false },
-      plugins: [packagesInside, recordsInputs],
+      plugins: [packagesInside],
     },
     "in the simulator",
   );
+  const { inputs = {}, outputs = {} } = compiled.metafile ?? {};
+  const entry = Object.values(outputs).find(({ entryPoint }) => entryPoint)?.entryPoint ?? "";
   const chain = chainToNativeCode(entry, inputs);
   if (chain !== undefined) {
     const names = [path, ...chain].join("\n  imports ");

@@ -6,7 +6,7 @@
 import { readFileSync, realpathSync, statSync } from "node:fs";
 import { SourceMap } from "node:module";
 import { basename, dirname, relative, resolve, sep } from "node:path";
-import type { BuildFailure, BuildOptions, Message, Plugin } from "esbuild";
+import type { BuildFailure, BuildOptions, Message, Metafile, Plugin } from "esbuild";
 import { nestingProblem } from "../../../core/text.ts";
 import * as authoring from "../../../scenarios/authoring/index.ts";
 import { UsageError } from "../../exit-code.ts";
@@ -78,10 +78,10 @@ export async function compileUsersFile(
   path: string,
   options: BuildOptions,
   where = "in a scenario",
-): Promise<CompiledScenario> {
+): Promise<CompiledScenario & { readonly metafile?: Metafile }> {
   const { build } = await import("esbuild");
   try {
-    const { outputFiles } = await build({
+    const { outputFiles, metafile } = await build({
       minifyWhitespace: true,
       ...options,
       entryPoints: [resolve(path)],
@@ -98,7 +98,7 @@ export async function compileUsersFile(
       plugins: [...(options.plugins ?? []), usersFiles(realpathSync(path))],
     });
     const textOf = (ending: string) => outputFiles.find((file) => file.path.endsWith(ending))?.text ?? "";
-    return { path, code: textOf(".cjs"), sourceMap: textOf(".map") };
+    return { path, code: textOf(".cjs"), sourceMap: textOf(".map"), ...(metafile && { metafile }) };
   } catch (error) {
     if (!isBuildFailure(error)) throw error;
     const unreadable = error.errors.find(({ detail }) => detail instanceof UsageError);
