@@ -116,7 +116,7 @@ export function etcdOverlay(place: OverlayPlace): Overlay {
   const overlay = Overlay.forGuest(place);
   const vendor = join(place.work, "vendor");
   overlay.addFiles(join(overlayFolder, "modules"), (path) => join(vendor, path));
-  for (const edit of moduleEdits) overlay.apply(vendor, edit);
+  for (const edit of moduleEdits) overlay.applyTo(join(vendor, edit.file), edit);
   return overlay;
 }
 
@@ -146,7 +146,8 @@ export class Overlay {
     const library = this.#library;
     this.addFiles(folder, (path) => join(library, path));
     for (const edit of edits) {
-      if (!this.apply(library, edit)) throw new Error(`${join(library, edit.file)} does not contain ${edit.pattern}`);
+      const file = join(library, edit.file);
+      if (!this.applyTo(file, edit)) throw new Error(`${file} does not contain ${edit.pattern}`);
     }
   }
 
@@ -169,11 +170,6 @@ export class Overlay {
   }
 
   /** Returns false if the file lacks the pattern. */
-  apply(base: string, edit: Edit): boolean {
-    return this.applyTo(join(base, edit.file), edit);
-  }
-
-  /** As `apply`, for a file whose path does not end with the name in the edit. */
   applyTo(original: string, { file, pattern, replacement }: Edit): boolean {
     const current = this.#replace[original] ?? original;
     const text = existsSync(current) ? readFileSync(current, "utf8") : "";
