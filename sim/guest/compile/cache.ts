@@ -160,14 +160,11 @@ function removeLock(lock: string): void {
 }
 
 /** A recursive mkdir would report a read-only file system as ENOENT. */
-function tryLock(lock: string): boolean {
-  try {
+function tryLock(lock: string): true | undefined {
+  return unlessFailsWith(["EEXIST"], () => {
     mkdirSync(lock);
     return true;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "EEXIST") return false;
-    throw error;
-  }
+  });
 }
 
 export interface CacheLock {
