@@ -2,6 +2,7 @@
  * The setup and the steps of the raft scope in plain words.
  */
 import { unreachable } from "../../core/raft-only.ts";
+import { counted } from "../../core/text.ts";
 import type { StoryStep } from "../../scenarios/run.ts";
 import type { FinalCheck, RaftSetup } from "./plan/setup.ts";
 import type { MemberChange, MemberStep, MessageStep, RaftStep } from "./plan/step.ts";
@@ -11,11 +12,10 @@ type Told = Pick<StoryStep, "kind" | "text">;
 const fault = (text: string): Told => ({ kind: "fault", text });
 const call = (text: string): Told => ({ kind: "call", text });
 const other = (text: string): Told => ({ kind: "step", text });
-const count = (number: number, one: string, many = `${one}s`): string => `${number} ${number === 1 ? one : many}`;
 
 export function setupText({ voters, learners, slowDisks, config }: RaftSetup): string {
   return [
-    `the cluster starts with ${count(voters, "voter")}${learners > 0 ? ` and ${count(learners, "learner")}` : ""}`,
+    `the cluster starts with ${counted(voters, "voter")}${learners > 0 ? ` and ${counted(learners, "learner")}` : ""}`,
     ...(slowDisks ? ["slow disks"] : []),
     ...(config.preVote ? [] : ["no pre-vote"]),
     ...(config.checkQuorum ? [] : ["no check-quorum"]),
@@ -54,7 +54,7 @@ export function tell(step: RaftStep): Told {
     case "settle":
       return other("all messages arrive and all writes finish");
     case "run":
-      return other(`all members run for ${count(step.ticks, "tick")}`);
+      return other(`all members run for ${counted(step.ticks, "tick")}`);
     default:
       // All other steps affect one member.
       return tellAtMember(step);
@@ -65,11 +65,11 @@ function tellAtMember(step: MemberStep): Told {
   const { member } = step;
   switch (step.step) {
     case "tick":
-      return other(`the clock of ${member} advances by ${count(step.ticks, "tick")}`);
+      return other(`the clock of ${member} advances by ${counted(step.ticks, "tick")}`);
     case "sync":
-      return other(`the disk of ${member} finishes up to ${count(step.writes, "write")}`);
+      return other(`the disk of ${member} finishes up to ${counted(step.writes, "write")}`);
     case "batch":
-      return other(`${member} handles its next ${count(step.inputs, "input")} together`);
+      return other(`${member} handles its next ${counted(step.inputs, "input")} together`);
     case "start":
       return other(`${member} starts`);
     case "connect":
@@ -80,10 +80,10 @@ function tellAtMember(step: MemberStep): Told {
       return other(`${member} sends a snapshot to ${step.to}`);
     case "sendEntries":
       return other(
-        `${member} sends ${step.to} up to ${count(step.entries, "entry", "entries")}, from ${step.back} before the end of its log`,
+        `${member} sends ${step.to} up to ${counted(step.entries, "entry", "entries")}, from ${step.back} before the end of its log`,
       );
     case "write":
-      return call(`a client writes ${count(step.commands, "command")} at ${member}`);
+      return call(`a client writes ${counted(step.commands, "command")} at ${member}`);
     case "read":
       return call(`a client reads at ${member}`);
     case "change":
@@ -93,11 +93,11 @@ function tellAtMember(step: MemberStep): Told {
     case "cut":
       return fault(`messages from ${member} to ${step.to} are lost from now on`);
     case "pause":
-      return fault(`${member} is paused for ${count(step.ticks, "tick")}`);
+      return fault(`${member} is paused for ${counted(step.ticks, "tick")}`);
     case "crash":
       return fault(`${member} loses power`);
     case "crashAfter":
-      return fault(`${member} will lose power after ${count(step.outputs, "more output")}`);
+      return fault(`${member} will lose power after ${counted(step.outputs, "more output")}`);
     case "setClockBack":
       return fault(`the wall clock of ${member} is set back`);
     case "copyDisk":
