@@ -64,7 +64,10 @@ export class Requests {
         // A peer may answer a goodbye, or reset the connection.
         isOver ||= part === undefined && state !== undefined && state.isWhole === undefined;
         if (part === undefined) return;
-        if (state !== undefined) [request, received, sentMs, state] = ["", nothing, nowMs(), undefined];
+        // A client can give a request up and keep its connection, as in gRPC.
+        const isGivenUp = state === undefined && request !== "" && nowMs() - activeMs >= waitMsMin;
+        if (isGivenUp) note("unanswered", activeMs);
+        if (state !== undefined || isGivenUp) [request, received, sentMs, state] = ["", nothing, nowMs(), undefined];
         [request, activeMs, isOver] = [(request + part).slice(0, keptBytes.head), nowMs(), false];
       },
       received(text) {

@@ -137,6 +137,7 @@ const wrong: Record<string, Situation> = {
   "a retry after a 503 has succeeded": { events: [...post, http(503), 2, ...post, http(200), "reset"] },
   "it says goodbye after a retry": { events: [...lost, "dial", ">add", "<2", ">X\0\0\0\x04", "reset", 4] },
   "it says goodbye in an unknown protocol": { events: [...lost, "dial", ">add", "<2", ">bye", "end"] },
+  "gRPC retries on the same connection": { events: [...grpc, 4, grpc[2], 10, grpcAnswer], faultS: 10 },
   "gRPC pings after a retry": { events: [...grpc, "reset", 2, ...grpc, grpcAnswer, `>${frame(6, 0)}`, 4] },
   "it polls for minutes after the fault": { events: polls(30, 60, 120) },
   "it gets a 500 minutes after the fault": { events: [120, ...post, http(500)] },
