@@ -5,6 +5,7 @@
 import { join } from "node:path";
 import { verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
+import { hasOnlyDoubts } from "../../scenarios/findings/run-verdict.ts";
 import type { RunCause } from "../../scenarios/run.ts";
 import { linesOfAccount } from "../explain/account-text.ts";
 import {
@@ -34,7 +35,10 @@ import { causeAnchor } from "../page/cause-sections.ts";
 export function linesOfFound({ summary, directory }: ListedRun, causes: readonly RunCause[] = []): Line[] {
   const place = directory === undefined ? repeatLine(summary) : join(directory, "report.html");
   return [
-    ...row("found", `${explanationOf(summary)?.name ?? "an undecided run"}: ${place}`),
+    ...row(
+      "found",
+      `${explanationOf(summary)?.name ?? (hasOnlyDoubts(summary) ? "a doubt" : "an undecided run")}: ${place}`,
+    ),
     ...details(indented(causes.flatMap(({ cause }) => row("cause", shortened(cause))))),
   ];
 }
@@ -62,7 +66,7 @@ export function linesOfEnding(campaign: JudgedCampaign, ending: Ending): Line[] 
   const isSingle = judgement.total === 1 && !isSearch && shards === undefined && judgement.problems.length === 0;
   if (isSingle && only && verdictForCommand(only.summary) === judgement.verdict && causes.length <= 1)
     return linesOfRun(only.summary, only.directory, { notes, accept: acceptOf?.(only.summary.causes ?? []) });
-  const failing = causes.filter(({ excuse }) => excuse === undefined);
+  const failing = causes.filter(({ excuse, example }) => excuse === undefined && !hasOnlyDoubts(example.summary));
   // The verdict counts the runs that others have replaced.
   const excused = causes.filter(({ excuse, example }) => excuse !== undefined && !testedTooLittle(example.summary));
   const untested = untoldOf({ ...judgement, checks: failing.flatMap(({ example }) => example.summary.checks) });

@@ -1,8 +1,10 @@
 /*
  * The result of a command with one run, for a terminal.
  */
+
 import { expectationText } from "../../scenarios/check/expected-violation.ts";
 import { accountOfRun } from "../../scenarios/findings/account.ts";
+import { hasOnlyDoubts } from "../../scenarios/findings/run-verdict.ts";
 import { testedByAll, testedText } from "../../scenarios/history/tested.ts";
 import { linesOfAccount } from "./account-text.ts";
 import { linesOfDoubts } from "./doubt-text.ts";
@@ -30,7 +32,10 @@ export function linesOfRun(
   const { verdict } = run;
   const { account, untested } = accountOfRun(run);
   return linesOfScreen({
-    failures: verdict === "holds" ? [] : [[...linesOfFinding(run, directory), ...indented(row("accept", accept))]],
+    failures:
+      verdict === "holds" || hasOnlyDoubts(run)
+        ? []
+        : [[...linesOfFinding(run, directory), ...indented(row("accept", accept))]],
     summary: [
       ...linesOfTested([run]),
       ...details(linesOfHeldInRun(run.checks), verdict === "violated"),

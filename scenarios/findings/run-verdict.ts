@@ -17,7 +17,7 @@ import { isRepair } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
 import { allSkippedText, faultTallyOf } from "./fault-tally.ts";
 import { idleWrittenFaults } from "./idle-written-faults.ts";
-import { keyOfUntested, type Untested, untestedChecks, untestedIn } from "./untested.ts";
+import { doubtsIn, keyOfUntested, type Untested, untestedChecks, untestedIn } from "./untested.ts";
 
 export interface CheckedRun {
   readonly checks: readonly CheckResult[];
@@ -38,6 +38,11 @@ export interface RunVerdict {
 /** The check that is unknown if a run has left out a required test or file, or has tested nothing. */
 const evidenceCheck = "evidence";
 export const faultsCheck = "faults";
+const doubtsCheck = "doubts";
+
+/** Whether only the setting `strict` keeps the run from holding. */
+export const hasOnlyDoubts = ({ checks }: Pick<CheckedRun, "checks">): boolean =>
+  checks.flatMap(({ name, verdict }) => (verdict === "holds" ? [] : name)).join() === doubtsCheck;
 
 /** A run that it has judged before may be given again, with further checks. */
 export function verdictOfRun({ checks: given, history, plan, untested = [] }: CheckedRun): RunVerdict {
@@ -58,7 +63,11 @@ export function verdictOfRun({ checks: given, history, plan, untested = [] }: Ch
   return {
     checks: withExpectedLast(all),
     verdict: worstVerdict(all.map(({ verdict }) => verdict)),
-    untested: [...ofChecks.filter(({ name }) => name !== evidenceCheck), ...ofHistory, ...others],
+    untested: [
+      ...ofChecks.filter(({ name }) => name !== evidenceCheck && name !== doubtsCheck),
+      ...ofHistory,
+      ...others,
+    ],
   };
 }
 
@@ -80,15 +89,15 @@ function asRequired(check: CheckResult): CheckResult {
 /** The reasons why a run cannot hold although none of its checks objects. */
 function gapsOf({ checks, history, plan, untested = [] }: CheckedRun): CheckResult[] {
   const gaps: CheckResult[] = [];
-  const required = untested.filter(({ isRequired }) => isRequired);
+  if (doubtsIn({ untested }).some(({ isRequired }) => isRequired))
+    gaps.push(unknownResult(doubtsCheck, 0, "strict=true allows no doubt"));
+  const required = untested.filter(({ isRequired, kind }) => isRequired && kind !== "doubt");
   if (required.length > 0) {
-    const texts = required.map(({ kind, name, reason }) =>
-      kind === "doubt" ? "strict=true allows no doubt" : `the ${kind} ${name} was not tested: ${reason}`,
-    );
+    const texts = required.map(({ kind, name, reason }) => `the ${kind} ${name} was not tested: ${reason}`);
     // A violation can end a run before its checks. Another run may get further.
     const isCutShort =
       checks.some(({ verdict }) => verdict === "violated") && required.every(({ kind }) => kind === "check");
-    const detail = [...new Set(texts)].join("; ");
+    const detail = texts.join("; ");
     gaps.push(
       isCutShort
         ? { ...lackingResult(evidenceCheck, detail), isRequired: true }

@@ -6,6 +6,7 @@ import { failsAsExpected } from "../../../scenarios/check/expected-violation.ts"
 import { type Judgement, judge, type Work } from "../../../scenarios/findings/judgement.ts";
 import { type Counts, sumCounts } from "../../../scenarios/findings/tally.ts";
 import { amountText, countText } from "../../html.ts";
+import { countOfDoubts } from "../doubt-text.ts";
 import { type ExplainedSummary, explanationOf } from "../explanation.ts";
 import { groupBy } from "../groups.ts";
 import { type Cause, causesOf, type ListedRun } from "./causes.ts";
@@ -70,7 +71,7 @@ export function heldRunsOf({ runs, unlisted = [], judgement }: JudgedCampaign): 
 export function tallyText({
   planned = 0,
   wasInterrupted,
-  judgement: { holding, expected, total, failed, excuses },
+  judgement: { holding, expected, total, failed, excuses, untested },
 }: JudgedCampaign): string {
   const known = [...excuses.keys()].filter(({ verdict }) => verdict === "violated").length;
   const unknown = excuses.size - known + failed.filter(({ verdict }) => verdict === "unknown").length;
@@ -80,6 +81,7 @@ export function tallyText({
     ...(expected === 0 ? [] : [`${countText(expected)} violated as expected`]),
     ...(known === 0 ? [] : [`${countText(known)} with known failures`]),
     ...(unknown === 0 ? [] : [`${countText(unknown)} unknown`]),
+    ...countOfDoubts({ untested }),
     ...(wasInterrupted ? ["interrupted"] : []),
   ].join(", ");
 }
