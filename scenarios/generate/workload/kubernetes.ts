@@ -5,7 +5,7 @@
 import { valueOfSize } from "../../history/large-values.ts";
 import type { PlannedKvOperation, PlannedOperation } from "../../plan/plan.ts";
 import { oneOf } from "../../random-values.ts";
-import type { CallContext, OperationSource } from "./source.ts";
+import { type CallContext, type OperationSource, statelessSource } from "./source.ts";
 import type { WatchKind } from "./watch-kinds.ts";
 
 const pods = { key: "/registry/pods/", rangeEnd: "/registry/pods0" } as const;
@@ -23,22 +23,17 @@ const guarded = (key: string, change: PlannedKvOperation): PlannedOperation => (
   failure: [{ op: "range", key }],
 });
 
-export const kubernetesObjects = (weight: number): OperationSource => ({
-  name: "kubernetesObjects",
-  weight,
-  begin:
-    ({ keys }) =>
-    (call) => {
-      const key = `${pods.key}default/${oneOf(call.random, keys)}`;
-      const choice = call.random.below(100);
-      if (choice < 50) return guarded(key, { op: "put", key, value: objectOf(call) });
-      if (choice < 62) return guarded(key, { op: "deleteRange", key });
-      if (choice < 82) return { op: "range", key };
-      if (choice < 90) return { op: "range", ...pods, limit: 5 };
-      if (choice < 97) return { op: "range", ...pods, key, limit: 5, revisionBack: call.random.below(30) };
-      return { op: "range", ...pods, countOnly: true };
-    },
-});
+export const kubernetesObjects = (weight: number): OperationSource =>
+  statelessSource("kubernetesObjects", weight, (call, { keys }) => {
+    const key = `${pods.key}default/${oneOf(call.random, keys)}`;
+    const choice = call.random.below(100);
+    if (choice < 50) return guarded(key, { op: "put", key, value: objectOf(call) });
+    if (choice < 62) return guarded(key, { op: "deleteRange", key });
+    if (choice < 82) return { op: "range", key };
+    if (choice < 90) return { op: "range", ...pods, limit: 5 };
+    if (choice < 97) return { op: "range", ...pods, key, limit: 5, revisionBack: call.random.below(30) };
+    return { op: "range", ...pods, countOnly: true };
+  });
 
 /** Creates events. Ten of them share one lease, which is never renewed. */
 export const kubernetesEvents = (weight: number): OperationSource => ({

@@ -30,6 +30,13 @@ export interface OperationSource {
   begin(context: SourceContext): (call: CallContext) => PlannedOperation;
 }
 
+/** A source that remembers nothing between the calls of a client. */
+export const statelessSource = (
+  name: string,
+  weight: number,
+  generate: (call: CallContext, context: SourceContext) => PlannedOperation,
+): OperationSource => ({ name, weight, begin: (context) => (call) => generate(call, context) });
+
 /** Returns k00, k01, …, in byte order. */
 export function keyNames(count: number): [string, ...string[]] {
   const names: [string, ...string[]] = ["k00"];

@@ -5,17 +5,12 @@
 
 import { statusTopics } from "../../history/history.ts";
 import { between, oneOf, withProbability } from "../../random-values.ts";
-import type { OperationSource } from "./source.ts";
+import { type OperationSource, statelessSource } from "./source.ts";
 
-export const statusQueries = (weight: number): OperationSource => ({
-  name: "upkeep",
-  weight,
-  begin:
-    () =>
-    ({ random }) => {
-      if (withProbability(random, 30)) return { op: "hashKv", revision: 0 };
-      if (withProbability(random, 10))
-        return { op: "compact", revisionBack: between(random, { min: 0, max: 100 }), physical: true };
-      return { op: "look", at: oneOf(random, statusTopics) };
-    },
-});
+export const statusQueries = (weight: number): OperationSource =>
+  statelessSource("upkeep", weight, ({ random }) => {
+    if (withProbability(random, 30)) return { op: "hashKv", revision: 0 };
+    if (withProbability(random, 10))
+      return { op: "compact", revisionBack: between(random, { min: 0, max: 100 }), physical: true };
+    return { op: "look", at: oneOf(random, statusTopics) };
+  });

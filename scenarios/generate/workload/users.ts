@@ -16,7 +16,7 @@ import { leases } from "./lease.ts";
 import { mix, withinShortHistory } from "./mix.ts";
 import { rangeDeletes, ranges } from "./range.ts";
 import { deletes, gets, puts, serializableGets } from "./register.ts";
-import { keyNames, type OperationSource, uniqueValue } from "./source.ts";
+import { keyNames, type OperationSource, statelessSource, uniqueValue } from "./source.ts";
 import { compareAndSets, wideTxns } from "./txn.ts";
 
 const usersMax = 4;
@@ -119,27 +119,21 @@ function rootClient(
 }
 
 /** The user sends its current or its other password. After a successful login it authenticates with the token. */
-const logins = (weight: number): OperationSource => ({
-  name: "logins",
-  weight,
-  begin:
-    ({ client }) =>
-    ({ random }) => ({ op: "login", user: userOf(client), password: oneOf(random, passwords) }),
-});
+const logins = (weight: number): OperationSource =>
+  statelessSource("logins", weight, ({ random }, { client }) => ({
+    op: "login",
+    user: userOf(client),
+    password: oneOf(random, passwords),
+  }));
 
 /** Puts on a lease that holds a key of another user. */
-const leasedPuts = (weight: number): OperationSource => ({
-  name: "leasedPuts",
-  weight,
-  begin:
-    ({ keys }) =>
-    (call) => ({
-      op: "put",
-      key: oneOf(call.random, keys),
-      value: uniqueValue(call),
-      lease: oneOf(call.random, sharedLeases),
-    }),
-});
+const leasedPuts = (weight: number): OperationSource =>
+  statelessSource("leasedPuts", weight, (call, { keys }) => ({
+    op: "put",
+    key: oneOf(call.random, keys),
+    value: uniqueValue(call),
+    lease: oneOf(call.random, sharedLeases),
+  }));
 
 const txns = [compareAndSets(8), wideTxns(3)];
 const sources: readonly OperationSource[] = [
