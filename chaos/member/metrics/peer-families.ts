@@ -2,7 +2,7 @@
  * Metrics of the traffic between this member and each other member.
  */
 import { hexOf, type MemberCounts, type MemberId } from "../../../core/index.ts";
-import { type Family, labelled, powers, type Sample, TallyTable } from "./exposition.ts";
+import { type Family, type Labels, labelled, powers, TallyTable } from "./exposition.ts";
 import type { PeerTraffic } from "./peer-traffic.ts";
 
 export interface PeerSource {
@@ -10,6 +10,12 @@ export interface PeerSource {
   readonly traffic: PeerTraffic;
   readonly counts: () => MemberCounts;
 }
+
+/** Creates families with one sample for each peer. */
+const perPeer =
+  (labelsOf: (peer: string) => Labels) =>
+  (type: "counter" | "gauge", name: string, help: string, read: () => Iterable<readonly [MemberId, number]>) =>
+    labelled(type, name, help, () => [...read()].map(([peer, value]) => ({ labels: labelsOf(hexOf(peer)), value })));
 
 export class PeerFamilies {
   readonly #source: PeerSource;
@@ -51,98 +57,40 @@ export class PeerFamilies {
   get families(): readonly Family[] {
     const { traffic, memberId, counts } = this.#source;
     const local = hexOf(memberId);
-    const perPeer = (
-      label: "To" | "From",
-      read: () => Iterable<readonly [MemberId, number]>,
-    ): (() => Iterable<Sample>) => {
-      return () => [...read()].map(([peer, value]) => ({ labels: { [label]: hexOf(peer) }, value }));
-    };
-    const perPair = (read: () => Iterable<readonly [MemberId, number]>) => (): Iterable<Sample> =>
-      [...read()].map(([peer, value]) => ({ labels: { Local: local, Remote: hexOf(peer) }, value }));
+    const to = perPeer((To) => ({ To }));
+    const from = perPeer((From) => ({ From }));
+    const pair = perPeer((Remote) => ({ Local: local, Remote }));
     const sent = (of: "sending" | "sent" | "failed") => (): Iterable<readonly [MemberId, number]> =>
-      [...counts().snapshotsSent].map(([to, each]) => [to, each[of]] as const);
+      [...counts().snapshotsSent].map(([peer, each]) => [peer, each[of]] as const);
     return [
-      labelled(
-        "counter",
-        "etcd_network_peer_sent_bytes_total",
-        "Bytes sent.",
-        perPeer("To", () => traffic.sentBytes),
-      ),
-      labelled(
-        "counter",
-        "etcd_network_peer_sent_failures_total",
-        "Messages that could not be sent.",
-        perPeer("To", () => traffic.unsent),
-      ),
-      labelled(
-        "counter",
-        "etcd_network_peer_received_bytes_total",
-        "Bytes received.",
-        perPeer("From", () => traffic.receivedBytes),
-      ),
-      labelled(
-        "counter",
-        "etcd_network_peer_received_failures_total",
-        "Invalid frames.",
-        perPeer("From", () => traffic.malformed),
-      ),
+      to("counter", "etcd_network_peer_sent_bytes_total", "Bytes sent.", () => traffic.sentBytes),
+      to("counter", "etcd_network_peer_sent_failures_total", "Messages that could not be sent.", () => traffic.unsent),
+      from("counter", "etcd_network_peer_received_bytes_total", "Bytes received.", () => traffic.receivedBytes),
+      from("counter", "etcd_network_peer_received_failures_total", "Invalid frames.", () => traffic.malformed),
       traffic.roundTrips.family("etcd_network_peer_round_trip_time_seconds", "Round-trip time of probes."),
-      labelled(
-        "gauge",
-        "etcd_network_active_peers",
-        "1 for each connected member.",
-        perPair(() => traffic.active),
+      pair("gauge", "etcd_network_active_peers", "1 for each connected member.", () => traffic.active),
+      pair("gauge", "etcd_network_known_peers", "1 for each member of the cluster, including this one.", () =>
+        [...traffic.active.keys(), memberId].map((id) => [id, 1] as const),
       ),
-      labelled(
-        "gauge",
-        "etcd_network_known_peers",
-        "1 for each member of the cluster, including this one.",
-        perPair(() => [...traffic.active.keys(), memberId].map((id) => [id, 1] as const)),
-      ),
-      labelled(
-        "counter",
-        "etcd_network_disconnected_peers_total",
-        "Connections lost.",
-        perPair(() => traffic.disconnections),
-      ),
-      labelled("counter", "etcd_network_snapshot_send_success", "Snapshots sent.", perPeer("To", sent("sent"))),
-      labelled(
-        "counter",
-        "etcd_network_snapshot_send_failures",
-        "Snapshots that could not be sent.",
-        perPeer("To", sent("failed")),
-      ),
-      labelled(
-        "gauge",
-        "etcd_network_snapshot_send_inflights_total",
-        "Snapshots being sent.",
-        perPeer("To", sent("sending")),
-      ),
+      pair("counter", "etcd_network_disconnected_peers_total", "Connections lost.", () => traffic.disconnections),
+      to("counter", "etcd_network_snapshot_send_success", "Snapshots sent.", sent("sent")),
+      to("counter", "etcd_network_snapshot_send_failures", "Snapshots that could not be sent.", sent("failed")),
+      to("gauge", "etcd_network_snapshot_send_inflights_total", "Snapshots being sent.", sent("sending")),
       this.#sending.family(
         "etcd_network_snapshot_send_total_duration_seconds",
         "Duration of sending a snapshot, measured in whole ticks.",
       ),
-      labelled(
-        "counter",
-        "etcd_network_snapshot_receive_success",
-        "Snapshots received.",
-        perPeer("From", () => counts().snapshotsReceived),
-      ),
-      labelled(
+      from("counter", "etcd_network_snapshot_receive_success", "Snapshots received.", () => counts().snapshotsReceived),
+      from(
         "counter",
         "etcd_network_snapshot_receive_failures",
         "Snapshots that were received only partly.",
-        perPeer("From", () => this.#brokenOff),
+        () => this.#brokenOff,
       ),
-      labelled(
-        "gauge",
-        "etcd_network_snapshot_receive_inflights_total",
-        "Snapshots being received.",
-        perPeer("From", () => {
-          const { snapshotFrom } = counts();
-          return snapshotFrom === undefined ? [] : [[snapshotFrom, 1] as const];
-        }),
-      ),
+      from("gauge", "etcd_network_snapshot_receive_inflights_total", "Snapshots being received.", () => {
+        const { snapshotFrom } = counts();
+        return snapshotFrom === undefined ? [] : [[snapshotFrom, 1] as const];
+      }),
       this.#receiving.family(
         "etcd_network_snapshot_receive_total_duration_seconds",
         "Duration of receiving a snapshot, measured in whole ticks.",
