@@ -14,26 +14,12 @@ export interface FlagRow {
   readonly meaning: string;
 }
 
-const used = (kind: FlagKind, standard: string, meaning: string): FlagRow => ({
-  kind,
-  standard,
-  support: "used",
-  meaning,
-});
-/** @param why the flag has no effect, and what to do instead */
-const ignored = (kind: FlagKind, standard: string, why: string): FlagRow => ({
-  kind,
-  standard,
-  support: "ignored",
-  meaning: why,
-});
-/** @param why other values are impossible, and what to do instead */
-const fixed = (kind: FlagKind, standard: string, why: string): FlagRow => ({
-  kind,
-  standard,
-  support: "fixed",
-  meaning: why,
-});
+const rowWith =
+  (support: FlagRow["support"]) =>
+  (kind: FlagKind, standard: string, meaning: string): FlagRow => ({ kind, standard, support, meaning });
+const used = rowWith("used");
+const ignored = rowWith("ignored");
+const fixed = rowWith("fixed");
 
 const noOldDiscovery =
   "it needs a server of API v2; store the cluster size in any etcd and use --discovery-token and --discovery-endpoints";
