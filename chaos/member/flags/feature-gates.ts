@@ -3,18 +3,8 @@
  */
 import { listOf } from "./urls.ts";
 
-export interface Features {
-  readonly CompactHashCheck: boolean;
-  readonly FastLeaseKeepAlive: boolean;
-  readonly InitialCorruptCheck: boolean;
-  readonly LeaseCheckpoint: boolean;
-  readonly LeaseCheckpointPersist: boolean;
-  readonly PriorityRequest: boolean;
-  readonly SetMemberLocalAddr: boolean;
-  readonly StopGRPCServiceOnDefrag: boolean;
-  readonly TxnModeWriteWithSharedBuffer: boolean;
-}
-export type FeatureName = keyof Features;
+export type FeatureName = keyof typeof rows;
+export type Features = { readonly [Name in FeatureName]: boolean };
 
 interface Row {
   readonly standard: boolean;
@@ -23,7 +13,7 @@ interface Row {
   readonly canChange: boolean;
 }
 
-const rows: { readonly [Name in FeatureName]: Row } = {
+const rows = {
   CompactHashCheck: { standard: false, stage: "alpha", canChange: true },
   FastLeaseKeepAlive: { standard: true, stage: "beta", canChange: true },
   InitialCorruptCheck: { standard: false, stage: "alpha", canChange: true },
@@ -33,7 +23,7 @@ const rows: { readonly [Name in FeatureName]: Row } = {
   SetMemberLocalAddr: { standard: false, stage: "alpha", canChange: false },
   StopGRPCServiceOnDefrag: { standard: false, stage: "alpha", canChange: false },
   TxnModeWriteWithSharedBuffer: { standard: true, stage: "beta", canChange: false },
-};
+} satisfies { readonly [name: string]: Row };
 
 /** Lists all features with their state. Features that are not in `on` have their default. */
 export const featureStates = (

@@ -5,21 +5,7 @@ import type { MemberConfig } from "../../../core/index.ts";
 import { durationMs } from "./durations.ts";
 import { readFeatures } from "./feature-gates.ts";
 import { switchOf } from "./flag-sources.ts";
-
-export type MaintenanceFlag =
-  | "auto-compaction-mode"
-  | "auto-compaction-retention"
-  | "compaction-batch-limit"
-  | "compaction-sleep-interval"
-  | "compact-hash-check-time"
-  | "corrupt-check-time"
-  | "downgrade-check-time"
-  | "experimental-compact-hash-check-enabled"
-  | "experimental-initial-corrupt-check"
-  | "experimental-enable-lease-checkpoint"
-  | "experimental-enable-lease-checkpoint-persist"
-  | "feature-gates"
-  | "lease-checkpoint-interval";
+import type { FlagName } from "./flag-table.ts";
 
 /**
  * @param text value of a flag, explicit or default
@@ -27,12 +13,12 @@ export type MaintenanceFlag =
  * @returns settings for the core, or etcd's error message
  */
 export function readMaintenanceFlags(
-  text: (flag: MaintenanceFlag) => string,
-  isGiven: (flag: MaintenanceFlag) => boolean,
+  text: (flag: FlagName) => string,
+  isGiven: (flag: FlagName) => boolean,
 ): Partial<MemberConfig> | string {
   const retention = retentionOf(text("auto-compaction-mode"), text("auto-compaction-retention"));
   if (typeof retention === "string") return retention;
-  const ownSwitch = (flag: MaintenanceFlag): boolean | undefined => (isGiven(flag) ? switchOf(text(flag)) : undefined);
+  const ownSwitch = (flag: FlagName): boolean | undefined => (isGiven(flag) ? switchOf(text(flag)) : undefined);
   const features = readFeatures(text("feature-gates"), {
     CompactHashCheck: ownSwitch("experimental-compact-hash-check-enabled"),
     InitialCorruptCheck: ownSwitch("experimental-initial-corrupt-check"),

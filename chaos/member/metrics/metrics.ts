@@ -18,7 +18,6 @@ import { type StateSource, stateFamilies } from "./state-families.ts";
 
 /** Sources of the metrics. */
 export interface MetricsSource extends StateSource {
-  readonly memberId: MemberId;
   readonly tickMs: number;
   /** Counts entries that take longer to apply. */
   readonly slowApplyMs: number;
@@ -89,13 +88,7 @@ export class Metrics {
   }
 
   #ownFamilies(): readonly Family[] {
-    const checks = (): Iterable<{
-      readonly probe: Probe;
-      readonly name: string;
-      last?: boolean;
-      passed: number;
-      failed: number;
-    }> => this.#checks.values();
+    const checks = () => this.#checks.values();
     return [
       plain("counter", "etcd_server_leader_changes_seen_total", "Leader changes seen.", () => this.#leaderChanges),
       plain(

@@ -1,30 +1,12 @@
 /*
  * Metrics that are read from the state of the member: Raft, keys, leases, watches, alarms, users.
  */
-import { hexOf, type MemberCounts, type MemberRecord, ttlPowerMax } from "../../../core/index.ts";
+import { hexOf, type Member, type MemberCounts, type MemberId, ttlPowerMax } from "../../../core/index.ts";
 import { type Family, labelled, plain, powers, Tally } from "./exposition.ts";
 
-/** The part of a member that the metrics read. */
-export interface MeteredMember {
-  readonly counts: MemberCounts;
-  readonly appliedIndex: number;
-  readonly currentRevision: number;
-  readonly compactRevision: number;
-  /** undefined until the cluster has set it. */
-  readonly clusterVersion: string | undefined;
-  readonly members: readonly MemberRecord[];
-  readonly alarms: readonly { readonly memberId: bigint; readonly alarm: "none" | "noSpace" | "corrupt" }[];
-  readonly raft: {
-    readonly leaderId: bigint | undefined;
-    readonly role: string;
-    readonly commitIndex: number;
-    readonly configuration: { readonly learners: readonly bigint[] };
-  };
-}
-
 export interface StateSource {
-  readonly member: MeteredMember;
-  readonly memberId: bigint;
+  readonly member: Member;
+  readonly memberId: MemberId;
   readonly version: string;
   readonly quotaBytes: number;
   readonly features: readonly { readonly name: string; readonly stage: string; readonly enabled: boolean }[];
