@@ -1,6 +1,7 @@
 /*
  * Counts calls by method and status for metrics. It only updates numbers; the text is created for each scrape.
  */
+import { isUtf8 } from "node:buffer";
 import { rpcCodeNumbers } from "../../../core/index.ts";
 import type { CallOptions, CallStatus, OpenStream, StreamAnswers, UnaryAnswer } from "../calls/call-bridge.ts";
 import type { CallTarget } from "../calls/call-router.ts";
@@ -176,14 +177,7 @@ const invalidVersion: CallStatus = {
 };
 
 /** Header strings contain one character for each byte. The bytes must be UTF-8. */
-function isText(header: string): boolean {
-  try {
-    new TextDecoder("utf-8", { fatal: true }).decode(Buffer.from(header, "latin1"));
-    return true;
-  } catch {
-    return false;
-  }
-}
+const isText = (header: string): boolean => isUtf8(Buffer.from(header, "latin1"));
 
 const ok = 0;
 const cancelled = 1;
