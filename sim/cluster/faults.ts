@@ -68,6 +68,9 @@ export const unsimulatedFaults = {
   operation: "only a store file defines operations",
 } as const;
 
+const isUnsimulated = (fault: Fault): fault is Extract<Fault, { fault: keyof typeof unsimulatedFaults }> =>
+  Object.hasOwn(unsimulatedFaults, fault.fault);
+
 /** Half of all kills happen within a step, after 0 to 5 of its outputs. */
 const outputsMax = 6;
 
@@ -135,6 +138,7 @@ export class Faults {
   #make(fault: Fault): FaultResult {
     const { hosts, network, timeUs } = this.#world;
     if (isMembershipFault(fault)) return this.#ask(fault);
+    if (isUnsimulated(fault)) return skipped(unsimulatedFaults[fault.fault]);
     switch (fault.fault) {
       case "kill":
         return this.#each(fault.target, (host) => {
@@ -147,19 +151,6 @@ export class Faults {
       case "terminate":
       case "shutDown":
         return this.#make({ fault: "kill", target: fault.target, powerLoss: false });
-      case "slowLinks":
-      case "failpoint":
-      case "silenceConnections":
-      case "delayLink":
-      case "lagConnections":
-      case "stall":
-      case "damageDisk":
-      case "dropClient":
-      case "dropReply":
-      case "delayRequest":
-      case "failRead":
-      case "operation":
-        return skipped(unsimulatedFaults[fault.fault]);
       case "killAll":
         for (const host of hosts) host.kill(fault, "killed");
         return made(hosts);
