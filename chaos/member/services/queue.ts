@@ -11,6 +11,7 @@ import {
   type TxnOperation,
   type TxnRequest,
 } from "../../../core/index.ts";
+import { joined } from "../../../core/wire/http2/buffers.ts";
 import { plainRange } from "../../client/plain-range.ts";
 import type { OwnClient } from "./client.ts";
 
@@ -117,9 +118,4 @@ async function ownLease(client: OwnClient): Promise<LeaseId> {
 /** Go's format: a sign, then digits. */
 const hexOfLease = (lease: LeaseId): string => lease.toString(16);
 
-function concat(first: Uint8Array, second: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(first.length + second.length);
-  bytes.set(first);
-  bytes.set(second, first.length);
-  return bytes;
-}
+const concat = (...parts: Uint8Array[]): Uint8Array => joined(parts, (length) => new Uint8Array(length));

@@ -4,6 +4,7 @@
  * of those after them, and the last one may be torn or read back as zeros. host-disk.ts decides when syncs finish.
  */
 import { InvariantViolation, type LogOperation, type Random, unreachable } from "../../../core/index.ts";
+import { joined } from "../../../core/wire/http2/buffers.ts";
 
 /** A segment as recovery reads it. */
 export interface SegmentContent {
@@ -211,12 +212,4 @@ function copyOf(segments: Map<string, Segment>): Map<string, Segment> {
   return copy;
 }
 
-function join(segment: Segment): Uint8Array {
-  const bytes = new Uint8Array(segment.sizeBytes);
-  let offset = 0;
-  for (const chunk of segment.chunks) {
-    bytes.set(chunk, offset);
-    offset += chunk.length;
-  }
-  return bytes;
-}
+const join = ({ chunks }: Segment): Uint8Array => joined(chunks, (length) => new Uint8Array(length));
