@@ -11,3 +11,7 @@ export function madeFaults(history: readonly HistoryEvent[]): FaultEvent[] {
   const withdrawn = new Set(events.flatMap(({ withdraws, members }) => (withdraws ? keyOf(withdraws, members) : [])));
   return events.filter((event) => event.result === "done" && !withdrawn.has(keyOf(event, event.members)));
 }
+
+/** Whether the run itself has made this healing. One among the faults of the plan does not end the fault phase. */
+export const isFinalHealing = ({ fault, planned }: FaultEvent): boolean =>
+  (fault === "healAll" || fault === "healCore") && planned === undefined;

@@ -8,6 +8,7 @@
 
 import { assert, unreachable } from "../../core/index.ts";
 import type { HistoryEvent, Operation, PhaseEvent } from "../history/history.ts";
+import { isFinalHealing } from "../history/made-faults.ts";
 import { answerWrote } from "../history/operations.ts";
 import { mayDoubtDisk } from "../plan/doubted-disk.ts";
 import type { Fault, PlannedFault } from "../plan/faults.ts";
@@ -70,6 +71,8 @@ export class PhaseSchedule {
    */
   #searchedUntil = 0;
   readonly #writes = new Set<number>();
+  /** Earlier calls prove no progress. On a busy machine, the faults of a drill can come long after their phase. */
+  #writesCountFromMs = 0;
 
   /** @param options.awaitsRepairs repairs take time in this world. It calls `repaired` when it has made `healing` */
   constructor(options: { readonly plan: Plan; readonly recorder: Recorder; readonly awaitsRepairs?: boolean }) {
@@ -142,6 +145,7 @@ export class PhaseSchedule {
 
   repaired(nowMs: number): void {
     this.#repairedAtMs = nowMs;
+    this.#writesCountFromMs = Math.min(this.#writesCountFromMs, nowMs);
   }
 
   /**
@@ -189,6 +193,8 @@ export class PhaseSchedule {
     this.#healedAtMs = nowMs;
     this.#repairedAtMs = this.#awaitsRepairs ? Number.POSITIVE_INFINITY : nowMs;
     this.#searchedUntil = this.#recorder.history.length;
+    const [meta] = this.#recorder.history;
+    if (meta?.type === "meta" && meta.world === "real") this.#writesCountFromMs = this.#repairedAtMs;
   }
 
   #checkProgress(outputs: PhaseOutput[], nowMs: number): void {
@@ -209,7 +215,9 @@ export class PhaseSchedule {
   }
 
   #checkForWrite(event: HistoryEvent): void {
-    if (event.type === "call" && mayWrite(event.operation)) this.#writes.add(event.id);
+    if (event.type === "fault" && isFinalHealing(event)) this.#writesCountFromMs = 0;
+    else if (event.type === "call" && event.atMs >= this.#writesCountFromMs && mayWrite(event.operation))
+      this.#writes.add(event.id);
     else if (event.type === "return" && event.outcome === "ok" && this.#writes.has(event.id)) {
       // Only a change of the store proves that a quorum works.
       if (answerWrote(event.answer)) this.#progressAfterMs = event.atMs - this.#healedAtMs;

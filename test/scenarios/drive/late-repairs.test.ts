@@ -26,8 +26,8 @@ const plan: Plan = {
   checks: ["progress"],
 };
 
-/** The restart takes 30 s, and the member refuses all calls until `servesFromMs`. */
-function progressOf({ servesFromMs = Number.POSITIVE_INFINITY, interruptAtMs = 1e6 }) {
+/** The restart takes 30 s, and the member refuses all calls between `servesUntilMs` and `servesFromMs`. */
+function progressOf({ servesUntilMs = 0, servesFromMs = Number.POSITIVE_INFINITY, interruptAtMs = 1e6 }) {
   const { nowMs, later, run } = virtualClock();
   const recorder = new Recorder({ plan });
   for (const meta of new HandMade().events) if (meta.type === "meta") recorder.record({ ...meta, world: "real" });
@@ -35,7 +35,7 @@ function progressOf({ servesFromMs = Number.POSITIVE_INFINITY, interruptAtMs = 1
   const reply = { ok: true, header: replyOf(2).header, answer: { type: "put", prevKv: undefined } } as const;
   const client: MemberClient = {
     call: ({ type }, _metadata, done) => {
-      const serves = type === "put" && nowMs() >= servesFromMs;
+      const serves = type === "put" && (nowMs() < servesUntilMs || nowMs() >= servesFromMs);
       later(1, () => done(serves ? { type: "reply", reply } : { type: "connectionRefused" }));
       return () => undefined;
     },
@@ -71,4 +71,10 @@ test.each([
 
 test("a run that is interrupted before its repairs says nothing about progress", () => {
   expect(progressOf({ interruptAtMs: 25_000 })).toBe("unknown");
+});
+
+test("a write before the late repairs of a drill neither stops the clients nor proves progress", () => {
+  expect(progressOf({ servesFromMs: 0 })).toBe("holds");
+  expect(progressOf({ servesUntilMs: 30_000 })).toBe("violated");
+  expect(progressOf({ servesUntilMs: 30_000, interruptAtMs: 31_000 })).toBe("unknown");
 });
