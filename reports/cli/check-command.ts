@@ -14,7 +14,7 @@ import { testedText } from "../../scenarios/history/tested.ts";
 import { toolVersion } from "../../scenarios/version.ts";
 import { type LevelName, levelNames } from "../../scenarios/workload/transactions/isolation/levels.ts";
 import { UsageError } from "../exit-code.ts";
-import { linesOfAccount } from "../explain/account-text.ts";
+import { linesOfAccount, linesOfResets } from "../explain/account-text.ts";
 import { violationOf } from "../explain/explanation.ts";
 import { linesOfChecks } from "../explain/failure-text.ts";
 import { linesOfHeldInRun } from "../explain/held-text.ts";
@@ -160,8 +160,9 @@ function linesOfHistory(result: HistoryVerdict, { contents }: History): Line[] {
       ...row("format", `${result.format}${workload === undefined ? "" : `, workload ${workload}`}`),
       ...row("tested", result.tested && testedText(result.tested)),
       ...row("skipped", otherLines > 0 && `${skipped} passed over`),
-      ...details(linesOfHeldInRun(checks), verdict === "violated"),
+      ...details(linesOfHeldInRun(checks, result.operations), verdict === "violated"),
       ...linesOfAccount(account, verdict),
+      ...linesOfResets(account),
       ...linesOfGaps({ verdict, account, untested: untoldOf(result) }),
       ...result.missing.flatMap((text) => row("missing", text)),
       ...row("expected", expectationText(result)),

@@ -132,7 +132,7 @@ export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {
   const order = violation?.order;
   const beside = [
     (steps.length > 0 || order === undefined) && stepList(steps, ranCommands(run) ? new Set() : foldedSteps(steps)),
-    order && orderList(order, steps.length),
+    order && orderList(order, steps.length, violation?.calls ?? []),
   ];
   return element("div", { class: "picture" }, figure, explanation !== undefined && element("aside", {}, beside));
 }
@@ -295,7 +295,12 @@ function stepList(steps: readonly StoryStep[], folded: ReadonlySet<number>): Chi
   ];
 }
 
-function orderList({ length, last, state, rejected }: LongestOrder, stepCount: number): Child {
+function orderList(
+  { length, last, state, rejected }: LongestOrder,
+  stepCount: number,
+  blamed: readonly number[],
+): Child {
+  const endsElsewhere = rejected.length > 0 && !rejected.some(({ call }) => blamed.includes(call));
   const item = (text: string, note?: Child) => element("li", {}, shortened(text, callLengthMax), note);
   const reasons = rejected.map(({ text, reason }) => item(text, element("small", {}, ` ${shortened(reason)}`)));
   const [first, further] = [reasons.slice(0, rejectedShownMax), reasons.slice(rejectedShownMax)];
@@ -312,5 +317,11 @@ function orderList({ length, last, state, rejected }: LongestOrder, stepCount: n
     element("h2", {}, "No next call fits"),
     first.length === 0 ? element("p", {}, "No call is left that can write the next revision.") : rejectedList(first),
     further.length > 0 && element("details", {}, element("summary", {}, "Further calls"), rejectedList(further)),
+    endsElsewhere &&
+      element(
+        "p",
+        { class: "quiet" },
+        "The order ends at the first call that does not fit. The headline names other calls, because a run can have several wrong answers.",
+      ),
   ];
 }

@@ -109,6 +109,18 @@ function linesOfFaults(account: Account): Line[] {
   return [...row("faults", texts.join("; ")), ...details([...row("", rest.join(", ")), ...reasons])];
 }
 
+/** A value of 0 ends these faults. */
+const resettable = ["clockDrift", "slowDisk", "slowFile", "slowLinks", "links"];
+
+/** For the account of a history without its plan, which can count more faults than its run did. */
+export function linesOfResets(account: Account): Line[] {
+  const names = madeFaultsOf(account).flatMap(([name]) => (resettable.includes(name) ? name : []));
+  return row(
+    "",
+    names.length > 0 && `a history lacks the values of faults, so each reset of ${names.join(" or ")} to 0 counts too`,
+  );
+}
+
 /** For example "3 skipped or without effect". */
 export const skippedText = ({ skipped }: Account): string =>
   `${countText(skipped.reduce((sum, { count }) => sum + count, 0))} skipped or without effect`;
@@ -123,7 +135,10 @@ function linesOfCalls({ calls }: Account): Line[] {
     ...(failed > 0 ? [`${countText(failed)} refused`] : []),
     ...(unknown > 0 ? [`${countText(unknown)} with an unknown outcome`] : []),
   ];
-  return [...row("calls", sums.join(", ")), ...details(row("", outcomeTexts(calls, "calls").join("; ")))];
+  const watches = totalOf(calls["watch"] ?? {});
+  const operations = amountText(ok + failed + unknown - watches, "operation");
+  const parts = watches > 0 ? ` (${operations} and ${countText(watches)} ${watches === 1 ? "watch" : "watches"})` : "";
+  return [...row("calls", sums.join(", ") + parts), ...details(row("", outcomeTexts(calls, "calls").join("; ")))];
 }
 
 /** In a search of points, a correct command can fail in every counted run. */

@@ -12,7 +12,7 @@ import { details, type Line, row } from "./screen.ts";
 
 /** These checks are the reason for most tests, so they come first, each with its promise. */
 const promises = new Map([
-  [commandsCheck, "the checks of the test passed after the faults"],
+  [commandsCheck, "each check of the test passed, unless a fault interrupted it"],
   [programCheck, "the program did not fail"],
   ["linearizable", "one legal order of the calls explains all answers"],
 ]);
@@ -29,12 +29,18 @@ export const heldChecksOf = (checks: readonly CheckResult[]): CheckResult[] =>
 export const rankedChecks = (runsByCheck: Counts): [name: string, runs: number][] =>
   Object.entries(runsByCheck).sort(([a, x], [b, y]) => rankOf(a) - rankOf(b) || y - x);
 
-/** The evidence of the first check, and the names of the others. */
-export function linesOfHeldInRun(checks: readonly CheckResult[]): Line[] {
+/**
+ * The evidence of the first check, and the names of the others.
+ *
+ * @param operations all that the run has
+ */
+export function linesOfHeldInRun(checks: readonly CheckResult[], operations = 0): Line[] {
   const [first, ...others] = heldChecksOf(checks);
   const evidenceOf = ({ name, detail }: CheckResult): string => `${name}: ${shortened(detail)}`;
+  const isPart = first?.name === "linearizable" && first.method === "witness" && first.judged < operations;
+  const rest = isPart ? "; the others need no place in it" : "";
   return [
-    ...row("held", first && evidenceOf(first)),
+    ...row("held", first && evidenceOf(first) + rest),
     ...row("", others.length > 0 && `also ${others.map(({ name }) => name).join(", ")}`),
     ...details(others.flatMap((check) => row("", evidenceOf(check)))),
   ];

@@ -38,7 +38,7 @@ export function linesOfRun(
         : [[...linesOfFinding(run, directory), ...indented(row("accept", accept))]],
     summary: [
       ...linesOfTested([run]),
-      ...details(linesOfHeldInRun(run.checks), verdict === "violated"),
+      ...details(linesOfHeldInRun(run.checks, run.operations), verdict === "violated"),
       ...(account.runs === 0 ? [] : linesOfAccount(account, verdict)),
       ...linesOfGaps({ verdict, account, untested: untoldOf({ ...run, untested }) }),
       ...row("limit", run.limit && `the run ended early: ${run.limit}`),

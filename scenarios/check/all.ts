@@ -56,7 +56,7 @@ const definitions: { readonly [Name in CheckName]: CheckDefinition } = {
     run: checkReplicas,
   },
   durable: {
-    meaning: "Every acknowledged write is in the final reads, unless a later write replaced it.",
+    meaning: "Every acknowledged write is in a last read of its key, unless a later write replaced it.",
     run: (context) => (context.history.revisioned ? checkDurable(context) : checkDurableValues(context.history)),
   },
   progress: {

@@ -6,6 +6,12 @@ import type { GivenSettings } from "./settings.ts";
 /** The files of these names in `chaos/drill/targets/store/examples`. */
 export const builtInStores = ["zookeeper", "consul", "redis", "redis-sentinel", "nats", "postgres"];
 
+/** The file that a remedy asks the user to change. */
+export const editableFileOf = (name: string): string =>
+  builtInStores.includes(name)
+    ? `your own copy of node_modules/faultline/chaos/drill/targets/store/examples/${name}.ts`
+    : name;
+
 export interface StoreName {
   /** One of `builtInStores`, or the path of a file. */
   readonly name: string;

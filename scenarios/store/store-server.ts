@@ -29,6 +29,7 @@ import { measureStart, type NotReady, untilReady, type Wait } from "./readiness.
 import { failoverMsOf } from "./search/store-scenario.ts";
 import type { StoreCall } from "./store-calls.ts";
 import { storeClient } from "./store-client.ts";
+import { editableFileOf } from "./store-name.ts";
 import { findStuckCall } from "./stuck-calls.ts";
 import { ask, type CallingWorld } from "./timed-call.ts";
 import { isTrial } from "./trial.ts";
@@ -187,7 +188,7 @@ export class StoreServer implements Server {
   }
 
   advised(check: string, violation: Violation, history: readonly HistoryEvent[]): Violation {
-    const file = this.#world.file.name;
+    const file = editableFileOf(this.#world.file.name);
     const limitRemedy = remedyFor(violation, history, { store: this.store, file });
     const hasDelete = history.some(
       (it) => it.type === "call" && it.operation.op === "deleteRange" && violation.calls.includes(it.id),
@@ -203,7 +204,7 @@ export class StoreServer implements Server {
     );
     const remedy =
       isBeyondException && violation.endedAtMs !== undefined
-        ? `the field except in ${file} does not cover this end; it never allows a runtime error, or exits that go on after the faults`
+        ? `the field except in ${this.#world.file.name} does not cover this end; it never allows a runtime error, or exits that go on after the faults`
         : legalIf && `if ${legalIf}, write except: { "${name}": "the reason" } in ${file}`;
     return { ...violation, ...(limitRemedy && { limitRemedy }), ...(remedy && { remedy }) };
   }

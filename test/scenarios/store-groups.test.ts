@@ -9,6 +9,7 @@ import { factsOf, identityAt, validStore } from "../../scenarios/store/facts.ts"
 import { Settings } from "../../scenarios/store/settings.ts";
 import type { Store } from "../../scenarios/store/store.ts";
 import type { StoreCall } from "../../scenarios/store/store-calls.ts";
+import { editableFileOf } from "../../scenarios/store/store-name.ts";
 import { StoreServer } from "../../scenarios/store/store-server.ts";
 import { SimRandom } from "../../sim/random.ts";
 import { virtualClock } from "./drive/virtual-clock.ts";
@@ -84,4 +85,9 @@ test.for<[Partial<Store>, string]>([
   [{ survivesDamage: ["cutFile"] }, "it needs three nodes in each group"],
 ])("%j is refused", ([parts, message]) => {
   expect(() => factsWith(parts)).toThrow(message);
+});
+
+test("a remedy names a file that the user can change", () => {
+  expect(editableFileOf("redis")).toMatch(/^your own copy of .*examples\/redis\.ts$/);
+  expect(editableFileOf("./redis.ts")).toBe("./redis.ts");
 });

@@ -9,6 +9,7 @@ import type { FaultEvent, WatchOpenEvent, WatchReplyEvent } from "../../../scena
 import { madeFaults } from "../../../scenarios/history/made-faults.ts";
 import { returnText, watchText } from "../../../scenarios/history/operation-text.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
+import { isRepairName } from "../../../scenarios/plan/faults.ts";
 import { groupBy } from "../groups.ts";
 import { type MemberLane, memberLanes } from "./members.ts";
 import { pairOperations, type ShownPair } from "./pairs.ts";
@@ -61,7 +62,7 @@ export interface ProcessLane {
 export interface Timeline {
   readonly endMs: number;
   readonly members: readonly MemberLane[];
-  readonly faults: readonly FaultEvent[];
+  readonly faults: readonly (FaultEvent & { readonly isRepair?: true })[];
   readonly faultPeriods: readonly FaultPeriod[];
   readonly phases: readonly { readonly atMs: number; readonly phase: string }[];
   readonly clients: readonly ClientLane[];
@@ -101,7 +102,7 @@ export function timelineOf(
   return {
     endMs,
     members: memberLanes(history, endMs),
-    faults: faultEventsOf(history),
+    faults: faultEventsOf(history).map((event) => (isRepairName(event.fault) ? { ...event, isRepair: true } : event)),
     faultPeriods: faultPeriodsOf(history, endMs),
     phases: history.filter((event) => event.type === "phase").map(({ atMs, phase }) => ({ atMs, phase })),
     clients: clientLanes(shown, endMs, evidence.calls),

@@ -1,6 +1,6 @@
 /*
- * Checks that every acknowledged write is in the final reads, unless a later write replaced it. The linearizability
- * check also detects a lost write; this one names it.
+ * Checks that every acknowledged write is in the last read of its key, unless a later write replaced it. The
+ * linearizability check also detects a lost write; this one names it.
  */
 import { assert } from "../../../core/index.ts";
 import { counted } from "../../../core/text.ts";
@@ -62,9 +62,11 @@ export function checkDurable(context: CheckContext): CheckResult {
   const kept = [...byId.values()].filter(
     ({ id, answer }) => answer !== undefined && answerWrote(answer) === true && !named.has(id),
   );
-  return resultOfLostWrites(history, [
-    { found, kept, judged, text: `the last acknowledged writes of ${counted(judged, "key")}` },
-  ]);
+  return resultOfLostWrites(
+    history,
+    [{ found, kept, judged, text: `the last acknowledged writes of ${counted(judged, "key")}` }],
+    "the last read of each key, unless a later change replaced them",
+  );
 }
 
 function lostWrite(history: CompactHistory, key: number, write: LastWrite, read: FinalRead): Violation | undefined {

@@ -29,8 +29,15 @@ type Part = Pick<FinalWrites, "wrong" | "judged" | "text"> & {
   readonly kept: readonly Write[];
 };
 
-/** @param parts one for each workload */
-export function resultOfLostWrites(history: CompactHistory, parts: readonly Part[]): CheckResult {
+/**
+ * @param parts one for each workload
+ * @param where the reads that have the writes
+ */
+export function resultOfLostWrites(
+  history: CompactHistory,
+  parts: readonly Part[],
+  where = "the final reads",
+): CheckResult {
   const found = parts
     .flatMap((part) => part.found)
     .map((it) => ({ ...it, violation: { watches: [], ...it.violation } }));
@@ -48,7 +55,7 @@ export function resultOfLostWrites(history: CompactHistory, parts: readonly Part
   const violations = [...firsts, ...[...others, ...wrong].slice(0, Math.max(0, violationsMax - firsts.length))];
   const judged = parts.reduce((sum, part) => sum + part.judged, 0);
   const subjects = parts.filter((part, at) => part.judged > 0 || (judged === 0 && at === 0)).map(({ text }) => text);
-  const result = resultOf("durable", violations, judged, `${subjects.join(" and ")} are in the final reads`);
+  const result = resultOf("durable", violations, judged, `${subjects.join(" and ")} are in ${where}`);
   return firsts[0] === undefined ? result : { ...result, detail: textWithLosses(firsts[0]), violations };
 }
 

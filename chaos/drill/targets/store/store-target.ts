@@ -18,6 +18,7 @@ import { startMsOf } from "../../../../scenarios/store/limits.ts";
 import { storeScenario } from "../../../../scenarios/store/search/store-scenario.ts";
 import type { StoreFault, StoreNodes } from "../../../../scenarios/store/store.ts";
 import { storeFitting } from "../../../../scenarios/store/store-fitting.ts";
+import { editableFileOf } from "../../../../scenarios/store/store-name.ts";
 import { trialOf } from "../../../../scenarios/store/trial.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import { freePorts } from "../../../cluster/link/free-ports.ts";
@@ -205,7 +206,7 @@ async function open(
       ...setup,
       launcher,
       stopMs: store.limits?.stopMs,
-      budgetTerms: termsOfStore(store.limits, store.file.name),
+      budgetTerms: termsOfStore(store.limits, editableFileOf(store.file.name)),
       withoutDiskFaults,
       hasUnknownLog: true,
       output: { logs: store.logs ?? [], hasGoSdk: () => known.programs.hasGoSdk },

@@ -2,6 +2,7 @@
  * Draws the rows of the timeline. Only the visible part is drawn, and calls that would share a pixel are joined, so
  * that a run of a hundred thousand calls scrolls smoothly.
  */
+
 import { firstIndex } from "../../../../scenarios/binary-search.ts";
 import { faultLabel } from "../../../html.ts";
 import { drawTriangle, ticksOf } from "./axis.ts";
@@ -16,7 +17,7 @@ import {
   smallFont,
   titleFont,
 } from "./canvas.ts";
-import { type Operation, spansWithin, type Watch } from "./data.ts";
+import { type Fault, type Operation, spansWithin, type Watch } from "./data.ts";
 import type { Layout, Row } from "./rows.ts";
 import { leftPx, rightPx, type View } from "./view.ts";
 
@@ -105,12 +106,23 @@ function drawPhases({ context, view, colours }: Painting, { top, height }: Row):
   }
 }
 
-/** The faults alternate between two lines, so that a prompt repair does not cut off the label of its fault. */
-function drawFaults({ context, view, colours }: Painting, { top, height }: Row): void {
+/** The faults alternate between two lines. Repairs have a third, so that they never cut off the label of a fault. */
+function drawFaults(painting: Painting, { top, height }: Row): void {
+  const { view } = painting;
   const shown = view.data.faults.filter(({ atMs }) => atMs >= view.fromMs && atMs <= view.toMs);
+  const faults = shown.filter(({ isRepair }) => !isRepair);
+  const lines = [
+    faults.filter((_, at) => at % 2 === 0),
+    faults.filter((_, at) => at % 2 === 1),
+    shown.filter(({ isRepair }) => isRepair),
+  ];
+  for (const [at, line] of lines.entries()) drawFaultLine(painting, line, top + (height * (at + 0.5)) / lines.length);
+}
+
+function drawFaultLine({ context, view, colours }: Painting, shown: readonly Fault[], y: number): void {
   for (const [position, event] of shown.entries()) {
     const { atMs, members, result } = event;
-    const [x, y] = [view.xOf(atMs), top + height * (position % 2 === 0 ? 0.27 : 0.73)];
+    const x = view.xOf(atMs);
     const isDone = result === "done";
     drawDiamond(context, x, y);
     if (isDone) {
@@ -121,7 +133,7 @@ function drawFaults({ context, view, colours }: Painting, { top, height }: Row):
       context.lineWidth = 1.2;
       context.stroke();
     }
-    const next = shown[position + 2];
+    const next = shown[position + 1];
     const labelMax = (next === undefined ? view.widthPx - rightPx : view.xOf(next.atMs) - 10) - x - 10;
     const text = `${[faultLabel(event), members.join(",")].filter((part) => part !== "").join(" ")}${isDone ? "" : " (skipped)"}`;
     context.fillStyle = isDone ? colours.text : colours.quiet;

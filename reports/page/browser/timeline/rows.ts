@@ -34,7 +34,7 @@ export function layoutOf({ data, onlyEvidence }: View): Layout {
     add(label, titleHeight, { kind: "title" });
   };
   if (data.phases.length > 0) add("phases", 22, { kind: "phases" });
-  if (data.faults.length > 0) add("faults", 36, { kind: "faults" });
+  if (data.faults.length > 0) add("faults", 50, { kind: "faults" });
   if (data.members.length > 0) addTitle("Members");
   for (const lane of data.members) {
     add(lane.name, 24, { kind: "member", lane });

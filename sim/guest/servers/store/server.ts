@@ -15,6 +15,7 @@ import { failoverMsOf } from "../../../../scenarios/store/search/store-scenario.
 import { textsOfSettings } from "../../../../scenarios/store/settings.ts";
 import type { StoreCall } from "../../../../scenarios/store/store-calls.ts";
 import type { StoreSource } from "../../../../scenarios/store/store-error.ts";
+import { editableFileOf } from "../../../../scenarios/store/store-name.ts";
 import { answerMs, StoreServer } from "../../../../scenarios/store/store-server.ts";
 import { isTrial } from "../../../../scenarios/store/trial.ts";
 import type { Project } from "../../native/files/project.ts";
@@ -76,7 +77,7 @@ export class GuestStore extends StoreServer implements GuestServer {
       hasBaseline: true,
     });
     this.#stage = stage;
-    this.budgetTerms = termsOfStore(facts.limits, file.name);
+    this.budgetTerms = termsOfStore(facts.limits, editableFileOf(file.name));
     this.#project = parts.nodes[0]?.programs.project;
     this.#slowCallsMs = slowCallsMs;
     this.nodes = nodes;
