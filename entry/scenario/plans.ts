@@ -103,8 +103,10 @@ function withRepair({ atMs, fault, forMs, when }: ProgramFault, position: number
   if (forMs === undefined) return [{ atMs, fault }];
   const repair = memberRepairOf(fault);
   if (repair === undefined) throw new TypeError(`${place}: ${fault.fault} has no automatic repair; remove its forMs`);
+  const own = "target" in repair && "target" in fault ? { ...repair, target: fault.target } : repair;
+  // A run recognizes a planned fault by its object, which the user may have given twice.
   return [
-    { atMs, fault },
-    { atMs: atMs + forMs, fault: repair, isRandom: true },
+    { atMs, fault: { ...fault }, pair: position },
+    { atMs: atMs + forMs, fault: own, isRandom: true, pair: position },
   ];
 }

@@ -36,7 +36,8 @@ export class FaultLog {
   readonly #open = new Map<number, PlannedFault>();
   /** The planned faults whose time is not in the fault phase. */
   #late: readonly PlannedFault[] = [];
-  #isWritten = false;
+  /** The faults of a user's scenario. Undefined for other plans. */
+  #written: readonly PlannedFault[] | undefined;
 
   constructor(world: LogWorld) {
     this.#world = world;
@@ -57,7 +58,7 @@ export class FaultLog {
     phases,
     isWritten = false,
   }: Pick<Plan, "faults" | "phases" | "isWritten">): readonly PlannedFault[] {
-    this.#isWritten = isWritten;
+    this.#written = isWritten ? faults : undefined;
     const copies = faults.map((planned) => ({ ...planned, fault: { ...planned.fault } }));
     const isPaced = phases.awaitsRestarts === true;
     const isLate = ({ atMs }: PlannedFault): boolean => !isPaced && atMs >= phases.safetyMs;
@@ -71,7 +72,8 @@ export class FaultLog {
 
   /** In a user's scenario, replaces the role in a repair with the node that needs the repair. */
   aimed(fault: Fault): Fault {
-    return this.#isWritten ? aimedRepair(fault, this.sources) : fault;
+    const pairOf = (given: Fault) => this.#written?.[this.#positions.get(given) ?? -1]?.pair;
+    return this.#written ? aimedRepair(fault, this.sources, pairOf) : fault;
   }
 
   /** Returns `weaker`, whose result then counts as that of `planned`. */

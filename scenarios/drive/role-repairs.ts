@@ -9,24 +9,30 @@ import { type Fault, faultTable, isFaultName } from "../plan/faults.ts";
 
 /**
  * Aims the repair at the node that got a fault in that role, and has waited longest for this repair. Any other fault stays
- * as it is.
+ * as it is. If no node waits for a restart, it goes to the last one that a fault may have ended, such as a failed sync.
  *
  * @param earlier the faults of the run so far, in order
+ * @param pairOf returns the field `pair` of a planned fault
  */
-export function aimedRepair(repair: Fault, earlier: FaultSources): Fault {
+export function aimedRepair(repair: Fault, earlier: FaultSources, pairOf: (fault: Fault) => number | undefined): Fault {
   if (!("target" in repair) || !isRole(repair.target) || !repairsOfNodes.includes(repair.fault)) return repair;
-  const waiting = new Set<string>();
+  const pair = pairOf(repair);
+  const [waiting, maybeDown] = [new Set<string>(), new Set<string>()];
   const targetsOfCopies = new Map<string, string>();
   for (const [event, fault] of earlier) {
     const { fault: name, members, result } = asOutage(event);
     if (result !== "done" || !isFaultName(name)) continue;
     if (fault.fault === "copyDisk") targetsOfCopies.set(fault.label, fault.target);
     const target = "target" in fault ? fault.target : "label" in fault && targetsOfCopies.get(fault.label);
+    const isMeant = target === repair.target && (pair === undefined || pair === pairOf(fault));
     for (const member of members) {
-      if (name === repair.fault || name === "healAll") waiting.delete(member);
-      else if (target === repair.target && faultTable[name].repair === repair.fault) waiting.add(member);
+      if (name === repair.fault || name === "healAll") {
+        waiting.delete(member);
+        maybeDown.delete(member);
+      } else if (isMeant && faultTable[name].repair === repair.fault) waiting.add(member);
+      else if (isMeant && faultTable[name].mayStop && repair.fault === "restart") maybeDown.add(member);
     }
   }
-  const [target = repair.target] = waiting;
+  const [target = [...maybeDown].at(-1) ?? repair.target] = waiting;
   return { ...repair, target };
 }

@@ -22,9 +22,9 @@ export const repairsOfNodes: readonly string[] = ["restart", "resume", "mendDisk
 /** The faults that take the data of a node away. */
 export const diskReplacements: readonly string[] = ["restoreDisk", "rollBackDisk", "wipeDisk"];
 
-/** Nothing undoes the replacement of a disk, but its node is down until a restart, as after a kill. */
+/** Nothing undoes the replacement of a disk or the damage of a log, but its node is down until a restart, as after a kill. */
 export const asOutage = (event: FaultEvent): FaultEvent =>
-  diskReplacements.includes(event.fault) ? { ...event, fault: "kill" } : event;
+  diskReplacements.includes(event.fault) || event.fault === "damageLog" ? { ...event, fault: "kill" } : event;
 
 /** Follows the faults of a run in order. */
 export class ActiveFaults {

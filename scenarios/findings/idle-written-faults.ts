@@ -2,30 +2,83 @@
  * The faults of a user's scenario that did nothing. A search skips many of its random faults, which is no gap. But a user
  * expects each written fault to take effect, and a run without it tests something else.
  */
+
 import type { FaultEvent, HistoryEvent } from "../history/history.ts";
-import { type Fault, isRepair, type PlannedFault } from "../plan/faults.ts";
+import { breaksNothing } from "../plan/counted-faults.ts";
+import { type Fault, faultTable, isRepair, type PlannedFault } from "../plan/faults.ts";
 import { ActiveFaults } from "./fault-periods.ts";
 import type { Untested } from "./untested.ts";
 
 /** One warning for each such fault, with its planned time and a remedy. A fault that the run did not reach has none. */
-export function idleWrittenFaults(planned: readonly PlannedFault[], history: readonly HistoryEvent[]): Untested[] {
+export function idleWrittenFaults(
+  planned: readonly PlannedFault[],
+  history: readonly HistoryEvent[],
+): ReadonlyMap<PlannedFault, Untested> {
   const events = history.filter((event) => event.type === "fault");
   const reasons = reasonsOf(events);
-  const open = new Set(events);
-  // The simulator of the core records no positions, but makes each fault at its planned time.
-  const hasPositions = events.some((event) => event.planned !== undefined);
-  return planned.flatMap(({ atMs, fault, isRandom }, position): Untested[] => {
-    const event = events.find((it) =>
-      hasPositions ? it.planned === position : it.atMs === atMs && it.fault === fault.fault && open.delete(it),
-    );
-    if (event === undefined || isRandom) return [];
-    const why = reasons.get(event) ?? (isUnusedCopy(fault, planned.slice(position + 1)) ? unusedCopy : undefined);
-    if (why === undefined) return [];
-    const name =
-      fault.fault === "linkLaw" ? "links" : fault.fault === "kill" && fault.powerLoss ? "powerLoss" : fault.fault;
-    const reason = `it did nothing at ${atMs} ms: ${withRemedy(why, fault)}`;
-    return [{ kind: "fault", name, reason, isLasting: true, isWarning: true }];
+  const nodes = history.find((event) => event.type === "meta")?.members ?? [];
+  const reached = withEvents(planned, events);
+  return new Map(
+    reached.flatMap((own, position): [PlannedFault, Untested][] => {
+      const { atMs, fault, isRandom } = own.planned;
+      if (isRandom) return [];
+      const at = planned.indexOf(own.planned);
+      const why =
+        whyHarmless(fault, planned.slice(0, at), nodes) ??
+        (reached.slice(position + 1).some((next) => undoesAtOnce(next, own)) ? undoneAtOnce : reasons.get(own.event)) ??
+        (isUnusedCopy(fault, planned.slice(at + 1)) ? unusedCopy : undefined);
+      if (why === undefined) return [];
+      const name =
+        fault.fault === "linkLaw" ? "links" : fault.fault === "kill" && fault.powerLoss ? "powerLoss" : fault.fault;
+      const reason = `it did nothing at ${atMs} ms: ${withRemedy(why, fault)}`;
+      return [[own.planned, { kind: "fault", name, reason, isLasting: true, isWarning: true }]];
+    }),
+  );
+}
+
+interface Reached {
+  readonly planned: PlannedFault;
+  readonly event: FaultEvent;
+}
+
+/** The simulator of the core records positions only for interrupts that miss, but makes each fault at its planned time. */
+function withEvents(faults: readonly PlannedFault[], events: readonly FaultEvent[]): Reached[] {
+  const hasPositions = events.some(({ fault, planned }) => planned !== undefined && fault !== "interrupt");
+  const open = new Set(hasPositions ? [] : events);
+  return faults.flatMap((planned, position) => {
+    const onTime = events.find((it) => it.atMs === planned.atMs && it.fault === planned.fault.fault && open.delete(it));
+    const event = events.find((it) => it.planned === position) ?? onTime;
+    return event === undefined ? [] : { planned, event };
   });
+}
+
+/** Finds values with which a fault breaks nothing. */
+function whyHarmless(fault: Fault, earlier: readonly PlannedFault[], nodes: readonly string[]): string | undefined {
+  if (
+    fault.fault === "partition" &&
+    nodes.length > 1 &&
+    fault.groups.every((group) => nodes.every((node) => group.includes(node)))
+  )
+    return 'all nodes are in one group; give each side its own list, as in partition(["n1"], ["n2", "n3"])';
+  if (faultTable[fault.fault].isRepair || !breaksNothing(fault)) return undefined;
+  // A speed or a delay of 0 ends an earlier one.
+  const isReset =
+    fault.fault !== "clockJump" && earlier.some((it) => it.fault.fault === fault.fault && !breaksNothing(it.fault));
+  return isReset ? undefined : "its amount is 0; give another amount";
+}
+
+const undoneAtOnce = "it ends at the time at which it begins; plan its repair or its restore later";
+
+/** A process that has ended, or a connection that is silent, stays so after the quickest repair. */
+function undoesAtOnce(next: Reached, { planned: { atMs, fault }, event }: Reached): boolean {
+  const later = next.planned.fault;
+  if (next.planned.atMs !== atMs || event.result !== "done" || next.event.result !== "done") return false;
+  if (fault.fault === "copyDisk") return !isUnusedCopy(fault, [next.planned]);
+  const { repair } = faultTable[fault.fault];
+  if (repair === undefined || repair === "restart" || fault.fault === "silenceConnections" || breaksNothing(fault))
+    return false;
+  if (later.fault !== repair) return later.fault === "healAll";
+  return repair === "healNetwork" || event.members.every((node) => next.event.members.includes(node));
 }
 
 const unusedCopy = "no later fault restores this copy; add restoreDisk with its label";
@@ -52,12 +105,6 @@ function reasonsOf(events: readonly FaultEvent[]): ReadonlyMap<FaultEvent, strin
         : (name === "mendDisk" || name === "healNetwork") && !hasRepaired
     )
       reasons.set(event, "there was nothing to repair");
-    else if (
-      name === "interrupt" &&
-      members.length === 0 &&
-      !later.some((it) => it.fault === name && it.members.length > 0)
-    )
-      reasons.set(event, "its moment never came");
   }
   return reasons;
 }
@@ -72,6 +119,7 @@ function withRemedy(why: string, fault: Fault): string {
 }
 
 const remedies: readonly (readonly [RegExp, string])[] = [
+  [/waited in vain/, "plan it earlier, lower its count, or choose a moment that this scenario reaches"],
   [/knows a leader|no follower/, 'plan it later, or name a node such as "n1"'],
   [/(?:is|are) (?:already )?(?:down|stopped)/, "restart or resume the node first, or choose another one"],
   [/no copy/, "plan copyDisk with that label before it"],

@@ -53,7 +53,7 @@ export function verdictOfRun({ checks: given, history, plan, untested = [] }: Ch
   const lost = leftOut.map(
     (it): Untested => (it.kind === "check" && requires.includes(it.name) ? { ...it, isRequired: true } : it),
   );
-  const idle = plan?.isWritten ? idleWrittenFaults(plan.faults, history) : [];
+  const idle = plan?.isWritten ? idleWrittenFaults(plan.faults, history).values() : [];
   const others = [...new Map([...idle, ...lost, ...untested].map((it) => [keyOfUntested(it), it])).entries()]
     .filter(([key]) => !told.has(key))
     .map(([, entry]) => entry);
@@ -118,6 +118,8 @@ function lackOfFaults({ history, plan, untested = [] }: CheckedRun): string | un
   const skipped = untested.find(({ kind }) => kind === "fault");
   if (skipped === undefined) return undefined;
   const tally = faultTallyOf(history);
-  if (tally.made > 0 || tally.skipped === 0) return undefined;
-  return allSkippedText(tally.skipped, skipped.reason);
+  if (tally.made === 0 && tally.skipped > 0) return allSkippedText(tally.skipped, skipped.reason);
+  if (!plan?.isWritten) return undefined;
+  const idle = idleWrittenFaults(plan.faults, history);
+  return plan.faults.every((it) => isRepair(it.fault) || idle.has(it)) ? "no fault of the plan took effect" : undefined;
 }

@@ -680,6 +680,8 @@ export interface PlannedFault {
   readonly fault: Fault;
   /** In a user's scenario: Faultline has generated this fault, so it gets no warning if it does nothing. */
   readonly isRandom?: boolean;
+  /** In a user's scenario: a role in a repair means the node of the fault that has the same number. */
+  readonly pair?: number;
 }
 
 export const faultTable: { readonly [Name in FaultName]: FaultRow } = rows;

@@ -227,7 +227,12 @@ export const planShape = objectOf(
     members: listOf(member),
     link: linkParameters,
     syncMs: objectOf({ min: milliseconds, max: milliseconds }),
-    faults: listOf(objectOf({ atMs: milliseconds, fault: faultShape }, { isRandom: trueOrFalse })),
+    faults: listOf(
+      objectOf(
+        { atMs: milliseconds, fault: faultShape },
+        { isRandom: trueOrFalse, pair: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }) },
+      ),
+    ),
     clients: listOf(client),
     watches: listOf(watch),
     phases: objectOf(

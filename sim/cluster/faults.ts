@@ -89,6 +89,8 @@ function asSimulated(fault: Fault): Fault {
 export class Faults {
   /** The fault behind each event that it has recorded. */
   readonly sources = new Map<FaultEvent, Fault>();
+  /** As `sources`, with the faults as they were given. */
+  readonly #given = new Map<FaultEvent, Fault>();
   readonly #interrupts: Interrupts;
   readonly #world: FaultWorld;
   readonly #copies = new Map<string, { readonly host: MemberHost; readonly copy: DiskCopy }>();
@@ -104,7 +106,10 @@ export class Faults {
         done();
       },
       nameOf: (target, answer) => answer(this.#resolve(target)?.name),
-      record: (fault, { member, detail }) => this.#record(fault, { members: [member], detail }),
+      record: (fault, { member, detail, skipped: hasMissed }) => {
+        this.#record(fault, { members: [member], detail });
+        if (hasMissed) this.#recordMiss(fault, detail);
+      },
     });
   }
 
@@ -125,12 +130,22 @@ export class Faults {
   make(fault: Fault, salt = this.#salt + 1): void {
     this.#salt = salt;
     for (const host of this.#world.hosts) host.settleCrash();
-    const aimed = this.#world.plan.isWritten ? aimedRepair(fault, this.sources) : fault;
+    const { isWritten, faults } = this.#world.plan;
+    const pairOf = (given: Fault) => faults.find((it) => it.fault === given)?.pair;
+    const aimed = isWritten ? aimedRepair(fault, this.#given, pairOf) : fault;
     this.#record(fault, withPowerLoss(this.#make(aimed), fault));
   }
 
-  #record(fault: Fault, result: FaultResult): void {
-    const event = faultEventOf(fault.fault, result, Math.floor(this.#world.timeUs / 1_000));
+  /** Only an interrupt that a user has written gets this second event, from which its warning follows. */
+  #recordMiss(interrupt: Fault, reason: string): void {
+    const { isWritten, faults } = this.#world.plan;
+    const planned = faults.findIndex(({ fault, isRandom }) => fault === interrupt && !isRandom);
+    if (isWritten && planned >= 0) this.#record(interrupt, skipped(reason), { planned });
+  }
+
+  #record(fault: Fault, result: FaultResult, position?: Pick<FaultEvent, "planned">): void {
+    const event = { ...faultEventOf(fault.fault, result, Math.floor(this.#world.timeUs / 1_000)), ...position };
+    this.#given.set(event, fault);
     this.sources.set(event, asSimulated(fault));
     this.#world.recorder.record(event);
   }
@@ -272,7 +287,7 @@ export class Faults {
 
   #heal(healed: readonly MemberHost[], what: "core" | "all"): FaultResult {
     const { plan, hosts, network, timeUs } = this.#world;
-    this.#interrupts.cancel();
+    for (const { interrupt, detail } of this.#interrupts.cancel()) this.#recordMiss(interrupt, detail);
     if (what === "all") network.heal();
     else network.healAmong(healed.map((host) => host.slot));
     for (const host of hosts) host.disk.freeSpace();

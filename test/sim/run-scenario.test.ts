@@ -1,12 +1,16 @@
 /*
  * Scenarios that run from a test, and what their results say about written faults.
  */
+
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { faultPlan, toHold } from "../../check.ts";
+import { linesOfResets } from "../../reports/explain/account-text.ts";
+import { linesOfRun } from "../../reports/explain/run-text.ts";
 import { at, faults, type ScenarioOptions, scenario, workload } from "../../scenarios/authoring/index.ts";
 import { writtenPlanOf } from "../../scenarios/authoring/written-plan.ts";
 import leaderKilled from "../../scenarios/catalog/crash/leader-killed.ts";
+import { accountOfRun } from "../../scenarios/findings/account.ts";
 import { judge } from "../../scenarios/findings/judgement.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { madeFaults } from "../../scenarios/history/made-faults.ts";
@@ -39,6 +43,7 @@ test("a built-in scenario has the run that its seed has on the command line", as
 
 test.each([
   ["kill", "restart", [at(3_000).kill("leader"), at(7_000).restart("leader")]],
+  ["damageLog", "restart", [at(3_000).damageLog("leader"), at(7_000).restart("leader")]],
   ["pause", "resume", [at(3_000).pause("leader"), at(7_000).resume("leader")]],
   [
     "restoreDisk",
@@ -50,6 +55,70 @@ test.each([
   expect(hitBy(history, repair)).toEqual(hitBy(history, fault));
   expect(tally?.longestOutageMs).toBe(4_000);
   expect(untested.filter(({ kind }) => kind === "fault")).toEqual([]);
+});
+
+test("a restart finds the leader that a failed sync has ended", () => {
+  const { history } = runPlan(
+    planWith([at(3_000).failSync("leader", { persistent: false }), at(7_000).restart("leader")]),
+  );
+  expect(hitBy(history, "restart")).toEqual([hitBy(history, "failSync")[0]]);
+});
+
+test.each([
+  ["follower", "follower"],
+  ["n1", "n2"],
+])("forMs ends only its own fault: %s, %s", async (first, second) => {
+  const nested = [
+    { ...at(3_000).kill(first), forMs: 4_000 },
+    { ...at(3_200).kill(second), forMs: 500 },
+  ];
+  const history = (await runScenario(scenario(light), { faults: nested })).flatMap((run) => run.history);
+  const [long, short] = hitBy(history, "kill");
+  expect(madeFaults(history).filter(({ fault }) => fault === "restart")).toMatchObject([
+    { atMs: 3_700, members: [short] },
+    { atMs: 7_000, members: [long] },
+  ]);
+});
+
+test.each([
+  ["one group; give", [at(3_000).partition(["n1", "n2", "n3"])]],
+  ["is 0; give", [at(3_000).clockJump("n1", 0)]],
+  ["is 0; give", [at(3_000).clockDrift("n1", 0)]],
+  ["begins; plan", [at(3_000).isolate("n1"), at(3_000).healNetwork()]],
+  ["begins; plan", [at(3_000).pause("leader"), at(3_000).resume("leader")]],
+])("a run whose only fault breaks nothing is unknown: %s", (text, planned) => {
+  const { verdict, untested = [] } = runPlan(planWith(planned));
+  expect(verdict).toBe("unknown");
+  expect(untested.filter(({ isWarning }) => isWarning)).toMatchObject([{ reason: expect.stringContaining(text) }]);
+});
+
+test("an interrupt that never fires has a warning, and a reset, a prompt restart and another interrupt have none", () => {
+  const useful = [at(1).clockDrift("n1", 9), at(2).clockDrift("n1", 0), at(3).killAll(), at(3).restart("all")];
+  const waiting = [9_999, 1].map((count) => at(3_000).interrupt({ after: "appendSent", by: "pause", count }));
+  expect(warningsOf([...useful, ...waiting])).toEqual([expect.stringContaining("9999 times; plan it earlier")]);
+});
+
+test("an expected violation passes a test, and its lasting absence fails it", async () => {
+  const runs = await runScenario("lease-reads-clocks-apart", { seeds: [23] });
+  expect(runs).toMatchObject([{ verdict: "violated", failure: undefined }]);
+  expect(runs).toHold();
+  expect(() => expect(runs).not.toHold()).toThrow("on purpose");
+  const unseen = { verdict: "holds", meant: { wasSeen: false, withinSeeds: 1 } };
+  const without = runs.map((run) => ({
+    ...run,
+    verdict: "holds",
+    checks: run.checks.map((it) => (it.meant ? { ...it, ...unseen } : it)),
+  }));
+  expect(() => expect(without).toHold()).toThrow("expects that linearizable is violated");
+});
+
+test("a result says what its totals count, and which reads have the last writes", () => {
+  const run = runPlan(planOf(leaderKilled, 17));
+  expect(JSON.stringify(linesOfRun(run, undefined))).toMatch(
+    /131 operations .* the others .*in the last read of each key.*193 operations and 41 watches/,
+  );
+  const { history } = runPlan(planWith([at(1).clockDrift("n1", 9)]));
+  expect(linesOfResets(accountOfRun({ history }).account)).toEqual([expect.stringContaining("reset of clockDrift")]);
 });
 
 test("in a released plan, a restart still goes to the present leader", () => {
@@ -73,7 +142,7 @@ test("each written fault that does nothing has a warning with a remedy, and no r
       /^healNetwork: .* 2 ms: there was nothing to repair; plan it after/,
       /^copyDisk: .* 3 ms: .*; add restoreDisk/,
       /^kill: .* 900 ms: it is already stopped; restart/,
-      /^interrupt: .* 901 ms: its moment never came; change/,
+      /^interrupt: .* 901 ms: it waited in vain .*; plan it earlier/,
     ].map((pattern) => expect.stringMatching(pattern)),
   );
   expect(warningsOf([at(0).killAll(), faults(["pauses"], { quietMs: 500, lengthMs: 500 })])).toEqual([]);

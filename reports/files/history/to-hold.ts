@@ -2,6 +2,7 @@
  * The vitest matcher `toHold`. It does not import vitest, so "faultline/check" also loads without it.
  */
 
+import { asPassed, expectationText, verdictForCommand } from "../../../scenarios/check/expected-violation.ts";
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import { type JudgedRun, judge } from "../../../scenarios/findings/judgement.ts";
 import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
@@ -20,7 +21,8 @@ declare global {
 
 /**
  * After `expect.extend({ toHold })`, `expect(value).toHold()` asserts that all checks hold, and `.not.toHold()` that one
- * is violated. The verdict "unknown" fails both.
+ * is violated. The verdict "unknown" fails both. As on the command line, a run of `runScenario` passes with the
+ * violation that its scenario expects.
  *
  * @param received a history, a list of events, the result of `checkHistory`, or one or more runs of `simulate` or `runScenario`
  */
@@ -32,9 +34,15 @@ export function toHold(this: { readonly isNot: boolean }, received: unknown): { 
     .flatMap((run) => (isRecord(run) && typeof run["failure"] === "string" ? run["failure"] : []));
   const evidence =
     failures.length > 0 ? failures : checks.filter((check) => check.verdict !== "holds").flatMap(linesOfCheck);
+  const notes = new Set(
+    [received]
+      .flat()
+      .filter(isScenarioRun)
+      .flatMap((run) => expectationText(run) ?? []),
+  );
   return {
     pass: verdict === "unknown" ? Boolean(this.isNot) : verdict === "holds",
-    message: () => [`expected ${expected}, but the verdict is "${verdict}"`, ...evidence].join("\n"),
+    message: () => [`expected ${expected}, but the verdict is "${verdict}"`, ...evidence, ...notes].join("\n"),
   };
 }
 
@@ -48,8 +56,14 @@ function checksOf(received: unknown): readonly CheckResult[] {
   const all = [received].flat();
   if (all.every(isScenarioRun)) {
     // As on the command line, another seed stands in for one that has tested too little.
-    const { excuses } = judge({ runs: all });
-    return all.filter((run) => run.verdict !== "unknown" || !excuses.has(run)).flatMap(({ checks }) => checks);
+    const { excuses, problems } = judge({ runs: all });
+    const unseen = problems
+      .filter(({ name }) => name === "unseen")
+      .map(
+        ({ name, verdict, text }): CheckResult => ({ name, verdict, detail: text, violations: [], judged: all.length }),
+      );
+    const counted = all.filter((run) => verdictForCommand(run) !== "unknown" || !excuses.has(run));
+    return [...counted.flatMap(({ checks }) => checks.map(asPassed)), ...unseen];
   }
   if (all.every(isChecked)) return all.flatMap(({ checks }) => checks);
   if (isHistory(received) || Array.isArray(received)) return checkHistory(received).checks;
