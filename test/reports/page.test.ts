@@ -92,7 +92,7 @@ describe("the page of a run", () => {
   test("a power loss and its moment have plain names, and the legend of the steps is no finding", () => {
     const run = syntheticRun();
     const history = run.history.map((it) =>
-      it.type === "fault" && it.fault === "kill" ? { ...it, detail: "power lost: m1" } : it,
+      it.type === "fault" && it.fault === "kill" ? { ...it, powerLoss: true as const, detail: "power lost: m1" } : it,
     );
     const story = [{ atMs: 1, kind: "event", text: "all points of the drivers are over", isExtra: true }] as const;
     const page = pageOf({ ...run, history, story });
