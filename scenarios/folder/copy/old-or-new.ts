@@ -35,6 +35,8 @@ export interface Compared {
   readonly doubt?: string | undefined;
   /** The possible damage behind that doubt. */
   readonly suspected?: readonly Damage[];
+  /** The varying files that differ from their reference, but have its form. Each is a doubt. */
+  readonly plausible?: readonly Damage[];
   /** Why a file that is neither old nor new is no damage. */
   readonly excuse?: string;
 }
@@ -57,14 +59,16 @@ export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Co
   const proven = applyRules(comparison, claimsSuccess, "proven");
   if (proven.damages.length > 0) return proven;
   const suspected = applyRules(comparison, claimsSuccess, "possible").damages;
-  return suspected[0] === undefined ? proven : { ...proven, suspected, doubt: `${suspected[0].text}; ${undecided}` };
+  if (suspected.length > 0) return { ...proven, suspected, doubt: undecided };
+  return { ...proven, plausible: applyRules(comparison, claimsSuccess, "exact").damages };
 }
 
-const undecided =
+/** The reason and the remedy for each difference that may or may not be damage. */
+export const undecided =
   "Faultline cannot tell whether that is damage, because a result may vary from run to run, or a removed file may be obsolete; give --check a command that verifies your data";
 
-/** Which damage counts. Only "possible" includes guessed successors, and varying contents that may be complete. */
-type Standard = "proven" | "possible";
+/** Which damage counts. "possible" adds guessed successors and varying contents of another form, and "exact" all others. */
+type Standard = "proven" | "possible" | "exact";
 
 function applyRules(comparison: Comparison, claimsSuccess: boolean, standard: Standard): Compared {
   const { old, reference, now, other, absolutePathOf = (path) => path } = comparison;
@@ -173,7 +177,7 @@ class Rules {
     const { old, reference, other, now } = this.#files;
     const [wanted, second, present] = [reference.files.get(path), other?.get(path), now.get(path)];
     if (present?.hash === wanted?.hash || (wanted?.isSealed && present?.isSealed)) return true;
-    if (!this.varies(path)) return false;
+    if (!this.varies(path) || this.#standard === "exact") return false;
     if (other === undefined && this.#standard === "possible") return false;
     if (wanted === undefined) return true;
     const isComplete = (it: Version): boolean =>
@@ -199,11 +203,16 @@ class Rules {
     const { old, reference, now } = this.#files;
     const successor = this.#incompleteSuccessorOf(path);
     const ending = claimsSuccess ? ", and the command exits with 0" : "";
-    if (successor !== undefined) return { text: `${this.sizesOf(path)}, while ${this.sizesOf(successor)}${ending}` };
+    if (successor !== undefined)
+      return {
+        text: `${this.sizesOf(path)}, while ${this.sizesOf(successor)}${ending}`,
+        remedy: "sync the output before you remove its input; if the removed file is only obsolete, give --check",
+      };
     if (reference.published?.has(path) && now.has(path))
       return {
         text: `${this.sizesOf(path)}${ending}`,
-        remedy: "write and sync the temporary file beside its target, and rename it only if both have succeeded",
+        remedy:
+          "write and sync the temporary file beside its target, and rename it only if each step has succeeded; if these contents are right too, give --check",
       };
     const isInPlace = (now.get(path)?.sizeBytes ?? 0) >= (old.get(path)?.sizeBytes ?? 0);
     return {

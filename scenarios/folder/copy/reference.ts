@@ -91,7 +91,8 @@ export function successorsOf(
       outputs.find((output) => stems.get(output) === path || output === stem) ??
       outputs.find((output) => stems.get(output) === stem);
     const found = namesake === undefined ? (byOrder.get(path) ?? []) : [namesake];
-    const hasName = (output: string): boolean => output.startsWith(`${path}.`) || (output === stem && !old.has(output));
+    const hasName = (output: string): boolean =>
+      (output.startsWith(`${path}.`) && !files.get(output)?.extendsOld) || (output === stem && !old.has(output));
     // A formatter empties a blank file, and that has not gone into the other files which it edits.
     return found
       .filter((it) => !emptied.has(path) || !old.has(it) || it.startsWith(path) || files.get(it)?.extendsOld)

@@ -24,7 +24,7 @@ import type { Fault } from "../../plan/faults.ts";
 import type { Destruction, PointFault } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { titleOf } from "../copy/copy.ts";
-import type { Compared } from "../copy/old-or-new.ts";
+import { type Compared, undecided } from "../copy/old-or-new.ts";
 import { finalChecksOf, isDriver, kindOf, type TestFolder } from "../folder.ts";
 import { checkRecording } from "../history/history-check.ts";
 import type { Recording } from "../history/recording.ts";
@@ -127,6 +127,8 @@ export class CommandCheck {
     this.#compared = compared;
     if (compared.excuse) this.interruptions[compared.excuse] = 1;
     this.noteEvidence();
+    for (const { identity } of compared.plausible ?? [])
+      this.#doubts.push(doubtOf(this.#folder, `${identity} has other contents after a disk error`, undecided));
     for (const damage of compared.damages) this.#add(damage);
   }
 
@@ -240,7 +242,10 @@ export class CommandCheck {
     const doubt = this.#compared?.doubt;
     const suspected = this.#compared?.suspected?.map((it) => this.#violationOf(it));
     if (!this.isViolated && doubt)
-      return { ...unknownResult(commandsCheck, 0, doubt), ...(suspected && { suspected }) };
+      return {
+        ...unknownResult(commandsCheck, 0, suspected?.[0] ? `${suspected[0].text}; ${doubt}` : doubt),
+        ...(suspected && { suspected }),
+      };
     const judged = this.#evidence + Number(hasCheckedHistory) + this.#violations.length;
     if (judged > 0)
       return {

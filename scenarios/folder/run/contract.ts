@@ -70,18 +70,19 @@ export function rulingOnCommand(command: FailedCommand): Ruling {
   const isCrash = isBug(command) || (isCrashSignal(status) && diskError === undefined);
   if (faults.length === 0 || isCrash || brokenAssertion.test(message)) return { type: "violation" };
   const by = interruptionOf(command);
+  // After a failed read, a correct program may call its data wrong.
+  const isAccused = wrongDataWords.test(message) && faults.every(({ fault }) => fault.fault !== "failRead");
+  const doubt = isAccused ? undefined : doubtAbout(command);
   // A clean-up can print its own error after an assertion. But a retry can also have overcome that assertion.
-  if (by !== undefined && !command.test && command.lines.some((line) => /assertion failed|AssertionError/i.test(line)))
+  const hasAsserted = !command.test && command.lines.some((line) => /assertion failed|AssertionError/i.test(line));
+  if (hasAsserted && (by ?? doubt) !== undefined)
     return {
       type: "doubt",
-      reason: "it was interrupted, but had reported a broken assertion; let it exit at that assertion",
+      reason: "it has reported a broken assertion before this error; let it exit at that assertion",
     };
   if (by !== undefined) return { type: "interrupted", by };
   if (hasGaveUpCode(status) && calmMsOf(command) <= faultReachMs)
     return { type: "doubt", reason: "it gave up after the recovery; if the services need longer, raise startMs" };
-  // After a failed read, a correct program may call its data wrong.
-  const isAccused = wrongDataWords.test(message) && faults.every(({ fault }) => fault.fault !== "failRead");
-  const doubt = isAccused ? undefined : doubtAbout(command);
   return doubt === undefined ? { type: "violation" } : { type: "doubt", reason: `${doubt}; ${remedy}` };
 }
 

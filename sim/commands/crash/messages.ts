@@ -47,7 +47,10 @@ export function linesOfDamage({ judgement }: JudgedCampaign): string[] {
   const found = judgement.failed
     .flatMap(({ checks }) => checks.find(({ name }) => name === commandsCheck)?.violations ?? [])
     .map(({ rule, trigger, place, complaint = "" }) => ({
-      name: Object.values<string>(fileRules).includes(rule) ? complaint : `${place ?? complaint} fails`,
+      name:
+        rule === fileRules.damaged
+          ? complaint
+          : `${place ?? complaint} ${rule === fileRules.falseSuccess ? "(only a false success)" : "fails"}`,
       needsPowerLoss: trigger === "after a power loss",
     }));
   const mild = new Set(found.flatMap(({ name, needsPowerLoss }) => (needsPowerLoss ? [] : name)));

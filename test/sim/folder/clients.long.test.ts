@@ -17,7 +17,9 @@ describe.for(clientFolders)("a driver with $client", { timeout: 1_200_000 }, ({ 
     skip(lack !== undefined, lack);
     const result = await searched(`${write()}:${settings}`, { runsMax: 30 });
     expect([result.verdict, ...result.causes, ...doubtsIn(result)]).toEqual(["holds"]);
-    expect(result.finished.flatMap((it) => Object.keys(it.result.excused ?? {}))).toContain("broken connection");
+    expect(result.finished.flatMap((it) => Object.keys(it.result.excused ?? {}))).toContainEqual(
+      expect.stringMatching(/^(?:broken connection|refusal)$/),
+    );
   });
 
   test("finds the second order of a broken service", async ({ skip }) => {

@@ -43,8 +43,18 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
       1,
       /file-damaged: a, after a disk error/,
     ],
-    [`${stamp}; [ $(date +%m) = 01 ] || { sleep 8 & }`, noPowerLoss, 1, /unknown +commands: a has .* give\s+--check/s],
-    [`[ $(date +%m) = 01 ] || exit 1; ${stamp}`, noPowerLoss, 1, /unknown +commands: a has .* give\s+--check/s],
+    [
+      `${stamp}; [ $(date +%m) = 01 ] || { sleep 8 & }`,
+      noPowerLoss,
+      1,
+      /unknown +commands: after a disk error, a has .* give\s+--check/s,
+    ],
+    [
+      `[ $(date +%m) = 01 ] || exit 1; ${stamp}`,
+      noPowerLoss,
+      1,
+      /unknown +commands: after a disk error, a has .* give\s+--check/s,
+    ],
     [stamp, noPowerLoss, 0, /^holds/m],
     ["(sleep 6; echo new) >a &", [], 1, /work \(sh, sleep\) still runs .* contents of the files are unknown/],
     ["(sleep 7; sed -i s/o/xx/ a) & sed -i s/o/x/ b", [], 1, /new contents of the files are unknown/],
@@ -61,6 +71,8 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     ["set -e; echo new >t; sync t; mv a a.old; mv t a; sync .; rm a.old", [], 0, /^excused .*only a backup/m],
     ["echo new >t && sync t && mv t a || { echo new >u && mv u a; }", [], 1, /file-damaged: a, after a power loss/],
     ["save() { date +%s%N >t && sync t && mv t a; }; save || { sleep 11; save; }", [], 0, /^holds/m],
+    ["set -e; echo $(cat a | wc -l) $(date +%F) >t; mv t a", noPowerLoss, 0, /^doubt +a has other contents/m],
+    [`perl -e'open I, $ARGV[0]; print <I>, 1' a >t && mv t a`, noPowerLoss, 1, /file-damaged: a, after a disk error/],
     ["sleep 1000", [], 2, /input or for the network/],
   ])("%s with %j", (script, flags, status, shows) => {
     const result = crashIn(temporaryFolder({ a: "old\n", b: "other\n" }), [...flags, "--", "sh", "-c", script]);

@@ -76,7 +76,7 @@ test("without a second result, contents that may vary give no verdict, and an em
   const stamped = { old: { a: "old" }, wanted: { a: "at 10:00" }, lacksOther: true };
   const doubt = expect.stringContaining("give --check");
   expect(compared(stamped, { a: "at 10:11" }, true)).toMatchObject({ damages: [], doubt });
-  expect(compared(stamped, stamped.wanted, true)).toEqual({ damages: [], untested: [] });
+  expect(compared(stamped, stamped.wanted, true)).toEqual({ damages: [], untested: [], plausible: [] });
   expect(damaged(stamped, { a: "" })).toEqual(["file-damaged a"]);
   expect(damaged(stamped, stamped.old, true)).toEqual(["false-success a"]);
   expect(damaged({ ...stamped, lacksOther: false }, { a: "at 10:11" })).toEqual(["file-damaged a"]);

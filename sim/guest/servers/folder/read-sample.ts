@@ -9,7 +9,10 @@ const interpreters = /^(?:(?:a|ba|da|k|z)?sh|lua|node|perl|php|python|ruby)[\d.]
 
 /** An interpreter may take a failed read of its script for the end, and exit with 0. No script can prevent that. */
 export function isScriptOf({ path, words: [program = "", ...words] }: Image, file: string): boolean {
-  const operand = words.find((word) => !word.startsWith("-") && word !== "pipefail");
+  // Only a shell's options cannot contain the program. In `perl -pes/a/b/ list`, the operand is data.
+  const operand = program.endsWith("sh")
+    ? words.find((word) => !word.startsWith("-") && word !== "pipefail")
+    : words[0];
   return basename(file) === basename((interpreters.test(basename(program)) && operand) || path);
 }
 

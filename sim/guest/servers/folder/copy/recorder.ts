@@ -108,6 +108,8 @@ export class Recorder {
     const bytes = this.#snapshot.nodes.find((it) => it.path === path)?.bytes;
     return (
       bytes !== undefined &&
+      // An unrelated file can contain a digit or two.
+      bytes.length > 3 &&
       node?.type === "file" &&
       Buffer.from(node.content.read(0, node.content.size)).indexOf(bytes) >= 0
     );
