@@ -68,5 +68,11 @@ export const latencyText = (ms: number): string => (ms < 10 ? `${ms.toFixed(1)} 
 export const secondsText = (ms: number): string => `${(Math.floor(ms) / 1_000).toFixed(3)} s`;
 
 /** The name of a fault on a page. A history records a power loss as a kill. */
-export const faultLabel = (event: { readonly fault: string; readonly powerLoss?: true }): string =>
-  event.fault.startsWith("kill") && event.powerLoss ? "power loss" : event.fault;
+export const faultLabel = (event: {
+  readonly fault: string;
+  readonly detail: string;
+  readonly powerLoss?: true;
+}): string =>
+  event.fault.startsWith("kill") && (event.powerLoss || event.detail.startsWith("power lost"))
+    ? "power loss"
+    : event.fault;
