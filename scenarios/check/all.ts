@@ -68,7 +68,8 @@ const definitions: { readonly [Name in CheckName]: CheckDefinition } = {
     run: checkLocks,
   },
   rights: {
-    meaning: "Members accept and refuse calls according to the user's permissions, and no token outlives its password.",
+    meaning:
+      "Writes and linearizable reads of keys obey the user's permissions, and accept no token of an earlier password.",
     run: checkRights,
   },
   retention: {
