@@ -41,10 +41,11 @@ const examples: readonly PlannedFault[] = [
   now.rollBackDisk("old"),
   now.damageLog("n2"),
   now.wipeDisk("n2"),
+  // After a failed sync, etcd reads pages of its log that only the cache has. A later power loss would destroy them.
+  now.powerLoss("n3"),
   now.failSync("n3", { persistent: false }),
   now.failFile("n3"),
   now.fillDisk("n3"),
-  now.powerLoss("n3"),
   now.terminate("n3"),
   now.shutDown("n3", { withinMs: 10_000 }),
   now.addLearner("n4"),
