@@ -83,7 +83,7 @@ test("the simulator decodes machine code and demangles symbols without the packa
   const folder = temporaryFolder({ eventually_nothing: "#!/bin/sh\n" });
   chmodSync(join(folder, "eventually_nothing"), 0o755);
   execFileSync("gcc", ["-o", join(folder, "singleton_driver_put"), join(import.meta.dirname, "crash.c")]);
-  await expect(program("faultline", "sim", "--target", folder, "--jobs", "1", "--drills", "0")).rejects.toMatchObject({
+  await expect(program("faultline", "sim", "--target", folder, "--jobs", "1", "--verbose")).rejects.toMatchObject({
     code: 1,
     stderr: expect.stringContaining("SIGSEGV at Store::put(unsigned int)"),
   });
