@@ -48,3 +48,22 @@ test.each([
 ] as const)("a member that %s is not replaced, and its later end has no excuse", (member, endMs) => {
   expect(startsOf(member, true, [true, true])).toEqual({ remarks: ["", ""], expectedEnds: [true, false], endMs });
 });
+
+test("a copy from before the replacement of its member is not restored", () => {
+  const unused = (): never => expect.unreachable();
+  const disks: MemberDisks = {
+    ...{ ...virtualClock(), restore: unused, changeLog: unused, hasLog: unused },
+    ...{ copy: () => atOnce(), wipe: () => atOnce(), expectEnd: () => undefined },
+    stateOf: () => "down",
+  };
+  const lost = new LostDisks(disks, { hasMajority: unused, replace: (name) => ready({ members: [name], detail: "" }) });
+  const results: unknown[] = [];
+  function* steps(): Work {
+    yield* lost.faults.copyDisk?.("n1", { fault: "copyDisk", target: "n1", label: "old" }) ?? unused();
+    yield* lost.faults.wipeDisk?.("n1") ?? unused();
+    yield* lost.replaceWiped(["n1"], { isHealing: true });
+    results.push(yield* lost.faults.restoreDisk?.({ fault: "restoreDisk", label: "old" }) ?? unused());
+  }
+  launch(steps());
+  expect(results).toMatchObject([{ skipped: true, detail: expect.stringContaining("copy the disk again") }]);
+});

@@ -52,18 +52,23 @@ export class LostDisks {
   readonly #operator: Pick<EtcdOperator, "replace" | "hasMajority"> | undefined;
   /** These members have neither created a log nor been replaced since they lost their disks. */
   readonly #wiped = new Set<string>();
+  /** By label. A replaced member has a new id, so it would rightly exit on an older copy. */
+  readonly #copies = new Map<string, { readonly owner: string; isObsolete?: true }>();
 
   /** @param operator undefined: the members lack etcd's API, so none is replaced */
   constructor(disks: MemberDisks, operator: Pick<EtcdOperator, "replace" | "hasMajority"> | undefined) {
-    const wiped = this.#wiped;
+    const [wiped, copies] = [this.#wiped, this.#copies];
     this.#disks = disks;
     this.#operator = operator;
     this.faults = {
       *copyDisk(name, { label }) {
         yield* disks.copy(name, label);
+        copies.set(label, { owner: name });
         return made(name, `disk copied as "${label}"`);
       },
       *restoreDisk({ fault, label }) {
+        if (copies.get(label)?.isObsolete)
+          return skipped(`its member was replaced after the copy "${label}"; copy the disk again`);
         const owner = yield* disks.restore(label, { wholeDisk: fault === "rollBackDisk" });
         if (owner === undefined) return skipped(`no disk was copied as "${label}"`);
         return made(owner, `killed, disk replaced by "${label}"`);
@@ -98,6 +103,7 @@ export class LostDisks {
       else {
         const { skipped: hasFailed, detail } = yield* operator.replace(name);
         if (!hasFailed) this.#wiped.delete(name);
+        for (const copy of this.#copies.values()) if (!hasFailed && copy.owner === name) copy.isObsolete = true;
         remarks.push(
           `${refusal} and ${hasFailed ? `could not be replaced (${detail})` : "was removed and added again"}`,
         );
