@@ -12,6 +12,7 @@ import { isFinalHealing } from "../history/made-faults.ts";
 import { answerWrote } from "../history/operations.ts";
 import { mayDoubtDisk } from "../plan/doubted-disk.ts";
 import type { Fault, PlannedFault } from "../plan/faults.ts";
+import { machineVersionOf } from "../plan/machine-version.ts";
 import type { Plan } from "../plan/plan.ts";
 import { isCheckpoint } from "../plan/rounds.ts";
 import { isStoreWrite, storeWorkloads } from "../workload/index.ts";
@@ -194,7 +195,8 @@ export class PhaseSchedule {
     this.#repairedAtMs = this.#awaitsRepairs ? Number.POSITIVE_INFINITY : nowMs;
     this.#searchedUntil = this.#recorder.history.length;
     const [meta] = this.#recorder.history;
-    if (meta?.type === "meta" && meta.world === "real") this.#writesCountFromMs = this.#repairedAtMs;
+    const isDrill = meta?.type === "meta" && meta.world === "real";
+    if (isDrill || machineVersionOf(this.#plan) >= 5) this.#writesCountFromMs = this.#repairedAtMs;
   }
 
   #checkProgress(outputs: PhaseOutput[], nowMs: number): void {

@@ -2,7 +2,8 @@
  * Checks that a write is acknowledged within a time limit after healing. The limit begins when the repairs are done. The
  * result is unknown if the run ended earlier or no client tried to write.
  *
- * Simulated clients stop at the first write after the fault phase, even during the repairs. Only there does it count.
+ * Before machine 5, simulated clients stop at the first write after the fault phase, even during the repairs. Only there
+ * does such a write count.
  */
 
 import { counted } from "../../../core/text.ts";
@@ -49,11 +50,11 @@ export function checkProgress(context: CheckContext): CheckResult {
     return resultOf(name, [], tried, `a write was acknowledged ${Math.round(firstMs - beganMs)} ms after healing`);
   if (hasEarlyWrite) {
     const early = "a write was acknowledged after the fault phase, but before the repairs were done";
-    if (!isDrill) return resultOf(name, [], tried, early);
     // The clients of earlier releases stopped at such a write.
     const wentOn = context.history.ops.some(
       ({ id, callMs }) => callMs >= beganMs + boundMs / 4 && waiting.includes(id),
     );
+    if (!wentOn && !isDrill) return resultOf(name, [], tried, early);
     if (!wentOn) return lackingResult(name, `${early}, and the clients stopped too early; repeat the drill`);
   }
   const last = context.events.at(-1);

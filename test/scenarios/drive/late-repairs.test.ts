@@ -27,10 +27,16 @@ const plan: Plan = {
 };
 
 /** The restart takes 30 s, and the member refuses all calls between `servesUntilMs` and `servesFromMs`. */
-function progressOf({ servesUntilMs = 0, servesFromMs = Number.POSITIVE_INFINITY, interruptAtMs = 1e6 }) {
+function progressOf({
+  servesUntilMs = 0,
+  servesFromMs = Number.POSITIVE_INFINITY,
+  interruptAtMs = 1e6,
+  isSimulated = false,
+}) {
   const { nowMs, later, run } = virtualClock();
   const recorder = new Recorder({ plan });
-  for (const meta of new HandMade().events) if (meta.type === "meta") recorder.record({ ...meta, world: "real" });
+  for (const meta of new HandMade().events)
+    if (meta.type === "meta") recorder.record({ ...meta, world: isSimulated ? "sim" : "real" });
   recorder.record(faultEventOf("kill", { members: ["n1"], detail: "" }, 0));
   const reply = { ok: true, header: replyOf(2).header, answer: { type: "put", prevKv: undefined } } as const;
   const client: MemberClient = {
@@ -44,7 +50,8 @@ function progressOf({ servesUntilMs = 0, servesFromMs = Number.POSITIVE_INFINITY
   };
   let result: ReturnType<typeof checkRun> = [];
   const runner = new PlanRunner({
-    ...{ plan, nowMs, later, recorder, members: ["n1"], clientsOf: () => [client], servesClients: () => false },
+    plan: isSimulated ? { ...plan, machine: 5 } : plan,
+    ...{ nowMs, later, recorder, members: ["n1"], clientsOf: () => [client], servesClients: () => false },
     makeFault: ({ fault }, done) =>
       later(fault === "restart" ? 30_000 : 0, () => {
         recorder.record(faultEventOf(fault, { members: ["n1"], detail: "" }, nowMs()));
@@ -77,4 +84,9 @@ test("a write before the late repairs of a drill neither stops the clients nor p
   expect(progressOf({ servesFromMs: 0 })).toBe("holds");
   expect(progressOf({ servesUntilMs: 30_000 })).toBe("violated");
   expect(progressOf({ servesUntilMs: 30_000, interruptAtMs: 31_000 })).toBe("unknown");
+});
+
+test("a write before the late repairs of a simulated server proves no progress", () => {
+  expect(progressOf({ isSimulated: true, servesFromMs: 0 })).toBe("holds");
+  expect(progressOf({ isSimulated: true, servesUntilMs: 30_000 })).toBe("violated");
 });
