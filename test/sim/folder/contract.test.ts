@@ -187,8 +187,8 @@ describe("a driver fails", () => {
   });
 
   test("and may not give up long after the recovery", () => {
-    const after = (timeS: number, code: number) => verdictOf({ events: polls(timeS) }, "gave up", { code });
-    expect([after(30, 1), after(30, 75), after(90, 75)]).toEqual(["violated", "unknown with a doubt", "violated"]);
+    const at = (timeS: number, code: number) => verdictOf({ events: polls(timeS) }, "gave up", { code });
+    expect([at(30, 1), at(30, 75), at(90, 75)]).toEqual(["violated", "unknown with a doubt", "violated"]);
   });
 
   test("and an old error does not excuse wrong data after a retry inside TLS", () => {
