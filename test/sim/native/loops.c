@@ -78,6 +78,12 @@ int main(int count, char **words) {
   SHAPE(yield, for (; !done; rounds++) sched_yield())
   SHAPE(clock, for (; !done; rounds++) clock_gettime(CLOCK_MONOTONIC, &now))
   SHAPE(poll, for (; !done; rounds++) poll(0, 0, 0))
+  SHAPE(lookup, for (; !done; rounds++) access("absent", F_OK))
+  SHAPE(lookup_and_poll, for (; !done; rounds++) access("absent", F_OK), poll(0, 0, 0))
+
+  SHAPE(missing, for (; rounds < 2000; rounds++) access("absent", F_OK))
+  SHAPE(no_link, for (char target[9]; rounds < 2000; rounds++) readlink("/", target, 9))
+  SHAPE(no_terminal, for (; rounds < 2000; rounds++) isatty(1))
 
   SHAPE(bounded, for (volatile long i = 0; i != 150000000; i++) rounds += 3)
   SHAPE(countdown, for (volatile int i = 150000000; i > 0; i--) rounds += 3)

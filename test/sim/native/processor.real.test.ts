@@ -47,11 +47,19 @@ test.for([
   ["yield", 1_500],
   ["poll", 1_500],
   ["clock", 2_650],
+  ["lookup", 25_000],
+  ["lookup_and_poll", 3_000],
 ] as const)("a second of polling takes few calls, and ends in time: %s", ([shape, pollsMax]) => {
   const { exitCode, calls, endMs } = runGuest([build("loops", "-O2"), shape, "1000"]);
   expect(exitCode).toBe(0);
   expect(calls - runGuest([build("loops", "-O2"), shape, "0"]).calls).toBeLessThan(pollsMax);
   expect(endMs).toBeLessThan(1_010);
+});
+
+test.for(["missing", "no_link", "no_terminal"])("work that repeats a failed lookup does not sleep: %s", (shape) => {
+  const { lines, endMs } = runGuest([build("loops", "-O2"), shape, "0"]);
+  expect(lines).toEqual(["2000"]);
+  expect(endMs).toBeLessThan(50);
 });
 
 test.for([

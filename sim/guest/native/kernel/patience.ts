@@ -7,8 +7,11 @@ import { nsPerMs, nsPerUs } from "../../machine/timeline.ts";
 import { E } from "../linux/errors.ts";
 import { callNumber } from "../linux/x86-64.ts";
 
-/** By how much each poll in a row lengthens the sleep. A thread that works also reads clocks, so those count little. */
-const growthNs = { poll: 1_000, manyReadings: 250, reading: 10 } as const;
+/**
+ * By how much each poll in a row lengthens the sleep. A thread that works also reads clocks and repeats failed lookups,
+ * so those count little. For example, each localtime(3) looks for a missing /etc/localtime again.
+ */
+const growthNs = { poll: 1_000, manyReadings: 250, reading: 10, lookup: 10 } as const;
 /** A shorter sleep is left out. A longer one would slow down a thread that works between its polls. */
 const sleepNs = { min: 200 * nsPerUs, max: nsPerMs } as const;
 
@@ -23,6 +26,8 @@ const askingCalls = numbersOf(
 const readingCalls = numbersOf("read readv recvfrom recvmsg");
 /** These only say what is ready. A thread that works goes on with a call that succeeds. */
 const readinessCalls = numbersOf("poll ppoll select pselect6 epoll_wait epoll_pwait epoll_pwait2");
+/** These say that a file or the kernel lacks a feature, as for isatty(3). They count like the errors of a path. */
+const featureErrors = new Set([E.NOTTY, E.SPIPE, E.NOTSOCK, E.NODATA, E.NOSYS, E.OPNOTSUPP]);
 
 interface Asked {
   readonly path?: string | undefined;
@@ -33,15 +38,18 @@ interface Asked {
 /** One for each thread. The methods return how long it sleeps now, which is mostly 0. */
 export class Patience {
   /** The calls since the last one that was a repetition. */
-  readonly #round = new Set<string>();
+  readonly #rounds = { poll: new Set<string>(), lookup: new Set<string>() };
   /** Each kind counts by itself, so that a long wait does not slow down the readings of the work after it. */
   #counts: Record<keyof typeof growthNs, number> | undefined;
 
   /** From version 4 on, a loop also polls if it repeats any error, or overlooks the end of a stream. */
   readonly #seesFailures: boolean;
+  /** In version 4, a failed lookup counts as a whole poll. */
+  readonly #lookupKind: "poll" | "lookup";
 
   constructor(version: MachineVersion) {
     this.#seesFailures = version >= 4;
+    this.#lookupKind = version >= 5 ? "lookup" : "poll";
   }
 
   /** The number of single readings in a row. */
@@ -54,9 +62,10 @@ export class Patience {
     if (number === yieldCall) return this.#count(isOfClock ? "manyReadings" : "poll");
     if (clockCalls.has(number)) return this.afterReading();
     if (result === E.AGAIN || (result === 0 && askingCalls.has(number)))
-      return this.#beginsRound(`${number} ${firstArguments[0]}`) ? this.#count("poll") : 0;
+      return this.#countRound("poll", `${number} ${firstArguments[0]}`);
+    const isLookup = path !== undefined || featureErrors.has(result);
     if (this.#seesFailures && (result < 0 || readinessCalls.has(number) || (result === 0 && readingCalls.has(number))))
-      return this.#beginsRound(`${number} ${path ?? firstArguments[0]}`) ? this.#count("poll") : 0;
+      return this.#countRound(isLookup ? this.#lookupKind : "poll", `${number} ${path ?? firstArguments[0]}`);
     this.reset();
     return 0;
   }
@@ -69,19 +78,22 @@ export class Patience {
   /** Call it when the thread waits of its own accord. */
   reset(): void {
     this.#counts = undefined;
-    if (this.#round.size > 0) this.#round.clear();
+    const { poll, lookup } = this.#rounds;
+    if (poll.size > 0) poll.clear();
+    if (lookup.size > 0) lookup.clear();
   }
 
   /** One pass over many sockets is one poll. */
-  #beginsRound(call: string): boolean {
-    const isRepetition = this.#round.has(call);
-    if (isRepetition) this.#round.clear();
-    this.#round.add(call);
-    return isRepetition;
+  #countRound(kind: "poll" | "lookup", call: string): number {
+    const round = this.#rounds[kind];
+    const isRepetition = round.has(call);
+    if (isRepetition) round.clear();
+    round.add(call);
+    return isRepetition ? this.#count(kind) : 0;
   }
 
   #count(kind: keyof typeof growthNs): number {
-    this.#counts ??= { poll: 0, manyReadings: 0, reading: 0 };
+    this.#counts ??= { poll: 0, manyReadings: 0, reading: 0, lookup: 0 };
     const durationNs = Math.min(sleepNs.max, ++this.#counts[kind] * growthNs[kind]);
     return durationNs < sleepNs.min ? 0 : durationNs;
   }
