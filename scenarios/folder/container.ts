@@ -41,6 +41,14 @@ export type Mount = {
     }
 );
 
+/** A TCP port of the host that leads to `port` of the container. */
+export interface PublishedPort {
+  readonly hostPort: number;
+  /** Absent: all addresses of the host. */
+  readonly hostAddress?: string;
+  readonly port: number;
+}
+
 /** The fields mean what those of `healthcheck` mean. */
 export interface HealthCheck {
   readonly words: readonly string[];
@@ -78,6 +86,7 @@ export interface Container {
   readonly networks?: readonly string[];
   /** The compose file gives it `ports` or `expose`, so it is a server. */
   readonly hasPorts?: boolean;
+  readonly published?: readonly PublishedPort[];
   /** Its fixed IPv4 address. */
   readonly address?: string;
   /** Names that only this container resolves: to an IPv4 address, or to the machine of a service. */

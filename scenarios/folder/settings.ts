@@ -16,6 +16,8 @@ export interface FolderSettings {
   readonly isStrict?: true | undefined;
   /** Whether each final check gets its own copy of the files. Absent: the runs without faults decide. */
   readonly checks?: string;
+  /** A TCP connection to localhost reaches the machine that listens on its port. */
+  readonly sharesLocalhost?: true;
   /** The time limit of each command. */
   readonly commandMs: number;
   /** The time that the services get for a start. */
@@ -30,7 +32,7 @@ export interface FolderSettings {
   readonly history?: HistorySettings;
 }
 
-const choices = { strict: ["true", "false"], checks: ["shared", "separate"] };
+const choices = { strict: ["true", "false"], checks: ["shared", "separate"], localhost: ["shared", "separate"] };
 
 /** The settings that are no variables. */
 export const settingNames = [
@@ -102,6 +104,7 @@ export function readSettings(
       ...stated,
       ...(given["strict"] === "true" && { isStrict: true }),
       ...(given["checks"] && { checks: given["checks"] }),
+      ...(given["localhost"] === "shared" && { sharesLocalhost: true }),
       ...(lengths && { outageMs: lengths.map(Number) }),
       ...(dateMs !== undefined && { dateMs }),
       ...(stopMs && { stopMs: Number(stopMs) }),

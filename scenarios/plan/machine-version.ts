@@ -23,6 +23,7 @@
  * 5. Native members of etcd get stalls and the check `leaks`, and Faultline's also lost disks and the procedure `restore`.
  *    The reads of a running script have no points. Clients go on until a write follows the last repair.
  *    A failed lookup of a path counts as little towards polling as a reading of a clock.
+ *    Containers publish their ports on the machine of the commands.
  */
 export type MachineVersion = 1 | 2 | 3 | 4 | 5;
 

@@ -149,6 +149,10 @@ async function drill(names: readonly string[], given: GivenFlags, argv: readonly
     given.target ?? plan?.folder?.target ?? (plan?.store === undefined ? "faultline" : presentTargetOf(plan.store));
   const storeFiles: string[] = [];
   const folder = namesFolder(text) ? readTestFolder(text) : undefined;
+  if (folder?.sharesLocalhost)
+    throw new UsageError(
+      `${text}: only faultline sim has localhost=shared; for a drill, let each service listen on 0.0.0.0, and call it by its name`,
+    );
   if (folder?.copy !== undefined)
     throw new UsageError(`${text} runs on a copy, which only the simulator makes: use faultline sim`);
   const target = await loadTarget(text, { ...given, folder }, async (name) => {

@@ -18,8 +18,9 @@ import { withAbortSignal } from "../abort-signal.ts";
 import { entryScriptsOf, templateOf } from "./commands.ts";
 import { ContainerFiles } from "./container-files.ts";
 import { projectOf } from "./keys.ts";
-import { type ComposeMachine, hostNamesOf, machinesIn, notesOnPorts, orderOf } from "./machines.ts";
+import { type ComposeMachine, hostNamesOf, machinesIn, orderOf } from "./machines.ts";
 import { type ComposeContext, mountsOf } from "./mounts.ts";
+import { publishedPortsOf } from "./ports.ts";
 import { processOf } from "./process.ts";
 import { type ComposeTarget, resolveCompose, saveLineOf } from "./resolution.ts";
 import { sharedMountsOf } from "./sharing.ts";
@@ -84,10 +85,12 @@ const textOf = (folder: string, isWanted: (name: string) => boolean): string =>
 async function servicesOf(
   context: ComposeContext,
   path: string,
-  { template, sharedVolumes }: Variables,
+  { template, sharedVolumes, localhost }: Variables,
 ): Promise<Omit<NamedServices, "given">> {
   if (sharedVolumes !== undefined && sharedVolumes !== "copies")
     throw new UsageError(`sharedVolumes=${sharedVolumes} is not known; write sharedVolumes=copies, or leave it out`);
+  if (localhost === "shared")
+    throw new UsageError("localhost=shared is only for a Procfile; remove it, and publish a port with the key ports");
   const machines = machinesIn(context.project);
   const opened = await openContainers(machines, context, path);
   const sources = [
@@ -108,7 +111,7 @@ async function servicesOf(
     return [Buffer.from(texts.flat().join("\n")), ...entryScriptsOf(each)];
   });
   const ownCommands = textOf(path, isScriptName);
-  for (const note of machines.flatMap((machine) => notesOnPorts(machine, ownCommands))) context.onNote(note);
+  const ports = publishedPortsOf(machines, context.onIgnored);
   const searched = [
     ...contents,
     ...commands.scripts,
@@ -128,7 +131,13 @@ async function servicesOf(
               );
             return mount;
           });
-    return { name, line: "", ...orderOf(machine, machines), container: { ...container, ...names, mounts } };
+    const published = ports.get(name);
+    return {
+      name,
+      line: "",
+      ...orderOf(machine, machines),
+      container: { ...container, ...names, mounts, ...(published && { published }) },
+    };
   });
   for (const { name, after = [] } of services) {
     const unchecked = services.find(

@@ -4,7 +4,7 @@
  * refused key covers all keys below it.
  */
 
-import { isIPv4 } from "node:net";
+import { isIP, isIPv4 } from "node:net";
 import { UsageError } from "../../../reports/exit-code.ts";
 import {
   either,
@@ -55,6 +55,9 @@ const path = matching(/^\//, "an absolute path");
 const duration = matching(/^(?:0|(?:\d+(?:\.\d+)?(?:[nuµm]?s|m|h))+)$/, "a duration such as 1m30s");
 const mode = either({ yes: count, no: matching(/^[0-7]+$/, "an octal mode") }, Number.isInteger);
 const address = matching({ test: isIPv4 }, "an IPv4 address");
+const port = wholeNumber({ min: 0, max: 65_535 });
+const hostPorts = either({ yes: port, no: matching(/^\d+(?:-\d+)?$/, "a port or a range") }, Number.isInteger);
+const hostAddress = matching({ test: (value) => isIP(value) !== 0 }, "an IP address");
 const source: Shape<string> = (value, place) =>
   /^\/(?:$|(?:proc|sys|dev(?!\/shm\/.))(?:\/|$))|\.sock$/.test(String(value))
     ? refused(`a simulated machine cannot use the sockets, devices or kernel of this computer, such as ${value}`)(
@@ -141,6 +144,12 @@ function tableOf(onIgnored: OnIgnored) {
         { type: oneOfTexts(["bind", "volume", "tmpfs"]), target: path },
       ),
     ),
+    ports: listOf(
+      keys(
+        { ...all(text, "name", "mode", "protocol", "app_protocol"), published: hostPorts, host_ip: hostAddress },
+        { target: port },
+      ),
+    ),
     deploy: keys({
       replicas: count,
       mode: unless(/^(?:replicated|global)$/, refused("the simulator runs no jobs of a swarm")),
@@ -153,7 +162,6 @@ function tableOf(onIgnored: OnIgnored) {
     }),
 
     build: listed("the simulator runs the image as it was last built and saved"),
-    ports: listed("commands reach a service by its name and its own port, and not through localhost"),
     tty: listed("the input of the service stays open, but is no terminal"),
     ...all(ofEngine, "annotations", "attach", "develop", "isolation", "label_file", "labels", "logging"),
     ...all(ofEngine, "pull_policy", "pull_refresh_after", "cgroup", "cgroup_parent"),
@@ -219,7 +227,7 @@ function tableOf(onIgnored: OnIgnored) {
 
 /** Validates the output of Compose. @throws UsageError with the place of the key */
 export function projectOf(json: unknown, onIgnored: OnIgnored): ComposeProject {
-  const value = plain(json);
+  const value = withoutBlanks(plain(json));
   const issue = tableOf(onIgnored)(value, "");
   if (issue === undefined) return value as ComposeProject;
   const advice =
@@ -233,6 +241,19 @@ function plain(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(plain);
   if (!isRecord(value)) return value ?? undefined;
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [plain(key), plain(each)]));
+}
+
+/** An empty text is a value below these keys of a service, and as the content of a configuration. */
+const keepsBlanks =
+  /^\/(?:services\/[^/]+\/(?:environment|command|entrypoint|healthcheck\/test)|configs\/[^/]+\/content)$/;
+
+/** An unset variable leaves an empty text, which means the default of its key. */
+function withoutBlanks(value: unknown, place = ""): unknown {
+  if (keepsBlanks.test(place)) return value;
+  if (Array.isArray(value)) return value.filter((it) => it !== "").map((it) => withoutBlanks(it, place));
+  if (!isRecord(value)) return value;
+  const entries = Object.entries(value).filter(([key, it]) => it !== "" || keepsBlanks.test(`${place}/${key}`));
+  return Object.fromEntries(entries.map(([key, it]) => [key, withoutBlanks(it, `${place}/${key}`)]));
 }
 
 /** One message has a line for each issue, so that the user can correct all at once. */

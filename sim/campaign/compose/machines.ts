@@ -147,18 +147,3 @@ function extraHostsOf({
     throw new UsageError(`services.${key}.extra_hosts: ${problem}; write NAME=ADDRESS with IPv4`);
   });
 }
-
-/** Advice for the commands that call a published port, as they would beside Docker. */
-export const notesOnPorts = ({ key, service }: ComposeMachine, commands: string): string[] =>
-  [service.ports]
-    .flat()
-    .map(Object)
-    .filter(
-      ({ published }) =>
-        /^\d+$/.test(published) &&
-        new RegExp(`(?:localhost|127\\.0\\.0\\.1)\\b.{0,12}\\b${published}\\b`).test(commands),
-    )
-    .map(
-      ({ published, target }) =>
-        `a command calls localhost:${published}, but the simulator publishes no ports; call ${key}:${target}`,
-    );

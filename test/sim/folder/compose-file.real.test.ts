@@ -174,14 +174,14 @@ describe.skipIf(whyNoImages() ?? whyNotNative())("a compose file", () => {
   });
 
   test("points out likely mistakes before the first run", async () => {
-    const a = { build: {}, ports: [{ published: "8080", target: 80 }], volumes: [bind("typo")] };
-    const { untested } = await read(folderOf({ a }, { eventually_a: "curl localhost:8080", driver_b: "" }));
+    const a = { build: {}, volumes: [bind("typo")] };
+    const { untested } = await read(folderOf({ a }, { driver_b: "" }));
     expect(untested?.at(-1)).toMatchObject({ kind: "file", name: "driver_b" });
     const crashTest = await read(folderWith({ anytime_a: "", "docker-compose-3-node.yml": "" }));
     const check = new CommandCheck(crashTest, { faults: [] });
     check.noteHang("anytime_a");
     expect(check.result(undefined).violations[0]?.remedy).toMatch(/3-node.yml, give that file to --target; /);
-    expect(printed).toMatch(/typo does not exist.*not from your last build.*call a:80.*3-node.yml is not used/s);
+    expect(printed).toMatch(/typo does not exist.*not from your last build.*3-node.yml is not used/s);
   });
 
   test("leaves results and logs out of the hash of a mounted project", async () => {

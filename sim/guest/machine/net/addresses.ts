@@ -69,6 +69,11 @@ export class Ports<Owner> {
     );
   }
 
+  /** The newest binding of any machine. */
+  findLast({ ip, port }: Address) {
+    return this.#on(port).findLast(({ binding }) => binding.ips.some((it) => covers(it, ip)));
+  }
+
   /** All owners on that machine that get a packet for a group. */
   findAll(machine: number, { ip, port }: Address): readonly Owner[] {
     return this.#on(port)

@@ -20,6 +20,7 @@ import {
   Ports,
 } from "./addresses.ts";
 import { Flow, loopbackNs, type Tap } from "./flow.ts";
+import { type Destination, Forwarding } from "./forwarding.ts";
 import { HeldPorts } from "./held-ports.ts";
 import { Link, type LinkSettings } from "./link.ts";
 import { LocalNames } from "./local-names.ts";
@@ -78,8 +79,7 @@ export interface NetworkOptions {
 
 export class Network {
   readonly listeners = new Ports<Listener>();
-  /** The ports on which a machine has ever listened. */
-  readonly servedPorts = new Set<number>();
+  readonly forwarding = new Forwarding(this.listeners);
   readonly datagramPorts = new Ports<(datagram: Datagram) => void>();
   readonly localNames = new LocalNames();
   readonly heldPorts = new HeldPorts();
@@ -147,18 +147,28 @@ export class Network {
    */
   listen(machine: number, wanted: Address, on?: Pick<Binding, "ips" | "isShared">): Listener | number {
     const port = wanted.port || this.freePort(machine);
-    this.servedPorts.add(port);
-    return listenOn(this.listeners, { ips: [anyIp], ...on, machine, port }, wanted.ip);
+    const binding = { ips: [anyIp], ...on, machine, port };
+    this.forwarding.noteListener(binding);
+    return listenOn(this.listeners, binding, wanted.ip);
+  }
+
+  /** Where a TCP connection of that machine would arrive now. */
+  destinationOf(machine: number, to: Address): Destination & { readonly isForwarded?: true } {
+    const address = { ip: to.ip || loopback, port: to.port };
+    const forwarded = this.forwarding.destinationOf(machine, address);
+    if (forwarded !== undefined) return { ...forwarded, isForwarded: true };
+    return { machine: this.#machineOf(this.listeners, machine, address), address };
   }
 
   /** @param bound the address of the client, if it has chosen one */
   connect(machine: number, to: Address, bound?: Address): Socket {
     if ((this.#options.version ?? 4) >= 4) this.connects.set(machine, 1 + (this.connects.get(machine) ?? 0));
-    const server = { ip: to.ip || loopback, port: to.port };
-    const target = this.#machineOf(this.listeners, machine, server);
-    const client = this.sourceOf(machine, server, bound);
-    const taps = this.#options.tapsOf?.(client, server, machine);
-    const name = `${client.ip}:${client.port}`;
+    const dialled = { ip: to.ip || loopback, port: to.port };
+    const { machine: target, address: server, isForwarded } = this.destinationOf(machine, to);
+    const client = this.sourceOf(machine, dialled, bound);
+    const source = isForwarded ? { ...client, ip: machine } : client;
+    const taps = this.#options.tapsOf?.(source, isForwarded ? { ...server, ip: target } : server, machine);
+    const name = `${source.ip}:${source.port}`;
     const { timeline } = this.#options;
     const onLoss = (): void => near.abort();
     const request = new Flow({
@@ -180,6 +190,11 @@ export class Network {
     const path = Flow.pathOf(request, response);
     const endOf = (address: Address, { carry, connection }: Flow, to: number): End => ({
       address,
+      // A server on a shared loopback address may admit only local clients.
+      forwarded: isForwarded && {
+        peerMachine: to,
+        peerAddress: address === client ? dialled : isLoopback(server.ip) ? client : source,
+      },
       carry,
       path,
       later: timeline.later,
@@ -261,7 +276,7 @@ export class Network {
   }
 
   freePort(machine: number): number {
-    const counter = this.#options.sharesLoopback ? loopback : machine;
+    const counter = this.#options.sharesLoopback || this.forwarding.sharesLocalhost ? loopback : machine;
     const portOf = (count: number): number => firstFreePort + (count % freePorts);
     const isBound = (port: number): boolean => this.listeners.has(port) || this.datagramPorts.has(port);
     let used = this.#usedPorts.get(counter) ?? 0;

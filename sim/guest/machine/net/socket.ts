@@ -62,6 +62,8 @@ export type Carrier = (arrive: Arrival, bytes?: Uint8Array, isRest?: boolean) =>
 /** What a socket needs for its direction of a connection. */
 export interface End {
   readonly address: Address;
+  /** The machine of its peer, and the address that it sees in place of the peer's own. */
+  readonly forwarded?: { readonly peerMachine: number; readonly peerAddress: Address } | undefined;
   readonly carry: Carrier;
   readonly later: Later;
   /** Decides where its writes are split. Absent: they never are. */
@@ -158,7 +160,12 @@ export class Socket implements Channel {
   }
 
   get peerAddress(): Address {
-    return this.#peer.address;
+    return this.#end.forwarded?.peerAddress ?? this.#peer.address;
+  }
+
+  /** The address to which its packets really go. */
+  get routedIp(): number {
+    return this.#end.forwarded?.peerMachine ?? this.#peer.address.ip;
   }
 
   /** From now on, the connection can time out. Call it again after each change of the limits. */

@@ -52,8 +52,12 @@ export abstract class InternetSocket<Inner extends GuestSocket> extends SocketFi
     return this.inner.peer && addressBytes(this.kind.family, this.inner.peer);
   }
 
+  protected get routedIp(): number | undefined {
+    return (this.receiver ?? this.inner.peer)?.ip;
+  }
+
   override get isLoopback(): boolean {
-    const ip = (this.receiver ?? this.inner.peer)?.ip;
+    const ip = this.routedIp;
     return ip !== undefined && (ip === anyIp || ip === this.machine.ip || isLoopback(ip));
   }
 

@@ -37,6 +37,10 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
     return this.#status === 0 ? super.peerName : undefined;
   }
 
+  protected override get routedIp(): number | undefined {
+    return this.inner.connection?.routedIp ?? super.routedIp;
+  }
+
   override get origin(): Buffer | undefined {
     return super.peerName;
   }
@@ -160,9 +164,9 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
 
   override sendingOf({ bytes }: Message): Sending {
     if (this.inner.connection?.status !== 0) return { bytes };
-    const { address, peerAddress, isClient } = this.inner.connection;
+    const { address, peerAddress, routedIp, isClient } = this.inner.connection;
     const clientPort = (isClient ? address : peerAddress).port;
-    return { bytes, ip: peerAddress.ip, connection: { clientPort, isReply: !isClient } };
+    return { bytes, ip: routedIp, connection: { clientPort, isReply: !isClient } };
   }
 
   send({ bytes, isUrgent }: Message): number {

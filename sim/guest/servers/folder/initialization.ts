@@ -51,6 +51,7 @@ export function initializationsOf(
     [...(shell.variables ?? [])],
     shell.project?.root,
     new Hosts(folder).layout,
+    folder.sharesLocalhost,
     budgets,
     startMs,
     setupMs,
@@ -100,7 +101,7 @@ function machineOf({ name }: Service, folder: TestFolder, plan: Plan): Machine {
   const hosts = new Hosts(folder);
   const lone = machineWithData({ name, ip: hosts.ipOf(name) }, machineVersionOf(plan), plan);
   for (const other of hosts.all) if (other.name !== name) lone.network.addHost(other.name, other.ip);
-  hosts.describeIn(lone.network);
+  hosts.describeIn(lone.network, lone.version);
   const budgets = new Budgets({ defaults: simulatedBudgets, large: largeBudgets, nowMs: () => lone.timeline.nowMs });
   budgets.terms = termsOfFolder(testMachine, folder.budgets);
   const machine = { ...lone, meter: budgets.meterOf(name) };

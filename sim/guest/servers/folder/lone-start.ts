@@ -107,7 +107,8 @@ export class LoneStart {
     if (!this.#beginnings.has(process.image)) this.#beginnings.set(process.image, this.#beginningOf(kernel, process));
     if (this.#beginnings.size > programsMax) this.#stop();
     const hasAddress = (name === "bind" || name === "connect") && (addressBytes | 0) >= 16;
-    if (hasAddress && isPublic(thread.tracee.read(addressAt, Math.min(24, addressBytes | 0))))
+    const { sharesLocalhost } = kernel.machine.network.forwarding;
+    if (hasAddress && isPublic(thread.tracee.read(addressAt, Math.min(24, addressBytes | 0)), sharesLocalhost))
       this.#noteContact(kernel, name === "bind");
   }
 
@@ -180,8 +181,9 @@ function inheritanceOf({ image, directory, umask, limits, descriptors, actions, 
   ];
 }
 
-/** Whether a `sockaddr` has an address of the Internet other than that of the loopback device. */
-function isPublic(address: Buffer): boolean {
+/** Whether a `sockaddr` has an address of the Internet that other machines can use. */
+function isPublic(address: Buffer, sharesLocalhost: boolean): boolean {
   const [family, version4, version6] = [address.readUInt16LE(), 2, 10];
+  if (sharesLocalhost) return family === version4 || family === version6;
   return family === version4 ? address[4] !== 127 : family === version6 && !/^0+1$/.test(address.toString("hex", 8));
 }

@@ -341,10 +341,12 @@ export class FolderNode extends GuestNode {
     return this.process && this.guest.runningCommand?.conduct;
   }
 
-  readonly #followConnection: NonNullable<Machine["onDial"]> = ({ ip, port }) => {
-    // Without any server at that port, the request fails without a fault too.
-    if (!this.stage.network.servedPorts.has(port)) return undefined;
-    const observer = this.#conduct?.requests.follow(`${ip}:${port}`, this.stage.nowMs);
+  readonly #followConnection: NonNullable<Machine["onDial"]> = (dialled) => {
+    const { network, nowMs } = this.stage;
+    const destination = network.destinationOf(this.machine.ip, dialled);
+    if (!network.forwarding.hasServed(destination)) return undefined;
+    const ip = destination.isForwarded ? destination.machine : dialled.ip;
+    const observer = this.#conduct?.requests.follow(`${ip}:${destination.address.port}`, nowMs);
     const peer = this.#parts.processAt(ip);
     const ended = (isBroken: boolean) => observer?.ended(isBroken || this.#parts.processAt(ip) !== peer);
     return observer && { ...observer, ended };

@@ -137,7 +137,7 @@ export class GuestFolder implements GuestServer {
     });
     const mask = maskOf(folder);
     const hosts = new Hosts(folder);
-    hosts.describeIn(stage.network);
+    hosts.describeIn(stage.network, machineVersionOf(stage.plan));
     this.nodes = stage.plan.members.map((planned) => {
       const service = folder.services.find(({ name }) => name === planned.name);
       const isVictim = victimsOf(folder).includes(planned.name);

@@ -3,9 +3,10 @@
  */
 
 import { assert } from "../../../../../core/index.ts";
-import type { Container } from "../../../../../scenarios/folder/container.ts";
+import type { Container, PublishedPort } from "../../../../../scenarios/folder/container.ts";
 import { clientsOf, machinesOf, type TestFolder, testMachine } from "../../../../../scenarios/folder/folder.ts";
-import { ipText, loopback } from "../../../machine/net/addresses.ts";
+import type { MachineVersion } from "../../../../../scenarios/plan/machine-version.ts";
+import { anyIp, type Binding, ipText, isLoopback, loopback, loopback6 } from "../../../machine/net/addresses.ts";
 import { answerTo, type HostRecord } from "../../../machine/net/name-server.ts";
 import type { Network, NetworkView } from "../../../machine/net/network.ts";
 import { ipOf } from "../../store/preparation.ts";
@@ -22,8 +23,10 @@ const ipFrom = (text: string): number => text.split(".").reduce((ip, part) => 25
 export class Hosts {
   /** In the order of the machines. */
   readonly all: readonly Host[];
+  readonly #sharesLocalhost: boolean;
 
   constructor(folder: TestFolder) {
+    this.#sharesLocalhost = folder.sharesLocalhost === true;
     const containers = new Map(folder.services.map(({ name, container }) => [name, container]));
     const fixed = [...containers.values()].flatMap((it) => (it?.address === undefined ? [] : ipFrom(it.address)));
     // A server may admit only its own subnet. The first address of a subnet is that of Docker's gateway.
@@ -58,10 +61,23 @@ export class Hosts {
     return host.ip;
   }
 
-  /** Gives each machine its own view, if the folder has containers. */
-  describeIn(network: Network): void {
+  /** Gives each machine its own view, if the folder has containers, and forwards their ports. */
+  describeIn(network: Network, version: MachineVersion): void {
     if (this.all.some(({ container }) => container !== undefined))
       for (const host of this.all) network.views.set(host.ip, this.#viewOf(host));
+    network.forwarding.sharesLocalhost = this.#sharesLocalhost;
+    if (version < 5) return;
+    for (const { ip, container } of this.all)
+      for (const each of container?.published ?? [])
+        network.forwarding.published.bind(this.#bindingOf(each), { machine: ip, address: { ip, port: each.port } });
+  }
+
+  /** The machine of the commands takes the place of Docker's host. All machines reach any further address of that host. */
+  #bindingOf({ hostAddress, hostPort: port }: PublishedPort): Binding {
+    const machine = this.ipOf(testMachine);
+    if (hostAddress === undefined) return { machine, port, ips: [anyIp, loopback6] };
+    const ip = hostAddress.includes(":") ? loopback6 : ipFrom(hostAddress);
+    return { machine: ip === anyIp || isLoopback(ip) ? machine : ip, port, ips: [ip] };
   }
 
   #viewOf(own: Host): NetworkView {
