@@ -24,6 +24,8 @@
  *    The reads of a running script have no points. Clients go on until a write follows the last repair.
  *    A failed lookup of a path counts as little towards polling as a reading of a clock.
  *    Containers publish their ports on the machine of the commands.
+ *    Native programs have pseudo-terminals, process titles, names for ::1, and files for routes, links and CPU features.
+ *    Their devices have numbers, and /proc/net lists their sockets outside containers too.
  */
 export type MachineVersion = 1 | 2 | 3 | 4 | 5;
 

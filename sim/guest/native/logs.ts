@@ -93,9 +93,11 @@ export class ProcessLogs {
 
   #log(process: Process, line: string, isPiped = false): void {
     if (line.startsWith(ownWarning) && this.#reader.machine.version >= 4) return;
-    const original = isPiped ? -1 : this.#piped.indexOf(line);
+    // A terminal adds a carriage return.
+    const plain = this.#reader.machine.version >= 5 ? line.replace(/\r+$/, "") : line;
+    const original = isPiped ? -1 : this.#piped.indexOf(plain);
     if (original >= 0) return void this.#piped.splice(original, 1);
-    if (isPiped && this.#piped.push(line) > pipedLinesMax) this.#piped.shift();
+    if (isPiped && this.#piped.push(plain) > pipedLinesMax) this.#piped.shift();
     keepLine(this.#writerOf(process).lines, line);
     keepLine(this.#writerOf(process.command).familyLines, line);
     this.#reader.onLine(line, process);

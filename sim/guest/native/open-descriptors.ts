@@ -7,6 +7,7 @@ import { NamedFile } from "./files/entry.ts";
 import { Epoll } from "./files/epoll.ts";
 import type { OpenFile } from "./files/open-file.ts";
 import { PipeEnd } from "./files/pipes.ts";
+import { TerminalEnd } from "./files/terminal.ts";
 import type { Process } from "./kernel/process.ts";
 import { InternetSocket } from "./sockets/internet.ts";
 import { SocketFile } from "./sockets/socket-file.ts";
@@ -32,6 +33,7 @@ function heldOf(file: OpenFile): HeldDescriptor {
 function otherOf(file: OpenFile): HeldDescriptor {
   if (file instanceof NamedFile) return { type: "path", path: file.entry.path };
   if (file instanceof SocketFile) return { type: "other", name: "local sockets" };
+  if (file instanceof TerminalEnd) return { type: "other", name: "terminals" };
   if (file instanceof PipeEnd) return { type: "other", name: "pipes" };
   return { type: "other", name: file instanceof Epoll ? "epoll instances" : "events, timers and watches" };
 }

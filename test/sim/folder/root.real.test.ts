@@ -2,7 +2,7 @@
  * The writable root of a service, above an image and above the files of this computer.
  */
 import assert from "node:assert";
-import { chmodSync, existsSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
+import { chmodSync, existsSync, readdirSync, readFileSync, symlinkSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { readTestFolder } from "../../../reports/files/test-folder.ts";
@@ -120,6 +120,16 @@ describe.skipIf(lack)(`the root of a service${lack ? ` (${lack})` : ""}`, () => 
       digests.add(machine.timeline.digest);
     }
     expect(digests.size).toBe(1);
+  });
+
+  test("a write to a file above 1 GiB ends the run, and names the remedy", async () => {
+    const realPath = temporaryFolder({ f: "" });
+    truncateSync(join(realPath, "f"), 2 ** 30 + 1);
+    const { machine } = await containerWith({ mounts: [{ type: "bind", path: "/app", realPath, isReadOnly: false }] });
+    const commands = [{ directory: "/", words: ["/bin/sh", "-c", "echo >>/app/f"] }];
+    expect(runAlone(machine, (start) => new NativeGuest({ ...start, commands }), 1_000).obstacle).toMatch(
+      /^sh on lone needs to write to \/app\/f, which has more than 1 GiB, .*; use a smaller file/,
+    );
   });
 
   test("an entry point can add to /dev, and change a bound file after it has dropped root", async () => {

@@ -5,7 +5,9 @@
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <pthread.h>
+#include <pty.h>
 #include <semaphore.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -334,6 +336,90 @@ static void edges(void) {
   write(counter, bytes, 8), SHOW(epoll_wait(instance, &event, 1, 0));
 }
 
+static void show_read(int file) {
+  long count = read(file, bytes, 99);
+  show("read", count);
+  for (int at = 0; at < count; at++) printf(bytes[at] > ' ' ? "%c" : "<%d>", bytes[at]);
+  puts(".");
+}
+
+static void titles(void) {
+  if (!words[2]) execle(words[0], "probe", "titles", "x", NULL, (char *[]){"A=1", "B=234567", 0});
+  char path[40];
+  sprintf(path, "/proc/%d/cmdline", getpid());
+  for (char **title = (char *[]){"probe", "short 1", "longer than the words", 0}; *title; title++) {
+    strcpy(words[0], *title);
+    if (fork() == 0) words[0][0] = 'X', show_read(open(path, O_RDONLY)), show_read(open("/proc/self/cmdline", O_RDONLY)), exit(0);
+    wait(0), show_read(open("/proc/self/environ", O_RDONLY));
+  }
+  int child = fork();
+  if (child == 0) exit(0);
+  waitid(P_PID, child, &(siginfo_t){0}, WEXITED | WNOWAIT);
+  sprintf(path, "/proc/%d/cmdline", child), show_read(open(path, O_RDONLY));
+}
+
+static int events_of(int file) {
+  struct pollfd asked = {file, POLLIN | POLLOUT};
+  return poll(&asked, 1, 0), asked.revents;
+}
+
+/* Linux passes the bytes on in the background, so one read may get only some of them. */
+static void show_line(int master) {
+  for (char byte = 0; byte != '\n' && read(master, &byte, 1) == 1;) printf(byte > ' ' ? "%c" : "<%d>", byte);
+  puts(".");
+}
+
+static void terminals(void) {
+  struct termios mode = {0};
+  int master = posix_openpt(O_RDWR | O_NOCTTY);
+  SHOW(open(ptsname(master), O_RDWR | O_NOCTTY));
+  SHOW(grantpt(master) + unlockpt(master) + events_of(master));
+  int slave = open(ptsname(master), O_RDWR | O_NOCTTY);
+  SHOW(strcmp(ttyname(slave), ptsname(master)) == 0);
+  SHOW(tcgetpgrp(slave));
+  SHOW(lseek(slave, 0, SEEK_SET));
+  tcgetattr(slave, &mode), printf("%x %x %x %x", mode.c_iflag, mode.c_oflag, mode.c_cflag, mode.c_lflag);
+  for (int key = 0; key < 17; key++) printf(" %d", mode.c_cc[key]);
+  dprintf(master, "no\025ab\177c\001\r"), show_read(slave), show_line(master);
+  dprintf(master, "d\004\004e\n"), show_read(slave), show_read(slave), show_read(slave), show_line(master);
+  dprintf(slave, "out\n"), show_line(master);
+  dprintf(master, "dropped\n"), show_line(master), tcflush(slave, TCIFLUSH);
+  SHOW(events_of(slave));
+  dprintf(master, "kept\n"), show_line(master);
+  cfmakeraw(&mode), tcsetattr(slave, TCSANOW, &mode), show_read(slave);
+  dprintf(master, "\003\r"), show_read(slave), dprintf(slave, "raw\n"), show_line(master);
+  mode.c_cc[VMIN] = 0, mode.c_cc[VTIME] = 1, tcsetattr(slave, TCSANOW, &mode), show_read(slave);
+  if (fork() == 0) dprintf(slave, "%100000d", 1), exit(0);
+  close(slave);
+  long total = 0;
+  for (long count; total < 100000 && (count = read(master, bytes, 4096)) > 0;) total += count;
+  SHOW(total), wait(0), show_read(master), SHOW(events_of(master));
+  slave = open(ptsname(master), O_RDWR | O_NOCTTY), close(master);
+  show_read(slave), SHOW(write(slave, "x", 1)), SHOW(events_of(slave)), SHOW(tcgetattr(slave, &mode));
+}
+
+/* The leader of a session ends by a key, a new size or a hang-up. Its child then gets a signal too. */
+static void sessions(void) {
+  prctl(PR_SET_CHILD_SUBREAPER, 1), signal(SIGINT, SIG_DFL), signal(SIGHUP, SIG_DFL);
+  for (int way = 0, master, status; way < 3; way++) {
+    int leader = forkpty(&master, 0, 0, 0);
+    if (leader == 0) {
+      signal(SIGINT, SIG_IGN);
+      if (fork() == 0) pause();
+      signal(SIGINT, SIG_DFL), signal(SIGWINCH, _exit);
+      dprintf(open("/dev/tty", O_WRONLY), "%d %d\n", tcgetsid(0) == getpid(), tcsetpgrp(0, getpid())), pause();
+    }
+    show_line(master), SHOW(tcgetpgrp(master) == leader), SHOW(ioctl(master, TIOCSCTTY, 0));
+    if (way == 0) write(master, "\003", 1);
+    if (way == 1) ioctl(master, TIOCSWINSZ, &(struct winsize){24, 80});
+    if (way == 2) close(master);
+    waitpid(leader, &status, 0), SHOW(status), wait(&status), SHOW(status);
+  }
+  int first, second;
+  if (fork() == 0) _exit(daemon(0, 0));
+  wait(&first), wait(&second), SHOW(first + second);
+}
+
 static void system_files(void) {
   pthread_t thread;
   pthread_create(&thread, 0, rest, 0);
@@ -341,6 +427,9 @@ static void system_files(void) {
   puts(bytes);
   system("ulimit -n 99; cut -c1-26 /proc/self/limits; grep 'open files' /proc/self/limits | cut -c27-73;"
          "head -2 /proc/net/dev; echo 1000 >/proc/$$/oom_score_adj; cat /proc/$$/oom_score_adj /proc/sys/kernel/ostype;"
+         "head -qn1 /proc/net/route /proc/net/arp; grep -ow -m1 -e avx -e sse4_2 /proc/cpuinfo;"
+         "stat -c %t:%T /dev/null /dev/zero /dev/random /dev/urandom /dev/tty;"
+         "cd /sys/class/net/lo; cat addr_len address broadcast ifindex type uevent;"
          "wc -w </proc/self/stat; ls /proc/sys/fs/inotify");
 }
 
@@ -422,6 +511,7 @@ int main(int count, char **given) {
   setvbuf(stdout, 0, _IOLBF, 0);
   TOPIC(watches); TOPIC(semaphores); TOPIC(messages); TOPIC(memory); TOPIC(inheritance); TOPIC(timers); TOPIC(options);
   TOPIC(handovers); TOPIC(held_files); TOPIC(stores); TOPIC(edges); TOPIC(unnamed); TOPIC(attributes); TOPIC(calibration);
+  TOPIC(titles); TOPIC(terminals); TOPIC(sessions);
   TOPIC(descriptors); TOPIC(system_files); TOPIC(leftovers); TOPIC(deadline); TOPIC(refused); TOPIC(full_disk);
   return 2;
 }

@@ -14,6 +14,7 @@ import { callTable } from "../../../sim/guest/native/calls/table.ts";
 import { NativeGuest, type Start } from "../../../sim/guest/native/guest.ts";
 import type { Kernel } from "../../../sim/guest/native/kernel/kernel.ts";
 import { callName, callNumber } from "../../../sim/guest/native/linux/x86-64.ts";
+import { flagsFor } from "../../../sim/guest/native/processor/features.ts";
 import { SimRandom } from "../../../sim/random.ts";
 import { compiledC, whyNotNative } from "./native.ts";
 
@@ -59,6 +60,9 @@ test.for([
   "edges",
   "unnamed",
   "attributes",
+  "titles",
+  "terminals",
+  "sessions",
   "system_files",
 ])("a guest gets the results of Linux for %s", (topic) => {
   const words = ["-c", 'mkdir $1 && cd $1 && exec "$0" $1', probe, topic];
@@ -89,6 +93,26 @@ test.for([
   expect([...start(), ...start()]).toEqual(["1 1 1 1", afterKill]);
   machine.clock.beginBoot(new SimRandom(1));
   expect(start()).toEqual(["1 1 1 1"]);
+});
+
+test("a guest sees only those features of its processor that other processors have too", () => {
+  expect(flagsFor("model\t: 1\nflags\t\t: avx512f avx sse2 sha_ni\nbugs\t: avx2\n")).toBe("sse2 avx");
+});
+
+test.for([
+  [5, ["/dev/ptmx", "/proc/net/route", "/sys/class/net/eth0/address", "/etc/hosts", "/proc/cpuinfo"]],
+  [4, []],
+] as const)("version %i has terminals, routes and the like in %j", ([version, lines]) => {
+  const script =
+    "ls /dev/ptmx /proc/net/route /sys/class/net/eth0/address; grep -lE '::1|cmov' /etc/hosts /proc/cpuinfo";
+  expect(run(["sh", "-c", script], machineWithData(undefined, version)).lines.filter((it) => it[0] === "/")).toEqual(
+    lines,
+  );
+});
+
+test("the log has an error only once that script(1) copies from its terminal", () => {
+  const { exitCode, lines } = run(["script", "-qec", "cat x; tty; exit 3", "/dev/null"]);
+  expect([exitCode, ...lines]).toEqual([3, "cat: x: No such file or directory", "/dev/pts/0\r"]);
 });
 
 test("a boot has a new id and a shorter uptime, and only a boot repeats the id of a process", () => {

@@ -69,6 +69,21 @@ test("a container follows the rules for users, and blames the simulator for none
   expect(run(["users"])).toEqual({ exitCode: 0, lines: ["done"], refusals: [] });
 });
 
+test("the files of the network agree with netlink, and localhost stays an address of IPv4", () => {
+  const script =
+    "route -n | tail -2; ip route; cat /sys/class/net/eth0/address; ip link | grep ether; head -2 /etc/hosts";
+  expect(run(sh(script)).lines.map((line) => line.trim().replace(/\s+/g, " "))).toEqual([
+    "0.0.0.0 0.0.0.0 0.0.0.0 U 0 0 0 eth0",
+    "10.0.0.0 0.0.0.0 255.255.0.0 U 0 0 0 eth0",
+    "default dev eth0",
+    "10.0.0.0/16 dev eth0 scope link src 10.0.0.1",
+    "02:00:0a:00:00:01",
+    "link/ether 02:00:0a:00:00:01",
+    "127.0.0.1 localhost",
+    "::1 ip6-localhost ip6-loopback",
+  ]);
+});
+
 test("Linux has the same rules", ({ skip }) => {
   const capabilities =
     "chown dac_override fowner fsetid kill setgid setuid setpcap net_bind_service net_raw sys_chroot mknod audit_write setfcap";

@@ -8,6 +8,7 @@ import type { TreeNode } from "../../../../scenarios/disk/file-tree.ts";
 import { DiskEntry, requireWritableMount } from "../files/disk-files.ts";
 import { type Entry, entryOfOpen, NamedFile, rights } from "../files/entry.ts";
 import { fileType } from "../files/open-file.ts";
+import { terminalsPath } from "../files/terminal.ts";
 import { type Caller, type Calls, here } from "../kernel/caller.ts";
 import { nsPerSecond } from "../kernel/time.ts";
 import { IN } from "../kernel/watches.ts";
@@ -22,7 +23,7 @@ import { atFlags } from "./names.ts";
 const asEffectiveUser = 0x200;
 const accessFlags = atFlags.noFollow | atFlags.emptyPath | asEffectiveUser;
 const diskBytes = 2 ** 36;
-const [ext4, nowNs, omittedNs] = [0xef53, 2 ** 30 - 1, 2 ** 30 - 2];
+const [ext4, devpts, nowNs, omittedNs] = [0xef53, 0x1cd1, 2 ** 30 - 1, 2 ** 30 - 2];
 
 /** Also for a pipe or a socket. */
 export function entryOfDescriptor(caller: Caller, descriptor: number): Entry {
@@ -55,6 +56,7 @@ function statusOf({ credentials }: Caller, file: Pick<Entry, "status">): FileSta
 /** `struct statx`, with the basic fields. */
 function extendedStatusBytes({
   device,
+  deviceNumber = 0,
   inode,
   links,
   mode,
@@ -66,13 +68,21 @@ function extendedStatusBytes({
 }: FileStatus): Buffer {
   const sizes = longs(inode, size, roundUp(space ?? size) / 512, 0);
   const times = [accessed, longs(0, 0), changed, modified];
-  return padded(256, ints(0x7ff, pageBytes, 0, 0, links, owner, group, mode), sizes, ...times, ints(0, 0, 0, device));
+  return padded(
+    256,
+    ints(0x7ff, pageBytes, 0, 0, links, owner, group, mode),
+    sizes,
+    ...times,
+    ints(deviceNumber >> 8, deviceNumber & 0xff, 0, device),
+  );
 }
 
 function fileSystemBytes(entry: Entry): Buffer {
   const freeBytes = Math.min(diskBytes / 2, entry instanceof DiskEntry ? entry.volume.disk.tree.freeBytes : diskBytes);
   const free = Math.floor(freeBytes / pageBytes);
-  return padded(120, longs(ext4, pageBytes, diskBytes / pageBytes, free, free, 2 ** 22, 2 ** 21, 0, 255, pageBytes));
+  // An older glibc opens no terminal without this type.
+  const type = !(entry instanceof DiskEntry) && entry.path === terminalsPath ? devpts : ext4;
+  return padded(120, longs(type, pageBytes, diskBytes / pageBytes, free, free, 2 ** 22, 2 ** 21, 0, 255, pageBytes));
 }
 
 function access(caller: Caller, from: number, pathAt: number, wanted: number, flags = 0): number {
@@ -91,8 +101,8 @@ function readLink(caller: Caller, from: number, pathAt: number, at: number, room
 }
 
 /** An entry point may prepare a log that is a link to /dev/stdout or /dev/null. Nothing reads those attributes. */
-const ignoresChanges = ({ isContainer }: Caller["kernel"], { type }: Entry): boolean =>
-  isContainer && type === fileType.device;
+const ignoresChanges = ({ isContainer }: Caller["kernel"], { type, path }: Entry): boolean =>
+  (isContainer || path.startsWith(terminalsPath)) && type === fileType.device;
 
 /** As chmod(2). */
 export function setMode({ kernel, credentials }: Caller, entry: Entry, mode: number): number {

@@ -1,9 +1,11 @@
 /*
  * The calls that create, copy, control and close descriptors. Source: dup(2), fcntl(2), ioctl(2) and pipe(2).
  */
+
 import { DiskFile, diskEntryOf } from "../files/disk-files.ts";
 import { O, type OpenFile } from "../files/open-file.ts";
 import { Counter, Pipe, PipeEnd } from "../files/pipes.ts";
+import { TerminalEnd } from "../files/terminal.ts";
 import type { Call, Caller, Calls } from "../kernel/caller.ts";
 import { ownerOf, setOwner, signalsIo } from "../kernel/io-signals.ts";
 import { ints, pageBytes } from "../linux/bytes.ts";
@@ -11,6 +13,7 @@ import { E, lack } from "../linux/errors.ts";
 import { SocketFile } from "../sockets/socket-file.ts";
 import { lockCommands, lockRange } from "./locks.ts";
 import { socketIoctl } from "./socket-requests.ts";
+import { terminalIoctl } from "./terminal-requests.ts";
 import { settled } from "./transfers.ts";
 
 const commands = {
@@ -151,7 +154,8 @@ function ioctl(caller: Caller, descriptor: number, given: number, at: number): n
       file.flags = caller.read(at, 4).readInt32LE() ? file.flags | signalsIo : file.flags & ~signalsIo;
       return 0;
     default:
-      // No file is a terminal, and the disk has no special requests.
+      if (file instanceof TerminalEnd) return terminalIoctl(caller, file, request, at);
+      // The disk has no special requests.
       if (isOnDisk(caller, file) && fileRequestTypes.includes((request >> 8) & 0xff))
         return caller.kernel.refusals.refuseForFile(
           `ioctl ${fileRequests.get(request) ?? `0x${request.toString(16)}`}`,

@@ -76,8 +76,7 @@ function newSocket(caller: Caller, ownFamily: number, flags: number, protocol: n
     );
     return new LocalSocket(kind, flags, names);
   }
-  if (kind.family === family.netlink && kind.protocol === 0)
-    return new RouteSocket(kind, flags, { ip: machine.ip, processId: process.id });
+  if (kind.family === family.netlink && kind.protocol === 0) return new RouteSocket(kind, flags, machine, process.id);
   if (kind.family !== family.ipv4 && kind.family !== family.ipv6) throw new Refusal(E.AFNOSUPPORT);
   // An ordinary user gets no raw socket.
   if (kind.type === socketType.raw) throw new Refusal(E.PERM);

@@ -3,10 +3,12 @@
  */
 
 import { loopbackNs } from "../../machine/net/flow.ts";
+import { nsPerMs } from "../../machine/timeline.ts";
 import { DiskFile } from "../files/disk-files.ts";
 import { Device, NamedFile } from "../files/entry.ts";
 import { O, type OpenFile, ready } from "../files/open-file.ts";
 import { PipeEnd } from "../files/pipes.ts";
+import { Slave } from "../files/terminal.ts";
 import type { Caller, Calls, Wait, Waiting } from "../kernel/caller.ts";
 import { origin, signals } from "../kernel/signals.ts";
 import { after } from "../kernel/time.ts";
@@ -151,6 +153,11 @@ export function* readBytes(
   if (transfer.offset !== undefined) return file instanceof NamedFile ? file.readAt(transfer.offset, length) : E.SPIPE;
   if (length === 0 && !(file instanceof NamedFile)) return noBytes;
   const flags = messageFlagsOf(transfer);
+  if (file instanceof Slave && !(file.flags & O.nonBlocking)) {
+    const deadline = after(caller.machine, file.terminal.queues.readTimeoutMs * nsPerMs);
+    const bytes = yield* caller.until(() => file.read(length), { on: [file], deadline, onSignal: E.RESTART });
+    return bytes === 0 ? noBytes : bytes;
+  }
   if (!(file instanceof SocketFile))
     return yield* caller.until(() => file.read(length), waitFor(caller, file, "", flags));
   const message = yield* receive(caller, file, length, flags);

@@ -127,7 +127,9 @@ export class DiskEntry implements Entry {
     const { node, volume } = this;
     if (node.type !== "file" || !node.hasLowerBytes) return;
     if (node.content.size > loadedBytesMax)
-      throw new Obstacle(`a service may change ${this.path}, which has more than 1 GiB; give it a smaller file`);
+      throw new Obstacle(
+        `needs to write to ${this.path}, which has more than 1 GiB, but the simulator keeps each writable file in memory; use a smaller file, or open it read-only`,
+      );
     volume.disk.tree.loadLowerBytes(node);
   }
 

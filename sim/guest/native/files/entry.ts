@@ -183,9 +183,10 @@ export class Device extends NamedFile {
 
 /** A character device. */
 export const deviceEntry =
-  (source: (length: number) => Uint8Array): EntryMaker =>
+  (source: (length: number) => Uint8Array, status: Partial<FileStatus> = {}): EntryMaker =>
   (path) => {
     const entry: Entry = plainEntry(path, fileType.device, 0o666, {
+      status: () => ({ ...plainStatus(fileType.device | 0o666, hashName(path) >>> 0), ...status }),
       open: (flags) => new Device(entry, flags, source),
     });
     return entry;

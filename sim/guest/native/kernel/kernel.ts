@@ -33,6 +33,7 @@ import {
   signals,
   unblockable,
 } from "./signals.ts";
+import { Terminals } from "./terminals.ts";
 import { Thread } from "./thread.ts";
 import { Watches } from "./watches.ts";
 
@@ -97,6 +98,16 @@ export class Kernel {
   readonly localSockets = new Map<object | string, LocalSocket>();
   readonly boot: Boot;
   readonly watches = new Watches();
+  readonly terminals = new Terminals({
+    caller: () => {
+      assert(this.current !== undefined, "only a process opens a terminal");
+      return this.current.process;
+    },
+    signal: (isReceiver, signal) => {
+      for (const process of [...this.processes.values()].filter(isReceiver))
+        if (!this.#isHalted) this.signal(process, { signal, code: origin.kernel });
+    },
+  });
   readonly refusals: Refusals;
   readonly beforeEffect: KernelOptions["beforeEffect"];
   /** Its commands run in a container, so its processes see no others. */
@@ -264,6 +275,7 @@ export class Kernel {
     if (process.endStatus !== undefined) return;
     this.observer.beforeEnd(process, status);
     this.#remove(process, status, false);
+    this.terminals.detach(process);
     let reaper = process.parent;
     while (reaper?.isSubreaper === false) reaper = reaper.parent;
     if (process.id !== initId) reaper ??= this.processes.get(initId);

@@ -142,6 +142,14 @@ export function load(image: Image, tracee: Tracee, space: AddressSpace, randomBy
   return longs(...facts);
 }
 
+/** Returns where `load` has put the texts of the arguments and of the variables. */
+export function textPlacesOf({ words, variables, path }: Image, { addresses }: AddressSpace) {
+  const sizeOf = (texts: readonly string[]): number => Buffer.concat(texts.map(cText)).length;
+  const end = addresses.stackAt + layout.stackBytes - longs(0).length - sizeOf([path]);
+  const variablesAt = end - sizeOf(variables);
+  return { wordsAt: variablesAt - sizeOf(words), variablesAt, end };
+}
+
 /** Returns by how much the addresses in the file are shifted. */
 function mapSegments(
   { entry, isMovable, segments }: Elf,

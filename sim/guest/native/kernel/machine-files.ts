@@ -6,6 +6,7 @@
 import { deviceEntry, directoryEntry, type EntryMaker, textEntry } from "../files/entry.ts";
 import { noBytes } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
+import { interfaceFoldersOf, routeFilesOf } from "./interface-files.ts";
 import { type Kernel, nameBytesMax } from "./kernel.ts";
 import type { Process } from "./process.ts";
 import { socketTablesOf } from "./socket-tables.ts";
@@ -39,14 +40,20 @@ const interfaceFiles: Trees = {
   ].join("\n"),
 };
 
-const networkFilesOf = (kernel: Kernel): EntryMaker =>
-  directoryEntry(() => childrenOf({ ...interfaceFiles, ...(kernel.isContainer && socketTablesOf(kernel.processes)) }));
+const networkFilesOf = ({ isContainer, processes, machine: { version, ip } }: Kernel): EntryMaker =>
+  directoryEntry(() =>
+    childrenOf({
+      ...interfaceFiles,
+      ...((isContainer || version >= 5) && socketTablesOf(processes)),
+      ...(version >= 5 && routeFilesOf(ip)),
+    }),
+  );
 
 /** By their directories. */
 const addedTo = (kernel: Kernel): { readonly [directory: string]: Trees } => ({
   "/dev": {
-    // No guest has a terminal.
     tty: (path) => ({ ...deviceEntry(() => noBytes)(path), open: () => E.NXIO }),
+    ...(kernel.machine.version >= 5 && kernel.terminals.devices),
   },
   "/proc": {
     cmdline: "root=/dev/root ro",
@@ -87,7 +94,12 @@ const addedTo = (kernel: Kernel): { readonly [directory: string]: Trees } => ({
   "/sys": {
     ...(kernel.isContainer && { fs: { cgroup: { "cpu.max": "max 100000", "memory.max": "max" } } }),
     block: {},
-    class: { net: { lo: { mtu: 65_536, operstate: "unknown" }, eth0: { mtu: 1_500, operstate: "up" } } },
+    class: {
+      net:
+        kernel.machine.version >= 5
+          ? interfaceFoldersOf(kernel.machine.ip)
+          : { lo: { mtu: 65_536, operstate: "unknown" }, eth0: { mtu: 1_500, operstate: "up" } },
+    },
     kernel: {
       mm: {
         transparent_hugepage: {

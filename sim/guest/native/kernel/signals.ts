@@ -6,6 +6,7 @@ import { ints, longs, padded } from "../linux/bytes.ts";
 
 /** The signals that the simulator itself uses. */
 export const signals = {
+  hangUp: 1,
   abort: 6,
   bus: 7,
   kill: 9,
@@ -15,6 +16,7 @@ export const signals = {
   child: 17,
   resume: 18,
   stop: 19,
+  windowChange: 28,
   last: 64,
 } as const;
 /** Only signals from this one on are queued several times. */

@@ -15,12 +15,16 @@ import {
 } from "../files/entry.ts";
 import { fileType, type OpenFile } from "../files/open-file.ts";
 import { diskDevice, rootOf } from "../files/root.ts";
+import { TerminalEnd } from "../files/terminal.ts";
 import { noBytes, pageBytes } from "../linux/bytes.ts";
 import { type Credentials, guestUser, type Ids } from "../linux/credentials.ts";
 import { layout, processor } from "../linux/x86-64.ts";
+import { processorFlags } from "../processor/features.ts";
 import type { Kernel } from "./kernel.ts";
 import { mountMachineFiles, processFilesOf } from "./machine-files.ts";
 import type { Process } from "./process.ts";
+import { textsOf } from "./process-texts.ts";
+import { deviceNumberOf } from "./terminals.ts";
 import type { Thread } from "./thread.ts";
 import { firstWallSeconds, nsPerSecond, nsPerTick } from "./time.ts";
 
@@ -41,17 +45,33 @@ const fixed = (text: string): EntryMaker => textEntry(() => `${text}\n`);
 const folder = (children: Children): EntryMaker => directoryEntry(() => children);
 const link = (target: string): EntryMaker => linkEntry(() => target);
 
+/**
+ * Adds the names of ::1 after the line of `localhost`. Unlike in Docker, `localhost` is none of them. Resolvers would
+ * put ::1 first, and a client that tries only one address would miss a server that listens on the other.
+ */
+const withIpv6Names = (hostsFile: string, { machine }: Kernel): string =>
+  machine.version >= 5 ? hostsFile.replace("\n", "\n::1\tip6-localhost ip6-loopback\n") : hostsFile;
+
+function cpuInfoOf({ machine }: Kernel): string {
+  const topology = machine.version >= 5 ? "physical id\t: 0\nsiblings\t: 1\ncore id\t\t: 0\n" : "";
+  const flags = machine.version >= 5 ? processorFlags() : "fpu sse sse2";
+  return `processor\t: 0\nmodel name\t: ${processor.name}\ncpu MHz\t\t: 1000.000\n${topology}cpu cores\t: 1\nflags\t\t: ${flags}\n\n`;
+}
+
 /** Puts them over the files of this computer. */
 export function mountSystemFiles(kernel: Kernel): void {
   const { files, machine } = kernel;
-  const random = deviceEntry((length) => kernel.randomBytes(length));
+  // daemon(3) fails unless /dev/null has its usual number.
+  const device = (deviceNumber: number, source: (length: number) => Uint8Array): EntryMaker =>
+    deviceEntry(source, machine.version >= 5 ? { deviceNumber } : {});
+  const random = (length: number): Buffer => kernel.randomBytes(length);
   const streams = Object.fromEntries(
     ["stdin", "stdout", "stderr"].map((name, number) => [name, link(`/proc/self/fd/${number}`)]),
   );
   const cpus = { online: fixed("0"), possible: fixed("0"), present: fixed("0"), cpu0: folder({}) };
   const devices: Children = {
-    ...{ null: deviceEntry(() => noBytes), zero: deviceEntry((length) => Buffer.alloc(length)) },
-    ...{ random, urandom: random, fd: link("/proc/self/fd"), ...streams },
+    ...{ null: device(0x103, () => noBytes), zero: device(0x105, (length) => Buffer.alloc(length)) },
+    ...{ random: device(0x108, random), urandom: device(0x109, random), fd: link("/proc/self/fd"), ...streams },
   };
   const mounts: { readonly [path: string]: EntryMaker | undefined } = {
     ...(!kernel.isContainer && { "/dev": folder(devices) }),
@@ -60,7 +80,7 @@ export function mountSystemFiles(kernel: Kernel): void {
   };
   const ofHost: typeof mounts = {
     "/var/run": link("/run"),
-    "/etc/hosts": textEntry(() => machine.network.hostsFile),
+    "/etc/hosts": textEntry(() => withIpv6Names(machine.network.hostsFile, kernel)),
     "/etc/hostname": fixed(machine.name),
     "/etc/passwd": fixed(
       `root:x:0:0::/root:/bin/sh\n${guestName}:x:${guestUser}:${guestUser}::${homePath}:/bin/sh\nnobody:x:65534:65534::/:/bin/false`,
@@ -76,7 +96,7 @@ export function mountSystemFiles(kernel: Kernel): void {
   if (isContainer) {
     for (const [name, make] of Object.entries(devices)) files.mount(`/dev/${name}`, make);
     const { hostname, hostsFile } = machine.network.namesOf(machine);
-    files.mountText("/etc/hosts", hostsFile);
+    files.mountText("/etc/hosts", withIpv6Names(hostsFile, kernel));
     files.mountText("/etc/hostname", `${hostname}\n`);
     files.mountText("/etc/resolv.conf", "nameserver 127.0.0.11\noptions ndots:0\n");
     files.mount("/etc/mtab", link("/proc/mounts"));
@@ -105,9 +125,7 @@ function procOf(kernel: Kernel): EntryMaker {
   const ofMachine = {
     self: linkEntry(() => `${kernel.current?.process.id}`),
     "thread-self": linkEntry(() => `${kernel.current?.process.id}/task/${kernel.current?.thread.id}`),
-    cpuinfo: fixed(
-      `processor\t: 0\nmodel name\t: ${processor.name}\ncpu MHz\t\t: 1000.000\ncpu cores\t: 1\nflags\t\t: fpu sse sse2\n`,
-    ),
+    cpuinfo: textEntry(() => cpuInfoOf(kernel)),
     meminfo: fixed(
       Object.entries(memory)
         .map(([name, bytes]) => `${name}: ${kib(bytes)}`)
@@ -155,9 +173,11 @@ const directoryOf =
 
 const stateOf = ({ endStatus }: Process): string => (endStatus === undefined ? "S" : "Z");
 
-function statOf(process: Process, { id, name }: Pick<Thread, "id" | "name">, isFull: boolean): string {
+function statOf(kernel: Kernel, process: Process, { id, name }: Pick<Thread, "id" | "name">): string {
+  const [terminal, isFull] = [kernel.terminals.of(process), kernel.machine.version >= 3];
+  const control = terminal?.control ? `${deviceNumberOf(terminal)} ${terminal.control.group}` : "0 -1";
   const { parentId, group, session, liveThreads } = process;
-  const relatives = `${id} (${name}) ${stateOf(process)} ${parentId} ${group} ${session} 0 -1`;
+  const relatives = `${id} (${name}) ${stateOf(process)} ${parentId} ${group} ${session} ${control}`;
   const memory = `${pageBytes * residentPages} ${residentPages} 0 0 0 ${process.space.addresses.stackAt + layout.stackBytes - pageBytes}`;
   // The time of the start tells a process from an earlier one with the same id.
   const [used, started] = [process.cpuNs, process.startedNs].map((ns) => (isFull ? Math.floor(ns / nsPerTick) : 0));
@@ -208,9 +228,10 @@ function filesOf(kernel: Kernel, process: Process, thread: Thread | undefined = 
   const [named, isFull] = [thread ?? process, kernel.machine.version >= 3];
   const tasks = (): Children =>
     Object.fromEntries(liveThreads.map((each) => [each.id, directoryOf(kernel, process, each)]));
+  const readsMemory = kernel.machine.version >= 5 && process !== kernel.init?.process;
   return {
-    cmdline: textEntry(() => `${image.words.join("\0")}\0`),
-    environ: textEntry(() => `${image.variables.join("\0")}\0`),
+    cmdline: textEntry(() => (readsMemory ? textsOf(process).cmdline : `${image.words.join("\0")}\0`)),
+    environ: textEntry(() => (readsMemory ? textsOf(process).environ : `${image.variables.join("\0")}\0`)),
     comm: fixed(named.name),
     cwd: linkEntry(() => process.directory.path, process.directory),
     exe: linkEntry(() => image.program.entry.path, image.program.entry),
@@ -220,7 +241,7 @@ function filesOf(kernel: Kernel, process: Process, thread: Thread | undefined = 
     ),
     task: directoryEntry(tasks),
     maps: textEntry(() => (thread === undefined ? "" : mapsOf(thread))),
-    stat: textEntry(() => statOf(process, named, isFull)),
+    stat: textEntry(() => statOf(kernel, process, named)),
     statm: fixed(`${residentPages} ${residentPages} 0 0 0 0 0`),
     status: textEntry(() => statusOf(process, named, isFull)),
     limits: fixed(
@@ -255,13 +276,14 @@ function mountsOf({ machine }: Kernel) {
 
 function linkTo(file: OpenFile): EntryMaker {
   const kinds = { [fileType.socket]: "socket", [fileType.pipe]: "pipe" };
+  const entry = file instanceof NamedFile || file instanceof TerminalEnd ? file.entry : undefined;
   const text = (): string => {
-    if (file instanceof NamedFile) return file.entry.path;
+    if (entry !== undefined) return entry.path;
     const { mode, inode } = file.status();
     const kind = kinds[mode & fileType.mask];
     return kind === undefined ? "anon_inode:[file]" : `${kind}:[${inode}]`;
   };
-  return (path) => linkEntry(text, file instanceof NamedFile ? file.entry : entryOfOpen(file, path))(path);
+  return (path) => linkEntry(text, entry ?? entryOfOpen(file, path))(path);
 }
 
 /** A mapping of a real process. */

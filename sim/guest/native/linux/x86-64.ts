@@ -331,6 +331,8 @@ export const epollEventBytes = 12;
 /** What stat(2) reports. */
 export interface FileStatus {
   readonly device: number;
+  /** `st_rdev`. Only a character device has it. */
+  readonly deviceNumber?: number;
   readonly inode: number;
   readonly links: number;
   readonly mode: number;
@@ -347,6 +349,7 @@ export interface FileStatus {
 /** `struct stat`. */
 export function statusBytes({
   device,
+  deviceNumber = 0,
   inode,
   links,
   mode,
@@ -363,6 +366,7 @@ export function statusBytes({
   bytes.writeInt32LE(mode | 0, 24);
   bytes.writeInt32LE(owner | 0, 28);
   bytes.writeInt32LE(group | 0, 32);
+  set64(bytes, 40, deviceNumber);
   set64(bytes, 48, size);
   set64(bytes, 56, pageBytes);
   set64(bytes, 64, roundUp(space ?? size) / 512);

@@ -1,6 +1,7 @@
 /*
  * The network interfaces of a machine, as netlink and ioctl report them. Source: rtnetlink(7) and netdevice(7).
  */
+import type { Machine } from "../../machine/machine.ts";
 import { isLoopback, loopback } from "../../machine/net/addresses.ts";
 import { ready } from "../files/open-file.ts";
 import { cText, ints, padded, roundUp, shorts, textIn } from "../linux/bytes.ts";
@@ -8,7 +9,8 @@ import { E } from "../linux/errors.ts";
 import { addressBytes } from "./internet.ts";
 import { family, type Message, SocketFile, type SocketKind } from "./socket-file.ts";
 
-interface Interface {
+/** A link with its one address of IPv4. */
+export interface Interface {
   readonly index: number;
   readonly name: string;
   readonly ip: number;
@@ -20,10 +22,11 @@ interface Interface {
   readonly hardwareAddress: Buffer;
 }
 
-const ipBytes = (ip: number): Buffer => ints(ip).reverse();
+/** In the byte order of the network. */
+export const ipBytes = (ip: number): Buffer => ints(ip).reverse();
 
 /** Both are up and running. The second one has broadcast and multicast. */
-const interfacesOf = (ip: number): readonly Interface[] => [
+export const interfacesOf = (ip: number): readonly [Interface, Interface] => [
   {
     index: 1,
     name: "lo",
@@ -50,7 +53,10 @@ const requestOf = ({ name }: Interface, value: Buffer): Buffer =>
 export const interfaceList = (ip: number): Buffer =>
   Buffer.concat(interfacesOf(ip).map((each) => requestOf(each, ipv4Of(each.ip))));
 
-const [nameOfIndex, maskOf] = [0x8910, (each: Interface): number => -1 << (32 - each.prefixBits)];
+/** The mask of its subnet. */
+export const maskOf = (each: Interface): number => -1 << (32 - each.prefixBits);
+
+const nameOfIndex = 0x8910;
 const answers = new Map<number, (each: Interface) => Buffer>([
   [nameOfIndex, ({ index }) => ints(index)],
   [0x8913, ({ flags }) => shorts(flags)],
@@ -115,17 +121,26 @@ const loopbackOfIpv6 = [
 ];
 /** Through eth0, in the main table. */
 const defaultRoute = [Buffer.of(family.ipv4, 0, 0, 0, 254, 3, 0, 1), ints(0), attribute(4, ints(2))];
+const subnetRouteOf = (each: Interface): Buffer[] => [
+  Buffer.of(family.ipv4, each.prefixBits, 0, 0, 254, 2, 253, 1),
+  ints(0),
+  attribute(1, ipBytes(each.ip & maskOf(each))),
+  attribute(4, ints(each.index)),
+  attribute(7, ipBytes(each.ip)),
+];
 
 /** A socket of NETLINK_ROUTE that lists links, addresses and routes. They never change, so it reports no events. */
 export class RouteSocket extends SocketFile {
   readonly peerName = padded(12, shorts(family.netlink));
   readonly name: Buffer;
   readonly #ip: number;
+  readonly #hasSubnetRoute: boolean;
   readonly #inbox: Buffer[] = [];
 
-  constructor(kind: SocketKind, flags: number, { ip, processId }: { readonly ip: number; readonly processId: number }) {
+  constructor(kind: SocketKind, flags: number, { ip, version }: Machine, processId: number) {
     super(kind, flags);
     this.#ip = ip;
+    this.#hasSubnetRoute = version >= 5;
     this.name = Buffer.concat([shorts(family.netlink, 0), ints(processId, 0)]);
   }
 
@@ -176,7 +191,8 @@ export class RouteSocket extends SocketFile {
     const isWanted = ([first]: readonly Buffer[]): boolean => !wantedFamily || first?.[0] === wantedFamily;
     if (type === types.getLinks) return interfaces.map(linkOf);
     if (type === types.getAddresses) return [...interfaces.map(addressOf), loopbackOfIpv6].filter(isWanted);
-    return type === types.getRoutes ? [defaultRoute].filter(isWanted) : [];
+    const routes = this.#hasSubnetRoute ? [defaultRoute, subnetRouteOf(interfaces[1])] : [defaultRoute];
+    return type === types.getRoutes ? routes.filter(isWanted) : [];
   }
 
   /** One link by its index or its name, or the route to one address. */
