@@ -451,6 +451,7 @@ export class Member extends MemberView {
     for (const read of reads) {
       if (read.type === "request")
         this.#requestHandler.serveInTurn(read.requestId, read.request, read.credential, this.#nowMs);
+      else if (read.type === "caller") read.resume(this.#nowMs);
       else if (read.type === "leaseCall") this.#leaseCalls.serve(read.callId, this.#nowMs);
       else this.#leaseCalls.servePeer(read.query, this.#nowMs);
     }
@@ -460,6 +461,7 @@ export class Member extends MemberView {
   #timeOut(read: Read): void {
     reached("read/timed-out");
     if (read.type === "request") this.#outbox.refuse(read.requestId, "timedOut");
+    else if (read.type === "caller") read.refuse("timedOut");
   }
 
   /** Reports changes of leader and role. Returns true when the leader has changed. */

@@ -104,6 +104,7 @@ export function createModules(
   const leadershipTransfers = new LeadershipTransfers({ raft, outbox, config });
   const authenticator = new Authenticator({ machine, config });
   const streamHandler = new StreamRequestHandler({
+    reads,
     raft,
     authenticator,
     machine,
@@ -114,6 +115,7 @@ export function createModules(
     config,
   });
   const authHandler = new AuthRequestHandler({
+    authenticator,
     machine,
     config,
     outbox,

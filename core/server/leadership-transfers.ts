@@ -27,9 +27,15 @@ export class LeadershipTransfers {
     this.#config = options.config;
   }
 
+  /** Returns why this member cannot transfer its leadership to the target now. */
+  refusalOf(targetId: MemberId): "notLeader" | "badLeaderTransferee" | undefined {
+    if (this.#raft.role !== "leader") return "notLeader";
+    return this.#raft.configuration.voters.includes(targetId) ? undefined : "badLeaderTransferee";
+  }
+
   start(requestId: RequestId, targetId: MemberId, nowMs: number): void {
-    if (this.#raft.role !== "leader") this.#outbox.refuse(requestId, "notLeader");
-    else if (!this.#raft.configuration.voters.includes(targetId)) this.#outbox.refuse(requestId, "badLeaderTransferee");
+    const refusal = this.refusalOf(targetId);
+    if (refusal !== undefined) this.#outbox.refuse(requestId, refusal);
     else if (this.#waiting.length >= this.#config.proposalsMax) this.#outbox.refuse(requestId, "tooManyRequests");
     else {
       this.#raft.transferLeadership(targetId);

@@ -28,6 +28,12 @@ export interface RequestedRead {
 /** A read that waits for its proof, by what happens afterwards. */
 export type Read =
   | RequestedRead
+  /** A call whose caller is identified again; see auth/current-state.ts. */
+  | {
+      readonly type: "caller";
+      readonly resume: (nowMs: number) => void;
+      readonly refuse: (refusal: "timedOut") => void;
+    }
   /** A lease call from a client of this member; see requests/lease-calls.ts. */
   | { readonly type: "leaseCall"; readonly callId: number }
   /** A lease call that another member forwarded to this one as the leader. */

@@ -306,6 +306,118 @@ describe("a signed token from before a change of users or roles", () => {
   });
 });
 
+const newPassword = (password: string): Request => ({ type: "userChangePassword", name: "u", password });
+
+/** A cluster in which the user u has the role root, and one follower is cut off. */
+function withLaggingMember(simpleTokens: boolean) {
+  const cluster = authCluster({ u: [] }, 3, { simpleTokens });
+  const [slow] = cluster.followers;
+  if (slow === undefined) throw new Error("no follower");
+  const make = (request: Request) => expect(cluster.call(cluster.leader, request, { type: "member" }).ok).toBe(true);
+  /** A token from before a restore can be some revisions ahead of the whole cluster. */
+  const logIn = (password?: string, revisionsAhead = 0): Credential => {
+    const reply = cluster.call(cluster.leader, login("u", password));
+    if (simpleTokens || !reply.ok || reply.answer.type !== "authenticate") return tokenOf(reply);
+    return { ...reply.answer, type: "signed", authRevision: reply.answer.authRevision + revisionsAhead };
+  };
+  /** The follower is connected again, but gets the call before the entries that it lacks. */
+  const outcomeAtSlow = (request: Request, credential: Credential): string | undefined => {
+    slow.isCutOff = false;
+    const requestId = cluster.submit(slow, request, false, credential);
+    cluster.pass(2_000);
+    const reply = cluster.reply(slow, requestId);
+    return reply?.ok === true ? "accepted" : reply?.refusal;
+  };
+  make({ type: "userGrantRole", name: "u", role: "root" });
+  const token = logIn();
+  cluster.pass(6_000);
+  slow.isCutOff = true;
+  return { cluster, slow, token, make, logIn, outcomeAtSlow };
+}
+
+describe.each([
+  ["simple", true, "invalidAuthToken"],
+  ["signed", false, "authOldRevision"],
+])("a %s token of an administrator", (_, isSimple, refusal) => {
+  test.each<(member: TestMember) => Request>([
+    () => newPassword("mine"),
+    () => ({ type: "authDisable" }),
+    ({ running }) => ({ type: "alarm", action: "activate", memberId: running.raft.id, alarm: "noSpace" }),
+    ({ running }) => ({ type: "memberUpdate", memberId: running.raft.id, peerUrls: ["http://127.0.0.1:1"] }),
+  ])("makes change %# at a lagging member only while its password is valid", (requestFor) => {
+    const outcomeAfter = (missed: Request) => {
+      const { slow, token, make, outcomeAtSlow } = withLaggingMember(isSimple);
+      make(missed);
+      return outcomeAtSlow(requestFor(slow), token);
+    };
+    expect(outcomeAfter({ type: "roleAdd", role: "unrelated" })).toBe("accepted");
+    expect(outcomeAfter(newPassword("new"))).toBe(refusal);
+  });
+
+  test("changes no member at a lagging member after the loss of its role", () => {
+    const { slow, token, make, outcomeAtSlow } = withLaggingMember(isSimple);
+    make({ type: "userRevokeRole", name: "u", role: "root" });
+    const update: Request = { type: "memberUpdate", memberId: slow.running.raft.id, peerUrls: ["http://127.0.0.1:1"] };
+    expect(outcomeAtSlow(update, token)).toBe("permissionDenied");
+  });
+
+  test("is refused if it ends while the member hashes a password", () => {
+    const { cluster, slow, token, make, outcomeAtSlow } = withLaggingMember(isSimple);
+    expect(outcomeAtSlow(rangeOf("k"), token)).toBe("accepted");
+    slow.holdsPasswords = true;
+    const requestId = cluster.submit(slow, newPassword("mine"), false, token);
+    expect(slow.passwords.length).toBe(1);
+    make(newPassword("new"));
+    cluster.pass(300);
+    cluster.finishPasswords(slow);
+    expect(cluster.reply(slow, requestId)).toEqual({ ok: false, refusal });
+  });
+
+  test("serves local calls without a quorum, and gets an error for changes", () => {
+    const { cluster, slow, token } = withLaggingMember(isSimple);
+    const change = cluster.submit(slow, { type: "authDisable" }, false, token);
+    cluster.pass(7_100);
+    expect(cluster.reply(slow, change)).toEqual({ ok: false, refusal: "timedOut" });
+    expect(refusalOf(cluster.call(slow, { type: "memberPromote", memberId: slow.running.raft.id }, token))).toBe(
+      "noLeader",
+    );
+    const move: Request = { type: "moveLeader", targetId: slow.running.raft.id };
+    expect(refusalOf(cluster.call(slow, move, token))).toBe("notLeader");
+    expect(cluster.call(slow, { type: "status" }, token).ok).toBe(true);
+    expect(cluster.call(slow, { ...rangeOf("k"), serializable: true }, token).ok).toBe(true);
+    expect(slow.running.refusalOfOperator(token, cluster.nowMs)).toBeUndefined();
+  });
+});
+
+describe("a signed token that is ahead of the member", () => {
+  test.each([1, 50])("by %i revisions after a restore ends with its password", (revisionsAhead) => {
+    const { cluster, make, logIn, outcomeAtSlow } = withLaggingMember(false);
+    const { leader } = cluster;
+    const token = logIn(undefined, revisionsAhead);
+    expect(cluster.call(leader, putOf("k", "v"), token).ok).toBe(true);
+    make(newPassword("new"));
+    expect(outcomeAtSlow(putOf("k", "v"), token)).toBe("authOldRevision");
+    expect(refusalOf(cluster.call(leader, { type: "userList" }, token))).toBe("authOldRevision");
+    expect(leader.running.refusalOfOperator(token, cluster.nowMs)).toBe("authOldRevision");
+    const { id, stream } = cluster.openStream(leader, "watch", false, token);
+    cluster.send(leader, id, watchFrom("k"));
+    expect(stream.replies).toMatchObject([{ canceled: true }]);
+  });
+
+  test.each<[Request, string | undefined]>([
+    [newPassword("new"), "new"],
+    [{ type: "roleAdd", role: "unrelated" }, undefined],
+  ])("is accepted if the member has only missed %j", (missed, password) => {
+    const { cluster, slow, make, logIn, outcomeAtSlow } = withLaggingMember(false);
+    make(missed);
+    const token = logIn(password);
+    const { id, stream } = cluster.openStream(slow, "watch", false, token);
+    cluster.send(slow, id, watchFrom("other"));
+    expect(outcomeAtSlow(putOf("k", "v"), token)).toBe("accepted");
+    expect(stream.replies).toMatchObject([{ created: true, canceled: false }]);
+  });
+});
+
 describe("streams", () => {
   const reasons = (cluster: TestCluster, credential: Credential | undefined): unknown => {
     const { id, stream } = cluster.openStream(cluster.leader, "watch", false, credential);

@@ -15,7 +15,7 @@
 import { unreachable } from "../../assert.ts";
 import type { AuthStore } from "../../auth/auth-store.ts";
 import type { AuthChange } from "../../auth/change.ts";
-import { anonymous, type Identity } from "../../auth/identity.ts";
+import { anonymous, type Credential, type Identity } from "../../auth/identity.ts";
 import { generateTokenPrefix } from "../../auth/token-table.ts";
 import type { MemberConfig } from "../../config.ts";
 import type { RequestId, Revision } from "../../ids.ts";
@@ -23,6 +23,7 @@ import type { Random } from "../../ports.ts";
 import type { AuthAnswer, AuthRequest } from "../../request.ts";
 import type { Outbox } from "../outbox.ts";
 import type { Proposals, Settled } from "../proposals.ts";
+import type { AcceptedCall, Authenticator } from "./authentication.ts";
 
 type Read = Extract<
   AuthRequest,
@@ -35,7 +36,7 @@ type PasswordCall =
   | {
       readonly type: "hash";
       readonly request: WithPassword;
-      readonly identity: Identity;
+      readonly credential: Credential | undefined;
       readonly startedMs: number;
     }
   | {
@@ -51,6 +52,7 @@ interface AuthRequestHandlerOptions {
   readonly machine: { readonly auth: AuthStore; readonly store: { readonly currentRevision: Revision } };
   readonly config: MemberConfig;
   readonly outbox: Outbox;
+  readonly authenticator: Authenticator;
   readonly proposals: Pick<Proposals, "propose">;
   /** Generates the secret part of tokens. */
   readonly random: Random;
@@ -66,16 +68,20 @@ export class AuthRequestHandler {
   }
 
   /** Proposes a change, after its password was hashed. */
-  write(requestId: RequestId, request: Exclude<AuthRequest, Read>, identity: Identity, nowMs: number): void {
+  write(
+    requestId: RequestId,
+    request: Exclude<AuthRequest, Read>,
+    { identity, credential, nowMs }: AcceptedCall,
+  ): void {
     switch (request.type) {
       case "userAdd":
         if (request.noPassword) {
           const { name } = request;
           this.#propose(requestId, { type: "userAdd", name, passwordHash: "", noPassword: true }, identity, nowMs);
-        } else this.#hash(requestId, request, identity, nowMs);
+        } else this.#hash(requestId, request, credential, nowMs);
         return;
       case "userChangePassword":
-        this.#hash(requestId, request, identity, nowMs);
+        this.#hash(requestId, request, credential, nowMs);
         return;
       case "authEnable":
       case "authDisable":
@@ -134,13 +140,19 @@ export class AuthRequestHandler {
     const call = this.#calls.get(requestId);
     if (call?.type !== "hash") return;
     this.#calls.delete(requestId);
-    const { request, identity } = call;
+    const { request, credential } = call;
+    // Hashing is slow, so the token may have ended since the call arrived.
+    const caller = this.#options.authenticator.identify(credential, nowMs, request);
+    if (caller.type !== "known") {
+      this.#end(requestId, caller.type === "refused" ? caller.refusal : "invalidAuthToken");
+      return;
+    }
     const { name } = request;
     const change: AuthChange =
       request.type === "userAdd"
         ? { type: "userAdd", name, passwordHash: hash, noPassword: false }
         : { type: "userChangePassword", name, passwordHash: hash };
-    this.#propose(requestId, change, identity, nowMs);
+    this.#propose(requestId, change, caller.identity, nowMs);
   }
 
   passwordChecked(requestId: RequestId, matches: boolean, nowMs: number): void {
@@ -191,9 +203,9 @@ export class AuthRequestHandler {
     }
   }
 
-  #hash(requestId: RequestId, request: WithPassword, identity: Identity, nowMs: number): void {
+  #hash(requestId: RequestId, request: WithPassword, credential: Credential | undefined, nowMs: number): void {
     if (this.#isFull(requestId)) return;
-    this.#calls.set(requestId, { type: "hash", request, identity, startedMs: nowMs });
+    this.#calls.set(requestId, { type: "hash", request, credential, startedMs: nowMs });
     this.#options.outbox.push({ type: "hashPassword", requestId, password: request.password });
   }
 

@@ -22,6 +22,13 @@ export type Identified =
   /** Call `identify` again once the entry at that index is applied. */
   | { readonly type: "later"; readonly index: number };
 
+/** A request whose caller is identified. */
+export interface AcceptedCall {
+  readonly identity: Identity;
+  readonly credential: Credential | undefined;
+  readonly nowMs: number;
+}
+
 /** A call that waits for the entry that created its token. */
 interface PendingCall {
   readonly index: number;
@@ -76,13 +83,23 @@ export class Authenticator {
     request: Request | StreamRequest | undefined,
   ): Identified {
     const { auth, lessor } = this.#machine;
-    if (passwordStamp === undefined || authRevision >= auth.revision) return userCaller(name, authRevision);
+    if (passwordStamp === undefined) return userCaller(name, authRevision);
     const user = auth.user(name);
     if (user === undefined || passwordStampOf(user) !== passwordStamp)
       return { type: "refused", refusal: "authOldRevision" };
     const isAccepted =
       request !== undefined && acceptsOlderToken(request, { isRoot: auth.isRoot(name), leases: lessor });
-    return userCaller(name, isAccepted ? auth.revision : authRevision);
+    // An identity with a later revision would still be accepted after the next change of the password.
+    return userCaller(name, isAccepted ? auth.revision : Math.min(authRevision, auth.revision));
+  }
+
+  /**
+   * Whether a token with a stamp has a later auth revision than this member. Either the member lags, or the cluster was
+   * restored from a snapshot. So a refusal of this token is certain only after a read index.
+   */
+  isAhead(credential: Credential | undefined): boolean {
+    if (credential?.type !== "signed" || credential.passwordStamp === undefined) return false;
+    return credential.authRevision > this.#machine.auth.revision;
   }
 
   /**

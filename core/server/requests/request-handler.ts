@@ -5,7 +5,7 @@
  * 2. a leader is known, if the client requires one
  * 3. the request itself is valid (validate.ts)
  * 4. for a write: this member has applied nearly all committed entries
- * 5. the caller's identity (authentication.ts)
+ * 5. the caller's identity (authentication.ts); some calls then wait for a read index and start again (current-state.ts)
  * 6. for a write: free space (quota.ts)
  *
  * Permissions are checked against the state that the request uses: for a read when it is served, for a write when its
@@ -16,6 +16,7 @@ import { releaseOf, releaseText } from "../../apply/cluster-version.ts";
 import type { CommandRequest, ConfigurationRequest } from "../../apply/command.ts";
 import { downgradeAnswer, type StateMachine } from "../../apply/state-machine.ts";
 import { refusalOfCall } from "../../auth/access.ts";
+import { needsCurrentState } from "../../auth/current-state.ts";
 import { type Credential, type Identity, memberItself } from "../../auth/identity.ts";
 import type { MemberConfig } from "../../config.ts";
 import { leaseTtlMinSeconds } from "../../config.ts";
@@ -32,7 +33,7 @@ import type { PeerLinks } from "../peer-links.ts";
 import type { Proposals, Settled } from "../proposals.ts";
 import { isReadOnlyTxn, isSerializableTxn, type Reads } from "../reads.ts";
 import { type AuthRequestHandler, isAuthRead } from "./auth-request-handler.ts";
-import type { Authenticator } from "./authentication.ts";
+import type { AcceptedCall, Authenticator, Identified } from "./authentication.ts";
 import {
   clusterAnswer,
   refusalOfAdd,
@@ -70,13 +71,8 @@ interface Call {
   readonly requireLeader: boolean;
   readonly nowMs: number;
   readonly credential?: Credential | undefined;
-}
-
-/** A request whose caller is identified. */
-interface AcceptedCall {
-  readonly identity: Identity;
-  readonly credential: Credential | undefined;
-  readonly nowMs: number;
+  /** Set by the member once it has applied all entries that were committed when the call arrived. */
+  readonly isCaughtUp?: boolean;
 }
 
 export class RequestHandler {
@@ -134,7 +130,9 @@ export class RequestHandler {
     // A client that authenticates may still send an old token, which is ignored.
     const credential = request.type === "authenticate" ? undefined : call.credential;
     const caller = authenticator.identify(credential, nowMs, request);
-    if (caller.type === "known") this.#accept(requestId, request, { identity: caller.identity, credential, nowMs });
+    if (this.#mustCatchUp(request, caller, call)) this.#catchUp(requestId, request, call);
+    else if (caller.type === "known")
+      this.#accept(requestId, request, { identity: caller.identity, credential, nowMs });
     else if (caller.type === "refused") outbox.refuse(requestId, caller.refusal);
     else {
       authenticator.addPending({
@@ -144,6 +142,41 @@ export class RequestHandler {
         refuse: (late) => outbox.refuse(requestId, late),
       });
     }
+  }
+
+  #mustCatchUp(request: Request, caller: Identified, { credential, isCaughtUp, nowMs }: Call): boolean {
+    if (isCaughtUp === true || caller.type === "later") return false;
+    const isAhead = this.#options.authenticator.isAhead(credential);
+    if (caller.type === "refused") return isAhead;
+    return (
+      caller.identity.type === "user" && needsCurrentState(request, isAhead) && !this.#isRefusedChange(request, nowMs)
+    );
+  }
+
+  /** Such a change does not wait: without a quorum, a timeout would hide the reason from the operator. */
+  #isRefusedChange(request: Request, nowMs: number): boolean {
+    switch (request.type) {
+      case "memberAdd":
+      case "memberReconfigure":
+        return (
+          this.#refusalOfChange({ ...request, learnersMax: this.#options.config.learnersMax }, nowMs) !== undefined
+        );
+      case "memberPromote":
+      case "memberRemove":
+        return this.#refusalOfChange(request, nowMs) !== undefined;
+      case "moveLeader":
+        return this.#options.transfers.refusalOf(request.targetId) !== undefined;
+      default:
+        // No other call is tested against the health of the cluster.
+        return false;
+    }
+  }
+
+  #catchUp(requestId: RequestId, request: Request, call: Call): void {
+    const { reads, outbox } = this.#options;
+    const resume = (nowMs: number): void => this.submit(requestId, request, { ...call, nowMs, isCaughtUp: true });
+    const refuse = (refusal: RefusalName): void => outbox.refuse(requestId, refusal);
+    if (!reads.add({ type: "caller", resume, refuse }, call.nowMs)) refuse("tooManyRequests");
   }
 
   #accept(requestId: RequestId, request: Request, call: AcceptedCall): void {
@@ -219,13 +252,13 @@ export class RequestHandler {
       case "userChangePassword":
         // Hashing is expensive, so the permission is checked before it.
         if (this.#isAllowed(requestId, request, call.identity)) {
-          this.#options.authHandler.write(requestId, request, call.identity, call.nowMs);
+          this.#options.authHandler.write(requestId, request, call);
         }
         return;
       default:
         // All other requests belong to the Auth service.
         if (isAuthRead(request)) this.#read(requestId, request, call);
-        else this.#options.authHandler.write(requestId, request, call.identity, call.nowMs);
+        else this.#options.authHandler.write(requestId, request, call);
     }
   }
 

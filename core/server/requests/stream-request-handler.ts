@@ -18,6 +18,7 @@ import type { Raft } from "../../raft/raft.ts";
 import type { StreamRequest } from "../../request.ts";
 import type { WatchHub, WatchRequest } from "../../watch/hub.ts";
 import type { Outbox } from "../outbox.ts";
+import type { Reads } from "../reads.ts";
 import type { Authenticator } from "./authentication.ts";
 import type { LeaseCalls } from "./lease-calls.ts";
 import type { Streams } from "./streams.ts";
@@ -27,6 +28,7 @@ type StreamOpened = Extract<Input, { readonly type: "streamOpened" }>;
 interface StreamRequestHandlerOptions {
   readonly authenticator: Authenticator;
   readonly raft: Raft;
+  readonly reads: Reads;
   readonly machine: StateMachine;
   readonly hub: WatchHub;
   readonly leaseCalls: LeaseCalls;
@@ -81,15 +83,18 @@ export class StreamRequestHandler {
     else this.#end(streamId, "tooManyRequests");
   }
 
-  #authorize(streamId: StreamId, request: StreamRequest, nowMs: number): void {
+  #authorize(streamId: StreamId, request: StreamRequest, nowMs: number, { isCaughtUp = false } = {}): void {
     const { authenticator } = this.#options;
     const needsIdentity = request.type === "watchCreate" || request.type === "leaseKeepAlive";
     if (!needsIdentity || !this.#options.machine.auth.enabled) {
       this.#forward(streamId, request, nowMs);
       return;
     }
-    const caller = authenticator.identify(this.#streams.credentialOf(streamId), nowMs, request);
-    if (caller.type === "refused") this.#refuse(streamId, request, caller.refusal);
+    const credential = this.#streams.credentialOf(streamId);
+    const caller = authenticator.identify(credential, nowMs, request);
+    if (caller.type === "refused" && !isCaughtUp && authenticator.isAhead(credential))
+      this.#catchUp(streamId, request, nowMs);
+    else if (caller.type === "refused") this.#refuse(streamId, request, caller.refusal);
     else if (caller.type === "known") {
       const refusal = this.#refusalOf(request, caller.identity);
       if (refusal === undefined) this.#forward(streamId, request, nowMs);
@@ -103,6 +108,15 @@ export class StreamRequestHandler {
         refuse: (refusal) => this.#resume(streamId, (each) => this.#refuse(streamId, each, refusal)),
       });
     }
+  }
+
+  #catchUp(streamId: StreamId, request: StreamRequest, startedMs: number): void {
+    this.#waiting.set(streamId, [request]);
+    const resume = (nowMs: number): void =>
+      this.#resume(streamId, (each) => this.#authorize(streamId, each, nowMs, { isCaughtUp: true }));
+    // After this error, a client logs in again.
+    const refuse = (): void => this.#resume(streamId, (each) => this.#refuse(streamId, each, "authOldRevision"));
+    if (!this.#options.reads.add({ type: "caller", resume, refuse }, startedMs)) refuse();
   }
 
   #resume(streamId: StreamId, handleEach: (request: StreamRequest) => void): void {

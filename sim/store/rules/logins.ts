@@ -6,6 +6,7 @@
 import { assert, type Output, type RequestId, requestIdOf } from "../../../core/index.ts";
 import {
   type Applied,
+  Authenticator,
   AuthRequestHandler,
   anonymous,
   type CommandRequest,
@@ -45,6 +46,7 @@ export class Logins {
       this.#proposed.set(cluster.log.lastIndex, requestId);
     };
     this.#handler = new AuthRequestHandler({
+      authenticator: new Authenticator({ machine, config }),
       machine,
       config,
       outbox: this.#outbox,
