@@ -39,6 +39,8 @@ export interface EndedProcess extends Pick<Exit, "status" | "isChild" | "isTool"
   /** Its exit code says that it has met a bug. Only Faultline's member tells that from a failed disk. */
   readonly reportsBug?: boolean;
   readonly isRemoved?: boolean;
+  /** It began on a disk that a fault had emptied, and was not yet seen to create its log. */
+  readonly hasEmptyDisk?: boolean;
   /** It is a service of a Procfile, which is started again whenever it ends. */
   readonly isSupervised?: boolean;
   readonly hasFailpoints?: boolean;
@@ -60,7 +62,7 @@ type Excuse =
   | "stopped"
   /** It has reported an error after SIGTERM, as many servers do for their closed listener. `shutDown` forbids that. */
   | "errorAtStop"
-  /** An operator has removed it from its cluster, or has wiped its disk. */
+  /** An operator has removed it from its cluster, or it refuses its wiped disk. */
   | "removal"
   | "failpoint"
   /** A service, or a node whose store file allows that, has given up. It is started again. */
@@ -143,7 +145,7 @@ export function reasonOfExit(ended: EndedProcess): ExitReason {
   // A program may decide to stop after an error. A nil pointer or a wrong index is no such decision.
   if (hasEndedByBug(ended)) return "crash";
   if (ended.wasKilled === true) return "killed";
-  if (ended.isRemoved === true) return "removal";
+  if (ended.isRemoved === true || (ended.hasEmptyDisk === true && refusesEmptyDisk(log))) return "removal";
   if (ended.hasFailpoints === true && hasFailpointPanic(log)) return "failpoint";
   const ranMs = ended.reportsBug === true ? Number.POSITIVE_INFINITY : ranSinceFailureMs(ended);
   if (ranMs <= (stopMs ?? (ended.isDiskRepaired ? exitTakesMsMax : stopsWithinMs))) return "disk";
@@ -156,6 +158,13 @@ export function reasonOfExit(ended: EndedProcess): ExitReason {
   if (ranMs === Number.POSITIVE_INFINITY) return "crash";
   return ranMs <= (stopMs ?? 0) + stopsWithinMs ? "slowExit" : "lateExit";
 }
+
+/** The second message is that of a stock etcd which learns of its loss only from the leader's first heartbeat. */
+const knownMember = /has already been bootstrapped|Was the raft log corrupted, truncated, or lost\?/;
+
+/** Whether a member has ended because its cluster knows it, or because it cannot repeat its join. */
+export const refusesEmptyDisk = (log: readonly string[]): boolean =>
+  [knownMember, prematureJoin].some((refusal) => refusal.test(crashReasonIn(log) ?? ""));
 
 export const isCrash = (reason: ExitReason): boolean => ["slowExit", "lateExit", "crash"].includes(reason);
 

@@ -6,17 +6,24 @@ import { atOnce, launch, ready, type Work } from "../../scenarios/drive/work.ts"
 import { LostDisks, type MemberDisks } from "../../scenarios/server/etcd/lost-disks.ts";
 import { virtualClock } from "./drive/virtual-clock.ts";
 
+const refusal = '{"level":"fatal","msg":"discovery failed","error":"member 1f has already been bootstrapped"}';
+
 /** Wipes n1, and starts it once for each entry of `healings`. Returns the remarks on each start. */
-function startsOf(member: "ends" | "creates a log" | "hangs", hasMajority: boolean, healings: readonly boolean[]) {
+function startsOf(
+  member: "ends" | "crashes" | "creates a log" | "hangs",
+  hasMajority: boolean,
+  healings: readonly boolean[],
+) {
   const { nowMs, later, run } = virtualClock();
   const expectedEnds: boolean[] = [];
   const unused = (): never => expect.unreachable();
   const disks: MemberDisks = {
     ...{ nowMs, later, copy: unused, restore: unused, changeLog: unused },
     wipe: () => atOnce(),
-    stateOf: () => (member === "ends" && nowMs() >= 1_000 ? "down" : "running"),
+    stateOf: () => ((member === "ends" || member === "crashes") && nowMs() >= 1_000 ? "down" : "running"),
     hasLog: () => member === "creates a log" && nowMs() >= 1_000,
-    expectEnd: (_, isExpected) => void expectedEnds.push(isExpected),
+    lastLines: () => [member === "ends" ? refusal : "cannot open the backend"],
+    expectRefusal: (_, isExpected) => void expectedEnds.push(isExpected),
   };
   const lost = new LostDisks(disks, {
     hasMajority: () => ready(hasMajority),
@@ -38,6 +45,10 @@ test("a member that refuses its empty disk is replaced once", () => {
   expect(startsOf("ends", true, [false, false]).remarks).toEqual([replaced, ""]);
 });
 
+test("a member that exits on its empty disk for another reason is not replaced", () => {
+  expect(startsOf("crashes", true, [false, true])).toMatchObject({ remarks: ["", ""], expectedEnds: [true, true] });
+});
+
 test("without a majority, only a healing tries the replacement", () => {
   expect(startsOf("ends", false, [false, true]).remarks).toEqual([expect.stringContaining("replaced yet"), replaced]);
 });
@@ -53,7 +64,7 @@ test("a copy from before the replacement of its member is not restored", () => {
   const unused = (): never => expect.unreachable();
   const disks: MemberDisks = {
     ...{ ...virtualClock(), restore: unused, changeLog: unused, hasLog: unused },
-    ...{ copy: () => atOnce(), wipe: () => atOnce(), expectEnd: () => undefined },
+    ...{ copy: () => atOnce(), wipe: () => atOnce(), expectRefusal: () => undefined, lastLines: () => [refusal] },
     stateOf: () => "down",
   };
   const lost = new LostDisks(disks, { hasMajority: unused, replace: (name) => ready({ members: [name], detail: "" }) });
@@ -66,4 +77,20 @@ test("a copy from before the replacement of its member is not restored", () => {
   }
   launch(steps());
   expect(results).toMatchObject([{ skipped: true, detail: expect.stringContaining("copy the disk again") }]);
+});
+
+test("only a loss that was made explains lost state, at its member and from its time on", () => {
+  const unused = (): never => expect.unreachable();
+  const disks: MemberDisks = {
+    ...{ later: unused, changeLog: unused, hasLog: unused, lastLines: unused, expectRefusal: unused, stateOf: unused },
+    ...{ nowMs: () => 500, copy: () => atOnce(), wipe: () => atOnce(), restore: () => ready(undefined) },
+  };
+  const lost = new LostDisks(disks, undefined);
+  function* steps(): Work {
+    yield* lost.faults.copyDisk?.("n1", { fault: "copyDisk", target: "n1", label: "old" }) ?? unused();
+    yield* lost.faults.restoreDisk?.({ fault: "restoreDisk", label: "other" }) ?? unused();
+    yield* lost.faults.wipeDisk?.("n2") ?? unused();
+  }
+  launch(steps());
+  expect([lost.lostUntil(499), lost.lostUntil(500)]).toEqual([[], ["n2"]]);
 });

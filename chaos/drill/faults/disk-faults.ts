@@ -11,8 +11,8 @@ import { workOf } from "../load/promises.ts";
 import type { FaultContext } from "./fault-context.ts";
 
 /** The data directories of the members that the drill has started. */
-export const disksOf = ({ processes, cluster }: FaultContext): MemberDisks => ({
-  nowMs: () => performance.now(),
+export const disksOf = ({ processes, cluster, nowMs }: FaultContext): MemberDisks => ({
+  nowMs,
   later: cluster.later,
   stateOf: (name) => processes.stateOf(name),
   copy: (name, label) => workOf(() => processes.copyDisk(name, label)),
@@ -26,7 +26,8 @@ export const disksOf = ({ processes, cluster }: FaultContext): MemberDisks => ({
       }),
     ),
   hasLog: (name) => segmentsIn(processes.addressOf(name).dataDir).length > 0,
-  expectEnd: (name, isExpected) => processes.expectEnd(name, isExpected),
+  lastLines: (name) => processes.lastLog(name),
+  expectRefusal: (name, isExpected) => processes.expectRefusal(name, isExpected),
 });
 
 function segmentsIn(dataDir: string): readonly string[] {

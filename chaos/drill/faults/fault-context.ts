@@ -12,6 +12,8 @@ export interface FaultContext {
   readonly cluster: Cluster;
   readonly processes: MemberProcesses;
   readonly background: Background;
+  /** The time of the history. */
+  readonly nowMs: () => number;
   /** Records a result that comes after the fault's turn. */
   readonly record: (fault: Fault, result: FaultResult) => void;
   readonly makeFault: (fault: Fault) => Promise<void>;

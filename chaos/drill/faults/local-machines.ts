@@ -23,7 +23,7 @@ import { operatorOf } from "./operator.ts";
 export function localMachines(
   capabilities: Capabilities,
   context: FaultContext,
-): Machines & { readonly operator: EtcdOperator | undefined } {
+): Machines & { readonly operator: EtcdOperator | undefined; readonly lostDisks: LostDisks } {
   const { cluster, processes, background } = context;
   const { names, links, disks, points } = processes;
   const operator = operatorOf(context);
@@ -37,6 +37,7 @@ export function localMachines(
   };
   return {
     names,
+    lostDisks,
     shutdownMsPerPeer: processes.setup.shutdownMsPerPeer ?? 0,
     stopMs: processes.setup.stopMs,
     // Only disks that the drill serves still know that data.

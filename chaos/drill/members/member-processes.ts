@@ -109,6 +109,8 @@ export class MemberProcesses extends LocalMembers {
   #randomFaults = 0;
   readonly #membership = new Map<string, MembershipStatus>();
   readonly #learners = new Set<string>();
+  /** The present processes of these members may refuse their empty disks. */
+  readonly #emptyDisks = new Set<string>();
   /** For members that joined later: the members listed when they first started. */
   readonly #joinedAmong = new Map<string, readonly string[]>();
   /** Disk copies by label. */
@@ -218,6 +220,12 @@ export class MemberProcesses extends LocalMembers {
     this.expectEnd(name);
   }
 
+  /** Sets whether the member's present process may refuse its empty disk. */
+  expectRefusal(name: string, isExpected: boolean): void {
+    if (isExpected) this.#emptyDisks.add(name);
+    else this.#emptyDisks.delete(name);
+  }
+
   /** Says why the commands of the member have ended the last time. The first end counts for the member. */
   endsOf(name: string): readonly [End, ...End[]] {
     const ends = this.#ends.get(name);
@@ -264,6 +272,7 @@ export class MemberProcesses extends LocalMembers {
       stopMs: this.setup.stopMs,
       isSupervised: this.setup.isSupervised === true,
       isRemoved: (expected && askedBy === undefined) || this.membershipOf(name) === "nevermore",
+      hasEmptyDisk: this.#emptyDisks.has(name),
       reportsBug: this.setup.hasFaultPoints === true && !mayBeDisk,
       hasFailpoints: this.#failpointAddresses.has(name),
       hasJoined: this.#joinedAmong.has(name),
@@ -345,6 +354,7 @@ export class MemberProcesses extends LocalMembers {
       return output?.add(start) ?? start;
     };
     this.#timesOf(name).started();
+    this.#emptyDisks.delete(name);
     try {
       await this.launch(name, {
         ...startOf(commands[0]),

@@ -22,8 +22,8 @@ const markEveryMs = 1_000;
 interface LoggedRun {
   /** The members log as etcd does. */
   readonly isEtcd: boolean;
-  /** A fault or a flag lets a disk lose what the member has synced. */
-  readonly mayLoseState: boolean;
+  /** The members whose disks may have lost synced data until that time. */
+  mayHaveLostState(atMs: number): readonly string[];
   hasDiskFailed(member: string, log: readonly string[]): boolean;
 }
 
@@ -77,7 +77,7 @@ export class MemberLogs {
         logs.started(member);
         for (const { line, during } of this.#linesOf(member, bytes.subarray(0, starts[incarnation + 1]), from)) {
           logs.read(member, line, { hasDiskFailed, during });
-          const alarm = run.isEtcd ? alarmIn(member, line, run.mayLoseState) : undefined;
+          const alarm = run.isEtcd ? alarmIn(member, line, () => run.mayHaveLostState(during.toMs)) : undefined;
           if (alarm !== undefined) logs.note(alarm);
         }
       }

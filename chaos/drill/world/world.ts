@@ -22,8 +22,7 @@ import type { Fault } from "../../../scenarios/plan/faults.ts";
 import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
-import { isOfLostDisk } from "../../../scenarios/server/etcd/lost-disks.ts";
-import { skipsSyncs } from "../../../scenarios/server/etcd/member-settings.ts";
+import { type LostDisks, mayHaveLostState } from "../../../scenarios/server/etcd/lost-disks.ts";
 import type { EtcdOperator } from "../../../scenarios/server/etcd/operator.ts";
 import type { Recorder } from "../../../scenarios/session/recorder.ts";
 import { textsOfSettings } from "../../../scenarios/store/settings.ts";
@@ -152,6 +151,7 @@ class DrillWorld {
   readonly #logs: MemberLogs | undefined;
   readonly #lines = new NodeLogs((event) => this.run.note(event));
   #operator: EtcdOperator | undefined;
+  #lostDisks: LostDisks | undefined;
   #beside: BesideLoad | undefined;
   #roles: RoleObserver | undefined;
   /** On the clock of the lost time. */
@@ -270,7 +270,7 @@ class DrillWorld {
     }
     const logs = this.#logs?.readInto(this.#lines, {
       isEtcd: processes?.setup.hasUnknownLog !== true,
-      mayLoseState: mayLoseState(options),
+      mayHaveLostState: (atMs) => mayHaveLostState(plan.members, this.#lostDisks, atMs),
       hasDiskFailed: (name, log) => processes?.disks.failedAtMs(name, log) !== undefined,
     });
     for (const event of processes?.assertionEvents() ?? []) run.note(event);
@@ -330,9 +330,11 @@ class DrillWorld {
     if (processes === undefined) return (fault) => target.make?.(fault) ?? ready(skipped("the target has no faults"));
     const machines = localMachines(this.#options.capabilities, {
       ...{ cluster, processes, background: this.#background, record: run.log.record, makeFault: this.#makeFault },
+      nowMs: this.#nowMs,
       notice: (moment, member) => run.table?.notice(moment, { member }),
     });
     this.#operator = machines.operator;
+    this.#lostDisks = machines.lostDisks;
     return machines;
   }
 
@@ -376,12 +378,6 @@ function needsOf({ plan, prologueFaults = [] }: DrillOptions): ReadonlySet<Abili
   const needs = new Set([...plan.faults.map(({ fault }) => fault), ...prologueFaults].flatMap(allAbilitiesOf));
   if (plan.members.some(({ clockOffsetMs }) => clockOffsetMs !== 0)) needs.add("clockJump");
   return needs;
-}
-
-function mayLoseState({ plan, prologueFaults = [] }: DrillOptions): boolean {
-  return (
-    plan.members.some(skipsSyncs) || [...plan.faults.map(({ fault }) => fault), ...prologueFaults].some(isOfLostDisk)
-  );
 }
 
 function usersOf({ clients, watches }: Plan): string[] {

@@ -6,10 +6,13 @@ import type { Random } from "../../../core/index.ts";
 import { type DataFile, damageFile } from "../../drive/disk-damage.ts";
 import { type FaultResult, skipped } from "../../drive/fault-effect.ts";
 import type { Machines, OwnFaults } from "../../drive/machines.ts";
+import { refusesEmptyDisk } from "../../drive/process-exit.ts";
 import { sleep, type Work } from "../../drive/work.ts";
 import type { Later } from "../../later.ts";
 import type { Fault } from "../../plan/faults.ts";
 import { allAbilitiesOf } from "../../plan/interrupt-faults.ts";
+import type { PlannedMember } from "../../plan/plan.ts";
+import { skipsSyncs } from "./member-settings.ts";
 import type { EtcdOperator } from "./operator.ts";
 
 /** What these faults ask of a world. All changes of files are durable. */
@@ -28,8 +31,10 @@ export interface MemberDisks extends Pick<Machines, "stateOf"> {
   /** Kills the member, and lets `change` work on the segments of its log. */
   changeLog<Result>(name: string, change: (segments: readonly DataFile[], random: Random) => Result): Work<Result>;
   hasLog(name: string): boolean;
-  /** Sets whether the running process may end by itself. */
-  expectEnd(name: string, isExpected: boolean): void;
+  /** The end of the output of its last process. */
+  lastLines(name: string): readonly string[];
+  /** Sets whether the running process may refuse its empty disk. */
+  expectRefusal(name: string, isExpected: boolean): void;
 }
 
 /** The directory of the log, below the data directory. */
@@ -43,6 +48,13 @@ const pollMs = 50;
 export const isOfLostDisk = (fault: Fault): boolean =>
   allAbilitiesOf(fault).some((ability) => ability === "oldDisk" || ability === "logDamage");
 
+/** The members whose disks may have lost synced data until that time, by a flag or a fault. */
+export const mayHaveLostState = (
+  planned: readonly PlannedMember[],
+  disks: LostDisks | undefined,
+  atMs: number,
+): readonly string[] => [...planned.filter(skipsSyncs).map(({ name }) => name), ...(disks?.lostUntil(atMs) ?? [])];
+
 const made = (name: string, detail: string): FaultResult => ({ members: [name], detail });
 
 /** The lost disks of one run. */
@@ -54,12 +66,18 @@ export class LostDisks {
   readonly #wiped = new Set<string>();
   /** By label. A replaced member has a new id, so it would rightly exit on an older copy. */
   readonly #copies = new Map<string, { readonly owner: string; isObsolete?: true }>();
+  /** By member: the time of its first loss. */
+  readonly #lostAtMs = new Map<string, number>();
 
   /** @param operator undefined: the members lack etcd's API, so none is replaced */
   constructor(disks: MemberDisks, operator: Pick<EtcdOperator, "replace" | "hasMajority"> | undefined) {
     const [wiped, copies] = [this.#wiped, this.#copies];
     this.#disks = disks;
     this.#operator = operator;
+    const lost = (name: string, detail: string): FaultResult => {
+      if (!this.#lostAtMs.has(name)) this.#lostAtMs.set(name, disks.nowMs());
+      return made(name, `killed, ${detail}`);
+    };
     this.faults = {
       *copyDisk(name, { label }) {
         yield* disks.copy(name, label);
@@ -71,18 +89,23 @@ export class LostDisks {
           return skipped(`its member was replaced after the copy "${label}"; copy the disk again`);
         const owner = yield* disks.restore(label, { wholeDisk: fault === "rollBackDisk" });
         if (owner === undefined) return skipped(`no disk was copied as "${label}"`);
-        return made(owner, `killed, disk replaced by "${label}"`);
+        return lost(owner, `disk replaced by "${label}"`);
       },
       *wipeDisk(name) {
         yield* disks.wipe(name);
         wiped.add(name);
-        return made(name, "killed, its disk deleted");
+        return lost(name, "its disk deleted");
       },
       *damageLog(name) {
         const done = yield* disks.changeLog(name, (segments, random) => damageFile(segments, "flippedBit", random));
-        return done === undefined ? skipped("killed, but its log is empty", [name]) : made(name, `killed, ${done}`);
+        return done === undefined ? skipped("killed, but its log is empty", [name]) : lost(name, done);
       },
     };
+  }
+
+  /** The members whose state a fault has destroyed until that time. */
+  lostUntil(atMs: number): readonly string[] {
+    return [...this.#lostAtMs].flatMap(([name, lostAtMs]) => (lostAtMs <= atMs ? name : []));
   }
 
   /**
@@ -94,10 +117,13 @@ export class LostDisks {
     if (operator === undefined) return [];
     const wiped = started.filter((name) => this.#wiped.has(name));
     const remarks: string[] = [];
-    for (const name of wiped) this.#disks.expectEnd(name, true);
+    for (const name of wiped) this.#disks.expectRefusal(name, true);
     for (const name of wiped) {
       const refusal = `${name} refused to start on an empty disk`;
-      if (!(yield* this.#refuses(name))) this.#wiped.delete(name);
+      const outcome = yield* this.#outcomeOfStart(name);
+      // The check of crashes judges that end. The disk can still be empty at the next start.
+      if (outcome === "endedOtherwise") continue;
+      if (outcome === "runs") this.#wiped.delete(name);
       else if (!isHealing && !(yield* operator.hasMajority()))
         remarks.push(`${refusal}; without a majority it cannot be replaced yet`);
       else {
@@ -113,13 +139,13 @@ export class LostDisks {
   }
 
   /** A member must end if a peer reports that the cluster knows it. Otherwise it creates a log, and recovers by itself. */
-  *#refuses(name: string): Work<boolean> {
+  *#outcomeOfStart(name: string): Work<"runs" | "refused" | "endedOtherwise"> {
     const disks = this.#disks;
     const untilMs = disks.nowMs() + logCreatedWithinMs;
     while (disks.stateOf(name) !== "down" && !disks.hasLog(name) && disks.nowMs() < untilMs)
       yield* sleep(disks.later, pollMs);
-    if (disks.stateOf(name) === "down") return true;
-    disks.expectEnd(name, false);
-    return false;
+    if (disks.stateOf(name) === "down") return refusesEmptyDisk(disks.lastLines(name)) ? "refused" : "endedOtherwise";
+    disks.expectRefusal(name, false);
+    return "runs";
   }
 }

@@ -73,15 +73,20 @@ const removalLine =
 const rejectedFrame =
   /"msg":"(?:closed connection from a peer"(?!.*permanently removed)|failed to unmarshal Raft message)/;
 /** Faultline's member recovers lost state from the others, so no client notices that its log was not durable. */
-const lostState = /"msg":"(?:this member lost state that|dropped a message from a peer that)/;
+const ownLoss = '"msg":"this member lost state that';
+/** A loss at either side makes a message impossible. */
+const impossibleMessage = '"msg":"dropped a message from a peer that';
 
 /**
  * Returns the violation of a line that reports an error which no client sees. `NodeLogs` finds the panics.
  *
- * @param mayLoseState a fault or a flag lets a disk lose what the member has synced
+ * @param mayHaveLost returns the members whose disks may have lost synced data so far, by a fault or a flag
  */
-export function alarmIn(member: string, line: string, mayLoseState: boolean): Violation | undefined {
-  const rule = rejectedFrame.test(line) ? "peer-frame-rejected" : !mayLoseState && lostState.test(line) && "state-lost";
+export function alarmIn(member: string, line: string, mayHaveLost: () => readonly string[]): Violation | undefined {
+  const isUnexplained =
+    (line.includes(ownLoss) && !mayHaveLost().includes(member)) ||
+    (line.includes(impossibleMessage) && mayHaveLost().length === 0);
+  const rule = rejectedFrame.test(line) ? "peer-frame-rejected" : isUnexplained && "state-lost";
   if (rule === false) return undefined;
   const message = logMessageOf(line).slice(0, 400);
   return { rule, text: `${member} logged ${shortened(line)}`, calls: [], watches: [], member, message };

@@ -54,7 +54,7 @@ export abstract class GuestNode {
   /** A node has applied its removal. It may end then, although the operator learns the outcome later, or never. */
   isRemoved = false;
   /** Its present process may refuse its empty disk. */
-  isEndExpected = false;
+  hasEmptyDisk = false;
   /** An operator adds it to a running cluster, or has done so. */
   joins: boolean;
   /** The check `leaks` lets its clock skip hours at a time. */
@@ -163,7 +163,7 @@ export abstract class GuestNode {
     this.machine.meter?.noteStart();
     stage.network.setPower(this.machine.ip, true);
     this.#lines = [];
-    this.isEndExpected = false;
+    this.hasEmptyDisk = false;
     stage.started(name);
     const random = this.#starts === 0 ? stage.random : this.#laterRandom;
     if (!this.#hasBooted && this.machine.version >= 3)
@@ -288,7 +288,8 @@ export abstract class GuestNode {
         wasAsked: this.#afterEnd !== undefined,
         failedAtMs: this.stage.diskUses.of(this.name).failedAtMs,
         hasJoined: this.joins,
-        isRemoved: this.isRemoved || this.isEndExpected,
+        isRemoved: this.isRemoved,
+        hasEmptyDisk: this.hasEmptyDisk,
         isSupervised: this.isSupervised,
         hasSkippedTime: this.skipsTime,
         stopMs: this.#stopMs,

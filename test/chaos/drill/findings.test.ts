@@ -52,17 +52,21 @@ describe("situations", () => {
 describe("logs of members", () => {
   const lost = '{"msg":"lost TCP streaming connection with remote peer"}\n'.repeat(20);
   const rejected = (error: string) => `{"msg":"closed connection from a peer","error":"${error}"}\n`;
+  const impossible = '{"msg":"dropped a message from a peer that acknowledges unknown entries"}\n';
   const recovering = '{"msg":"this member lost state that it had acknowledged: part of its log was damaged"}\n';
 
-  test.each<[string[], { atStart?: string; inCalm?: string; afterFault?: string; mayLoseState?: true }]>([
+  test.each<[string[], { atStart?: string; inCalm?: string; afterFault?: string; lostAt?: string[] }]>([
     [["connections-break"], { inCalm: lost }],
     [[], { atStart: lost, afterFault: lost }],
     [["peer-frame-rejected"], { afterFault: rejected("a message exceeds its frame") }],
     [[], { afterFault: rejected("the member has been permanently removed from the cluster") }],
     [["survived-panic"], { inCalm: "http: panic serving 127.0.0.1:1: nil map\n" }],
     [["state-lost"], { afterFault: recovering }],
-    [[], { afterFault: recovering, mayLoseState: true }],
-  ])("break the rules %j", (rules, { atStart = "", inCalm = "", afterFault = "", mayLoseState = false }) => {
+    [[], { afterFault: recovering, lostAt: ["n1"] }],
+    [["state-lost"], { afterFault: recovering, lostAt: ["n2"] }],
+    [["state-lost"], { afterFault: impossible }],
+    [[], { afterFault: impossible, lostAt: ["n2"] }],
+  ])("break the rules %j", (rules, { atStart = "", inCalm = "", afterFault = "", lostAt = [] }) => {
     const directory = mkdtempSync(join(tmpdir(), "faultline-logs-"));
     onTestFinished(() => rmSync(directory, { recursive: true }));
     const file = join(directory, "n1.log");
@@ -73,7 +77,7 @@ describe("logs of members", () => {
     appendFileSync(file, afterFault);
     const events: NodeEvent[] = [];
     const lines = new NodeLogs((event) => events.push(event));
-    logs.readInto(lines, { isEtcd: true, mayLoseState, hasDiskFailed: () => false });
+    logs.readInto(lines, { isEtcd: true, mayHaveLostState: () => lostAt, hasDiskFailed: () => false });
     lines.close();
     expect(judgedBy(exceptions, events).checks.flatMap(({ violations }) => violations.map(({ rule }) => rule))).toEqual(
       rules,
@@ -88,7 +92,7 @@ test("a drill knows whether an error began during the start, or before the first
   logs.endCalm(500);
   appendFileSync(file, "ERROR log not found\n");
   const lines = new NodeLogs(() => undefined);
-  logs.readInto(lines, { isEtcd: false, mayLoseState: false, hasDiskFailed: () => false });
+  logs.readInto(lines, { isEtcd: false, mayHaveLostState: () => [], hasDiskFailed: () => false });
   const halt = resultOf("progress", [{ rule: "no-progress", text: "", calls: [], watches: [] }], 1, "");
   expect(lines.explainHalts([halt])[0]?.violations[0]?.logged).toEqual([
     { member: "n1", text: "no metrics", firstMs: 0 },
@@ -103,7 +107,7 @@ test("a drill knows that another member has logged an error during the start", (
   logs.endCalm(500);
   appendFileSync(join(folder, "n1.log"), "ERROR no metrics\n");
   const lines = new NodeLogs(() => undefined);
-  logs.readInto(lines, { isEtcd: false, mayLoseState: false, hasDiskFailed: () => false });
+  logs.readInto(lines, { isEtcd: false, mayHaveLostState: () => [], hasDiskFailed: () => false });
   const halt = resultOf("progress", [{ rule: "no-progress", text: "", calls: [], watches: [] }], 1, "");
   expect(lines.explainHalts([halt])[0]?.violations[0]?.logged?.map(({ firstMs }) => firstMs)).toEqual([0, 0]);
 });

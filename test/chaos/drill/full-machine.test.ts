@@ -20,7 +20,7 @@ test.each<[string, string, Ability[], string]>([
   const excused = excuseFullDisk(checks, {
     members: logs.readInto(new NodeLogs(() => undefined), {
       isEtcd: true,
-      mayLoseState: false,
+      mayHaveLostState: () => [],
       hasDiskFailed: () => false,
     }).withoutSpace,
     needs: new Set(needs),

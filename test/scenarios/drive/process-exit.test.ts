@@ -84,7 +84,16 @@ test.each<[string, Partial<EndedProcess>, ExitReason]>([
   ["at a failpoint", { hasFailpoints: true, log: ["panic: failpoint panic: {}"] }, "failpoint"],
   ["beside a failpoint", { hasFailpoints: true }, "crash"],
   ["because it has joined too early", { hasJoined: true, log: refusedJoin }, "prematureJoin"],
-  ["with that message as an initial member", { log: refusedJoin }, "crash"],
+  [
+    "because it refuses its empty disk",
+    { hasEmptyDisk: true, log: ["member 1f has already been bootstrapped"] },
+    "removal",
+  ],
+  ["with that refusal of a complete disk", { log: ["member 1f has already been bootstrapped"] }, "crash"],
+  ["because it cannot join again on its empty disk", { hasEmptyDisk: true, log: refusedJoin }, "removal"],
+  ["with another error on its empty disk", { hasEmptyDisk: true, log: ["cannot open the backend"] }, "crash"],
+  ["with a panic on its empty disk", { hasEmptyDisk: true }, "crash"],
+  ["with a refused join as an initial member", { log: refusedJoin }, "crash"],
 ])("a process that ends %s", (_how, facts, reason) => {
   expect(reasonOfExit({ ...ended, ...facts })).toBe(reason);
 });

@@ -51,8 +51,9 @@ export function disksOf({ nowMs, timeline, random }: Stage, nodes: readonly Etcd
         return result;
       }),
     hasLog: (name) => segmentsOf(named(name)).length > 0,
-    expectEnd(name, isExpected) {
-      named(name).isEndExpected = isExpected;
+    lastLines: (name) => named(name).lines,
+    expectRefusal(name, isExpected) {
+      named(name).hasEmptyDisk = isExpected;
     },
   };
 }

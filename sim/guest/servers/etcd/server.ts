@@ -10,9 +10,8 @@ import { ready, sleep, type Work } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import { auditedEtcdOf } from "../../../../scenarios/server/etcd/audited.ts";
-import { isOfLostDisk, LostDisks } from "../../../../scenarios/server/etcd/lost-disks.ts";
+import { LostDisks, mayHaveLostState } from "../../../../scenarios/server/etcd/lost-disks.ts";
 import { alarmIn, removedPeerIn } from "../../../../scenarios/server/etcd/member-log.ts";
-import { skipsSyncs } from "../../../../scenarios/server/etcd/member-settings.ts";
 import type { EtcdOperator } from "../../../../scenarios/server/etcd/operator.ts";
 import { ipText } from "../../machine/net/network.ts";
 import type { GuestServer, ServerKind } from "../../world/server.ts";
@@ -43,7 +42,6 @@ export class EtcdServer implements GuestServer {
   readonly audited: AuditedServer;
   readonly isOwnMember: boolean;
   readonly lostDisks: LostDisks | undefined;
-  readonly #mayLoseState: boolean;
   readonly #stage: Stage;
   /** By user, one for each member. */
   readonly #clients = new Map<string | undefined, readonly GrpcClient[]>();
@@ -55,8 +53,6 @@ export class EtcdServer implements GuestServer {
     this.#stage = stage;
     this.isOwnMember = areOwn(stage.plan.builds);
     const losesDisks = this.isOwnMember && machineVersionOf(stage.plan) >= 5;
-    this.#mayLoseState =
-      stage.plan.members.some(skipsSyncs) || (losesDisks && stage.plan.faults.some(({ fault }) => isOfLostDisk(fault)));
     this.nodes = stage.plan.members.map((planned) => new EtcdMember(stage, planned, observer));
     this.names = this.nodes.map(({ name }) => name);
     this.operator = operatorOf(stage, this.nodes, this.clientsOf(undefined));
@@ -164,7 +160,8 @@ export class EtcdServer implements GuestServer {
   };
 
   readonly #read = ({ name }: EtcdMember, line: string): void => {
-    const alarm = alarmIn(name, line, this.#mayLoseState);
+    const { plan, nowMs } = this.#stage;
+    const alarm = alarmIn(name, line, () => mayHaveLostState(plan.members, this.lostDisks, nowMs()));
     if (alarm !== undefined) this.#stage.logs.note(alarm);
     const removed = removedPeerIn(line);
     // A member that replays its log reports the removal again, when a replacement may have that address.
