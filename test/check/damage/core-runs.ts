@@ -34,8 +34,8 @@ const runs: readonly Run[] = [
     workload: load(15, [leases({ weight: 4, ttlSeconds: { min: 4, max: 8 } }), gets(1)]),
   },
   { name: "locks", ms: 4_000, workload: load(40, [locks({ weight: 1, ttlSeconds: 2 })]), checks: ["locks"] },
-  // The seed also chooses the kinds of calls. Together these have logins, and accepted and denied puts.
-  ...[3, 5].map((seed) => ({
+  // The seed also chooses the kinds of calls. These have accepted and denied puts, and 13 has a login before a new password.
+  ...[3, 5, 13].map((seed) => ({
     name: "users",
     seed,
     ms: 5_000,
