@@ -3,6 +3,7 @@
  * results. After Ctrl-C, at its time limit or after an error, it still reports the runs so far.
  */
 import { basename } from "node:path";
+import { verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import { isTimeUp } from "../../scenarios/drive/time-up.ts";
 import type { Untested } from "../../scenarios/findings/untested.ts";
 import { toolVersion } from "../../scenarios/version.ts";
@@ -87,7 +88,7 @@ class Campaign {
   readonly #list: RunList;
   readonly #progress = new Progress();
   readonly #beganMs = performance.now();
-  readonly #counts = { done: 0, failed: 0 };
+  readonly #counts = { done: 0, failed: 0, undecided: 0 };
   readonly #json = new JsonLines();
   readonly #cutOff: Untested[] = [];
   #longestRunMs: number | undefined;
@@ -120,7 +121,8 @@ class Campaign {
     for (const run of timeLimitOf(signal)?.cutRuns ?? []) this.#cutOff.push(entryOfCutRun(run, this.#longestRunMs));
     if (isTimeUp(signal) && !this.#hasSearched) this.#cutOff.push(searchWithoutRun);
     // A job that is killed while it shrinks must not count as a missing shard.
-    if (!wasInterrupted && this.#counts.failed > 0) await this.#unlessBroken(() => this.#writeShard());
+    if (!wasInterrupted && this.#counts.failed + this.#counts.undecided > 0)
+      await this.#unlessBroken(() => this.#writeShard());
     await this.#unlessBroken(async () => {
       this.#cutOff.push(...(await shrinkCauses(this.#list, { ...this.#order, progress: this.#progress })));
     });
@@ -202,7 +204,7 @@ class Campaign {
     this.#longestRunMs = Math.max(this.#longestRunMs ?? 0, finished.run.wallMs);
     if (added === undefined) return false;
     const { run, directory } = added;
-    if (isFailure(run)) this.#counts.failed += 1;
+    if (isFailure(run)) this.#counts[verdictForCommand(run) === "unknown" ? "undecided" : "failed"] += 1;
     if (this.#order.json) this.#json.print(run, directory, this.#counts.done >= this.#askedRuns);
     return run.verdict === "violated" && isFailure(run);
   }
@@ -279,7 +281,7 @@ class Campaign {
 function progressText(
   budget: Budget,
   spent: Budget,
-  { done, failed }: { readonly done: number; readonly failed: number },
+  { done, failed, undecided }: { readonly done: number; readonly failed: number; readonly undecided: number },
   activity: string | undefined,
   own: StageProgress | undefined,
 ): string {
@@ -295,5 +297,6 @@ function progressText(
     Number.isFinite(leftMs) && leftMs >= 1_000
       ? `about ${durationText(leftMs)} left`
       : `after ${durationText(spent.ms)}`;
-  return `${own === undefined ? "" : `${own.done}, `}${runs}, ${failed} failed, ${time}${activity === undefined ? "" : `; ${activity}`}`;
+  const results = `${failed} failed${undecided === 0 ? "" : `, ${undecided} undecided`}`;
+  return `${own === undefined ? "" : `${own.done}, `}${runs}, ${results}, ${time}${activity === undefined ? "" : `; ${activity}`}`;
 }

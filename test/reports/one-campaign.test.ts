@@ -197,6 +197,16 @@ test("a stage shows its progress every 30 s, and never promises 0 s", async () =
   ]);
 });
 
+test("the progress counts an undecided run as the verdict does", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const checks = [...passed.checks, unknownResult("doubts", 0, "strict=true allows no doubt")];
+  const { stdout, stderr } = await search([{ ...passed, verdict: "unknown", checks }], {}, () =>
+    vi.advanceTimersByTime(31_000),
+  );
+  for (const text of [stdout, stderr]) expect(text).toContain("1 run, 0 failed, 1 undecided, ");
+});
+
 test("the progress of a later stage counts an earlier run in both figures", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
