@@ -210,7 +210,15 @@ describe("refused", () => {
       .put(1, "k", "v", 2)
       .put(2, "k", "w", 3)
       .get(3, "k", 2, kv("k", "v", 2));
-    rejects(recorder, "real-time", "call 3", "the data is wrong");
+    rejects(recorder, "real-time", "call 3", "older revision 2; the history has wrong data");
+  });
+
+  test("a read that misses the revision of another key is violated, and the detail says why", () => {
+    const recorder = new Recorder()
+      .put(1, "k", "v", 2)
+      .put(2, "other", "w", 3)
+      .get(3, "k", 2, kv("k", "v", 2));
+    rejects(recorder, "real-time", "all keys share one revision");
   });
 
   test("correct data with a wrong revision is violated, and the detail says that the data alone would be linearizable", () => {

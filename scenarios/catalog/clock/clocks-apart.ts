@@ -19,12 +19,13 @@ import { between } from "../../random-values.ts";
  * Few keys and many reads, so that a stale read is soon seen. No leases: they depend on the same clocks and have their
  * own checks.
  */
-export const readersAndWriters: Workload = standardWorkload({
-  operationsPerSecond: 200,
-  keys: 3,
-  swarm: false,
-  sources: [gets(6), puts(3), compareAndSets(1)],
-});
+export const readersAndWriters = (keys: number): Workload =>
+  standardWorkload({
+    operationsPerSecond: 200,
+    keys,
+    swarm: false,
+    sources: [gets(6), puts(3), compareAndSets(1)],
+  });
 
 export function clocksApart(context: GenerationContext): readonly PlannedFault[] {
   const { members } = context;

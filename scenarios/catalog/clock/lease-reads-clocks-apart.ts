@@ -13,7 +13,8 @@ export default scenario({
   ownMembersWhy: "etcd has no lease reads",
   cluster: { voters: 3, config: { leaseReads: true }, swarm: false },
   link: { minDelayMs: 1, maxDelayMs: 8, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 },
-  workload: readersAndWriters,
+  // With one key, the first read of an old revision also has an old value.
+  workload: readersAndWriters(1),
   faults: clocksApart,
   durationMs: { sim: 40_000, real: 20_000 },
   shortRun: inMostSeeds(20_000),

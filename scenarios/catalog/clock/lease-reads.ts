@@ -22,7 +22,7 @@ export default scenario({
   reaches: ["read/served-by-lease", "read/lease-ended-by-transfer", "read/lease-ended-by-pause"],
   ownMembersWhy: "etcd has no lease reads",
   cluster: { voters: [3, 5], config: { leaseReads: true, checkQuorum: true } },
-  workload: readersAndWriters,
+  workload: readersAndWriters(3),
   faults: (context) =>
     withVisiblePauses([
       ...context.members.map((name) =>

@@ -12,7 +12,7 @@ export default scenario({
   reaches: ["read/aborted-at-leader"],
   cluster: { voters: 3, config: { leaseReads: false }, swarm: false },
   link: { minDelayMs: 1, maxDelayMs: 8, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 },
-  workload: readersAndWriters,
+  workload: readersAndWriters(3),
   faults: clocksApart,
   durationMs: { sim: 40_000, real: 20_000 },
   shortRun: inMostSeeds(20_000),

@@ -149,11 +149,19 @@ function violated(violation: Violation, steps: number): PartialDecision {
   return { verdict: "violated", detail: violation.text, violations: [violation], steps };
 }
 
+/** Explains why two calls on different keys can contradict each other. */
+function remarkOnKeys(first: Op | undefined, second: Op | undefined): string {
+  const [a, b] = [first, second].map((op) =>
+    op && ["put", "range", "delete"].includes(op.step.kind) ? op.step : undefined,
+  );
+  return a && b && (a.high <= b.low || b.high <= a.low) ? " (all keys share one revision)" : "";
+}
+
 /** Tells whether the values alone would be linearizable; "" if the search does not decide that. */
 function remarkOnValues(history: CompactHistory, stepsMax: number): string {
   const result = history.orderedCount > stepsMax / 4 ? undefined : searchWithoutRevisions(history, stepsMax);
   if (result?.type === "order") return "; the data alone would be linearizable, so the revision is wrong";
-  return result?.type === "impossible" ? "; the data is wrong too, not only the revision" : "";
+  return result?.type === "impossible" ? "; the history has wrong data too, not only wrong revisions" : "";
 }
 
 const holdsText = (count: number, by: string): string =>
@@ -198,7 +206,7 @@ function contradictionViolation(history: CompactHistory, found: Contradiction): 
   switch (found.rule) {
     case "real-time":
       return violation(
-        `${opText(op)} at revision ${op?.revision ?? revision} had returned before ${opText(other)} was called, but the later call reports the older revision ${other?.revision ?? "(none)"}`,
+        `${opText(op)} at revision ${op?.revision ?? revision} had returned before ${opText(other)} was called, but the later call reports the older revision ${other?.revision ?? "(none)"}${remarkOnKeys(op, other)}`,
       );
     case "wrong-answer":
       return { ...violation(`${opText(op)} at revision ${revision}: expected ${expected}, got ${actual}`), expected };
