@@ -9,7 +9,7 @@ import { type Fault, isRepair, type PlannedFault } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
 import { concludeFaults, type FaultResult, faultEventOf, type Outcome, phaseEnded, skipped } from "./fault-effect.ts";
 import { type ObservedRun, type Signs, signsAreTaken } from "./observed-effect.ts";
-import { aimedRepair } from "./role-repairs.ts";
+import { aimedRepair, whyNoRepair } from "./role-repairs.ts";
 import type { Work } from "./work.ts";
 
 export interface LogWorld {
@@ -72,9 +72,15 @@ export class FaultLog {
 
   /** In a user's scenario, replaces the role in a repair with the node that needs the repair. */
   aimed(fault: Fault): Fault {
-    const pairOf = (given: Fault) => this.#written?.[this.#positions.get(given) ?? -1]?.pair;
-    return this.#written ? aimedRepair(fault, this.sources, pairOf) : fault;
+    return this.#written ? aimedRepair(fault, this.sources, this.#pairOf) : fault;
   }
+
+  /** In a user's scenario, returns why this repair is left out. */
+  whyNoRepair(fault: Fault): string | undefined {
+    return whyNoRepair(fault, this.sources, this.#pairOf);
+  }
+
+  readonly #pairOf = (fault: Fault): number | undefined => this.#written?.[this.#positions.get(fault) ?? -1]?.pair;
 
   /** Returns `weaker`, whose result then counts as that of `planned`. */
   inPlaceOf<Weaker extends Fault>(planned: Fault, weaker: Weaker): Weaker {

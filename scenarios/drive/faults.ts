@@ -103,7 +103,7 @@ export class Faults {
   /** The faults of a plan come one after the other. Those of interrupts come at any time. */
   *make(fault: Fault): Work<FaultResult | undefined> {
     const run = this.#run;
-    const reason = run.machines.whyNot(fault);
+    const reason = run.machines.whyNot(fault) ?? run.log.whyNoRepair(fault);
     const making = reason === undefined ? makeAtAnyRole(run.log.aimed(fault), run) : ready(skippedFault(fault, reason));
     const result = yield* run.log.observe(fault, making);
     if (fault.fault !== "healAll") return result;

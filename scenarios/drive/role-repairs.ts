@@ -7,14 +7,24 @@ import type { FaultSources } from "../findings/run-tally.ts";
 import { isRole } from "../plan/fault-fields.ts";
 import { type Fault, faultTable, isFaultName } from "../plan/faults.ts";
 
+/** Returns the field `pair` of a planned fault. */
+type PairOf = (fault: Fault) => number | undefined;
+
+/** Returns why a repair is left out. If its own fault was skipped, it could only end another one. */
+export function whyNoRepair(repair: Fault, earlier: FaultSources, pairOf: PairOf): string | undefined {
+  const pair = pairOf(repair);
+  if (pair === undefined) return undefined;
+  const results = [...earlier].flatMap(([{ result }, fault]) => (pairOf(fault) === pair ? result : []));
+  return results.length > 0 && !results.includes("done") ? "the fault that it repairs was skipped" : undefined;
+}
+
 /**
  * Aims the repair at the node that got a fault in that role, and has waited longest for this repair. Any other fault stays
  * as it is. If no node waits for a restart, it goes to the last one that a fault may have ended, such as a failed sync.
  *
  * @param earlier the faults of the run so far, in order
- * @param pairOf returns the field `pair` of a planned fault
  */
-export function aimedRepair(repair: Fault, earlier: FaultSources, pairOf: (fault: Fault) => number | undefined): Fault {
+export function aimedRepair(repair: Fault, earlier: FaultSources, pairOf: PairOf): Fault {
   if (!("target" in repair) || !isRole(repair.target) || !repairsOfNodes.includes(repair.fault)) return repair;
   const pair = pairOf(repair);
   const [waiting, maybeDown] = [new Set<string>(), new Set<string>()];

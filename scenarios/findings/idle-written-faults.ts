@@ -4,7 +4,7 @@
  */
 
 import type { FaultEvent, HistoryEvent } from "../history/history.ts";
-import { breaksNothing } from "../plan/counted-faults.ts";
+import { breaksNothing, separatesNone } from "../plan/counted-faults.ts";
 import { type Fault, faultTable, isRepair, type PlannedFault } from "../plan/faults.ts";
 import { ActiveFaults } from "./fault-periods.ts";
 import type { Untested } from "./untested.ts";
@@ -24,7 +24,7 @@ export function idleWrittenFaults(
       if (isRandom) return [];
       const at = planned.indexOf(own.planned);
       const why =
-        whyHarmless(fault, planned.slice(0, at), nodes) ??
+        whyHarmless(own, reached.slice(0, position), nodes) ??
         (reached.slice(position + 1).some((next) => undoesAtOnce(next, own)) ? undoneAtOnce : reasons.get(own.event)) ??
         (isUnusedCopy(fault, planned.slice(at + 1)) ? unusedCopy : undefined);
       if (why === undefined) return [];
@@ -53,17 +53,20 @@ function withEvents(faults: readonly PlannedFault[], events: readonly FaultEvent
 }
 
 /** Finds values with which a fault breaks nothing. */
-function whyHarmless(fault: Fault, earlier: readonly PlannedFault[], nodes: readonly string[]): string | undefined {
-  if (
-    fault.fault === "partition" &&
-    nodes.length > 1 &&
-    fault.groups.every((group) => nodes.every((node) => group.includes(node)))
-  )
+function whyHarmless(
+  { planned: { fault }, event: { members } }: Reached,
+  earlier: readonly Reached[],
+  nodes: readonly string[],
+): string | undefined {
+  if (separatesNone(fault, nodes))
     return 'all nodes are in one group; give each side its own list, as in partition(["n1"], ["n2", "n3"])';
   if (faultTable[fault.fault].isRepair || !breaksNothing(fault)) return undefined;
-  // A speed or a delay of 0 ends an earlier one.
-  const isReset =
-    fault.fault !== "clockJump" && earlier.some((it) => it.fault.fault === fault.fault && !breaksNothing(it.fault));
+  // A speed or a delay of 0 ends an earlier one of the same node.
+  const isEnded = ({ planned, event }: Reached): boolean =>
+    planned.fault.fault === fault.fault &&
+    !breaksNothing(planned.fault) &&
+    (members.length === 0 || members.some((node) => event.members.includes(node)));
+  const isReset = fault.fault !== "clockJump" && earlier.some(isEnded);
   return isReset ? undefined : "its amount is 0; give another amount";
 }
 

@@ -7,7 +7,7 @@ import { refusals } from "../../core/index.ts";
 import type { FaultEvent, HistoryEvent, Operation } from "../history/history.ts";
 import { madeFaults } from "../history/made-faults.ts";
 import { unreported } from "../history/operations.ts";
-import { countedKindOf, type Possibilities } from "../plan/counted-faults.ts";
+import { countedKindOf, type Possibilities, separatesNone } from "../plan/counted-faults.ts";
 import { type CountedKind, peerPartitionText } from "../plan/fault-traits.ts";
 import { type Fault, faultTable, isFaultName, traitsOfFault } from "../plan/faults.ts";
 import type { RunResult } from "../run.ts";
@@ -36,7 +36,8 @@ export const withPossibilities = <Run extends Pick<RunResult, "tally">>(run: Run
 export function tallyOfHistory(history: readonly HistoryEvent[], sources: FaultSources = new Map()): Tally {
   if (history.length === 0) return emptyTally;
   const events = history.filter((event) => event.type === "fault");
-  const made = madeFaults(events);
+  const nodes = history.find((event) => event.type === "meta")?.members ?? [];
+  const made = madeFaults(events).filter((event) => !separatesNone(sources.get(event), nodes));
   // A failed `restore` is the only operation that no plan has. It stays a gap, whatever the other operations did.
   const skipped = events.filter(
     ({ result, fault, planned }) =>
@@ -98,7 +99,26 @@ function longestOutageMsOf(history: readonly HistoryEvent[], made: readonly Faul
     const startMsOf = (node: string) => starts.find(({ member, atMs }) => member === node && atMs > fromMs)?.atMs;
     return members.map((node) => Math.min(untilMs, startMsOf(node) ?? untilMs) - fromMs);
   });
-  return Math.round(lengthsMs.reduce((most, ms) => Math.max(most, ms), 0));
+  const wipesMs = made.filter(({ fault }) => fault === "wipeDisk").map((wipe) => refusingMsOf(wipe, history, endMs));
+  return Math.round([...lengthsMs, ...wipesMs].reduce((most, ms) => Math.max(most, ms), 0));
+}
+
+/**
+ * A member that refuses its empty disk exits before its restart is recorded, so that restart repairs nothing. Returns the
+ * time from the wipe until the first start that lasts, or 0 without a refusal.
+ */
+function refusingMsOf(wipe: FaultEvent, history: readonly HistoryEvent[], endMs: number): number {
+  const isWiped = (node: string): boolean => wipe.members.includes(node);
+  const steps = history.slice(history.indexOf(wipe) + 1).flatMap((it) => {
+    if (it.type === "life" && isWiped(it.member)) return { atMs: it.atMs, step: it.byItself ? "exit" : it.event };
+    return it.type === "fault" && traitsOfFault(it.fault)?.starts && it.members.some(isWiped)
+      ? { atMs: it.atMs, step: "repair" }
+      : [];
+  });
+  const starts = steps.flatMap(({ atMs, step }, at) =>
+    step === "started" ? { atMs, isRefused: steps[at + 1]?.step === "exit" } : [],
+  );
+  return starts[0]?.isRefused ? (starts.find(({ isRefused }) => !isRefused)?.atMs ?? endMs) - wipe.atMs : 0;
 }
 
 /** The name under which the runs of a store's operation count as calls. */

@@ -45,6 +45,12 @@ export function possibilitiesOfEtcd(profile: WorldProfile): Possibilities {
   return { faults: possibleKinds(profile, allows).filter((kind) => kind !== "lagConnections") };
 }
 
+/** Whether the fault is a partition that has all nodes on one side. */
+export const separatesNone = (fault: Fault | undefined, nodes: readonly string[]): boolean =>
+  fault?.fault === "partition" &&
+  nodes.length > 1 &&
+  fault.groups.every((group) => nodes.every((node) => group.includes(node)));
+
 /** Whether the fault is a repair, or has only neutral values. */
 export function breaksNothing(fault: Fault): boolean {
   switch (fault.fault) {

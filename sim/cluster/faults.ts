@@ -9,7 +9,7 @@ import { type FaultResult, faultEventOf, skipped } from "../../scenarios/drive/f
 import { leaderAmong, memberOfTarget, withoutMember } from "../../scenarios/drive/fault-targets.ts";
 import { Interrupts } from "../../scenarios/drive/interrupts.ts";
 import { losesPower } from "../../scenarios/drive/observed-effect.ts";
-import { aimedRepair } from "../../scenarios/drive/role-repairs.ts";
+import { aimedRepair, whyNoRepair } from "../../scenarios/drive/role-repairs.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Fault, FaultTarget } from "../../scenarios/plan/faults.ts";
 import { criticalMoments } from "../../scenarios/plan/moments.ts";
@@ -133,7 +133,8 @@ export class Faults {
     const { isWritten, faults } = this.#world.plan;
     const pairOf = (given: Fault) => faults.find((it) => it.fault === given)?.pair;
     const aimed = isWritten ? aimedRepair(fault, this.#given, pairOf) : fault;
-    this.#record(fault, withPowerLoss(this.#make(aimed), fault));
+    const reason = isWritten ? whyNoRepair(fault, this.#given, pairOf) : undefined;
+    this.#record(fault, reason === undefined ? withPowerLoss(this.#make(aimed), fault) : skipped(reason));
   }
 
   /** Only an interrupt that a user has written gets this second event, from which its warning follows. */

@@ -40,3 +40,19 @@ test.each([
     tallyOfHistory([made(2, fault, ["n1"]), made(4, repair, []), made(12, "healAll", ["n1"])]).longestOutageMs,
   ).toBe(10);
 });
+
+test("a wiped member is down until a start at which it does not refuse its disk", () => {
+  const made = (atMs: number, fault: string): HistoryEvent => ({
+    type: "fault",
+    atMs,
+    fault,
+    members: ["n1"],
+    result: "done",
+    detail: "",
+  });
+  const start = (atMs: number) => ({ type: "life", atMs, member: "n1", event: "started", detail: "" }) as const;
+  const exit = (atMs: number): HistoryEvent => ({ ...start(atMs), event: "ended", byItself: true });
+  const refused = [made(10, "wipeDisk"), start(11), exit(12), made(13, "restart"), start(50), exit(51)];
+  expect(tallyOfHistory(refused).longestOutageMs).toBe(41);
+  expect(tallyOfHistory([...refused, start(60), made(61, "healAll"), exit(90)]).longestOutageMs).toBe(50);
+});

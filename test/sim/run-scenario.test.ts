@@ -81,13 +81,32 @@ test.each([
 });
 
 test.each([
+  ["restart", at(3_000).kill("n1"), at(3_200).kill("n1")],
+  ["healNetwork", at(0).isolate("n1"), at(1).isolate("leader")],
+])("the %s of a skipped fault does not end another one", async (repair, made, missed) => {
+  const nested = [
+    { ...made, forMs: 4_000 },
+    { ...missed, forMs: 500 },
+  ];
+  const history = (await runScenario(scenario(light), { faults: nested })).flatMap((run) => run.history);
+  expect(madeFaults(history).filter(({ fault }) => fault === repair)).toMatchObject([{ atMs: made.atMs + 4_000 }]);
+});
+
+test("a drift of 0 is no reset of another node's drift", () => {
+  expect(warningsOf([at(1).clockDrift("n1", 9), at(2).clockDrift("n2", 0)])).toEqual([
+    expect.stringContaining("at 2 ms: its amount is 0"),
+  ]);
+});
+
+test.each([
   ["one group; give", [at(3_000).partition(["n1", "n2", "n3"])]],
   ["is 0; give", [at(3_000).clockJump("n1", 0)]],
   ["is 0; give", [at(3_000).clockDrift("n1", 0)]],
   ["begins; plan", [at(3_000).isolate("n1"), at(3_000).healNetwork()]],
   ["begins; plan", [at(3_000).pause("leader"), at(3_000).resume("leader")]],
 ])("a run whose only fault breaks nothing is unknown: %s", (text, planned) => {
-  const { verdict, untested = [] } = runPlan(planWith(planned));
+  const { verdict, tally, untested = [] } = runPlan(planWith(planned));
+  expect(tally?.longestOutageMs).toBe(0);
   expect(verdict).toBe("unknown");
   expect(untested.filter(({ isWarning }) => isWarning)).toMatchObject([{ reason: expect.stringContaining(text) }]);
 });
@@ -103,6 +122,8 @@ test("an expected violation passes a test, and its lasting absence fails it", as
   expect(runs).toMatchObject([{ verdict: "violated", failure: undefined }]);
   expect(runs).toHold();
   expect(() => expect(runs).not.toHold()).toThrow("on purpose");
+  // `npm start` shows this run, so its read must miss a write of its own key.
+  expect(runs[0]?.checks.find(({ meant }) => meant)?.detail).toMatch(/put ("\w+") = .* had returned before .*get \1/);
   const unseen = { verdict: "holds", meant: { wasSeen: false, withinSeeds: 1 } };
   const without = runs.map((run) => ({
     ...run,
