@@ -5,7 +5,7 @@
  */
 import { type Child, element, type Markup } from "../markup.ts";
 import type { Diagram, Lane, Row, Surroundings } from "./diagram.ts";
-import { Grid, linePx, type TextBlock } from "./grid.ts";
+import { Grid, linePx, scales, type TextBlock } from "./grid.ts";
 
 const headPx = 30;
 const gapPx = 5;
@@ -79,7 +79,13 @@ function placeRows(rows: readonly Row[], grid: Grid): PlacedRow[] {
   return rows.map((row) => {
     const { lane, to, label = row.event.text, kind } = row.event;
     const lanes = kind === "fault" || lane === "" ? [] : [lane, to ?? lane];
-    const block = grid.block(row.event.isExtra ? `⊕ ${label}` : label, lanes, row.isEvidence || grid.isNarrow ? 3 : 2);
+    const scale = kind === "fault" ? scales.bold : scales.plain;
+    const block = grid.block(
+      row.event.isExtra ? `⊕ ${label}` : label,
+      lanes,
+      row.isEvidence || grid.isNarrow ? 3 : 2,
+      scale,
+    );
     const top = bottom + (row.followsGap ? gapPx : 0);
     const textPx = block.lines.length * linePx;
     bottom = top + textPx + 8;
@@ -88,7 +94,7 @@ function placeRows(rows: readonly Row[], grid: Grid): PlacedRow[] {
 }
 
 function laneHead({ name, title = name, isMember }: Lane, grid: Grid): Child {
-  const block = grid.column(name, [title]);
+  const block = grid.column(name, [title], scales.name * (isMember ? scales.bold : scales.plain));
   return textOf(block, headPx - 5 - block.lines.length * linePx, isMember ? "name member" : "name");
 }
 
@@ -162,9 +168,9 @@ function arrow({ row, label, top, y }: PlacedRow, sentY: number | undefined, gri
     element("rect", {
       ...plain.white,
       class: "paper",
-      x: label.x - label.widthPx * 0.46,
+      x: label.x - label.widthPx / 2,
       y: top + 1,
-      width: label.widthPx * 0.92,
+      width: label.widthPx,
       height: y - top - 3,
     }),
     element("path", { ...plain.arrow, class: "shaft", d: `M${from + (isDelayed ? 8 : 3) * sign} ${y}H${end}` }),
@@ -197,8 +203,8 @@ function failureBox(
   grid: Grid,
   top: number,
 ): { readonly markup: Markup; readonly bottom: number } {
-  const block = grid.block(`✗ ${text}`, lanes, 2);
-  const [width, height] = [Math.min(block.widthPx * 1.15 + 16, grid.widthPx), block.lines.length * linePx + 10];
+  const block = grid.block(`✗ ${text}`, lanes, 2, scales.bold);
+  const [width, height] = [Math.min(block.widthPx + 16, grid.widthPx), block.lines.length * linePx + 10];
   const x = Math.max(0, Math.min(block.x - width / 2, grid.widthPx - width));
   const box = element("rect", { ...plain.failure, x, y: top, width, height, rx: 5 });
   const label = textOf({ ...block, x: x + width / 2 }, top + 4, "verdict");

@@ -4,8 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
+import { diagramOf } from "../../reports/diagram/diagram.ts";
+import { diagramSvg } from "../../reports/diagram/svg.ts";
+import { markupText } from "../../reports/markup.ts";
 import { pageOf } from "../../reports/page/page.ts";
 import { pageScript } from "../../reports/page/scripts.ts";
+import { style } from "../../reports/page/style.ts";
 import { syntheticRun } from "./synthetic.ts";
 
 const script = pageScript();
@@ -38,6 +42,42 @@ test("the modules of the page join into one script that a browser can parse", ()
 
 test("the script writes text, never markup", () => {
   expect(script).not.toMatch(/innerHTML|outerHTML|document\.write|insertAdjacentHTML|eval\(/);
+});
+
+test.skipIf(hasNoBrowser)("no label reaches over the edge of its diagram (Debian: chromium)", async () => {
+  const texts = [
+    "UPDATE ORDERS SET AMOUNT=$1 WHERE NUMBER=$2 ",
+    "pg_wal/000000010000000000000001 ",
+    "%40=www&mm",
+    "заказ ещё ждёт ",
+    "the link works ",
+  ];
+  const events = texts.flatMap((text, position) =>
+    (["note", "fault", "receive"] as const).map((kind) => ({
+      kind,
+      position,
+      atMs: 0,
+      lane: "db",
+      text: text.repeat(9),
+      ...(kind === "receive" && { lane: "api", to: "db" }),
+    })),
+  );
+  const { rows } = diagramOf(events, { shown: [...events.keys()], evidence: new Set(), stepNumbers: new Map() });
+  const lanes = ["test", "api", "db"].map((name) => ({ name, isMember: true, summary: [] }));
+  const diagram = { rows, lanes, failure: { text: texts.join(""), lanes: ["db"] } };
+  const figures = [820, 368].map(
+    (widthPx) => `<div style="width: ${widthPx}px">${markupText(diagramSvg(diagram, { widthPx }))}</div>`,
+  );
+  const measure = `document.title = [...document.querySelectorAll("text")].filter((text) => {
+    const { x, width } = text.getBBox();
+    return x < 0 || x + width > text.ownerSVGElement.viewBox.baseVal.width;
+  }).length + " cut"`;
+  const page = await openPage(
+    `<meta charset="utf-8"><style>${style}</style>${figures.join("")}<script>${measure}</script>`,
+    "",
+  );
+  expect(page.match(/class="row /g)).toHaveLength(figures.length * events.length);
+  expect(/<title>(.*?)</.exec(page)?.[1]).toBe("0 cut");
 });
 
 test.skipIf(hasNoBrowser)(
