@@ -7,6 +7,7 @@ import { type FileLoss, type PowerLoss, rangesText } from "../../disk/power-loss
 import type { TreeImage } from "../../disk/tree-image.ts";
 import type { HistoryEvent, ProgramEvent } from "../../history/history.ts";
 import { faultText } from "../../plan/fault-text.ts";
+import { testMachine } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { StoryStep } from "../../run.ts";
 
@@ -23,7 +24,11 @@ export interface MachineStep extends Pick<StoryStep, "changes"> {
 }
 
 /** @param unrecorded the steps of the machines around their faults */
-export function storyOf(history: readonly HistoryEvent[], plan: Plan, unrecorded: readonly MachineStep[]): StoryStep[] {
+export function storyOf(
+  history: readonly HistoryEvent[],
+  plan: Pick<Plan, "faults" | "commands">,
+  unrecorded: readonly MachineStep[],
+): StoryStep[] {
   const startEvents = history
     .filter((event) => event.type === "program")
     .flatMap(({ kind }, position) => (kind === "started" ? position : []));
@@ -42,7 +47,10 @@ const withoutLoops = (steps: readonly StoryStep[]): StoryStep[] =>
   steps.filter(({ kind, text }, at) => kind === "event" || [2, 4].some((back) => steps[at - back]?.text !== text));
 
 /** The commands, the faults and the ends of services. */
-function stepsOf(history: readonly HistoryEvent[], { faults, commands }: Plan): StoryStep[] {
+function stepsOf(
+  history: readonly HistoryEvent[],
+  { faults, commands }: Pick<Plan, "faults" | "commands">,
+): StoryStep[] {
   const jumpMs = commands?.pointFaults.find(({ by }) => by === "clockJump")?.jumpMs;
   let jumps = 0;
   let isCut = false;
@@ -53,7 +61,7 @@ function stepsOf(history: readonly HistoryEvent[], { faults, commands }: Plan): 
     if (event.type === "meta") return [];
     const { atMs } = event;
     if (event.type === "program") {
-      const evidence = (event.kind === "output" || event.text.includes(missingSync)) && { isEvidence: true as const };
+      const evidence = (event.kind === "output" || isSuspectLoss(event, history)) && { isEvidence: true as const };
       return {
         atMs,
         kind: "event",
@@ -94,6 +102,18 @@ function stepsOf(history: readonly HistoryEvent[], { faults, commands }: Plan): 
           : text,
     };
   });
+}
+
+/**
+ * Whether a loss of unsynced data counts as evidence. A correct database loses such data at each power loss, so that of a
+ * service counts only if the service exits by itself afterwards.
+ */
+function isSuspectLoss({ caller, text, atMs }: ProgramEvent, history: readonly HistoryEvent[]): boolean {
+  if (!text.includes(missingSync)) return false;
+  return (
+    caller === testMachine ||
+    history.some((it) => it.type === "life" && it.byItself && it.member === caller && it.atMs > atMs)
+  );
 }
 
 function textOf({ caller, kind, text }: ProgramEvent): string {

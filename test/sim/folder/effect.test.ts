@@ -6,7 +6,8 @@ import { expect, test } from "vitest";
 import { effectOf } from "../../../scenarios/folder/effect/effect.ts";
 import type { RecordedRun } from "../../../scenarios/folder/effect/outputs.ts";
 import type { Step } from "../../../scenarios/folder/run/port.ts";
-import { lossTexts } from "../../../scenarios/folder/run/story.ts";
+import { lossTexts, storyOf } from "../../../scenarios/folder/run/story.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { messagesOf, quotedStartOf } from "../../../sim/guest/servers/folder/messages.ts";
 import { Trail } from "../../../sim/guest/servers/folder/trail.ts";
 import { TraceRecorder } from "../../../sim/guest/world/trace-recorder.ts";
@@ -153,6 +154,30 @@ test("a step has its real call and its part of the file, and adjacent writes are
     "test: write to /db (pwrite64, 3 times, 16 bytes at 16, 8 bytes at 0)",
     "test: fdatasync /db",
   ]);
+});
+
+test.for([
+  ["test", [], true],
+  ["db", [], undefined],
+  [
+    "db",
+    [
+      ["db", 1],
+      ["api", 3],
+    ],
+    undefined,
+  ],
+  ["db", [["db", 3]], true],
+] as const)("a loss of %s at 2 ms, with the exits %j, is evidence: %s", ([caller, exits, isEvidence]) => {
+  const text = "/wal loses 8 written bytes, because no fsync of the file had followed";
+  const history: HistoryEvent[] = [
+    { type: "program", kind: "log", atMs: 2, caller, text },
+    ...exits.map(
+      ([member, atMs]) => ({ type: "life", event: "ended", member, atMs, byItself: true, detail: "" }) as const,
+    ),
+  ];
+  const losses = storyOf(history, { faults: [] }, []).filter(({ kind }) => kind === "event");
+  expect(losses.map((it) => it.isEvidence)).toEqual([isEvidence]);
 });
 
 test("a loss names its ranges, the missing sync, and the file system that it needs", () => {
