@@ -43,6 +43,12 @@ const commands: readonly Command[] = [
     run: async (argv) => (await simulator()).crash(argv),
   },
   {
+    name: "test",
+    group: "Test",
+    purpose: "run your integration tests under faults, beside a compose file or a Procfile",
+    run: async (argv) => (await simulator()).test(argv),
+  },
+  {
     name: "init",
     group: "Test",
     purpose: "write a first test: a folder of commands, or a store file",
@@ -141,6 +147,7 @@ const examples = [
   ["faultline sim leader-killed --seed 17", "simulate a scenario; the same seed gives the same run"],
   ["faultline drill stale-snapshot-restored", "run a scenario on real processes"],
   ["faultline crash -- prettier --write .", "crash-test a command on a copy of this folder"],
+  ["faultline test -- pytest tests/e2e", "run a test suite while faults hit its services"],
   ["faultline sim --search-s 300 --target ./kv.ts", "search for bugs in the server that this file describes"],
   ["faultline drill --search-s 300 --target redis", "search for bugs in an installed store"],
   ["faultline run --checks all -- ./cmd/worker", "test a Go program that uses etcd"],

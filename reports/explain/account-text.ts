@@ -5,6 +5,7 @@
 import type { VerdictWord } from "../../scenarios/check/verdict.ts";
 import { type Account, type Shortfall, sumOfStates, type TriedPoints } from "../../scenarios/findings/account.ts";
 import { type Counts, type OutcomesByKind, sumCounts, totalOf } from "../../scenarios/findings/tally.ts";
+import { interruptions, lateExcuses } from "../../scenarios/folder/suite/excuses.ts";
 import { amountText, countText, durationText } from "../html.ts";
 import { shortened } from "./explanation.ts";
 import { madeFaultsOf } from "./fault-names.ts";
@@ -24,7 +25,9 @@ const commandsShownMax = 4;
 export function linesOfAccount(account: Account, verdict: VerdictWord): Line[] {
   const isViolated = verdict === "violated";
   const short = isViolated ? undefined : account.short;
-  const excused = excusedText(account.excused);
+  const excused = excusedText(
+    Object.fromEntries(Object.entries(account.excused).filter(([by]) => !ofSuites.includes(by))),
+  );
   const load = [
     ...linesOfCalls(account),
     ...linesOfCommands(account),
@@ -32,9 +35,26 @@ export function linesOfAccount(account: Account, verdict: VerdictWord): Line[] {
   ];
   return [
     ...details(load, isViolated),
+    ...linesOfSuite(account),
     ...linesOfFaults(account),
     ...details([...linesOfPoints(account), ...row("states", statesText(account))], isViolated),
     ...row("short", short && `${shortText(short)}${short.command === null ? "" : `; run: ${short.command}`}`),
+  ];
+}
+
+const ofSuites: readonly string[] = [interruptions, lateExcuses].flatMap(Object.values);
+
+function linesOfSuite({ excused }: Account): Line[] {
+  const textOf = (names: readonly string[], what: string, link: string): string | undefined => {
+    const counts = Object.entries(excused).filter(([by]) => names.includes(by));
+    const parts = counts.map(([by, count]) => `${countText(count)} ${link} ${by}`).join(", ");
+    return (
+      parts && `${what} in ${amountText(totalOf(Object.fromEntries(counts)), "run")}, which is no finding: ${parts}`
+    );
+  };
+  return [
+    ...row("suite", textOf(Object.values(interruptions), "interrupted", "by")),
+    ...row("suite", textOf(Object.values(lateExcuses), "failed after the recovery", "because of")),
   ];
 }
 

@@ -2,10 +2,19 @@
  * Splits a target into its folder and its settings, and finds the file that names the folder's services.
  */
 
-import { constants, existsSync, readdirSync, readFileSync, statSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { constants, existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { basename, dirname, join, relative, resolve } from "node:path";
+import {
+  type FolderProject,
+  type ProjectSettings,
+  projectFileName,
+  projectSettings,
+} from "../../scenarios/folder/project.ts";
+import { issueText } from "../../scenarios/shape.ts";
 import { UsageError } from "../exit-code.ts";
 import { isReadable, mayAccess } from "../paths.ts";
+import { readEnvFile } from "./env-file.ts";
+import { readJsonFile } from "./text-file.ts";
 
 /** The output of `docker compose config`, for a machine without that tool. */
 export const savedComposeName = "compose.json";
@@ -18,10 +27,13 @@ export const composeFileName = /(?:^|[._-])compose(?:[._-].*)?\.ya?ml$/i;
 
 /** What `--target` says. */
 export interface FolderTarget {
+  /** The folder that has the file of the services. */
   readonly path: string;
   readonly typed: { readonly [name: string]: string };
   /** The compose file in that folder, and whether the target names it. */
-  readonly compose?: { readonly name: string; readonly isNamed: boolean };
+  readonly compose?: { readonly name: string; readonly isNamed: boolean; readonly overrides?: readonly string[] };
+  /** The commands lie in another folder, whose settings count as typed. */
+  readonly project?: FolderProject | undefined;
 }
 
 /** @param target a path, and optionally `:name=value,name=value` @throws UsageError */
@@ -37,10 +49,35 @@ export function parseFolderTarget(target: string): FolderTarget {
     throw new UsageError(
       `${path} is no folder here: give --target a folder of test commands, or a store file that ends in .ts`,
     );
+  if (existsSync(join(path, projectFileName))) return targetOfProject(path, typedSettings(path, list));
   const name = existsSync(join(path, "Procfile")) ? undefined : composeNameIn(path);
   if (name !== undefined && isManifest(join(path, name))) throw new UsageError(manifestText(join(path, name)));
   return { path, typed: typedSettings(path, list), ...(name !== undefined && { compose: { name, isNamed: false } }) };
 }
+
+function targetOfProject(path: string, ofTarget: FolderTarget["typed"]): FolderTarget {
+  const [file, envFile, folder] = [join(path, projectFileName), join(path, ".env"), realpathSync(path)];
+  const value = readJsonFile(file);
+  const issue = projectSettings(value, file);
+  if (issue !== undefined) throw new UsageError(issueText(issue));
+  const settings = value as ProjectSettings;
+  const from = resolve(folder, settings.from);
+  if (!isFolder(from)) throw new UsageError(`${file}: the directory ${from} does not exist; correct the field "from"`);
+  const files = settings.files.map((name) => resolve(from, name));
+  const [first = join(from, composeNameIn(from) ?? "Procfile"), ...overrides] = files;
+  const missing = [first, ...overrides].find((it) => !isReadable(it));
+  if (missing !== undefined) throw new UsageError(`${file}: ${missing} is no readable file; correct the field "files"`);
+  if (isManifest(first)) throw new UsageError(manifestText(first));
+  const lines = isReadable(envFile) ? readEnvFile(envFile) : [];
+  const typed = { ...Object.fromEntries(lines.map(({ name, value }) => [name, value])), ...ofTarget };
+  const project = { ...settings, from: realpathSync(from), folder };
+  if (isProcfileName(first)) return { path: relative(".", from) || ".", typed, project };
+  const compose = { name: basename(first), isNamed: files.length > 0, overrides };
+  return { path: relative(".", dirname(first)) || ".", typed, project, compose };
+}
+
+/** Whether a file of services is no compose file. */
+export const isProcfileName = (name: string): boolean => !/\.(?:ya?ml|json)$/i.test(name);
 
 const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory();
 

@@ -17,7 +17,8 @@ import {
   type TestFolder,
 } from "../../scenarios/folder/folder.ts";
 import { readProcfile } from "../../scenarios/folder/procfile.ts";
-import { readSettings } from "../../scenarios/folder/settings.ts";
+import { asProcessTypes } from "../../scenarios/folder/project.ts";
+import { isVariableName, readSettings } from "../../scenarios/folder/settings.ts";
 import { issueText } from "../../scenarios/shape.ts";
 import { UsageError } from "../exit-code.ts";
 import { isExecutable, isReadable, mayAccess } from "../paths.ts";
@@ -60,12 +61,13 @@ export interface NamedServices extends Pick<TestFolder, "services" | "places"> {
 
 /** Reads a folder without containers. @param target see {@link parseFolderTarget} @throws UsageError */
 export function readTestFolder(target: string, findCertificates?: FindCertificates): TestFolder {
-  const { path, typed, compose } = parseFolderTarget(target);
+  const { path, typed, compose, project } = parseFolderTarget(target);
   if (compose !== undefined) throw new UsageError(`${join(path, compose.name)}: ${noContainersInDrills}`);
-  const services = servicesIn(path, readdirSync(path).sort());
+  const services = project
+    ? asProcessTypes(servicesOfProcfile(join(path, project.files[0] ?? "Procfile")))
+    : servicesIn(path, readdirSync(path).sort());
   const given = givenSettings(
-    path,
-    typed,
+    { path, typed, project },
     services.map(({ name }) => name),
   );
   const scripts = services.map(({ line }) => line);
@@ -85,7 +87,8 @@ export const noContainersInDrills =
 
 /** Reads the commands and the settings of a folder whose services are known. @throws UsageError */
 export function readFolderWith(target: string, named: NamedServices, findCertificates?: FindCertificates): TestFolder {
-  const [{ path, compose }, { services, places, untested }] = [parseFolderTarget(target), named];
+  const [{ compose, project, ...parsed }, { services, places, untested }] = [parseFolderTarget(target), named];
+  const [path, home] = project ? [project.folder, project.from] : [parsed.path, parsed.path];
   const names = readdirSync(path).sort();
   // The scripts beside a compose file are often entry points, or build its images.
   const own = names
@@ -94,7 +97,7 @@ export function readFolderWith(target: string, named: NamedServices, findCertifi
         compose === undefined || (resemblesCommand(name) && !named.mounted.includes(join(realpathSync(path), name))),
     )
     .filter((name) => isCommand(path, name, names));
-  for (const name of own.filter((it) => places?.[it]))
+  for (const name of own.filter((it) => places?.[it] && !project))
     process.stderr.write(
       `faultline: ${join(path, name)} does not run, because a container has a command of that name\n`,
     );
@@ -108,7 +111,7 @@ export function readFolderWith(target: string, named: NamedServices, findCertifi
   requireExecutable(commands.map((name) => join(path, name)));
   const texts = commands.map((name) => readCommand(join(path, name), searchPathOf(settings)));
   const scripts = [...texts.filter((text) => text.startsWith("#!")), ...named.scripts];
-  const helpers = helpersOf(path, names, scripts);
+  const helpers = helpersOf(home, names, scripts);
   const hash = hashOfTexts([JSON.stringify([commands, named.identity, settings]), ...texts, ...helpers]);
   const contents = [...scripts, ...Object.values(settings.variables)]
     .map((text): Buffer => Buffer.from(text))
@@ -116,7 +119,7 @@ export function readFolderWith(target: string, named: NamedServices, findCertifi
   const mayReportSetup = services.length > 0 && contents.some((it) => setupWords.some((word) => it.includes(word)));
   // A path in a container means nothing on this computer.
   const paths = certificatePathsOf(
-    path,
+    home,
     contents.filter((it) => !named.contents.includes(it)),
   );
   const certificates = findCertificates?.([...named.sources, ...paths], contents) ?? [];
@@ -135,7 +138,8 @@ export function readFolderWith(target: string, named: NamedServices, findCertifi
     ...settings,
     ...copyIn(path),
     target,
-    path: realpathSync(path),
+    ...(project && { project }),
+    path: realpathSync(home),
     hash,
     mayReportSetup,
     certificates,
@@ -218,6 +222,12 @@ function certificatePathsOf(path: string, contents: readonly Buffer[]): string[]
 const searchPathOf = ({ variables }: Pick<TestFolder, "variables">): string[] =>
   (variables["PATH"] ?? process.env["PATH"])?.split(delimiter) ?? [];
 
+function servicesOfProcfile(file: string): readonly Service[] {
+  const services = readProcfile(readTextFile(file));
+  if ("problem" in services) throw new UsageError(`${file}:${services.problem}`);
+  return services;
+}
+
 function servicesIn(path: string, names: readonly string[]): readonly Service[] {
   if (names.includes("Procfile")) {
     const other = composeNameIn(path);
@@ -225,9 +235,7 @@ function servicesIn(path: string, names: readonly string[]): readonly Service[] 
       process.stderr.write(
         `services they come from the Procfile; to simulate the containers, give --target ${join(path, other)}\n`,
       );
-    const services = readProcfile(readTextFile(join(path, "Procfile")));
-    if ("problem" in services) throw new UsageError(`${join(path, "Procfile")}:${services.problem}`);
-    return services;
+    return servicesOfProcfile(join(path, "Procfile"));
   }
   for (const name of names) {
     if (composeFileName.test(name)) {
@@ -304,12 +312,13 @@ export function problemOfCommand(
 
 /** The command line overrides the file .env. */
 function givenSettings(
-  path: string,
-  typed: FolderTarget["typed"],
+  { path, typed, project }: FolderTarget,
   services: readonly string[],
 ): { [name: string]: string } {
   const file = join(path, ".env");
-  const lines = statSync(file, { throwIfNoEntry: false })?.isFile() ? readEnvFile(file) : [];
+  const written = statSync(file, { throwIfNoEntry: false })?.isFile() ? readEnvFile(file) : [];
+  // The file of a project has no settings for Faultline.
+  const lines = written.filter(({ name }) => project === undefined || isVariableName(name));
   // The order of the variables moves a program's memory, so recorded digests need this one.
   const ofFile = lines.toSorted((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
   const all = Object.fromEntries([...ofFile.map(({ name, value }) => [name, value]), ...Object.entries(typed)]);
@@ -323,11 +332,17 @@ function givenSettings(
 const providedVariable = /^(?:PATH|HOME|PWD|OLDPWD|USER|HOSTNAME|LANG|TZ|TEST_DIR|VIRTUAL_ENV|ANTITHESIS_\w+)$/;
 
 /** `SYNC=off faultline sim` would otherwise seem to test that setting. */
-function tellOfShellVariables({ variables, copy }: TestFolder, scripts: readonly string[]): void {
-  const used = new Set(scripts.flatMap((text) => text.match(/(?<=\$\{?|env\S{0,12}["'.])[A-Z][A-Z\d_]*\b/g) ?? []));
+export function tellOfShellVariables({ variables, copy, project }: TestFolder, scripts: readonly string[]): void {
+  const used = new Set(
+    scripts.flatMap((text) => text.match(/(?<=\$\{?|(?:env|ENV)\S{0,12}["'.])[A-Z][A-Z\d_]*\b/g) ?? []),
+  );
   for (const name of used) {
     if (process.env[name] === undefined || name in variables || providedVariable.test(name)) continue;
-    const how = copy ? `${name}="$${name}" before the command` : `--target FOLDER:${name}="$${name}"`;
+    const how = copy
+      ? `${name}="$${name}" before the command`
+      : project
+        ? `--set ${name}="$${name}"`
+        : `--target FOLDER:${name}="$${name}"`;
     process.stderr.write(`faultline: the commands do not get ${name} from your shell; to pass it, write ${how}\n`);
   }
 }

@@ -1,5 +1,6 @@
 /*
- * What the setting `except` leaves out. An entry is a fault, a service, or one fault of one service, as in `db.failedSync`.
+ * What the settings `except` and `disks` leave out. An entry of `except` is a fault, a service, or one fault of one
+ * service, as in `db.failedSync`.
  */
 
 import type { Untested } from "../findings/untested.ts";
@@ -20,13 +21,24 @@ export const exclusions: readonly string[] = [
   ...Object.values(rows).flatMap(({ plainName = [], forms = [] }) => [plainName, forms].flat()),
 ];
 
+type Settings = { readonly except: readonly string[]; readonly disks?: readonly string[] };
+
+/** Otherwise the files of that service have no points, and a power loss keeps all their changes. */
+export const hasDiskFaults = ({ disks }: Settings, node: string): boolean => disks?.includes(node) ?? true;
+
+/** @param victims the services that get faults */
+export function untestedDisksOf(settings: Settings, victims: readonly string[]): Untested[] {
+  const spared = victims.filter((name) => !hasDiskFaults(settings, name));
+  const reason = `no call to these disks fails, and they lose nothing; to test one, set disks=${spared[0]}`;
+  return spared.length === 0
+    ? []
+    : [{ kind: "fault", name: `of the disks of ${spared.join(", ")}`, reason, isLasting: true }];
+}
+
 /** @param node absent: whether it is left out at all machines */
-export function isExcepted(
-  { except }: { readonly except: readonly string[] },
-  kind: Exclusion,
-  node?: string,
-): boolean {
-  const { partOf = kind, plainName = kind, forms = [] } = rows[kind];
+export function isExcepted(settings: Settings, kind: Exclusion, node?: string): boolean {
+  const [{ except }, { partOf = kind, plainName = kind, forms = [], effect }] = [settings, rows[kind]];
+  if (effect === "diskError" && node !== undefined && !hasDiskFaults(settings, node)) return true;
   const names = [kind, partOf, plainName, ...forms];
   return names.some((name) => except.includes(name) || (node !== undefined && except.includes(`${node}.${name}`)));
 }

@@ -8,6 +8,7 @@ import { testMachine } from "../plan/folder-plan.ts";
 import { didYouMean, similarNames } from "../similar-names.ts";
 import type { Container } from "./container.ts";
 import type { CopySettings } from "./copy/copy.ts";
+import type { FolderProject } from "./project.ts";
 import type { FolderSettings } from "./settings.ts";
 
 export { testMachine };
@@ -61,7 +62,7 @@ export interface CommandPlace {
 export interface TestFolder extends FolderSettings {
   /** As for `--target`, with its settings. */
   readonly target: string;
-  /** Absolute, and without links. */
+  /** Absolute, and without links. With `project`, it is that of the project. */
   readonly path: string;
   /** Of its commands, services and settings. */
   readonly hash: string;
@@ -76,6 +77,8 @@ export interface TestFolder extends FolderSettings {
   readonly unusedComposeFile?: string;
   /** Absent: the commands begin in an empty directory. */
   readonly copy?: CopySettings;
+  /** Absent: the folder has the services itself. */
+  readonly project?: FolderProject;
   /** Its scripts, or the files that they name, mention the report `antithesis_setup`. */
   readonly mayReportSetup?: boolean;
   /** When each of its certificates is valid, in milliseconds since 1970. */

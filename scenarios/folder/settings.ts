@@ -14,6 +14,10 @@ export interface FolderSettings {
   readonly except: readonly string[];
   /** A doubt makes the verdict unknown. */
   readonly isStrict?: true | undefined;
+  /** The drivers are ordinary tests, which expect success. See suite/. */
+  readonly isSuite?: true;
+  /** The services whose disks get faults. Absent: all. */
+  readonly disks?: readonly string[];
   /** Whether each final check gets its own copy of the files. Absent: the runs without faults decide. */
   readonly checks?: string;
   /** A TCP connection to localhost reaches the machine that listens on its port. */
@@ -32,11 +36,17 @@ export interface FolderSettings {
   readonly history?: HistorySettings;
 }
 
-const choices = { strict: ["true", "false"], checks: ["shared", "separate"], localhost: ["shared", "separate"] };
+const choices = {
+  strict: ["true", "false"],
+  driver: ["suite"],
+  checks: ["shared", "separate"],
+  localhost: ["shared", "separate"],
+};
 
 /** The settings that are no variables. */
 export const settingNames = [
   "except",
+  "disks",
   ...Object.keys(choices),
   "commandMs",
   "startMs",
@@ -93,6 +103,15 @@ export function readSettings(
   const stated = Object.keys(budgets).length > 0 && { budgets };
   const ofHistory = readHistorySettings(given);
   if ("problem" in ofHistory) return ofHistory;
+  const { driver, disks: written = "all" } = given;
+  if (services.length === 0 && (driver !== undefined || written !== "all"))
+    return { problem: `the setting ${driver ? "driver" : "disks"} needs services; add a Procfile, or leave it out` };
+  const disks = written === "all" ? undefined : written === "none" ? [] : written.split("+");
+  const stranger = disks?.find((name) => !services.includes(name));
+  if (stranger !== undefined) {
+    const remedy = didYouMean(stranger, services, `write all or none, or join some of ${services.join(", ")} with +`);
+    return { problem: `disks: "${stranger}" is no service; ${remedy}` };
+  }
   const except = list ? list.split("+") : [];
   const names = [...exclusions, ...services];
   const all = [...names, ...services.flatMap((service) => exclusions.map((kind) => `${service}.${kind}`))];
@@ -102,6 +121,8 @@ export function readSettings(
       variables,
       except,
       ...stated,
+      ...(driver && { isSuite: true }),
+      ...(disks && { disks }),
       ...(given["strict"] === "true" && { isStrict: true }),
       ...(given["checks"] && { checks: given["checks"] }),
       ...(given["localhost"] === "shared" && { sharesLocalhost: true }),

@@ -92,6 +92,13 @@ export const plannedCommands = objectOf(
     pointsUntilMs: milliseconds,
     /** The time limit of each driver ends at this time of the run. */
     driversUntilMs: milliseconds,
+    /** A suite stands still, at that time or after so many requests beside the faults. Without `forMs`, it ends there. */
+    hold: objectOf(
+      {},
+      { atMs: milliseconds, afterRequests: wholeNumber({ min: 1, max: 2 ** 31 }), forMs: milliseconds },
+    ),
+    /** A suite runs again so much later than usual. */
+    furtherRecoveryMs: milliseconds,
     /** The commands anytime_ start after each of these steps of the drivers. */
     anytimeAt: listOf(wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER })),
     /** Each final check sees what the earlier ones have left. */

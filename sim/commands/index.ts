@@ -8,6 +8,8 @@ import { UsageError } from "../../reports/exit-code.ts";
 export const sim = async (argv: readonly string[]): Promise<number> => (await import("./sim-command.ts")).run(argv);
 export const crash = async (argv: readonly string[]): Promise<number> =>
   (await import("./crash/crash-command.ts")).run(argv);
+export const test = async (argv: readonly string[]): Promise<number> =>
+  (await import("./test/test-command.ts")).run(argv);
 export const replay = async (argv: readonly string[]): Promise<number> =>
   (await import("./replay-command.ts")).run(argv);
 export const shrink = async (argv: readonly string[]): Promise<number> =>

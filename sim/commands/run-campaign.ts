@@ -38,9 +38,9 @@ import { replayLine, worldLine } from "./write-run-command.ts";
 /** What a command adds to the search of a folder that it has generated. */
 export interface FolderHooks {
   /** Gets each run without faults, and may refuse it with a UsageError. */
-  onBaseline(result: FinishedTask["result"]): void;
+  onBaseline(finished: FinishedTask, obstacle: string | undefined): void;
   /** Returns lines that precede the verdict. */
-  view(campaign: JudgedCampaign): readonly string[];
+  view?(campaign: JudgedCampaign): readonly string[];
 }
 
 /** @param argv the arguments of the command @returns the exit code */
@@ -128,7 +128,7 @@ class Simulation {
         activity: slowRuns.activity,
         view: ({ campaign }) => [
           ...this.#linesOfPoints(),
-          ...(this.#hooks?.view(campaign) ?? []),
+          ...(this.#hooks?.view?.(campaign) ?? []),
           ...(campaign.wasInterrupted ? slowRuns.write(out ?? defaultOut) : []),
         ],
       });
@@ -223,9 +223,9 @@ class Simulation {
       isExhaustive,
       isOver: () => sink.isOver(),
       takesShortCuts: !mode.verify,
-      onBaseline: ({ result }) => {
-        this.#hooks?.onBaseline(result);
-        this.#counter.addFiles(result);
+      onBaseline: (finished, obstacle) => {
+        this.#hooks?.onBaseline(finished, obstacle);
+        this.#counter.addFiles(finished.result);
       },
     });
     let runs = 0;

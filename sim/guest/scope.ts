@@ -8,9 +8,6 @@ import { focusedOn } from "../../scenarios/findings/causes.ts";
 import { withPossibilities } from "../../scenarios/findings/run-tally.ts";
 import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { sizeOf } from "../../scenarios/findings/shrink/shrink-plan.ts";
-import { FolderRun } from "../../scenarios/folder/run/folder-run.ts";
-import type { Course } from "../../scenarios/folder/run/long-outages.ts";
-import { compareWithControls, doubtCopies, type Revised } from "../../scenarios/folder/search/controls.ts";
 import { shrinkFolderPlan, sizeOfFolderPlan } from "../../scenarios/folder/search/plans.ts";
 import type { Inquiry } from "../../scenarios/folder/search/points.ts";
 import { possibilitiesOf } from "../../scenarios/generate/recipe.ts";
@@ -24,8 +21,8 @@ import { defaultMode, type PlanScope, type RunMode, type TraceOptions } from "..
 import type { GuestProcess } from "./machine/process.ts";
 import { releaseProcesses, writeCoreFiles } from "./native/debuggers.ts";
 import { NativeGuest } from "./native/guest.ts";
+import { recordOf, withControls } from "./servers/folder/controls.ts";
 import { effectOfFaults } from "./servers/folder/effect.ts";
-import { keptFolder } from "./servers/folder/subject.ts";
 import { keptScript } from "./servers/store/store-script.ts";
 import { subjectOf } from "./subject-of.ts";
 import { blockedFunctionsOf, blockedText } from "./world/goroutines.ts";
@@ -57,11 +54,12 @@ export async function runOnGuests(
   inquiry?: Inquiry,
 ) {
   const repetition = new Repetition();
-  const { result, seen: reached } = await checkedRunOf(
+  const { result, seen, ownControls } = await checkedRunOf(
     plan,
     { untilMs, inquiry, onProgress, runsOn: !isAttempt, ...(verify && { onEffect: repetition.addFirst }) },
     (world) => ({ points: world.assertions.met, survey: inquiry && surveyOf(world) }),
   );
+  const reached = { ...seen, survey: seen.survey && { ...seen.survey, work: seen.survey.work * (1 + ownControls) } };
   if (!verify) return { result, reached };
   await checkedRunOf(plan, { untilMs, onEffect: repetition.addSecond }, () => undefined);
   const checks = [...result.checks, repetition.check()];
@@ -135,37 +133,20 @@ async function checkedRunOf<Seen>(
     };
     const broken = result.checks.flatMap(({ violations }) => violations.map(({ rule }) => rule));
     const missedRule = world.missedRules.find((rule) => broken.includes(rule));
-    const { ownLoad } = world.server;
-    const course = world.run.isComplete && ownLoad instanceof FolderRun ? ownLoad.course : undefined;
-    return { result, course, missedRule, seen: look(world, result), isUndecided: inspects && world.leaks?.isUndecided };
+    return {
+      result,
+      record: recordOf(world),
+      missedRule,
+      seen: look(world, result),
+      isUndecided: inspects && world.leaks?.isUndecided,
+    };
   });
-  const compared = await withControls(plan, first.course, first.result);
+  const { result: compared, ownControls = 0 } = await withControls(first.result, first.record, (control, see) =>
+    withWorld(control, {}, see),
+  );
   const decided = first.isUndecided ? await withLeaksDecided(plan, compared) : compared;
   const result = runsOn ? withOverrun(decided, await overrunOf(plan, first.missedRule)) : decided;
-  return { result: { ...result, wallMs: Math.round(performance.now() - startedMs) }, seen: first.seen };
-}
-
-/** A search, a replay and the shrinker all get the compared result. */
-async function withControls(
-  plan: Plan,
-  course: Course | undefined,
-  result: Omit<RunResult, "wallMs">,
-): Promise<typeof result> {
-  if (plan.commands?.passesShared && plan.folder)
-    return withRevised(result, doubtCopies(result.checks, keptFolder(plan.folder)));
-  if (course === undefined) return result;
-  const comparison = compareWithControls(plan, course, result.checks);
-  let step = comparison.next();
-  while (!step.done) step = comparison.next((await withWorld(step.value, {}, resultOfWorld)).checks);
-  return withRevised(result, step.value);
-}
-
-function withRevised(result: Omit<RunResult, "wallMs">, { checks, untested }: Revised): typeof result {
-  if (untested.length === 0) return result;
-  return {
-    ...result,
-    ...verdictOfRun({ ...result, checks, untested: [...(result.untested ?? []), ...untested] }),
-  };
+  return { result: { ...result, wallMs: Math.round(performance.now() - startedMs) }, seen: first.seen, ownControls };
 }
 
 /** Only the limits of a store file can be raised, so the runs of etcd do not pay for this. */

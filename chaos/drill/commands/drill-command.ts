@@ -155,6 +155,8 @@ async function drill(names: readonly string[], given: GivenFlags, argv: readonly
     );
   if (folder?.copy !== undefined)
     throw new UsageError(`${text} runs on a copy, which only the simulator makes: use faultline sim`);
+  if (folder?.isSuite || folder?.project)
+    throw new UsageError(`${text} has a test suite, whose requests only the simulator sees: use faultline sim`);
   const target = await loadTarget(text, { ...given, folder }, async (name) => {
     const compiled = await compileStore(storePathOf(name));
     storeFiles.push(...compiled.files);

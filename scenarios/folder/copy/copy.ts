@@ -26,5 +26,7 @@ export const copySettings = objectOf({
 export type CopySettings = ValueOf<typeof copySettings>;
 
 /** The name of a command in reports. */
-export const titleOf = ({ copy }: { readonly copy?: CopySettings }, command: string): string =>
-  copy?.titles.find(({ file }) => file === command)?.title ?? command;
+export const titleOf = (
+  { copy, project = copy }: { readonly [Kind in "copy" | "project"]?: Pick<CopySettings, "titles"> | undefined },
+  command: string,
+): string => project?.titles.find(({ file }) => file === command)?.title ?? command;

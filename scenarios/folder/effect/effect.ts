@@ -36,7 +36,7 @@ export function effectOf(
   run: FailedRun,
   baseline: RecordedRun,
 ): { readonly story: StoryStep[]; readonly trace: TraceEvent[] } {
-  const { history } = run;
+  const { history, requestsMs = [] } = run;
   const faults = history.filter((event) => event.type === "fault").filter(({ result }) => result === "done");
   const told = new Set(
     history.flatMap((event) => (event.type === "program" && event.kind === "output" ? event.text : [])),
@@ -47,7 +47,7 @@ export function effectOf(
   const evidenceMs = history.flatMap((event) =>
     event.type === "return" && calls.includes(event.id) ? event.atMs : [],
   );
-  const exchanges = ranked(outputs, comparison, { faults, evidenceMs, loadMs: loadMsOf(run) }).slice(
+  const exchanges = ranked(outputs, comparison, { faults, evidenceMs, requestsMs, loadMs: loadMsOf(run) }).slice(
     0,
     exchangesMax.listed,
   );

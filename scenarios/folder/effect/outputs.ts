@@ -13,6 +13,8 @@ import { isOpaque } from "./message-text.ts";
 export interface RecordedRun {
   readonly history: readonly HistoryEvent[];
   readonly trace: readonly TraceEvent[];
+  /** The times at which a suite has sent the requests that its violation names. */
+  readonly requestsMs?: readonly number[];
 }
 
 /** A message or a log line. */
@@ -41,8 +43,8 @@ const incidental =
 const word = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|\d+(?:\.\d+)+|[a-z\d]+/gi;
 const value = /\d|^[a-f]{6,}$|[a-z][A-Z]{2,}[a-z].*[A-Z]/;
 
-/** In the order of their events. Messages within one machine are left out. */
-export function outputsOf({ trace }: RecordedRun): Output[] {
+/** In the order of their events. Messages within one machine are left out, unless a violation names them. */
+export function outputsOf({ trace, requestsMs = [] }: RecordedRun): Output[] {
   const arrived = new Set(trace.flatMap(({ kind, message }) => (kind === "receive" ? message : [])));
   const ownLines = new Set(
     withoutStacks(trace.flatMap(({ isLog, text }) => (isLog && !text.startsWith("faultline: ") ? text : []))),
@@ -53,7 +55,8 @@ export function outputsOf({ trace }: RecordedRun): Output[] {
   for (const event of trace) {
     const { kind, message, isLog, lane, to, text, atMs = 0, answers } = event;
     if (kind === "send") sentMs.set(message, atMs);
-    if (isLog ? !ownLines.has(text) || !/\w/.test(text) : lane === to || (kind === "send" && arrived.has(message)))
+    const isInner = lane === to && !messages.has(answers) && !isAmong(sentMs.get(message) ?? atMs, requestsMs);
+    if (isLog ? !ownLines.has(text) || !/\w/.test(text) : isInner || (kind === "send" && arrived.has(message)))
       continue;
     const request = messages.get(answers);
     const output = { event, atMs, sentMs: sentMs.get(message) ?? atMs, request, ...partsOf(event, request) };
@@ -62,6 +65,10 @@ export function outputsOf({ trace }: RecordedRun): Output[] {
   }
   return outputs;
 }
+
+/** A trace rounds its times. */
+export const isAmong = (atMs: number, timesMs: readonly number[]): boolean =>
+  timesMs.some((it) => Math.abs(it - atMs) < 0.002);
 
 function partsOf({ isLog, text, label = text, checksum }: TraceEvent, request: Output | undefined) {
   // The fields of a structured line say which order or key it is about.

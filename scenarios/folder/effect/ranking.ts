@@ -10,7 +10,7 @@ import { logLineOf } from "../../log/lines.ts";
 import { isRepairName } from "../../plan/faults.ts";
 import { testMachine } from "../folder.ts";
 import type { Comparison } from "./comparison.ts";
-import type { Output } from "./outputs.ts";
+import { isAmong, type Output } from "./outputs.ts";
 
 /** A log line, or a message with its reply. */
 export interface Exchange {
@@ -58,13 +58,15 @@ interface Landmarks {
   readonly loadMs: number;
   /** The calls of a violated history return. */
   readonly evidenceMs: readonly number[];
+  /** A suite sends the requests that lead to its failure. */
+  readonly requestsMs: readonly number[];
 }
 
 /** The most telling exchange comes first. */
 export function ranked(
   outputs: readonly Output[],
   comparison: Comparison,
-  { faults, loadMs, evidenceMs }: Landmarks,
+  { faults, loadMs, evidenceMs, requestsMs }: Landmarks,
 ): Exchange[] {
   // A machine that has been paused acts on outdated knowledge, even if its message is a usual one.
   const outdated = faults.flatMap(({ fault, members, atMs }) => {
@@ -76,7 +78,8 @@ export function ranked(
   const hit = outputs.findLast(
     ({ event, sentMs }) => !event.isLog && start?.members.includes(event.lane) && Math.abs(sentMs - start.atMs) < 1,
   );
-  const kept = [...outdated, hit?.request ?? hit];
+  const named = outputs.filter(({ event, request, sentMs }) => !event.isLog && !request && isAmong(sentMs, requestsMs));
+  const kept = [...named, ...outdated, hit?.request ?? hit];
   const routine = new Set([...comparison.routine].filter((it) => !kept.includes(it)));
   const exchanges = exchangesOf(outputs, { ...comparison, routine }, faults).filter(
     ({ first, reply = first }) => reply.atMs >= loadMs,
@@ -140,7 +143,10 @@ export function ranked(
   const provenMs = evidenceMs.at(-1) ?? Infinity;
   for (const { first } of exchanges) if (first.sentMs > provenMs) scores.set(first, scoreOf(first) - weights.repeated);
   for (const output of outdated) raise(output, weights.afterPause - doubt);
-  return exchanges.sort((a, b) => scoreOf(b.first) - scoreOf(a.first));
+  for (const output of named) raise(output, 2 * weights.repeated);
+  // The later tests of a suite explain nothing.
+  const failedMs = exchanges.find(({ first }) => first === named.at(-1))?.reply?.atMs ?? Infinity;
+  return exchanges.filter(({ first }) => first.sentMs <= failedMs).sort((a, b) => scoreOf(b.first) - scoreOf(a.first));
 }
 
 const isNew = (output: Output, { extras }: Comparison): boolean =>

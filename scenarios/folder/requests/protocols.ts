@@ -13,12 +13,21 @@ export interface Received {
   readonly length: number;
 }
 
+/** How far an answer has come. */
+export interface Progress {
+  readonly answer: Answer;
+  /** Absent if the protocol does not show the end. */
+  readonly isWhole?: boolean;
+  /** That of HTTP/1. */
+  readonly status?: number;
+}
+
 /** The rules of one connection. */
 export interface Protocol {
   /** Returns the part that a retry repeats, or undefined if these bytes need no answer. */
   requestIn(sent: string): string | undefined;
-  /** Returns undefined if the answer has not begun. `isWhole` is absent if the protocol does not show the end. */
-  answerIn(received: Received, request: string): { readonly answer: Answer; readonly isWhole?: boolean } | undefined;
+  /** Returns undefined if the answer has not begun. */
+  answerIn(received: Received, request: string): Progress | undefined;
 }
 
 /** Takes the first bytes that a client sends. Returns undefined for an unknown protocol. */
@@ -26,6 +35,12 @@ export function protocolOf(sent: string): Protocol | undefined {
   if (sent.startsWith(http2Preface)) return http2;
   if (sent.startsWith("\x16\x03")) return tls;
   return /^[A-Z]+ \S+ HTTP\/1/.test(sent) ? http1 : undefined;
+}
+
+/** Names a request in a report. It leaves out the query of a URL and all later words, which can be secret. */
+export function labelOf(request: string): string {
+  const label = /^([A-Z]+ [^\s?]+)\S* HTTP\/1/.exec(request)?.[1] ?? /[a-z]{3,}/i.exec(request)?.[0] ?? "";
+  return label.slice(0, 100);
 }
 
 /** Redis and PostgreSQL have fixed codes for what HTTP calls 503. Those of PostgreSQL are classes of SQLSTATE. */
@@ -56,11 +71,14 @@ const http1: Protocol = {
     // After an upgrade, the bytes are those of another protocol.
     if (!status) return head.startsWith("HTTP/") ? undefined : { answer: "answered" };
     const answer = status >= 500 ? "refused" : "answered";
-    if (request.startsWith("HEAD ") || [101, 204, 304].includes(status)) return { answer, isWhole: true };
+    if (request.startsWith("HEAD ") || [101, 204, 304].includes(status)) return { answer, status, isWhole: true };
     const header = /^(?:HTTP\S+ 10.*?\r\n\r\n)*.*?\n\r?\n/s.exec(head)?.[0] ?? head;
-    if (/^transfer-encoding: *chunked/im.test(header)) return { answer, isWhole: /\n0\r\n(?:.+\r\n)*\r\n$/.test(tail) };
+    if (/^transfer-encoding: *chunked/im.test(header))
+      return { answer, status, isWhole: /\n0\r\n(?:.+\r\n)*\r\n$/.test(tail) };
     const size = /^content-length: *(\d+)/im.exec(header)?.[1];
-    return size === undefined ? { answer } : { answer, isWhole: length >= header.length + Number(size) };
+    return size === undefined
+      ? { answer, status }
+      : { answer, status, isWhole: length >= header.length + Number(size) };
   },
 };
 

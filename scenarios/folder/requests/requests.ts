@@ -3,7 +3,7 @@
  * changes no digest.
  */
 
-import { type Answer, type Protocol, plain, protocolOf, type Received } from "./protocols.ts";
+import { type Answer, labelOf, type Protocol, plain, protocolOf, type Received } from "./protocols.ts";
 
 /** A request whose outcome is known. */
 export interface Request {
@@ -14,6 +14,17 @@ export interface Request {
   /** A fault in this period can have caused the outcome. That of a failure begins with its connection. */
   readonly fromMs: number;
   readonly toMs: number;
+}
+
+/** A request from its first byte to the last news of it. */
+export interface LoggedRequest extends Pick<Request, "peer" | "fromMs"> {
+  readonly label: string;
+  /** Absent: the client has not waited for an answer. */
+  outcome?: Request["outcome"];
+  status?: number | undefined;
+  /** The beginning of its answer, without the headers of HTTP. */
+  body: string;
+  toMs: number;
 }
 
 /** Learns what the calls on one connection return. Each character of a text is one byte. */
@@ -27,12 +38,13 @@ export interface ConnectionObserver {
 
 /** A client that closes its connection sooner has not waited for an answer. */
 const waitMsMin = 50;
-const keptBytes = { head: 16_384, tail: 256 };
+const keptBytes = { head: 16_384, tail: 256, body: 1_000 };
 const failuresMax = 100;
 const nothing: Received = { head: "", tail: "", length: 0 };
 
 /** Whether a service may have done the work and said so. */
-export const hasAnswer = ({ outcome }: Request): boolean => outcome === "answered" || outcome === "hidden";
+export const hasAnswer = ({ outcome }: Pick<Request, "outcome">): boolean =>
+  outcome === "answered" || outcome === "hidden";
 
 /** One for each start of a command. */
 export class Requests {
@@ -45,6 +57,10 @@ export class Requests {
   retriedMs: number | undefined;
   /** Its last two answers were for equal requests. */
   isPolling = false;
+  /** In the order of their first bytes. */
+  readonly log: LoggedRequest[] = [];
+  /** Gets the position in the log of each request that has just got its first outcome. */
+  onOutcome: ((position: number) => void) | undefined;
   #lastAnswered: Request | undefined;
 
   /** The command dials that address. */
@@ -54,9 +70,20 @@ export class Requests {
     let [request, received, sentMs, activeMs] = ["", nothing, dialledMs, dialledMs];
     let state: ReturnType<Protocol["answerIn"]>;
     let [hasWorked, isOver] = [false, false];
-    const note = (outcome: Request["outcome"], fromMs: number): void =>
+    let logged: LoggedRequest | undefined;
+    const begin = (): LoggedRequest => {
+      logged = { peer, label: labelOf(request), body: "", fromMs: activeMs, toMs: activeMs };
+      this.log.push(logged);
+      return logged;
+    };
+    const note = (outcome: Request["outcome"], fromMs: number): void => {
       // A careless client gives its retry a new id.
       this.#note({ outcome, peer, key: request.replace(/[\da-f-]{16,}/gi, ""), fromMs, toMs: nowMs() });
+      const entry = logged ?? begin();
+      if (entry.outcome === undefined) this.onOutcome?.(this.log.lastIndexOf(entry));
+      const body = received.head.replace(/^HTTP\/1.*?(?:\n\r?\n|$)/s, "").slice(0, keptBytes.body);
+      Object.assign(entry, { outcome, body, status: state?.status, toMs: nowMs() });
+    };
     return {
       sent(text) {
         protocol ??= protocolOf(text);
@@ -67,8 +94,10 @@ export class Requests {
         // A client can give a request up and keep its connection, as in gRPC.
         const isGivenUp = state === undefined && request !== "" && nowMs() - activeMs >= waitMsMin;
         if (isGivenUp) note("unanswered", activeMs);
-        if (state !== undefined || isGivenUp) [request, received, sentMs, state] = ["", nothing, nowMs(), undefined];
+        const isNext = state !== undefined || isGivenUp;
+        if (isNext) [request, received, sentMs, state] = ["", nothing, nowMs(), undefined];
         [request, activeMs, isOver] = [(request + part).slice(0, keptBytes.head), nowMs(), false];
+        if (isNext || logged === undefined) begin();
       },
       received(text) {
         if (isOver || state?.isWhole) return;

@@ -34,6 +34,7 @@ import { brokenAssertion, type FailedCommand, type Ruling, rulingOnCommand } fro
 import { type Course, longOutagesAt } from "./long-outages.ts";
 import { isLong } from "./outages.ts";
 import { type ServiceEnd, startRemedyOf, type Unhealthy } from "./service-ends.ts";
+import { failedTestsOf, type SuitePass } from "./suite-pass.ts";
 
 /** The name of the check. */
 export const commandsCheck = commandsRow.name;
@@ -54,6 +55,8 @@ const failingPart = {
   reason:
     "no check was seen to fail, not even after the services had lost all that the drivers gave them; let a check demand that a request has succeeded and left its effect, or let the history have a successful write of a driver and a last read",
 };
+const cannotRunTwice =
+  "the suite passes once, but not a second time on the same data; let it reset its data first, or name other tests for the time after the recovery, with --check or as a command eventually_";
 const byRefusedMove: Ruling = {
   type: "doubt",
   reason: "it fails if /tmp is another file system; if that is intended, set except=separateTmp",
@@ -69,9 +72,12 @@ export class CommandCheck {
   readonly interruptions: { [by: string]: number } = {};
   /** "repetition": the checks run for the second time, after a fault in the recovery. */
   phase: "drivers" | "recovery" | "repetition" = "drivers";
+  /** Empty unless the driver is a suite. */
+  readonly passes: SuitePass[] = [];
   readonly #folder: TestFolder;
   readonly #hasRounds: boolean;
   readonly #isUnproven: boolean;
+  readonly #isDestroyed: boolean;
   readonly #pointFaults: readonly PointFault[];
   #violations: Violation[] = [];
   readonly #faults: Fault[] = [];
@@ -90,6 +96,7 @@ export class CommandCheck {
     this.#folder = folder;
     this.#pointFaults = commands?.pointFaults ?? [];
     this.#sharesFiles = commands?.sharesFiles === true;
+    this.#isDestroyed = commands?.destruction !== undefined;
     this.#isUnproven = commands?.hasUnprovenChecks === true;
   }
 
@@ -146,6 +153,7 @@ export class CommandCheck {
   noteEnd(command: EndedCommand, beside: Disturbance): void {
     const { ending } = command;
     const name = titleOf(this.#folder, command.name);
+    if (this.#folder.isSuite && kindOf(command.name) !== "first") return void this.#notePass(command, name);
     if (ending.type === "passed" && !isDriver(command.name)) this.noteEvidence();
     if (ending.type === "failed" && !ending.isReported) this.#noteFailure(command, ending.status, beside);
     if (ending.type === "hangs") this.noteHang(name);
@@ -259,17 +267,32 @@ export class CommandCheck {
     return lackingResult(commandsCheck, lack);
   }
 
+  /** After a fault, only the control runs can tell whether its failure is a violation. */
+  #notePass(ended: EndedCommand, name: string): void {
+    const [{ ending, atMs: toMs, conduct }, { phase }] = [ended, this];
+    const failed = failedTestsOf(ended, name, this.#folder.commandMs);
+    const rule = ending.type === "hangs" ? "command-hangs" : "command-failed";
+    const [failure] = failed.map(({ identity, text }) => this.#violationOf({ rule, command: name, identity, text }));
+    const [requests, failedTests] = [conduct?.requests.log ?? [], failed.map(({ test }) => test)];
+    const output = failure && !this.hasFaults && phase === "drivers" ? ended.lines.join("\n") : "";
+    this.passes.push({ phase, output, name, toMs, requests, failedTests, failure, isKilled: ending.type === "killed" });
+    this.noteEvidence();
+    if (failure === undefined || (this.hasFaults && !this.#isDestroyed) || this.isViolated) return;
+    const remedy = phase === "drivers" || !isDriver(ended.name) ? conduct?.refusals?.join("; ") : cannotRunTwice;
+    this.#violations.push({ ...failure, ...(remedy && { remedy }) });
+  }
+
   #noteFailure(ended: EndedCommand, status: ExitStatus, beside: Disturbance): void {
     const { name: file, lines, conduct, atMs } = ended;
     const [name, how, refusals] = [titleOf(this.#folder, file), statusText(status), conduct?.refusals ?? []];
     const complaints = complaintsIn(lines);
-    const lastTest = complaints.findLast(({ isOfTest }) => isOfTest);
+    const lastTest = complaints.findLast(({ test }) => test);
     for (const complaint of complaints.length > 0 ? complaints : [undefined]) {
       const message = complaint?.message ?? how;
       const failure: FailedCommand = {
         ...{ ...ended, ...beside, status, message, requests: conduct?.requests, isDriver: isDriver(file) },
         exception: endingEntryIn(lines)?.exception,
-        test: complaint?.isOfTest ? (complaint === lastTest ? "last" : "earlier") : undefined,
+        test: complaint?.test ? (complaint === lastTest ? "last" : "earlier") : undefined,
         diskError: beside.faults.length > 0 ? this.#diskErrorOf(ended) : undefined,
       };
       const ruling = this.#rulingOn(failure);

@@ -15,7 +15,7 @@ export interface Complaint {
   /** Equal for the same assertion with other values. */
   readonly identity: string;
   /** A test runner has reported it. */
-  readonly isOfTest?: boolean;
+  readonly test?: { readonly name: string; readonly error: string };
 }
 
 type Reader = (lines: readonly string[]) => Complaint[];
@@ -24,10 +24,7 @@ type Reader = (lines: readonly string[]) => Complaint[];
 export function complaintsIn(lines: readonly string[]): Complaint[] {
   const firstOf = (...readers: readonly Reader[]): Complaint[] =>
     readers.map((read) => read(lines)).find(({ length }) => length > 0) ?? [];
-  const ofTests = firstOf(ofPytest, ofPytestSummary, ofGoTest, ofTap, ofOtherRunners).map((it) => ({
-    ...it,
-    isOfTest: true,
-  }));
+  const ofTests = firstOf(ofPytest, ofPytestSummary, ofGoTest, ofTap, ofOtherRunners);
   if (ofTests.length === 0) return firstOf(ofExceptions, ofLastLine);
   // A script may go on after its tests. An accepted test must not hide what the script then finds.
   const last = lines.findLast((line) => /\S/.test(line));
@@ -98,12 +95,13 @@ const ofPytest: Reader = (lines) =>
     const statement = matchesIn(body, /^>\s+(.*)/)[0] ?? matchesIn(body.slice(0, position), /^\s+(\w.*)/).at(-1);
     const isPlain = statement !== undefined && /^(?:AssertionError: )?assert /.test(error);
     const parts = [name, statement ?? [], isPlain ? [] : wordsOf(error)].flat();
-    return { message: `${name}: ${error}`, identity: exactIdentityOf(parts.join(": ")) };
+    return { message: `${name}: ${error}`, identity: exactIdentityOf(parts.join(": ")), test: { name, error } };
   });
 
 const ofTest = (name: string, error: string): Complaint => ({
   message: `${name}: ${error}`,
   identity: `${exactIdentityOf(name)}: ${wordsOf(error)}`,
+  test: { name, error },
 });
 
 const ofPytestSummary: Reader = (lines) =>
@@ -150,13 +148,15 @@ const ofOtherRunners: Reader = (lines) => {
   const sections = sectionsOf(lines, runner.heading).map(({ name, body }) => {
     const entry = entriesIn(body).findLast(({ exception }) => exception !== undefined);
     const error = entry?.message ?? body.find((line) => /Error\b|Exception\b|expect\(/.test(line))?.trim();
-    return { name, error, place: entry === undefined ? "" : placeOf(entry) };
+    // Mocha gives each level of a title its own line.
+    const levels = /^((?: {7,}.*\n)* {7,}.*):\n/.exec(body.join("\n"))?.[1]?.replace(/\s+/g, " ") ?? "";
+    return { name, levels, error, place: entry === undefined ? "" : placeOf(entry) };
   });
   return sections
     .filter(({ name, error }) => error !== undefined || sections.every((it) => it.name !== name || !it.error))
-    .map(({ name, error = "failed", place }) => {
+    .map(({ name, levels, error = "failed", place }) => {
       const { message, identity } = ofTest(name, error);
-      return { message, identity: `${identity}${place}` };
+      return { message, identity: `${identity}${place}`, test: { name: name + levels, error } };
     });
 };
 

@@ -22,11 +22,12 @@ import type { Plan } from "../../plan/plan.ts";
 import { comparedBesideDaemons, waitForBackground, workOfDaemons } from "../copy/background.ts";
 import { titleOf } from "../copy/copy.ts";
 import { compareFiles } from "../copy/old-or-new.ts";
-import { impliedGapsOf, isExcepted } from "../except.ts";
+import { impliedGapsOf, isExcepted, untestedDisksOf } from "../except.ts";
 import {
   clientsOf,
   commandsOf,
   comparesFiles,
+  finalChecksOf,
   isDriver,
   kindOf,
   type TestFolder,
@@ -51,6 +52,7 @@ import {
   untestedOfEnd,
 } from "./service-ends.ts";
 import { Services } from "./services.ts";
+import { holding, repetitionDelayMs, type SuitePass } from "./suite-pass.ts";
 
 /** The text of the program `$ANTITHESIS_STOP_FAULTS`. Its line reaches `noteSdkLine`. */
 export const stopFaultsScript = `#!/bin/sh\necho "{\\"faultline_stop_faults\\": $1}" >>"$ANTITHESIS_SDK_LOCAL_OUTPUT"\n`;
@@ -116,6 +118,7 @@ export class FolderRun implements OwnLoad {
     return [
       ...[...this.#services.calmFailures.values()].map(untestedOfEnd),
       ...excluded,
+      ...untestedDisksOf(this.#folder, victimsOf(this.#folder)),
       ...this.#services.untested,
       ...(this.#folder.untested ?? []),
       ...[...this.#busyClients].map(untestedOfBusyClient),
@@ -126,6 +129,10 @@ export class FolderRun implements OwnLoad {
       ...(this.#daemons.length > 0 && !comparesFiles(this.#folder) ? [workOfDaemons(this.#daemons)] : []),
       ...this.#check.untested,
     ];
+  }
+
+  get passes(): readonly SuitePass[] {
+    return this.#check.passes;
   }
 
   /** If a service keeps ending, the exits of this run are a violation. */
@@ -168,11 +175,31 @@ export class FolderRun implements OwnLoad {
         clients: clientsOf(this.#folder),
         fromMs,
         toMs: this.#world.nowMs(),
+        faultMs: Math.min(...run.log.outcomes.flatMap(({ fault, beganMs }) => (isRepair(fault) ? [] : beganMs))),
         givenUp: this.#check.givenUpUnder(run.log.outcomes),
       };
     if (destruction !== undefined) yield* this.#destroy(destruction);
     if (!(yield* this.#areUp(this.#services.awaitRecovery()))) return;
-    yield* this.#runChecks();
+    yield* this.#folder.isSuite ? this.#runSuiteAgain() : this.#runChecks();
+  }
+
+  /** A third run tells a service that fails once from one that never recovers. */
+  *#runSuiteAgain(): Work {
+    const [{ later }, { starts, furtherRecoveryMs = 0, hold }, check] = [this.#world, this.#commands, this.#check];
+    if (check.hasFailedWithoutFault) return;
+    const checks = finalChecksOf(this.#folder).filter((name) => this.#haveAllPassed || kindOf(name) !== "finally");
+    const drivers = commandsOf(this.#folder, "eventually").length > 0 ? [] : starts.map(({ name }) => name);
+    const names = [...new Set([...checks, ...drivers])];
+    yield* sleep(later, shortOutageMs + furtherRecoveryMs);
+    // The steps of these runs are no late work of the first one.
+    this.#points = undefined;
+    check.phase = "recovery";
+    this.#haveAllPassed = true;
+    yield* this.#inTurn(names);
+    if (this.#haveAllPassed || !check.hasFaults || hold !== undefined || furtherRecoveryMs > 0) return;
+    yield* sleep(later, repetitionDelayMs);
+    check.phase = "repetition";
+    yield* this.#inTurn(names);
   }
 
   *#runChecks(): Work {
@@ -466,11 +493,15 @@ export class FolderRun implements OwnLoad {
     const endTurn = this.history?.noteStart(name);
     record("started", "");
     this.startedCommands += 1;
-    const { commandMs = Infinity, driversUntilMs = Infinity } = this.#commands;
+    const { commandMs = Infinity, driversUntilMs = Infinity, hold } = this.#commands;
     const leftMs = isDriver(name) ? Math.max(0, driversUntilMs - this.#world.nowMs()) : Infinity;
-    const limitMs = Math.min(this.#commandMs, commandMs, leftMs);
+    const limitMs = Math.min(this.#commandMs, commandMs, leftMs) + (hold?.forMs ?? 0);
+    const isHeld =
+      hold !== undefined && (hold.atMs !== undefined || (isDriver(name) && this.#check.phase === "drivers"));
     const sparesBackground = this.#folder.copy !== undefined && isDriver(name);
-    const ended = yield* runCommand(name, limitMs, this.#world, { sparesBackground });
+    const ended = yield* runCommand(name, limitMs, isHeld ? holding(this.#world, hold) : this.#world, {
+      sparesBackground,
+    });
     const { ending, lines } = ended;
     endTurn?.(ending.type === "passed");
     const shown =

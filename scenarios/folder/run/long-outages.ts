@@ -20,6 +20,8 @@ export interface Course extends Pick<FolderSettings, "isStrict"> {
   /** The phase of the drivers, with the waits after its faults. */
   readonly fromMs: number;
   readonly toMs: number;
+  /** The beginning of the first fault. */
+  readonly faultMs: number;
   /** The machines that only run commands. */
   readonly clients: readonly string[];
   /** The first driver that has given up in a long outage, and the beginning of that outage. */

@@ -18,6 +18,8 @@ export interface RunningCommand {
   kill(): void;
   /** Absent: the world sees no calls. */
   conduct?(): Conduct | undefined;
+  /** Its processes and their own clock stand still for that time. */
+  hold?(forMs: number): void;
 }
 
 /** What the calls of a command and its descendants have met. */
@@ -33,6 +35,9 @@ export interface Conduct {
 
 /** Learns what one command does. */
 export interface CommandObserver {
+  /** `hold` needs it. That clock does not follow the jumps of its machine's clock. */
+  readonly hasOwnClock?: true;
+  readonly onOutcome?: Requests["onOutcome"];
   /** Gets the standard output and the standard error of the command and its descendants. */
   onOutput(text: string): void;
   /** A kill of its machine has the sender "faultline". @param isReported the check of crashes has got this end */

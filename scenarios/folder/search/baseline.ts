@@ -78,7 +78,9 @@ export class Baseline<Run extends BaselineRun> {
    * looks for duplicates is, so the result only says it. One baseline whose checks can fail is enough.
    */
   *undoWork({ plan, run }: Tried<Run>): Preparation<Run, void> {
-    if (this.learned.hasUnprovenChecks === false) return;
+    // A suite makes its own data, so it passes without the earlier data.
+    const hasOnlySuite = this.#folder.isSuite && finalChecksOf(this.#folder).length === 0;
+    if (this.learned.hasUnprovenChecks === false || hasOnlySuite) return;
     const timesMs = run.result.history.flatMap((event) => (event.type === "program" ? event.atMs : []));
     const commandMs = checkWaitMs + 2 * Math.ceil((timesMs.at(-1) ?? 0) - (timesMs[0] ?? 0));
     const undone = yield withCommands(plan, { destruction: "undone", commandMs });

@@ -86,7 +86,8 @@ function* controlsOf(plan: Plan, { fromMs, toMs, givenUp }: Course): Generator<C
     };
 }
 
-const withoutFaults = (plan: Plan): Plan =>
+/** The same seed and the same starts. */
+export const withoutFaults = (plan: Plan): Plan =>
   withCommands({ ...plan, faults: [] }, { pointFaults: [], pointsUntilMs: 0 });
 
 /** Removes the faults, and limits each pause between two starts to the length of a short outage. */

@@ -58,6 +58,8 @@ export interface Inquiry {
   /** The run computes the states that these crashes of one phase would leave. It makes none of them, and ends after the last. */
   readonly foresees?: { readonly crashes: readonly Foresight[]; readonly statesMax: number };
   readonly wantsLastState?: true;
+  /** The run ends for that reason when its `work` exceeds the limit. */
+  readonly limit?: { readonly work: number; readonly reason: string };
   /** The state that the faults of the plan leave. The run begins there. */
   readonly shortCut?: MachineState;
 }
@@ -73,6 +75,8 @@ export interface Survey {
   readonly work?: number;
   /** A service has written `antithesis_setup`. */
   readonly reportsSetup: boolean;
+  /** For each start of a suite: the number of its requests that have reached a service, and as in `SuitePass`. */
+  readonly suite?: readonly { readonly requests: number; readonly output: string }[];
   /** A service has exited with an error. */
   readonly hasServiceFailed?: boolean;
   /** The part of `work` before the checks. Only a folder without services has this field and the next ones. */

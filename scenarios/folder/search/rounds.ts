@@ -15,7 +15,7 @@ import { backoffMsOf } from "../../store/search/long-outages.ts";
 import { possibilitiesOfStore } from "../../store/search/repertoire.ts";
 import { storeScenario } from "../../store/search/store-scenario.ts";
 import { planOnStore } from "../../store/store-plan.ts";
-import { type Exclusion, isExcepted } from "../except.ts";
+import { type Exclusion, hasDiskFaults, isExcepted } from "../except.ts";
 import { clientsOf, kindOf, machinesOf, type TestFolder, victimsOf } from "../folder.ts";
 import { pointFaultsWith, pointFaultTable } from "../point-fault-table.ts";
 import { withOwnGrace } from "../run/outages.ts";
@@ -89,7 +89,8 @@ export function roundsPlanOf(
     .flatMap(({ atMs, fault }) =>
       onServices(fault, folder).map((each) => ({ atMs, fault: withOwnGrace(each, folder) })),
     )
-    .filter(({ fault }) => !isSpared(fault, folder, backoffMsOf(rounds) > 0));
+    .filter(({ fault }) => !isSpared(fault, folder, backoffMsOf(rounds) > 0))
+    .flatMap(({ atMs, fault }) => sparingDisks(fault, folder, options.world).map((each) => ({ atMs, fault: each })));
   const hits = faults.filter(({ atMs, fault }) => countedKindOf(fault) && atMs < safetyMs);
   // A delay mostly prepares the other faults of its round.
   const outages = hits.filter(({ fault }) => !faultTable[fault.fault].traits.isDelay);
@@ -105,6 +106,15 @@ export function roundsPlanOf(
   return { ...withCommands(baseline, { starts }), faults, phases: { ...baseline.phases, safetyMs } };
 }
 
+const isOfDisk = ({ fault }: Fault): boolean => [fault, faultTable[fault].repair].includes("mendDisk");
+
+/** Only the simulator has a power loss that keeps all files, so a drill makes a kill instead. */
+function sparingDisks(fault: Fault, folder: TestFolder, { abilities }: WorldProfile): Fault[] {
+  if (!("target" in fault) || fault.target === "all" || hasDiskFaults(folder, fault.target)) return [fault];
+  if (fault.fault === "kill" && !abilities.has("connections")) return [{ ...fault, powerLoss: false }];
+  return isOfDisk(fault) ? [] : [fault];
+}
+
 /** What the services do in the runs without faults. */
 export interface Load {
   readonly durationMs: number;
@@ -116,10 +126,7 @@ export interface Load {
 export function withinLoad(plan: Plan, { durationMs, writers }: Load): Plan {
   const lastStartMs = commandsIn(plan).starts.at(-1)?.atMs ?? 0;
   const safetyMs = Math.min(plan.phases.safetyMs, Math.ceil(lastStartMs + durationMs + delayedLoadMs));
-  const isIdle = (fault: Fault): boolean =>
-    [fault.fault, faultTable[fault.fault].repair].includes("mendDisk") &&
-    "target" in fault &&
-    !writers.has(fault.target);
+  const isIdle = (fault: Fault): boolean => isOfDisk(fault) && "target" in fault && !writers.has(fault.target);
   const faults = plan.faults.filter(({ atMs, fault }) => atMs < safetyMs && !isIdle(fault));
   return faults.some(({ fault }) => countedKindOf(fault))
     ? { ...plan, faults, phases: { ...plan.phases, safetyMs } }

@@ -22,6 +22,7 @@ import { type ComposeMachine, hostNamesOf, machinesIn, orderOf } from "./machine
 import { type ComposeContext, mountsOf } from "./mounts.ts";
 import { publishedPortsOf } from "./ports.ts";
 import { processOf } from "./process.ts";
+import { withProjectCommands } from "./project-commands.ts";
 import { type ComposeTarget, resolveCompose, saveLineOf } from "./resolution.ts";
 import { sharedMountsOf } from "./sharing.ts";
 import { projectNameOf, readMounted, savedPathsOf } from "./sources.ts";
@@ -53,13 +54,16 @@ export async function readComposeFolder(
     const pathOf = isSaved
       ? savedPathsOf(project, folder, saveLineOf(target))
       : (source: string) => resolve(folder, source);
-    parts = await servicesOf({ project, pathOf, variableOf, onIgnored, onNote }, target.path, given);
+    parts = await servicesOf({ project, pathOf, variableOf, onIgnored, onNote }, target, given);
+    if (target.project) parts = withProjectCommands(parts, target.project);
   } catch (error) {
     throw error instanceof UsageError ? new UsageError(`${file}: ${error.message}`) : error;
   }
   const written = textOf(folder, (name) => composeFileName.test(name) || (!isSaved && name === target.compose.name));
   const isRead = (name: string): boolean =>
-    asked.has(name) || [...parts.scripts, textOf(folder, isScriptName)].some((it) => it.includes(name));
+    asked.has(name) ||
+    target.project !== undefined ||
+    [...parts.scripts, textOf(folder, isScriptName)].some((it) => it.includes(name));
   checkTyped(target, { isSaved, written, isRead });
   if (isSaved) checkShell({ json, file, isSaved }, written, onNote);
   const unread = composeNameIn(folder) ?? savedComposeName;
@@ -84,7 +88,7 @@ const textOf = (folder: string, isWanted: (name: string) => boolean): string =>
 
 async function servicesOf(
   context: ComposeContext,
-  path: string,
+  { path, project }: ComposeTarget,
   { template, sharedVolumes, localhost }: Variables,
 ): Promise<Omit<NamedServices, "given">> {
   if (sharedVolumes !== undefined && sharedVolumes !== "copies")
@@ -99,7 +103,7 @@ async function servicesOf(
     ),
   ];
   const mounted = new Map(sources.map((source) => [source, readMounted(source, realpathSync(path))]));
-  const commands = templateOf(opened, template);
+  const commands = templateOf(project ? [] : opened, template);
   const contents = opened.flatMap((each) => {
     const { words, variables, mounts, healthCheck } = each.container;
     const texts = [

@@ -15,7 +15,7 @@ import type { Variables } from "../../../scenarios/history/tested.ts";
 import { parseJson } from "../../../scenarios/plan/plan-format.ts";
 
 /** A target that has a compose file. */
-export type ComposeTarget = Required<FolderTarget>;
+export type ComposeTarget = FolderTarget & Required<Pick<FolderTarget, "compose">>;
 
 /** The output of Compose, unchecked, and the file from which it comes. */
 export interface Resolution {
@@ -42,7 +42,10 @@ export function resolveCompose(target: ComposeTarget): Resolution {
   const { path, compose } = target;
   const [file, saved] = [join(path, compose.name), join(path, savedComposeName)];
   if (file.endsWith(".json")) return { json: readJsonFile(file), file, isSaved: true };
-  const json = askCompose(target, compose.isNamed ? ["-f", compose.name] : []);
+  const json = askCompose(
+    target,
+    compose.isNamed ? [compose.name, ...(compose.overrides ?? [])].flatMap((name) => ["-f", name]) : [],
+  );
   if (json !== undefined) {
     const isUsual = !compose.isNamed && !Object.keys(target.typed).some(isVariableName);
     if (isUsual && existsSync(saved) && !hasServicesOf(saved, json))

@@ -14,6 +14,7 @@ import { Baseline, type BaselineRun, type Preparation } from "../../../scenarios
 import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
 import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { differentFirst, type Foresight, type Inquiry, type Survey } from "../../../scenarios/folder/search/points.ts";
+import { suiteLimit, unfitnessOf } from "../../../scenarios/folder/suite/fitness.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { GuestSubject } from "../../guest/servers/subject.ts";
 import { subjectOf } from "../../guest/subject-of.ts";
@@ -38,8 +39,8 @@ export interface PointSearchOptions {
   readonly takesShortCuts: boolean;
   /** Whether the time of the search is up. The search must ask, because the caller sees only the reported runs. */
   isOver?(): boolean;
-  /** Receives each run without faults. With short cuts, no other run may start the drivers. */
-  onBaseline?(finished: FinishedTask): void;
+  /** Receives each run without faults, and the reason if no fault follows. With short cuts, no other run may start the drivers. */
+  onBaseline?(finished: FinishedTask, obstacle: string | undefined): void;
 }
 
 /** A plan that has passed, and the points at which a further fault can hit it. */
@@ -141,13 +142,13 @@ export class FolderRuns {
     const { baseline, folder, options } = this;
     const tried = await this.#prepare(baseline.pass(bare));
     if (tried === undefined) return [];
-    const { run } = tried;
-    options.onBaseline?.(run);
+    const { run, obstacle: reason = unfitnessOf(folder, run.feedback?.survey) } = tried;
+    options.onBaseline?.(run, reason);
     // The search of services first looks for late steps.
     const isAlone = folder.services.length === 0;
     const isUndecided = folder.copy !== undefined && run.result.verdict === "unknown";
-    const obstacle = tried.obstacle
-      ? `no fault was tried${isUndecided ? "" : `, because ${tried.obstacle}`}`
+    const obstacle = reason
+      ? `no fault was tried${isUndecided ? "" : `, because ${reason}`}`
       : isAlone && this.whyNoFaultAt(pointsOf(run, "drivers"));
     if (obstacle) {
       yield !isAlone && hasExceededBudget(run.result) ? run : undecided(run, obstacle);
@@ -176,7 +177,11 @@ export class FolderRuns {
   async #prepare<Result>(steps: Preparation<Prepared, Result>, ofDestruction?: Inquiry): Promise<Result | undefined> {
     let step = steps.next();
     while (!step.done) {
-      const usual: Inquiry = { wantsLastState: true, ...(this.extent.efforts.spent === 0 && { tellsEnds: true }) };
+      const usual: Inquiry = {
+        wantsLastState: true,
+        ...(this.extent.efforts.spent === 0 && { tellsEnds: true }),
+        ...(this.folder.isSuite && Number.isFinite(this.extent.left) && { limit: suiteLimit }),
+      };
       const finished = await this.one(step.value, step.value.commands?.destruction ? ofDestruction : usual);
       if (finished === undefined) return undefined;
       step = steps.next({ ...finished, reportsSetup: finished.feedback?.survey?.reportsSetup === true });

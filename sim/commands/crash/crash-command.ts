@@ -106,5 +106,5 @@ async function search(folder: GeneratedFolder, flags: Flags & { readonly out: st
   );
   // A plan has one command, and its search has tried the milder faults already.
   const campaign = await chooseCampaign([], { ...flags, target, shrink: false });
-  return simulate(campaign, argv, { onBaseline: refuseFailure, view: linesOfDamage });
+  return simulate(campaign, argv, { onBaseline: ({ result }) => refuseFailure(result), view: linesOfDamage });
 }

@@ -77,6 +77,14 @@ export class Clock {
     this.#changed = { ...this.#changed, ownNs: this.#changed.ownNs + byMs * nsPerMs };
   }
 
+  /** Returns a clock that shows the same times until one of the two is changed. */
+  copy(): Clock {
+    const copy = Object.assign(new Clock(this.#timeline), { boot: this.boot });
+    [copy.#rate, copy.#changed, copy.#monotonicOffsetNs] = [this.#rate, this.#changed, this.#monotonicOffsetNs];
+    [copy.#offsetUs, copy.#skewNs] = [this.#offsetUs, this.#skewNs];
+    return copy;
+  }
+
   setDrift(ppm: number): void {
     this.#changed = { trueNs: this.#timeline.nowNs, ownNs: this.#ownNs() };
     this.#rate = 1 + ppm / 1e6;

@@ -8,6 +8,7 @@ import { killedLengthsOf } from "../../../scenarios/disk/killed-write.ts";
 import type { Calls } from "../../../scenarios/drive/excuses/evidence.ts";
 import { isOrderly } from "../../../scenarios/drive/exit.ts";
 import type { Conduct } from "../../../scenarios/folder/run/port.ts";
+import type { Clock } from "../machine/clock.ts";
 import type { AfterChange, ComingChange } from "../machine/disk.ts";
 import type { GuestExit, GuestProcess, Launch } from "../machine/process.ts";
 import { sigterm } from "../machine/process.ts";
@@ -63,6 +64,8 @@ export interface NativeOptions extends Start {
 interface SpawnObserver extends Partial<Pick<Launch, "onLine" | "onProcessExit">> {
   /** The caller of `spawn` fills it. */
   readonly conduct?: Conduct;
+  /** Its processes read this one instead of the machine's. */
+  readonly clock?: Clock | undefined;
   onOutput(bytes: Uint8Array): void;
   /** A kill of the whole guest does not call it. */
   onExit(exit: GuestExit): void;
@@ -183,7 +186,7 @@ export class NativeGuest implements GuestProcess {
   }
 
   /** Starts a command whose end is not that of the node. `kill` ends it with all its descendants. */
-  spawn(command: NativeCommand, observer: SpawnObserver): { kill(): void } {
+  spawn(command: NativeCommand, observer: SpawnObserver): { kill(): void; hold(forMs: number): void } {
     const { machine, processes } = this.kernel;
     const output = new Output((bytes) => {
       machine.timeline.note(`print ${machine.name}`, bytes);
@@ -193,9 +196,17 @@ export class NativeGuest implements GuestProcess {
       const process = this.#launch(command, output, observer, (exit) => observer.onExit(exit));
       if (process !== undefined) this.#spawned.set(process, observer);
     });
+    const members = () => [...processes.values()].filter((it) => this.#spawned.get(it.command) === observer);
     return {
+      hold: (forMs) => {
+        observer.clock?.skip(-forMs);
+        for (const thread of members().flatMap(({ threads }) => threads)) {
+          thread.isHeld = true;
+          machine.timeline.later(forMs, () => thread.release());
+        }
+      },
       kill: () => {
-        const family = [...processes.values()].filter((it) => this.#spawned.get(it.command) === observer);
+        const family = members();
         // Process 1 must not adopt them: PostgreSQL takes the kill of any child for a crash.
         if (this.kernel.isContainer) for (const it of family) if (it.endStatus === undefined) it.parent = undefined;
         for (const process of family) this.kernel.end(process, signals.kill);
@@ -296,32 +307,35 @@ export class NativeGuest implements GuestProcess {
     const { onCall, computeMsMax = 10_000, spinsSlowly = false } = this.#options;
     const calls = this.#evidence.follow(process, thread);
     const uses = this.#usage?.follow();
-    const execution = new Execution(new Caller(thread, process, this.kernel), {
-      calls: callTable(this.kernel.machine.version),
-      computeMsMax,
-      spinsSlowly,
-      onCall: (call) => {
-        this.#notes.noteCall(process, call);
-        calls.before(call);
-        uses?.before(call);
-        onCall?.(call);
+    const execution = new Execution(
+      new Caller(thread, process, this.kernel, this.#spawned.get(process.command)?.clock),
+      {
+        calls: callTable(this.kernel.machine.version),
+        computeMsMax,
+        spinsSlowly,
+        onCall: (call) => {
+          this.#notes.noteCall(process, call);
+          calls.before(call);
+          uses?.before(call);
+          onCall?.(call);
+        },
+        onResult: (call, result) => {
+          calls.after(call, result);
+          uses?.after(call, result);
+        },
+        onBusy: (durationNs) => {
+          thread.busyNs += durationNs;
+          this.#options.onBusy?.(durationNs);
+        },
+        onFault: (fault) => this.#notes.noteFault(process, thread, fault),
+        placeText: () => placeTextOf(thread, process),
+        onLongSpin: () => {
+          this.#options.onRemark?.(
+            `faultline has seen thread ${thread.id} of ${process.name} spin for a second in ${placeTextOf(thread, process)}`,
+          );
+        },
       },
-      onResult: (call, result) => {
-        calls.after(call, result);
-        uses?.after(call, result);
-      },
-      onBusy: (durationNs) => {
-        thread.busyNs += durationNs;
-        this.#options.onBusy?.(durationNs);
-      },
-      onFault: (fault) => this.#notes.noteFault(process, thread, fault),
-      placeText: () => placeTextOf(thread, process),
-      onLongSpin: () => {
-        this.#options.onRemark?.(
-          `faultline has seen thread ${thread.id} of ${process.name} spin for a second in ${placeTextOf(thread, process)}`,
-        );
-      },
-    });
+    );
     thread.tracee.onTick = () => {
       this.#usage?.whileComputing(process);
       this.#endAtExcess();

@@ -64,11 +64,12 @@ export class Caller {
   /** The directory at which that path begins. */
   lastStart: Entry;
 
-  constructor(thread: Thread, process: Process, kernel: Kernel) {
+  /** @param clock replaces that of the machine */
+  constructor(thread: Thread, process: Process, kernel: Kernel, clock?: Machine["clock"]) {
     this.thread = thread;
     this.process = process;
     this.kernel = kernel;
-    this.machine = kernel.machine;
+    this.machine = clock ? { ...kernel.machine, clock } : kernel.machine;
     this.lastStart = process.directory;
   }
 

@@ -2,12 +2,15 @@
  * The variables and the directory with which the commands and the services of a folder start.
  */
 
+import { homedir } from "node:os";
 import { basename } from "node:path";
 import { pathVariablesOf } from "../../../../reports/paths.ts";
 import { sdkVariablesOf } from "../../../../scenarios/drive/sdk-output.ts";
 import type { Container } from "../../../../scenarios/folder/container.ts";
 import type { Service, TestFolder } from "../../../../scenarios/folder/folder.ts";
+import { projectCommandsPath } from "../../../../scenarios/folder/project.ts";
 import { stopFaultsPath, variablesOf } from "../../../../scenarios/folder/variables.ts";
+import type { Variables } from "../../../../scenarios/history/tested.ts";
 import type { NativeCommand } from "../../native/command.ts";
 import { sdkDirectory } from "../../native/files/file-system.ts";
 import { Project } from "../../native/files/project.ts";
@@ -23,13 +26,23 @@ export type Shell = Omit<NativeCommand, "words">;
 /** Reads the user's PATH, because a test may start any program from anywhere in its code. */
 export function shellOf(folder: TestFolder): Shell {
   if (folder.copy !== undefined) return shellOfCopy(folder, folder.copy);
-  const { path, variables } = folder;
+  const { path, variables, project } = folder;
+  const ofShell = { ...(project && { HOME: homedir() }), ...pathVariablesOf(variables["PATH"]) };
   return {
-    variables: new Map(Object.entries(variablesOf(folder, pathVariablesOf(variables["PATH"])))),
-    shown: new Map([[`/opt/antithesis/test/v1/${basename(path)}`, path]]),
-    directory: homePath,
+    variables: new Map(Object.entries(suiteVariablesOf(folder, variablesOf(folder, ofShell)))),
+    shown: new Map([
+      project ? [projectCommandsPath, project.folder] : [`/opt/antithesis/test/v1/${basename(path)}`, path],
+    ]),
+    directory: project ? path : homePath,
     project: Project.around(path),
   };
+}
+
+/** Go would take the second result of a suite from its cache, and npm would wait for the internet. */
+export function suiteVariablesOf({ isSuite }: TestFolder, given: Variables): Variables {
+  if (!isSuite) return given;
+  const offline = { npm_config_offline: "true", npm_config_update_notifier: "false" };
+  return { ...offline, ...given, GOFLAGS: `-count=1 -vet=off ${given["GOFLAGS"] ?? ""}`.trim() };
 }
 
 /** The command that runs the line of a service, or the entry point of its container. */

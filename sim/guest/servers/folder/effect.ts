@@ -20,7 +20,8 @@ export async function effectOfFaults(
 ): Promise<Pick<RunResult, "story" | "trace">> {
   if (plan.commands === undefined || plan.members.length === 1 || story === undefined) return {};
   const culprits = checks.flatMap(({ violations }) => violations.flatMap(({ member }) => member ?? []));
-  const failed = { history, trace, story, culprits };
+  const requests = checks.flatMap(({ violations }) => violations.flatMap((it) => it.requests ?? []));
+  const failed = { history, trace, story, culprits, requestsMs: requests.map(({ atMs }) => atMs) };
   if (plan.faults.length + plan.commands.pointFaults.length === 0) return withNames(effectOf(failed, failed), plan);
   const baseline = await record(withCommands({ ...plan, faults: [] }, { pointFaults: [] }), ({ run, ending }) =>
     // A run that has ended early lacks messages for another reason.

@@ -22,6 +22,7 @@ import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import type { Source } from "../../../../scenarios/run.ts";
 import type { AfterChange, Disk, Unwritten } from "../../machine/disk.ts";
 import type { Machine } from "../../machine/machine.ts";
+import { ipText } from "../../machine/net/addresses.ts";
 import type { GuestProcess, Launch } from "../../machine/process.ts";
 import type { NativeCommand } from "../../native/command.ts";
 import type { HostFiles } from "../../native/files/host-files.ts";
@@ -55,6 +56,9 @@ interface NodeParts {
   readonly service: Service | undefined;
   readonly initialization: Initialization | undefined;
   readonly isVictim: boolean;
+  readonly hasDiskFaults: boolean;
+  /** Its commands may change the files of this computer, as a service may. */
+  readonly hasWritableRoot: boolean;
   readonly hosts: Hosts;
   readonly shell: Shell;
   readonly notes: Notes;
@@ -118,14 +122,14 @@ export class FolderNode extends GuestNode {
     assert(number !== undefined, "a container has a known stop signal", this.name);
     this.stopSignal = { name, number };
     this.machine.onDial = this.#followConnection;
-    if (parts.isVictim && this.machine.version >= 4) {
+    if (parts.isVictim && parts.hasDiskFaults && this.machine.version >= 4) {
       this.machine.disk.onOpen = (file) => this.#conduct && this.#diskErrors.noteOpen(this.#conduct, file);
       this.machine.disk.onRead = this.#beforeRead;
       if (parts.service?.container === undefined) this.machine.disk.refusesMove = this.#refusesMove;
     }
     this.#initialization = parts.initialization;
     setUpMachine(this.machine, [], stage.plan.commands?.wallMs);
-    if (parts.service !== undefined) setUpRoot(this.machine, parts.service.container, parts.shell);
+    if (parts.hasWritableRoot) setUpRoot(this.machine, parts.service?.container, parts.shell);
     if (parts.service?.container?.mounts.some(({ shares }) => shares))
       watchSharedMounts(this.name, this.machine, { machineOf: parts.machineOf, giveUp: stage.giveUp });
   }
@@ -184,7 +188,11 @@ export class FolderNode extends GuestNode {
     };
     this.#waiting.add(begin);
     this.#startWaiting();
-    return { kill: () => this.#waiting.delete(begin) || running?.kill(), conduct: () => running?.conduct() };
+    return {
+      kill: () => this.#waiting.delete(begin) || running?.kill(),
+      conduct: () => running?.conduct(),
+      hold: (forMs) => running?.hold(forMs),
+    };
   }
 
   /** Only its exit code counts, and the log of the service lacks its lines. */
@@ -268,6 +276,7 @@ export class FolderNode extends GuestNode {
 
   protected override losePower(random: LossRandom): PowerLoss {
     const { tree } = this.machine.disk;
+    if (!this.#parts.hasDiskFaults) tree.syncAll();
     const before = imageOf(tree);
     const loss = this.#fault?.by !== "powerLoss" ? super.losePower(random) : this.losePowerAt(this.#fault, tree);
     this.#fault = undefined;
@@ -321,7 +330,9 @@ export class FolderNode extends GuestNode {
     this.#commands.add(observer);
     const conduct: Conduct = { requests: new Requests(), hasOnlyRead: true };
     const { refusals } = this.guest.kernel;
-    const { kill } = this.guest.spawn(command, {
+    conduct.requests.onOutcome = observer.onOutcome;
+    const { kill, hold } = this.guest.spawn(command, {
+      clock: observer.hasOwnClock && this.machine.clock.copy(),
       conduct,
       onOutput: (bytes) => observer.onOutput(this.#parts.mask(decoder.write(bytes))),
       onLine: (line) => isLogged && this.read(this.#parts.mask(line)),
@@ -333,7 +344,7 @@ export class FolderNode extends GuestNode {
         observer.onEnd(status, isOwnFault(status));
       },
     });
-    return { kill, conduct: () => ({ ...conduct, refusals: refusals.linesOfCalls }) };
+    return { kill, hold, conduct: () => ({ ...conduct, refusals: refusals.linesOfCalls }) };
   }
 
   /** That of the command which takes the present step. */
@@ -346,7 +357,7 @@ export class FolderNode extends GuestNode {
     const destination = network.destinationOf(this.machine.ip, dialled);
     if (!network.forwarding.hasServed(destination)) return undefined;
     const ip = destination.isForwarded ? destination.machine : dialled.ip;
-    const observer = this.#conduct?.requests.follow(`${ip}:${destination.address.port}`, nowMs);
+    const observer = this.#conduct?.requests.follow(`${ipText(ip)}:${destination.address.port}`, nowMs);
     const peer = this.#parts.processAt(ip);
     const ended = (isBroken: boolean) => observer?.ended(isBroken || this.#parts.processAt(ip) !== peer);
     return observer && { ...observer, ended };
@@ -398,7 +409,7 @@ export class FolderNode extends GuestNode {
   readonly #beforeStep = (made: GuestStep): AfterChange => {
     const isSend = !("call" in made);
     if (isSend && this.#parts.service === undefined && this.#parts.isVictim) return () => undefined;
-    if (!isSend && this.machine.disk.isCache(made.path)) return () => undefined;
+    if (!isSend && (!this.#parts.hasDiskFaults || this.machine.disk.isCache(made.path))) return () => undefined;
     const step: Step = isSend
       ? { call: "send", subject: quotedStartOf(made.bytes), ...routeOf(made, this.name, this.#parts.hosts) }
       : stepOf(made);

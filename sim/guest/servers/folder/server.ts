@@ -11,9 +11,17 @@ import { wholeFile } from "../../../../scenarios/disk/extents.ts";
 import type { DirectoryNode, FileTree } from "../../../../scenarios/disk/file-tree.ts";
 import { imageOf, pathsBelow, type TreeImage } from "../../../../scenarios/disk/tree-image.ts";
 import { atOnce, computed, launch, ready, type Work } from "../../../../scenarios/drive/work.ts";
-import { isExcepted } from "../../../../scenarios/folder/except.ts";
-import { machinesOf, placesOf, type TestFolder, testMachine, victimsOf } from "../../../../scenarios/folder/folder.ts";
+import { hasDiskFaults, isExcepted } from "../../../../scenarios/folder/except.ts";
+import {
+  clientsOf,
+  machinesOf,
+  placesOf,
+  type TestFolder,
+  testMachine,
+  victimsOf,
+} from "../../../../scenarios/folder/folder.ts";
 import { isDiskError } from "../../../../scenarios/folder/point-fault-table.ts";
+import { projectCommandsPath } from "../../../../scenarios/folder/project.ts";
 import { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
 import type { CommandObserver, Point, RunningCommand } from "../../../../scenarios/folder/run/port.ts";
 import { type MachineStep, storyOf } from "../../../../scenarios/folder/run/story.ts";
@@ -31,7 +39,7 @@ import { isFaultless } from "../../world/limits.ts";
 import type { GuestServer } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
 import { projectFilesOf } from "../store/project-files.ts";
-import { commandIn, type Shell } from "./commands.ts";
+import { commandIn, type Shell, suiteVariablesOf } from "./commands.ts";
 import { Hosts } from "./container/hosts.ts";
 import { type CopyParts, GuestCopy } from "./copy/guest-copy.ts";
 import { commandsPath } from "./copy/shell.ts";
@@ -146,6 +154,8 @@ export class GuestFolder implements GuestServer {
         service,
         initialization,
         isVictim,
+        hasDiskFaults: hasDiskFaults(folder, planned.name),
+        hasWritableRoot: service !== undefined || folder.project !== undefined,
         hosts,
         shell,
         notes: this.#notes,
@@ -176,8 +186,14 @@ export class GuestFolder implements GuestServer {
   }
 
   get survey(): Survey {
-    const { hasServiceFailed } = this.ownLoad;
-    return { ...this.#survey, hasServiceFailed, workOfState: this.copy?.workOfState, ...this.surveyor.answers };
+    const [{ hasServiceFailed, passes }, { folder }] = [this.ownLoad, this.#parts];
+    const isInServer = [...placesOf(folder).values()].some(({ service }) => !clientsOf(folder).includes(service));
+    const suite = passes.map(({ requests, output }) => ({
+      output,
+      requests: requests.filter(({ peer, outcome }) => outcome !== "failed" && (isInServer || !peer.startsWith("127.")))
+        .length,
+    }));
+    return { ...this.#survey, hasServiceFailed, suite, workOfState: this.copy?.workOfState, ...this.surveyor.answers };
   }
 
   /** The machine of the commands. */
@@ -261,12 +277,12 @@ export class GuestFolder implements GuestServer {
     const container = folder.services.find(({ name }) => name === place?.service)?.container;
     if (place === undefined || container === undefined)
       return this.tester.startCommand(
-        { ...shell, words: [join(copy ? commandsPath : folder.path, command)] },
+        { ...shell, words: [join(copy ? commandsPath : folder.project ? projectCommandsPath : folder.path, command)] },
         observer,
       );
     const variables = { TEST_DIR: dirname(place.path), ...folder.variables, ...container.variables };
     return this.#node(place.service).startCommand(
-      commandIn({ ...container, words: [place.path], variables }, "exec"),
+      commandIn({ ...container, words: [place.path], variables: suiteVariablesOf(folder, variables) }, "exec"),
       observer,
     );
   }
@@ -303,6 +319,7 @@ export class GuestFolder implements GuestServer {
   #withLosses(point: Point): Point {
     const node = this.#node(point.node);
     if (point.node === testMachine || point.during !== "drivers" || node.machine.version < 4) return point;
+    if (!hasDiskFaults(this.#parts.folder, point.node)) return point;
     this.#collectStores(node);
     if (!isFaultless(this.#stage.plan) || this.#listedLosses >= listedLosses.ofRun) return point;
     const { states } = crashStatesOf(node.machine.disk.tree, listedLosses.ofPoint);

@@ -105,7 +105,12 @@ function withWorld<Result>(
     world.start();
     const step = (): boolean =>
       !(options.endsAfterSetUp && world.server.isSetUp) && !world.server.surveyor.isDone && world.step();
-    const obstacle = advance({ step, interrupted: () => world.interrupted(), reportProgress: world.reportProgress });
+    const reportProgress = (): void => {
+      const work = world.server.nodes.reduce((sum, { machine }) => sum + (machine.meter?.work ?? 0), 0);
+      if (parts.limit !== undefined && work > parts.limit.work) world.obstacle ??= parts.limit.reason;
+      world.reportProgress();
+    };
+    const obstacle = advance({ step, interrupted: () => world.interrupted(), reportProgress });
     world.obstacle ??= obstacle;
     return look(world);
   } finally {

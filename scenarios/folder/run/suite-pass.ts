@@ -1,0 +1,71 @@
+/*
+ * What a run records of each start of a test suite. ../suite/ judges these records after the run.
+ */
+
+import type { Violation } from "../../check/verdict.ts";
+import { statusText } from "../../drive/exit.ts";
+import { killedBy } from "../../drive/process-ends.ts";
+import { printable } from "../../log/identity.ts";
+import type { PlannedCommands } from "../../plan/folder-plan.ts";
+import type { LoggedRequest } from "../requests/requests.ts";
+import type { EndedCommand } from "./command.ts";
+import { complaintsIn } from "./complaints.ts";
+import type { FolderWorld } from "./port.ts";
+
+/** One start of the suite, or of a check beside it. */
+export interface SuitePass {
+  /** "repetition" follows a failure in the recovery. */
+  readonly phase: "drivers" | "recovery" | "repetition";
+  readonly name: string;
+  readonly toMs: number;
+  /** It has ended with its container. */
+  readonly isKilled: boolean;
+  readonly requests: readonly LoggedRequest[];
+  /** Empty unless it has failed in the first run without faults. */
+  readonly output: string;
+  /** The names of its failed tests. Without a known test runner, its last line stands for one. */
+  readonly failedTests: readonly string[];
+  /** The violation of its first failed test, unless a fault explains that. */
+  readonly failure?: Violation | undefined;
+}
+
+/** The suite runs for a third time so long after a failure in the recovery. */
+export const repetitionDelayMs = 60_000;
+
+/** Describes the failed tests of a command. @param title its name in reports */
+export function failedTestsOf({ ending, lines }: EndedCommand, title: string, limitMs: number) {
+  if (ending.type === "hangs")
+    return [{ test: "no end", identity: title, text: `${title} does not end within ${limitMs} ms` }];
+  if (ending.type !== "failed" || ending.isReported) return [];
+  const how = statusText(ending.status);
+  const complaints = complaintsIn(lines);
+  if (complaints.length === 0)
+    return [{ test: how, identity: `${title}: ${how}`, text: `${title} fails with ${how}, and prints nothing` }];
+  const ofTests = complaints.filter(({ test }) => test !== undefined);
+  return (ofTests.length > 0 ? ofTests : complaints).map(({ test, identity, message }) => ({
+    test: test?.name ?? identity,
+    identity: `${title}: ${test?.name ?? identity}`,
+    text: printable(test ? `the test ${test.name} fails: ${test.error}` : `${title} fails with ${how}: ${message}`),
+  }));
+}
+
+/** Returns a world that makes the plan's hold in the command that it starts. */
+export function holding(world: FolderWorld, hold: NonNullable<PlannedCommands["hold"]>): FolderWorld {
+  const { atMs, afterRequests, forMs } = hold;
+  return {
+    ...world,
+    start(name, observer) {
+      const command = world.start(name, {
+        ...observer,
+        hasOwnClock: true,
+        onOutcome: (position) => position + 1 === afterRequests && begin(),
+      });
+      const begin = (): void => {
+        command.hold?.(forMs ?? 1);
+        if (forMs === undefined) world.later(0, () => observer.onEnd(killedBy("SIGKILL").status));
+      };
+      if (atMs !== undefined && atMs >= world.nowMs()) world.later(atMs - world.nowMs(), begin);
+      return command;
+    },
+  };
+}

@@ -1,0 +1,92 @@
+/*
+ * Compares the requests of a test suite with those that it makes without faults.
+ */
+
+import { hasAnswer, type LoggedRequest } from "../requests/requests.ts";
+import type { SuitePass } from "../run/suite-pass.ts";
+import { kindOfName } from "../search/points.ts";
+
+type Requests = readonly LoggedRequest[];
+
+/** A period in which the suite sleeps, polls, or waits for an answer. */
+export interface Wait {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** A shorter time between two requests can be that of a computation. */
+const waitMsMin = 20;
+/** A faster answer has not waited for a fault. */
+const slowMsMin = 200;
+
+const kindOf = ({ peer, label }: LoggedRequest): string =>
+  `${peer} ${kindOfName(label.replace(/[\da-f-]{16,}/gi, ""))}`;
+const isBroken = ({ outcome }: LoggedRequest): boolean => outcome !== undefined && !hasAnswer({ outcome });
+
+/** The requests without success, apart from those that a test provokes on purpose. */
+export function brokenAmong(requests: Requests, usual: Requests): LoggedRequest[] {
+  const keyOf = (it: LoggedRequest): string => `${it.peer} ${it.outcome} ${it.status}`;
+  const broken = requests.filter(isBroken);
+  for (const expected of usual.filter(isBroken)) {
+    const similar = broken.filter((it) => keyOf(it) === keyOf(expected));
+    const same = similar.find((it) => kindOf(it) === kindOf(expected));
+    if (same !== undefined) broken.splice(broken.indexOf(same), 1);
+  }
+  return broken;
+}
+
+/** The requests whose answers have taken long, and have come after that time. */
+export const slowAmong = (requests: Requests, faultMs: number): LoggedRequest[] =>
+  requests.filter(({ fromMs, toMs }) => toMs > faultMs && toMs - fromMs >= slowMsMin);
+
+/** For each request, the position of its counterpart in the run without faults. A failed test skips some requests. */
+export function counterpartsOf(requests: Requests, usual: Requests): ReadonlyMap<LoggedRequest, number> {
+  const kinds = usual.map(kindOf);
+  let next = 0;
+  return new Map(
+    requests.map((request, position) => {
+      const isRepeated = request.label === requests[position - 1]?.label && kinds[next] !== kindOf(request);
+      if (!isRepeated) next = Math.max(next, kinds.indexOf(kindOf(request), next)) + 1;
+      return [request, next - 1];
+    }),
+  );
+}
+
+/** The first request after that time with another outcome than usual, or else with another kind of body. */
+export function deviationIn(requests: Requests, usual: Requests, faultMs: number) {
+  const pairs = [...counterpartsOf(requests, usual)]
+    // Only the last answer of a poll counts.
+    .filter(([{ label, toMs }], position) => toMs >= faultMs && label !== requests[position + 1]?.label)
+    .map(([request, position]) => ({ request, usual: usual[position] }));
+  const bodyOf = (it: LoggedRequest | undefined): string => it?.body.replace(/[\w:.-]*\d[\w:.-]{5,}/g, "") ?? "";
+  return (
+    pairs.find(
+      ({ request, usual }) => usual && (request.status !== usual.status || isBroken(request) !== isBroken(usual)),
+    ) ??
+    pairs.find(({ request, usual }) => kindOfName(bodyOf(request)) !== kindOfName(bodyOf(usual))) ??
+    pairs.find(({ request, usual }) => bodyOf(request) !== bodyOf(usual))
+  );
+}
+
+/** The waits between its first request and its end, as far as they follow that time. */
+export function waitsOf({ requests, toMs: endMs }: SuitePass, faultMs: number): Wait[] {
+  const waits: Wait[] = [];
+  for (const [position, { label, fromMs }] of requests.entries()) {
+    const next = requests[position + 1];
+    const toMs = next?.fromMs ?? endMs;
+    const last = waits.at(-1);
+    if (toMs <= faultMs) continue;
+    if (last?.toMs === fromMs && label === requests[position - 1]?.label) waits.splice(-1, 1, { ...last, toMs });
+    // The request must have left before the wait begins.
+    else if (toMs - fromMs >= waitMsMin || next?.label === label)
+      waits.push({ fromMs: Math.max(fromMs + 1, faultMs), toMs });
+  }
+  return waits;
+}
+
+/** Says what a request has got. */
+export function outcomeText({ outcome, status }: LoggedRequest): string {
+  if (status !== undefined && outcome !== "failed" && outcome !== "unanswered") return `the status ${status}`;
+  const texts = { answered: "an answer", hidden: "an answer", refused: "a refusal", failed: "a connection error" };
+  return outcome === undefined || outcome === "unanswered" ? "no answer" : texts[outcome];
+}

@@ -1,0 +1,23 @@
+/*
+ * Says why faults could show nothing in a test suite that passes.
+ */
+
+import { kindOf, type TestFolder } from "../folder.ts";
+import type { Survey } from "../search/points.ts";
+
+/** A default search makes about 35 runs with this much work, which is counted in system calls. */
+export const suiteLimit = {
+  work: 400_000,
+  reason:
+    "the services and the tests do so much work that a default search would try only a few faults; select a few tests, and compile them first, as with go test -c; or choose the length of the search, as with --search-s 3600",
+};
+
+/** Takes the run without faults. */
+export function unfitnessOf({ commands }: TestFolder, { suite = [] }: Pick<Survey, "suite"> = {}): string | undefined {
+  if (suite.length === 0) return undefined;
+  if (suite[0]?.requests === 0)
+    return "the tests call no service over TCP; select tests that use the running services, and make sure that they are not skipped";
+  return suite.at(-1)?.requests === 0 && !commands.some((name) => kindOf(name) === "eventually")
+    ? "the tests call no service when they run for the second time; turn off the cache of their results"
+    : undefined;
+}

@@ -1,0 +1,213 @@
+/*
+ * Judges a test suite by what it has received, and never by its words. A suite expects success, so it may fail when a fault
+ * has broken one of its requests, or when a service has answered with a status of 500 or more.
+ *
+ * Each other failure is a finding, unless a control run shows that a correct application causes it too:
+ *
+ * - The test passes if the suite stands still until the services have caught up. So work was late, and not lost.
+ * - The test also fails if the suite is only delayed, without any fault. So its data expires.
+ * - After the recovery, the test also fails if the suite was only ended at the same request. So it meets its leftovers.
+ */
+
+import type { Violation } from "../../check/verdict.ts";
+import { doubtOf, type Untested } from "../../findings/untested.ts";
+import type { PlannedCommands } from "../../plan/folder-plan.ts";
+import type { Plan } from "../../plan/plan.ts";
+import type { LoggedRequest } from "../requests/requests.ts";
+import type { Course } from "../run/long-outages.ts";
+import { repetitionDelayMs, type SuitePass } from "../run/suite-pass.ts";
+import { withoutFaults } from "../search/controls.ts";
+import { withCommands } from "../search/plans.ts";
+import { brokenAmong, counterpartsOf, deviationIn, outcomeText, slowAmong, waitsOf } from "./evidence.ts";
+import { interruptions, lateExcuses } from "./excuses.ts";
+
+/** Yields the plans of control runs, and takes their passes. */
+type Controlled<Result> = Generator<Plan, Result, readonly SuitePass[]>;
+
+/** What the failed passes of one run mean. */
+export interface SuiteRuling {
+  readonly violation?: Violation;
+  /** The one with that violation. */
+  readonly pass?: SuitePass;
+  readonly excuses: readonly string[];
+  readonly doubts: readonly Untested[];
+}
+
+/** A queue may take minutes to deliver a job again. The short wait comes first, because it is cheap. */
+const patiencesMs = [15_000, 330_000];
+/** The most interrupted requests of one run at which controls end the suite. */
+const cutsMax = 8;
+const shownRequestsMax = 4;
+
+/** @param passes those of a complete run with faults */
+export function* judgeSuite(plan: Plan, course: Course, passes: readonly SuitePass[]): Controlled<SuiteRuling> {
+  const failed = passes.filter((it) => it.phase !== "repetition" && (it.failure || it.isKilled));
+  const [excuses, doubts] = [new Map<string, string>(), [] as Untested[]];
+  if (failed.length === 0) return { excuses: [], doubts };
+  const trial = new Trial(plan, course, passes, yield withoutFaults(plan));
+  for (const pass of failed) {
+    const { failure, phase } = pass;
+    const excuse = yield* phase === "drivers" ? trial.interruptionOf(pass) : trial.lateExcuseOf(pass);
+    if (excuse !== undefined) excuses.set(phase, excuse);
+    if (excuse !== undefined || failure === undefined) continue;
+    if (phase !== "drivers" || pass.requests.every((it) => it.outcome !== "hidden" || it.toMs < course.faultMs))
+      return { violation: trial.described(pass, failure), pass, excuses: [...excuses.values()], doubts };
+    const reason = "TLS or HTTP/2 hides whether a service has answered with an error; let the tests use plain HTTP/1";
+    doubts.push(doubtOf(course, failure.complaint ?? pass.name, reason));
+  }
+  return { excuses: [...excuses.values()], doubts };
+}
+
+const twinOf = (pass: SuitePass, others: readonly SuitePass[], phase = pass.phase): SuitePass | undefined =>
+  others.find((it) => it.phase === phase && it.name === pass.name);
+
+/** Later tests can fail as a result of the first one, so only that counts. */
+const failsAlike = ({ failedTests: [first = ""] }: SuitePass, other: SuitePass | undefined): boolean =>
+  other?.failedTests.includes(first) === true;
+
+class Trial {
+  readonly #plan: Plan;
+  readonly #course: Course;
+  readonly #passes: readonly SuitePass[];
+  readonly #usual: readonly SuitePass[];
+
+  /** @param usual the passes of the run without faults */
+  constructor(plan: Plan, course: Course, passes: readonly SuitePass[], usual: readonly SuitePass[]) {
+    this.#plan = plan;
+    this.#course = course;
+    this.#passes = passes;
+    this.#usual = usual;
+  }
+
+  /** For a pass beside the faults. */
+  *interruptionOf(pass: SuitePass): Controlled<string | undefined> {
+    if (pass.isKilled) return interruptions.killed;
+    const [broken] = this.#brokenIn(pass);
+    if (broken !== undefined) return broken.outcome === "refused" ? interruptions.refused : interruptions.broken;
+    return (yield* this.#isImpatient(pass)) || (yield* this.#expiresIn(pass)) ? interruptions.late : undefined;
+  }
+
+  /** For a pass after the recovery. */
+  *lateExcuseOf(pass: SuitePass): Controlled<string | undefined> {
+    const { fromMs, toMs } = this.#course;
+    if (yield* this.#meetsLeftovers(pass)) return lateExcuses.leftovers;
+    if (twinOf(pass, this.#passes, "repetition")?.failedTests.length === 0) {
+      const later = yield withCommands(this.#plan, { furtherRecoveryMs: repetitionDelayMs });
+      if (twinOf(pass, later)?.failedTests.length === 0) return lateExcuses.slow;
+    }
+    if (this.#brokenIn(pass).length > 0) return undefined;
+    if (yield* this.#isImpatient(pass)) return lateExcuses.slow;
+    const isLong = toMs - fromMs > repetitionDelayMs;
+    return isLong && (yield* this.#failsWithout(pass, { pointsUntilMs: Math.ceil(toMs) }))
+      ? lateExcuses.expired
+      : undefined;
+  }
+
+  /** Adds the requests that lead to the first unusual answer. */
+  described(pass: SuitePass, failure: Violation): Violation {
+    const { requests, failedTests, phase } = pass;
+    const { request = requests.at(-1), usual } = deviationIn(requests, this.#usualOf(pass), this.#course.faultMs) ?? {};
+    const [got, expected] = [request, usual].map((it) => it && outcomeText(it));
+    const hasOtherOutcome = expected !== undefined && got !== expected;
+    const heals = phase === "recovery" && twinOf(pass, this.#passes, "repetition")?.failedTests.length === 0;
+    const when =
+      phase === "drivers" ? "" : heals ? "once after the recovery" : "after the recovery, and again a minute later";
+    const more = new Set(failedTests).size - 1;
+    const parts = [
+      failure.text + (more > 0 ? ` (and ${more} more)` : ""),
+      hasOtherOutcome && `${request?.label || "a request"} got ${got}, and ${expected} without faults`,
+      when && `this happens ${when}`,
+    ];
+    const complaint = [failure.complaint, when].filter(Boolean).join(", ");
+    const leading = requests.slice(0, request ? requests.indexOf(request) + 1 : 0);
+    // One bug fails whichever test meets the fault.
+    const place = when || (hasOtherOutcome && got);
+    return {
+      ...failure,
+      text: parts.filter(Boolean).join("; "),
+      complaint,
+      identity: `${complaint}, ${failure.trigger}`,
+      ...(place && { place }),
+      remedy: failsAlike(pass, twinOf(pass, this.#usual))
+        ? remedies.flaky
+        : remedies[heals ? "heals" : when ? "lasts" : "wrong"],
+      requests: leading
+        .filter(({ label }, position) => label !== leading[position + 1]?.label)
+        .slice(-shownRequestsMax)
+        .map((it) => ({ atMs: it.fromMs, text: `${it.label || it.peer}: ${outcomeText(it)}` })),
+    };
+  }
+
+  #usualOf(pass: SuitePass): readonly LoggedRequest[] {
+    return twinOf(pass, this.#usual)?.requests ?? [];
+  }
+
+  #brokenIn(pass: SuitePass): LoggedRequest[] {
+    return brokenAmong(pass.requests, this.#usualOf(pass)).filter(({ toMs }) => toMs >= this.#course.faultMs);
+  }
+
+  /** The suite and its clock stand still in one of its waits, so that none of its time limits ends. */
+  *#isImpatient(pass: SuitePass): Controlled<boolean> {
+    const waits = waitsOf(pass, this.#course.faultMs);
+    const longest = waits.toSorted((a, b) => a.toMs - a.fromMs - (b.toMs - b.fromMs)).slice(-1);
+    for (const patienceMs of patiencesMs) {
+      for (const { fromMs: atMs } of new Set([...longest, ...waits.slice(0, 1)])) {
+        const forMs = Math.max(0, Math.ceil(this.#course.toMs - atMs)) + patienceMs;
+        const patient = twinOf(pass, yield withCommands(this.#plan, { hold: { atMs, forMs } }));
+        if (patient === undefined) continue;
+        const isRefused = pass.phase === "drivers" && this.#brokenIn(patient).some(({ fromMs }) => fromMs <= atMs);
+        if (isRefused || !failsAlike(pass, patient)) return true;
+      }
+    }
+    return false;
+  }
+
+  /** The delay of its slowest request comes before or after that request. */
+  *#expiresIn(pass: SuitePass): Controlled<boolean> {
+    const [slowest] = slowAmong(pass.requests, this.#course.faultMs).sort(
+      (a, b) => b.toMs - b.fromMs - (a.toMs - a.fromMs),
+    );
+    if (slowest === undefined) return false;
+    const forMs = 1_000 * Math.ceil((slowest.toMs - slowest.fromMs) / 1_000);
+    for (const afterRequests of this.#placesAround(pass, [slowest]))
+      if (yield* this.#failsWithout(pass, { hold: { afterRequests, forMs } })) return true;
+    return false;
+  }
+
+  /** A broken request may or may not have had its effect, so the suite ends before it and after it. */
+  *#meetsLeftovers(pass: SuitePass): Controlled<boolean> {
+    const { faultMs } = this.#course;
+    for (const first of this.#passes.filter(({ phase }) => phase === "drivers")) {
+      const { requests, failure, isKilled } = first;
+      const waiting = waitsOf(first, faultMs).flatMap(({ toMs }) => requests.findLast((it) => it.fromMs < toMs) ?? []);
+      const cut = [...this.#brokenIn(first), ...(isKilled ? requests.slice(-1) : []), ...(failure ? waiting : [])];
+      for (const afterRequests of this.#placesAround(first, cut).slice(0, 2 * cutsMax))
+        if (yield* this.#failsWithout(pass, { hold: { afterRequests } })) return true;
+    }
+    return false;
+  }
+
+  /** As numbers of requests in the run without faults. */
+  #placesAround(pass: SuitePass, requests: readonly LoggedRequest[]): number[] {
+    const usual = this.#usualOf(pass);
+    const positions = counterpartsOf(pass.requests, usual);
+    const places = requests.flatMap((it) => positions.get(it) ?? []).flatMap((position) => [position + 1, position]);
+    return [...new Set(places)].filter((count) => count > 0 && count <= usual.length);
+  }
+
+  /** Whether the test also fails without the faults. A wrong answer does not explain a service that cannot answer. */
+  *#failsWithout(pass: SuitePass, changes: Partial<PlannedCommands>): Controlled<boolean> {
+    const control = twinOf(pass, yield withCommands(withoutFaults(this.#plan), changes));
+    if (control === undefined || !failsAlike(pass, control)) return false;
+    const errorsOf = (it: SuitePass) => brokenAmong(it.requests, this.#usualOf(pass)).map(outcomeText);
+    return errorsOf(pass).every((error) => errorsOf(control).includes(error));
+  }
+}
+
+const remedies = {
+  wrong:
+    "no request had failed, so a service gave a wrong answer or lost work; if it cannot do its work, it must answer with a status of 500 or more",
+  heals: "a service may have used a connection from before the fault; let it check such a connection, or try again",
+  lasts: "a service does not connect again, or the fault has left wrong data",
+  flaky: "with this seed, the test also fails without faults; look for a random value or a race in it",
+};

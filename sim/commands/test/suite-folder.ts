@@ -1,0 +1,111 @@
+/*
+ * Generates the folder of commands that `faultline test` searches.
+ */
+
+import { existsSync, readdirSync } from "node:fs";
+import { basename, relative } from "node:path";
+import { UsageError } from "../../../reports/exit-code.ts";
+import {
+  composeFileName,
+  composeNameIn,
+  isProcfileName,
+  noteOnManifests,
+} from "../../../reports/files/folder-target.ts";
+import { isReadable } from "../../../reports/paths.ts";
+import { type ProjectSettings, projectFileName } from "../../../scenarios/folder/project.ts";
+import { checkCommand, commandOfWords, filesOfCheck, pathOfProgram } from "../generated/command-words.ts";
+import type { GeneratedFolder } from "../generated/folder-search.ts";
+
+/** The flags that enter the folder. */
+export interface SuiteFlags {
+  readonly in?: string;
+  readonly as?: string;
+  readonly file?: readonly string[];
+  readonly disks?: readonly string[];
+  readonly except?: readonly string[];
+  readonly set?: readonly string[];
+  readonly check?: string;
+  readonly commandS: number;
+}
+
+const driverName = "singleton_driver_tests";
+
+const joined = (lists: readonly string[]): string => lists.flatMap((list) => list.split(/[+,]/)).join("+");
+
+/** @param words the command @throws UsageError */
+export function generateSuiteFolder(words: readonly string[], flags: SuiteFlags): GeneratedFolder {
+  const { file = [], disks = ["none"], except = [], set = [], commandS } = flags;
+  const { program, title, script } = commandOfWords(words, "faultline test -- pytest tests/e2e");
+  const container = flags.in ?? flags.as;
+  if (/^(?:docker|podman)(?:-compose)?$/.test(basename(program)))
+    throw new UsageError(
+      `Faultline starts the services itself, and has no ${basename(program)}: give only the command of your tests, after --in SERVICE for "exec", or after --as SERVICE for "run"`,
+    );
+  const files = filesOfServices(file, container !== undefined);
+  if (container === undefined) pathOfProgram(program);
+  const settings = {
+    strict: "true",
+    driver: "suite",
+    disks: joined(disks),
+    // Ordinary tests compare the times of a service with their own clock.
+    except: joined(["clockJump", ...except]),
+    commandMs: String(commandS * 1_000),
+    ...(files.some(isProcfileName) && { localhost: "shared" }),
+    ...Object.fromEntries(set.map(pairOf)),
+  };
+  const value: Omit<ProjectSettings, "from"> = {
+    format: 1,
+    files,
+    titles: [{ file: driverName, title }, checkCommand],
+    ...(container !== undefined && { container, replacesCommand: flags.as !== undefined }),
+  };
+  return {
+    files: {
+      [driverName]: script,
+      ...filesOfCheck(flags.check),
+      ".env": Object.entries(settings).map(lineOf).join(""),
+    },
+    settings: { name: projectFileName, value },
+  };
+}
+
+/** An empty list lets Compose find its files, including an override. */
+function filesOfServices(given: readonly string[], needsContainers: boolean): readonly string[] {
+  const missing = given.find((file) => !isReadable(file));
+  if (missing !== undefined)
+    throw new UsageError(`--file ${missing} is no readable file: give a compose file or a Procfile`);
+  const [compose, hasProcfile] = [composeNameIn("."), existsSync("Procfile")];
+  if (given.length === 0 && compose === undefined && !hasProcfile) throw new UsageError(noServices());
+  if (given.length === 0 && compose !== undefined && hasProcfile && !needsContainers)
+    throw new UsageError(`both ${compose} and Procfile describe services: choose one, as in --file ${compose}`);
+  const files = given.length === 0 && compose === undefined ? ["Procfile"] : given.map((file) => relative(".", file));
+  const procfile = files.find(isProcfileName);
+  if (procfile !== undefined && files.length > 1)
+    throw new UsageError(`${procfile} is a Procfile, which no other file extends: give --file once`);
+  if (procfile !== undefined && needsContainers)
+    throw new UsageError(`the services of ${procfile} have no containers: leave --in and --as out`);
+  return files;
+}
+
+function noServices(): string {
+  const [other] = readdirSync(".")
+    .filter((name) => composeFileName.test(name) || /^procfile/i.test(name))
+    .sort();
+  const remedy = other
+    ? `name the file of your services, as in --file ${other}`
+    : 'change to the folder that has one, name one with --file, or write a Procfile with a line "NAME: COMMAND" for each service';
+  return (!other && noteOnManifests(".")) || `${process.cwd()} has no compose.yaml and no Procfile: ${remedy}`;
+}
+
+function pairOf(text: string): [string, string] {
+  const [, name, value] = /^(\w+)=(.*)$/s.exec(text) ?? [];
+  if (name === undefined || value === undefined)
+    throw new UsageError(`--set ${text} has no value: write --set NAME=value`);
+  return [name, value];
+}
+
+function lineOf([name, value]: readonly [string, string]): string {
+  const quote = /[\s#"'`]/.test(value) ? ["'", "`"].find((it) => !value.includes(it)) : "";
+  if (quote === undefined) throw new UsageError(`--set ${name} has both ' and \`: put it into your file .env instead`);
+  return `${name}=${quote}${value}${quote}\n`;
+}

@@ -1,0 +1,104 @@
+/*
+ * Makes the control runs of a folder's run, and revises its result. A search, a replay and the shrinker all get that result.
+ */
+
+import { resultOf } from "../../../../scenarios/check/verdict.ts";
+import { sumExcused } from "../../../../scenarios/drive/excuses/ledger.ts";
+import { verdictOfRun } from "../../../../scenarios/findings/run-verdict.ts";
+import { commandsCheck } from "../../../../scenarios/folder/run/command-check.ts";
+import { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
+import type { Course } from "../../../../scenarios/folder/run/long-outages.ts";
+import type { SuitePass } from "../../../../scenarios/folder/run/suite-pass.ts";
+import { compareWithControls, doubtCopies, type Revised } from "../../../../scenarios/folder/search/controls.ts";
+import { judgeSuite, type SuiteRuling } from "../../../../scenarios/folder/suite/judgement.ts";
+import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import type { RunResult, StoryStep } from "../../../../scenarios/run.ts";
+import { isFaultless } from "../../world/limits.ts";
+import { resultOfWorld } from "../../world/result.ts";
+import type { GuestWorld } from "../../world/world.ts";
+import { keptFolder } from "./subject.ts";
+
+type Result = Omit<RunResult, "wallMs">;
+type RunPlan = <Seen>(plan: Plan, look: (world: GuestWorld) => Seen) => Seen | Promise<Seen>;
+
+/** What the controls need of a run. */
+export interface FolderRecord {
+  /** Undefined if the run has ended early, or has no services. */
+  readonly course?: Course | undefined;
+  readonly passes: readonly SuitePass[];
+  /** Its result has none, because it is not violated yet. */
+  readonly story?: RunResult["story"] | undefined;
+}
+
+/** Most failed runs of a suite need the same controls without faults. Their plans are the keys. */
+const knownPasses = new Map<string, readonly SuitePass[]>();
+const knownPassesMax = 500;
+
+/** Call it at the end of a run. */
+export function recordOf({ server, run }: GuestWorld): FolderRecord {
+  if (!run.isComplete || !(server.ownLoad instanceof FolderRun)) return { passes: [] };
+  const { course, passes } = server.ownLoad;
+  return {
+    course,
+    passes,
+    story: passes.some((it) => it.failure) ? server.storyOf?.(run.recorder.history) : undefined,
+  };
+}
+
+/** @returns also the number of controls that no other run shares, which a search must count */
+export async function withControls(
+  result: Result,
+  { course, passes, story = [] }: FolderRecord,
+  run: RunPlan,
+): Promise<{ readonly result: Result; readonly ownControls?: number }> {
+  const { plan, checks } = result;
+  if (plan.commands?.passesShared && plan.folder)
+    return { result: revised(result, doubtCopies(checks, keptFolder(plan.folder))) };
+  if (course === undefined || isFaultless(plan)) return { result };
+  if (passes.length === 0) {
+    const checksOf = (control: Plan) => run(control, (world) => resultOfWorld(world).checks);
+    return { result: revised(result, await drive(compareWithControls(plan, course, checks), checksOf)) };
+  }
+  let ownControls = 0;
+  const ruling = await drive(judgeSuite(plan, course, passes), async (control) => {
+    const key = JSON.stringify(control);
+    const found = knownPasses.get(key) ?? (await run(control, recordOf)).passes;
+    if (!isFaultless(control)) ownControls += 1;
+    if (knownPasses.size === knownPassesMax) knownPasses.clear();
+    knownPasses.set(key, found);
+    return found;
+  });
+  return {
+    result: { ...(ruling.pass && { story: storyUpTo(ruling.pass, story) }), ...withRuling(result, ruling) },
+    ownControls,
+  };
+}
+
+async function drive<Seen, Value>(
+  steps: Generator<Plan, Value, Seen>,
+  run: (plan: Plan) => Seen | Promise<Seen>,
+): Promise<Value> {
+  let step = steps.next();
+  while (!step.done) step = steps.next(await run(step.value));
+  return step.value;
+}
+
+/** The output of an interrupted suite is no evidence. */
+const storyUpTo = ({ name, toMs }: SuitePass, story: readonly StoryStep[]): StoryStep[] =>
+  story.filter(({ atMs = 0, actor, isEvidence }) => (isEvidence && actor === name ? atMs === toMs : atMs <= toMs));
+
+function withRuling(result: Result, { violation, excuses, doubts }: SuiteRuling): Result {
+  const checks = result.checks.map((check) =>
+    violation && check.name === commandsCheck
+      ? resultOf(commandsCheck, [violation, ...check.violations], check.judged, "")
+      : check,
+  );
+  const excused = sumExcused([result.excused, ...excuses.map((name) => ({ [name]: 1 }))]);
+  const untested = [...(result.untested ?? []), ...doubts];
+  return { ...result, ...verdictOfRun({ ...result, checks, untested }), ...(excused && { excused }) };
+}
+
+function revised(result: Result, { checks, untested }: Revised): Result {
+  if (untested.length === 0) return result;
+  return { ...result, ...verdictOfRun({ ...result, checks, untested: [...(result.untested ?? []), ...untested] }) };
+}
