@@ -9,24 +9,16 @@ export interface ContainerUser {
   readonly groups: readonly number[];
 }
 
-/** A service that would have to see the writes to a mount. */
-export interface Share {
-  readonly service: string;
-  /** A path within the mount, or empty for all of it. */
-  readonly part: string;
-  /** The service has these files only as that part of its mount of a whole project, so it may never use them. */
-  readonly inProject?: { readonly path: string; readonly part: string };
-}
-
 /** What covers a path of the image. `realPath` is absolute. */
 export type Mount = {
   readonly path: string;
   readonly isReadOnly: boolean;
   /** A volume that begins with a directory of another container's image. */
   readonly filledFrom?: { readonly digest: string; readonly path: string };
-  /** It begins with the files that this task has left in its own mount. */
+  /** As a copy, it begins with the files that this task has left in its own mount. */
   readonly preparedBy?: { readonly service: string; readonly path: string };
-  readonly shares?: readonly Share[];
+  /** An absolute real path, or a text that describes a volume. Absent: no other mount shows its changes. */
+  readonly source?: string;
 } & (
   | { readonly type: "bind"; readonly realPath: string }
   | { readonly type: "volume"; readonly copiesImage: boolean }

@@ -23,9 +23,10 @@
  * 5. Native members of etcd get stalls and the check `leaks`, and Faultline's also lost disks and the procedure `restore`.
  *    The reads of a running script have no points. Clients go on until a write follows the last repair.
  *    A failed lookup of a path counts as little towards polling as a reading of a clock.
- *    Containers publish their ports on the machine of the commands.
  *    Native programs have pseudo-terminals, process titles, names for ::1, and files for routes, links and CPU features.
  *    Their devices have numbers, and /proc/net lists their sockets outside containers too.
+ *    Containers publish their ports on the machine of the commands. All machines share the files of common mounts, and a
+ *    volume inside another mount has the files of the image.
  */
 export type MachineVersion = 1 | 2 | 3 | 4 | 5;
 

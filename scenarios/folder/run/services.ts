@@ -9,6 +9,7 @@ import type { Untested } from "../../findings/untested.ts";
 import { machineVersionOf } from "../../plan/machine-version.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { type TestFolder, victimsOf } from "../folder.ts";
+import { untestedOfSharing } from "../shared-trees.ts";
 import { FirstStart } from "./first-start.ts";
 import { HealthWatch } from "./health.ts";
 import { restartMs } from "./outages.ts";
@@ -31,6 +32,8 @@ export class Services {
   readonly #folder: TestFolder;
   readonly #world: FolderWorld;
   readonly #makeFault: MakeFault;
+  /** The plan has at least version 5 of the machine. */
+  readonly #followsDocker: boolean;
   #ends: ServiceEnd[] = [];
   /** The first line `antithesis_setup`. */
   #report: { readonly name: string; readonly atMs: number; readonly isLate: boolean } | undefined;
@@ -52,6 +55,7 @@ export class Services {
     this.#folder = folder;
     this.#world = world;
     this.#makeFault = makeFault;
+    this.#followsDocker = machineVersionOf(plan) >= 5;
     const isOld = plan.folder?.native !== undefined && machineVersionOf(plan) < 4;
     const isNeeded = folder.services.some(({ isTask, after }) => !isOld || isTask || after);
     this.#firstStart = isNeeded ? new FirstStart(folder, world, (name) => this.#restart(name)) : undefined;
@@ -70,7 +74,11 @@ export class Services {
   /** What its containers leave out. */
   get untested(): Untested[] {
     const ended = victimsOf(this.#folder).filter((name) => this.#final.has(name) && name !== this.#finished);
-    return [...ended.map(untestedOfFinal), ...Array.from(this.#firstStart?.unchecked ?? [], untestedOfHealth)];
+    return [
+      ...ended.map(untestedOfFinal),
+      ...Array.from(this.#firstStart?.unchecked ?? [], untestedOfHealth),
+      ...untestedOfSharing(this.#folder, !this.#followsDocker),
+    ];
   }
 
   /** Whether a health check runs after the faults. */

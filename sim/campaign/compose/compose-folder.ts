@@ -11,6 +11,7 @@ import { type FindCertificates, type NamedServices, readFolderWith } from "../..
 import { isReadable } from "../../../reports/paths.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { kindOf, type TestFolder } from "../../../scenarios/folder/folder.ts";
+import { sharedPlacesOf, sharedTreesOf } from "../../../scenarios/folder/shared-trees.ts";
 import type { Variables } from "../../../scenarios/history/tested.ts";
 import { openImage } from "../../guest/images/image.ts";
 import { prepareImages } from "../../guest/images/prepare.ts";
@@ -122,27 +123,25 @@ async function servicesOf(
     ownCommands,
     ...[...mounted.values()].flatMap((it) => it.contents),
   ];
-  const services = opened.map(({ machine, name, container }) => {
+  const sharing = opened.map(({ machine, name, container }) => {
     const names = hostNamesOf(machine, machines, context.project, (word) => searched.some((it) => it.includes(word)));
-    const mounts =
-      sharedVolumes === undefined
-        ? container.mounts
-        : container.mounts.map(({ shares, ...mount }) => {
-            if (shares)
-              context.onIgnored(
-                `volumes (${mount.path})`,
-                "with sharedVolumes=copies, each service sees only its own writes",
-              );
-            return mount;
-          });
     const published = ports.get(name);
     return {
       name,
       line: "",
       ...orderOf(machine, machines),
-      container: { ...container, ...names, mounts, ...(published && { published }) },
+      container: { ...container, ...names, ...(published && { published }) },
     };
   });
+  const services: typeof sharing = sharing.map(({ container, ...service }) => ({
+    ...service,
+    container: sharedVolumes ? { ...container, mounts: container.mounts.map(({ source, ...it }) => it) } : container,
+  }));
+  for (const place of sharedVolumes ? sharedPlacesOf({ services: sharing }) : [])
+    context.onIgnored(
+      `volumes (${place.slice(place.indexOf(":") + 1)})`,
+      "with sharedVolumes=copies, each service sees only its own writes",
+    );
   for (const { name, after = [] } of services) {
     const unchecked = services.find(
       (it) => !it.container.healthCheck && after.some((wait) => wait.name === it.name && wait.until === "healthy"),
@@ -157,9 +156,10 @@ async function servicesOf(
     service,
     container,
     image.digest,
-    mounts.map((it) => (it.type === "bind" ? { ...it, realPath: mounted.get(it.realPath)?.hash } : it)),
+    mounts.map(({ source, ...it }) => (it.type === "bind" ? { ...it, realPath: mounted.get(it.realPath)?.hash } : it)),
   ]);
-  return { ...commands, services, identity: [identity, commands.places], contents, sources };
+  const trees = sharedTreesOf({ services }).map(({ uses }) => uses.map((it) => [it.service, it.mount.path, it.part]));
+  return { ...commands, services, identity: [identity, commands.places, ...trees], contents, sources };
 }
 
 async function openContainers(machines: readonly ComposeMachine[], context: ComposeContext, folder: string) {

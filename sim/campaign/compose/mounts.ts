@@ -86,8 +86,11 @@ function volumeOf(volume: Volume, owner: string, { project, pathOf, onIgnored, o
   }
   onNote(`${source} does not exist, so its mount is an empty folder`);
   onIgnored(`volumes (${place.path})`, "the source of the bind mount does not exist, so it is an empty folder");
-  return { mount: { ...place, type: "volume", copiesImage: false }, source };
+  return { mount: { ...place, type: "volume", copiesImage: false }, source: withoutLinks(source) };
 }
+
+const withoutLinks = (path: string): string =>
+  existsSync(path) ? realpathSync(path) : posix.join(withoutLinks(posix.dirname(path)), posix.basename(path));
 
 function realPathOf(source: string, subject: string): string {
   if (!existsSync(source))

@@ -1,13 +1,8 @@
 /*
- * Decides what happens to mounts with a common source. A task can hand its files to the services that wait for its end.
- * Containers that run at the same time can only read common files.
+ * Decides with which files the mounts with a common source begin: those of an image, or as copies those of a task.
  */
 
-import { existsSync } from "node:fs";
-import { join } from "node:path";
-import { composeNameIn } from "../../../reports/files/folder-target.ts";
-import { isBelow } from "../../../reports/paths.ts";
-import type { Mount, Share } from "../../../scenarios/folder/container.ts";
+import type { Mount } from "../../../scenarios/folder/container.ts";
 import { type ComposeMachine, orderOf } from "./machines.ts";
 import type { SourcedMount } from "./mounts.ts";
 
@@ -28,7 +23,7 @@ export interface Sharing {
   imageWithFiles(machine: ComposeMachine, path: string): string | undefined;
 }
 
-/** Returns the mounts of each machine. Many tests never write to a shared mount, so only a run can refuse one. */
+/** Returns the mounts of each machine. */
 export function sharedMountsOf(
   machines: readonly ComposeMachine[],
   sharing: Sharing,
@@ -59,30 +54,19 @@ function awaitedBy(machine: ComposeMachine, all: readonly ComposeMachine[]): Pic
 }
 
 function withSharing(use: Use, all: readonly Use[]): Mount {
-  const { name, mount, source, earlier } = use;
+  const { mount, source, earlier } = use;
   if (source === undefined) return mount;
   const twins = all.filter((it) => it !== use && it.source === source);
   const [task] = twins
     .filter((it) => earlier.has(it.name) && !it.mount.isReadOnly)
     .sort((a, b) => b.earlier.size - a.earlier.size);
-  const others = mount.isReadOnly
-    ? []
-    : all.filter((it) => it !== use && !earlier.has(it.name) && !(twins.includes(it) && it.earlier.has(name)));
   // Docker fills a volume once, from the first container whose image has files there.
   const first = all.find((it) => it.source === source && it.filling !== undefined);
   const filledFrom = first?.filling !== undefined && first !== use && { digest: first.filling, path: first.mount.path };
-  // `./data:/data` beside `.:/app` is common, and the mount of a whole project is meant for its code.
-  const shares = others.flatMap(({ name: service, source: other, mount: { path } }): Share | [] => {
-    if (other === undefined || !(isBelow(other, source) || isBelow(source, other))) return [];
-    if (isBelow(other, source) || !isProject(other)) return { service, part: other.slice(source.length) };
-    return { service, part: "", inProject: { path, part: source.slice(other.length) } };
-  });
   return {
     ...mount,
     ...(filledFrom && { filledFrom }),
     ...(task && { preparedBy: { service: task.name, path: task.mount.path } }),
-    ...(shares.length > 0 && { shares }),
+    source,
   };
 }
-
-const isProject = (path: string): boolean => composeNameIn(path) !== undefined || existsSync(join(path, ".git"));

@@ -48,6 +48,8 @@ export interface DiskOptions {
   /** Absent: ext4. */
   readonly fileSystem?: FileSystemKind | undefined;
   readonly hazards?: readonly Hazard[] | undefined;
+  /** It has the files, locks and mappings of that disk, but its own faults and observers. */
+  readonly base?: Disk | undefined;
 }
 
 /** A write into the cache that has not begun. */
@@ -127,15 +129,13 @@ export class Disk {
   readonly isSimplified: boolean;
   /** The number of syncs of files that a fault has made fail. */
   failedSyncs = 0;
-  readonly locks = new Locks();
+  readonly locks: Locks;
   readonly looks = new Looks();
   /** The kind of guest that runs on the machine sets this. */
   mappings: MappedFiles | undefined;
   underlay: Underlay | undefined;
   /** Runs before each change, and before each further part of a call. It may end the process. */
   onChange: ((change: ComingChange) => AfterChange) | undefined;
-  /** Gets each path whose name or bytes a call has changed. */
-  onWritten: ((path: string) => void) | undefined;
   /** Runs before each read that needs stored bytes. Without it, no read fails. */
   onRead: ((read: ComingChange, handle: FileHandle) => AfterChange | undefined) | undefined;
   /** Gets each file that a native guest opens. */
@@ -155,6 +155,12 @@ export class Disk {
     const nowMs = (): number => Math.floor(options.clock.wallUs / 1_000);
     const blockBytes = options.hazards?.includes("tornAppends") ? pageBytes : undefined;
     this.isSimplified = (options.version ?? newestMachine) < 3;
+    this.locks = options.base?.locks ?? new Locks();
+    if (options.base !== undefined) {
+      this.tree = options.base.tree;
+      this.mappings = options.base.mappings;
+      return;
+    }
     const hooks = {
       beforeWriteBack: (file: FileNode) => this.mappings?.beforeSync(file),
       onUnused: (file: FileNode) => this.mappings?.afterLastUse?.(file),
@@ -345,7 +351,7 @@ export class Disk {
       faults.pass(made, {
         change: () => {
           timeline.note(`${call} ${name} ${path}`);
-          return this.#apply(change);
+          return change.apply();
         },
         fail: () => fail?.(),
         end: (error) => {
@@ -368,10 +374,7 @@ export class Disk {
     const { timeline, faults, name } = this.#options;
     timeline.note(`${call} ${name} ${path}`);
     if (call === "write" || call === "create") this.#meter?.noteFile(path);
-    const error = faults.passAtOnce(
-      { member: name, call, file: fileKindOf(path) },
-      { change: () => this.#apply(change) },
-    );
+    const error = faults.passAtOnce({ member: name, call, file: fileKindOf(path) }, { change: () => change.apply() });
     afterChange?.(error);
     return this.#resultOf(error);
   }
@@ -379,13 +382,6 @@ export class Disk {
   /** Call it for a write of which only a part fits, because a program may stop after that. */
   noteShortWrite(): void {
     this.#options.faults.noteShortWrite(this.#options.name);
-  }
-
-  #apply({ call, path, from = path, apply }: Change): TreeError | undefined {
-    const error = apply();
-    if (this.onWritten && error === undefined && call !== "sync" && call !== "directorySync")
-      for (const each of [path, from]) this.onWritten(each);
-    return error;
   }
 
   #resultOf(error: DiskError | TreeError | undefined): number {

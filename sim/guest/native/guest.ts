@@ -66,6 +66,8 @@ interface SpawnObserver extends Partial<Pick<Launch, "onLine" | "onProcessExit">
   readonly conduct?: Conduct;
   /** Its processes read this one instead of the machine's. */
   readonly clock?: Clock | undefined;
+  /** False for a health check. */
+  readonly isTest?: boolean;
   onOutput(bytes: Uint8Array): void;
   /** A kill of the whole guest does not call it. */
   onExit(exit: GuestExit): void;

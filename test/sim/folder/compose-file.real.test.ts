@@ -167,9 +167,9 @@ describe.skipIf(whyNoImages() ?? whyNotNative())("a compose file", () => {
 
   test("marks shared volumes, unless the user accepts copies", async () => {
     const folder = folderOf({ a: {}, b: { volumes_from: ["a"] } });
-    expect((await containerIn(folder))?.mounts[0]?.shares).toEqual([{ service: "b", part: "" }]);
+    expect((await containerIn(folder))?.mounts[0]?.source).toBe("the volume /var/db of a");
     const { services, untested = [] } = await read(`${folder}:sharedVolumes=copies`);
-    expect(services[0]?.container?.mounts[0]).not.toHaveProperty("shares");
+    expect(services[0]?.container?.mounts[0]).not.toHaveProperty("source");
     expect(untested.map(untestedText).join()).toMatch(/^key volumes \(\/var\/db\): with sharedVolumes/);
   });
 

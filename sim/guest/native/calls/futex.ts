@@ -2,11 +2,12 @@
  * The call on which all locks of threads rest. Source: futex(2).
  */
 
+import { DiskFile } from "../files/disk-files.ts";
 import type { Caller, Calls, Waiting } from "../kernel/caller.ts";
 import { hasWaiters, ownerDied, ownerMask, type Waiter } from "../kernel/futexes.ts";
 import { type Deadline, momentOf, never } from "../kernel/time.ts";
 import { ints, longs } from "../linux/bytes.ts";
-import { E, lack } from "../linux/errors.ts";
+import { E, lack, Obstacle } from "../linux/errors.ts";
 import { callNumber } from "../linux/x86-64.ts";
 
 const operations = {
@@ -31,6 +32,15 @@ export const isFutexWait = (operation: number): boolean =>
   (operation & operationMask) === operations.wait || (operation & operationMask) === operations.waitBits;
 
 const wordAt = (caller: Caller, at: number): number => caller.read(at, 4).readInt32LE();
+
+/** Each machine has its own queues, so a wake-up would be lost. @throws Obstacle */
+function refuseAcrossMachines({ process, machine }: Caller, at: number): void {
+  const file = machine.version >= 5 ? process.space.sharedAt(at)?.file : undefined;
+  if (file instanceof DiskFile && (file.volume.mappers.get(file.node)?.size ?? 0) > 1)
+    throw new Obstacle(
+      `uses a mutex or a semaphore in ${file.entry.path}, which another machine has mapped too; the simulator has no futexes between machines, so run these programs in one service`,
+    );
+}
 
 function* wait(caller: Caller, at: number, expected: number, deadline: Deadline, bits: number): Waiting {
   const { thread, process, kernel } = caller;
@@ -114,6 +124,7 @@ export const futexCalls: Calls = {
     const { space } = caller.process;
     const [operation, count] = [flags & operationMask, value >>> 0];
     if (at % 4 !== 0) return E.INVAL;
+    refuseAcrossMachines(caller, at);
     switch (operation) {
       case operations.wait:
         return wait(caller, at, value, caller.deadlineIn(fourth), allBits);

@@ -40,12 +40,14 @@ function announceStores(call: "mmap" | "msync", file: NamedFile | undefined): vo
 }
 
 /** Returns the address of the mapping, or an error. */
-export function mapFile({ process, thread }: Caller, request: MapRequest, file: NamedFile): number {
+export function mapFile({ process, thread, machine }: Caller, request: MapRequest, file: NamedFile): number {
   const isShared = (request.flags & mapFlags.shared) !== 0;
   if (!file.isReadable || (isShared && request.protection & protection.write && !file.isWritable)) return E.ACCES;
   // A shared mapping in a volume must show later writes. One of an image's root does not, as with overlayfs.
   const entry = isShared ? diskEntryOf(file) : undefined;
   if (entry?.mountPoint?.isReadOnly === false && entry.mountPoint.path !== "/") entry.loadLowerBytes();
+  if (entry?.volume.top !== undefined) entry.loadLowerBytes();
+  entry?.volume.mappers.set(entry.node, new Set(entry.volume.mappers.get(entry.node)).add(machine.name));
   // After mprotect(2), a mapping for reading takes stores too.
   const source = file.mapped(isShared && file.isWritable);
   return source === undefined ? E.NODEV : process.space.map(thread.tracee, { ...request, source, file });

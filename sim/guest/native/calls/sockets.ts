@@ -42,6 +42,7 @@ const fastOpen = 0x2000_0000;
 function localNamesOf(kernel: Kernel, callerOf: () => Caller): LocalNames {
   return {
     bound: kernel.localSockets,
+    boundElsewhere: (file) => kernel.socketElsewhere?.(file),
     callerIds(kind) {
       const { process, credentials } = callerOf();
       return ints(process.id, credentials.user[kind], credentials.group[kind]);

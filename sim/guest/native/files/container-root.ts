@@ -4,8 +4,10 @@
 
 import { realpathSync } from "node:fs";
 import { posix } from "node:path";
+import { isBelow } from "../../../../reports/paths.ts";
 import type { LowerDirectory, LowerEntry, LowerFile, LowerNode } from "../../../../scenarios/disk/lower-node.ts";
-import type { Container, Mount } from "../../../../scenarios/folder/container.ts";
+import type { Container, ContainerUser, Mount } from "../../../../scenarios/folder/container.ts";
+import type { SharedTree } from "../../../../scenarios/folder/shared-trees.ts";
 import { stopFaultsPath } from "../../../../scenarios/folder/variables.ts";
 import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import { nodeAt, openImage } from "../../images/image.ts";
@@ -25,19 +27,7 @@ export function containerRootOf(container: Container, image: LowerDirectory, ver
   const layout = new Layout(imageEntriesOf(image, mountPoints));
   const inMemory = (path: string): Mount => ({ type: "tmpfs", path, isReadOnly: false });
   const directoryAt = (path: string): void => layout.put(path, (at, old) => old ?? emptyDirectory(at));
-  const contentOf = (mount: Mount, path: string, old: LowerEntry | undefined): LowerEntry => {
-    if (mount.type === "text") {
-      const { permissions, uid: owner, gid: group } = mount;
-      return { ...textFile(path, mount.text), permissions, owner, group };
-    }
-    const filling = mount.filledFrom && nodeAt(openImage(mount.filledFrom.digest).root, mount.filledFrom.path);
-    if (filling?.type === "directory") return imageEntriesOf(filling, mountPoints, path);
-    if (mount.type === "volume" && mount.copiesImage && old?.type === "directory") return old;
-    const realPath = mount.type === "bind" ? unlessRefused(() => realpathSync(mount.realPath)) : undefined;
-    const source = realPath === undefined ? undefined : host.entryAt(realPath);
-    if (source === undefined) return emptyDirectory(path);
-    return boundEntry(source, path, { container, parent: host.entryAt(posix.dirname(source.path)) });
-  };
+  const origin = { image, host, version, mountPoints, userAt: () => container.user };
   for (const path of ["/etc", "/dev", "/proc", "/sys", posix.dirname(stopFaultsPath)]) directoryAt(path);
   layout.put("/.dockerenv", (path) => textFile(path, ""));
   for (const mount of [inMemory("/dev"), inMemory("/dev/shm"), ...container.mounts, inMemory(sdkDirectory)])
@@ -54,10 +44,63 @@ export function containerRootOf(container: Container, image: LowerDirectory, ver
           ignoresOwners: mount.path === sdkDirectory,
         });
       }
-      return { ...contentOf(mount, path, old), isVolume: mount.type === "volume" };
+      return { ...contentOf(mount, path, origin, old), isVolume: mount.type === "volume" };
     });
   directoryAt(container.directory);
   return { lower: layout.root, host, mountPoints, container };
+}
+
+/** The first files of the trees that machines share. @param trees by their paths below the result */
+export function sharedLowerOf(
+  trees: ReadonlyMap<string, SharedTree>,
+  host: HostFiles,
+  version: MachineVersion,
+): LowerEntry {
+  const layout = new Layout(emptyDirectory(""));
+  for (const [top, { whole, uses }] of trees) {
+    // A server may demand that it owns its directory, whereas root can use any.
+    const ranked = uses.toSorted(
+      (a, b) => b.part.length - a.part.length || b.container.user.uid - a.container.user.uid,
+    );
+    const userAt = (path: string) => (ranked.find(({ part }) => isBelow(path, top + part)) ?? whole).container.user;
+    const origin = { image: openImage(whole.container.image.digest).root, host, version, mountPoints: [], userAt };
+    layout.put(top, () => ({ ...contentOf(whole.mount, top, origin), isVolume: whole.mount.type === "volume" }));
+    // The working directory of a container may be missing.
+    for (const { container, mount, part } of uses)
+      if (container.mounts.findLast(({ path }) => isBelow(container.directory, path)) === mount)
+        layout.put(top + part + container.directory.slice(mount.path.length), (at, old) => old ?? emptyDirectory(at));
+  }
+  return layout.root;
+}
+
+/** Where the files of a mount come from. */
+interface Origin {
+  readonly image: LowerDirectory;
+  readonly host: HostFiles;
+  readonly version: MachineVersion;
+  readonly mountPoints: readonly MountPoint[];
+  /** The owner of a bound file. */
+  userAt(path: string): ContainerUser;
+}
+
+/** @param covered what lies at that path without the mount. It may stem from an outer mount */
+function contentOf(mount: Mount, path: string, origin: Origin, covered?: LowerEntry): LowerEntry {
+  const { image, host, version, mountPoints } = origin;
+  if (mount.type === "text") {
+    const { permissions, uid: owner, gid: group } = mount;
+    return { ...textFile(path, mount.text), permissions, owner, group };
+  }
+  const copiesImage = mount.type === "volume" && mount.copiesImage;
+  const ofOwnImage = copiesImage && version >= 5 ? nodeAt(image, mount.path) : undefined;
+  const filling = mount.filledFrom
+    ? nodeAt(openImage(mount.filledFrom.digest).root, mount.filledFrom.path)
+    : ofOwnImage;
+  if (filling?.type === "directory") return imageEntriesOf(filling, mountPoints, path);
+  if (copiesImage && version < 5 && covered?.type === "directory") return covered;
+  const realPath = mount.type === "bind" ? unlessRefused(() => realpathSync(mount.realPath)) : undefined;
+  const source = realPath === undefined ? undefined : host.entryAt(realPath);
+  if (source === undefined) return emptyDirectory(path);
+  return boundEntry(source, path, { ...origin, parent: host.entryAt(posix.dirname(source.path)) });
 }
 
 /** Replaces single entries of a lower tree. */
@@ -159,23 +202,32 @@ function hardLinksOf(image: LowerDirectory): ReadonlyMap<LowerFile, readonly str
   return links;
 }
 
-interface Binding {
-  readonly container: Container;
+interface Binding extends Origin {
   readonly parent: HostEntry | undefined;
 }
 
 /** Shows only what all checkouts have in common. The files belong to the container's user. */
 function boundEntry(source: HostEntry, path: string, binding: Binding): LowerEntry {
+  // Without their caches, Python would compile the packages of a virtual environment at each start.
+  const keepsCaches = binding.version >= 5 && /\/lib(?:64)?\/python\d/.test(path);
   const lower = lowerOfHost(
     source,
     remembering((name) => {
-      const child = name === "__pycache__" ? undefined : source.child?.(name);
+      const child = name === "__pycache__" && !keepsCaches ? undefined : source.child?.(name);
       return child && boundEntry(child, `${path}/${name}`, { ...binding, parent: source });
     }),
   );
-  const { uid: owner, gid: group } = binding.container.user;
+  const { uid: owner, gid: group } = binding.userAt(path);
   const permissions = boundPermissionsOf(lower, binding);
-  return { ...lower, path, owner, group, permissions, inode: inodeOfPath(path), modifiedMs: checkoutSeconds * 1_000 };
+  return {
+    ...lower,
+    path,
+    owner,
+    group,
+    permissions,
+    inode: inodeOfPath(path),
+    modifiedMs: keepsCaches ? lower.modifiedMs : checkoutSeconds * 1_000,
+  };
 }
 
 function boundPermissionsOf({ type, permissions }: LowerEntry, { parent }: Binding): number {

@@ -38,22 +38,44 @@ export class Volume {
   readonly mountPoints: readonly MountPoint[];
   readonly copies: MappedCopies;
   /** Notifies when a lock may have become free. */
-  readonly unlocks = new Watched();
+  readonly unlocks: Watched;
   /** For each lock that a call waits for, a function that returns the lock in its way. */
-  readonly awaitedLocks = new Map<Lock, () => Lock | undefined>();
+  readonly awaitedLocks: Map<Lock, () => Lock | undefined>;
+  /** The names of the machines that have made a shared mapping of each file. */
+  readonly mappers: WeakMap<TreeNode, Set<string>>;
   /** The files of O_TMPFILE that may still get their first name. */
   readonly linkable = new WeakSet<TreeNode>();
-  readonly #pipes = new Map<TreeNode, Pipe>();
+  readonly #pipes: Map<TreeNode, Pipe>;
+  /** The path on the disk that its only mount point shows. Undefined: guests see the paths of the disk. */
+  readonly top: string | undefined;
   /** How many of the disk's failed syncs syncfs(2) has reported: to each open file, and to any. */
   readonly #knownFailures = new WeakMap<OpenFile, number>();
   #reportedFailures: number;
 
-  constructor(disk: Disk, device: number, mountPoints: readonly MountPoint[] = []) {
+  /** @param view.base another volume with the same files, whose locks, pipes and mappings it shares */
+  constructor(
+    disk: Disk,
+    device: number,
+    mountPoints: readonly MountPoint[] = [],
+    { base, top }: { readonly base?: Volume | undefined; readonly top?: string } = {},
+  ) {
     this.mountPoints = mountPoints;
     this.disk = disk;
     this.device = device;
-    this.copies = new MappedCopies(disk, { isInMemory: device !== diskDevice });
+    this.top = top;
+    this.unlocks = base?.unlocks ?? new Watched();
+    this.awaitedLocks = base?.awaitedLocks ?? new Map();
+    this.mappers = base?.mappers ?? new WeakMap();
+    this.#pipes = base === undefined ? new Map() : base.#pipes;
+    this.copies = base?.copies ?? new MappedCopies(disk, { isInMemory: device !== diskDevice });
     this.#reportedFailures = disk.failedSyncs;
+  }
+
+  /** Another machine may have moved a file out of the part that this volume shows. */
+  shownPathOf(path: string): string {
+    const { top, mountPoints } = this;
+    if (top === undefined) return path;
+    return `${mountPoints[0]?.path}${`${path}/`.startsWith(`${top}/`) ? path.slice(top.length) : path}`;
   }
 
   /** Notes which failures came before this open file, and returns it. */
@@ -106,7 +128,10 @@ export class DiskEntry implements Entry {
 
   get path(): string {
     const [{ node, volume }, place] = [this, this.#place];
-    return pathOf(place !== undefined && volume.disk.tree.childOf(place) === node ? { place } : node) || "/";
+    return (
+      volume.shownPathOf(pathOf(place !== undefined && volume.disk.tree.childOf(place) === node ? { place } : node)) ||
+      "/"
+    );
   }
 
   get mountPoint(): MountPoint | undefined {
@@ -164,7 +189,10 @@ export class DiskEntry implements Entry {
     if (mayAccess(who, this.node, wanted)) return true;
     const { mountPoint, node } = this;
     // The real owner of a bound file is unknown, and an entry point may change from root to that user.
-    const isBound = mountPoint?.mount?.type === "bind" && node.lower !== undefined && node.owner === 0;
+    const isBound =
+      mountPoint?.mount?.type === "bind" &&
+      node.lower !== undefined &&
+      (node.owner === 0 || this.volume.top !== undefined);
     return (isBound || mountPoint?.ignoresOwners === true) && (wanted & ~(this.node.permissions >> 6)) === 0;
   }
 

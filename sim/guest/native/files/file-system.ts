@@ -5,7 +5,7 @@
  */
 import { posix } from "node:path";
 import { CallFaults } from "../../../../scenarios/disk/call-faults.ts";
-import type { DirectoryNode } from "../../../../scenarios/disk/file-tree.ts";
+import type { DirectoryNode, FileTree, Place } from "../../../../scenarios/disk/file-tree.ts";
 import { SimRandom } from "../../../random.ts";
 import { Disk } from "../../machine/disk.ts";
 import { linksMax } from "../../machine/lookup.ts";
@@ -38,6 +38,21 @@ export const inMemory = ["/run", "/var/tmp", "/dev/shm", sdkDirectory];
 
 const namesIn = (path: string): string[] => path.split("/").filter((name) => name !== "");
 
+/** A mount of files that other machines have too. */
+interface Graft {
+  find(): Entry | undefined;
+  readonly isListed: boolean;
+}
+
+/** Creates a missing directory of a mount, as a container engine does. */
+export function addDirectory(tree: FileTree, place: Place): DirectoryNode {
+  const { owner, group } = place.directory;
+  const directory = Object.assign(tree.newDirectory(0o755), { owner, group });
+  tree.add(place, directory);
+  tree.beginSync(place.directory)();
+  return directory;
+}
+
 /** The files of one start of a node. */
 export class FileSystem {
   readonly root: Entry;
@@ -46,11 +61,17 @@ export class FileSystem {
   readonly memory: Volume;
   /** Empty without a writable root. */
   readonly mountPoints: readonly MountPoint[];
+  /** The disks that no other machine uses. */
+  readonly privateDisks: readonly Disk[];
+  readonly #name: string;
   readonly #disk: Volume;
+  readonly #grafts = new Map<string, Graft>();
+  /** The directories above the grafts. A missing one appears at its first lookup. */
+  readonly #aboveGrafts = new Set<string>();
   /** These replace what their directory has. Undefined hides a name. */
   readonly #mounts = new Map<string, () => Entry | undefined>();
   readonly #unlisted = new Set<string>();
-  /** Those of the paths in both. The lookup of any other name needs no path. */
+  /** Those of the paths in all of these. The lookup of any other name needs no path. */
   readonly #lastNames = new Set<string>();
 
   /** @param keptMemory the files in memory that an earlier start has left */
@@ -72,7 +93,9 @@ export class FileSystem {
     this.mountPoints = root?.mountPoints ?? [];
     // Only a container has several devices on one disk.
     const ofContainer = root?.container === undefined ? [] : this.mountPoints;
-    this.#disk = new Volume(disk, diskDevice, ofContainer);
+    this.#disk = new Volume(disk, diskDevice, ofContainer, { base: root?.sharedVolume });
+    this.#name = name;
+    this.privateDisks = root?.sharedVolume ? [memory] : [disk, memory];
     this.memory = new Volume(
       memory,
       memoryDevice,
@@ -93,9 +116,31 @@ export class FileSystem {
       this.mount(path, () => new DiskEntry(this.memory, Object.assign(this.#directoryInMemory(path), attributes)));
     else if (mountAround(this.mountPoints, posix.dirname(path))?.inMemory) {
       this.#directoryInMemory(posix.dirname(path));
-      // A cached first start replaces the nodes of the disk.
-      this.#setMount(path, () => namesIn(path).reduce<Entry | undefined>((at, name) => at?.child?.(name), this.root));
+      this.#setMount(path, () => this.#entryOnDisk(path));
     }
+  }
+
+  /** A cached first start replaces the nodes of the disk, so a mount cannot keep its entry. */
+  #entryOnDisk(path: string): Entry | undefined {
+    return namesIn(path).reduce<Entry | undefined>((at, name) => at?.child?.(name), this.root);
+  }
+
+  /** It covers each other mount at that path. */
+  graft(path: string, graft: Graft): void {
+    this.#grafts.set(path, graft);
+    for (const name of namesIn(path)) this.#lastNames.add(name);
+    for (let above = posix.dirname(path); above !== "/"; above = posix.dirname(above)) this.#aboveGrafts.add(above);
+  }
+
+  /** Call it after the last graft. The machine's own mounts inside a graft stay visible. */
+  keepInnerMounts(): void {
+    for (const { path } of this.mountPoints)
+      if (!this.#grafts.has(path) && this.#isInGraft(path))
+        this.graft(path, { find: this.#mounts.get(path) ?? (() => this.#entryOnDisk(path)), isListed: true });
+  }
+
+  #isInGraft(path: string): boolean {
+    return [...this.#grafts.keys()].some((it) => path.startsWith(`${it}/`));
   }
 
   /** Mounts a file that root may change until the end of this start. */
@@ -109,6 +154,7 @@ export class FileSystem {
 
   /** Whether a writable root has a mount at this name or below it. */
   isBusy({ directory, name, entry }: Found): boolean {
+    if (this.#grafts.size > 0 && this.#grafts.has(below(directory, name))) return true;
     if (this.mountPoints.length === 0) return false;
     const path = below(directory, name);
     if (this.#mounts.has(path) || this.mountPoints.some((point) => point.path === path)) return true;
@@ -130,7 +176,7 @@ export class FileSystem {
   /** Shows a real file or directory at a path, also inside the guest's own directories. Missing parents appear too. */
   show(path: string, realPath: string): void {
     const entry = this.host.entryAt(path, realPath);
-    if (entry === undefined) return;
+    if (entry === undefined || this.#isInGraft(path)) return;
     let directory = this.root;
     for (const name of namesIn(posix.dirname(path))) {
       const parent = below(directory, name);
@@ -153,13 +199,20 @@ export class FileSystem {
   childOf(directory: Entry, name: string): Entry | undefined {
     if (!this.#lastNames.has(name)) return directory.child?.(name);
     const path = below(directory, name);
-    if (this.#mounts.has(path)) return this.#mounts.get(path)?.();
-    return directory.child?.(name) ?? (this.#unlisted.has(path) ? this.host.entryAt(path) : undefined);
+    const find = this.#grafts.get(path)?.find ?? this.#mounts.get(path);
+    if (find !== undefined) return find();
+    const child = directory.child?.(name) ?? (this.#unlisted.has(path) ? this.host.entryAt(path) : undefined);
+    if (child !== undefined || !this.#aboveGrafts.has(path)) return child;
+    if (!(directory instanceof DiskEntry) || directory.node.type !== "directory")
+      return directoryEntry(() => ({}))(path);
+    const { volume, node } = directory;
+    return new DiskEntry(volume, addDirectory(volume.disk.tree, { directory: node, name }));
   }
 
   namesOf(directory: Entry): readonly string[] {
     const { path } = directory;
-    const mounted = [...this.#mounts.keys()].filter((each) => posix.dirname(each) === path);
+    const grafted = [...this.#grafts].flatMap(([each, { isListed }]) => (isListed ? each : []));
+    const mounted = [...this.#mounts.keys(), ...grafted].filter((each) => posix.dirname(each) === path);
     return [...new Set([...(directory.names?.() ?? []), ...mounted.map((each) => posix.basename(each))])];
   }
 
@@ -212,7 +265,8 @@ export class FileSystem {
 
   /** Call it when no process is left. */
   close(): void {
-    for (const { copies } of [this.#disk, this.memory]) copies.close();
+    for (const { copies, mappers } of [this.#disk, this.memory])
+      copies.close((file) => [...(mappers.get(file) ?? [])].some((it) => it !== this.#name));
   }
 
   #directoryInMemory(path: string): DirectoryNode {

@@ -113,11 +113,12 @@ export class MappedCopies implements MappedFiles {
     if (this.#isInMemory) tree.beginSync(tree.root)();
   }
 
-  /** Call it when no process is left. */
-  close(): void {
+  /** Call it when no process is left. @param isInUse another machine may still map the file, so no power loss may change it */
+  close(isInUse?: (file: FileNode) => boolean): void {
     for (const [file, copy] of this.#copies) {
       if (file.links > 0) this.beforeSync(file);
-      this.#remove(file, copy);
+      if (isInUse?.(file)) this.#disk.tree.beginSync(file)();
+      else this.#remove(file, copy);
     }
   }
 

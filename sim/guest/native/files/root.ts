@@ -2,10 +2,12 @@
  * The writable root of a machine: its disk, above the files of an image or of this computer.
  */
 
+import { assert } from "../../../../core/index.ts";
 import type { LowerEntry } from "../../../../scenarios/disk/lower-node.ts";
 import type { Container, Mount } from "../../../../scenarios/folder/container.ts";
 import type { Disk } from "../../machine/disk.ts";
 import type { Machine } from "../../machine/machine.ts";
+import type { Volume } from "./disk-files.ts";
 import type { HostFiles } from "./host-files.ts";
 
 /** A name that cannot be removed or moved. Files move only within one device. */
@@ -29,6 +31,8 @@ export interface Root {
   readonly mountPoints: readonly MountPoint[];
   readonly host: HostFiles;
   readonly container?: Container;
+  /** Other machines use a part of its disk, so locks and mappings outlast a start. */
+  sharedVolume?: Volume;
 }
 
 /** The numbers of a machine's own disk, and of its memory. */
@@ -49,6 +53,13 @@ export const rootOf = ({ disk }: Machine): Root | undefined => roots.get(disk);
 /** The innermost one that contains this path. */
 export const mountAround = (points: readonly MountPoint[], path: string): MountPoint | undefined =>
   points.findLast((point) => point.path === "/" || path === point.path || path.startsWith(`${point.path}/`));
+
+/** @param path that of a mount of its container, which may have links */
+export function pointOfMount(machine: Machine, path: string): MountPoint {
+  const point = rootOf(machine)?.mountPoints.findLast(({ mount }) => mount?.path === path);
+  assert(point !== undefined, "each mount has a mount point", path);
+  return point;
+}
 
 /** Asks for each name once. */
 export function remembering(childOf: LowerEntry["child"]): LowerEntry["child"] {

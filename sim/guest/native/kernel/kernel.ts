@@ -97,7 +97,6 @@ export class Kernel {
   readonly processes = new Map<number, Process>();
   readonly localSockets = new Map<object | string, LocalSocket>();
   readonly boot: Boot;
-  readonly watches = new Watches();
   readonly terminals = new Terminals({
     caller: () => {
       assert(this.current !== undefined, "only a process opens a terminal");
@@ -108,6 +107,10 @@ export class Kernel {
         if (!this.#isHalted) this.signal(process, { signal, code: origin.kernel });
     },
   });
+  /** Machines with common files share this. */
+  watches = new Watches();
+  /** Finds the socket that another machine has bound to a common file. */
+  socketElsewhere: ((file: object) => LocalSocket | undefined) | undefined;
   readonly refusals: Refusals;
   readonly beforeEffect: KernelOptions["beforeEffect"];
   /** Its commands run in a container, so its processes see no others. */
@@ -311,7 +314,7 @@ export class Kernel {
     }
     assert(this.futexes.isEmpty, "no thread waits on a futex after the halt");
     // A file can stay open after the halt: in an SCM_RIGHTS message to a socket that is itself in such a message.
-    for (const { holder } of [this.machine.disk, this.files.memory.disk].flatMap(({ locks }) => locks.clear()))
+    for (const { holder } of this.files.privateDisks.flatMap(({ locks }) => locks.clear()))
       assert(holder instanceof OpenFile && holder.references > 0, "a lock ends with its holder");
   }
 

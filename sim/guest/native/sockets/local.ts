@@ -22,6 +22,7 @@ import {
 /** Turns the addresses of Unix sockets into the keys of their files. Both methods throw a `Refusal`. */
 export interface LocalNames {
   readonly bound: Map<object | string, LocalSocket>;
+  boundElsewhere(file: object): LocalSocket | undefined;
   /** The `struct ucred` of the thread that makes the current call. */
   callerIds(kind: "real" | "effective"): Buffer;
   create(path: string): object;
@@ -132,7 +133,7 @@ export class LocalSocket extends SocketFile {
       target.#senders.add(this);
       return E.AGAIN;
     }
-    const far = new LocalSocket(this.kind, 0, this.#names);
+    const far = new LocalSocket(this.kind, 0, target.#names);
     [far.#name, far.#credentials, this.#credentials] = [
       target.#name,
       target.#credentials,
@@ -281,7 +282,9 @@ export class LocalSocket extends SocketFile {
   #find(address: Buffer): LocalSocket | number {
     if (!isLocal(address) || address.length === 2) return E.INVAL;
     const name = nameOf(address);
-    const target = this.#names.bound.get(name.startsWith("\0") ? name : this.#names.find(name));
+    const key = name.startsWith("\0") ? name : this.#names.find(name);
+    const target =
+      this.#names.bound.get(key) ?? (typeof key === "string" ? undefined : this.#names.boundElsewhere(key));
     if (target === undefined) return E.CONNREFUSED;
     return target.kind.type === this.kind.type ? target : E.PROTOTYPE;
   }

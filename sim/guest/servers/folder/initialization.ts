@@ -12,6 +12,7 @@ import { largeBudgets, simulatedBudgets, termsOfFolder } from "../../../../scena
 import type { TreeImage } from "../../../../scenarios/disk/tree-image.ts";
 import { type Service, type TestFolder, testMachine } from "../../../../scenarios/folder/folder.ts";
 import { commandsIn } from "../../../../scenarios/folder/search/plans.ts";
+import { sharedTreesOf } from "../../../../scenarios/folder/shared-trees.ts";
 import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { SimRandom } from "../../../random.ts";
@@ -31,6 +32,8 @@ export interface Initialization {
   readonly durationMs: number;
   /** Its output. */
   readonly lines: readonly string[];
+  /** The files and listings of shared folders that it has read. */
+  readonly sharedReads: readonly string[];
 }
 
 /** By the names of the services. A value is undefined if files cannot stand for that work, or would save little. */
@@ -58,9 +61,15 @@ export function initializationsOf(
   ];
   // Only a run knows the time at which a line with `after` begins, and its files may contain that time.
   const services = machineVersionOf(plan) >= 4 ? folder.services.filter(({ isTask, after }) => !isTask && !after) : [];
+  const trees = machineVersionOf(plan) >= 5 ? sharedTreesOf(folder) : [];
+  // The commands begin later, so only the mounts of containers count.
+  const sharedUses = trees.flatMap(({ uses }) =>
+    uses.length > 1 && uses.some((it) => !it.mount.isReadOnly) ? uses : [],
+  );
   return new Map(
     services.map((service) => {
-      const inputs = [service, common, wallMs, plan.machine, plan.hazards, plan.fileSystem, buildFiles];
+      const sharedPaths = sharedUses.flatMap((it) => (it.service === service.name ? it.mount.path : []));
+      const inputs = [service, sharedPaths, common, wallMs, plan.machine, plan.hazards, plan.fileSystem, buildFiles];
       const derived = new Remembered<Initialization | undefined>("initialization", inputs).recallOr(() => {
         const sources = [...usedAs("read", buildFiles)];
         const value = initialize((disk) => {
@@ -71,6 +80,7 @@ export function initializationsOf(
           const start = new LoneStart(machine, commandOf(service, shell), {
             random,
             limitMs: Math.max(setupMs, service.container?.healthCheck ? checkedStartMs : 0),
+            sharedPaths,
             stayMs: startMs,
           });
           sources.push(...start.sources);
@@ -92,7 +102,7 @@ function initialize(startOn: (disk?: TreeImage) => LoneStart): Initialization | 
     if (warm === undefined || cold.calls - warm.calls < costlyCalls) return undefined;
     if (!isDeepStrictEqual(warm.state(), cold.state())) continue;
     const lines = cold.lines.filter((line) => !warm.lines.includes(line));
-    return { disk, lines, durationMs: Math.max(0, cold.atMs - warm.atMs) };
+    return { disk, lines, sharedReads: cold.sharedReads, durationMs: Math.max(0, cold.atMs - warm.atMs) };
   }
   return undefined;
 }

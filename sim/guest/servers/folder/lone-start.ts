@@ -2,10 +2,12 @@
  * Runs the line of a service on a machine without peers, and finds the state in which its server begins.
  *
  * The server is the program that first makes contact: it uses an address that other machines can reach, the notes, or the
- * file of the SDKs. Until then, the line does the same with and without peers.
+ * file of the SDKs. Until then, the line does the same with and without peers. A shared mount is contact too, except for
+ * reads of the existing files of a folder: a database often reads its schema from a project that another service mounts.
  */
 
 import type { Random } from "../../../../core/index.ts";
+import { pathOf } from "../../../../scenarios/disk/file-tree.ts";
 import { imageOf, type TreeImage } from "../../../../scenarios/disk/tree-image.ts";
 import { showsBug } from "../../../../scenarios/drive/process-exit.ts";
 import { stopFaultsPath } from "../../../../scenarios/folder/variables.ts";
@@ -15,6 +17,7 @@ import type { GuestExit } from "../../machine/process.ts";
 import { runAlone } from "../../native/alone.ts";
 import type { NativeCommand } from "../../native/command.ts";
 import { directoryEntry, NamedFile } from "../../native/files/entry.ts";
+import { mountAround } from "../../native/files/root.ts";
 import { NativeGuest } from "../../native/guest.ts";
 import type { MadeCall } from "../../native/kernel/execution.ts";
 import type { Kernel } from "../../native/kernel/kernel.ts";
@@ -35,6 +38,7 @@ interface Beginning {
   readonly atMs: number;
   readonly calls: number;
   readonly lines: readonly string[];
+  readonly sharedReads: readonly string[];
   readonly disk: TreeImage;
   /** The files at the end of the last costly process. */
   readonly diskAfterWork: TreeImage | undefined;
@@ -48,6 +52,8 @@ interface LoneOptions {
   readonly limitMs: number;
   /** The time for which a server must keep its ancestors waiting. */
   readonly stayMs: number;
+  /** The mounts whose files another mount shows too. */
+  readonly sharedPaths: readonly string[];
 }
 
 /** The constructor makes the whole run. */
@@ -60,6 +66,7 @@ export class LoneStart {
   /** By process: the positions of its first and its last call among all calls, and whether it waits for a child. */
   readonly #activity = new Map<number | undefined, { first: number; last: number; isWaiting: boolean }>();
   readonly #lines: string[] = [];
+  readonly #sharedReads = new Set<string>();
   #calls = 0;
   #diskAfterWork: TreeImage | undefined;
   #hasContact = false;
@@ -84,6 +91,7 @@ export class LoneStart {
         });
         for (const path of ["/notes", stopFaultsPath])
           guest.kernel.files.mount(path, () => ({ ...directoryEntry(() => ({}))(path), noteLookup: contact }));
+        if (options.sharedPaths.length > 0) this.#watchSharedMounts(guest.kernel, contact);
         machine.timeline.onMessage = ({ from, to }) => from !== to && contact();
         machine.timeline.later(options.limitMs, contact);
         return guest;
@@ -91,6 +99,25 @@ export class LoneStart {
       options.limitMs + options.stayMs,
     );
     this.sources = files?.host.sources ?? [];
+  }
+
+  #watchSharedMounts({ machine: { disk }, files }: Kernel, contact: () => void): void {
+    const sharedMountAt = (path: string) => {
+      const mount = mountAround(files.mountPoints, path)?.mount;
+      return mount && this.#options.sharedPaths.includes(mount.path) ? mount : undefined;
+    };
+    disk.onChange = ({ path }) => {
+      if (sharedMountAt(path)) contact();
+      return () => undefined;
+    };
+    disk.looks.observer = (look) => {
+      const path = pathOf(look.node) + (look.at === "name" ? `/${look.name}` : "");
+      const mount = sharedMountAt(path);
+      if (mount === undefined) return;
+      const isMissing = look.at === "name" && !disk.tree.childOf({ directory: look.node, name: look.name });
+      if (isMissing || mount.type !== "bind") contact();
+      else if (look.at === "listing" || look.node.type === "file") this.#sharedReads.add(path);
+    };
   }
 
   #stop(): void {
@@ -153,7 +180,12 @@ export class LoneStart {
     const inherited = lineage.map(inheritanceOf);
     return {
       ...{ process, disk, diskAfterWork: this.#diskAfterWork },
-      ...{ atMs: machine.timeline.nowMs, calls: this.#calls, lines: [...this.#lines] },
+      ...{
+        atMs: machine.timeline.nowMs,
+        calls: this.#calls,
+        lines: [...this.#lines],
+        sharedReads: [...this.#sharedReads],
+      },
       state: () => [inherited, hashedState({ wallMs: 0, disk, memory, notes: [] }).hash],
     };
   }

@@ -38,7 +38,7 @@ import { setUpMachine } from "../store/first-start.ts";
 import { logLineOf } from "../store/node.ts";
 import { commandIn, commandOf, type Shell } from "./commands.ts";
 import type { Hosts } from "./container/hosts.ts";
-import { takePreparedFiles, watchSharedMounts } from "./container/shared-mounts.ts";
+import { takePreparedFiles } from "./container/prepared-files.ts";
 import { DiskErrors } from "./disk-errors.ts";
 import type { Initialization } from "./initialization.ts";
 import { quotedStartOf } from "./messages.ts";
@@ -65,6 +65,7 @@ interface NodeParts {
   readonly run: FolderRun;
   /** Hides the secrets in a text. */
   readonly mask: (text: string) => string;
+  readonly mountShared: (guest: NativeGuest) => void;
   readonly machineOf: (service: string) => Machine;
   /** The present incarnation of the machine with that address. */
   readonly processAt: (ip: number) => GuestProcess | undefined;
@@ -84,8 +85,8 @@ export class FolderNode extends GuestNode {
   /** Undefined after the first start of its service. */
   #initialization: Initialization | undefined;
   #launch: Launch | undefined;
-  /** The time of a cached initialization is passing. */
-  #isInitializing = false;
+  /** The cached initialization whose time is passing. */
+  skipping: Initialization | undefined;
   /** The starts of the commands that wait for its container. */
   readonly #waiting = new Set<() => void>();
   readonly #hostFiles = new Set<HostFiles>();
@@ -130,8 +131,6 @@ export class FolderNode extends GuestNode {
     this.#initialization = parts.initialization;
     setUpMachine(this.machine, [], stage.plan.commands?.wallMs);
     if (parts.hasWritableRoot) setUpRoot(this.machine, parts.service?.container, parts.shell);
-    if (parts.service?.container?.mounts.some(({ shares }) => shares))
-      watchSharedMounts(this.name, this.machine, { machineOf: parts.machineOf, giveUp: stage.giveUp });
   }
 
   /** It must be up. */
@@ -162,14 +161,12 @@ export class FolderNode extends GuestNode {
     if (!this.#hasRunService) takePreparedFiles(this.machine, this.#parts.machineOf);
     this.#hasRunService = true;
     this.#initialization = undefined;
-    this.#isInitializing = skipped !== undefined;
+    this.skipping = skipped;
     if (skipped === undefined) {
       guest.start([commandOf(service, shell)]);
       return;
     }
     this.machine.disk.restore(skipped.disk);
-    for (const { path, content, origin } of skipped.disk)
-      if (content && !origin?.hasLowerBytes) this.machine.disk.onWritten?.(path);
     this.stage.diskFaults.noteChange(this.name);
     this.stage.timeline.later(skipped.durationMs, () => {
       for (const line of skipped.lines) this.#launch?.onLine(line);
@@ -199,13 +196,13 @@ export class FolderNode extends GuestNode {
   startHealthCheck(observer: CommandObserver): RunningCommand {
     const container = this.#parts.service?.container;
     assert(container?.healthCheck !== undefined, "the service has a health check", this.name);
-    if (this.process !== undefined && !this.#isInitializing)
+    if (this.process !== undefined && !this.skipping)
       return this.#spawn(commandIn({ ...container, words: container.healthCheck.words }, "exec"), observer, {
         isLogged: false,
       });
     // During a cached start, the result of the check is unknown. So it ends as killed, which uses up no retry.
     observer.onOutput("its container is down");
-    observer.onEnd(this.#isInitializing ? killedBy("SIGKILL").status : { type: "code", code: 1 });
+    observer.onEnd(this.skipping ? killedBy("SIGKILL").status : { type: "code", code: 1 });
     return { kill: () => undefined };
   }
 
@@ -301,6 +298,7 @@ export class FolderNode extends GuestNode {
       giveUp: this.stage.giveUp,
     });
     this.#launch = options;
+    this.#parts.mountShared(guest);
     if (this.#waiting.size > 0) this.stage.timeline.later(0, () => this.#startWaiting());
     if (service !== undefined && run.mayRun(this.name)) this.runService(guest);
     notes.mountIn(guest.kernel.files);
@@ -334,6 +332,7 @@ export class FolderNode extends GuestNode {
     const { kill, hold } = this.guest.spawn(command, {
       clock: observer.hasOwnClock && this.machine.clock.copy(),
       conduct,
+      isTest: isLogged,
       onOutput: (bytes) => observer.onOutput(this.#parts.mask(decoder.write(bytes))),
       onLine: (line) => isLogged && this.read(this.#parts.mask(line)),
       // The exit code of a command judges its exceptions and those of its children. But no script can excuse a SIGSEGV.

@@ -15,6 +15,24 @@ import type { Stage } from "../../world/stage.ts";
 
 const device = 9;
 
+/** Its calls take no time. @param base the disk whose files it shows */
+export function faultlessDisk({ timeline, random, plan }: Stage, name: string, base?: Disk): Disk {
+  const faults = new CallFaults(timeline.later, () => undefined);
+  const clock = new Clock(timeline);
+  if (plan.commands?.wallMs !== undefined) clock.jump(plan.commands.wallMs - firstWallUs / 1_000);
+  const hazards = base && plan.hazards?.filter((it) => it === "hashedListings");
+  return new Disk({
+    timeline,
+    clock,
+    name,
+    faults,
+    syncMs: { min: 0, max: 0 },
+    random: random.fork(name),
+    base,
+    hazards,
+  });
+}
+
 /** Has /notes, and the program that stops the faults. */
 export class Notes extends Volume {
   readonly directory = this.disk.tree.newDirectory(0o777);
@@ -29,15 +47,8 @@ export class Notes extends Volume {
     },
   };
 
-  constructor({ timeline, random, plan }: Stage) {
-    const faults = new CallFaults(timeline.later, () => undefined);
-    const clock = new Clock(timeline);
-    if (plan.commands?.wallMs !== undefined) clock.jump(plan.commands.wallMs - firstWallUs / 1_000);
-    super(
-      new Disk({ timeline, clock, name: "notes", faults, syncMs: { min: 0, max: 0 }, random: random.fork("notes") }),
-      device,
-      [{ path: "/", device, isReadOnly: false, ignoresOwners: true }],
-    );
+  constructor(stage: Stage) {
+    super(faultlessDisk(stage, "notes"), device, [{ path: "/", device, isReadOnly: false, ignoresOwners: true }]);
     const { tree } = this.disk;
     tree.add({ directory: tree.root, name: "notes" }, this.directory);
     tree.add({ directory: tree.root, name: "stop-faults" }, this.#script);

@@ -27,6 +27,7 @@ import type { CommandObserver, Point, RunningCommand } from "../../../../scenari
 import { type MachineStep, storyOf } from "../../../../scenarios/folder/run/story.ts";
 import type { Inquiry, MachineState, Survey } from "../../../../scenarios/folder/search/points.ts";
 import { maskOf } from "../../../../scenarios/folder/secrets.ts";
+import { sharedTreesOf } from "../../../../scenarios/folder/shared-trees.ts";
 import type { HistoryEvent } from "../../../../scenarios/history/history.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Destruction, PointFault } from "../../../../scenarios/plan/folder-plan.ts";
@@ -41,6 +42,7 @@ import type { Stage } from "../../world/stage.ts";
 import { projectFilesOf } from "../store/project-files.ts";
 import { commandIn, type Shell, suiteVariablesOf } from "./commands.ts";
 import { Hosts } from "./container/hosts.ts";
+import { SharedMounts } from "./container/shared-mounts.ts";
 import { type CopyParts, GuestCopy } from "./copy/guest-copy.ts";
 import { commandsPath } from "./copy/shell.ts";
 import type { Initializations } from "./initialization.ts";
@@ -86,6 +88,7 @@ export class GuestFolder implements GuestServer {
   readonly #stage: Stage;
   readonly #parts: FolderParts;
   readonly #notes: Notes;
+  readonly #shared: SharedMounts | undefined;
   readonly #firstState: MachineState | undefined;
   readonly #survey: { readonly points: Point[]; readonly reads: Point[]; reportsSetup: boolean } = {
     points: [],
@@ -95,6 +98,7 @@ export class GuestFolder implements GuestServer {
   readonly #stepsBeforeFaults: MachineStep[] = [];
   /** Only a plan with the destruction "undone" needs them. */
   readonly #disksAfterSetUp = new Map<FolderNode, TreeImage>();
+  #sharedAfterSetUp: TreeImage | undefined;
   #hasNewNote = false;
   #hasFilesOfSetUp = false;
   #listedLosses = 0;
@@ -161,10 +165,19 @@ export class GuestFolder implements GuestServer {
         notes: this.#notes,
         run: this.ownLoad,
         mask,
+        mountShared: (guest) => this.#shared?.mountIn(guest),
         machineOf: (name) => this.#node(name).machine,
         processAt: (ip) => this.nodes.find(({ machine }) => machine.ip === ip)?.process,
       });
     });
+    const trees = machineVersionOf(stage.plan) >= 5 ? sharedTreesOf(folder) : [];
+    if (trees.length > 0)
+      this.#shared = new SharedMounts(stage, {
+        trees,
+        shell,
+        machineOf: (name) => this.#node(name).machine,
+        cachedReadsOf: (name) => this.#node(name).skipping?.sharedReads,
+      });
     this.surveyor = new Surveyor({
       ...parts,
       tester: this.tester,
@@ -244,9 +257,12 @@ export class GuestFolder implements GuestServer {
   filesRead(): Pick<RunResult, "projectFiles"> {
     const { shell, setUp, shortCut } = this.#parts;
     if (shell.project === undefined || shortCut !== undefined) return {};
-    const sources = [setUp, ...(this.#parts.initializations?.values() ?? []), ...this.nodes].flatMap(
-      (it) => it?.sources ?? [],
-    );
+    const sources = [
+      setUp,
+      ...(this.#parts.initializations?.values() ?? []),
+      ...this.nodes,
+      this.#shared?.host,
+    ].flatMap((it) => it?.sources ?? []);
     // A folder often tests an installed program, such as sqlite3.
     return { projectFiles: projectFilesOf(shell.project, sources, isExecutable) };
   }
@@ -264,11 +280,17 @@ export class GuestFolder implements GuestServer {
 
   damagedDisks(): ReadonlyMap<string, DirectoryNode> {
     const disks = this.nodes.map(({ name, damaged, machine }) => [name, (damaged ?? machine.disk.tree).root] as const);
-    return new Map([...disks, ["notes", this.#notes.directory]]);
+    const shared = this.#shared?.changed;
+    return new Map([
+      ...disks,
+      ["notes", this.#notes.directory],
+      ...(shared ? [["shared-mounts", shared] as const] : []),
+    ]);
   }
 
   close(): void {
     this.#notes.copies.close();
+    this.#shared?.close();
   }
 
   #start(command: string, observer: CommandObserver): RunningCommand {
@@ -311,6 +333,8 @@ export class GuestFolder implements GuestServer {
         this.#disksAfterSetUp.set(node, imageOf(node.machine.disk.tree));
       node.trail.take();
     }
+    if (this.#stage.plan.commands?.destruction === "undone")
+      this.#sharedAfterSetUp = this.#shared && imageOf(this.#shared.disk.tree);
     this.copy?.begin();
     this.isSetUp = true;
   }
@@ -372,6 +396,7 @@ export class GuestFolder implements GuestServer {
     for (const { tree } of node.disks) destroyFiles(tree, how, this.#stage.plan.commands?.destroyedFiles);
     const image = this.#disksAfterSetUp.get(node);
     if (image !== undefined) node.machine.disk.restore(image);
+    if (this.#sharedAfterSetUp !== undefined) this.#shared?.disk.restore(this.#sharedAfterSetUp);
     node.tellAfterFault([`all files are ${how}, to see whether the checks can fail`]);
   }
 

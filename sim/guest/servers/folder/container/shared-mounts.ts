@@ -1,142 +1,206 @@
 /*
- * Mounts that several containers have. Each machine has its own disk, so a container gets a copy of the files that an
- * earlier task has prepared, and a write that a running container would have to see ends the run. A container
- * that mounts the whole project ends it only when it looks at the changed path.
+ * Shows all machines of a run the same files in their common volumes and folders.
+ *
+ * Each tree has one home: the disk of its only service, or else a common disk without faults. Each other mount is a view of
+ * that home, with the same nodes, locks and mappings. A change through a view meets no disk fault, and is durable at once.
  */
 
-import { dirname } from "node:path";
+import { posix } from "node:path";
 import { assert } from "../../../../../core/index.ts";
 import { isBelow } from "../../../../../reports/paths.ts";
-import { type FileTree, type Place, pathOf, type TreeNode } from "../../../../../scenarios/disk/file-tree.ts";
-import { untouchedNamesOf } from "../../../../../scenarios/disk/overlay.ts";
+import type { DirectoryNode, FileTree, TreeNode } from "../../../../../scenarios/disk/file-tree.ts";
+import { testMachine } from "../../../../../scenarios/folder/folder.ts";
+import type { SharedTree, TreeUse } from "../../../../../scenarios/folder/shared-trees.ts";
+import { machineVersionOf } from "../../../../../scenarios/plan/machine-version.ts";
+import type { Disk } from "../../../machine/disk.ts";
 import type { Machine } from "../../../machine/machine.ts";
-import { mountAround, rootOf } from "../../../native/files/root.ts";
+import { sharedLowerOf } from "../../../native/files/container-root.ts";
+import { DiskEntry, Volume } from "../../../native/files/disk-files.ts";
+import { addDirectory, type FileSystem } from "../../../native/files/file-system.ts";
+import { HostFiles } from "../../../native/files/host-files.ts";
+import { diskDevice, type MountPoint, mountAround, pointOfMount, rootOf } from "../../../native/files/root.ts";
+import type { NativeGuest } from "../../../native/guest.ts";
+import type { Kernel } from "../../../native/kernel/kernel.ts";
+import { Watches } from "../../../native/kernel/watches.ts";
+import { Obstacle } from "../../../native/linux/errors.ts";
+import type { Stage } from "../../../world/stage.ts";
+import type { Shell } from "../commands.ts";
+import { faultlessDisk } from "../notes.ts";
 
-const remedy =
-  "but the simulator has no shared volumes; if no other service needs that change, give the setting sharedVolumes=copies";
+const device = 10;
 
-/** Gives up the run when another container would have to see a write of this one. */
-export function watchSharedMounts(
-  name: string,
-  machine: Machine,
-  { machineOf, giveUp }: { machineOf(service: string): Machine; giveUp(obstacle: string): void },
-): void {
-  const watches = new Map<string, ReturnType<typeof watchLooks>>();
-  machine.disk.onWritten = (path) => {
-    const point = mountPointAt(machine, path);
-    if (point === undefined || path.includes("/__pycache__")) return;
-    for (const { service, part, inProject } of point.mount?.shares ?? []) {
-      if (!isBelow(path, point.path + part)) continue;
-      if (inProject === undefined) return giveUp(`${name} changes ${path}, which ${service} also mounts, ${remedy}`);
-      const other = machineOf(service);
-      const project = pointOfMount(other, inProject.path);
-      const there = project.path + inProject.part + path.slice(point.path.length);
-      if (mountPointAt(other, there) !== project) continue;
-      const noteChange =
-        watches.get(service) ??
-        watchLooks(other, (seen) => giveUp(`${service} looks at ${seen}, which ${name} has changed, ${remedy}`));
-      watches.set(service, noteChange);
-      noteChange(there, { isMountPoint: path === point.path });
+interface SharingParts {
+  readonly trees: readonly SharedTree[];
+  readonly shell: Shell;
+  machineOf(name: string): Machine;
+  /** What the cached first start of that service has read in shared folders. Undefined unless its time is passing. */
+  cachedReadsOf(name: string): readonly string[] | undefined;
+}
+
+/** Where a tree lies from that part on. */
+interface Home {
+  readonly part: string;
+  readonly base: Volume;
+  readonly top: string;
+}
+
+/** Create it before the first machine starts, and call `close` when no process is left. */
+export class SharedMounts {
+  /** It has the trees without an owner. */
+  readonly disk: Disk;
+  readonly host: HostFiles;
+  readonly #stage: Stage;
+  readonly #parts: SharingParts;
+  /** Parents come first. */
+  readonly #homes = new Map<SharedTree, readonly Home[]>();
+  readonly #watches = new Watches();
+  readonly #kernels = new Map<string, Kernel>();
+
+  constructor(stage: Stage, parts: SharingParts) {
+    this.#stage = stage;
+    this.#parts = parts;
+    const version = machineVersionOf(stage.plan);
+    const tops = new Map(parts.trees.map((it, at) => [`/${at + 1}-${posix.basename(it.whole.mount.path)}`, it]));
+    this.host = new HostFiles(version);
+    this.disk = faultlessDisk(stage, "shared");
+    this.disk.tree.clear();
+    this.disk.tree.layOver(sharedLowerOf(tops, this.host, version));
+    this.disk.countIn(parts.machineOf(testMachine).meter, "shared mounts");
+    const base = new Volume(this.disk, device);
+    for (const [top, tree] of tops) this.#homes.set(tree, this.#homesOf(tree, { part: "", base, top }));
+  }
+
+  /** Call it at each start of a machine, before its first process. */
+  mountIn(guest: NativeGuest): void {
+    const { kernel } = guest;
+    const { machine, files } = kernel;
+    this.#kernels.set(machine.name, kernel);
+    kernel.watches = this.#watches;
+    kernel.socketElsewhere = (file) => {
+      const server = [...this.#kernels.values()].find(({ localSockets }) => localSockets.has(file));
+      if (server !== undefined && guest.runningCommand?.isTest)
+        throw new Obstacle(
+          `calls ${server.machine.name} through a Unix socket, where Faultline cannot see which requests a fault has broken; let the commands use TCP`,
+        );
+      return server?.localSockets.get(file);
+    };
+    for (const tree of this.#parts.trees) {
+      if (machine.name === testMachine) this.#mountOnHost(kernel, tree);
+      for (const use of tree.uses)
+        if (use.service === machine.name && !(tree.isOwned && use === tree.whole))
+          this.#mount(kernel, tree, use.part, this.#pointOf(use));
     }
-  };
-}
+    files.keepInnerMounts();
+  }
 
-/** Reports each look at a change that this disk lacks. Returns the function that takes those changes. */
-function watchLooks({ disk: { looks, tree } }: Machine, onLook: (path: string) => void) {
-  const [changed, parents, ancestors] = [new Set<string>(), new Set<string>(), new Set<string>()];
-  const earlier = looks.observer;
-  looks.observer = (look) => {
-    earlier?.(look);
-    const path = pathOf(look.node) + (look.at === "name" ? `/${look.name}` : "");
-    // Docker creates the missing source of a mount, and the project then has it too.
-    const isMissing =
-      look.at === "name" && ancestors.has(path) && !tree.childOf({ directory: look.node, name: look.name });
-    if (isMissing || changed.has(path) || (look.at === "listing" && parents.has(path))) onLook(path);
-  };
-  return (path: string, { isMountPoint }: { readonly isMountPoint: boolean }): void => {
-    changed.add(path);
-    // A container can neither create nor remove its mount point.
-    if (!isMountPoint) parents.add(dirname(path));
-    for (let above = dirname(path); !ancestors.has(above); above = dirname(above)) ancestors.add(above);
-  };
-}
+  /** The changed files of the common disk, if it has any. */
+  get changed(): DirectoryNode | undefined {
+    const { root } = this.disk.tree;
+    return root.entries.size > 0 ? root : undefined;
+  }
 
-const mountPointAt = (machine: Machine, path: string) => mountAround(rootOf(machine)?.mountPoints ?? [], path);
+  close(): void {
+    for (const { base } of [...this.#homes.values()].flat()) base.copies.close();
+  }
 
-function pointOfMount(machine: Machine, path: string) {
-  const point = rootOf(machine)?.mountPoints.find(({ mount }) => mount?.path === path);
-  assert(point !== undefined, "each mount has a mount point", path);
-  return point;
-}
+  /** Other machines must see what the inner mounts of an owner cover, such as the real node_modules. */
+  #homesOf({ whole, isOwned }: SharedTree, common: Home): readonly Home[] {
+    if (!isOwned) return [common];
+    const machine = this.#parts.machineOf(whole.service);
+    const [root, outer] = [rootOf(machine), this.#pointOf(whole)];
+    assert(root !== undefined, "a container has a root", whole.service);
+    root.sharedVolume ??= new Volume(machine.disk, diskDevice);
+    const covered = root.mountPoints
+      .filter(({ path }) => mountAround(root.mountPoints, posix.dirname(path)) === outer)
+      .map(({ path }) => path.slice(outer.path.length));
+    return [
+      { part: "", base: root.sharedVolume, top: outer.path },
+      ...covered.map((part) => ({ ...common, part, top: common.top + part })),
+    ];
+  }
 
-/** Call it before the first start of a container. */
-export function takePreparedFiles(machine: Machine, machineOf: (service: string) => Machine): void {
-  for (const { path, preparedBy } of rootOf(machine)?.container?.mounts ?? []) {
-    if (preparedBy === undefined) continue;
-    const task = machineOf(preparedBy.service);
-    const trees = { from: task.disk.tree, to: machine.disk.tree, haveSameLower: true };
-    copyChanges(trees, nodeOfMount(task, preparedBy.path), nodeOfMount(machine, path));
-    trees.to.syncAll();
+  #pointOf({ service, mount }: TreeUse): MountPoint {
+    return pointOfMount(this.#parts.machineOf(service), mount.path);
+  }
+
+  /** The commands know a real folder under several paths. */
+  #mountOnHost(kernel: Kernel, tree: SharedTree): void {
+    const [{ project, shown = [] }, source] = [this.#parts.shell, tree.realPath];
+    if (source === undefined) return;
+    const aliases = [
+      { path: "", realPath: "" },
+      ...(project?.folders ?? []),
+      ...Array.from(shown, ([path, realPath]) => ({ path, realPath })),
+    ];
+    for (const { path, realPath } of aliases)
+      if (isBelow(source, realPath) || isBelow(realPath, source)) {
+        const point = { path: path + source.slice(realPath.length), device, isReadOnly: false };
+        this.#mount(kernel, tree, realPath.slice(source.length), point, point.path !== path);
+      }
+  }
+
+  #mount({ machine, files }: Kernel, tree: SharedTree, part: string, outer: MountPoint, isListed = true): void {
+    const homes = this.#homes.get(tree) ?? [];
+    const first = homes.findLast((it) => isBelow(part, it.part));
+    for (const home of homes.filter((it) => it === first || isBelow(it.part, part))) {
+      const [{ base }, top] = [home, home.top + part.slice(home.part.length)];
+      const point = { ...outer, path: outer.path + home.part.slice(part.length) };
+      if (outer.mount !== undefined && mountAround(files.mountPoints, point.path) !== outer) continue;
+      const isOwn = base.disk === machine.disk;
+      const disk = isOwn ? machine.disk : faultlessDisk(this.#stage, "shared", base.disk);
+      const view = new Volume(disk, base.device, [point], { base, top });
+      if (!isOwn) this.#followChanges(view, files, (path) => this.#guardCaches(tree, home, path));
+      // Docker creates a missing source. A cached first start replaces the nodes of a disk.
+      const find = (): DiskEntry | undefined => {
+        const node = nodeAt(disk.tree, top, { creates: home === first && outer.mount?.type === "volume" });
+        return node && new DiskEntry(view, node);
+      };
+      files.graft(point.path, { find, isListed });
+      find();
+    }
+  }
+
+  /** Each change has a point, like one in memory. Neither a full disk nor a power loss of the owner may hit it. */
+  #followChanges(view: Volume, files: FileSystem, onChanged: (path: string) => void): void {
+    const { tree } = view.disk;
+    view.disk.onChange = (change) => {
+      const { path, from } = change;
+      const shown = { ...change, path: view.shownPathOf(path), ...(from && { from: view.shownPathOf(from) }) };
+      const afterChange = files.memory.disk.onChange?.(shown);
+      const { freeBytes } = tree;
+      tree.freeBytes = Number.POSITIVE_INFINITY;
+      return (error) => {
+        tree.freeBytes = freeBytes;
+        for (const each of error === undefined ? new Set([path, from ?? path]) : []) {
+          for (const node of [each, posix.dirname(each)].map((it) => nodeAt(tree, it, { creates: false })))
+            if (node !== undefined) tree.beginSync(node)();
+          onChanged(each);
+        }
+        afterChange?.(error);
+      };
+    };
+  }
+
+  #guardCaches({ uses }: SharedTree, home: Home, changed: string): void {
+    const part = home.part + changed.slice(home.top.length);
+    for (const use of uses) {
+      const reads = this.#parts.cachedReadsOf(use.service);
+      if (reads === undefined || !isBelow(part, use.part)) continue;
+      const path = this.#pointOf(use).path + part.slice(use.part.length);
+      if (reads.includes(path) || reads.includes(posix.dirname(path)))
+        this.#stage.giveUp(
+          `another service changes ${path}, on which the cached first start of ${use.service} depends; give ${use.service} a depends_on that names the writer`,
+        );
+    }
   }
 }
 
-function nodeOfMount(machine: Machine, path: string): TreeNode {
-  const { tree } = machine.disk;
-  const node = pointOfMount(machine, path)
-    .path.split("/")
-    .slice(1)
-    .reduce<TreeNode | undefined>(
-      (directory, name) => (directory?.type === "directory" ? tree.childOf({ directory, name }) : undefined),
-      tree.root,
-    );
-  assert(node !== undefined, "a mount point exists", path);
+function nodeAt(tree: FileTree, path: string, { creates }: { readonly creates: boolean }): TreeNode | undefined {
+  let node: TreeNode | undefined = tree.root;
+  for (const name of path.split("/").filter(Boolean)) {
+    if (node?.type !== "directory") return undefined;
+    const directory: DirectoryNode = node;
+    node = tree.childOf({ directory, name }) ?? (creates ? addDirectory(tree, { directory, name }) : undefined);
+  }
   return node;
-}
-
-const namesOf = (node: TreeNode | undefined): string[] =>
-  node?.type === "directory" ? [...node.entries.keys(), ...untouchedNamesOf(node)] : [];
-
-/** Both mounts begin with the same lower files. Below a directory that was moved, it must copy those too. */
-function copyChanges(
-  trees: { readonly from: FileTree; readonly to: FileTree; readonly haveSameLower: boolean },
-  source: TreeNode,
-  target: TreeNode,
-): void {
-  const { from, to } = trees;
-  if (source.isUntouched && trees.haveSameLower) return;
-  const changed = (["permissions", "owner", "group"] as const).filter(
-    (name) => !target.lower || source[name] !== source.lower?.[name],
-  );
-  to.changeAttributes(target, Object.fromEntries(changed.map((name) => [name, source[name]])));
-  if (source.type === "file" && target.type === "file") {
-    from.loadLowerBytes(source);
-    to.loadLowerBytes(target);
-    to.resize(target, 0);
-    to.store(target, 0, source.content.read(0, source.content.size));
-  }
-  if (source.type !== "directory" || target.type !== "directory") return;
-  for (const name of new Set([...namesOf(source), ...(source.covered ?? [])])) {
-    const [child, place] = [from.childOf({ directory: source, name }), { directory: target, name }];
-    if (child?.isUntouched && trees.haveSameLower) continue;
-    const isSame = child?.lower !== undefined && child.lower === source.lower?.child(name);
-    if (child?.type !== to.childOf(place)?.type || child?.type === "symlink" || (trees.haveSameLower && !isSame))
-      removeAll(to, place);
-    if (child === undefined) continue;
-    const old = to.childOf(place);
-    const copy =
-      old ??
-      (child.type === "symlink"
-        ? to.newSymlink(child.target)
-        : child.type === "file"
-          ? to.newFile(0)
-          : to.newDirectory(0));
-    if (old === undefined) to.add(place, copy);
-    copyChanges({ ...trees, haveSameLower: trees.haveSameLower && isSame }, child, copy);
-  }
-}
-
-function removeAll(tree: FileTree, place: Place): void {
-  const directory = tree.childOf(place);
-  if (directory?.type === "directory") for (const name of namesOf(directory)) removeAll(tree, { directory, name });
-  tree.remove(place);
 }
