@@ -10,7 +10,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "a test command does not end": "command-hangs command-floods",
   "a file is damaged": "file-damaged",
   "a command hides its failure": "false-success",
-  "a service does not stay up": "service-keeps-ending",
+  "a service does not stay up": "service-keeps-ending service-stays-down",
   "a service stays unhealthy": "service-unhealthy",
   "stale read": "stale-read set-stale read-of-deposed-leader",
   "a read can be stale": `read-not-confirmed answer-without-quorum read-during-recovery read-not-requested read-unasked`,

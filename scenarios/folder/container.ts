@@ -90,6 +90,8 @@ export interface Container {
   readonly restartsAlways?: boolean;
   /** The compose file says `restart: "no"`. */
   readonly restartsNever?: boolean;
+  /** How often Docker starts it again after a failure. Absent: never, unless it restarts always. */
+  readonly failuresMax?: number;
   readonly healthCheck?: HealthCheck;
   /** How a shutdown asks it to end, and how long it waits. */
   readonly stop: { readonly signal: string; readonly graceMs: number };

@@ -82,6 +82,8 @@ export const plannedCommands = objectOf(
     destroyedFiles: listOf(name),
     /** Replaces a longer time limit of the folder. */
     commandMs: milliseconds,
+    /** The containers that have ended with exit code 0 in the run without faults. They get no faults. */
+    jobs: listOf(name),
     /** No check has failed after the destruction "undone". */
     hasUnprovenChecks: trueOrFalse,
     /** The longest wait for the line `antithesis_setup` of a service. Absent: no service is known to write it. */

@@ -26,7 +26,7 @@
  *    Native programs have pseudo-terminals, process titles, names for ::1, and files for routes, links and CPU features.
  *    Their devices have numbers, and /proc/net lists their sockets outside containers too.
  *    Containers publish their ports on the machine of the commands. All machines share the files of common mounts, and a
- *    volume inside another mount has the files of the image.
+ *    volume inside another mount has the files of the image. In a strict folder, a container obeys its key `restart`.
  */
 export type MachineVersion = 1 | 2 | 3 | 4 | 5;
 

@@ -17,7 +17,7 @@ const patterns = {
   native: "sim/native/(attach|go|java|paged-lists|stack/.*)|(sim/images|workload|harness/languages)/.*",
   "native-members": "sim/native/(each-fault|lost-disks)",
   "crash-tests": "sim/folder/(crash|litmus|order|own|search|stores)",
-  services: "sim/folder/(examples|outages)",
+  services: "sim/folder/(examples|outages|restarts)",
   clients: "sim/folder/clients",
   commands: "harness/commands",
   "store-commands": "harness/store-commands",

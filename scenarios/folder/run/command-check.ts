@@ -33,6 +33,7 @@ import { complaintsIn, errorBeforeNotices } from "./complaints.ts";
 import { brokenAssertion, type FailedCommand, type Ruling, rulingOnCommand } from "./contract.ts";
 import { type Course, longOutagesAt } from "./long-outages.ts";
 import { isLong } from "./outages.ts";
+import { restartRemedyOf } from "./restart-policy.ts";
 import { type ServiceEnd, startRemedyOf, type Unhealthy } from "./service-ends.ts";
 import { failedTestsOf, type SuitePass } from "./suite-pass.ts";
 
@@ -90,8 +91,14 @@ export class CommandCheck {
   /** A call has failed with EXDEV. */
   hasRefusedMove = false;
   #compared: Compared | undefined;
+  readonly #likelyCause: (() => string | undefined) | undefined;
 
-  constructor(folder: TestFolder, { faults, commands }: Pick<Plan, "faults" | "commands">) {
+  constructor(
+    folder: TestFolder,
+    { faults, commands }: Pick<Plan, "faults" | "commands">,
+    likelyCause?: () => string | undefined,
+  ) {
+    this.#likelyCause = likelyCause;
     this.#hasRounds = folder.services.length > 0 && faults.length > 0;
     this.#folder = folder;
     this.#pointFaults = commands?.pointFaults ?? [];
@@ -111,7 +118,7 @@ export class CommandCheck {
   }
 
   get hasRestartLoop(): boolean {
-    return this.#violations.some(({ rule }) => rule === "service-keeps-ending");
+    return this.#violations.some(({ rule }) => rule === "service-keeps-ending" || rule === "service-stays-down");
   }
 
   get hasFaults(): boolean {
@@ -194,6 +201,19 @@ export class CommandCheck {
     });
   }
 
+  /** A container has exited by itself, and its key `restart` leaves it down. */
+  noteLostService({ name: member, status, log }: ServiceEnd): void {
+    const [complaint] = complaintsIn(log);
+    const ofStart = this.hasFaults ? "" : "; if it was still waiting for another service, raise the setting startMs";
+    this.#add({
+      rule: "service-stays-down",
+      member,
+      identity: member,
+      text: `${member} stays down, as in Docker, after it has ended with ${statusText(status)}${complaint ? `: ${printable(complaint.message)}` : ""}`,
+      remedy: restartRemedyOf(member) + ofStart,
+    });
+  }
+
   /** A service ends again and again, although no fault is in progress. */
   noteRestartLoop(end: ServiceEnd): void {
     const { name: member, log } = end;
@@ -272,7 +292,9 @@ export class CommandCheck {
     const [{ ending, atMs: toMs, conduct }, { phase }] = [ended, this];
     const failed = failedTestsOf(ended, name, this.#folder.commandMs);
     const rule = ending.type === "hangs" ? "command-hangs" : "command-failed";
-    const [failure] = failed.map(({ identity, text }) => this.#violationOf({ rule, command: name, identity, text }));
+    const [failure] = (this.#lacksService ? [] : failed).map(({ identity, text }) =>
+      this.#violationOf({ rule, command: name, identity, text }),
+    );
     const [requests, failedTests] = [conduct?.requests.log ?? [], failed.map(({ test }) => test)];
     const output = failure && !this.hasFaults && phase === "drivers" ? ended.lines.join("\n") : "";
     this.passes.push({ phase, output, name, toMs, requests, failedTests, failure, isKilled: ending.type === "killed" });
@@ -359,14 +381,22 @@ export class CommandCheck {
       : "each check had its own copy of the files; if this one needs the changes of an earlier one, set checks=shared";
   }
 
+  /** That explains all later failures. */
+  get #lacksService(): boolean {
+    return this.#violations.some(({ rule }) => rule === "service-stays-down");
+  }
+
   #add(found: Found): void {
+    if (this.#lacksService) return;
     this.#violations.push(this.#violationOf(found));
   }
 
   #violationOf({ text, identity, ...rest }: Found): Violation {
     const when = this.#circumstance;
     const unused = !this.hasFaults && this.#folder.unusedComposeFile;
-    const advice = unused && `no service has run; if the commands need those of ${unused}, give that file to --target`;
+    const advice = !unused
+      ? this.#likelyCause?.()
+      : `no service has run; if the commands need those of ${unused}, give that file to --target`;
     return {
       ...rest,
       ...(advice && { remedy: rest.remedy ? `${advice}; ${rest.remedy}` : advice }),

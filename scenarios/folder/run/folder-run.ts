@@ -104,7 +104,7 @@ export class FolderRun implements OwnLoad {
     this.#plan = plan;
     this.#commands = plan.commands;
     this.#world = world;
-    this.#check = new CommandCheck(folder, plan);
+    this.#check = new CommandCheck(folder, plan, () => this.#services.likelyCause);
     this.#services = new Services(folder, plan, world, (fault) => this.#makeFault(fault));
   }
 
@@ -260,7 +260,12 @@ export class FolderRun implements OwnLoad {
   /** A service has ended without a fault's signal. */
   noteServiceEnd(end: ServiceEnd): void {
     this.hasServiceFailed ||= !isSuccess(end.status);
-    this.#services.noteEnd(end, this.#check.hasFaults);
+    this.#services.noteEnd(end, this.#check.hasFaults, () => this.#check.noteLostService(end));
+  }
+
+  /** Whether that container runs only once, so that a search must leave its points out. */
+  isJob(name: string): boolean {
+    return this.#services.isJob(name);
   }
 
   /** Whether the machine of that service runs its line when it starts. */
@@ -438,6 +443,7 @@ export class FolderRun implements OwnLoad {
     for (const { atMs, fault } of faults.toSorted((a, b) => a.atMs - b.atMs)) {
       yield* this.#sleepUntil(zeroMs + atMs);
       if (this.#isQuiet && !isRepair(fault)) this.#run.log.skip(fault, "a command had stopped the faults");
+      else if ("target" in fault && this.isJob(fault.target)) this.#run.log.skip(fault, "its container runs only once");
       else yield* this.#makeFault(fault);
       if (fault.fault === "terminate" && this.#hasLatePoints)
         this.#lagMs = Math.max(this.#lagMs, nowMs() - zeroMs - atMs);
@@ -459,6 +465,7 @@ export class FolderRun implements OwnLoad {
     if (!isRepair(fault)) {
       const { repair } = faultTable[fault.fault];
       this.#check.noteFault(fault);
+      this.#services.noteFault(fault);
       if (this.#folder.services.length > 0) this.#disturbance = "errors";
       else if (repair === "mendDisk") this.#disturbance ??= "errors";
       else if (repair === "restart") {

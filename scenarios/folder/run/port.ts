@@ -11,6 +11,7 @@ import type { Destruction, PointFault } from "../../plan/folder-plan.ts";
 import type { Comparison } from "../copy/old-or-new.ts";
 import type { HistoryFile } from "../history/lines.ts";
 import type { Requests } from "../requests/requests.ts";
+import type { HalfOpen } from "./half-open.ts";
 
 /** A command that has been started. */
 export interface RunningCommand {
@@ -59,6 +60,8 @@ export interface FolderWorld {
   readonly startHealthCheck?: (service: string, observer: CommandObserver) => RunningCommand;
   /** Starts the line of a service whose machine is up, but for which `FolderRun.mayRun` was false. */
   runService(name: string): void;
+  /** All that have been half open so far. Absent: the world cannot tell. */
+  halfOpen?(): readonly HalfOpen[];
   /** Receives a text for the user when a service ends for the first time. */
   onFirstEnd?(text: string): void;
   /** A service has written `antithesis_setup`, so further plans should wait for that. */

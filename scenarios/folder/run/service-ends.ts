@@ -8,6 +8,7 @@ import type { Untested } from "../../findings/untested.ts";
 import { printable } from "../../log/identity.ts";
 import type { RunResult } from "../../run.ts";
 import type { Container } from "../container.ts";
+import type { TestFolder } from "../folder.ts";
 import { complaintsIn, excerptOf } from "./complaints.ts";
 
 /** A service has ended without a fault's signal. */
@@ -50,6 +51,10 @@ export const untestedOfFinal = (name: string): Untested => ({
     "it ends with exit code 0, and stays down; if it should keep running, keep it in the foreground and give it `restart: always`",
   isLasting: true,
 });
+
+/** The containers that have done their work in that run. */
+export const jobsIn = ({ untested = [] }: Pick<RunResult, "untested">, { services }: TestFolder): string[] =>
+  services.flatMap(({ name }) => (untested.some((it) => it.name === untestedOfFinal(name).name) ? name : []));
 
 /** What a result lists for a health check that a run has dropped. */
 export const untestedOfHealth = (name: string): Untested => ({
@@ -113,5 +118,5 @@ export function startRemedyOf({ name, status }: ServiceEnd, isContainer: boolean
 /** Whether the run has failed because a service does not stay up, or stays unhealthy. */
 export const keepsEnding = ({ checks }: Pick<RunResult, "checks">): boolean =>
   checks.some(({ violations }) =>
-    violations.some(({ rule }) => ["service-keeps-ending", "service-unhealthy"].includes(rule)),
+    violations.some(({ rule }) => ["service-keeps-ending", "service-stays-down", "service-unhealthy"].includes(rule)),
   );

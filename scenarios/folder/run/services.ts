@@ -6,14 +6,17 @@ import { isSuccess } from "../../drive/exit.ts";
 import type { MakeFault } from "../../drive/server.ts";
 import { sleep, type Work } from "../../drive/work.ts";
 import type { Untested } from "../../findings/untested.ts";
+import type { Fault } from "../../plan/faults.ts";
 import { machineVersionOf } from "../../plan/machine-version.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { type TestFolder, victimsOf } from "../folder.ts";
 import { untestedOfSharing } from "../shared-trees.ts";
 import { FirstStart } from "./first-start.ts";
+import { halfOpenRemedyOf, patienceMsFor } from "./half-open.ts";
 import { HealthWatch } from "./health.ts";
 import { restartMs } from "./outages.ts";
 import type { FolderWorld } from "./port.ts";
+import { RestartPolicy, restartRemedyOf } from "./restart-policy.ts";
 import {
   firstEndText,
   isFinal,
@@ -48,6 +51,11 @@ export class Services {
   readonly #lastEnds = new Map<string, ServiceEnd>();
   /** The containers that have done their work, although they are no tasks. */
   readonly #final = new Set<string>();
+  /** Those that do so without faults. */
+  readonly #jobs: Set<string>;
+  /** The containers that have exited after a fault, or have failed, and that stay down. */
+  readonly #down = new Set<string>();
+  readonly #policy: RestartPolicy;
   /** Those of the recovery. */
   #watches: readonly HealthWatch[] = [];
 
@@ -56,6 +64,8 @@ export class Services {
     this.#world = world;
     this.#makeFault = makeFault;
     this.#followsDocker = machineVersionOf(plan) >= 5;
+    this.#jobs = new Set(plan.commands?.jobs);
+    this.#policy = new RestartPolicy(folder);
     const isOld = plan.folder?.native !== undefined && machineVersionOf(plan) < 4;
     const isNeeded = folder.services.some(({ isTask, after }) => !isOld || isTask || after);
     this.#firstStart = isNeeded ? new FirstStart(folder, world, (name) => this.#restart(name)) : undefined;
@@ -66,9 +76,20 @@ export class Services {
     return this.#report?.isLate ? this.#report.atMs : undefined;
   }
 
-  /** The time that they get for a restart. */
+  /** The time that they get for a restart, and for the timeout of a call whose connection is half open. */
   get startMs(): number {
-    return (this.#report?.atMs ?? 0) + this.#folder.startMs;
+    const timeoutsMs = this.#world.halfOpen?.().map((it) => (it.isClient ? patienceMsFor(it, this.#folder) : 0)) ?? [];
+    return (this.#report?.atMs ?? 0) + this.#folder.startMs + Math.max(0, ...timeoutsMs);
+  }
+
+  /** A state of the services that can explain a failure now, with its remedy. */
+  get likelyCause(): string | undefined {
+    const [down] = this.#down;
+    if (down === undefined) return halfOpenRemedyOf(this.#world.halfOpen?.() ?? []);
+    const remedy = this.isJob(down)
+      ? "give it `restart: on-failure`, or let a service wait for its successful end"
+      : restartRemedyOf(down);
+    return `${down} has exited, and Docker leaves it down; ${remedy}`;
   }
 
   /** What its containers leave out. */
@@ -77,6 +98,7 @@ export class Services {
     return [
       ...ended.map(untestedOfFinal),
       ...Array.from(this.#firstStart?.unchecked ?? [], untestedOfHealth),
+      ...this.#policy.untested.values(),
       ...untestedOfSharing(this.#folder, !this.#followsDocker),
     ];
   }
@@ -86,16 +108,21 @@ export class Services {
     return this.#watches.some(({ isProbing }) => isProbing);
   }
 
-  /** Whether that service has done its work, and stays down. */
+  /** Whether that container runs only once, and so gets no faults. */
+  isJob(name: string): boolean {
+    return this.#followsDocker && this.#jobs.has(name);
+  }
+
+  /** Whether that service stays down. */
   hasFinished(name: string): boolean {
-    if (this.#final.has(name)) return true;
+    if (this.#final.has(name) || this.#down.has(name)) return true;
     return this.#firstStart ? this.#firstStart.stateOf(name) === "done" : name === this.#finished;
   }
 
   /** False while that service waits for another, and after it has done its work. */
   mayRun(name: string): boolean {
     const state = this.#firstStart?.stateOf(name);
-    return state !== "waiting" && state !== "done" && !this.#final.has(name);
+    return state !== "waiting" && state !== "done" && !this.#final.has(name) && !this.#down.has(name);
   }
 
   noteReport(name: string): void {
@@ -104,17 +131,28 @@ export class Services {
     this.#world.onSetupReport();
   }
 
-  noteEnd(end: ServiceEnd, hasFaults = false): void {
+  noteFault(fault: Fault): void {
+    this.#policy.noteFault(fault);
+  }
+
+  /** @param onLost runs if a service stays down that should keep running */
+  noteEnd(end: ServiceEnd, hasFaults = false, onLost?: () => void): void {
     const { name } = end;
     if (!this.#haveStarted && name === this.#report?.name && this.#folder.services.length > 1) this.#finished = name;
     const manager = this.#isSetUp ? undefined : this.#firstStart;
-    const { container, isTask } = this.#folder.services.find((it) => it.name === name) ?? {};
-    const isDone = !isTask && isFinal(end, container, hasFaults);
+    const isDone = this.#hasDoneItsWork(end, hasFaults);
     manager?.noteEnd(end, isDone || (name === this.#finished && isSuccess(end.status)));
     if (isDone) this.#final.add(name);
+    if (isDone && !this.#jobs.has(name)) (hasFaults ? this.#down : this.#jobs).add(name);
     if (isDone)
       this.#world.onFirstEnd?.(`service  ${name} has ended with exit code 0, so it stays down and gets no more faults`);
     if (this.hasFinished(name)) return;
+    if (this.#followsDocker && manager !== undefined) this.#policy.noteEarlyExit(end);
+    else if (this.#followsDocker && this.#policy.leavesDown(end)) {
+      if (!this.isJob(name)) onLost?.();
+      this.#down.add(name);
+      return;
+    }
     if (!this.#lastEnds.has(name)) this.#world.onFirstEnd?.(firstEndText(end));
     this.#lastEnds.set(name, end);
     if (manager !== undefined) return;
@@ -124,6 +162,15 @@ export class Services {
       // If a repair has started it meanwhile, its next end has its own pause.
       if (this.#firstStart === undefined || this.#lastEnds.get(name) === end) this.#restart(name);
     });
+  }
+
+  #hasDoneItsWork(end: ServiceEnd, hasFaults: boolean): boolean {
+    const { container, isTask } = this.#folder.services.find(({ name }) => name === end.name) ?? {};
+    if (isTask || container === undefined) return false;
+    if (this.isJob(end.name)) return isSuccess(end.status);
+    // A job often copies the keys of a server.
+    const hasUnusedPorts = this.#followsDocker && !hasFaults && !end.hasListened;
+    return isFinal(end, hasUnusedPorts ? { ...container, hasPorts: false } : container, hasFaults);
   }
 
   /** A driver may wait ten minutes for a broken service, and a start in each second would be costly. */
@@ -168,6 +215,7 @@ export class Services {
   /** A service need not report again after a fault, so it gets the time that its first start has taken. */
   *awaitRecovery(): Work<readonly StartProblem[]> {
     if (this.#report !== undefined) yield* sleep(this.#world.later, this.#report.atMs);
+    yield* this.#awaitTimeouts();
     const healthy = new Set<string>();
     // A service may end until another one is healthy, so each newly healthy one gives it further starts.
     for (let known = -1; known < healthy.size; ) {
@@ -182,6 +230,13 @@ export class Services {
       for (const { name, isHealthy } of this.#watches) if (isHealthy) healthy.add(name);
     }
     return this.#looping;
+  }
+
+  *#awaitTimeouts(): Work {
+    const world = this.#world;
+    const isDue = () =>
+      world.halfOpen?.().some((it) => it.isOpen && world.nowMs() < it.sinceMs + patienceMsFor(it, this.#folder));
+    while (isDue()) yield* sleep(world.later, restartMs);
   }
 
   /** A recovery may take longer than a first start, so an unhealthy container gets as much time as a check. */

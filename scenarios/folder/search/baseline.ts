@@ -12,7 +12,7 @@ import type { RunResult } from "../../run.ts";
 import { isExcepted } from "../except.ts";
 import { finalChecksOf, type TestFolder } from "../folder.ts";
 import { historyCheck } from "../history/history-check.ts";
-import { keepsEnding } from "../run/service-ends.ts";
+import { jobsIn, keepsEnding } from "../run/service-ends.ts";
 import { commandsIn, withCommands } from "./plans.ts";
 
 /** What a world returns for a plan. */
@@ -52,6 +52,8 @@ export class Baseline<Run extends BaselineRun> {
   /** Runs the plan until it passes, or until no way is left. */
   *pass(bare: Plan): Preparation<Run, Tried<Run>> {
     const first = yield* this.#start(bare);
+    const jobs = [...new Set([...(this.learned.jobs ?? []), ...jobsIn(first.run.result, this.#folder)])];
+    if (jobs.length > 0) this.learned = { ...this.learned, jobs };
     if (passes(first) || first.obstacle !== undefined) return first;
     if (keepsEnding(first.run.result)) return { ...first, obstacle: "the services do not start" };
     const ways = this.#arrangementsAfter(first.run);

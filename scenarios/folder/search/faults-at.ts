@@ -28,11 +28,13 @@ function faultsOfServices(place: Point, folder: TestFolder): PointFault[] {
   const ofConnection = kindsOfConnection(place, folder).map((by) => ({ by, ...at }));
   const clients = clientsOf(folder);
   if (clients.includes(node)) return ofConnection.flatMap((fault) => withLengths(fault, folder));
-  // A power loss also empties the memory, and closes no connection. So the last point gets one in any case.
+  // A power loss also empties the memory, and closes no connection. So the last point gets one in any case, and so does a
+  // reply for which another service waits.
+  const isAwaited = place.connection?.isReply === true && receiver !== undefined && !clients.includes(receiver);
   const needsLoss =
     losses.length === 0 &&
     !isInMemory &&
-    (place.losses === undefined || call === "end" || isExcepted(folder, "kill", node));
+    (place.losses === undefined || call === "end" || isAwaited || isExcepted(folder, "kill", node));
   const kinds: PointFaultKind[] = ["shutDown"];
   if (receiver !== undefined) kinds.push("clockJump");
   const peers = folder.services.filter(({ name, isTask }) => name !== node && !isTask);

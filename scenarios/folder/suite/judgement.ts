@@ -130,7 +130,7 @@ class Trial {
       ...(place && { place }),
       remedy: failsAlike(pass, twinOf(pass, this.#usual))
         ? remedies.flaky
-        : remedies[heals ? "heals" : when ? "lasts" : "wrong"],
+        : [failure.remedy ?? [], remedies[heals ? "heals" : when ? "lasts" : "wrong"]].flat().join("; otherwise "),
       requests: leading
         .filter(({ label }, position) => label !== leading[position + 1]?.label)
         .slice(-shownRequestsMax)

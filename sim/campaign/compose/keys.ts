@@ -55,6 +55,10 @@ const path = matching(/^\//, "an absolute path");
 const duration = matching(/^(?:0|(?:\d+(?:\.\d+)?(?:[nuµm]?s|m|h))+)$/, "a duration such as 1m30s");
 const mode = either({ yes: count, no: matching(/^[0-7]+$/, "an octal mode") }, Number.isInteger);
 const address = matching({ test: isIPv4 }, "an IPv4 address");
+const restart = matching(
+  /^(?:no|none|any|always|unless-stopped|on-failure(?::\d+)?)$/,
+  "no, always, unless-stopped or on-failure",
+);
 const port = wholeNumber({ min: 0, max: 65_535 });
 const hostPorts = either({ yes: port, no: matching(/^\d+(?:-\d+)?$/, "a port or a range") }, Number.isInteger);
 const hostAddress = matching({ test: (value) => isIP(value) !== 0 }, "an IP address");
@@ -101,7 +105,7 @@ function tableOf(onIgnored: OnIgnored) {
     environment: named(optional(text)),
     extra_hosts: either({ yes: texts, no: named(text) }, Array.isArray),
     ulimits: named(either({ yes: keys({ soft: limit, hard: limit }), no: limit }, isRecord)),
-    restart: unless(/^(?:always|unless-stopped|on-failure)$/, ofRestarts),
+    restart,
     platform: unless(
       /^linux(?:\/(?:amd64|x86[_-]64)(?:\/v\d)?)?$/,
       refused("the simulator runs only linux/amd64", "use an image for that platform"),
@@ -157,7 +161,7 @@ function tableOf(onIgnored: OnIgnored) {
         limits: ofLimits,
         reservations: keys({ ...all(ofLimits, "cpus", "memory"), ...all(noDevices, "devices", "generic_resources") }),
       }),
-      restart_policy: ofRestarts,
+      restart_policy: keys({ condition: restart, max_attempts: count, ...all(ofRestarts, "delay", "window") }),
       ...all(ofEngine, "endpoint_mode", "labels", "placement", "rollback_config", "update_config"),
     }),
 

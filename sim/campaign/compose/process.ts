@@ -59,13 +59,25 @@ export function processOf(
     keepsInputOpen: service.stdin_open === true || service.tty === true,
     limits: Object.fromEntries(limits),
     isRootReadOnly: service.read_only === true,
-    restartsAlways: service.restart === "always" || service.restart === "unless-stopped",
-    restartsNever: service.restart === "no",
+    ...restartsOf(machine),
     ...(healthCheck && { healthCheck }),
     stop: {
       signal: signalOf(key, service.stop_signal || config.StopSignal || "TERM"),
       graceMs: msOf(service.stop_grace_period ?? "10s"),
     },
+  };
+}
+
+/** `deploy.restart_policy` overrides `restart`. Docker counts only the restarts of `on-failure`. */
+function restartsOf({ service }: ComposeMachine): Pick<Container, "restartsAlways" | "restartsNever" | "failuresMax"> {
+  const policy = service.deploy?.restart_policy;
+  const [when = "", count] = policy
+    ? [policy.condition ?? "any", policy.max_attempts]
+    : (service.restart?.split(":") ?? []);
+  return {
+    restartsAlways: ["always", "unless-stopped", "any"].includes(when),
+    restartsNever: ["no", "none"].includes(when),
+    ...(when === "on-failure" && { failuresMax: Number(count) || Number.MAX_SAFE_INTEGER }),
   };
 }
 

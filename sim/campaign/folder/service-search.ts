@@ -33,13 +33,6 @@ const attemptsPerRound = 16;
 const repetitions = { first: 2, perAttempt: 1 / 12 };
 const roundsMin = 4;
 
-const silentPeer = {
-  kind: "fault",
-  name: "half-open connections",
-  reason: "a power loss resets the connections of its machine, so a call without a timeout never hangs",
-  isLasting: true,
-} as const;
-
 /** Chooses the runs of one command. */
 export class ServiceSearch {
   readonly #runs: FolderRuns;
@@ -53,7 +46,6 @@ export class ServiceSearch {
 
   constructor(runs: FolderRuns) {
     this.#runs = runs;
-    if (runs.folder.services.length > 1 && !isExcepted(runs.folder, "powerLoss")) runs.untested.push(silentPeer);
     this.#late = new LateSteps(runs);
     this.#failing = new FailingServices(runs);
   }

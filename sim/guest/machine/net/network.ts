@@ -21,6 +21,7 @@ import {
 } from "./addresses.ts";
 import { Flow, loopbackNs, type Tap } from "./flow.ts";
 import { type Destination, Forwarding } from "./forwarding.ts";
+import type { HalfOpenConnections } from "./half-open.ts";
 import { HeldPorts } from "./held-ports.ts";
 import { Link, type LinkSettings } from "./link.ts";
 import { LocalNames } from "./local-names.ts";
@@ -85,6 +86,8 @@ export class Network {
   readonly heldPorts = new HeldPorts();
   /** How often each machine has tried to connect. Machines before version 4 do not count that. */
   readonly connects = new Map<number, number>();
+  /** Only a folder has it. */
+  halfOpen: HalfOpenConnections | undefined;
   memberships: readonly Membership[] = [];
   /** In the format of /etc/hosts. No other name exists. */
   hostsFile = "127.0.0.1 localhost\n";
@@ -188,6 +191,10 @@ export class Network {
       onLoss,
     });
     const path = Flow.pathOf(request, response);
+    const traffic =
+      !this.#hosts.has(target) || target === machine
+        ? undefined
+        : this.halfOpen?.follow({ client: machine, server: target, port: server.port });
     const endOf = (address: Address, { carry, connection }: Flow, to: number): End => ({
       address,
       // A server on a shared loopback address may admit only local clients.
@@ -197,6 +204,7 @@ export class Network {
       },
       carry,
       path,
+      traffic,
       later: timeline.later,
       splits: this.#has("shortReads") && this.#hosts.has(to) ? this.#streamOf(`splits/${connection.name}`) : undefined,
       awaitsProbes: this.#has("silentPowerLoss") && this.#hosts.has(to),

@@ -7,6 +7,7 @@ import type { Later } from "../../../../scenarios/later.ts";
 import { errno } from "../errno.ts";
 import type { Timeline } from "../timeline.ts";
 import type { Address } from "./addresses.ts";
+import type { Traffic } from "./half-open.ts";
 import { type Path, type TcpLimits, TcpTimers } from "./tcp-timers.ts";
 
 export const readable = 1;
@@ -70,6 +71,8 @@ export interface End {
   readonly splits?: Random | undefined;
   /** After a power loss it only answers packets. Absent: it resets its connection by itself. */
   readonly awaitsProbes?: boolean;
+  /** Absent: each peer without keep-alive stays open then. */
+  readonly traffic?: Traffic | undefined;
   /** Its reset arrives before the peer's next call, as that of a process on the same machine does. */
   readonly isNear?: boolean;
   /** Absent: it is no end of TCP. */
@@ -204,6 +207,7 @@ export class Socket implements Channel {
     peer.#unreadBytes += copy.length;
     this.#bytesInFlight += copy.length;
     this.#timers?.noteSent();
+    this.#end.traffic?.noteSent(this);
     const splitAt = this.#end.splits && splitPointOf(copy.length, this.#end.splits);
     if (splitAt === undefined) this.#send(copy, false);
     else {
@@ -309,6 +313,11 @@ export class Socket implements Channel {
     return this.#hasEnd || (this.status !== 0 && this.status !== errno.EINPROGRESS);
   }
 
+  /** Whether a read could still wait for its peer. */
+  get isOpen(): boolean {
+    return !this.#isClosed && !this.hasEnded;
+  }
+
   /** Whether the peer has ended its direction in order. */
   get hasPeerEnded(): boolean {
     return this.#hasEnd;
@@ -345,11 +354,12 @@ export class Socket implements Channel {
   }
 
   #vanish(): void {
-    const [peer, { later, awaitsProbes }] = [this.#peer, this.#end];
+    const [peer, { later, awaitsProbes, traffic }] = [this.#peer, this.#end];
     const probe = (): void => (awaitsProbes ? peer.#carry(() => this.#reset()) : this.#reset());
     // A peer that waits for the window would never send. Its probes of the window meet a reset.
     if (peer.isProbing || peer.isWindowFull) probe();
     else if (!awaitsProbes || peer.keepsAlive()) later(keepAliveMs, probe);
+    else if (traffic?.staysOpen(peer) === false) later(keepAliveMs, probe);
   }
 
   /** Resets both ends at once, after packets were lost. */

@@ -34,6 +34,7 @@ import type { Destruction, PointFault } from "../../../../scenarios/plan/folder-
 import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import type { RunResult, Source, StoryStep } from "../../../../scenarios/run.ts";
 import { firstWallUs } from "../../machine/clock.ts";
+import { HalfOpenConnections } from "../../machine/net/half-open.ts";
 import { nsPerMs } from "../../machine/timeline.ts";
 import { inMemory, sdkDirectory } from "../../native/files/file-system.ts";
 import { isFaultless } from "../../world/limits.ts";
@@ -116,6 +117,11 @@ export class GuestFolder implements GuestServer {
       tested: { program: folder.target, commands: folder.hash, ...(command && { command }), flags: [] },
       startRevision: unreported,
     };
+    const halfOpen = new HalfOpenConnections(
+      stage.timeline,
+      (ip) => this.#nodeAt(ip).guest.runningCommand !== undefined,
+    );
+    stage.network.halfOpen = halfOpen;
     this.ownLoad = new FolderRun(folder, stage.plan, {
       nowMs: stage.nowMs,
       later: stage.timeline.later,
@@ -124,6 +130,12 @@ export class GuestFolder implements GuestServer {
       lacksBudgets: stage.budgets === undefined,
       start: (name, observer) => this.#start(name, observer),
       startHealthCheck: (name, observer) => this.#node(name).startHealthCheck(observer),
+      halfOpen: () =>
+        halfOpen.ends.map(({ machine, peer, socket: { isClient, isOpen }, ...rest }) => ({
+          ...{ ...rest, isClient, isOpen },
+          service: this.#nodeAt(machine).name,
+          peer: this.#nodeAt(peer).name,
+        })),
       runService: (name) => this.#node(name).runService(),
       onFirstEnd: (text) => parts.tellsEnds && parts.tell?.(text, stage.nowMs()),
       onSetupReport: () => {
@@ -206,7 +218,16 @@ export class GuestFolder implements GuestServer {
       requests: requests.filter(({ peer, outcome }) => outcome !== "failed" && (isInServer || !peer.startsWith("127.")))
         .length,
     }));
-    return { ...this.#survey, hasServiceFailed, suite, workOfState: this.copy?.workOfState, ...this.surveyor.answers };
+    const mayFail = ({ node }: Point): boolean => !this.ownLoad.isJob(node);
+    return {
+      ...this.#survey,
+      points: this.#survey.points.filter(mayFail),
+      reads: this.#survey.reads.filter(mayFail),
+      hasServiceFailed,
+      suite,
+      workOfState: this.copy?.workOfState,
+      ...this.surveyor.answers,
+    };
   }
 
   /** The machine of the commands. */
@@ -398,6 +419,12 @@ export class GuestFolder implements GuestServer {
     if (image !== undefined) node.machine.disk.restore(image);
     if (this.#sharedAfterSetUp !== undefined) this.#shared?.disk.restore(this.#sharedAfterSetUp);
     node.tellAfterFault([`all files are ${how}, to see whether the checks can fail`]);
+  }
+
+  #nodeAt(ip: number): FolderNode {
+    const node = this.nodes.find(({ machine }) => machine.ip === ip);
+    assert(node !== undefined, "each open connection is between two machines", ip);
+    return node;
   }
 
   #node(name: string): FolderNode {

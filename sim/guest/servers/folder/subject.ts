@@ -70,7 +70,8 @@ export function folderSubject(planned: PlannedFolder, fileSystem: Plan["fileSyst
     const isDated = wallMs !== undefined && machineVersionOf(plan) >= 4 && plan.folder?.hash !== planned.hash;
     return { ...(isDated ? withCommands(plan, { wallMs }) : plan), builds: [], folder: planned };
   };
-  const hazards = ["tornAppends", "narrowSyncs", "hashedListings"] as const;
+  const ofServices = folder.services.length > 0 ? (["silentPowerLoss"] as const) : [];
+  const hazards = ["tornAppends", "narrowSyncs", "hashedListings", ...ofServices] as const;
   const complete = (plan: Plan): Plan =>
     adopt({ ...plan, machine: newestMachine, hazards, ...(fileSystem && { fileSystem }) });
   return {

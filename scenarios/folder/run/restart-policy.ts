@@ -1,0 +1,62 @@
+/*
+ * Decides whether Docker would start a container again that has exited by itself.
+ *
+ * Faultline acts as the operator of each container that one of its faults has ended or may end, and keeps starting it: its
+ * start can fail only because another fault still keeps its database down. The order of the first starts is a race in
+ * Docker, so a failure there is only listed.
+ */
+
+import { isSuccess, statusText } from "../../drive/exit.ts";
+import { doubtOf, type Untested } from "../../findings/untested.ts";
+import { type Fault, faultTable } from "../../plan/faults.ts";
+import type { TestFolder } from "../folder.ts";
+import type { ServiceEnd } from "./service-ends.ts";
+
+/** The remedy for a container that Docker leaves down. */
+export const restartRemedyOf = (name: string): string =>
+  `give ${name} \`restart: unless-stopped\` in the compose file, or let it try again instead of exiting`;
+
+/** One for each run. */
+export class RestartPolicy {
+  /** By name: the differences from Docker. */
+  readonly untested = new Map<string, Untested>();
+  readonly #folder: TestFolder;
+  readonly #operated = new Set<string>();
+  readonly #exits = new Map<string, number>();
+
+  constructor(folder: TestFolder) {
+    this.#folder = folder;
+  }
+
+  noteFault(fault: Fault): void {
+    const { repair } = faultTable[fault.fault];
+    if ("target" in fault && (repair === "restart" || repair === "mendDisk")) this.#operated.add(fault.target);
+  }
+
+  /** Takes an exit before the drivers. */
+  noteEarlyExit(end: ServiceEnd): void {
+    if (this.#restarts(end, 1)) return;
+    const name = `restart of ${end.name} in its first start`;
+    const reason =
+      "Faultline has started it again, which Docker would not; give it `restart`, or let it depend on the health of the services that it needs";
+    this.untested.set(name, { kind: "key", name, reason, isLasting: true });
+  }
+
+  /** Takes each later exit. Only a strict folder leaves the container down. */
+  leavesDown(end: ServiceEnd): boolean {
+    const exits = 1 + (this.#exits.get(end.name) ?? 0);
+    this.#exits.set(end.name, exits);
+    if (this.#operated.has(end.name) || this.#restarts(end, exits)) return false;
+    if (this.#folder.isStrict) return true;
+    const name = `${end.name} ends with ${statusText(end.status)}`;
+    const reason = `Faultline has started it again, but Docker would leave it down; ${restartRemedyOf(end.name)}`;
+    this.untested.set(name, doubtOf(this.#folder, name, reason));
+    return false;
+  }
+
+  #restarts({ name, status }: ServiceEnd, exits: number): boolean {
+    const container = this.#folder.services.find((it) => it.name === name)?.container;
+    if (container === undefined || container.restartsAlways) return true;
+    return !isSuccess(status) && exits <= (container.failuresMax ?? 0);
+  }
+}
