@@ -146,7 +146,7 @@ const commands: readonly Command[] = [
 const examples = [
   ["faultline sim leader-killed --seed 17", "simulate a scenario; the same seed gives the same run"],
   ["faultline drill stale-snapshot-restored", "run a scenario on real processes"],
-  ["faultline crash -- prettier --write .", "crash-test a command on a copy of this folder"],
+  ["faultline crash -- prettier --write .", "crash-test a command on a copy of your files"],
   ["faultline test -- pytest tests/e2e", "run a test suite while faults hit its services"],
   ["faultline sim --search-s 300 --target ./kv.ts", "search for bugs in the server that this file describes"],
   ["faultline drill --search-s 300 --target redis", "search for bugs in an installed store"],

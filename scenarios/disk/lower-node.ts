@@ -60,6 +60,8 @@ export interface LowerEntry extends Omit<LowerAttributes, "owner" | "group"> {
   readonly target?: string | undefined;
   /** All below this directory is the data of a service. */
   readonly isVolume?: boolean;
+  /** The file has data of the user, so its reads can fail. */
+  readonly isData?: boolean;
   /** Called when a guest resolves a path through it. */
   readonly noteLookup?: (() => void) | undefined;
   child(name: string): LowerEntry | undefined;

@@ -280,7 +280,12 @@ export const planShape = objectOf(
     folder: objectOf({ target: name, hash: name }, { native, images: namedTexts }),
     commands: plannedCommands,
     digest: name,
-    projectFiles: listOf(objectOf({ name, hash: name })),
+    projectFiles: listOf(
+      objectOf(
+        { name, hash: name },
+        { modifiedMs: wholeNumber({ min: -Number.MAX_SAFE_INTEGER, max: Number.MAX_SAFE_INTEGER }) },
+      ),
+    ),
     machine: wholeNumber({ min: 1, max: newestMachine }),
     hazards: listOf(oneOfTexts(hazardNames)),
     notesLandmarks: trueOrFalse,

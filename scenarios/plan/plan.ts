@@ -212,6 +212,8 @@ export interface Baseline {
 export interface HashedFile {
   readonly name: string;
   readonly hash: string;
+  /** Only for a file that may be secret. Its `hash` is then only its size. */
+  readonly modifiedMs?: number;
 }
 
 /** What a plan file says about the run that wrote it, for comparison with a replay. It has no effect on a run. */

@@ -5,19 +5,22 @@
 import { existsSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
+import { firstNames } from "../../reports/explain/screen.ts";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { readJsonFile } from "../../reports/files/text-file.ts";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { isOwnTarget, nativeMemberTarget } from "../../scenarios/history/tested.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
-import { missingWorkloadOf, type RecordedRun } from "../../scenarios/plan/plan.ts";
+import { machineVersionOf } from "../../scenarios/plan/machine-version.ts";
+import { type HashedFile, missingWorkloadOf, type RecordedRun } from "../../scenarios/plan/plan.ts";
 import type { RunResult, RunSummary } from "../../scenarios/run.ts";
 import { issueText } from "../../scenarios/shape.ts";
 import { toolVersion } from "../../scenarios/version.ts";
-import { snapshotOf } from "../guest/servers/folder/copy/snapshot.ts";
 import { keptFolder } from "../guest/servers/folder/subject.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import { scopeOf } from "../scope-of-plan.ts";
+
+const changesMax = 8;
 
 /** @throws UsageError when there is no plan, or when it cannot run */
 export function readPlan(path: string): AnyPlan {
@@ -41,27 +44,34 @@ export function noteOnDigest(path: string, replayed: RecordedRun & { readonly pl
   // Each later release records itself beside a digest.
   const { plan, recorded, tool = "faultline 0.1.0" } = readPlanFile(path);
   const { digest = recordedDigest(path), projectFiles = [] } = recorded;
-  if (digest === undefined || digest === replayed.digest) return undefined;
-  const present = new Map(replayed.projectFiles?.map(({ name, hash }) => [name, hash]));
-  const changes = projectFiles
-    .filter(({ name, hash }) => present.get(name) !== hash)
-    .map(({ name }) => `${name} ${present.has(name) ? "has changed since" : "was not read now"}`);
+  if (digest === undefined) return undefined;
+  const present = new Map(replayed.projectFiles?.map((file) => [file.name, file]));
+  const changeOf = ({ name, hash, modifiedMs }: HashedFile): string[] => {
+    const now = present.get(name);
+    if (now?.hash !== hash) return [`${name} ${now ? "has changed since" : "was not read now"}`];
+    return now.modifiedMs === modifiedMs ? [] : [`${name} was written since`];
+  };
+  if (digest === replayed.digest) {
+    // The old contents of a file decide the verdict of `crash`, even if no step depends on them.
+    const changes = projectFiles.filter(({ modifiedMs }) => modifiedMs !== undefined).flatMap(changeOf);
+    return changes.length === 0 ? undefined : `${firstNames(changes, changesMax)}; a replay uses the present files`;
+  }
   const reason =
-    changes.join(", ") ||
+    firstNames(projectFiles.flatMap(changeOf), changesMax) ||
     changeOfFolder(plan, replayed.plan) ||
     "the code has changed since, or the plan, or what the nodes read";
   const releases = tool === toolVersion ? `${tool} made both` : `${tool} recorded it, and this is ${toolVersion}`;
   return `the recorded run has digest ${digest}, this one ${replayed.digest}: ${reason}; ${releases}`;
 }
 
-/** A plan has one hash for its commands and their copy. A hash of each copied file could reveal a short secret. */
+/** A plan of machine 4 has one hash for its commands and their copy. */
 function changeOfFolder(recorded: AnyPlan, replayed = recorded): string | undefined {
   const [before, now] = [recorded, replayed].map((plan) => (isGuestPlan(plan) ? plan.folder : undefined));
   if (now === undefined || before?.hash === now.hash) return undefined;
   const { copy } = keptFolder(now);
-  return copy === undefined
+  return copy === undefined || (isGuestPlan(recorded) && machineVersionOf(recorded) > 4)
     ? `the commands or settings of ${now.target} have changed since`
-    : `files in ${snapshotOf(copy).realRoot} were added, changed or removed since, or the generated folder was edited; a replay copies the present files`;
+    : `files in ${copy.from} were probably added, changed or removed since, or the generated folder was edited; a replay copies the present files`;
 }
 
 /** A simulation does not repeat a run on real processes, so it must say so. Undefined for any other path. */

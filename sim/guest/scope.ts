@@ -69,7 +69,7 @@ export async function runOnGuests(
 const surveyOf = ({ server: { survey, nodes } }: GuestWorld) =>
   survey && {
     ...survey,
-    work: nodes.reduce((sum, { machine }) => sum + (machine.meter?.work ?? 0), survey.workOfState ?? 0),
+    work: nodes.reduce((sum, { machine }) => sum + (machine.meter?.work ?? 0), 0),
   };
 
 async function explain(plan: Plan, { onProgress }: Observed<RunMode> = defaultMode): Promise<RunResult> {

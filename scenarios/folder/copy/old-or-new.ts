@@ -8,7 +8,7 @@ import type { Violation } from "../../check/verdict.ts";
 import { pageBytes } from "../../disk/pages.ts";
 import type { Untested } from "../../findings/untested.ts";
 import { printable } from "../../log/identity.ts";
-import { changedPaths, type Reference, type Version, type Versions } from "./reference.ts";
+import { type Changes, changedPaths, type Reference, type Version, type Versions } from "./reference.ts";
 
 /** The files that one run compares. */
 export interface Comparison {
@@ -35,8 +35,8 @@ export interface Compared {
   readonly doubt?: string | undefined;
   /** The possible damage behind that doubt. */
   readonly suspected?: readonly Damage[];
-  /** The varying files that differ from their reference, but have its form. Each is a doubt. */
-  readonly plausible?: readonly Damage[];
+  /** The differences that are probably harmless. Each is a doubt. */
+  readonly plausible?: readonly Pick<Untested, "name" | "reason">[];
   /** Why a file that is neither old nor new is no damage. */
   readonly excuse?: string;
 }
@@ -49,18 +49,75 @@ const namedFilesMax = 3;
 
 const gapReasons = {
   database: "a database changes in place, so give --check a command that opens and verifies it",
-  ignored: "git ignores it, or it belongs to a cache or an installed package; --include compares it too",
+  ignored: "it is ignored, or belongs to a cache or an installed package; --include compares it too",
+  likelyCache: "its path suggests a cache, a log or a temporary file; if it is data, --include compares it too",
   varying:
     "its result depends on the time or on random numbers, so only its size and its separators count after a disk error",
 };
 
+const optionalWrite =
+  "the command exits with 0, but it may not need this file outside the project; give it to --include or to --ignore";
+
+/** Each run knows only the files that it has touched. One that only another run has touched is still old in it. */
+export function comparisonOf(runs: {
+  readonly reference: Reference & Changes;
+  readonly other: Changes | undefined;
+  readonly now: Changes;
+}): Comparison {
+  const { reference, other, now } = runs;
+  const old = new Map([...now.old, ...(other?.old ?? []), ...reference.old]);
+  const filesOf = (run: Changes): Versions => {
+    const untouched = [...old].filter(([path]) => !run.old.has(path));
+    return new Map([...untouched.map(([path, it]) => [path, { ...it, extendsOld: true }] as const), ...run.files]);
+  };
+  return {
+    old,
+    reference: { ...reference, files: filesOf(reference) },
+    other: other && filesOf(other),
+    now: filesOf(now),
+  };
+}
+
 /** @param claimsSuccess the command has exited with 0, and no power loss has followed */
 export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Compared {
-  const proven = applyRules(comparison, claimsSuccess, "proven");
-  if (proven.damages.length > 0) return proven;
-  const suspected = applyRules(comparison, claimsSuccess, "possible").damages;
+  const { old, reference, other } = comparison;
+  const exact = new Rules(comparison, "exact");
+  const changed = [...new Set([...changedPaths(old, reference.files), ...reference.successors.keys()])];
+  const changedWith = (...kinds: Version["exemption"][]) =>
+    changed.filter((it) => kinds.includes(exact.kindOf(it).exemption));
+  const results = changedWith(undefined);
+  const untested = [
+    ...gapOf(changedWith("database"), gapReasons.database),
+    ...gapOf(changedWith("likelyCache"), gapReasons.likelyCache),
+    ...gapOf([...changedWith("ignored"), ...changedWith("cache")], gapReasons.ignored),
+    ...gapOf(other === undefined ? [] : results.filter((path) => exact.varies(path)), gapReasons.varying),
+  ];
+  const apply = (rules: Rules) => applyRules(rules, { comparison, results, claimsSuccess });
+  const differences = apply(exact);
+  // Most runs meet the strictest standard, and so meet the others too.
+  const isClean = differences.damages.length + differences.omitted.length === 0 && !differences.needsBackup;
+  const by = (standard: Standard) => (isClean ? differences : apply(new Rules(comparison, standard)));
+  const { damages, omitted, needsBackup } = by("proven");
+  const [gap] = untested;
+  const proven = {
+    damages,
+    untested,
+    ...(needsBackup && { excuse: "only a backup has the contents of a file" }),
+    ...(results.length === 0 && { doubt: gap ? `the command changes only ${gap.name}: ${gap.reason}` : noChange }),
+  };
+  if (damages.length > 0) return proven;
+  const suspected = by("possible").damages;
   if (suspected.length > 0) return { ...proven, suspected, doubt: undecided };
-  return { ...proven, plausible: applyRules(comparison, claimsSuccess, "exact").damages };
+  const plausible = [
+    ...differences.damages.map((it) => ({
+      name: `${it.identity} has other contents after a disk error`,
+      reason: undecided,
+    })),
+    ...omitted
+      .slice(0, 1)
+      .map((it) => ({ name: `${printable(it)} is not new after a disk error`, reason: optionalWrite })),
+  ];
+  return { ...proven, plausible };
 }
 
 /** The reason and the remedy for each difference that may or may not be damage. */
@@ -70,28 +127,24 @@ export const undecided =
 /** Which damage counts. "possible" adds guessed successors and varying contents of another form, and "exact" all others. */
 type Standard = "proven" | "possible" | "exact";
 
-function applyRules(comparison: Comparison, claimsSuccess: boolean, standard: Standard): Compared {
-  const { old, reference, now, other, absolutePathOf = (path) => path } = comparison;
-  const rules = new Rules(comparison, standard);
-  const exemptionOf = (path: string) => (old.get(path) ?? reference.files.get(path))?.exemption;
-  const changed = [...new Set([...changedPaths(old, reference.files), ...reference.successors.keys()])];
-  const results = changed.filter((path) => exemptionOf(path) === undefined);
-  const untested = [
-    ...(["database", "ignored"] as const).flatMap((kind) =>
-      gapOf(
-        changed.filter((path) => exemptionOf(path) === kind),
-        gapReasons[kind],
-      ),
-    ),
-    ...gapOf(
-      results.filter((path) => other !== undefined && rules.varies(path)),
-      gapReasons.varying,
-    ),
-  ];
-  const broken = changedPaths(now, old).filter((path) => exemptionOf(path) === undefined && rules.isBroken(path));
+interface Case {
+  readonly comparison: Comparison;
+  /** The compared files that a run without faults changes. */
+  readonly results: readonly string[];
+  readonly claimsSuccess: boolean;
+}
+
+function applyRules(rules: Rules, { comparison, results, claimsSuccess }: Case) {
+  const { old, now, absolutePathOf = (path) => path } = comparison;
+  const broken = changedPaths(now, old).filter((path) => !rules.kindOf(path).exemption && rules.isBroken(path));
   const lost = broken.filter((path) => !rules.hasBackup(path));
   // A loss makes the result wrong too, and is the same bug.
-  const wrong = claimsSuccess && lost.length === 0 ? results.filter((path) => !rules.isNew(path)) : [];
+  const unfinished = claimsSuccess && lost.length === 0 ? results.filter((path) => !rules.isNew(path)) : [];
+  // Beside its work, a tool may keep notes in the home, such as the time of its last start, and rightly ignore their errors.
+  const ranks = new Map(results.map((path) => [path, !rules.kindOf(path).isOutside ? 0 : old.has(path) ? 1 : 2]));
+  const rankOfWork = [...ranks.values()].reduce((a, b) => Math.min(a, b), 2);
+  const wrong = unfinished.filter((path) => ranks.get(path) === rankOfWork);
+  const omitted = unfinished.filter((path) => ranks.get(path) !== rankOfWork);
   const groupOf = groupsAmong(lost.length > 0 ? [...results.filter((path) => old.has(path)), ...lost] : results);
   const damages = [
     ...lost.map((path) => ({ path, rule: fileRules.damaged, ...rules.lossOf(path, claimsSuccess) })),
@@ -107,14 +160,7 @@ function applyRules(comparison: Comparison, claimsSuccess: boolean, standard: St
     const identity = printable(pattern);
     return { ...damage, identity, text: `${damage.text}; it is one of ${count} changed files ${identity}` };
   });
-  if (results.length > 0)
-    return {
-      damages,
-      untested,
-      ...(lost.length < broken.length && { excuse: "only a backup has the contents of a file" }),
-    };
-  const [gap] = untested;
-  return { damages, untested, doubt: gap ? `the command changes only ${gap.name}: ${gap.reason}` : noChange };
+  return { damages, omitted, needsBackup: lost.length < broken.length };
 }
 
 /**
@@ -133,7 +179,7 @@ export function decisiveFiles({ old, reference, now }: Comparison): string[] | u
 
 /** The reason of the verdict "unknown" for a command without any result. */
 export const noChange =
-  "the command changes no file of the folder; give it work, such as an unformatted file, or a flag such as --write or --yes; if it changes its home directory, write -- HOME=$PWD COMMAND";
+  "the command changes no file; give it work, such as an unformatted file, or a flag such as --write or --yes";
 
 function gapOf([first, ...others]: readonly string[], reason: string): Untested[] {
   if (first === undefined) return [];
@@ -165,7 +211,13 @@ class Rules {
   constructor(files: Comparison, standard: Standard) {
     this.#standard = standard;
     this.#files = files;
-    this.#written = [...files.now].filter(([path, { hash }]) => files.old.get(path)?.hash !== hash);
+    this.#written = [...files.now].filter(
+      ([path, it]) => files.old.get(path)?.hash !== it.hash && it.exemption !== "cache",
+    );
+  }
+
+  kindOf(path: string): Pick<Version, "exemption" | "isOutside"> {
+    return this.#files.old.get(path) ?? this.#files.reference.files.get(path) ?? {};
   }
 
   varies(path: string): boolean {
@@ -214,22 +266,24 @@ class Rules {
         remedy:
           "write and sync the temporary file beside its target, and rename it only if each step has succeeded; if these contents are right too, give --check",
       };
-    const isInPlace = (now.get(path)?.sizeBytes ?? 0) >= (old.get(path)?.sizeBytes ?? 0);
-    return {
-      text: `${this.sizesOf(path)}${ending}`,
-      ...(isInPlace && {
-        remedy: "if the program can repair this file, give --check a command that repairs and verifies it",
-      }),
-    };
+    const isShorter = (now.get(path)?.sizeBytes ?? 0) < (old.get(path)?.sizeBytes ?? 0);
+    const remedies = [
+      "write a temporary file beside this one, sync it, and rename it over the old one",
+      ...(isShorter
+        ? []
+        : ["if the program can repair this file, give --check a command that repairs and verifies it"]),
+      ...(this.kindOf(path).isOutside ? ["if it is only a cache, give it to --ignore"] : []),
+    ];
+    return { text: `${this.sizesOf(path)}${ending}`, remedy: remedies.join("; ") };
   }
 
   /** For example "a.js has 0 bytes (old: 20 bytes, new: 24 bytes)". */
   sizesOf(path: string): string {
     const { old, reference, now } = this.#files;
     const [before, wanted, present] = [old.get(path), reference.files.get(path), now.get(path)];
-    const isSizeKnown = [before, wanted].some((it) => it?.sizeBytes === present?.sizeBytes);
-    const contents =
-      present?.hash === before?.hash ? " with the old contents" : isSizeKnown ? " with wrong contents" : "";
+    const isWrong =
+      present?.hash !== wanted?.hash && [before, wanted].some((it) => it?.sizeBytes === present?.sizeBytes);
+    const contents = present?.hash === before?.hash ? " with the old contents" : isWrong ? " with wrong contents" : "";
     const state = present === undefined ? "is missing" : `has ${bytesOf(present)}${contents}`;
     return `${printable(path)} ${state} (old: ${before ? bytesOf(before) : "no file"}, new: ${wanted ? bytesOf(wanted) : "no file"})`;
   }

@@ -1,5 +1,5 @@
 /*
- * What a command does to the copied files when no fault hits it. All paths are relative to its working directory.
+ * What a command does to the copied files when no fault hits it. All paths are the names that reports show.
  */
 
 /** The contents of a file, or the target of a symbolic link. */
@@ -10,17 +10,28 @@ export interface Version {
   readonly extendsOld?: boolean;
   /** Its format has a checksum, which is right. A program may then choose other contents after an error. */
   readonly isSealed?: boolean;
-  /** For changed contents: the number of line ends, spaces and commas. Another date leaves it equal, and a lost row does not. */
+  /** The number of line ends, spaces and commas. Another date leaves it equal, and a lost row does not. */
   readonly separators?: number | undefined;
+  /** It lies outside the project, and the user has not named it. */
+  readonly isOutside?: boolean;
   /** Why the rules do not apply to this file. It can still be the backup of another. */
   readonly exemption?: Exemption | undefined;
 }
 
-/** "database": its program changes it in place, and repairs it. "scratch": it is no part of any result. */
-export type Exemption = "ignored" | "database" | "scratch";
+/**
+ * "database": its program changes it in place, and repairs it. "scratch": it is no part of any result.
+ * "cache" and "likelyCache" lie outside the project. Only its name suggests the second.
+ */
+export type Exemption = "ignored" | "database" | "scratch" | "cache" | "likelyCache";
 
 /** The files at one moment, by their paths. */
 export type Versions = ReadonlyMap<string, Version>;
+
+/** The files that one run has touched, before and after it. */
+export interface Changes {
+  readonly old: Versions;
+  readonly files: Versions;
+}
 
 /** An output that takes the place of a removed or emptied file. */
 export interface Successor {
@@ -60,6 +71,7 @@ export interface FileUse {
 export const changedPaths = (before: Versions, after: Versions): string[] =>
   [...after].flatMap(([path, { hash }]) => (before.get(path)?.hash === hash ? [] : path));
 
+const byProducts: readonly Version["exemption"][] = ["scratch", "cache", "likelyCache"];
 const stemOf = (path: string): string => path.replace(/(?<=[^/])\.[^./]*$/, "");
 
 /**
@@ -67,10 +79,10 @@ const stemOf = (path: string): string => path.replace(/(?<=[^/])\.[^./]*$/, "");
  * before b.gz exists. A file that the command has neither moved nor read has gone into none.
  */
 export function successorsOf(
-  { old, files }: { readonly old: Versions; readonly files: Versions },
+  { old, files }: Changes,
   { lastChangeOf, wasRead, wasReplacedUnread, contains }: FileUse,
 ): Map<string, readonly Successor[]> {
-  const changed = changedPaths(old, files).filter((path) => files.get(path)?.exemption !== "scratch");
+  const changed = changedPaths(old, files).filter((path) => !byProducts.includes(files.get(path)?.exemption));
   const emptied = new Set(
     changed.filter((path) => old.has(path) && (files.get(path)?.sizeBytes === 0 || wasReplacedUnread?.(path))),
   );
@@ -83,6 +95,7 @@ export function successorsOf(
   );
   const stems = new Map(outputs.map((path) => [path, stemOf(path)]));
   const successorsOfOne = (path: string): readonly Successor[] => {
+    if (old.get(path)?.exemption !== undefined) return [];
     const moved = outputs.find((output) => files.get(output)?.hash === old.get(path)?.hash);
     if (moved !== undefined) return [{ output: moved, isGuess: false }];
     if (!inputs.has(path)) return [];
@@ -96,7 +109,8 @@ export function successorsOf(
     // A formatter empties a blank file, and that has not gone into the other files which it edits.
     return found
       .filter((it) => !emptied.has(path) || !old.has(it) || it.startsWith(path) || files.get(it)?.extendsOld)
-      .map((output) => ({ output, isGuess: !hasName(output) && !contains({ input: path, output }) }));
+      .map((output) => ({ output, isGuess: !hasName(output) && !contains({ input: path, output }) }))
+      .filter(({ output, isGuess }) => !isGuess || files.get(output)?.isOutside === old.get(path)?.isOutside);
   };
   return new Map(removed.map((path) => [path, successorsOfOne(path)]));
 }

@@ -24,7 +24,7 @@ import type { Fault } from "../../plan/faults.ts";
 import type { Destruction, PointFault } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { titleOf } from "../copy/copy.ts";
-import { type Compared, undecided } from "../copy/old-or-new.ts";
+import type { Compared } from "../copy/old-or-new.ts";
 import { finalChecksOf, isDriver, kindOf, type TestFolder } from "../folder.ts";
 import { checkRecording } from "../history/history-check.ts";
 import type { Recording } from "../history/recording.ts";
@@ -141,8 +141,7 @@ export class CommandCheck {
     this.#compared = compared;
     if (compared.excuse) this.interruptions[compared.excuse] = 1;
     this.noteEvidence();
-    for (const { identity } of compared.plausible ?? [])
-      this.#doubts.push(doubtOf(this.#folder, `${identity} has other contents after a disk error`, undecided));
+    for (const { name, reason } of compared.plausible ?? []) this.#doubts.push(doubtOf(this.#folder, name, reason));
     for (const damage of compared.damages) this.#add(damage);
   }
 

@@ -66,8 +66,6 @@ export interface Inquiry {
 
 /** The answer to an inquiry. */
 export interface Survey {
-  /** The work of restoring or computing one state of a copy, which grows with its files. `work` includes it once. */
-  readonly workOfState?: number | undefined;
   readonly points: readonly Point[];
   /** The points of reads, which have their own numbers. */
   readonly reads?: readonly Point[];

@@ -4,6 +4,7 @@
  */
 
 import { assert } from "../../../core/index.ts";
+import type { Violation } from "../../../scenarios/check/verdict.ts";
 import { causeOf, findingsOf } from "../../../scenarios/findings/causes.ts";
 import { doubtsIn } from "../../../scenarios/findings/untested.ts";
 import { comparesFiles } from "../../../scenarios/folder/folder.ts";
@@ -24,6 +25,7 @@ export interface Outcome {
   readonly haveAllPassed: boolean;
   readonly survey: Survey | undefined;
   readonly effort: number;
+  readonly violations: readonly Violation[];
 }
 
 /** A plan to judge. */
@@ -66,7 +68,8 @@ export class CaseRunner {
         (holds && !hasNewDoubt) || first.state === undefined ? [finished] : await this.#confirm(first.plan, finished);
       if (reported === undefined) return;
       const haveAllPassed = Object.values(finished.result.tally?.commands ?? {}).every(({ failed }) => failed === 0);
-      trial.outcome = { holds, haveAllPassed, survey, effort: effortOf(finished) };
+      const violations = finished.result.checks.flatMap((check) => check.violations);
+      trial.outcome = { holds, violations, haveAllPassed, survey, effort: effortOf(finished) };
       if (first.state !== undefined) this.#checkedFor(first.plan).add(first.state, trial, survey?.footprint);
       for (const each of trial.waiting.splice(0)) each.onOutcome(trial.outcome, each === first);
       yield* reported;

@@ -21,6 +21,7 @@ import { courseOf, differentFirst, type Foreseen, type Survey } from "../../../s
 import type { PointFault } from "../../../scenarios/plan/folder-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { type Case, CaseRunner, type Outcome } from "./case-runner.ts";
+import { CopyPoints } from "./copy-points.ts";
 import { effortOf, effortOfWork } from "./extent.ts";
 import { type FolderRuns, type Origin, pointsOf, type Runs } from "./folder-runs.ts";
 import { RepeatedChecks } from "./repeated-checks.ts";
@@ -39,6 +40,8 @@ const notesAfterError = 2;
 const firstEffort = 500;
 /** The first portion of a longer run has only early points. */
 const [longRunEffort, earlyPoints] = [1_000, 200];
+/** The recoveries wait at most until the crashes of the drivers have taken this effort. */
+const effortBeforeRecoveries = crashEffort / 6;
 const attemptsPerOpening = 3_000;
 
 /** The estimated effort of a whole run, and of the checks alone. */
@@ -121,8 +124,8 @@ class SeedSearch {
       new Lane(16, ({ by }) => by === "powerLoss"),
       new Lane(40, (fault) => this.#isUsefulError(fault)),
     ],
-    /** The caches and logs that a command on a copy has in its home directory. */
-    ofHome: [new Lane(1, isCrash), new Lane(1, (fault) => this.#isUsefulError(fault))],
+    /** The caches, logs and installed packages that a command on a copy changes. */
+    ofCaches: [new Lane(1, isCrash), new Lane(1, (fault) => this.#isUsefulError(fault))],
     recoveries: [new Lane(7, isCrash), new Lane(3, isError)],
     reads: [new Lane(2, isError)],
     afterErrors: [new Lane(2, ({ by }) => by === "powerLoss", "after a disk error")],
@@ -136,6 +139,7 @@ class SeedSearch {
   /** The faults of the present portion that are tried again with another arrangement of the checks. */
   readonly #reordered: Case[] = [];
   readonly #repeats: RepeatedChecks;
+  readonly #copy: CopyPoints | undefined;
   /** The drivers keep files in /data, so those that a check has in /tmp are only its own scratch files. */
   #usesData = false;
 
@@ -143,6 +147,7 @@ class SeedSearch {
     this.#runs = runs;
     this.#cases = new CaseRunner(runs);
     this.#repeats = new RepeatedChecks(runs);
+    this.#copy = runs.folder.copy && new CopyPoints(runs.folder.copy);
   }
 
   async *runs(origins: readonly Origin[]): Runs {
@@ -162,7 +167,7 @@ class SeedSearch {
       const source = { plan, points, survey, efforts: { whole: effortOf(finished), checks } };
       this.#addDrivers(source);
       for (const reads of [
-        survey?.reads?.filter(({ during }) => during === "drivers") ?? [],
+        survey?.reads?.filter((it) => it.during === "drivers" && this.#copy?.mayFailRead(it) !== false) ?? [],
         this.#readsOfChecks(survey),
       ])
         this.#add(this.#lanes.reads, { ...source, points: this.#runs.ofShard(differentFirst(reads)) });
@@ -183,7 +188,15 @@ class SeedSearch {
       );
     const lanes = Object.values(this.#lanes).flat();
     const dueOf = ({ spent, share }: Lane): number => (spent + firstEffort) / share;
-    return lanes.filter(({ branches }) => branches.length > 0).sort((a, b) => dueOf(a) - dueOf(b))[0];
+    const waiting = this.#lacksKills() ? [...this.#lanes.recoveries, ...this.#lanes.similar] : [];
+    return lanes.filter((it) => it.branches.length > 0 && !waiting.includes(it)).sort((a, b) => dueOf(a) - dueOf(b))[0];
+  }
+
+  /** One crash is far more likely than two, so a search that is cut off should have tried those of the drivers. */
+  #lacksKills(): boolean {
+    const hasKill = ({ attempts, opened }: Branch) => opened === 0 || attempts.some(({ fault }) => fault.by === "kill");
+    const [crashes] = this.#lanes.drivers;
+    return crashes !== undefined && crashes.spent < effortBeforeRecoveries && crashes.branches.some(hasKill);
   }
 
   #isUsefulError(fault: PointFault): boolean {
@@ -191,14 +204,11 @@ class SeedSearch {
   }
 
   #addDrivers(source: Source): void {
-    const { copy } = this.#runs.folder;
+    const copy = this.#copy;
     if (copy === undefined) return void this.#add(this.#lanes.drivers, source);
-    const isOfHome = ({ subject, paths }: Point): boolean => {
-      const hidden = /^\/data(\/\.[^/]+)/.exec(paths?.[1] ?? subject)?.[1];
-      return hidden !== undefined && !copy.from.includes(hidden);
-    };
-    this.#add(this.#lanes.ofCopy, { ...source, points: source.points.filter((it) => !isOfHome(it)) });
-    this.#add(this.#lanes.ofHome, { ...source, points: source.points.filter(isOfHome) });
+    copy.learn(source.survey?.points ?? []);
+    this.#add(this.#lanes.ofCopy, { ...source, points: source.points.filter((it) => !copy.isOfCache(it)) });
+    this.#add(this.#lanes.ofCaches, { ...source, points: source.points.filter((it) => copy.isOfCache(it)) });
   }
 
   #add(lanes: readonly Lane[], source: Source): void {
@@ -244,8 +254,12 @@ class SeedSearch {
     if (branch.points[0]?.during === "recovery" && !(yield* this.#repeats.mayInterrupt(branch.plan))) return;
     const isQuick = branch.opened === 0 && branch.efforts.whole > longRunEffort;
     this.#open(branch, lane);
+    if (!this.#runs.options.isExhaustive) branch.attempts = branch.attempts.filter((it) => !this.#copy?.isSettled(it));
     const [first] = branch.attempts;
-    if (first === undefined) return;
+    if (first === undefined) {
+      if (branch.opened < branch.points.length) lane.branches.push(branch);
+      return;
+    }
     // The run that computes states ends after the last of them, so early points give the first results soonest.
     const early =
       isQuick && isCrash(first.fault) ? branch.attempts.filter(({ fault }) => fault.point <= earlyPoints) : [];
@@ -274,9 +288,11 @@ class SeedSearch {
     return Math.max(runs, isCrash(fault) ? portionRuns.crashesMin : portionRuns.errorsMin);
   }
 
-  #errorOf(branch: Branch, { fault }: Attempt): Case {
+  #errorOf(branch: Branch, attempt: Attempt): Case {
+    const { fault } = attempt;
     const plan = withFault(branch.plan, fault);
-    const onOutcome = ({ holds, haveAllPassed, survey, effort }: Outcome): void => {
+    const onOutcome = ({ holds, haveAllPassed, survey, effort, violations }: Outcome): void => {
+      this.#copy?.noteOutcome(attempt, violations);
       this.#runs.extent.noteTried(fault);
       this.#tryCopies({ plan }, { holds, survey });
       if (!holds || fault.during !== "drivers" || fault.by === "failedRead") return;
@@ -311,6 +327,7 @@ class SeedSearch {
         const shortCut = options.takesShortCuts ? state : undefined;
         const turn = slice === undefined ? -1 : slice.from + at;
         const onOutcome = (outcome: Outcome, hasRun: boolean): void => {
+          this.#copy?.noteOutcome(attempt, outcome.violations);
           if (turn <= 0) extent.noteTried(fault);
           if (turn >= 0)
             extent.addStates(fault, { tried: 1, runs: Number(hasRun), failed: Number(!outcome.holds) }, lane.remark);

@@ -20,10 +20,9 @@ export const effortOfWork = (work: number): number => effortOfAnyRun + Math.roun
 
 /** The task must have had an inquiry. */
 export function effortOf({ feedback }: TaskOutcome): number {
-  const { work = 0, workOfState = 0, foreseen = [] } = feedback?.survey ?? {};
+  const { work = 0, foreseen = [] } = feedback?.survey ?? {};
   const states = foreseen.reduce((sum, each) => sum + (each?.count ?? 0), 0);
-  const computed = foreseen.reduce((sum, each) => sum + (each?.crashes.length ?? 0), 0);
-  return effortOfWork(work + computed * workOfState) + Math.round(states / listedStatesPerEffort);
+  return effortOfWork(work) + Math.round(states / listedStatesPerEffort);
 }
 
 type Estimate = (fault: PointFault) => number;

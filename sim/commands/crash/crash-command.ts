@@ -1,5 +1,5 @@
 /*
- * `faultline crash` tests one command on a simulated copy of the current folder. It generates a folder of commands, and
+ * `faultline crash` tests one command on a simulated copy of the user's files. It generates a folder of commands, and
  * searches it as `faultline sim` does.
  */
 
@@ -13,7 +13,7 @@ import { UsageError } from "../../../reports/exit-code.ts";
 import { hashOfTexts } from "../../../reports/files/hash.ts";
 import { createDirectory, isWithin, replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
 import { fileSystemKinds } from "../../../scenarios/plan/hazards.ts";
-import { copyMax, reportsMarker } from "../../guest/servers/folder/copy/selection.ts";
+import { reportsMarker } from "../../guest/servers/folder/copy/scope.ts";
 import { type CampaignFlags, chooseCampaign } from "../choose-campaign.ts";
 import { simulate } from "../run-campaign.ts";
 import { type FolderFlags, type GeneratedFolder, generateFolder, writeFolder } from "./generated-folder.ts";
@@ -24,10 +24,11 @@ interface Flags extends CampaignFlags, FolderFlags {
 }
 
 const help = `
-The copy may have ${copyMax.files} files and ${copyMax.bytes / 1e6} MB, apart from ignored files and installed packages.
+The command sees your real project and home. Ignored files, installed packages and caches are not compared.
 
 Examples:
   faultline crash -- prettier --write .
+  faultline crash -- yarn remove left-pad
   faultline crash --check 'git fsck' -- git commit -am x
   faultline crash --except powerLoss -- sh -c 'sort data >sorted && mv sorted data'
 `;
@@ -36,7 +37,7 @@ export function run(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline crash")
     .usage("[options] -- COMMAND...")
     .description(
-      "Runs a command on a simulated copy of the current folder, with a kill, a power loss or a disk error before each " +
+      "Runs a command on a simulated copy of your files, with a kill, a power loss or a disk error before each " +
         "change of a file. Each file must then be old or new, and exit code 0 must mean the right result. " +
         "Your real files never change.",
     )
@@ -48,10 +49,11 @@ export function run(argv: readonly string[]): Promise<number> {
       "leave these faults out, as in powerLoss or kill+failedWrite+failedSync+fullDisk",
       repeated,
     )
-    .option("--include <path>", "copy and compare this ignored file or directory too; may be repeated", repeated)
+    .option("--include <path>", "compare this ignored file, cache or directory too; may be repeated", repeated)
+    .option("--ignore <path>", "do not compare this file or directory; may be repeated", repeated)
     .option(
       "--read-only <path>",
-      "let the command read this file or directory, but do not copy it; may be repeated",
+      "refuse each change of this file or directory, and fail none of its reads; may be repeated",
       repeated,
     )
     .option(

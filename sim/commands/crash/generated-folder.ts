@@ -3,21 +3,23 @@
  */
 
 import { chmodSync, existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { homedir } from "node:os";
 import { basename, delimiter, join, relative, resolve } from "node:path";
 import { shellWord } from "../../../core/text.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { createDirectory, replaceTextFile } from "../../../reports/files/output.ts";
-import { isExecutable } from "../../../reports/paths.ts";
+import { isBelow, isExecutable } from "../../../reports/paths.ts";
 import { type CopySettings, copyFileName } from "../../../scenarios/folder/copy/copy.ts";
 import { readSettings } from "../../../scenarios/folder/settings.ts";
 import { ignoredAmong } from "../../guest/servers/folder/copy/ignored.ts";
-import { projectAround } from "../../guest/servers/folder/copy/selection.ts";
+import { projectAround } from "../../guest/servers/folder/copy/scope.ts";
 
 /** The flags that enter the folder. */
 export interface FolderFlags {
   readonly check?: string;
   readonly except?: readonly string[];
   readonly include?: readonly string[];
+  readonly ignore?: readonly string[];
   readonly readOnly?: readonly string[];
   readonly commandS: number;
 }
@@ -36,7 +38,7 @@ const assignment = /^[A-Za-z_]\w*=/;
 
 /** @param words the command @throws UsageError */
 export function generateFolder(words: readonly string[], flags: FolderFlags): GeneratedFolder {
-  const { check, include = [], readOnly = [], commandS } = flags;
+  const { check, include = [], ignore = [], readOnly = [], commandS } = flags;
   const program = words.find((word) => !assignment.test(word));
   if (!program) throw new UsageError("give a command after --, as in: faultline crash -- prettier --write .");
   if (check?.trim() === "") throw new UsageError("--check is empty: give a command that fails if data is damaged");
@@ -44,10 +46,11 @@ export function generateFolder(words: readonly string[], flags: FolderFlags): Ge
     ["--include", include],
     ["--read-only", readOnly],
   ] as const) {
-    const missing = paths.find((path) => !existsSync(path) && !(name === "--include" && isIgnored(path)));
+    const missing = paths.find((path) => !existsSync(path) && !(name === "--include" && isUncompared(path)));
     if (missing !== undefined)
       throw new UsageError(`${name} ${missing}: this path does not exist; give a file or a directory of your project`);
   }
+  if (ignore.includes("")) throw new UsageError("--ignore is empty: give a file or a directory");
   if (readOnly.some((path) => /^(?:\.\.\/?)*$/.test(relative(".", path))))
     throw new UsageError("--read-only must not contain the current folder: give a file or a directory in it");
   const except = (flags.except ?? []).flatMap((list) => list.split(/[+,]/)).join("+");
@@ -62,9 +65,10 @@ export function generateFolder(words: readonly string[], flags: FolderFlags): Ge
       ".env": `commandMs=${commandS * 1_000}\nexcept=${except}\n`,
     },
     copy: {
-      format: 1,
+      format: 2,
       named: [...new Set([pathOfProgram(program), ...pathsIn([...words, check ?? ""])])],
-      include: include.map((path) => relative(".", path) || "."),
+      include: include.map(portablePathOf),
+      ignore: ignore.map(portablePathOf),
       readOnly,
       titles: [
         { file: driverName, title: basename(tool) },
@@ -75,8 +79,16 @@ export function generateFolder(words: readonly string[], flags: FolderFlags): Ge
 }
 
 /** The command may create such a path, as a file or as a directory. */
-const isIgnored = (path: string): boolean =>
-  ignoredAmong(projectAround(process.cwd()), [resolve(path), `${resolve(path)}/`]).size > 0;
+function isUncompared(path: string): boolean {
+  const [project, absolute] = [projectAround(process.cwd()), resolve(path)];
+  return !isBelow(absolute, project) || ignoredAmong(project, [absolute, `${absolute}/`]).size > 0;
+}
+
+/** A kept folder also runs in another checkout, and with another home. */
+function portablePathOf(path: string): string {
+  const isOfHome = isBelow(path, homedir()) && !isBelow(path, projectAround(process.cwd()));
+  return isOfHome ? `~/${relative(homedir(), path)}` : relative(".", path) || ".";
+}
 
 /** Replaces only a folder that it has generated, and no script that the user may have edited. @throws UsageError */
 export function writeFolder(path: string, { files, copy }: GeneratedFolder): void {

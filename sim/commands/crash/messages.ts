@@ -16,14 +16,14 @@ const noInput =
 /** The first pattern that matches the output gives the remedy. */
 const remedies: readonly (readonly [RegExp, string])[] = [
   [
-    /read-only|EROFS|EACCES|permission denied|cross-device|EXDEV|EBUSY|resource busy/i,
-    "Only the copy of this folder can change. Large ignored directories and installed packages are read-only, unless you add --include PATH. A linked worktree or a submodule needs its repository, as in --include ../main/.git. For a file outside the project, change to its folder",
+    /read-only file system|EROFS/i,
+    "The command cannot change a path of --read-only. For a real file in /run, /var/tmp or /dev/shm, add --include PATH",
   ],
   [/network|resolv|resolution|connect|unreachable|getaddrinfo|ECONN|ENOTFOUND|EAI_AGAIN|ENOTCACHED/i, noNetwork],
   [/\bEOF|tty\b|terminal|stdin|\binput\b|editor|interactive|y\/n/i, noInput],
 ];
 const usualRemedy =
-  "The command must exit with 0. It gets no input, no network, an empty home directory, and only PATH of your variables. Set others as in -- NAME=value COMMAND. If exit code 1 means success, write -- sh -c 'COMMAND; test $? -le 1'";
+  "The command must exit with 0. It gets no input, no network, and little more than PATH and HOME of your variables. Set others as in -- NAME=value COMMAND. If exit code 1 means success, write -- sh -c 'COMMAND; test $? -le 1'";
 
 /** Takes the run without faults. @throws UsageError if a command has failed in it */
 export function refuseFailure({ checks, history }: Pick<RunResult, "checks" | "history">): void {

@@ -10,7 +10,7 @@ import { flag } from "../../../reports/cli/flags.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { hashOfTexts } from "../../../reports/files/hash.ts";
 import { createDirectory, isWithin, replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
-import { reportsMarker } from "../../guest/servers/folder/copy/selection.ts";
+import { reportsMarker } from "../../guest/servers/folder/copy/scope.ts";
 import { type CampaignFlags, chooseCampaign } from "../choose-campaign.ts";
 import { type FolderHooks, simulate } from "../run-campaign.ts";
 import { checkCommand } from "./command-words.ts";

@@ -131,6 +131,8 @@ export class Disk {
   failedSyncs = 0;
   readonly locks: Locks;
   readonly looks = new Looks();
+  /** Nothing below these paths counts as a cache. */
+  testedPaths: readonly string[] = [];
   /** The kind of guest that runs on the machine sets this. */
   mappings: MappedFiles | undefined;
   underlay: Underlay | undefined;
@@ -285,7 +287,11 @@ export class Disk {
 
   /** Whether the runtime of a service keeps this file for itself. Faults there would test only that runtime. */
   isCache(path: string): boolean {
-    return this.tree.root.lower !== undefined && runtimeCache.test(path);
+    return (
+      this.tree.root.lower !== undefined &&
+      runtimeCache.test(path) &&
+      !this.testedPaths.some((tested) => `${path}/`.startsWith(`${tested}/`))
+    );
   }
 
   /** A sync would also commit the journal, and so hide the missing syncs of other files. */

@@ -4,6 +4,7 @@
  */
 
 import { existsSync, realpathSync } from "node:fs";
+import { isBelow } from "../../../reports/paths.ts";
 import { sdkVariablesOf } from "../../../scenarios/drive/sdk-output.ts";
 import { stackVariables, withStackOption } from "../../../scenarios/log/runtimes/table.ts";
 import type { MachineVersion } from "../../../scenarios/plan/machine-version.ts";
@@ -13,11 +14,12 @@ import { linkEntry } from "./files/entry.ts";
 import { sdkDirectory } from "./files/file-system.ts";
 import type { OpenFile } from "./files/open-file.ts";
 import type { Project } from "./files/project.ts";
+import { rootOf } from "./files/root.ts";
 import type { Kernel } from "./kernel/kernel.ts";
 import { type Image, imageOf } from "./kernel/loader.ts";
 import type { Process } from "./kernel/process.ts";
 import { guestName, homePath } from "./kernel/system-files.ts";
-import { guestCredentials } from "./linux/credentials.ts";
+import { credentialsOf, guestCredentials } from "./linux/credentials.ts";
 import { E, Obstacle, Refusal, resultText } from "./linux/errors.ts";
 import { processorVariables } from "./linux/x86-64.ts";
 import { buildFolder, findProgram, searchPathOf } from "./search-path.ts";
@@ -103,25 +105,36 @@ export function startCommand(kernel: Kernel, command: NativeCommand, output: Ope
   const inGuest = (text: string): string => command.project?.rewritten(text) ?? text;
   showFiles(kernel, command, surroundings);
   const start = files.entryAt(files.root, command.project?.pathOf(directory) ?? directory);
-  const usual = { HOME: homePath, HOSTNAME: machine.name, USER: guestName, PATH: searchPath, TZ: "UTC" };
+  const isRoot = rootOf(machine)?.user?.isRoot === true;
+  const credentials = isRoot ? credentialsOf({ uid: 0, gid: 0, groups: [] }) : guestCredentials;
+  const usual = {
+    HOME: homePath,
+    HOSTNAME: machine.name,
+    USER: isRoot ? "root" : guestName,
+    PATH: searchPath,
+    TZ: "UTC",
+  };
   const call = {
     path: inGuest(path),
     words: command.words.map(inGuest),
     variables: variablesOf(command, machine, usual).map(inGuest),
   };
   const image = imageFor(
-    () => imageOf((each) => files.entryAt(start, each), call, guestCredentials),
+    () => imageOf((each) => files.entryAt(start, each), call, credentials),
     command.words[0] ?? path,
   );
-  return kernel.start({ image, directory: start, credentials: guestCredentials, output });
+  return kernel.start({ image, directory: start, credentials, output });
 }
 
-function showFiles({ files }: Kernel, command: NativeCommand, surroundings: Surroundings): void {
+function showFiles({ files, machine }: Kernel, command: NativeCommand, surroundings: Surroundings): void {
   const { project, builds = [], shown = [] } = command;
   if (project !== undefined) files.host.showProject(project);
   // A program may know the real path from its build, as in the first line of a script that pip has installed.
   for (const path of project?.root.match(ownFolders) ?? []) files.showUnlisted(path);
-  for (const path of namedPathsOf(command, surroundings)) files.show(path, path);
+  const user = rootOf(machine)?.user;
+  const writable = user === undefined ? [] : ["/tmp", homePath, ...user.folders];
+  for (const path of namedPathsOf(command, surroundings))
+    if (!writable.some((folder) => isBelow(path, folder))) files.show(path, path);
   for (const [name, path] of builds) files.show(`${buildFolder}/${name}`, path);
   for (const [path, realPath] of shown) files.show(path, realPath);
   for (const [path, target] of command.links ?? []) {

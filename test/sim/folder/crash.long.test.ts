@@ -2,7 +2,7 @@
  * Whole searches of `faultline crash`: safe commands must give no noise, and each kind of loss must be found.
  */
 import { execSync } from "node:child_process";
-import { chmodSync, mkdirSync, truncateSync } from "node:fs";
+import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
@@ -113,6 +113,68 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     expect(search("none", "proven", "old")).toEqual({ status: 1, text: expect.stringMatching(/^violated/m) });
     expect(search("none", "guessed", "new")).toEqual({ status: 1, text: expect.stringMatching(/^unknown/m) });
     expect(search("proven/new-causes", "last", "new")).toMatchObject({ status: 0 });
+  });
+
+  const homeFiles = {
+    ".toolrc": "token=hunter2hunter2\n",
+    ".cache/x": "old",
+    ".tool/debug.log": "old",
+    "p/a": "old\n",
+  };
+  test.each<[script: string, flags: string[], status: number, shows: RegExp]>([
+    ["echo n >~/.cache/x; echo n >~/.tool/debug.log; sed -i s/o/x/ a", noPowerLoss, 0, /debug\.log.*suggests a cache/],
+    ["echo n >~/.cache/x", [...onlyKills, "--include", "../.cache"], 1, /file-damaged: \.\.\/\.cache\/x/],
+    ["echo n >~/.toolrc; sed -i s/o/x/ a", [...onlyKills, "--ignore", "../.toolrc"], 0, /untested.*toolrc/],
+    ["echo n >~/.started; sed -i s/o/x/ a", noPowerLoss, 0, /^doubt +~\/\.started is not new/m],
+    ["cp a ~/.cache/a; cp a /tmp/copy-of-a; echo n >a", onlyKills, 1, /file-damaged: a, after a kill/],
+    ["cd; x=$(cat .toolrc); echo n $x >t && mv t .toolrc", noPowerLoss, 1, /file-damaged: ~\/\.toolrc, after a disk/],
+    ["echo n >a", ["--read-only", "a"], 2, /cannot change a path of --read-only/],
+  ])("in the home: %s with %j", (script, flags, status, shows) => {
+    const home = temporaryFolder(homeFiles);
+    const result = crashIn(join(home, "p"), [...flags, "--", "sh", "-c", script], home);
+    expect(result).toEqual({ status, text: expect.stringMatching(shows) });
+  });
+
+  test("no report has the contents of a lost setting, and a replay names the file after a change", () => {
+    const [home, out] = [temporaryFolder(homeFiles), temporaryFolder()];
+    const [cwd, file] = [join(home, "p"), join(home, ".toolrc")];
+    const script = 'x=$(cat ~/.toolrc) && echo "read $x" && echo "$x 3" >~/.toolrc';
+    const { text } = crashIn(cwd, ["--except", "kill+powerLoss", "--out", out, "--", "sh", "-c", script], home);
+    expect(text).toContain("~/.toolrc has 0 bytes");
+    const paths = readdirSync(out, { recursive: true, encoding: "utf8" }).map((name) => join(out, name));
+    const all = text + paths.map((path) => (statSync(path).isFile() ? readFileSync(path, "utf8") : "")).join();
+    expect([all.includes("read ***"), all.includes("hunter2")]).toEqual([true, false]);
+    expect(readFileSync(file, "utf8")).toBe(homeFiles[".toolrc"]);
+    const replay = ["replay", /faultline replay (\S+)/.exec(text)?.[1] ?? ""];
+    expect(faultlineIn(cwd, replay, home).text).not.toMatch(/^note/m);
+    writeFileSync(file, homeFiles[".toolrc"].toUpperCase());
+    expect(faultlineIn(cwd, replay, home).text).toContain("~/.toolrc was written since");
+  });
+
+  test("a folder of format 1 still has an empty home, and its project below /data", () => {
+    const copy = { format: 1, from: "../p", named: [], include: [], readOnly: [], titles: [] };
+    const home = temporaryFolder({
+      ...homeFiles,
+      "kept/faultline-copy.json": JSON.stringify(copy),
+      "kept/singleton_driver_command": "#!/bin/sh -e\n[ ! -e ~/.toolrc ]; echo n >~/new; echo n >/data/p/a\n",
+    });
+    chmodSync(join(home, "kept/singleton_driver_command"), 0o755);
+    const { text } = faultlineIn(home, ["sim", "--verbose", "--jobs", "1", "--target", "./kept"], home);
+    expect(text).toContain("file-damaged: a, after a kill");
+  });
+
+  test("the search leaves a damaged file for the next one", () => {
+    const script = "for f in a b; do for i in $(seq 150); do echo $i; done >$f; done";
+    const { text } = crashIn(temporaryFolder({ a: "old", b: "other" }), [...onlyKills, "--", "sh", "-c", script]);
+    expect(text).toMatch(/disk error: a, b$/m);
+    expect(Number(/(\d+) of 30\d with kill/.exec(text)?.[1])).toBeLessThan(50);
+  });
+
+  test("a tracked file counts although a pattern ignores it, and so do the files of a moved directory", () => {
+    const cwd = temporaryFolder({ ".gitignore": "*.gen", "a.gen": "old", "d/e/f": "other" });
+    execSync("git init -q && git add -f .", { cwd });
+    const script = "echo n >a.gen; mv d /tmp/moved-d; mv /tmp/moved-d d";
+    expect(crashIn(cwd, [...onlyKills, "--", "sh", "-c", script]).text).toMatch(/disk error: a\.gen, d\/e\/f$/m);
   });
 
   test("a commit from a subfolder damages nothing without a power loss", () => {

@@ -25,7 +25,7 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     writeFileSync(join(folder, "added"), "more\n");
     const replay = faultlineIn(folder, ["replay", run]).text;
     expect(replay).toContain(finding);
-    expect(replay).toContain(`files in ${folder} were added, changed or removed`);
+    expect(replay).toContain("./ has changed since");
   });
 
   test("the copy has the links, times and packages of its project, and neither reports nor variables", () => {
@@ -57,16 +57,10 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     });
   });
 
-  test("a missing command and a large folder are refused with a remedy", () => {
-    const folder = temporaryFolder({ "videos/a": "" });
-    truncateSync(join(folder, "videos/a"), 200e6);
-    expect(crashIn(folder, ["--", "sed -i x"])).toEqual({
+  test("a missing command is refused with a remedy", () => {
+    expect(crashIn(temporaryFolder(), ["--", "sed -i x"])).toEqual({
       status: 2,
       text: expect.stringContaining("-- sh -c 'sed -i x'"),
-    });
-    expect(crashIn(folder, ["--", "true"])).toEqual({
-      status: 2,
-      text: expect.stringMatching(/100 MB.*--read-only videos/),
     });
   });
 });

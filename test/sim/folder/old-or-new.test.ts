@@ -137,3 +137,9 @@ test("many files of one kind share a signature", () => {
     new Set(["file-damaged *.js", "file-damaged f.md"]),
   );
 });
+
+test("a file that is rightly emptied has no wrong contents, and a rewrite in place gets advice", () => {
+  const rotation = { old: { log: "rows" }, wanted: { log: "", "log.1": "rows" } };
+  expect(compared(rotation, { log: "" }).damages[0]?.text).toMatch(/^log has 0 bytes \(old/);
+  expect(compared({ old: { a: "old" }, wanted: { a: "new" } }, { a: "" }).damages[0]?.remedy).toMatch(/rename it/);
+});

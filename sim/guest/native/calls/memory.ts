@@ -46,7 +46,7 @@ export function mapFile({ process, thread, machine }: Caller, request: MapReques
   // A shared mapping in a volume must show later writes. One of an image's root does not, as with overlayfs.
   const entry = isShared ? diskEntryOf(file) : undefined;
   if (entry?.mountPoint?.isReadOnly === false && entry.mountPoint.path !== "/") entry.loadLowerBytes();
-  if (entry?.volume.top !== undefined) entry.loadLowerBytes();
+  if (entry?.volume.top !== undefined || entry?.node.lower?.isData) entry.loadLowerBytes();
   entry?.volume.mappers.set(entry.node, new Set(entry.volume.mappers.get(entry.node)).add(machine.name));
   // After mprotect(2), a mapping for reading takes stores too.
   const source = file.mapped(isShared && file.isWritable);

@@ -14,7 +14,7 @@ import { nodeAt, openImage } from "../../images/image.ts";
 import { linksMax } from "../../machine/lookup.ts";
 import { sdkDirectory } from "./file-system.ts";
 import { checkoutSeconds, type HostEntry, HostFiles, inodeOfPath, unlessRefused } from "./host-files.ts";
-import { lowerOfHost } from "./host-root.ts";
+import { emptyDirectory, lowerOfHost, textFile } from "./host-root.ts";
 import { RealBytes } from "./real-bytes.ts";
 import { diskDevice, type MountPoint, mountAround, type Root, remembering } from "./root.ts";
 
@@ -140,24 +140,6 @@ class Layout {
     }
     return done;
   }
-}
-
-const emptyDirectory = (path: string): LowerEntry => ({
-  ...{ path, type: "directory", inode: inodeOfPath(path), permissions: 0o755, owner: 0, group: 0, sizeBytes: 0 },
-  modifiedMs: checkoutSeconds * 1_000,
-  child: () => undefined,
-  names: () => [],
-  open: () => undefined,
-});
-
-function textFile(path: string, text: string): LowerEntry {
-  const bytes = Buffer.from(text);
-  return {
-    ...emptyDirectory(path),
-    type: "file",
-    sizeBytes: bytes.length,
-    open: () => ({ readAt: (offset, length) => bytes.subarray(offset, offset + length), close: () => undefined }),
-  };
 }
 
 /** Returns the root. @param mountPoints hard links do not cross them. The list is complete before a guest starts */

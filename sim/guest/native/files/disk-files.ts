@@ -288,7 +288,8 @@ export class DiskFile extends NamedFile {
     const { node, volume } = this;
     const start = offset ?? this.position;
     const end = Math.min(start + length, node.content.size);
-    return end > start && !node.hasLowerBytes && volume.disk.failsRead(node, { start, end }, this.handle);
+    const mayFail = !node.hasLowerBytes || node.lower?.isData === true;
+    return end > start && mayFail && volume.disk.failsRead(node, { start, end }, this.handle);
   }
 
   override mapped(takesStores: boolean): MappedSource {

@@ -4,6 +4,7 @@
  * Source: path_resolution(7).
  */
 import { posix } from "node:path";
+import { isBelow } from "../../../../reports/paths.ts";
 import { CallFaults } from "../../../../scenarios/disk/call-faults.ts";
 import type { DirectoryNode, FileTree, Place } from "../../../../scenarios/disk/file-tree.ts";
 import { SimRandom } from "../../../random.ts";
@@ -109,6 +110,7 @@ export class FileSystem {
     if (root?.container === undefined)
       for (const path of inMemory) this.mount(path, () => new DiskEntry(this.memory, this.#directoryInMemory(path)));
     for (const point of ofContainer) this.#mountOfContainer(point);
+    for (const path of root?.user?.folders ?? []) if (inMemory.some((it) => isBelow(path, it))) this.#setMount(path, () => this.#entryOnDisk(path));
   }
 
   #mountOfContainer({ path, inMemory: attributes }: MountPoint): void {

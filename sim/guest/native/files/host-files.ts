@@ -31,7 +31,7 @@ export const usedAs = (use: Source["use"], paths: Iterable<string>): readonly So
 /** A file, a directory or a link of this computer. */
 export interface HostEntry extends Entry {
   /** Guests must not see these values. */
-  readonly real?: Pick<Stats, "uid" | "mode">;
+  readonly real?: Pick<Stats, "uid" | "mode" | "dev" | "ino" | "nlink" | "mtimeMs">;
   child?(name: string): HostEntry | undefined;
   /** Undefined if this user may not read the file. */
   openBytes?(): RealBytes | undefined;

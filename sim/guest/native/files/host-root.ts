@@ -13,12 +13,15 @@ import type { MachineVersion } from "../../../../scenarios/plan/machine-version.
 import { get64 } from "../linux/bytes.ts";
 import { guestCredentials } from "../linux/credentials.ts";
 import { rights } from "./entry.ts";
-import { type HostEntry, HostFiles } from "./host-files.ts";
+import { checkoutSeconds, type HostEntry, HostFiles, inodeOfPath } from "./host-files.ts";
 import { fileType } from "./open-file.ts";
 import type { Project } from "./project.ts";
 import { diskDevice, type Root, remembering } from "./root.ts";
 
 const stateFolder = /^\/var\/(?:lib|cache|spool|log)\//;
+
+/** The folders of which each machine has its own. */
+export const ownMountPoints = ["/data", "/tmp"].map((path) => ({ path, device: diskDevice, isReadOnly: false }));
 
 /** The disk's own /data and /tmp stay as they are. */
 export function hostRootOf(version: MachineVersion, project: Project | undefined): Root {
@@ -39,8 +42,7 @@ export function hostRootOf(version: MachineVersion, project: Project | undefined
   };
   const lower = lowerOf(host.entryAt("/"));
   assert(lower !== undefined, "this computer has a root directory");
-  const mountPoints = ["/data", "/tmp"].map((path) => ({ path, device: diskDevice, isReadOnly: false }));
-  return { lower: { ...lower, path: "" }, host, mountPoints };
+  return { lower: { ...lower, path: "" }, host, mountPoints: ownMountPoints };
 }
 
 /** Describes a file of this computer as guests see it. A listing has only the names that `child` finds. */
@@ -60,5 +62,25 @@ export function lowerOfHost(entry: HostEntry, child: LowerEntry["child"]): Lower
     names: () => entry.names?.().filter((name) => child(name) !== undefined) ?? [],
     open: () => entry.openBytes?.(),
     noteLookup,
+  };
+}
+
+/** It belongs to root. */
+export const emptyDirectory = (path: string): LowerEntry => ({
+  ...{ path, type: "directory", inode: inodeOfPath(path), permissions: 0o755, owner: 0, group: 0, sizeBytes: 0 },
+  modifiedMs: checkoutSeconds * 1_000,
+  child: () => undefined,
+  names: () => [],
+  open: () => undefined,
+});
+
+/** It belongs to root. */
+export function textFile(path: string, text: string): LowerEntry {
+  const bytes = Buffer.from(text);
+  return {
+    ...emptyDirectory(path),
+    type: "file",
+    sizeBytes: bytes.length,
+    open: () => ({ readAt: (offset, length) => bytes.subarray(offset, offset + length), close: () => undefined }),
   };
 }

@@ -3,6 +3,7 @@
  */
 
 import { assert } from "../../../../core/index.ts";
+import { isBelow } from "../../../../reports/paths.ts";
 import type { LowerEntry } from "../../../../scenarios/disk/lower-node.ts";
 import type { Container, Mount } from "../../../../scenarios/folder/container.ts";
 import type { Disk } from "../../machine/disk.ts";
@@ -33,6 +34,14 @@ export interface Root {
   readonly container?: Container;
   /** Other machines use a part of its disk, so locks and mappings outlast a start. */
   sharedVolume?: Volume;
+  /** For a command on the user's own files. Its /tmp and /data have lower files too. */
+  readonly user?: {
+    readonly home: string | undefined;
+    /** The commands run as root, because programs such as Yarn keep the files of root elsewhere. */
+    readonly isRoot: boolean;
+    /** The places of the user in folders such as /tmp and /run. They lie on the disk like any other project. */
+    readonly folders: readonly string[];
+  };
 }
 
 /** The numbers of a machine's own disk, and of its memory. */
@@ -49,6 +58,10 @@ export function giveRoot({ disk }: Machine, root: Root): void {
 
 /** Undefined if guests can only read the files of this computer. */
 export const rootOf = ({ disk }: Machine): Root | undefined => roots.get(disk);
+
+/** Whether the path would lie on another file system, if /tmp were one. */
+export const isInTmp = (machine: Machine, path: string): boolean =>
+  path.startsWith("/tmp/") && !rootOf(machine)?.user?.folders.some((folder) => isBelow(path, folder));
 
 /** The innermost one that contains this path. */
 export const mountAround = (points: readonly MountPoint[], path: string): MountPoint | undefined =>

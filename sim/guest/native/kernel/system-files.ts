@@ -78,12 +78,13 @@ export function mountSystemFiles(kernel: Kernel): void {
     "/proc": procOf(kernel),
     "/sys": folder({ devices: folder({ system: folder({ cpu: folder(cpus) }) }) }),
   };
+  const user = rootOf(machine)?.user;
   const ofHost: typeof mounts = {
     "/var/run": link("/run"),
     "/etc/hosts": textEntry(() => withIpv6Names(machine.network.hostsFile, kernel)),
     "/etc/hostname": fixed(machine.name),
     "/etc/passwd": fixed(
-      `root:x:0:0::/root:/bin/sh\n${guestName}:x:${guestUser}:${guestUser}::${homePath}:/bin/sh\nnobody:x:65534:65534::/:/bin/false`,
+      `root:x:0:0::${user?.isRoot ? user.home : "/root"}:/bin/sh\n${guestName}:x:${guestUser}:${guestUser}::${user?.home ?? homePath}:/bin/sh\nnobody:x:65534:65534::/:/bin/false`,
     ),
     "/etc/group": fixed(`root:x:0:\n${guestName}:x:${guestUser}:`),
     "/etc/nsswitch.conf": fixed("passwd: files\ngroup: files\nhosts: files dns\nservices: files\nprotocols: files"),

@@ -76,7 +76,7 @@ export const guestCredentials: Credentials = {
 };
 
 /** With Docker's default capabilities, which only root can use. */
-export const credentialsOf = ({ uid, gid, groups }: ContainerUser): Credentials => ({
+export const credentialsOf = ({ uid, gid, groups }: Pick<ContainerUser, "uid" | "gid" | "groups">): Credentials => ({
   ...guestCredentials,
   user: idsOf(uid),
   group: idsOf(gid),

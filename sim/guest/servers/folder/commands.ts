@@ -15,7 +15,6 @@ import type { NativeCommand } from "../../native/command.ts";
 import { sdkDirectory } from "../../native/files/file-system.ts";
 import { Project } from "../../native/files/project.ts";
 import { homePath } from "../../native/kernel/system-files.ts";
-import { shellOfCopy } from "./copy/shell.ts";
 
 /** A compose file may send the output of the SDKs elsewhere for its local runs, where no assertion would count. */
 const reportVariables = { ...sdkVariablesOf(sdkDirectory), ANTITHESIS_STOP_FAULTS: stopFaultsPath };
@@ -25,7 +24,6 @@ export type Shell = Omit<NativeCommand, "words">;
 
 /** Reads the user's PATH, because a test may start any program from anywhere in its code. */
 export function shellOf(folder: TestFolder): Shell {
-  if (folder.copy !== undefined) return shellOfCopy(folder, folder.copy);
   const { path, variables, project } = folder;
   const ofShell = { ...(project && { HOME: homedir() }), ...pathVariablesOf(variables["PATH"]) };
   return {

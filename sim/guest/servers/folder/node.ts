@@ -26,6 +26,7 @@ import { ipText } from "../../machine/net/addresses.ts";
 import type { GuestProcess, Launch } from "../../machine/process.ts";
 import type { NativeCommand } from "../../native/command.ts";
 import type { HostFiles } from "../../native/files/host-files.ts";
+import { isInTmp } from "../../native/files/root.ts";
 import { type GuestStep, NativeGuest } from "../../native/guest.ts";
 import type { MadeCall } from "../../native/kernel/execution.ts";
 import { initId } from "../../native/kernel/process.ts";
@@ -392,7 +393,7 @@ export class FolderNode extends GuestNode {
   };
 
   readonly #refusesMove: Disk["refusesMove"] = (move) => {
-    if (move.from.startsWith("/tmp/") === move.path.startsWith("/tmp/")) return false;
+    if (isInTmp(this.machine, move.from) === isInTmp(this.machine, move.path)) return false;
     const isRefused = this.#parts.run.refusesMove();
     this.#crossesTmp = !isRefused;
     if (!isRefused) return false;

@@ -159,7 +159,7 @@ export class GuestFolder implements GuestServer {
         dropCache: (name) => atOnce(() => this.#dropCache(this.#node(name))),
       },
     });
-    const mask = maskOf(folder);
+    const mask = parts.copy?.source.used?.mask ?? maskOf(folder);
     const hosts = new Hosts(folder);
     hosts.describeIn(stage.network, machineVersionOf(stage.plan));
     this.nodes = stage.plan.members.map((planned) => {
@@ -225,7 +225,6 @@ export class GuestFolder implements GuestServer {
       reads: this.#survey.reads.filter(mayFail),
       hasServiceFailed,
       suite,
-      workOfState: this.copy?.workOfState,
       ...this.surveyor.answers,
     };
   }
@@ -276,7 +275,8 @@ export class GuestFolder implements GuestServer {
   }
 
   filesRead(): Pick<RunResult, "projectFiles"> {
-    const { shell, setUp, shortCut } = this.#parts;
+    const { shell, setUp, shortCut, copy } = this.#parts;
+    if (copy?.source.used !== undefined) return { projectFiles: copy.source.used.stamps };
     if (shell.project === undefined || shortCut !== undefined) return {};
     const sources = [
       setUp,
@@ -333,7 +333,7 @@ export class GuestFolder implements GuestServer {
   *#setUp(first: Work): Work {
     const state = this.#firstState;
     if (state === undefined) {
-      this.copy?.write();
+      this.#parts.copy?.source.write?.(this.tester.machine.disk.tree);
       yield* first;
     } else {
       const { machine, guest } = this.tester;

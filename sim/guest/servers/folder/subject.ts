@@ -26,8 +26,9 @@ import { processorName } from "../store/native-programs.ts";
 import { Remembered } from "../store/remembered.ts";
 import type { GuestSubject } from "../subject.ts";
 import { shellOf } from "./commands.ts";
+import type { CopySource } from "./copy/guest-copy.ts";
 import { References } from "./copy/references.ts";
-import { type Snapshot, snapshotOf, takeSnapshot } from "./copy/snapshot.ts";
+import { beginSearch, sourceOf } from "./copy/sources.ts";
 import { initializationsOf } from "./initialization.ts";
 import { type FolderParts, GuestFolder } from "./server.ts";
 
@@ -40,8 +41,8 @@ const keyOf = ({ target, hash }: Pick<PlannedFolder, "target" | "hash">): string
   `folder-${hashOf(JSON.stringify([resolve(), target, hash]))}`;
 
 /** Puts the folder into the cache, where all threads find it. */
-export function targetOfFolder(given: KeptFolder): GuestTarget {
-  const folder = given.copy ? { ...given, hash: hashOf(given.hash + takeSnapshot(given.copy).hash) } : given;
+export function targetOfFolder(folder: KeptFolder): GuestTarget {
+  if (folder.copy !== undefined) beginSearch(folder);
   const { target, hash } = keep(keyOf(folder), folder);
   const digests = folder.services.flatMap(({ name, container }) => (container ? [[name, container.image.digest]] : []));
   const images = digests.length > 0 && { images: Object.fromEntries(digests) };
@@ -83,9 +84,9 @@ export function folderSubject(planned: PlannedFolder, fileSystem: Plan["fileSyst
     complete,
     adopt,
     run(plan, options, look) {
-      const parts = { folder, shell: shellOf(folder), ...options.inquiry };
-      if (folder.copy !== undefined)
-        return withCopy(plan, { ...parts, snapshot: snapshotOf(folder.copy) }, options, look);
+      const source = folder.copy && sourceOf(folder, folder.copy, machineVersionOf(plan));
+      const parts = { folder, shell: source?.shell ?? shellOf(folder), ...options.inquiry };
+      if (source !== undefined) return withCopy(plan, { ...parts, source }, options, look);
       const initializations = initializationsOf(plan, folder, parts.shell);
       const tell = (remark: string, atMs: number) => options.onProgress?.({ phase: "start", atMs, lines: [], remark });
       return withWorld(plan, { ...parts, initializations, tell, setUp: setUpOf(plan, parts) }, options, look);
@@ -120,30 +121,28 @@ function withWorld<Result>(
   }
 }
 
-/** The disk with each copy. All runs of a thread share its pages. */
-const copiedStates = new WeakMap<Snapshot, MachineState | undefined>();
+/** The state with which all runs on a copy begin. */
+const copiedStates = new WeakMap<CopySource, MachineState | undefined>();
 
 function withCopy<Result>(
   plan: Plan,
-  { snapshot, ...parts }: FolderParts & { readonly snapshot: Snapshot },
+  { source, ...parts }: FolderParts & { readonly source: CopySource },
   options: WorldOptions,
   look: (world: GuestWorld<GuestFolder>) => Result,
 ): Result {
   const { folder, shell } = parts;
-  if (!copiedStates.has(snapshot)) {
+  if (!copiedStates.has(source)) {
     const stateOf = ({ server }: GuestWorld<GuestFolder>) => server.stateAfter();
     const bare = withCommands({ ...plan, seed: 1 }, { pointFaults: [] });
-    copiedStates.set(
-      snapshot,
-      withWorld(bare, { folder, shell, copy: { snapshot } }, { endsAfterSetUp: true }, stateOf),
-    );
+    copiedStates.set(source, withWorld(bare, { folder, shell, copy: { source } }, { endsAfterSetUp: true }, stateOf));
   }
-  const setUp = { value: copiedStates.get(snapshot), sources: [] };
-  const references = new References(plan, folder, snapshot);
+  const setUp = { value: copiedStates.get(source), sources: [] };
+  const references = new References(plan, folder, source);
   const copy = references.partsOfRun((baseline, own) =>
     withWorld(baseline, { folder, shell, setUp, copy: own }, {}, ({ server }) => server.copy?.recorded),
   );
   return withWorld(plan, { ...parts, setUp, copy }, options, (world) => {
+    source.used?.requireUnchanged();
     references.keep(world.server.copy?.recorded);
     return look(world);
   });

@@ -6,6 +6,25 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { isBelow } from "../../../../../reports/paths.ts";
+import type { Scope } from "./scope.ts";
+
+const answers = new WeakMap<Scope, Map<string, boolean>>();
+
+/** Returns the names that git ignores, and asks about each once. In an ignored working directory, all files count. */
+export function ignoredIn(scope: Scope, names: readonly string[]): string[] {
+  const { project, from } = scope;
+  const known = answers.get(scope) ?? new Map<string, boolean>();
+  answers.set(scope, known);
+  const asked = names
+    .map((name) => scope.pathOf(name))
+    .filter((it) => !known.has(it) && scope.roleOf(it) === "project");
+  const matched = ignoredAmong(project, asked.length === 0 ? [] : [from, ...asked]);
+  const tracked = matched.size === 0 ? matched : ask(project, ["ls-files", "-zci", "--exclude-standard"]);
+  for (const path of asked)
+    known.set(path, matched.has(path) && !tracked.has(path) && !(matched.has(from) && isBelow(path, from)));
+  return names.filter((name) => known.get(scope.pathOf(name)));
+}
 
 /** Returns absolute paths below the folder. A directory stands for all its files. If git fails, it warns and returns none. */
 export const ignoredBelow = (project: string): Set<string> =>
@@ -46,6 +65,6 @@ function git(cwd: string, words: readonly string[], input = ""): string | undefi
   // check-ignore exits with 1 if no path matches.
   if (status === 0 || (status === 1 && words.includes("check-ignore"))) return stdout;
   const reason = error?.message ?? stderr.split("\n")[0];
-  process.stderr.write(`faultline: .gitignore has no effect on the copy, because git fails: ${reason}\n`);
+  process.stderr.write(`faultline: .gitignore has no effect, because git fails: ${reason}\n`);
   return undefined;
 }

@@ -4,7 +4,7 @@
  */
 
 import { budgetNames } from "../../../../../scenarios/budget/limits.ts";
-import type { Reference } from "../../../../../scenarios/folder/copy/reference.ts";
+import type { Changes, Reference } from "../../../../../scenarios/folder/copy/reference.ts";
 import { comparesFiles, type TestFolder } from "../../../../../scenarios/folder/folder.ts";
 import { isCrash } from "../../../../../scenarios/folder/point-fault-table.ts";
 import { commandsIn } from "../../../../../scenarios/folder/search/plans.ts";
@@ -12,11 +12,11 @@ import type { Plan } from "../../../../../scenarios/plan/plan.ts";
 import { hashOf } from "../../../compile/cache.ts";
 import { BuildError } from "../../../compile/go/build-error.ts";
 import { keep, kept } from "../../store/kept.ts";
-import type { CopyParts } from "./guest-copy.ts";
-import type { Snapshot } from "./snapshot.ts";
+import type { CopyParts, CopySource } from "./guest-copy.ts";
+import { searchOf } from "./sources.ts";
 
 /** Undefined: the command has failed, or has left a daemon. */
-type Recording = Reference | undefined;
+type Recording = (Reference & Changes) | undefined;
 
 /** Each field of a date but the year differs after this time, and none gets more digits. */
 const otherDelayMs = ((32 * 24 + 1) * 3_600 + 61) * 1_000 + 111;
@@ -26,32 +26,32 @@ export class References {
   readonly #plan: Plan;
   readonly #baseline: Plan;
   readonly #folder: TestFolder;
-  readonly #snapshot: Snapshot;
+  readonly #source: CopySource;
 
-  constructor(plan: Plan, folder: TestFolder, snapshot: Snapshot) {
+  constructor(plan: Plan, folder: TestFolder, source: CopySource) {
     const { destruction: _none, tmp: _joined, ...commands } = commandsIn(plan);
     this.#plan = plan;
     this.#baseline = { ...plan, faults: [], commands: { ...commands, pointFaults: [], largeBudgets: budgetNames } };
     this.#folder = folder;
-    this.#snapshot = snapshot;
+    this.#source = source;
   }
 
   /** @param record makes a run without faults @throws BuildError */
   partsOfRun(record: (plan: Plan, parts: CopyParts) => Recording): CopyParts {
     const { pointFaults, destruction, tmp } = commandsIn(this.#plan);
-    const snapshot = this.#snapshot;
+    const source = this.#source;
     const hasFault = pointFaults.length + this.#plan.faults.length > 0 || (destruction ?? tmp) !== undefined;
-    if (!hasFault || !comparesFiles(this.#folder)) return { snapshot };
-    const reference = this.#recallOr("same", () => record(this.#baseline, { snapshot }));
+    if (!hasFault || !comparesFiles(this.#folder)) return { source };
+    const reference = this.#recallOr("same", () => record(this.#baseline, { source }));
     if (reference === undefined)
       throw new BuildError(
         `the command of ${this.#folder.target} now fails without any fault; restore the files on which the plan ran`,
       );
     // Up to a crash, a run equals its reference byte for byte, so no file varies.
-    if (pointFaults.every(isCrash) && tmp === undefined) return { snapshot, reference, other: reference.files };
+    if (pointFaults.every(isCrash) && tmp === undefined) return { source, reference, other: reference };
     const otherPlan = { ...this.#baseline, seed: Math.abs(this.#baseline.seed - 1) };
-    const other = this.#recallOr("other", () => record(otherPlan, { snapshot, delayMs: otherDelayMs }));
-    return { snapshot, reference, other: other?.files };
+    const other = this.#recallOr("other", () => record(otherPlan, { source, delayMs: otherDelayMs }));
+    return { source, reference, other };
   }
 
   /** Takes the result of a run that was its own reference. */
@@ -59,11 +59,11 @@ export class References {
     if (recording !== undefined) this.#recallOr("same", () => recording);
   }
 
-  #recallOr(which: "same" | "other", record: () => Recording): Reference | undefined {
+  #recallOr(which: "same" | "other", record: () => Recording): Recording {
     const { seed, machine, hazards, fileSystem, commands } = this.#baseline;
     const key = JSON.stringify([
       which,
-      this.#snapshot.id,
+      searchOf(this.#folder).id,
       seed,
       machine,
       hazards,

@@ -1,0 +1,133 @@
+/*
+ * The files of this computer below the disk of a command. A run pays only for those that it uses. Unlike a service, the
+ * command sees the real times and hard links, and the real paths of its project and its home.
+ */
+
+import { fstatSync, lstatSync, readdirSync, readFileSync, type Stats } from "node:fs";
+import { join } from "node:path";
+import { assert } from "../../../../../core/index.ts";
+import { isBelow } from "../../../../../reports/paths.ts";
+import { FileTree } from "../../../../../scenarios/disk/file-tree.ts";
+import type { LowerEntry } from "../../../../../scenarios/disk/lower-node.ts";
+import type { CopySettings } from "../../../../../scenarios/folder/copy/copy.ts";
+import type { TestFolder } from "../../../../../scenarios/folder/folder.ts";
+import { groupMap } from "../../../../../scenarios/grouping.ts";
+import { newestMachine } from "../../../../../scenarios/plan/machine-version.ts";
+import type { Machine } from "../../../machine/machine.ts";
+import {
+  checkoutSeconds,
+  type HostEntry,
+  HostFiles,
+  inodeOfPath,
+  unlessRefused,
+} from "../../../native/files/host-files.ts";
+import { emptyDirectory, lowerOfHost, ownMountPoints, textFile } from "../../../native/files/host-root.ts";
+import { giveRoot, remembering } from "../../../native/files/root.ts";
+import { guestUser } from "../../../native/linux/credentials.ts";
+import type { CopySource } from "./guest-copy.ts";
+import { isOutput, Scope } from "./scope.ts";
+import { gitConfig, shellOfRealFiles, systemGitConfig } from "./shell.ts";
+import { UsedFiles } from "./used-files.ts";
+
+const ownFolders = ownMountPoints.map(({ path }) => path);
+const identityOf = ({ dev, ino }: Pick<Stats, "dev" | "ino">): string => `${dev} ${ino}`;
+
+/** All runs of a thread share it, so it asks for each real name once. */
+export class RealFiles implements CopySource {
+  readonly scope: Scope;
+  readonly shell: CopySource["shell"];
+  readonly top = { path: "", realPath: "" };
+  readonly used: UsedFiles;
+  readonly #lower: LowerEntry;
+  /** The command owns all files. */
+  readonly #ids: { readonly owner: number; readonly group: number };
+  readonly #originals = new FileTree({ kind: "ext4", nowMs: () => 0, nextInode: () => 0 });
+  /** Faultline's own output may go to a file of the project, which grows during the search. */
+  readonly #outputs = [1, 2].map((descriptor) => identityOf(fstatSync(descriptor)));
+  #hardLinks: ReadonlyMap<string, readonly { readonly path: string }[]> | undefined;
+
+  /** @param startMs the real time at which the search has begun */
+  constructor(folder: TestFolder, copy: CopySettings, startMs: number) {
+    this.scope = new Scope(copy);
+    this.shell = shellOfRealFiles(folder, copy, this.scope);
+    this.used = new UsedFiles(this.scope, startMs);
+    const id = this.scope.home !== undefined && process.getuid?.() === 0 ? 0 : guestUser;
+    this.#ids = { owner: id, group: id };
+    const root = this.#lowerAt("", new HostFiles(newestMachine).entryAt("/"));
+    assert(root !== undefined, "this computer has a root directory");
+    this.#lower = root;
+    this.#originals.layOver(root);
+  }
+
+  attachTo(machine: Machine): void {
+    const { home, tops, included } = this.scope;
+    this.used.clear();
+    machine.disk.tree.clear();
+    machine.disk.testedPaths = included;
+    const host = new HostFiles(machine.version);
+    const user = { home, isRoot: this.#ids.owner === 0, folders: tops };
+    giveRoot(machine, { lower: this.#lower, host, mountPoints: ownMountPoints, user });
+  }
+
+  originalsOf = (): FileTree => this.#originals;
+
+  #lowerAt(path: string, entry: HostEntry | undefined): LowerEntry | undefined {
+    if (path === systemGitConfig)
+      return { ...textFile(path, gitConfig + (unlessRefused(() => readFileSync(path, "utf8")) ?? "")), ...this.#ids };
+    if (entry?.real === undefined)
+      return ownFolders.includes(path) ? { ...emptyDirectory(path), ...this.#ids } : undefined;
+    const child = remembering((name) => this.#lowerAt(`${path}/${name}`, entry.child?.(name)));
+    const lower = { ...lowerOfHost(entry, child), ...this.#ids, path, inode: inodeOfPath(path), noteLookup: undefined };
+    return lower.type === "directory" ? this.#directoryOf(lower) : this.#fileOf(lower, entry.real);
+  }
+
+  #directoryOf(lower: LowerEntry): LowerEntry | undefined {
+    const [{ path }, { scope }] = [lower, this];
+    const isOfProject = scope.roleOf(path) === "project";
+    if (isOfProject && !scope.leadsToData(path) && isOutput(path)) return undefined;
+    // Other programs change the real /tmp all the time.
+    const isUnlisted = ownFolders.includes(path) && !scope.tops.includes(path);
+    const isListed = (name: string): boolean => !isUnlisted || scope.leadsToData(`${path}/${name}`);
+    let known: readonly string[] | undefined;
+    const names = (): readonly string[] => {
+      known ??= lower.names().filter(isListed);
+      if (isOfProject) this.used.noteListing(path, known);
+      return known;
+    };
+    // A new report changes the time of its directory, which must not change a replay.
+    return { ...lower, names, modifiedMs: checkoutSeconds * 1_000 };
+  }
+
+  #fileOf(given: LowerEntry, real: NonNullable<HostEntry["real"]>): LowerEntry | undefined {
+    if (this.#outputs.includes(identityOf(real))) return undefined;
+    const [{ path }, { scope }] = [given, this];
+    const role = scope.roleOf(path);
+    const isProgram = (real.mode & 0o111) !== 0 || /\.so(?:\.|$)/.test(path);
+    const isOfHome = role === "outside" && !isProgram && scope.home !== undefined && isBelow(path, scope.home);
+    const lower = { ...given, modifiedMs: Math.floor(real.mtimeMs) };
+    if (role !== "wanted" && role !== "project" && !isOfHome) return lower;
+    const hardLinks = real.nlink > 1 && !isOfHome ? this.#linksOf(path, identityOf(real)) : undefined;
+    const first = hardLinks?.[0] ?? path;
+    const open = () => {
+      this.used.noteFile(lower);
+      return lower.open();
+    };
+    return { ...lower, path: first, inode: inodeOfPath(first), hardLinks, isData: true, open };
+  }
+
+  /** Only a walk finds the other names of a file. Git and package managers link files that they never change. */
+  #linksOf(path: string, identity: string): string[] | undefined {
+    if (path.includes("/.git/")) return undefined;
+    const linkedBelow = (folder: string): { path: string; identity: string }[] =>
+      (unlessRefused(() => readdirSync(folder).sort()) ?? []).flatMap((name) => {
+        const path = join(folder, name);
+        const stats = unlessRefused(() => lstatSync(path));
+        if (!stats?.isDirectory())
+          return stats?.isFile() && stats.nlink > 1 ? { path, identity: identityOf(stats) } : [];
+        return name !== ".git" && this.scope.isData(path) && !isOutput(path) ? linkedBelow(path) : [];
+      });
+    this.#hardLinks ??= groupMap(linkedBelow(this.scope.project), (it) => it.identity);
+    const paths = this.#hardLinks.get(identity)?.map((it) => it.path);
+    return paths?.includes(path) ? paths : undefined;
+  }
+}

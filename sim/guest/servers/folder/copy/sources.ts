@@ -1,0 +1,42 @@
+/*
+ * Gives all runs of one search the same view of the real files.
+ */
+
+import { randomUUID } from "node:crypto";
+import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
+import type { CopySettings } from "../../../../../scenarios/folder/copy/copy.ts";
+import type { TestFolder } from "../../../../../scenarios/folder/folder.ts";
+import type { MachineVersion } from "../../../../../scenarios/plan/machine-version.ts";
+import type { CopySource } from "./guest-copy.ts";
+import { copyOfMachine4 } from "./machine-4.ts";
+import { RealFiles } from "./real-files.ts";
+
+interface Search {
+  /** No two searches share it, because files and programs may change between them. */
+  readonly id: string;
+  readonly startMs: number;
+}
+
+const keyOf = ({ path }: TestFolder): string => `faultline copy ${path}`;
+const sources = new Map<string, CopySource>();
+
+/** The threads that start later belong to this search. */
+export function beginSearch(folder: TestFolder): Search {
+  const search = { id: randomUUID(), startMs: Date.now() };
+  setEnvironmentData(keyOf(folder), search);
+  return search;
+}
+
+/** The last one that this thread or its parent has begun. */
+export const searchOf = (folder: TestFolder): Search =>
+  (getEnvironmentData(keyOf(folder)) as Search | undefined) ?? beginSearch(folder);
+
+/** @throws BuildError */
+export function sourceOf(folder: TestFolder, copy: CopySettings, version: MachineVersion): CopySource {
+  const { id, startMs } = searchOf(folder);
+  const key = `${id} ${folder.hash} ${version}`;
+  const source =
+    sources.get(key) ?? (version < 5 ? copyOfMachine4(folder, copy) : new RealFiles(folder, copy, startMs));
+  sources.set(key, source);
+  return source;
+}
