@@ -3,25 +3,13 @@
  * searches it as `faultline sim` does.
  */
 
-import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { isAbsolute, join, normalize } from "node:path";
 import { Option } from "commander";
 import { newCommand, repeated, runVerb, wholeNumber } from "../../../reports/cli/command.ts";
-import { fileSystemHelp, flag } from "../../../reports/cli/flags.ts";
-import { UsageError } from "../../../reports/exit-code.ts";
-import { hashOfTexts } from "../../../reports/files/hash.ts";
-import { createDirectory, isWithin, replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
+import { fileSystemHelp } from "../../../reports/cli/flags.ts";
 import { fileSystemKinds } from "../../../scenarios/plan/hazards.ts";
-import { reportsMarker } from "../../guest/servers/folder/copy/scope.ts";
-import { type CampaignFlags, chooseCampaign } from "../choose-campaign.ts";
-import { simulate } from "../run-campaign.ts";
-import { type FolderFlags, type GeneratedFolder, generateFolder, writeFolder } from "./generated-folder.ts";
+import { addSearchFlags, type SearchFlags, searchFolder } from "../generated/folder-search.ts";
+import { type FolderFlags, generateFolder } from "./generated-folder.ts";
 import { linesOfDamage, refuseFailure } from "./messages.ts";
-
-interface Flags extends CampaignFlags, FolderFlags {
-  readonly keep?: string;
-}
 
 const help = `
 The command sees your real project and home. Ignored files, installed packages and caches are not compared.
@@ -62,51 +50,14 @@ export function run(argv: readonly string[]): Promise<number> {
       wholeNumber({ min: 1, max: 86_400 }),
       30,
     )
-    .option("--keep <dir>", "write the generated folder of commands here, for faultline sim --target")
-    .option("--exhaustive", "try all points, however long that takes")
-    .addOption(new Option("--file-system <kind>", `${fileSystemHelp} (default: ext4)`).choices(fileSystemKinds))
-    .addOption(flag("--out", "(default: a new temporary directory)"));
-  for (const name of ["--search-s", "--search-runs", "--seed", "--seeds", "--jobs", "--accepted", "--json"] as const)
-    program.addOption(flag(name));
-  program.addOption(flag("--verbose"));
-  for (const name of ["--verify", "--no-shrink"] as const) program.addOption(flag(name).hideHelp());
-  return runVerb(program.addHelpText("after", help), argv, async (words: readonly string[], flags: Flags) => {
-    const folder = generateFolder(words, flags);
-    for (const [name, path] of [
-      ["--out", flags.out],
-      ["--keep", flags.keep],
-    ] as const) {
-      if (path === undefined) continue;
-      if (isWithin(".", path))
-        throw new UsageError(`${name} ${path} contains the files under test: give another directory`);
-      requireWritableDirectory(name, path);
-    }
-    const out = flags.out ?? mkdtempSync(join(tmpdir(), "faultline-"));
-    try {
-      return await search(folder, { ...flags, out });
-    } catch (error) {
-      if (flags.out === undefined && !existsSync(join(out, "overview.html"))) rmSync(out, { recursive: true });
-      throw error;
-    }
-  });
-}
-
-async function search(folder: GeneratedFolder, flags: Flags & { readonly out: string }): Promise<number> {
-  const { out, seed, fileSystem, accepted } = flags;
-  createDirectory(out);
-  // A directory with other files may be a part of the project.
-  if (readdirSync(out).length === 0) replaceTextFile(join(out, reportsMarker), "");
-  // The plans of an earlier command in the same directory still need their own folder.
-  const path = normalize(
-    flags.keep ?? join(out, `test-${hashOfTexts([JSON.stringify([folder, process.cwd()])]).slice(0, 6)}`),
+    .addOption(new Option("--file-system <kind>", `${fileSystemHelp} (default: ext4)`).choices(fileSystemKinds));
+  addSearchFlags(program).addHelpText("after", help);
+  return runVerb(program, argv, async (words: readonly string[], flags: SearchFlags & FolderFlags) =>
+    searchFolder(
+      generateFolder(words, flags),
+      // A plan has one command, and its search has tried the milder faults already.
+      { ...flags, shrink: false },
+      { onBaseline: ({ result }) => refuseFailure(result), view: linesOfDamage },
+    ),
   );
-  writeFolder(path, folder);
-  const target = isAbsolute(path) ? path : `./${path}`;
-  // The arguments of the command can be secret, so reports name only the folder.
-  const argv = Object.entries({ target, out, seed, "file-system": fileSystem, accepted }).flatMap(([name, value]) =>
-    value === undefined ? [] : [`--${name}`, String(value)],
-  );
-  // A plan has one command, and its search has tried the milder faults already.
-  const campaign = await chooseCampaign([], { ...flags, target, shrink: false });
-  return simulate(campaign, argv, { onBaseline: ({ result }) => refuseFailure(result), view: linesOfDamage });
 }

@@ -7,7 +7,7 @@ import type { JudgedCampaign } from "../../../reports/explain/campaign/campaign.
 import { fileRules } from "../../../scenarios/folder/copy/old-or-new.ts";
 import { commandsCheck } from "../../../scenarios/folder/run/command-check.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
-import { checkTitle } from "./generated-folder.ts";
+import { checkCommand } from "../generated/command-words.ts";
 
 const noNetwork = "The simulated machine has no network. Use local files, and a flag such as --offline";
 const noInput =
@@ -31,7 +31,8 @@ export function refuseFailure({ checks, history }: Pick<RunResult, "checks" | "h
   if (violation === undefined) return;
   const output = history.flatMap((event) => (event.type === "program" && event.kind === "output" ? event.text : []));
   const { rule, text, place, complaint } = violation;
-  const fallback = (place ?? complaint) === checkTitle ? "--check must pass on the result of the command" : usualRemedy;
+  const fallback =
+    (place ?? complaint) === checkCommand.title ? "--check must pass on the result of the command" : usualRemedy;
   const remedy =
     rule === "command-hangs"
       ? "It may wait for input or for the network, and the simulated machine has neither. Give it a flag such as --yes or --offline. If it only needs longer, raise --command-s"

@@ -110,7 +110,8 @@ export class FileSystem {
     if (root?.container === undefined)
       for (const path of inMemory) this.mount(path, () => new DiskEntry(this.memory, this.#directoryInMemory(path)));
     for (const point of ofContainer) this.#mountOfContainer(point);
-    for (const path of root?.user?.folders ?? []) if (inMemory.some((it) => isBelow(path, it))) this.#setMount(path, () => this.#entryOnDisk(path));
+    for (const path of root?.user?.folders ?? [])
+      if (inMemory.some((it) => isBelow(path, it))) this.#setMount(path, () => this.#entryOnDisk(path));
   }
 
   #mountOfContainer({ path, inMemory: attributes }: MountPoint): void {
