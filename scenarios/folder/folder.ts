@@ -117,6 +117,10 @@ export const isDriver = (name: string): boolean => kindOf(name)?.endsWith("_driv
 export const comparesFiles = (folder: TestFolder): boolean =>
   folder.copy !== undefined && commandsOf(folder, "eventually", "anytime").length === 0;
 
+/** Such a folder makes new data after the faults, and never looks at the earlier data. */
+export const hasOnlySuite = (folder: TestFolder): boolean =>
+  folder.isSuite === true && finalChecksOf(folder).length === 0;
+
 /** The names of all machines. */
 export const machinesOf = ({ services }: TestFolder): string[] => [testMachine, ...services.map(({ name }) => name)];
 

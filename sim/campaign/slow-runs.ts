@@ -73,7 +73,9 @@ export class SlowRuns {
   /** Describes the oldest run, for a progress line. Undefined if no run is slow. */
   readonly activity = (): string | undefined => {
     const [run] = this.#runs.values();
-    return run && `seed ${run.plan.seed} at ${secondsText(run.position.atMs)} ${phaseTexts[run.position.phase]}`;
+    if (run === undefined) return undefined;
+    const { atMs, phase, busy } = run.position;
+    return `seed ${run.plan.seed} at ${secondsText(atMs)} ${phase === "start" && busy ? `starts ${busy}` : phaseTexts[phase]}`;
   };
 
   /** The log lines so far. */

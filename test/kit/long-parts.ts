@@ -18,7 +18,7 @@ const patterns = {
   "native-members": "sim/native/(each-fault|lost-disks)",
   "crash-tests": "sim/folder/(crash|litmus|order|own|search|stores)",
   services: "sim/folder/(examples|outages|restarts)",
-  clients: "sim/folder/clients",
+  clients: "sim/folder/(clients|suite)",
   commands: "harness/commands",
   "store-commands": "harness/store-commands",
   worlds: "harness/(worlds|flags/.*)",

@@ -26,7 +26,7 @@ import type { Plan } from "../../plan/plan.ts";
 import { titleOf } from "../copy/copy.ts";
 import type { Compared } from "../copy/old-or-new.ts";
 import { finalChecksOf, isDriver, kindOf, type TestFolder } from "../folder.ts";
-import { checkRecording } from "../history/history-check.ts";
+import { checkRecording, historyCheck } from "../history/history-check.ts";
 import type { Recording } from "../history/recording.ts";
 import { type EndedCommand, outputMax } from "./command.ts";
 import { complaintsIn, errorBeforeNotices } from "./complaints.ts";
@@ -238,6 +238,11 @@ export class CommandCheck {
    * @param destruction what has happened to all files before the checks
    */
   results(destruction: Destruction | undefined, recording: Recording | undefined): CheckResult[] {
+    const results = this.#results(destruction, recording);
+    return this.#isUnproven ? asUnproven(results) : results;
+  }
+
+  #results(destruction: Destruction | undefined, recording: Recording | undefined): CheckResult[] {
     const onDoubt = (name: string, reason: string) => this.#doubts.push(doubtOf(this.#folder, name, reason));
     const context = {
       ...(!destruction && { onDoubt }),
@@ -248,8 +253,6 @@ export class CommandCheck {
     const ofHistory = recording && checkRecording(recording, context);
     if (recording === undefined || ofHistory === undefined) return [this.result(destruction)];
     const own = this.result(destruction, recording.hasAnswerAfterFault && hasEvidence(ofHistory));
-    if (ofHistory.verdict === "violated" && this.#isUnproven)
-      return [{ ...own, parts: [failingPart.name], untestedParts: [] }, ofHistory];
     if (ofHistory.verdict !== "unknown") return [own, ofHistory];
     // A history that destroyed data leaves undecided would not let that loss pass either.
     return [destruction === undefined ? ofHistory : { ...ofHistory, verdict: "violated" }, own];
@@ -275,10 +278,7 @@ export class CommandCheck {
       };
     const judged = this.#evidence + Number(hasCheckedHistory) + this.#violations.length;
     if (judged > 0)
-      return {
-        ...resultOf(commandsCheck, firstOfEachRule(this.#violations), judged, "each check passed after the faults"),
-        ...(this.#isUnproven && (this.isViolated ? { parts: [failingPart.name] } : { untestedParts: [failingPart] })),
-      };
+      return resultOf(commandsCheck, firstOfEachRule(this.#violations), judged, "each check passed after the faults");
     const lack =
       this.#faults.length === 0
         ? "the run had no fault"
@@ -425,6 +425,17 @@ export class CommandCheck {
     if (named !== undefined) return named[0] === "terminate" && hasOwnSignal ? "after a stop signal" : named[1];
     return faults.every(({ fault }) => fault === "kill") ? "after a kill" : "after a disk error";
   }
+}
+
+/** Whether the commands or the history of a run are violated. */
+export const hasFailedCheck = (checks: readonly CheckResult[]): boolean =>
+  checks.some(({ name, verdict }) => verdict === "violated" && (name === commandsCheck || name === historyCheck));
+
+/** Marks the checks of a run whose folder has passed although its services had lost their data. */
+export function asUnproven(checks: readonly CheckResult[]): CheckResult[] {
+  const hasFailed = hasFailedCheck(checks);
+  const mark = hasFailed ? { parts: [failingPart.name] } : { untestedParts: [failingPart] };
+  return checks.map((it) => (it.name === commandsCheck && (hasFailed || hasEvidence(it)) ? { ...it, ...mark } : it));
 }
 
 /** Whether it can be a test's assertion about a step, as in `assert status == 0`. */

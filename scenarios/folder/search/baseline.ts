@@ -10,7 +10,7 @@ import { destructions, type PlannedCommands } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RunResult } from "../../run.ts";
 import { isExcepted } from "../except.ts";
-import { finalChecksOf, type TestFolder } from "../folder.ts";
+import { finalChecksOf, hasOnlySuite, type TestFolder } from "../folder.ts";
 import { historyCheck } from "../history/history-check.ts";
 import { jobsIn, keepsEnding } from "../run/service-ends.ts";
 import { commandsIn, withCommands } from "./plans.ts";
@@ -80,9 +80,7 @@ export class Baseline<Run extends BaselineRun> {
    * looks for duplicates is, so the result only says it. One baseline whose checks can fail is enough.
    */
   *undoWork({ plan, run }: Tried<Run>): Preparation<Run, void> {
-    // A suite makes its own data, so it passes without the earlier data.
-    const hasOnlySuite = this.#folder.isSuite && finalChecksOf(this.#folder).length === 0;
-    if (this.learned.hasUnprovenChecks === false || hasOnlySuite) return;
+    if (this.learned.hasUnprovenChecks === false || hasOnlySuite(this.#folder)) return;
     const timesMs = run.result.history.flatMap((event) => (event.type === "program" ? event.atMs : []));
     const commandMs = checkWaitMs + 2 * Math.ceil((timesMs.at(-1) ?? 0) - (timesMs[0] ?? 0));
     const undone = yield withCommands(plan, { destruction: "undone", commandMs });

@@ -10,7 +10,7 @@ import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { noChange } from "../../../scenarios/folder/copy/old-or-new.ts";
 import { comparesFiles, type TestFolder } from "../../../scenarios/folder/folder.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
-import { Baseline, type BaselineRun, type Preparation } from "../../../scenarios/folder/search/baseline.ts";
+import { Baseline, type BaselineRun, type Preparation, type Tried } from "../../../scenarios/folder/search/baseline.ts";
 import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
 import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { differentFirst, type Foresight, type Inquiry, type Survey } from "../../../scenarios/folder/search/points.ts";
@@ -70,6 +70,8 @@ export class FolderRuns {
   readonly untested: Untested[] = [];
   /** The time is up, or the pool makes no more runs, as after Ctrl-C. */
   isAborted = false;
+  /** The baselines of services whose checks have not been tried on lost data. */
+  readonly #unproven: Tried<Prepared>[] = [];
 
   /** @param defaultEffort the extent of each seed in a default search */
   constructor(options: PointSearchOptions, folder: TestFolder, defaultEffort: number) {
@@ -89,6 +91,11 @@ export class FolderRuns {
     for (const plan of baselinesOf(this.folder, seed))
       origins.push(...(yield* this.#trial(this.subject.complete(plan))));
     return origins.map((it) => ({ ...it, plan: withCommands(it.plan, this.baseline.learned) }));
+  }
+
+  /** Finds out whether the checks of services can fail. The answer enters `baseline.learned`. */
+  async proveChecks(): Promise<void> {
+    for (const passed of this.#unproven.splice(0)) await this.#prepare(this.baseline.undoWork(passed));
   }
 
   /** Keeps the order. The pool takes at least eight tasks ahead, so look at the extent between short lists. */
@@ -158,7 +165,7 @@ export class FolderRuns {
     if (largeBudgets.length > 0) baseline.learned = { ...baseline.learned, largeBudgets };
     this.untested.push(...(run.result.untested ?? []).filter((it) => it.failingService || it.kind === "doubt"));
     const passed = { run, plan: withCommands(tried.plan, baseline.learned) };
-    if (!isAlone) await this.#prepare(baseline.undoWork(passed));
+    if (!isAlone) this.#unproven.push(passed);
     const shortCut = options.takesShortCuts && run.feedback?.survey?.lastState;
     const changed = [...new Set(pointsOf(run, "drivers").flatMap(({ paths, subject }) => paths ?? (subject || [])))];
     const ways =

@@ -5,6 +5,7 @@
  * steps are over.
  */
 
+import { hasOnlySuite } from "../../../scenarios/folder/folder.ts";
 import { withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { type StepKind, stepKindsOf } from "../../../scenarios/folder/search/step-kinds.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -15,18 +16,19 @@ import type { FolderRuns } from "./folder-runs.ts";
 const marginMs = 2_000;
 const listedStepsMax = 5;
 
-/** The kinds of steps in a finished run. */
-export const kindsIn = ({ feedback }: FinishedTask): StepKind[] => [
-  ...stepKindsOf(feedback?.survey?.points ?? []),
-  ...stepKindsOf(feedback?.survey?.reads?.filter(({ during }) => during === "drivers") ?? []),
-];
-
 /** One for each command. */
 export class LateSteps {
   readonly #runs: FolderRuns;
 
   constructor(runs: FolderRuns) {
     this.#runs = runs;
+  }
+
+  /** The kinds of steps in a finished run. No check of a suite waits for late ones. */
+  kindsIn({ feedback }: FinishedTask): StepKind[] {
+    const { points = [], reads = [] } = feedback?.survey ?? {};
+    const kinds = [...stepKindsOf(points), ...stepKindsOf(reads.filter(({ during }) => during === "drivers"))];
+    return hasOnlySuite(this.#runs.folder) ? kinds.map((kind) => ({ ...kind, late: [] })) : kinds;
   }
 
   /** Runs the plan with points until the late steps of these kinds. Returns undefined if they have none. */
@@ -37,7 +39,7 @@ export class LateSteps {
     const pointsUntilMs = Math.ceil(timesMs.reduce((a, b) => Math.max(a, b))) + marginMs;
     const finished = await this.#runs.one(withCommands(plan, { pointsUntilMs }));
     if (finished === undefined) return undefined;
-    const found = kindsIn(finished);
+    const found = this.kindsIn(finished);
     const reached = new Set(found.filter(({ points }) => points.length > 0).map(({ name }) => name));
     for (const { name, late } of kinds) {
       const listed = this.#runs.untested.filter(({ kind }) => kind === "point");

@@ -2,7 +2,9 @@
  * The search of a folder with services. Each fault at a point needs a whole run, and rounds of many faults lie between them.
  */
 
+import { keyOfUntested, untestedChecks } from "../../../scenarios/findings/untested.ts";
 import { isExcepted } from "../../../scenarios/folder/except.ts";
+import { asUnproven, hasFailedCheck } from "../../../scenarios/folder/run/command-check.ts";
 import { withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { withinLoad } from "../../../scenarios/folder/search/rounds.ts";
 import {
@@ -19,7 +21,7 @@ import type { RunTask } from "../worker.ts";
 import { effortOf } from "./extent.ts";
 import { FailingServices } from "./failing-services.ts";
 import { type FolderRuns, type Origin, type Runs, undecided } from "./folder-runs.ts";
-import { kindsIn, LateSteps } from "./late-steps.ts";
+import { LateSteps } from "./late-steps.ts";
 import { tryLastFault } from "./whole-runs.ts";
 
 /** The extent of a default search. */
@@ -42,6 +44,7 @@ export class ServiceSearch {
   readonly #reactions = new Set<string>();
   readonly #load = { durationMs: 0, writers: new Set<string>() };
   #rounds = 0;
+  #hasFailedCheck = false;
   #repetitionsLeft = repetitions.first;
 
   constructor(runs: FolderRuns) {
@@ -51,7 +54,21 @@ export class ServiceSearch {
   }
 
   async *runs(): Runs {
-    for await (const finished of this.#search()) yield this.#failing.judge(finished);
+    for await (const finished of this.#search()) yield this.#withProof(await this.#failing.judge(finished));
+  }
+
+  /** Only a search that holds must know whether its checks can fail. With a budget, each run may be its last. */
+  async #withProof(finished: FinishedTask): Promise<FinishedTask> {
+    const [{ options, baseline }, { result }] = [this.#runs, finished];
+    this.#hasFailedCheck ||= hasFailedCheck(result.checks);
+    if (options.hasBudget && !this.#hasFailedCheck && result.verdict === "holds") await this.#runs.proveChecks();
+    if (!baseline.learned.hasUnprovenChecks) return finished;
+    const checks = asUnproven(result.checks);
+    const untested = [...(result.untested ?? []), ...untestedChecks(checks)];
+    return {
+      ...finished,
+      result: { ...result, checks, untested: [...new Map(untested.map((it) => [keyOfUntested(it), it])).values()] },
+    };
   }
 
   async *#search(): Runs {
@@ -74,7 +91,7 @@ export class ServiceSearch {
     const { plan, finished } = origin;
     const { index, count } = this.#runs.options.shard;
     this.#failing.baseline ??= plan;
-    const usual = kindsIn(finished);
+    const usual = this.#late.kindsIn(finished);
     const kinds = (await this.#late.reach(plan, usual)) ?? usual;
     const obstacle = this.#runs.whyNoFaultAt(kinds.flatMap(({ points }) => points));
     if (obstacle !== undefined) {
@@ -108,6 +125,7 @@ export class ServiceSearch {
       if (!(yield* this.#try(agenda, attempts))) return;
       made += attempts.length;
     }
+    if (!this.#hasFailedCheck) await this.#runs.proveChecks();
     yield* this.#runs.all(this.#roundsTasks(Math.max(1, extent.left > 0 ? roundsMin - this.#rounds : 0)));
   }
 
@@ -137,7 +155,7 @@ export class ServiceSearch {
       );
     this.#repetitionsLeft += repetitions.perAttempt;
     const mayRepeat = this.#repetitionsLeft >= 1 || !Number.isFinite(this.#runs.extent.left);
-    const all = newOf(kindsIn(finished));
+    const all = newOf(this.#late.kindsIn(finished));
     const seen = all.filter(({ late }) => mayRepeat || late.length === 0);
     if (seen.length < all.length) this.#late.noteUnreached();
     const later = await this.#late.reach(planOf(attempt), seen);

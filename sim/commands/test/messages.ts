@@ -47,7 +47,7 @@ export function checkBaseline({ result, feedback }: FinishedTask, obstacle: stri
     folder,
     sources.flatMap((it) => (statSync(it).size > sourceBytesMax ? [] : readFileSync(it, "latin1"))),
   );
-  refuseRunner(folder, history);
+  warnOfRunner(folder, history);
   const violations = checks.flatMap((check) => check.violations);
   const [violation] = violations;
   if (obstacle === undefined || violations.some(({ command }) => command === undefined)) return;
@@ -69,13 +69,12 @@ export function checkBaseline({ result, feedback }: FinishedTask, obstacle: stri
 }
 
 /** Such a service usually runs the same tests, which would then run twice at once. */
-function refuseRunner(folder: TestFolder, history: FinishedTask["result"]["history"]): void {
+function warnOfRunner(folder: TestFolder, history: FinishedTask["result"]["history"]): void {
   const [place] = placesOf(folder).values();
-  const ends = history.filter((it) => it.type === "life" && it.byItself && it.member === place?.service);
-  const last = history.findLast((it) => it.type === "life" && it.member === place?.service);
+  const hasEnded = history.some((it) => it.type === "life" && it.byItself && it.member === place?.service);
   const { container, replacesCommand } = folder.project ?? {};
-  if (replacesCommand || ends.length === 0) return;
-  const advice = `the command of ${container} has ended by itself; to run your tests in its place, write --as ${container}`;
-  if (last === ends.at(-1)) throw new UsageError(advice);
-  process.stderr.write(`faultline: ${advice}\n`);
+  if (hasEnded && !replacesCommand)
+    process.stderr.write(
+      `faultline: the command of ${container} has ended by itself; to run your tests in its place, write --as ${container}\n`,
+    );
 }

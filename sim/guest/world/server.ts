@@ -30,6 +30,8 @@ export interface GuestServer extends Server {
   readonly nodes: readonly GuestNode[];
   /** The snapshots that the nodes have begun so far. Absent: the server does not know them. */
   readonly snapshots?: RunResult["snapshots"];
+  /** False while the services of a folder start, which is a part of its history. */
+  readonly isSetUp?: boolean;
   readonly origin: Pick<Origin, "target" | "startRevision"> & { readonly tested: Tested };
   /** Absent: the faults that need the server's API are skipped. */
   readonly operator?: Operator;

@@ -214,6 +214,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
 
   get #position(): RunPosition {
     if (this.#zeroMs === undefined) return { phase: "start", atMs: this.timeline.nowMs };
+    if (this.server.isSetUp === false) return { phase: "start", atMs: this.nowMs() };
     const { phase = "safety" } = this.run.recorder.history.findLast((event) => event.type === "phase") ?? {};
     return { phase: this.#ending === undefined ? phase : "inspection", atMs: this.nowMs() };
   }

@@ -30,12 +30,15 @@ describe.skipIf(lack)(`a simulated folder${lack ? ` (${lack})` : ""}`, () => {
   });
 
   test.each(["", "yes"])("warns of a history only if it lacks a last read: READS=%s", async (reads) => {
-    const { untested } = await searched(`${recordedOrderService()}:READS=${reads}`, { runsMax: 1 });
+    const { untested } = await searched(`${recordedOrderService()}:READS=${reads}`, { hasBudget: true, runsMax: 1 });
     expect(untested.some(({ reason }) => reason.startsWith("no check was seen to fail"))).toBe(reads === "");
   });
 
   test.each(["", "yes"])("says that no check was seen to fail only without a success: REFUSES=%s", async (refuses) => {
-    const { verdict, untested } = await searched(`${orderService()}:REFUSES=${refuses}`, { runsMax: 1 });
+    const { verdict, untested } = await searched(`${orderService()}:REFUSES=${refuses}`, {
+      hasBudget: true,
+      runsMax: 1,
+    });
     const isSaid = untested.some(({ reason }) => reason.startsWith("no check was seen to fail"));
     expect([verdict, isSaid]).toEqual(["holds", refuses === "yes"]);
   });

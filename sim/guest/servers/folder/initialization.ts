@@ -47,6 +47,7 @@ export function initializationsOf(
   plan: Plan,
   folder: TestFolder & { readonly buildFiles: readonly string[] },
   shell: Shell,
+  onStart?: (service: string) => void,
 ): Initializations {
   const { budgets, startMs, buildFiles } = folder;
   const { wallMs, setupMs = startMs } = commandsIn(plan);
@@ -71,6 +72,7 @@ export function initializationsOf(
       const sharedPaths = sharedUses.flatMap((it) => (it.service === service.name ? it.mount.path : []));
       const inputs = [service, sharedPaths, common, wallMs, plan.machine, plan.hazards, plan.fileSystem, buildFiles];
       const derived = new Remembered<Initialization | undefined>("initialization", inputs).recallOr(() => {
+        onStart?.(service.name);
         const sources = [...usedAs("read", buildFiles)];
         const value = initialize((disk) => {
           const machine = machineOf(service, folder, plan);

@@ -87,7 +87,9 @@ export function folderSubject(planned: PlannedFolder, fileSystem: Plan["fileSyst
       const source = folder.copy && sourceOf(folder, folder.copy, machineVersionOf(plan));
       const parts = { folder, shell: source?.shell ?? shellOf(folder), ...options.inquiry };
       if (source !== undefined) return withCopy(plan, { ...parts, source }, options, look);
-      const initializations = initializationsOf(plan, folder, parts.shell);
+      const initializations = initializationsOf(plan, folder, parts.shell, (busy) =>
+        options.onProgress?.({ phase: "start", atMs: 0, lines: [], busy }),
+      );
       const tell = (remark: string, atMs: number) => options.onProgress?.({ phase: "start", atMs, lines: [], remark });
       return withWorld(plan, { ...parts, initializations, tell, setUp: setUpOf(plan, parts) }, options, look);
     },
