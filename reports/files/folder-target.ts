@@ -69,7 +69,16 @@ function targetOfProject(path: string, ofTarget: FolderTarget["typed"]): FolderT
   if (missing !== undefined) throw new UsageError(`${file}: ${missing} is no readable file; correct the field "files"`);
   if (isManifest(first)) throw new UsageError(manifestText(first));
   const lines = isReadable(envFile) ? readEnvFile(envFile) : [];
-  const typed = { ...Object.fromEntries(lines.map(({ name, value }) => [name, value])), ...ofTarget };
+  const pairs = (settings.settings ?? []).map((text) => {
+    const [, name, given] = /^(\w+)=(.*)$/s.exec(text) ?? [];
+    if (name === undefined) throw new UsageError(`${file}: "${text}" is no setting; write NAME=value`);
+    return [name, given];
+  });
+  const typed = {
+    ...Object.fromEntries(pairs),
+    ...Object.fromEntries(lines.map(({ name, value }) => [name, value])),
+    ...ofTarget,
+  };
   const project = { ...settings, from: realpathSync(from), folder };
   if (isProcfileName(first)) return { path: relative(".", from) || ".", typed, project };
   const compose = { name: basename(first), isNamed: files.length > 0, overrides };

@@ -23,6 +23,8 @@ export const projectSettings = objectOf(
     titles: listOf(objectOf({ file: name, title: name })),
   },
   {
+    /** Each is NAME=value, as in the folder's file .env, which overrides them. Most repositories ignore that file. */
+    settings: listOf(name),
     /** The service in whose container the commands run. */
     container: name,
     /** The command of that service does not run. */

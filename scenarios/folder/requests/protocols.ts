@@ -71,7 +71,8 @@ const http1: Protocol = {
     // After an upgrade, the bytes are those of another protocol.
     if (!status) return head.startsWith("HTTP/") ? undefined : { answer: "answered" };
     const answer = status >= 500 ? "refused" : "answered";
-    if (request.startsWith("HEAD ") || [101, 204, 304].includes(status)) return { answer, status, isWhole: true };
+    if (status === 101) return { answer, status };
+    if (request.startsWith("HEAD ") || [204, 304].includes(status)) return { answer, status, isWhole: true };
     const header = /^(?:HTTP\S+ 10.*?\r\n\r\n)*.*?\n\r?\n/s.exec(head)?.[0] ?? head;
     if (/^transfer-encoding: *chunked/im.test(header))
       return { answer, status, isWhole: /\n0\r\n(?:.+\r\n)*\r\n$/.test(tail) };
@@ -86,7 +87,7 @@ const http2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 const frameTypes = { data: 0, headers: 1, reset: 3 };
 const [frameHeaderBytes, endOfStream] = [9, 1];
 
-/** The headers are compressed. gRPC sends no data with an error, so only an answer without data counts as hidden. */
+/** gRPC has its errors in a compressed header, and sends no data with them. So an answer without data counts as hidden. */
 const http2: Protocol = {
   requestIn(sent) {
     const frames = framesIn(sent.replace(http2Preface, "")).filter(({ type }) => type <= frameTypes.headers);
@@ -98,9 +99,22 @@ const http2: Protocol = {
       ({ type, flags }) => type === frameTypes.reset || (type <= frameTypes.headers && flags & endOfStream),
     );
     const hasData = frames.some(({ type }) => type === frameTypes.data);
-    return hasData || isWhole ? { answer: hasData ? "answered" : "hidden", isWhole } : undefined;
+    const headers = frames.find(({ type }) => type === frameTypes.headers)?.body;
+    const answer = headers ? answerOfHeaders(headers) : "answered";
+    return hasData || isWhole ? { answer: hasData || answer === "refused" ? answer : "hidden", isWhole } : undefined;
   },
 };
+
+/** The status comes first. It is hidden if it refers to an earlier answer. Source: RFC 7541 §6, and appendices A and B. */
+function answerOfHeaders(block: string): Answer {
+  const withoutTableSize = block.replace(/^(?:[ ->]|\?[\x80-\xff]*.)*/s, "");
+  const [field = 0, length = 0, value = 0] = Array.from(withoutTableSize.slice(0, 3), (it) => it.charCodeAt(0));
+  const [isIndexed, first, last] = [field >= 0x80, 8, 14];
+  const index = field & (isIndexed ? 0x7f : field >= 0x40 ? 0x3f : 0x0f);
+  if (index < first || index > last) return "hidden";
+  const beginsWith5 = isIndexed ? index === last : length >= 0x80 ? value >> 2 === 0b011011 : value === 0x35;
+  return beginsWith5 ? "refused" : "answered";
+}
 
 /** Source: RFC 9113 §4.1. */
 function framesIn(text: string): { readonly type: number; readonly flags: number; readonly body: string }[] {

@@ -19,6 +19,9 @@ export interface Request {
 /** A request from its first byte to the last news of it. */
 export interface LoggedRequest extends Pick<Request, "peer" | "fromMs"> {
   readonly label: string;
+  key: Request["key"];
+  /** The peer has closed the connection, and the protocol does not show whether it had said everything. */
+  isHungUp?: true;
   /** Absent: the client has not waited for an answer. */
   outcome?: Request["outcome"];
   status?: number | undefined;
@@ -72,17 +75,18 @@ export class Requests {
     let [hasWorked, isOver] = [false, false];
     let logged: LoggedRequest | undefined;
     const begin = (): LoggedRequest => {
-      logged = { peer, label: labelOf(request), body: "", fromMs: activeMs, toMs: activeMs };
+      logged = { peer, label: labelOf(request), key: request, body: "", fromMs: activeMs, toMs: activeMs };
       this.log.push(logged);
       return logged;
     };
     const note = (outcome: Request["outcome"], fromMs: number): void => {
       // A careless client gives its retry a new id.
-      this.#note({ outcome, peer, key: request.replace(/[\da-f-]{16,}/gi, ""), fromMs, toMs: nowMs() });
+      const key = request.replace(/[\da-f-]{16,}/gi, "");
+      this.#note({ outcome, peer, key, fromMs, toMs: nowMs() });
       const entry = logged ?? begin();
       if (entry.outcome === undefined) this.onOutcome?.(this.log.lastIndexOf(entry));
       const body = received.head.replace(/^HTTP\/1.*?(?:\n\r?\n|$)/s, "").slice(0, keptBytes.body);
-      Object.assign(entry, { outcome, body, status: state?.status, toMs: nowMs() });
+      Object.assign(entry, { outcome, key, body, status: state?.status, toMs: nowMs() });
     };
     return {
       sent(text) {
@@ -116,6 +120,8 @@ export class Requests {
         // In an unknown protocol, a later send without an answer can be a goodbye.
         const isOwed = state === undefined ? protocol !== undefined || !hasWorked : state.isWhole === false;
         if (!isOver && !state?.isWhole && (isBroken || isOwed)) note("failed", dialledMs);
+        else if (!isOver && logged && (state?.status ?? 0) < 200)
+          Object.assign(logged, { isHungUp: true, toMs: nowMs() });
         isOver = true;
       },
       closed(hasUnreadBytes) {

@@ -74,7 +74,7 @@ export interface Survey {
   /** A service has written `antithesis_setup`. */
   readonly reportsSetup: boolean;
   /** For each start of a suite: the number of its requests that have reached a service, and as in `SuitePass`. */
-  readonly suite?: readonly { readonly requests: number; readonly output: string }[];
+  readonly suite?: readonly { readonly requests: number; readonly output: string; readonly hasFailed: boolean }[];
   /** A service has exited with an error. */
   readonly hasServiceFailed?: boolean;
   /** The part of `work` before the checks. Only a folder without services has this field and the next ones. */

@@ -21,15 +21,18 @@ const slowMsMin = 200;
 
 const kindOf = ({ peer, label }: LoggedRequest): string =>
   `${peer} ${kindOfName(label.replace(/[\da-f-]{16,}/gi, ""))}`;
-const isBroken = ({ outcome }: LoggedRequest): boolean => outcome !== undefined && !hasAnswer({ outcome });
+/** Whether it has failed, has got no answer, or has been refused. */
+export const isBroken = ({ outcome }: LoggedRequest): boolean => outcome !== undefined && !hasAnswer({ outcome });
 
 /** The requests without success, apart from those that a test provokes on purpose. */
 export function brokenAmong(requests: Requests, usual: Requests): LoggedRequest[] {
-  const keyOf = (it: LoggedRequest): string => `${it.peer} ${it.outcome} ${it.status}`;
-  const broken = requests.filter(isBroken);
+  const keyOf = (it: LoggedRequest): string => `${kindOf(it)} ${it.outcome} ${it.status}`;
+  // A proxy passes a failure on by closing its client's connection.
+  const endOf = (it: LoggedRequest): string => `${it.peer} ${it.outcome} ${it.isHungUp}`;
+  const usualEnds = new Set(usual.map(endOf));
+  const broken = requests.filter((it) => isBroken(it) || (it.isHungUp && !usualEnds.has(endOf(it))));
   for (const expected of usual.filter(isBroken)) {
-    const similar = broken.filter((it) => keyOf(it) === keyOf(expected));
-    const same = similar.find((it) => kindOf(it) === kindOf(expected));
+    const same = broken.find((it) => keyOf(it) === keyOf(expected));
     if (same !== undefined) broken.splice(broken.indexOf(same), 1);
   }
   return broken;
@@ -56,8 +59,11 @@ export function counterpartsOf(requests: Requests, usual: Requests): ReadonlyMap
 export function deviationIn(requests: Requests, usual: Requests, faultMs: number) {
   const pairs = [...counterpartsOf(requests, usual)]
     // Only the last answer of a poll counts.
-    .filter(([{ label, toMs }], position) => toMs >= faultMs && label !== requests[position + 1]?.label)
-    .map(([request, position]) => ({ request, usual: usual[position] }));
+    .filter(([{ key, toMs }], position) => toMs >= faultMs && key !== requests[position + 1]?.key)
+    .map(([request, position]) => ({
+      request,
+      usual: usual.slice(position).find((it, at, rest) => it.key !== rest[at + 1]?.key),
+    }));
   const bodyOf = (it: LoggedRequest | undefined): string => it?.body.replace(/[\w:.-]*\d[\w:.-]{5,}/g, "") ?? "";
   return (
     pairs.find(
@@ -71,14 +77,14 @@ export function deviationIn(requests: Requests, usual: Requests, faultMs: number
 /** The waits between its first request and its end, as far as they follow that time. */
 export function waitsOf({ requests, toMs: endMs }: SuitePass, faultMs: number): Wait[] {
   const waits: Wait[] = [];
-  for (const [position, { label, fromMs }] of requests.entries()) {
+  for (const [position, { key, fromMs }] of requests.entries()) {
     const next = requests[position + 1];
     const toMs = next?.fromMs ?? endMs;
     const last = waits.at(-1);
     if (toMs <= faultMs) continue;
-    if (last?.toMs === fromMs && label === requests[position - 1]?.label) waits.splice(-1, 1, { ...last, toMs });
+    if (last?.toMs === fromMs && key === requests[position - 1]?.key) waits.splice(-1, 1, { ...last, toMs });
     // The request must have left before the wait begins.
-    else if (toMs - fromMs >= waitMsMin || next?.label === label)
+    else if (toMs - fromMs >= waitMsMin || next?.key === key)
       waits.push({ fromMs: Math.max(fromMs + 1, faultMs), toMs });
   }
   return waits;

@@ -17,8 +17,8 @@ import type { LoggedRequest } from "../requests/requests.ts";
 import type { Course } from "../run/long-outages.ts";
 import { repetitionDelayMs, type SuitePass } from "../run/suite-pass.ts";
 import { withoutFaults } from "../search/controls.ts";
-import { withCommands } from "../search/plans.ts";
-import { brokenAmong, counterpartsOf, deviationIn, outcomeText, slowAmong, waitsOf } from "./evidence.ts";
+import { commandsIn, withCommands } from "../search/plans.ts";
+import { brokenAmong, counterpartsOf, deviationIn, isBroken, outcomeText, slowAmong, waitsOf } from "./evidence.ts";
 import { interruptions, lateExcuses } from "./excuses.ts";
 
 /** Yields the plans of control runs, and takes their passes. */
@@ -43,8 +43,17 @@ const shownRequestsMax = 4;
 export function* judgeSuite(plan: Plan, course: Course, passes: readonly SuitePass[]): Controlled<SuiteRuling> {
   const failed = passes.filter((it) => it.phase !== "repetition" && (it.failure || it.isKilled));
   const [excuses, doubts] = [new Map<string, string>(), [] as Untested[]];
-  if (failed.length === 0) return { excuses: [], doubts };
+  const skipping = passes.filter(
+    (it) => it.phase === "recovery" && !it.failure && it.requests.slice(-1).some(isBroken),
+  );
+  if (failed.length + skipping.length === 0) return { excuses: [], doubts };
   const trial = new Trial(plan, course, passes, yield withoutFaults(plan));
+  for (const pass of skipping) {
+    const last = trial.brokenIn(pass).find((it) => it === pass.requests.at(-1));
+    const name = last && `${pass.name} passes after the recovery, although its last request got ${outcomeText(last)}`;
+    if (name)
+      doubts.push(doubtOf(course, name, "it may have skipped its tests; let it fail if a service does not work"));
+  }
   for (const pass of failed) {
     const { failure, phase } = pass;
     const excuse = yield* phase === "drivers" ? trial.interruptionOf(pass) : trial.lateExcuseOf(pass);
@@ -82,9 +91,10 @@ class Trial {
   /** For a pass beside the faults. */
   *interruptionOf(pass: SuitePass): Controlled<string | undefined> {
     if (pass.isKilled) return interruptions.killed;
-    const [broken] = this.#brokenIn(pass);
+    const [broken] = this.brokenIn(pass);
     if (broken !== undefined) return broken.outcome === "refused" ? interruptions.refused : interruptions.broken;
-    return (yield* this.#isImpatient(pass)) || (yield* this.#expiresIn(pass)) ? interruptions.late : undefined;
+    const isLate = (yield* this.#isImpatient(pass)) && !(yield* this.#needsNoLateWork(pass));
+    return isLate || (yield* this.#expiresIn(pass)) ? interruptions.late : undefined;
   }
 
   /** For a pass after the recovery. */
@@ -95,7 +105,7 @@ class Trial {
       const later = yield withCommands(this.#plan, { furtherRecoveryMs: repetitionDelayMs });
       if (twinOf(pass, later)?.failedTests.length === 0) return lateExcuses.slow;
     }
-    if (this.#brokenIn(pass).length > 0) return undefined;
+    if (this.brokenIn(pass).length > 0) return undefined;
     if (yield* this.#isImpatient(pass)) return lateExcuses.slow;
     const isLong = toMs - fromMs > repetitionDelayMs;
     return isLong && (yield* this.#failsWithout(pass, { pointsUntilMs: Math.ceil(toMs) }))
@@ -132,7 +142,7 @@ class Trial {
         ? remedies.flaky
         : [failure.remedy ?? [], remedies[heals ? "heals" : when ? "lasts" : "wrong"]].flat().join("; otherwise "),
       requests: leading
-        .filter(({ label }, position) => label !== leading[position + 1]?.label)
+        .filter(({ key }, position) => key !== leading[position + 1]?.key)
         .slice(-shownRequestsMax)
         .map((it) => ({ atMs: it.fromMs, text: `${it.label || it.peer}: ${outcomeText(it)}` })),
     };
@@ -142,7 +152,7 @@ class Trial {
     return twinOf(pass, this.#usual)?.requests ?? [];
   }
 
-  #brokenIn(pass: SuitePass): LoggedRequest[] {
+  brokenIn(pass: SuitePass): LoggedRequest[] {
     return brokenAmong(pass.requests, this.#usualOf(pass)).filter(({ toMs }) => toMs >= this.#course.faultMs);
   }
 
@@ -155,11 +165,32 @@ class Trial {
         const forMs = Math.max(0, Math.ceil(this.#course.toMs - atMs)) + patienceMs;
         const patient = twinOf(pass, yield withCommands(this.#plan, { hold: { atMs, forMs } }));
         if (patient === undefined) continue;
-        const isRefused = pass.phase === "drivers" && this.#brokenIn(patient).some(({ fromMs }) => fromMs <= atMs);
+        const isRefused = pass.phase === "drivers" && this.brokenIn(patient).some(({ fromMs }) => fromMs <= atMs);
         if (isRefused || !failsAlike(pass, patient)) return true;
       }
     }
     return false;
+  }
+
+  /**
+   * A patient suite also misses a wrong answer that a service gives only during the outage. So the fault moves to just
+   * before that request, when all work for it is done.
+   */
+  *#needsNoLateWork(pass: SuitePass): Controlled<boolean> {
+    const [fault, ...others] = commandsIn(this.#plan).pointFaults;
+    const { request, usual } = deviationIn(pass.requests, this.#usualOf(pass), this.#course.faultMs) ?? {};
+    if (!fault || others.length > 0 || !request || !usual || ["lostReply", "lateRequest", "pause"].includes(fault.by))
+      return false;
+    const atUs = Math.floor(1_000 * (usual.fromMs - 1));
+    const moved = twinOf(
+      pass,
+      yield withCommands(this.#plan, { pointFaults: [{ ...fault, point: 1, atUs }], pointsUntilMs: 0 }),
+    );
+    if (moved === undefined || !failsAlike(pass, moved) || this.brokenIn(moved).length > 0) return false;
+    // Two bodies can differ by chance, while the test has only reached its time limit again.
+    if (request.status === usual.status && slowAmong(moved.requests, atUs / 1_000).length > 0) return false;
+    const again = deviationIn(moved.requests, this.#usualOf(pass), atUs / 1_000);
+    return again?.usual === usual && again.request.outcome === "answered" && again.request.status === request.status;
   }
 
   /** The delay of its slowest request comes before or after that request. */
@@ -180,7 +211,7 @@ class Trial {
     for (const first of this.#passes.filter(({ phase }) => phase === "drivers")) {
       const { requests, failure, isKilled } = first;
       const waiting = waitsOf(first, faultMs).flatMap(({ toMs }) => requests.findLast((it) => it.fromMs < toMs) ?? []);
-      const cut = [...this.#brokenIn(first), ...(isKilled ? requests.slice(-1) : []), ...(failure ? waiting : [])];
+      const cut = [...this.brokenIn(first), ...(isKilled ? requests.slice(-1) : []), ...(failure ? waiting : [])];
       for (const afterRequests of this.#placesAround(first, cut).slice(0, 2 * cutsMax))
         if (yield* this.#failsWithout(pass, { hold: { afterRequests } })) return true;
     }

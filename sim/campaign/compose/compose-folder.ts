@@ -74,7 +74,11 @@ export async function readComposeFolder(
     ([reason, keys]): Untested => ({ kind: "key", name: [...keys].sort().join(", "), reason, isLasting: true }),
   );
   const untested = [...ofKeys.sort((a, b) => (a.name < b.name ? -1 : 1)), ...parts.untested];
-  return readFolderWith(text, { ...parts, untested, given: settingsAmong(given, target, written) }, findCertificates);
+  return readFolderWith(
+    text,
+    { ...parts, untested, given: settingsAmong(target.project ? target.typed : given, target, written) },
+    findCertificates,
+  );
 }
 
 const isScriptName = (name: string): boolean => kindOf(name) !== undefined || name.startsWith("helper_");

@@ -38,6 +38,11 @@ export function withProjectCommands(
     throw new UsageError(
       `the tests cannot run in ${wanted}, whose image has no /bin/sh; choose another service, or none`,
     );
+  const waiting = services.find(({ after }) => after?.some((it) => it.name === host.name && it.until !== "started"));
+  if (replacesCommand && waiting !== undefined)
+    throw new UsageError(
+      `${waiting.name} waits for the command of ${wanted}, so the tests cannot replace it; write --in ${wanted}`,
+    );
   const names = readdirSync(folder).filter(kindOf).sort();
   const pathOf = (name: string): string => `${projectCommandsPath}/${name}`;
   const mounts = names.map((name): Mount => {

@@ -22,6 +22,7 @@ import { effortOf } from "./extent.ts";
 import { FailingServices } from "./failing-services.ts";
 import { type FolderRuns, type Origin, type Runs, undecided } from "./folder-runs.ts";
 import { LateSteps } from "./late-steps.ts";
+import { UnfailingSuite } from "./unfailing-suite.ts";
 import { tryLastFault } from "./whole-runs.ts";
 
 /** The extent of a default search. */
@@ -54,7 +55,12 @@ export class ServiceSearch {
   }
 
   async *runs(): Runs {
-    for await (const finished of this.#search()) yield this.#withProof(await this.#failing.judge(finished));
+    const unfailing = new UnfailingSuite(this.#runs);
+    for await (const finished of this.#search()) {
+      yield this.#withProof(await this.#failing.judge(finished));
+      const proof = this.#failing.baseline && (await unfailing.proofAfter(finished, this.#failing.baseline));
+      if (proof !== undefined) return yield proof;
+    }
   }
 
   /** Only a search that holds must know whether its checks can fail. With a budget, each run may be its last. */

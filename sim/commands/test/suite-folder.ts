@@ -43,19 +43,21 @@ export function generateSuiteFolder(words: readonly string[], flags: SuiteFlags)
     );
   const files = filesOfServices(file, container !== undefined);
   if (container === undefined) pathOfProgram(program);
+  // Ordinary tests compare the times of a service with their own clock.
+  const { except: usual = "clockJump", ...given } = Object.fromEntries(set.map(pairOf));
   const settings = {
     strict: "true",
     driver: "suite",
     disks: joined(disks),
-    // Ordinary tests compare the times of a service with their own clock.
-    except: joined(["clockJump", ...except]),
+    except: joined([usual, ...except].filter(Boolean)),
     commandMs: String(commandS * 1_000),
     ...(files.some(isProcfileName) && { localhost: "shared" }),
-    ...Object.fromEntries(set.map(pairOf)),
+    ...given,
   };
   const value: Omit<ProjectSettings, "from"> = {
     format: 1,
     files,
+    settings: Object.entries(settings).map((pair) => pair.join("=")),
     titles: [{ file: driverName, title }, checkCommand],
     ...(container !== undefined && { container, replacesCommand: flags.as !== undefined }),
   };
@@ -63,7 +65,6 @@ export function generateSuiteFolder(words: readonly string[], flags: SuiteFlags)
     files: {
       [driverName]: script,
       ...filesOfCheck(flags.check),
-      ".env": Object.entries(settings).map(lineOf).join(""),
     },
     settings: { name: projectFileName, value },
   };
@@ -102,10 +103,4 @@ function pairOf(text: string): [string, string] {
   if (name === undefined || value === undefined)
     throw new UsageError(`--set ${text} has no value: write --set NAME=value`);
   return [name, value];
-}
-
-function lineOf([name, value]: readonly [string, string]): string {
-  const quote = /[\s#"'`]/.test(value) ? ["'", "`"].find((it) => !value.includes(it)) : "";
-  if (quote === undefined) throw new UsageError(`--set ${name} has both ' and \`: put it into your file .env instead`);
-  return `${name}=${quote}${value}${quote}\n`;
 }

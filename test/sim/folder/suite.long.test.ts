@@ -37,6 +37,10 @@ describe.skipIf(lack)(`faultline test${lack ? ` (${lack})` : ""}`, { timeout: 1_
     expect(faultlineIn(temporaryFolder(), ["replay", plan])).toEqual(ending(1, report));
   });
 
+  test("has no verdict if the exit code of the tests is lost", () => {
+    expect(inShop("--", "sh", "-c", "./tests order | cat")).toEqual(ending(1, /cannot fail.*^unknown/ms));
+  });
+
   test.each([
     ["./tests job", /without any fault, the test job fails.*must pass without faults/s],
     ["./tests once", /not a second time.*--check/],

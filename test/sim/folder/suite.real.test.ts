@@ -79,6 +79,7 @@ describe.skipIf(lack)(`a test suite${lack ? ` (${lack})` : ""}`, () => {
       "db",
       /test order fails.*got the status 404, and the status 200/,
     ],
+    ["hides", "nap", "peerPartition", "201", "web", /test nap fails.*404/],
     ["stuck", "user", "kill", "has ada", "db", /test user fails.*503.*again a minute later/],
     ["stale", "order", "kill", "", "db", /test order fails.*once after the recovery/],
     ["halves", "coin", "kill", "add right", "web", /test coin fails.*again a minute later/],

@@ -213,7 +213,8 @@ export class GuestFolder implements GuestServer {
   get survey(): Survey {
     const [{ hasServiceFailed, passes }, { folder }] = [this.ownLoad, this.#parts];
     const isInServer = [...placesOf(folder).values()].some(({ service }) => !clientsOf(folder).includes(service));
-    const suite = passes.map(({ requests, output }) => ({
+    const suite = passes.map(({ requests, output, failedTests }) => ({
+      hasFailed: failedTests.length > 0,
       output,
       requests: requests.filter(({ peer, outcome }) => outcome !== "failed" && (isInServer || !peer.startsWith("127.")))
         .length,
@@ -323,7 +324,12 @@ export class GuestFolder implements GuestServer {
         { ...shell, words: [join(copy ? commandsPath : folder.project ? projectCommandsPath : folder.path, command)] },
         observer,
       );
-    const variables = { TEST_DIR: dirname(place.path), ...folder.variables, ...container.variables };
+    const variables = {
+      TEST_DIR: dirname(place.path),
+      ...folder.variables,
+      ...container.variables,
+      ...(folder.project && folder.variables),
+    };
     return this.#node(place.service).startCommand(
       commandIn({ ...container, words: [place.path], variables: suiteVariablesOf(folder, variables) }, "exec"),
       observer,
