@@ -347,7 +347,7 @@ export class FolderRun implements OwnLoad {
     this.#check.noteCompared(compareFiles(comparison, this.#haveAllPassed));
   }
 
-  /** Returns false if a service keeps ending. */
+  /** Returns false if a service keeps ending, or stays down. */
   *#areUp(services: Work<readonly StartProblem[]>): Work<boolean> {
     const looping = yield* services;
     for (const problem of looping) {
@@ -355,7 +355,7 @@ export class FolderRun implements OwnLoad {
       else if ("unhealthy" in problem) this.#check.noteUnhealthy(problem);
       else this.#check.noteRestartLoop(problem);
     }
-    return looping.length === 0;
+    return looping.length === 0 && !this.#check.hasRestartLoop;
   }
 
   /** Does the work under the faults at its points, and repairs them. */

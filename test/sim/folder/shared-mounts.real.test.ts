@@ -50,7 +50,10 @@ describe.skipIf(lack)(`shared mounts${lack ? ` (${lack})` : ""}`, () => {
       working_dir: "/app",
       scale,
     };
-    const files = { "lib/real": "", singleton_driver_a: "cd $TEST_DIR; touch lib/new; cat seen; ls lib" };
+    const files = {
+      "lib/real": "",
+      singleton_driver_a: "cd $TEST_DIR; touch lib/new; [ -O seen ] && cat seen; ls lib",
+    };
     const folder = composeFolder({ web }, files, { "app/lib/built": "" });
     expect((await runOf(folder)).lines).toEqual(["deep/er: lib: built /app", "new", "real"]);
     expect(existsSync(join(folder, "seen"))).toBe(false);

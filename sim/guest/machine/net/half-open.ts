@@ -6,7 +6,7 @@
  */
 
 import type { Timeline } from "../timeline.ts";
-import type { Socket } from "./socket.ts";
+import type { Socket, Traffic } from "./socket.ts";
 
 /** The surviving end of a connection. */
 export interface HalfOpenEnd {
@@ -16,13 +16,6 @@ export interface HalfOpenEnd {
   readonly port: number;
   readonly sinceMs: number;
   readonly socket: Socket;
-}
-
-/** Both ends of one connection report to it. */
-export interface Traffic {
-  noteSent(socket: Socket): void;
-  /** Its peer has vanished, and it sends no probes. */
-  staysOpen(socket: Socket): boolean;
 }
 
 /** Bytes that follow an answer after this time are a message for a subscriber. */

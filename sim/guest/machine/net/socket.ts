@@ -7,7 +7,6 @@ import type { Later } from "../../../../scenarios/later.ts";
 import { errno } from "../errno.ts";
 import type { Timeline } from "../timeline.ts";
 import type { Address } from "./addresses.ts";
-import type { Traffic } from "./half-open.ts";
 import { type Path, type TcpLimits, TcpTimers } from "./tcp-timers.ts";
 
 export const readable = 1;
@@ -59,6 +58,13 @@ export type Arrival = () => unknown;
  * @param isRest the bytes are the second part of a write, and must arrive later than the first
  */
 export type Carrier = (arrive: Arrival, bytes?: Uint8Array, isRest?: boolean) => void;
+
+/** Both ends of one connection report to it. */
+export interface Traffic {
+  noteSent(socket: Socket): void;
+  /** Its peer has vanished, and it sends no probes. */
+  staysOpen(socket: Socket): boolean;
+}
 
 /** What a socket needs for its direction of a connection. */
 export interface End {

@@ -166,13 +166,15 @@ export class DiskEntry implements Entry {
     const { node } = this;
     this.volume.disk.looks.note({ at: "status", node });
     const isDirectory = node.type === "directory";
+    // Outside a container, a guest owns all files. Git refuses the repository of another user.
+    const isOwn = this.volume.top !== undefined && this.mountPoint?.mount === undefined;
     const isLower = node.type === "file" ? node.hasLowerBytes : isDirectory && node.lower !== undefined;
     return {
       device: this.device,
       inode: node.inode,
       mode: this.type | node.permissions,
-      owner: node.owner ?? guestUser,
-      group: node.group ?? guestUser,
+      owner: isOwn ? guestUser : (node.owner ?? guestUser),
+      group: isOwn ? guestUser : (node.group ?? guestUser),
       links: node.links,
       size: isDirectory ? pageBytes : sizeOf(node),
       space: this.volume.disk.isSimplified || isLower ? undefined : this.volume.disk.tree.spaceOf(node),

@@ -45,6 +45,15 @@ interface Graft {
   readonly isListed: boolean;
 }
 
+const sharedVolumes = new WeakMap<Disk, Volume>();
+
+/** Lets other machines use its disk, whose locks and mappings then outlast its starts. Call it before the first one. */
+export function shareDiskOf({ disk }: Machine): Volume {
+  const volume = sharedVolumes.get(disk) ?? new Volume(disk, diskDevice);
+  sharedVolumes.set(disk, volume);
+  return volume;
+}
+
 /** Creates a missing directory of a mount, as a container engine does. */
 export function addDirectory(tree: FileTree, place: Place): DirectoryNode {
   const { owner, group } = place.directory;
@@ -94,9 +103,9 @@ export class FileSystem {
     this.mountPoints = root?.mountPoints ?? [];
     // Only a container has several devices on one disk.
     const ofContainer = root?.container === undefined ? [] : this.mountPoints;
-    this.#disk = new Volume(disk, diskDevice, ofContainer, { base: root?.sharedVolume });
+    this.#disk = new Volume(disk, diskDevice, ofContainer, { base: sharedVolumes.get(disk) });
     this.#name = name;
-    this.privateDisks = root?.sharedVolume ? [memory] : [disk, memory];
+    this.privateDisks = sharedVolumes.has(disk) ? [memory] : [disk, memory];
     this.memory = new Volume(
       memory,
       memoryDevice,

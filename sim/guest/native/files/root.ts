@@ -8,7 +8,6 @@ import type { LowerEntry } from "../../../../scenarios/disk/lower-node.ts";
 import type { Container, Mount } from "../../../../scenarios/folder/container.ts";
 import type { Disk } from "../../machine/disk.ts";
 import type { Machine } from "../../machine/machine.ts";
-import type { Volume } from "./disk-files.ts";
 import type { HostFiles } from "./host-files.ts";
 
 /** A name that cannot be removed or moved. Files move only within one device. */
@@ -32,8 +31,6 @@ export interface Root {
   readonly mountPoints: readonly MountPoint[];
   readonly host: HostFiles;
   readonly container?: Container;
-  /** Other machines use a part of its disk, so locks and mappings outlast a start. */
-  sharedVolume?: Volume;
   /** For a command on the user's own files. Its /tmp and /data have lower files too. */
   readonly user?: {
     readonly home: string | undefined;

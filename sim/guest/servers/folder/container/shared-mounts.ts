@@ -16,9 +16,9 @@ import type { Disk } from "../../../machine/disk.ts";
 import type { Machine } from "../../../machine/machine.ts";
 import { sharedLowerOf } from "../../../native/files/container-root.ts";
 import { DiskEntry, Volume } from "../../../native/files/disk-files.ts";
-import { addDirectory, type FileSystem } from "../../../native/files/file-system.ts";
+import { addDirectory, type FileSystem, shareDiskOf } from "../../../native/files/file-system.ts";
 import { HostFiles } from "../../../native/files/host-files.ts";
-import { diskDevice, type MountPoint, mountAround, pointOfMount, rootOf } from "../../../native/files/root.ts";
+import { type MountPoint, mountAround, pointOfMount, rootOf } from "../../../native/files/root.ts";
 import type { NativeGuest } from "../../../native/guest.ts";
 import type { Kernel } from "../../../native/kernel/kernel.ts";
 import { Watches } from "../../../native/kernel/watches.ts";
@@ -109,12 +109,11 @@ export class SharedMounts {
     const machine = this.#parts.machineOf(whole.service);
     const [root, outer] = [rootOf(machine), this.#pointOf(whole)];
     assert(root !== undefined, "a container has a root", whole.service);
-    root.sharedVolume ??= new Volume(machine.disk, diskDevice);
     const covered = root.mountPoints
       .filter(({ path }) => mountAround(root.mountPoints, posix.dirname(path)) === outer)
       .map(({ path }) => path.slice(outer.path.length));
     return [
-      { part: "", base: root.sharedVolume, top: outer.path },
+      { part: "", base: shareDiskOf(machine), top: outer.path },
       ...covered.map((part) => ({ ...common, part, top: common.top + part })),
     ];
   }
