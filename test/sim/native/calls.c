@@ -501,6 +501,7 @@ static void refused(void) {
   open("/proc/slabinfo", O_RDONLY);
   // Linux refuses these too.
   open("missing", O_RDONLY);
+  open("/proc/1/ctty", O_RDONLY);
   creat("own", 0), creat("own", 0);
 }
 

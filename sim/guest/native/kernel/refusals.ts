@@ -23,7 +23,8 @@ const checkedCall =
 const partialFileCall = /^(?:fallocate|p(?:read|write)v2|[lf]?setxattr|madvise)$/;
 /** The guest's own permissions apply there. Python does without its cache. */
 const unremarkablePath = /^\/data(?:\/|$)|\/__pycache__/;
-const systemPath = /^\/(?:proc|sys|dev(?!\/shm))\//;
+/** ps and pgrep look for the file `ctty` of each process, which Linux lacks too. */
+const systemPath = /^\/(?:proc(?!\/\d+\/ctty$)|sys|dev(?!\/shm))\//;
 /** For each heading. The last ones are kept, because they are closest to the failure. */
 const shownMax = 6;
 
