@@ -16,8 +16,8 @@ const noInput =
 /** The first pattern that matches the output gives the remedy. */
 const remedies: readonly (readonly [RegExp, string])[] = [
   [
-    /read-only file system|EROFS/i,
-    "The command cannot change a path of --read-only. For a real file in /run, /var/tmp or /dev/shm, add --include PATH",
+    /read-only|EROFS|EACCES|permission denied|EBUSY|resource busy/i,
+    "The command cannot change a path of --read-only, or use a file that your user may not read. For a real file in /run, /var/tmp or /dev/shm, add --include PATH",
   ],
   [/network|resolv|resolution|connect|unreachable|getaddrinfo|ECONN|ENOTFOUND|EAI_AGAIN|ENOTCACHED/i, noNetwork],
   [/\bEOF|tty\b|terminal|stdin|\binput\b|editor|interactive|y\/n/i, noInput],
