@@ -3,6 +3,8 @@
  * than its author believes.
  */
 
+import { join } from "node:path";
+import { isReadable } from "../paths.ts";
 import { readTextFile } from "./text-file.ts";
 
 /** One line `NAME=value`. */
@@ -36,6 +38,18 @@ export function readEnvFile(path: string): readonly Assignment[] {
       );
     return { name, place, value: written.trim() };
   });
+}
+
+/** Those of the file .env in that folder. Some tools replace a reference to another variable, and others keep it. */
+export function variablesOfProject(folder: string): { readonly [name: string]: string } {
+  const file = join(folder, ".env");
+  const lines = isReadable(file) ? readEnvFile(file) : [];
+  const unclear = lines.filter(({ value }) => /\$\{\w/.test(value));
+  for (const { name, place } of unclear)
+    process.stderr.write(
+      `faultline: ${place}: ${name} refers to another variable, so it is left out; if your programs do not read this file, add --set ${name}=VALUE\n`,
+    );
+  return Object.fromEntries(lines.filter((it) => !unclear.includes(it)).map(({ name, value }) => [name, value]));
 }
 
 /** @param rest the part of the line after the value */

@@ -18,11 +18,11 @@ import {
 } from "../../scenarios/folder/folder.ts";
 import { readProcfile } from "../../scenarios/folder/procfile.ts";
 import { asProcessTypes } from "../../scenarios/folder/project.ts";
-import { isVariableName, readSettings } from "../../scenarios/folder/settings.ts";
+import { readSettings } from "../../scenarios/folder/settings.ts";
 import { issueText } from "../../scenarios/shape.ts";
 import { UsageError } from "../exit-code.ts";
 import { isExecutable, isReadable, mayAccess } from "../paths.ts";
-import { readEnvFile } from "./env-file.ts";
+import { readEnvFile, variablesOfProject } from "./env-file.ts";
 import {
   composeFileName,
   composeNameIn,
@@ -47,6 +47,8 @@ export type FindCertificates = (
 /** What a Procfile or a compose file adds to the commands of its folder. */
 export interface NamedServices extends Pick<TestFolder, "services" | "places"> {
   readonly given: { readonly [name: string]: string };
+  /** Further variables, whose names are never those of settings. */
+  readonly variables?: TestFolder["variables"];
   /** It stands for the services in the hash. */
   readonly identity: unknown;
   /** The lines of the services, or the commands in their containers. */
@@ -66,14 +68,27 @@ export function readTestFolder(target: string, findCertificates?: FindCertificat
   const services = project
     ? asProcessTypes(servicesOfProcfile(join(path, project.files[0] ?? "Procfile")))
     : servicesIn(path, readdirSync(path).sort());
-  const given = givenSettings(
-    { path, typed, project },
-    services.map(({ name }) => name),
-  );
+  const given = project
+    ? typed
+    : givenSettings(
+        path,
+        typed,
+        services.map(({ name }) => name),
+      );
   const scripts = services.map(({ line }) => line);
   return readFolderWith(
     target,
-    { services, given, scripts, identity: services, contents: [], sources: [], mounted: [], untested: [] },
+    {
+      ...(project && { variables: variablesOfProject(path) }),
+      services,
+      given,
+      scripts,
+      identity: services,
+      contents: [],
+      sources: [],
+      mounted: [],
+      untested: [],
+    },
     findCertificates,
   );
 }
@@ -103,11 +118,12 @@ export function readFolderWith(target: string, named: NamedServices, findCertifi
     );
   const commands = own.filter((name) => places?.[name] === undefined);
   if (commands.length === 0 && compose === undefined) refuseParentOfTests(path);
-  const settings = readSettings(
+  const read = readSettings(
     named.given,
     services.map(({ name }) => name),
   );
-  if ("problem" in settings) throw new UsageError(`${target}: ${settings.problem}`);
+  if ("problem" in read) throw new UsageError(`${target}: ${read.problem}`);
+  const settings = { ...read, variables: { ...named.variables, ...read.variables } };
   requireExecutable(commands.map((name) => join(path, name)));
   const texts = commands.map((name) => readCommand(join(path, name), searchPathOf(settings)));
   const scripts = [...texts.filter((text) => text.startsWith("#!")), ...named.scripts];
@@ -312,13 +328,12 @@ export function problemOfCommand(
 
 /** The command line overrides the file .env. */
 function givenSettings(
-  { path, typed, project }: FolderTarget,
+  path: string,
+  typed: FolderTarget["typed"],
   services: readonly string[],
 ): { [name: string]: string } {
   const file = join(path, ".env");
-  const written = statSync(file, { throwIfNoEntry: false })?.isFile() ? readEnvFile(file) : [];
-  // The file of a project has no settings for Faultline.
-  const lines = written.filter(({ name }) => project === undefined || isVariableName(name));
+  const lines = statSync(file, { throwIfNoEntry: false })?.isFile() ? readEnvFile(file) : [];
   // The order of the variables moves a program's memory, so recorded digests need this one.
   const ofFile = lines.toSorted((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
   const all = Object.fromEntries([...ofFile.map(({ name, value }) => [name, value]), ...Object.entries(typed)]);

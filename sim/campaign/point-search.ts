@@ -12,6 +12,8 @@ import { FolderRuns, type PointSearchOptions, type Runs } from "./folder/folder-
 import { ServiceSearch, serviceEffort } from "./folder/service-search.ts";
 
 const effortForEstimate = 2_000;
+/** The first runs also pay for controls and reports. */
+const pointsForEstimate = 5;
 const hourMs = 3_600_000;
 
 const roughText = (ms: number): string =>
@@ -48,8 +50,9 @@ export class PointSearch {
     const all = amountText(sumOf("total"), "point");
     this.#start ??= { atMs: performance.now(), spent: efforts.spent };
     const [tookMs, measured] = [performance.now() - this.#start.atMs, efforts.spent - this.#start.spent];
-    const msOf = (effort: number): number => (measured < effortForEstimate ? Infinity : (effort * tookMs) / measured);
-    const isSample = measured >= effortForEstimate && efforts.untried > 2 * left;
+    const isMeasured = measured >= effortForEstimate && sumOf("runs") >= pointsForEstimate;
+    const msOf = (effort: number): number => (isMeasured ? (effort * tookMs) / measured : Infinity);
+    const isSample = isMeasured && efforts.untried > 2 * left;
     const states = this.tried.some((row) => row.states) ? ", with the states that power losses can leave there," : "";
     return {
       done: `${countText(sumOf("runs"))} of ${all}`,
@@ -58,6 +61,11 @@ export class PointSearch {
         notice: `the ${all} that are known so far${states} would take about ${roughText(msOf(efforts.spent + efforts.untried))}, so this search tries a sample; --exhaustive tries all`,
       }),
     };
+  }
+
+  /** A run has a violation that is not accepted. Each run of a suite is costly, and its user has something to repair now. */
+  noteFinding(): void {
+    if (this.#runs.folder.isSuite) this.#runs.extent.leaveAtMost(serviceEffort);
   }
 
   /** Yields the runs that count. The caller leaves the loop when its budget is spent. */

@@ -75,7 +75,8 @@ export class SlowRuns {
     const [run] = this.#runs.values();
     if (run === undefined) return undefined;
     const { atMs, phase, busy } = run.position;
-    return `seed ${run.plan.seed} at ${secondsText(atMs)} ${phase === "start" && busy ? `starts ${busy}` : phaseTexts[phase]}`;
+    const act = busy && (phase === "start" ? `starts ${busy}` : run.plan.commands && `runs ${busy}`);
+    return `seed ${run.plan.seed} at ${secondsText(atMs)} ${act ?? phaseTexts[phase]}`;
   };
 
   /** The log lines so far. */

@@ -231,6 +231,7 @@ class Simulation {
     let runs = 0;
     for await (const finished of this.#points.runs()) {
       const isNew = await this.#add(finished, sink);
+      if (isNew) this.#points.noteFinding();
       if (++runs >= budget.runs || sink.isOver()) return;
       // Hundreds of other points would repeat it.
       if (hasExceededBudget(finished.result)) return tellEnd("a run has exceeded a budget");

@@ -186,7 +186,8 @@ export class FolderRun implements OwnLoad {
   /** A third run tells a service that fails once from one that never recovers. */
   *#runSuiteAgain(): Work {
     const [{ later }, { starts, furtherRecoveryMs = 0, hold }, check] = [this.#world, this.#commands, this.#check];
-    if (check.hasFailedWithoutFault) return;
+    // A control that has held the first run is only about that run.
+    if (check.hasFailedWithoutFault || (hold?.forMs !== undefined && (hold.atMs ?? 0) < this.#world.nowMs())) return;
     const checks = finalChecksOf(this.#folder).filter((name) => this.#haveAllPassed || kindOf(name) !== "finally");
     const drivers = commandsOf(this.#folder, "eventually").length > 0 ? [] : starts.map(({ name }) => name);
     const names = [...new Set([...checks, ...drivers])];

@@ -79,9 +79,9 @@ export function waitsOf({ requests, toMs: endMs }: SuitePass, faultMs: number): 
   const waits: Wait[] = [];
   for (const [position, { key, fromMs }] of requests.entries()) {
     const next = requests[position + 1];
-    const toMs = next?.fromMs ?? endMs;
+    const toMs = Math.min(next?.fromMs ?? endMs, endMs);
     const last = waits.at(-1);
-    if (toMs <= faultMs) continue;
+    if (toMs <= faultMs || fromMs > endMs) continue;
     if (last?.toMs === fromMs && key === requests[position - 1]?.key) waits.splice(-1, 1, { ...last, toMs });
     // The request must have left before the wait begins.
     else if (toMs - fromMs >= waitMsMin || next?.key === key)

@@ -158,7 +158,12 @@ class Trial {
 
   /** The suite and its clock stand still in one of its waits, so that none of its time limits ends. */
   *#isImpatient(pass: SuitePass): Controlled<boolean> {
-    const waits = waitsOf(pass, this.#course.faultMs);
+    const { faultMs } = this.#course;
+    const { request, usual } = deviationIn(pass.requests, this.#usualOf(pass), faultMs) ?? {};
+    const isFinal =
+      request?.status !== usual?.status && request === pass.requests.findLast((it) => it.label === request?.label);
+    // No later wait explains a wrong status, unless the suite asks again.
+    const waits = waitsOf(isFinal && request ? { ...pass, toMs: request.toMs } : pass, faultMs);
     const longest = waits.toSorted((a, b) => a.toMs - a.fromMs - (b.toMs - b.fromMs)).slice(-1);
     for (const patienceMs of patiencesMs) {
       for (const { fromMs: atMs } of new Set([...longest, ...waits.slice(0, 1)])) {

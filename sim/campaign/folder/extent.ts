@@ -91,6 +91,11 @@ export class Extent {
     this.#limit = Math.max(this.#limit, this.#spentBeforeSeed + effort);
   }
 
+  /** Lowers a default extent of this seed, so that at most this effort is left. */
+  leaveAtMost(effort: number): void {
+    if (Number.isFinite(this.#limit)) this.#limit = Math.min(this.#limit, this.#spent + effort);
+  }
+
   /** Takes all faults of one point, also those that the search will leave out. */
   expect(faults: readonly PointFault[], estimate: Estimate): void {
     this.announce(faults, estimate);

@@ -46,6 +46,7 @@ export class ServiceSearch {
   readonly #load = { durationMs: 0, writers: new Set<string>() };
   #rounds = 0;
   #hasFailedCheck = false;
+  #hasViolation = false;
   #repetitionsLeft = repetitions.first;
 
   constructor(runs: FolderRuns) {
@@ -66,6 +67,7 @@ export class ServiceSearch {
   /** Only a search that holds must know whether its checks can fail. With a budget, each run may be its last. */
   async #withProof(finished: FinishedTask): Promise<FinishedTask> {
     const [{ options, baseline }, { result }] = [this.#runs, finished];
+    this.#hasViolation ||= result.verdict === "violated";
     this.#hasFailedCheck ||= hasFailedCheck(result.checks);
     if (options.hasBudget && !this.#hasFailedCheck && result.verdict === "holds") await this.#runs.proveChecks();
     if (!baseline.learned.hasUnprovenChecks) return finished;
@@ -135,7 +137,7 @@ export class ServiceSearch {
     yield* this.#runs.all(this.#roundsTasks(Math.max(1, extent.left > 0 ? roundsMin - this.#rounds : 0)));
   }
 
-  /** Returns false after Ctrl-C. */
+  /** Returns false after Ctrl-C, and when a suite with a finding has used its extent. */
   async *#try(agenda: ServiceAgenda, attempts: readonly Attempt[]): Runs<boolean> {
     const runs = this.#runs.all(attempts.map((attempt) => this.#runs.taskOf(planOf(attempt))));
     for (const attempt of attempts) {
@@ -144,6 +146,7 @@ export class ServiceSearch {
       agenda.noteEffort(attempt, effortOf(finished));
       this.#runs.extent.noteTried(attempt.fault);
       yield finished;
+      if (this.#runs.folder.isSuite && this.#hasViolation && this.#runs.extent.left === 0) return false;
       if (finished.result.verdict === "holds") await this.#addReactions(agenda, attempt, finished);
     }
     return true;

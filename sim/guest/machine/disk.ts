@@ -82,6 +82,8 @@ export interface Change {
 /** What an observer learns before a `Change`, and before each other call whose effect outlasts its process. */
 export interface ComingChange
   extends Pick<Change, "path" | "from" | "sizeBytes" | "range" | "newBlocks" | "unwritten"> {
+  /** Other machines see that file. */
+  readonly isShared?: true;
   readonly call: Change["call"] | InstantCall;
 }
 

@@ -34,6 +34,12 @@ export interface FolderRecord {
 const knownPasses = new Map<string, readonly SuitePass[]>();
 const knownPassesMax = 500;
 
+/** A baseline lacks these fields, which change no run without faults. */
+const keyOf = (plan: Plan): string =>
+  JSON.stringify(plan, (name, value) =>
+    name === "largeBudgets" || (name === "pointsUntilMs" && value === 0) ? undefined : value,
+  );
+
 /** Call it at the end of a run. */
 export function recordOf({ server, run }: GuestWorld): FolderRecord {
   if (!run.isComplete || !(server.ownLoad instanceof FolderRun)) return { passes: [] };
@@ -54,6 +60,7 @@ export async function withControls(
   const { plan, checks } = result;
   if (plan.commands?.passesShared && plan.folder)
     return { result: revised(result, doubtCopies(checks, keptFolder(plan.folder))) };
+  if (passes.length > 0 && isFaultless(plan)) knownPasses.set(keyOf(plan), passes);
   if (course === undefined || isFaultless(plan)) return { result };
   if (passes.length === 0) {
     const checksOf = (control: Plan) => run(control, (world) => resultOfWorld(world).checks);
@@ -61,10 +68,10 @@ export async function withControls(
   }
   let ownControls = 0;
   const ruling = await drive(judgeSuite(plan, course, passes), async (control) => {
-    const key = JSON.stringify(control);
+    const key = keyOf(control);
     const found = knownPasses.get(key) ?? (await run(control, recordOf)).passes;
     if (!isFaultless(control)) ownControls += 1;
-    if (knownPasses.size === knownPassesMax) knownPasses.clear();
+    if (knownPasses.size >= knownPassesMax) knownPasses.clear();
     knownPasses.set(key, found);
     return found;
   });

@@ -409,7 +409,8 @@ export class FolderNode extends GuestNode {
   readonly #beforeStep = (made: GuestStep): AfterChange => {
     const isSend = !("call" in made);
     if (isSend && this.#parts.service === undefined && this.#parts.isVictim) return () => undefined;
-    if (!isSend && (!this.#parts.hasDiskFaults || this.machine.disk.isCache(made.path))) return () => undefined;
+    const isSpared = !isSend && !this.#parts.hasDiskFaults && !made.isShared;
+    if (!isSend && (isSpared || this.machine.disk.isCache(made.path))) return () => undefined;
     const step: Step = isSend
       ? { call: "send", subject: quotedStartOf(made.bytes), ...routeOf(made, this.name, this.#parts.hosts) }
       : stepOf(made);

@@ -165,7 +165,7 @@ export class SharedMounts {
     view.disk.onChange = (change) => {
       const { path, from } = change;
       const shown = { ...change, path: view.shownPathOf(path), ...(from && { from: view.shownPathOf(from) }) };
-      const afterChange = files.memory.disk.onChange?.(shown);
+      const afterChange = files.memory.disk.onChange?.({ ...shown, isShared: true });
       const { freeBytes } = tree;
       tree.freeBytes = Number.POSITIVE_INFINITY;
       return (error) => {
