@@ -17,9 +17,7 @@ describe.skipIf(lack)(`localhost${lack ? ` (${lack})` : ""}`, () => {
         a: { ...server, scale: 2, ports: [{ published: "81-83", target: 80 }], dns_search: [""], hostname: "" },
         b: { ...server, ports: [{ published: "81", target: 80, host_ip: "127.0.0.1" }] },
         c: {
-          ...sh(
-            'sleep 1; for to in "host 82" "host 81" "localhost 82"; do nc $to 2>&- || echo no; done; sleep 999',
-          ),
+          ...sh('sleep 1; for to in "host 82" "host 81" "localhost 82"; do nc $to 2>&- || echo no; done; sleep 999'),
           extra_hosts: ["host=host-gateway"],
         },
       },
