@@ -16,8 +16,7 @@ import {
   type Service,
   type TestFolder,
 } from "../../scenarios/folder/folder.ts";
-import { readProcfile } from "../../scenarios/folder/procfile.ts";
-import { asProcessTypes } from "../../scenarios/folder/project.ts";
+import { asProcessTypes, readProcfile } from "../../scenarios/folder/procfile.ts";
 import { readSettings } from "../../scenarios/folder/settings.ts";
 import { issueText } from "../../scenarios/shape.ts";
 import { UsageError } from "../exit-code.ts";

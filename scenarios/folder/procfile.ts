@@ -76,3 +76,18 @@ function problemOfOptions(line: Line, all: readonly Line[]): string | undefined 
   }
   return undefined;
 }
+
+const [firstPort, portStep] = [5_000, 100];
+
+/** Follows Foreman and Heroku: each line gets its own `$PORT`, and the line `release` runs once. */
+export const asProcessTypes = (services: readonly Service[]): Service[] =>
+  services.map((service, position) => {
+    const offset = portStep * services.slice(0, position).filter(({ name }) => name !== "release").length;
+    // Only the first process gets the signal of a shutdown, and dash would keep that place for itself.
+    const isSimple = !/[;&|()`]|^(?:exec|\.) |^\w+=/.test(service.line.replace(/'[^']*'|"[^"]*"/g, ""));
+    return {
+      ...service,
+      line: `export PORT=$((\${PORT:-${firstPort}} + ${offset})); ${isSimple ? "exec " : ""}${service.line}`,
+      ...(service.name === "release" && { isTask: true }),
+    };
+  });

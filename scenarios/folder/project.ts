@@ -3,7 +3,6 @@
  */
 
 import { listOf, name, objectOf, trueOrFalse, type ValueOf, wholeNumber } from "../shape.ts";
-import type { Service } from "./folder.ts";
 
 /** The file of the folder that has these settings. */
 export const projectFileName = "faultline-project.json";
@@ -37,18 +36,3 @@ export type ProjectSettings = ValueOf<typeof projectSettings>;
 
 /** The same with an absolute `from`, and with the real path of the folder. */
 export type FolderProject = ProjectSettings & { readonly folder: string };
-
-const [firstPort, portStep] = [5_000, 100];
-
-/** Follows Foreman and Heroku: each line gets its own `$PORT`, and the line `release` runs once. */
-export const asProcessTypes = (services: readonly Service[]): Service[] =>
-  services.map((service, position) => {
-    const offset = portStep * services.slice(0, position).filter(({ name }) => name !== "release").length;
-    // Only the first process gets the signal of a shutdown, and dash would keep that place for itself.
-    const isSimple = !/[;&|()`]|^(?:exec|\.) |^\w+=/.test(service.line.replace(/'[^']*'|"[^"]*"/g, ""));
-    return {
-      ...service,
-      line: `export PORT=$((\${PORT:-${firstPort}} + ${offset})); ${isSimple ? "exec " : ""}${service.line}`,
-      ...(service.name === "release" && { isTask: true }),
-    };
-  });

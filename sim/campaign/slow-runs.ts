@@ -75,7 +75,7 @@ export class SlowRuns {
     const [run] = this.#runs.values();
     if (run === undefined) return undefined;
     const { atMs, phase, busy } = run.position;
-    const act = busy && (phase === "start" ? `starts ${busy}` : run.plan.commands && `runs ${busy}`);
+    const act = busy && (phase === "start" ? `starts ${busy}` : `${phaseTexts[phase]} (${busy})`);
     return `seed ${run.plan.seed} at ${secondsText(atMs)} ${act ?? phaseTexts[phase]}`;
   };
 

@@ -22,6 +22,7 @@ import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { CoverageCounter } from "../campaign/coverage-counter.ts";
 import { FailureExchange } from "../campaign/failure-exchange.ts";
+import type { PointSearchOptions } from "../campaign/folder/folder-runs.ts";
 import { PointSearch } from "../campaign/point-search.ts";
 import { type FinishedTask, Pool } from "../campaign/pool.ts";
 import { arePointsRecorded } from "../campaign/search/points.ts";
@@ -38,7 +39,7 @@ import { replayLine, worldLine } from "./write-run-command.ts";
 /** What a command adds to the search of a folder that it has generated. */
 export interface FolderHooks {
   /** Gets each run without faults, and may refuse it with a UsageError. */
-  onBaseline(finished: FinishedTask, obstacle: string | undefined): void;
+  readonly onBaseline: NonNullable<PointSearchOptions["onBaseline"]>;
   /** Returns lines that precede the verdict. */
   view?(campaign: JudgedCampaign): readonly string[];
 }
@@ -223,8 +224,8 @@ class Simulation {
       isExhaustive,
       isOver: () => sink.isOver(),
       takesShortCuts: !mode.verify,
-      onBaseline: (finished, obstacle) => {
-        this.#hooks?.onBaseline(finished, obstacle);
+      onBaseline: (finished, ...rest) => {
+        this.#hooks?.onBaseline(finished, ...rest);
         this.#counter.addFiles(finished.result);
       },
     });

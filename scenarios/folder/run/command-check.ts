@@ -20,7 +20,7 @@ import { type ExitStatus, isCrashSignal, statusText } from "../../drive/exit.ts"
 import { endingEntryIn } from "../../drive/logs/crash-log.ts";
 import { doubtOf, type Untested } from "../../findings/untested.ts";
 import { printable } from "../../log/identity.ts";
-import type { Fault } from "../../plan/faults.ts";
+import { type Fault, isRepair } from "../../plan/faults.ts";
 import type { Destruction, PointFault } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { titleOf } from "../copy/copy.ts";
@@ -159,7 +159,7 @@ export class CommandCheck {
   noteEnd(command: EndedCommand, beside: Disturbance): void {
     const { ending } = command;
     const name = titleOf(this.#folder, command.name);
-    if (this.#folder.isSuite && kindOf(command.name) !== "first") return void this.#notePass(command, name);
+    if (this.#folder.isSuite && kindOf(command.name) !== "first") return void this.#notePass(command, name, beside);
     if (ending.type === "passed" && !isDriver(command.name)) this.noteEvidence();
     if (ending.type === "failed" && !ending.isReported) this.#noteFailure(command, ending.status, beside);
     if (ending.type === "hangs") this.noteHang(name);
@@ -287,7 +287,7 @@ export class CommandCheck {
   }
 
   /** After a fault, only the control runs can tell whether its failure is a violation. */
-  #notePass(ended: EndedCommand, name: string): void {
+  #notePass(ended: EndedCommand, name: string, { faults }: Disturbance): void {
     const [{ ending, atMs: toMs, conduct }, { phase }] = [ended, this];
     const failed = failedTestsOf(ended, name, this.#folder.commandMs);
     const rule = ending.type === "hangs" ? "command-hangs" : "command-failed";
@@ -296,7 +296,18 @@ export class CommandCheck {
     );
     const [requests, failedTests] = [conduct?.requests.log ?? [], failed.map(({ test }) => test)];
     const output = failure && !this.hasFaults && phase === "drivers" ? ended.lines.join("\n") : "";
-    this.passes.push({ phase, output, name, toMs, requests, failedTests, failure, isKilled: ending.type === "killed" });
+    const faultMs = faults.find(({ fault }) => !isRepair(fault))?.beganMs;
+    this.passes.push({
+      phase,
+      faultMs,
+      output,
+      name,
+      toMs,
+      requests,
+      failedTests,
+      failure,
+      isKilled: ending.type === "killed",
+    });
     this.noteEvidence();
     if (failure === undefined || (this.hasFaults && !this.#isDestroyed) || this.isViolated) return;
     const remedy = phase === "drivers" || !isDriver(ended.name) ? conduct?.refusals?.join("; ") : cannotRunTwice;

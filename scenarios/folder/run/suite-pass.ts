@@ -18,6 +18,8 @@ export interface SuitePass {
   readonly phase: "drivers" | "recovery" | "repetition";
   readonly name: string;
   readonly toMs: number;
+  /** For a pass beside the faults: the beginning of the first one, if it has come. */
+  readonly faultMs?: number | undefined;
   /** It has ended with its container. */
   readonly isKilled: boolean;
   readonly requests: readonly LoggedRequest[];

@@ -38,9 +38,13 @@ export function brokenAmong(requests: Requests, usual: Requests): LoggedRequest[
   return broken;
 }
 
-/** The requests whose answers have taken long, and have come after that time. */
-export const slowAmong = (requests: Requests, faultMs: number): LoggedRequest[] =>
-  requests.filter(({ fromMs, toMs }) => toMs > faultMs && toMs - fromMs >= slowMsMin);
+/** The request that has taken longest, if it has waited and has ended after that time. */
+export const slowestAmong = (requests: Requests, faultMs: number): LoggedRequest | undefined =>
+  longestOf(requests.filter(({ fromMs, toMs }) => toMs > faultMs && toMs - fromMs >= slowMsMin))[0];
+
+/** Returns at most one. */
+export const longestOf = <Period extends Wait>(periods: readonly Period[]): Period[] =>
+  periods.toSorted((a, b) => a.toMs - a.fromMs - (b.toMs - b.fromMs)).slice(-1);
 
 /** For each request, the position of its counterpart in the run without faults. A failed test skips some requests. */
 export function counterpartsOf(requests: Requests, usual: Requests): ReadonlyMap<LoggedRequest, number> {
@@ -77,14 +81,14 @@ export function deviationIn(requests: Requests, usual: Requests, faultMs: number
 /** The waits between its first request and its end, as far as they follow that time. */
 export function waitsOf({ requests, toMs: endMs }: SuitePass, faultMs: number): Wait[] {
   const waits: Wait[] = [];
-  for (const [position, { key, fromMs }] of requests.entries()) {
+  for (const [position, { label, fromMs }] of requests.entries()) {
     const next = requests[position + 1];
     const toMs = Math.min(next?.fromMs ?? endMs, endMs);
     const last = waits.at(-1);
     if (toMs <= faultMs || fromMs > endMs) continue;
-    if (last?.toMs === fromMs && key === requests[position - 1]?.key) waits.splice(-1, 1, { ...last, toMs });
+    if (last?.toMs === fromMs && label === requests[position - 1]?.label) waits.splice(-1, 1, { ...last, toMs });
     // The request must have left before the wait begins.
-    else if (toMs - fromMs >= waitMsMin || next?.key === key)
+    else if (toMs - fromMs >= waitMsMin || next?.label === label)
       waits.push({ fromMs: Math.max(fromMs + 1, faultMs), toMs });
   }
   return waits;

@@ -13,12 +13,22 @@ import type { Violation } from "../../check/verdict.ts";
 import { doubtOf, type Untested } from "../../findings/untested.ts";
 import type { PlannedCommands } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
+import { isCrash } from "../point-fault-table.ts";
 import type { LoggedRequest } from "../requests/requests.ts";
 import type { Course } from "../run/long-outages.ts";
 import { repetitionDelayMs, type SuitePass } from "../run/suite-pass.ts";
 import { withoutFaults } from "../search/controls.ts";
 import { commandsIn, withCommands } from "../search/plans.ts";
-import { brokenAmong, counterpartsOf, deviationIn, isBroken, outcomeText, slowAmong, waitsOf } from "./evidence.ts";
+import {
+  brokenAmong,
+  counterpartsOf,
+  deviationIn,
+  isBroken,
+  longestOf,
+  outcomeText,
+  slowestAmong,
+  waitsOf,
+} from "./evidence.ts";
 import { interruptions, lateExcuses } from "./excuses.ts";
 
 /** Yields the plans of control runs, and takes their passes. */
@@ -37,6 +47,8 @@ export interface SuiteRuling {
 const patiencesMs = [15_000, 330_000];
 /** The most interrupted requests of one run at which controls end the suite. */
 const cutsMax = 8;
+/** A message more or less moves a step by less than this time. */
+const sameMsMax = 5;
 const shownRequestsMax = 4;
 
 /** @param passes those of a complete run with faults */
@@ -140,7 +152,12 @@ class Trial {
       ...(place && { place }),
       remedy: failsAlike(pass, twinOf(pass, this.#usual))
         ? remedies.flaky
-        : [failure.remedy ?? [], remedies[heals ? "heals" : when ? "lasts" : "wrong"]].flat().join("; otherwise "),
+        : [
+            failure.remedy ?? [],
+            heals ? remedies.heals : remedies[when ? "lasts" : "wrong"] + remedyOfMemory(this.#plan),
+          ]
+            .flat()
+            .join("; otherwise "),
       requests: leading
         .filter(({ key }, position) => key !== leading[position + 1]?.key)
         .slice(-shownRequestsMax)
@@ -164,12 +181,21 @@ class Trial {
       request?.status !== usual?.status && request === pass.requests.findLast((it) => it.label === request?.label);
     // No later wait explains a wrong status, unless the suite asks again.
     const waits = waitsOf(isFinal && request ? { ...pass, toMs: request.toMs } : pass, faultMs);
-    const longest = waits.toSorted((a, b) => a.toMs - a.fromMs - (b.toMs - b.fromMs)).slice(-1);
+    const holds: { atMs?: number; afterRequests?: number }[] = [
+      ...new Set([...longestOf(waits), ...waits.slice(0, 1)]),
+    ].map((it) => ({ atMs: it.fromMs }));
+    // A long poll has its time limit in the server, so the suite must stand still before that request.
+    const slowest = slowestAmong(pass.requests, faultMs);
+    const afterRequests = slowest ? pass.requests.indexOf(slowest) : 0;
+    if (afterRequests > 0 && pass.phase === "drivers") holds.push({ afterRequests });
     for (const patienceMs of patiencesMs) {
-      for (const { fromMs: atMs } of new Set([...longest, ...waits.slice(0, 1)])) {
+      for (const hold of holds) {
+        const { atMs = faultMs } = hold;
         const forMs = Math.max(0, Math.ceil(this.#course.toMs - atMs)) + patienceMs;
-        const patient = twinOf(pass, yield withCommands(this.#plan, { hold: { atMs, forMs } }));
-        if (patient === undefined) continue;
+        const patient = twinOf(pass, yield withCommands(this.#plan, { hold: { ...hold, forMs } }));
+        // The held request may have led to the point of the fault.
+        const hasSameFault = hold.atMs !== undefined || Math.abs((patient?.faultMs ?? Infinity) - faultMs) < sameMsMax;
+        if (patient === undefined || !hasSameFault) continue;
         const isRefused = pass.phase === "drivers" && this.brokenIn(patient).some(({ fromMs }) => fromMs <= atMs);
         if (isRefused || !failsAlike(pass, patient)) return true;
       }
@@ -184,25 +210,24 @@ class Trial {
   *#needsNoLateWork(pass: SuitePass): Controlled<boolean> {
     const [fault, ...others] = commandsIn(this.#plan).pointFaults;
     const { request, usual } = deviationIn(pass.requests, this.#usualOf(pass), this.#course.faultMs) ?? {};
-    if (!fault || others.length > 0 || !request || !usual || ["lostReply", "lateRequest", "pause"].includes(fault.by))
+    if (!fault || others.length > 0 || !request || !usual || ["lostReply", "lateRequest"].includes(fault.by))
       return false;
-    const atUs = Math.floor(1_000 * (usual.fromMs - 1));
+    const hold = { afterRequests: this.#usualOf(pass).indexOf(usual), forMs: Math.ceil(usual.toMs - usual.fromMs) + 1 };
+    const atUs = Math.floor(1_000 * (usual.fromMs - 1 + (hold.afterRequests > 0 ? hold.forMs : 0)));
     const moved = twinOf(
       pass,
-      yield withCommands(this.#plan, { pointFaults: [{ ...fault, point: 1, atUs }], pointsUntilMs: 0 }),
+      yield withCommands(this.#plan, { pointFaults: [{ ...fault, point: 1, atUs }], pointsUntilMs: 0, hold }),
     );
     if (moved === undefined || !failsAlike(pass, moved) || this.brokenIn(moved).length > 0) return false;
     // Two bodies can differ by chance, while the test has only reached its time limit again.
-    if (request.status === usual.status && slowAmong(moved.requests, atUs / 1_000).length > 0) return false;
+    if (request.status === usual.status && slowestAmong(moved.requests, atUs / 1_000)) return false;
     const again = deviationIn(moved.requests, this.#usualOf(pass), atUs / 1_000);
     return again?.usual === usual && again.request.outcome === "answered" && again.request.status === request.status;
   }
 
   /** The delay of its slowest request comes before or after that request. */
   *#expiresIn(pass: SuitePass): Controlled<boolean> {
-    const [slowest] = slowAmong(pass.requests, this.#course.faultMs).sort(
-      (a, b) => b.toMs - b.fromMs - (a.toMs - a.fromMs),
-    );
+    const slowest = slowestAmong(pass.requests, this.#course.faultMs);
     if (slowest === undefined) return false;
     const forMs = 1_000 * Math.ceil((slowest.toMs - slowest.fromMs) / 1_000);
     for (const afterRequests of this.#placesAround(pass, [slowest]))
@@ -247,3 +272,11 @@ const remedies = {
   lasts: "a service does not connect again, or the fault has left wrong data",
   flaky: "with this seed, the test also fails without faults; look for a random value or a race in it",
 };
+
+/** A stock Redis and most mocks forget their data when they end. */
+function remedyOfMemory(plan: Plan): string {
+  const { node } = commandsIn(plan).pointFaults.find((it) => isCrash(it) || it.by === "shutDown") ?? {};
+  return node
+    ? `. If ${node} has its data only in memory, make it durable, or set except=${node}.kill+${node}.powerLoss`
+    : "";
+}

@@ -40,7 +40,7 @@ export interface PointSearchOptions {
   /** Whether the time of the search is up. The search must ask, because the caller sees only the reported runs. */
   isOver?(): boolean;
   /** Receives each run without faults, and the reason if no fault follows. With short cuts, no other run may start the drivers. */
-  onBaseline?(finished: FinishedTask, obstacle: string | undefined): void;
+  onBaseline?(finished: FinishedTask, obstacle: string | undefined, folder: TestFolder): void;
 }
 
 /** A plan that has passed, and the points at which a further fault can hit it. */
@@ -150,7 +150,7 @@ export class FolderRuns {
     const tried = await this.#prepare(baseline.pass(bare));
     if (tried === undefined) return [];
     const { run, obstacle: reason = unfitnessOf(folder, run.feedback?.survey) } = tried;
-    options.onBaseline?.(run, reason);
+    options.onBaseline?.(run, reason, folder);
     // The search of services first looks for late steps.
     const isAlone = folder.services.length === 0;
     const isUndecided = folder.copy !== undefined && run.result.verdict === "unknown";

@@ -4,12 +4,10 @@
 
 import { readFileSync, statSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
-import { assert } from "../../../core/index.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { tellOfShellVariables } from "../../../reports/files/test-folder.ts";
 import { placesOf, type TestFolder } from "../../../scenarios/folder/folder.ts";
 import type { FinishedTask } from "../../campaign/pool.ts";
-import { keptFolder } from "../../guest/servers/folder/subject.ts";
 
 /** The first pattern that matches the output gives the remedy. */
 const remedies: readonly (readonly [RegExp, string])[] = [
@@ -38,10 +36,12 @@ const sourceBytesMax = 2 ** 18;
  * @param obstacle the reason why no fault will be tried
  * @throws UsageError if the tests do not fit
  */
-export function checkBaseline({ result, feedback }: FinishedTask, obstacle: string | undefined): void {
-  const { plan, checks, history, projectFiles = [] } = result;
-  assert(plan !== undefined && "folder" in plan && plan.folder !== undefined, "a baseline keeps its plan");
-  const folder = keptFolder(plan.folder);
+export function checkBaseline(
+  { result, feedback }: FinishedTask,
+  obstacle: string | undefined,
+  folder: TestFolder,
+): void {
+  const { checks, history, projectFiles = [] } = result;
   const sources = projectFiles.flatMap(({ name }) => (isAbsolute(name) ? [] : join(folder.path, name)));
   tellOfShellVariables(
     folder,

@@ -28,7 +28,7 @@ async function shopWith(tests: string, bug: string, flags: Partial<SuiteFlags> =
   const [project, kept] = [temporaryFolder(), temporaryFolder()];
   cpSync(join(import.meta.dirname, "suite"), project, { recursive: true });
   enter(project);
-  if (tests === "job") appendFileSync("Procfile", "worker: python3 -IS shop.py worker\n");
+  if (tests.startsWith("job")) appendFileSync("Procfile", "worker: python3 -IS shop.py worker\n");
   const set = [`BUG=${bug}`, "PATH=/usr/bin"];
   writeFolder(kept, generateSuiteFolder(["./tests", ...tests.split(" ")], { commandS: 120, set, ...flags }));
   const guest = await guestOfTarget(kept);
@@ -63,6 +63,7 @@ describe.skipIf(lack)(`a test suite${lack ? ` (${lack})` : ""}`, () => {
     ["order", "lostReply", "has order", "db", [interruptions.refused]],
     ["user", "kill", "has ada", "web", [interruptions.broken, lateExcuses.leftovers]],
     ["session", "lateRequest", "GET /session", "test", [interruptions.late]],
+    ["job_poll", "kill", "move job", "worker", [interruptions.late]],
     ["job", "kill", "move job", "worker", [interruptions.late]],
   ] as const)("of a correct shop may fail its test %s after a %s", async (tests, by, words, node, excuses) => {
     const { verdict, excused = {} } = await (await shopWith(tests, "")).under(by, words, node);

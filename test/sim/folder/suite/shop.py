@@ -39,6 +39,8 @@ def ask(line):
 def status_of(method, name):
     if name == "error":
         return 500
+    if name == "result":
+        return 200 if any(time.sleep(1) or ask("drop done") for _ in range(5)) else 204
     if name == "coin" and method == "GET":
         return 200 if ask("has left") != ask("has right") else 404
     if name == "coin":
