@@ -68,9 +68,10 @@ export const termsOfStore = (limits: StatedBudgets | undefined, file: string): B
   howToState: (name, value) => `write limits: { ${name}: ${value} } in ${file}`,
 });
 
-/** @param stated from the settings of the folder */
-export const termsOfFolder = (tester: string, stated: StatedBudgets = {}): BudgetTerms => ({
+/** @param stated from the settings of the folder @param hasFlags `faultline test` has generated it */
+export const termsOfFolder = (tester: string, stated: StatedBudgets = {}, hasFlags = false): BudgetTerms => ({
   stated,
   tester,
-  howToState: (name, value) => `write ${name}=${value} in the folder's file .env`,
+  howToState: (name, value) =>
+    hasFlags ? `add --set ${name}=${value}` : `write ${name}=${value} in the folder's file .env`,
 });

@@ -25,7 +25,7 @@ import type { Destruction, PointFault } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { titleOf } from "../copy/copy.ts";
 import type { Compared } from "../copy/old-or-new.ts";
-import { finalChecksOf, isDriver, kindOf, type TestFolder } from "../folder.ts";
+import { finalChecksOf, isDriver, kindOf, placesOf, type TestFolder } from "../folder.ts";
 import { checkRecording, historyCheck } from "../history/history-check.ts";
 import type { Recording } from "../history/recording.ts";
 import { type EndedCommand, outputMax } from "./command.ts";
@@ -296,6 +296,10 @@ export class CommandCheck {
     );
     const [requests, failedTests] = [conduct?.requests.log ?? [], failed.map(({ test }) => test)];
     const output = failure && !this.hasFaults && phase === "drivers" ? ended.lines.join("\n") : "";
+    const host = placesOf(this.#folder).get(ended.name)?.service;
+    const wasPaused = faults.some(
+      ({ fault }) => (fault.fault === "pause" || fault.fault === "stall") && fault.target === host,
+    );
     const faultMs = faults.find(({ fault }) => !isRepair(fault))?.beganMs;
     this.passes.push({
       phase,
@@ -306,7 +310,7 @@ export class CommandCheck {
       requests,
       failedTests,
       failure,
-      isKilled: ending.type === "killed",
+      isStopped: ending.type === "killed" || (wasPaused && failure !== undefined),
     });
     this.noteEvidence();
     if (failure === undefined || (this.hasFaults && !this.#isDestroyed) || this.isViolated) return;

@@ -20,8 +20,8 @@ export interface SuitePass {
   readonly toMs: number;
   /** For a pass beside the faults: the beginning of the first one, if it has come. */
   readonly faultMs?: number | undefined;
-  /** It has ended with its container. */
-  readonly isKilled: boolean;
+  /** It has ended with its container, or has failed after a pause of it. */
+  readonly isStopped: boolean;
   readonly requests: readonly LoggedRequest[];
   /** Empty unless it has failed in the first run without faults. */
   readonly output: string;

@@ -140,6 +140,10 @@ export class ServiceAgenda {
     return taken;
   }
 
+  dropLongOutages(): void {
+    this.#attempts = this.#attempts.filter(({ earlier, fault }) => ![...earlier, fault].some(isLong));
+  }
+
   /** An estimate. Until runs show the cost of waiting, a short outage adds a fifth. */
   effortOf({ reference, earlier, fault }: Attempt): number {
     const effortPerMs = (this.#waiting.effort + reference.effort / 5) / (this.#waiting.ms + shortOutageMs);

@@ -6,7 +6,7 @@
 export const interruptions = {
   refused: "an error status",
   broken: "a broken request",
-  killed: "the end of its container",
+  killed: "a fault of its container",
   late: "a delay",
 } as const;
 

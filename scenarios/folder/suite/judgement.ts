@@ -53,7 +53,7 @@ const shownRequestsMax = 4;
 
 /** @param passes those of a complete run with faults */
 export function* judgeSuite(plan: Plan, course: Course, passes: readonly SuitePass[]): Controlled<SuiteRuling> {
-  const failed = passes.filter((it) => it.phase !== "repetition" && (it.failure || it.isKilled));
+  const failed = passes.filter((it) => it.phase !== "repetition" && (it.failure || it.isStopped));
   const [excuses, doubts] = [new Map<string, string>(), [] as Untested[]];
   const skipping = passes.filter(
     (it) => it.phase === "recovery" && !it.failure && it.requests.slice(-1).some(isBroken),
@@ -102,7 +102,7 @@ class Trial {
 
   /** For a pass beside the faults. */
   *interruptionOf(pass: SuitePass): Controlled<string | undefined> {
-    if (pass.isKilled) return interruptions.killed;
+    if (pass.isStopped) return interruptions.killed;
     const [broken] = this.brokenIn(pass);
     if (broken !== undefined) return broken.outcome === "refused" ? interruptions.refused : interruptions.broken;
     const isLate = (yield* this.#isImpatient(pass)) && !(yield* this.#needsNoLateWork(pass));
@@ -239,9 +239,9 @@ class Trial {
   *#meetsLeftovers(pass: SuitePass): Controlled<boolean> {
     const { faultMs } = this.#course;
     for (const first of this.#passes.filter(({ phase }) => phase === "drivers")) {
-      const { requests, failure, isKilled } = first;
+      const { requests, failure, isStopped } = first;
       const waiting = waitsOf(first, faultMs).flatMap(({ toMs }) => requests.findLast((it) => it.fromMs < toMs) ?? []);
-      const cut = [...this.brokenIn(first), ...(isKilled ? requests.slice(-1) : []), ...(failure ? waiting : [])];
+      const cut = [...this.brokenIn(first), ...(isStopped ? requests.slice(-1) : []), ...(failure ? waiting : [])];
       for (const afterRequests of this.#placesAround(first, cut).slice(0, 2 * cutsMax))
         if (yield* this.#failsWithout(pass, { hold: { afterRequests } })) return true;
     }

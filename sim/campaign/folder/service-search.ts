@@ -2,9 +2,11 @@
  * The search of a folder with services. Each fault at a point needs a whole run, and rounds of many faults lie between them.
  */
 
+import { hasExceededBudget } from "../../../scenarios/budget/excess.ts";
 import { keyOfUntested, untestedChecks } from "../../../scenarios/findings/untested.ts";
 import { isExcepted } from "../../../scenarios/folder/except.ts";
 import { asUnproven, hasFailedCheck } from "../../../scenarios/folder/run/command-check.ts";
+import { isLong } from "../../../scenarios/folder/run/outages.ts";
 import { withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { withinLoad } from "../../../scenarios/folder/search/rounds.ts";
 import {
@@ -35,6 +37,14 @@ const attemptsPerRound = 16;
 /** A default search repeats at most so many runs to reach the late steps that their faults have caused. */
 const repetitions = { first: 2, perAttempt: 1 / 12 };
 const roundsMin = 4;
+
+const costlyOutages = {
+  kind: "fault",
+  name: "further long outages",
+  reason:
+    "one has exceeded a budget, as when a client polls without a pause; raise the setting events or outputMb to try them",
+  isLasting: true,
+} as const;
 
 /** Chooses the runs of one command. */
 export class ServiceSearch {
@@ -144,12 +154,23 @@ export class ServiceSearch {
       const { done, value: finished } = await runs.next();
       if (done) return false;
       agenda.noteEffort(attempt, effortOf(finished));
+      if (this.#isTooCostly(attempt, finished)) {
+        if (!this.#runs.untested.includes(costlyOutages)) this.#runs.untested.push(costlyOutages);
+        agenda.dropLongOutages();
+        continue;
+      }
       this.#runs.extent.noteTried(attempt.fault);
       yield finished;
       if (this.#runs.folder.isSuite && this.#hasViolation && this.#runs.extent.left === 0) return false;
       if (finished.result.verdict === "holds") await this.#addReactions(agenda, attempt, finished);
     }
     return true;
+  }
+
+  /** The user of a suite has not written the clients, which may poll a missing service many times in each second. */
+  #isTooCostly({ earlier, fault }: Attempt, { result }: FinishedTask): boolean {
+    const isCutOff = result.verdict === "unknown" && hasExceededBudget(result);
+    return this.#runs.folder.isSuite === true && isCutOff && [...earlier, fault].some(isLong);
   }
 
   /** The new kinds of steps after a fault get a second one. */

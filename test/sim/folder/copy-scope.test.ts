@@ -1,10 +1,13 @@
 /*
  * Which real files `faultline crash` compares, and what it keeps out of its reports.
  */
+
 import { join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
-import { maskOfContents } from "../../../scenarios/folder/copy/contents-mask.ts";
+import { ContentsMask } from "../../../scenarios/folder/copy/contents-mask.ts";
+import { HostFiles } from "../../../sim/guest/native/files/host-files.ts";
 import { textFile } from "../../../sim/guest/native/files/host-root.ts";
+import { QuotedFiles } from "../../../sim/guest/servers/folder/copy/quoted-files.ts";
 import { type Role, Scope } from "../../../sim/guest/servers/folder/copy/scope.ts";
 import { UsedFiles } from "../../../sim/guest/servers/folder/copy/used-files.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
@@ -56,7 +59,23 @@ test.each([
   ['{ "password": "swordfish" }', "bad value swordfish.", "bad value ***."],
   ["url = https://ada:sesame@host\n", "no route to ada:sesame@host", "no route to ada:***@host"],
   ["id ab12cd34ef node_modules", "ab12cd34ef in node_modules", "*** in node_modules"],
+  ["db:*:ada:sesame\nb\n", "line 1: db:*:ada:sesame", "line 1: ***"],
   ["onlyletters\n", "got onlyletters", "got ***"],
 ])("the contents %j are hidden in %j", (contents, text, masked) => {
-  expect(maskOfContents(contents)(text)).toBe(masked);
+  const mask = new ContentsMask();
+  mask.add("file", contents, true);
+  expect([true, false].map((wasRead) => mask.apply(text, () => wasRead))).toEqual([masked, text]);
+});
+
+test.each([
+  [".cache/tool/token", "***"],
+  ["p/notes.txt", "***"],
+  ["p/node_modules/a/usage.txt", "the first of its lines"],
+])("a report shows a line of %s as %j", (name, shown) => {
+  const home = temporaryFolder({ "p/package.json": "", [name]: "the first of its lines\n" });
+  const lists = { named: [], include: [], readOnly: [], titles: [] };
+  const [quoted, host] = [new QuotedFiles(new Scope({ format: 2, from: join(home, "p"), ...lists })), new HostFiles(5)];
+  host.opened.add(join(home, name));
+  quoted.hosts = [host];
+  expect(quoted.mask("bad: the first of its lines")).toBe(`bad: ${shown}`);
 });

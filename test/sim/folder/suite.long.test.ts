@@ -55,7 +55,7 @@ describe.skipIf(lack)(`faultline test${lack ? ` (${lack})` : ""}`, { timeout: 1_
   });
 
   test.each([
-    ["--in", "web", "localhost", ending(0, /by the end of its container/)],
+    ["--in", "web", "localhost", ending(0, /by a fault of its container/)],
     ["--as", "runner", "web", ending(0, /by a broken request/)],
     ["--in", "runner", "web", ending(0, /write --as runner/)],
     ["--in", "wbe", "web", ending(2, /no active service.*web/)],

@@ -108,7 +108,7 @@ export class GuestFolder implements GuestServer {
     const { folder, shell, shortCut } = parts;
     this.#stage = stage;
     this.#parts = parts;
-    this.budgetTerms = termsOfFolder(testMachine, folder.budgets);
+    this.budgetTerms = termsOfFolder(testMachine, folder.budgets, folder.project !== undefined);
     this.#notes = new Notes(stage);
     this.names = machinesOf(folder);
     const command = folder.copy?.titles[0]?.title;
@@ -159,7 +159,7 @@ export class GuestFolder implements GuestServer {
         dropCache: (name) => atOnce(() => this.#dropCache(this.#node(name))),
       },
     });
-    const mask = parts.copy?.source.used?.mask ?? maskOf(folder);
+    const mask = parts.copy?.source.quoted?.mask ?? maskOf(folder);
     const hosts = new Hosts(folder);
     hosts.describeIn(stage.network, machineVersionOf(stage.plan));
     this.nodes = stage.plan.members.map((planned) => {

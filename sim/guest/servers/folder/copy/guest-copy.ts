@@ -10,6 +10,7 @@ import type { Point } from "../../../../../scenarios/folder/run/port.ts";
 import type { Destruction } from "../../../../../scenarios/plan/folder-plan.ts";
 import type { Machine } from "../../../machine/machine.ts";
 import type { NativeCommand } from "../../../native/command.ts";
+import type { QuotedFiles } from "./quoted-files.ts";
 import { Recorder } from "./recorder.ts";
 import type { UsedFiles } from "./used-files.ts";
 import { nodeAtPath, placeAt, type Territory, VersionReader } from "./versions.ts";
@@ -18,6 +19,7 @@ import { nodeAtPath, placeAt, type Territory, VersionReader } from "./versions.t
 export interface CopySource extends Territory {
   readonly shell: Omit<NativeCommand, "words">;
   readonly used?: UsedFiles;
+  readonly quoted?: QuotedFiles;
   /** Precedes the first start of each run. */
   attachTo?(machine: Machine): void;
   /** Takes the place of a set-up. */

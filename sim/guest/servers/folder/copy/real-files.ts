@@ -25,6 +25,7 @@ import { emptyDirectory, lowerOfHost, ownMountPoints, textFile } from "../../../
 import { giveRoot, remembering } from "../../../native/files/root.ts";
 import { guestUser } from "../../../native/linux/credentials.ts";
 import type { CopySource } from "./guest-copy.ts";
+import { QuotedFiles } from "./quoted-files.ts";
 import { isOutput, Scope } from "./scope.ts";
 import { gitConfig, shellOfRealFiles, systemGitConfig } from "./shell.ts";
 import { UsedFiles } from "./used-files.ts";
@@ -38,6 +39,8 @@ export class RealFiles implements CopySource {
   readonly shell: CopySource["shell"];
   readonly top = { path: "", realPath: "" };
   readonly used: UsedFiles;
+  readonly quoted: QuotedFiles;
+  readonly #host = new HostFiles(newestMachine);
   readonly #lower: LowerEntry;
   /** The command owns all files. */
   readonly #ids: { readonly owner: number; readonly group: number };
@@ -50,10 +53,11 @@ export class RealFiles implements CopySource {
   constructor(folder: TestFolder, copy: CopySettings, startMs: number) {
     this.scope = new Scope(copy);
     this.shell = shellOfRealFiles(folder, copy, this.scope);
+    this.quoted = new QuotedFiles(this.scope);
     this.used = new UsedFiles(this.scope, startMs);
     const id = this.scope.home !== undefined && process.getuid?.() === 0 ? 0 : guestUser;
     this.#ids = { owner: id, group: id };
-    const root = this.#lowerAt("", new HostFiles(newestMachine).entryAt("/"));
+    const root = this.#lowerAt("", this.#host.entryAt("/"));
     assert(root !== undefined, "this computer has a root directory");
     this.#lower = root;
     this.#originals.layOver(root);
@@ -65,6 +69,8 @@ export class RealFiles implements CopySource {
     machine.disk.tree.clear();
     machine.disk.testedPaths = included;
     const host = new HostFiles(machine.version);
+    this.#host.opened.clear();
+    this.quoted.hosts = [this.#host, host];
     const user = { home, isRoot: this.#ids.owner === 0, folders: tops };
     giveRoot(machine, { lower: this.#lower, host, mountPoints: ownMountPoints, user });
   }
