@@ -5,7 +5,7 @@
 import { kindOf, type TestFolder } from "../folder.ts";
 import type { Survey } from "../search/points.ts";
 
-/** A default search makes about 35 runs with this much work, which is counted in system calls. */
+/** A default search makes about 15 runs with this much work, which is counted in system calls. */
 export const suiteLimit = {
   work: 400_000,
   reason:

@@ -31,6 +31,8 @@ import { tryLastFault } from "./whole-runs.ts";
 export const serviceEffort = 130_000;
 /** It grows by the effort of so many runs without faults, because a costly system has no fewer kinds of steps. */
 const furtherExtent = { runs: 100, effortMax: 1_000_000 };
+/** Frameworks and test runners compute much between their calls, so this effort takes about as long as `effortMax`. */
+const suiteEffortMax = 370_000;
 /** The search learns between two portions. Without the default extent they grow, so that many threads have work. */
 const portions = { first: 16, max: 128 };
 const attemptsPerRound = 16;
@@ -118,7 +120,10 @@ export class ServiceSearch {
     }
     if (origin.points.length === 0) yield* tryLastFault(this.#runs, origin);
     const reference: Reference = { plan, kinds, effort: effortOf(finished) };
-    const further = Math.min(furtherExtent.runs * reference.effort, furtherExtent.effortMax);
+    const further = Math.min(
+      furtherExtent.runs * reference.effort,
+      this.#runs.folder.isSuite ? suiteEffortMax : furtherExtent.effortMax,
+    );
     this.#runs.extent.allowAtLeast(serviceEffort + further);
     const work = kinds.filter(({ isRoutine }) => !isRoutine).flatMap(({ points }) => points);
     const load = this.#load;
