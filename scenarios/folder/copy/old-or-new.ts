@@ -291,7 +291,9 @@ class Rules {
   hasBackup(path: string): boolean {
     const { old, reference, now } = this.#files;
     const hash = old.get(path)?.hash;
-    if (this.#written.some(([, it]) => reference.intermediates?.get(path)?.includes(it.hash))) return true;
+    const lasts = (name: string): boolean => !now.get(name)?.isVolatile || old.get(path)?.isVolatile === true;
+    if (this.#written.some(([name, it]) => lasts(name) && reference.intermediates?.get(path)?.includes(it.hash)))
+      return true;
     const hasOld = (files: Versions, name: string): boolean => files.get(name)?.hash === hash;
     // The backup of an earlier command can have the same contents already.
     const renewed = hasOld(reference.files, path)
@@ -300,7 +302,9 @@ class Rules {
     const isOfTwin = (backup: string): boolean =>
       !isNamedAfter(backup, path) &&
       [...old.keys()].some((twin) => hasOld(old, twin) && !hasOld(now, twin) && isNamedAfter(backup, twin));
-    return [...this.#written.map(([name]) => name), ...renewed].some((name) => hasOld(now, name) && !isOfTwin(name));
+    return [...this.#written.map(([name]) => name), ...renewed].some(
+      (name) => lasts(name) && hasOld(now, name) && !isOfTwin(name),
+    );
   }
 
   successorsOf(path: string): string[] {

@@ -14,6 +14,8 @@ export interface Version {
   readonly separators?: number | undefined;
   /** It lies outside the project, and the user has not named it. */
   readonly isOutside?: boolean;
+  /** It lies in a folder such as /tmp, so it is no backup of a file elsewhere. */
+  readonly isVolatile?: boolean;
   /** Why the rules do not apply to this file. It can still be the backup of another. */
   readonly exemption?: Exemption | undefined;
 }
@@ -87,6 +89,9 @@ export function successorsOf(
     changed.filter((path) => old.has(path) && (files.get(path)?.sizeBytes === 0 || wasReplacedUnread?.(path))),
   );
   const outputs = changed.filter((path) => !emptied.has(path));
+  const likelyCaches = changedPaths(old, files).filter(
+    (it) => files.get(it)?.exemption === "likelyCache" && !files.get(it)?.isVolatile,
+  );
   const removed = [...old.keys()].filter((path) => !files.has(path) || emptied.has(path));
   const inputs = new Set(removed.filter(wasRead));
   const byOrder = neighbouringOutputs(
@@ -96,7 +101,7 @@ export function successorsOf(
   const stems = new Map(outputs.map((path) => [path, stemOf(path)]));
   const successorsOfOne = (path: string): readonly Successor[] => {
     if (old.get(path)?.exemption !== undefined) return [];
-    const moved = outputs.find((output) => files.get(output)?.hash === old.get(path)?.hash);
+    const moved = [...outputs, ...likelyCaches].find((output) => files.get(output)?.hash === old.get(path)?.hash);
     if (moved !== undefined) return [{ output: moved, isGuess: false }];
     if (!inputs.has(path)) return [];
     const stem = stemOf(path);

@@ -15,6 +15,13 @@ const stamp = "{ date +%s%N >t || { sleep 11; date +%s%N >t; }; } && mv t a || e
 
 const lack = whyNotNative();
 describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
+  test("takes no copy in an existing folder of /tmp for a backup", () => {
+    const script = `cp a ${temporaryFolder()}/bak; echo new >a`;
+    expect(crashIn(temporaryFolder({ a: "old" }), [...onlyKills, "--", "sh", "-c", script]).text).toMatch(
+      /file-damaged: a/,
+    );
+  });
+
   test.each<[script: string, flags: string[], status: number, shows: RegExp]>([
     ["date +%s%N >t && sync t && mv t a", [], 0, /^holds/m],
     ["sed -i s/o/x/ a && sed -i s/l/y/ a", onlyKills, 0, /^holds/m],

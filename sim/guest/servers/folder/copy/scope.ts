@@ -36,7 +36,8 @@ export const has = (folder: string, ...names: string[]): boolean => names.some((
 /** The path itself comes first, and / is left out. */
 export const ancestorsOf = (path: string): string[] => (path === "/" ? [] : [path, ...ancestorsOf(dirname(path))]);
 const isInAny = (path: string, folders: readonly string[]): boolean => folders.some((it) => isBelow(path, it));
-const withTargets = (paths: readonly string[]): string[] =>
+/** Adds the place to which each link leads. */
+export const withTargets = (paths: readonly string[]): string[] =>
   paths.flatMap((path) => (existsSync(path) ? [path, realpathSync(path)] : path));
 
 /** The repository or the package that contains a folder, or else that folder. */
@@ -108,6 +109,12 @@ export class Scope {
     if (isInstalled(rest) || rest.includes("/.cache/")) return "cache";
     if (isNamed) return "wanted";
     return likelyCache.test(rest) && !path.includes("/.git/") ? "likelyCache" : "outside";
+  }
+
+  /** Whether it lies in a folder such as /tmp, which a reboot may empty, and in no place that the user has chosen. */
+  isVolatile(path: string): boolean {
+    const chosen = [this.project, this.home ?? this.project, "/data", ...this.included];
+    return topOf(path) !== undefined && !isInAny(path, chosen);
   }
 
   /** Whether the project contains the home, and the path lies in a hidden entry of the home. */

@@ -12,7 +12,7 @@ import { variablesOf } from "../../../../../scenarios/folder/variables.ts";
 import type { Variables } from "../../../../../scenarios/history/tested.ts";
 import type { NativeCommand } from "../../../native/command.ts";
 import { homePath } from "../../../native/kernel/system-files.ts";
-import { ancestorsOf, projectAround, type Scope } from "./scope.ts";
+import { ancestorsOf, projectAround, type Scope, withTargets } from "./scope.ts";
 
 /** The real path of a generated folder differs from command to command. */
 export const commandsPath = "/opt/antithesis/test/v1/crash";
@@ -68,7 +68,7 @@ export function shellOfRealFiles(
   const places = placesOfSettings.flatMap((name) => (process.env[name] ? [[name, process.env[name]]] : []));
   const ofHome = home && { HOME: home, ...Object.fromEntries(places) };
   const ofGit = { GIT_CONFIG_SYSTEM: systemGitConfig, GIT_CONFIG_PARAMETERS: gitOverrides };
-  const readOnly = copy.readOnly.map((path) => resolve(copy.from, path));
+  const readOnly = withTargets(copy.readOnly.map((path) => resolve(copy.from, path)));
   const { path, realPath } = topOfFormat1(copy);
   return {
     variables: variablesOfCopy(folder, { ...ofHome, ...ofGit }),

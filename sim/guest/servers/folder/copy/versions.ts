@@ -109,9 +109,9 @@ export class VersionReader {
       const role =
         isInNewCache && given === "project" ? "ignored" : isInNewCache && given === "outside" ? "cache" : given;
       if (role === "temporary" && !this.#scope.leadsToData(this.#realPathOf(path))) return;
-      const name = this.nameOf(path);
-      if (before && before.type !== "directory") old.set(name, placed(before, path, role));
-      if (now && now.type !== "directory") files.set(name, placed(now, path, role, old.get(name)));
+      const [name, isVolatile] = [this.nameOf(path), this.#scope.isVolatile(this.#realPathOf(path))];
+      if (before && before.type !== "directory") old.set(name, { ...placed(before, path, role), isVolatile });
+      if (now && now.type !== "directory") files.set(name, { ...placed(now, path, role, old.get(name)), isVolatile });
       const isNewCache = !before && (path.endsWith("/.cache") || cacheMarkers.some((it) => childIn(tree, now, it)));
       for (const each of touchedNamesOf(before, now)) {
         const nodes = [childIn(this.#originals, before, each), childIn(tree, now, each)];
