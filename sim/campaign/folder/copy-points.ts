@@ -7,7 +7,7 @@ import type { CopySettings } from "../../../scenarios/folder/copy/copy.ts";
 import { fileRules } from "../../../scenarios/folder/copy/old-or-new.ts";
 import { type Point, pathsOf } from "../../../scenarios/folder/run/port.ts";
 import type { Attempt } from "../../../scenarios/folder/search/attempts.ts";
-import { Scope } from "../../guest/servers/folder/copy/scope.ts";
+import { Scope, withTargets } from "../../guest/servers/folder/copy/scope.ts";
 
 const keyOf = ({ fault, point }: Attempt): string => `${fault.by} ${point.subject}`;
 
@@ -25,7 +25,8 @@ export class CopyPoints {
   /** Takes all points of a run without faults. */
   learn(points: readonly Point[]): void {
     for (const point of points) {
-      for (const path of pathsOf(point)) this.#targets.set(path, this.#targets.get(path) ?? new Set());
+      for (const path of withTargets(pathsOf(point).filter((it) => !this.#targets.has(it))))
+        this.#targets.set(path, this.#targets.get(path) ?? new Set());
       if (point.paths !== undefined) this.#targets.get(point.paths[0])?.add(point.paths[1]);
     }
   }

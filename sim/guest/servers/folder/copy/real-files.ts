@@ -31,6 +31,9 @@ import { gitConfig, shellOfRealFiles, systemGitConfig } from "./shell.ts";
 import { UsedFiles } from "./used-files.ts";
 
 const ownFolders = ownMountPoints.map(({ path }) => path);
+const ofSystem = /^\/(?:usr|lib\w*|s?bin|etc|opt)(?:\/|$)/;
+/** A file of settings can be executable too. */
+const scriptBytesMax = 2 ** 16;
 const identityOf = ({ dev, ino }: Pick<Stats, "dev" | "ino">): string => `${dev} ${ino}`;
 
 /** All runs of a thread share it, so it asks for each real name once. */
@@ -108,11 +111,15 @@ export class RealFiles implements CopySource {
     if (this.#outputs.includes(identityOf(real))) return undefined;
     const [{ path }, { scope }] = [given, this];
     const role = scope.roleOf(path);
-    const isProgram = (real.mode & 0o111) !== 0 || /\.so(?:\.|$)/.test(path);
-    const isOfHome = role === "outside" && !isProgram && scope.home !== undefined && isBelow(path, scope.home);
+    const isProgram = ((real.mode & 0o111) !== 0 && given.sizeBytes > scriptBytesMax) || /\.so(?:\.|$)/.test(path);
+    const isOfUser =
+      role === "outside" &&
+      !isProgram &&
+      scope.home !== undefined &&
+      (isBelow(path, scope.home) || !ofSystem.test(path));
     const lower = { ...given, modifiedMs: Math.floor(real.mtimeMs) };
-    if (role !== "wanted" && role !== "project" && !isOfHome) return lower;
-    const hardLinks = real.nlink > 1 && !isOfHome ? this.#linksOf(path, identityOf(real)) : undefined;
+    if (role !== "wanted" && role !== "project" && !isOfUser) return lower;
+    const hardLinks = real.nlink > 1 && !isOfUser ? this.#linksOf(path, identityOf(real)) : undefined;
     const first = hardLinks?.[0] ?? path;
     const open = () => {
       this.used.noteFile(lower);
