@@ -152,6 +152,7 @@ function applyRules(rules: Rules, { comparison, results, claimsSuccess }: Case) 
       path,
       rule: fileRules.falseSuccess,
       text: `the command exits with 0, but ${rules.sizesOf(path)}`,
+      remedy: "exit with an error if a read or a write fails; if this file is only a log, give it to --ignore",
     })),
   ].map(({ path, ...found }) => {
     const damage = { ...found, files: [path, ...rules.successorsOf(path)].map(absolutePathOf) };
