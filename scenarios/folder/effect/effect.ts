@@ -41,7 +41,11 @@ export function effectOf(
   const told = new Set(
     history.flatMap((event) => (event.type === "program" && event.kind === "output" ? event.text : [])),
   );
-  const outputs = withoutBanners(outputsOf(run), run).filter(({ event }) => !told.has(event.text));
+  // The story of a suite ends with its failed run.
+  const endMs = requestsMs.length > 0 ? (run.story.at(-1)?.atMs ?? Infinity) : Infinity;
+  const outputs = withoutBanners(outputsOf(run), run).filter(
+    ({ event, atMs }) => atMs <= endMs && !told.has(event.text),
+  );
   const comparison = compare(outputs, baseline, faults[0]?.atMs ?? Infinity);
   const calls = run.story.flatMap(({ call }) => call ?? []);
   const evidenceMs = history.flatMap((event) =>

@@ -277,6 +277,6 @@ const remedies = {
 function remedyOfMemory(plan: Plan): string {
   const { node } = commandsIn(plan).pointFaults.find((it) => isCrash(it) || it.by === "shutDown") ?? {};
   return node
-    ? `. If ${node} has its data only in memory, make it durable, or set except=${node}.kill+${node}.powerLoss`
+    ? `. The service ${node} has lost its memory; only if it is a cache or a mock that may forget, set except=${node}.kill+${node}.powerLoss`
     : "";
 }
