@@ -9,16 +9,16 @@ const assignedSecret = /(?:pass(?:w(?:or)?d)?|secret|token|key|auth)["']?[ \t]*[
 /** As in a URL, and in a .netrc. */
 const otherSecret = /:\/\/[^\s/:@]*:([^\s/@]+)@|\blogin\s+\S+\s+password\s+(\S+)/g;
 
+/** Of "data", the long lines are hidden. Of "private", also shorter ones and secrets. Of a "program", only its tokens. */
+export type ContentsKind = "data" | "private" | "program";
+
 /** Knows the lines of many files. */
 export class ContentsMask {
   /** By their first characters. */
   readonly #quotes = new Map<string, { readonly text: string; readonly file: string }[]>();
 
-  /** @param isPrivate also hides the values of names such as `token`, and the long words with letters and digits */
-  add(file: string, contents: string, isPrivate: boolean): void {
-    const lines = contents.split("\n").map((line) => line.trim());
-    const long = lines.filter((it) => it.length >= lengthsMin[isPrivate ? "privateLine" : "line"] && /\w/.test(it));
-    for (const text of new Set(isPrivate ? [...long, ...secretsIn(contents)] : long)) {
+  add(file: string, contents: string, kind: ContentsKind): void {
+    for (const text of new Set(quotesIn(contents, kind))) {
       const start = text.slice(0, lengthsMin.value);
       const quotes = this.#quotes.get(start) ?? [];
       quotes.push({ text, file });
@@ -40,10 +40,19 @@ export class ContentsMask {
   }
 }
 
-function secretsIn(contents: string): string[] {
-  const words = contents.match(word)?.filter((it) => /\d/.test(it) && /[a-z]/i.test(it)) ?? [];
-  const values = [assignedSecret, otherSecret].flatMap((pattern) =>
-    Array.from(contents.matchAll(pattern), ([, one, other]) => one ?? other ?? ""),
-  );
-  return [...words, ...values].filter((it) => it.length >= lengthsMin.value && !/^(?:true|false|none|null)$/i.test(it));
+function quotesIn(contents: string, kind: ContentsKind): string[] {
+  const linesFrom = (length: number): string[] =>
+    contents
+      .split("\n")
+      .map((line) => line.trim())
+      .filter((it) => it.length >= length && /\w/.test(it));
+  const tokensIn = (text: string): string[] =>
+    text.match(word)?.filter((it) => /\d/.test(it) && /[a-z]/i.test(it)) ?? [];
+  if (kind === "data") return linesFrom(lengthsMin.line);
+  const values = [assignedSecret, otherSecret]
+    .flatMap((pattern) => Array.from(contents.matchAll(pattern), ([, one, other]) => one ?? other ?? ""))
+    .filter((it) => it.length >= lengthsMin.value && !/^(?:true|false|none|null)$/i.test(it));
+  return kind === "program"
+    ? values.flatMap(tokensIn)
+    : [...linesFrom(lengthsMin.privateLine), ...tokensIn(contents), ...values];
 }

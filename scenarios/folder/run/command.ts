@@ -34,7 +34,7 @@ export interface EndedCommand {
 export function* runCommand(
   name: string,
   limitMs: number,
-  world: Pick<FolderWorld, "nowMs" | "later" | "start" | "lacksBudgets">,
+  world: Pick<FolderWorld, "nowMs" | "later" | "start" | "lacksBudgets" | "mask">,
   { sparesBackground = false } = {},
 ): Work<EndedCommand> {
   const output = { text: "", characters: 0, lines: 0 };
@@ -61,6 +61,10 @@ export function* runCommand(
   yield* sleep(world.later, 0);
   const isSpared = ending.type === "passed" || (ending.type === "failed" && sparesBackground);
   if (!isSpared) command?.kill();
-  const lines = output.text.slice(-keptCharacters).split(/\r?\n/).map(plainLineOf);
+  const lines = output.text
+    .slice(-keptCharacters)
+    .split(/\r?\n/)
+    .map(plainLineOf)
+    .map((line) => world.mask?.(line) ?? line);
   return { name, ending, startedMs, atMs: world.nowMs(), conduct: command?.conduct?.(), lines };
 }

@@ -63,7 +63,7 @@ test.each([
   ["onlyletters\n", "got onlyletters", "got ***"],
 ])("the contents %j are hidden in %j", (contents, text, masked) => {
   const mask = new ContentsMask();
-  mask.add("file", contents, true);
+  mask.add("file", contents, "private");
   expect([true, false].map((wasRead) => mask.apply(text, () => wasRead))).toEqual([masked, text]);
 });
 

@@ -334,7 +334,7 @@ export class FolderNode extends GuestNode {
       clock: observer.hasOwnClock && this.machine.clock.copy(),
       conduct,
       isTest: isLogged,
-      onOutput: (bytes) => observer.onOutput(this.#parts.mask(decoder.write(bytes))),
+      onOutput: (bytes) => observer.onOutput(decoder.write(bytes)),
       onLine: (line) => isLogged && this.read(this.#parts.mask(line)),
       // The exit code of a command judges its exceptions and those of its children. But no script can excuse a SIGSEGV.
       onProcessExit: (exit) => isLogged && isOwnFault(exit.status) && this.#launch?.onProcessExit?.(exit),

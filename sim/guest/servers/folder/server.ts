@@ -122,10 +122,12 @@ export class GuestFolder implements GuestServer {
       (ip) => this.#nodeAt(ip).guest.runningCommand !== undefined,
     );
     stage.network.halfOpen = halfOpen;
+    const mask = parts.copy?.source.quoted?.mask ?? maskOf(folder);
     this.ownLoad = new FolderRun(folder, stage.plan, {
       nowMs: stage.nowMs,
       later: stage.timeline.later,
       launch,
+      mask,
       historyFile: machineVersionOf(stage.plan) >= 4 ? this.#notes.historyFile : undefined,
       lacksBudgets: stage.budgets === undefined,
       start: (name, observer) => this.#start(name, observer),
@@ -159,7 +161,6 @@ export class GuestFolder implements GuestServer {
         dropCache: (name) => atOnce(() => this.#dropCache(this.#node(name))),
       },
     });
-    const mask = parts.copy?.source.quoted?.mask ?? maskOf(folder);
     const hosts = new Hosts(folder);
     hosts.describeIn(stage.network, machineVersionOf(stage.plan));
     this.nodes = stage.plan.members.map((planned) => {

@@ -12,8 +12,8 @@ import type { Scope } from "./scope.ts";
 
 const bytesMax = 2 ** 20;
 const privateName = /^\.env|\.(?:env|pem|key)$|^\.\w+rc(?:\.yml)?$/;
-/** The messages of an installed program come from these files. */
-const ofProgram = /^\/(?:usr|lib\w*|s?bin)\/|\.(?:[cm]?js|py|rb|pm|php|lua)$/;
+const ofSystem = /^\/(?:usr|lib\w*|s?bin)\//;
+const sourceName = /\.(?:[cm]?js|py|rb|pm|php|lua)$/;
 
 /** One for each thread. */
 export class QuotedFiles {
@@ -39,11 +39,12 @@ export class QuotedFiles {
     const isOutside = !isBelow(path, scope.project) || scope.isSetting(path);
     const isPrivate = isOutside || privateName.test(basename(path));
     // The accepted signatures of a folder of format 1 may quote its project.
-    if (isInstalled(path) || (isOutside && ofProgram.test(path)) || (!isPrivate && scope.home === undefined)) return;
+    if (isInstalled(path) || (isOutside && ofSystem.test(path)) || (!isPrivate && scope.home === undefined)) return;
     const bytes = unlessRefused(() => (statSync(path).size > bytesMax ? undefined : readFileSync(path)));
     if (bytes === undefined || bytes.includes(0)) return;
     // A script names the files and the tools that its messages name too.
     const contents = bytes.toString();
-    this.#mask.add(path, contents, isPrivate && (!contents.startsWith("#!") || /^export /m.test(contents)));
+    const isProgram = sourceName.test(path) || contents.startsWith("#!");
+    this.#mask.add(path, contents, !isPrivate ? "data" : isProgram ? "program" : "private");
   }
 }
