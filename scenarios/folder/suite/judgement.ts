@@ -204,16 +204,19 @@ class Trial {
   }
 
   /**
-   * A patient suite also misses a wrong answer that a service gives only during the outage. So the fault moves to just
-   * before that request, when all work for it is done.
+   * A patient suite also misses a wrong answer that a service gives only during the outage. So the fault and that
+   * request both move to a time when all work for it is done.
    */
   *#needsNoLateWork(pass: SuitePass): Controlled<boolean> {
     const [fault, ...others] = commandsIn(this.#plan).pointFaults;
     const { request, usual } = deviationIn(pass.requests, this.#usualOf(pass), this.#course.faultMs) ?? {};
     if (!fault || others.length > 0 || !request || !usual || ["lostReply", "lateRequest"].includes(fault.by))
       return false;
-    const hold = { afterRequests: this.#usualOf(pass).indexOf(usual), forMs: Math.ceil(usual.toMs - usual.fromMs) + 1 };
-    const atUs = Math.floor(1_000 * (usual.fromMs - 1 + (hold.afterRequests > 0 ? hold.forMs : 0)));
+    const afterRequests = this.#usualOf(pass).indexOf(usual);
+    // A health check needs time to notice an outage, so the request meets the fault at the same age.
+    const ageMs = Math.max(1, request.fromMs - this.#course.faultMs);
+    const hold = { afterRequests, forMs: Math.ceil(usual.toMs - usual.fromMs + ageMs) };
+    const atUs = Math.floor(1_000 * (afterRequests > 0 ? usual.toMs : usual.fromMs - ageMs));
     const moved = twinOf(
       pass,
       yield withCommands(this.#plan, { pointFaults: [{ ...fault, point: 1, atUs }], pointsUntilMs: 0, hold }),
@@ -222,7 +225,9 @@ class Trial {
     // Two bodies can differ by chance, while the test has only reached its time limit again.
     if (request.status === usual.status && slowestAmong(moved.requests, atUs / 1_000)) return false;
     const again = deviationIn(moved.requests, this.#usualOf(pass), atUs / 1_000);
-    return again?.usual === usual && again.request.outcome === "answered" && again.request.status === request.status;
+    const recurs =
+      again?.usual === usual && again.request.outcome === "answered" && again.request.status === request.status;
+    return recurs && !(yield* this.#failsWithout(pass, { hold }));
   }
 
   /** The delay of its slowest request comes before or after that request. */

@@ -43,6 +43,10 @@ export function generateSuiteFolder(words: readonly string[], flags: SuiteFlags)
     );
   const files = filesOfServices(file, container !== undefined);
   if (container === undefined) pathOfProgram(program);
+  if (title === "go")
+    process.stderr.write(
+      "faultline: go builds the tests in each run, which is slow; build them once with go test -c, and give that program\n",
+    );
   // Ordinary tests compare the times of a service with their own clock.
   const { except: usual = "clockJump", ...given } = Object.fromEntries(set.map(pairOf));
   const settings = {

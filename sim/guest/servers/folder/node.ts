@@ -299,6 +299,8 @@ export class FolderNode extends GuestNode {
       giveUp: this.stage.giveUp,
     });
     this.#launch = options;
+    // Its power losses test only connections, so they count even if it writes nothing.
+    if (isVictim && !this.#parts.hasDiskFaults) this.stage.diskFaults.noteChange(this.name);
     this.#parts.mountShared(guest);
     if (this.#waiting.size > 0) this.stage.timeline.later(0, () => this.#startWaiting());
     if (service !== undefined && run.mayRun(this.name)) this.runService(guest);
