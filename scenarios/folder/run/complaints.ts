@@ -156,7 +156,11 @@ const ofOtherRunners: Reader = (lines) => {
     .filter(({ name, error }) => error !== undefined || sections.every((it) => it.name !== name || !it.error))
     .map(({ name, levels, error = "failed", place }) => {
       const { message, identity } = ofTest(name, error);
-      return { message, identity: `${identity}${place}`, test: { name: name + levels, error } };
+      return {
+        message,
+        identity: `${identity}${place}`,
+        test: { name: name + levels, error: levels ? error.replace(/^.*?:: /, "") : error },
+      };
     });
 };
 

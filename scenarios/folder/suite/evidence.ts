@@ -24,6 +24,14 @@ const kindOf = ({ peer, label }: LoggedRequest): string =>
 /** Whether it has failed, has got no answer, or has been refused. */
 export const isBroken = ({ outcome }: LoggedRequest): boolean => outcome !== undefined && !hasAnswer({ outcome });
 
+/** The start of the same command in another run, or in another phase. */
+export const twinOf = (pass: SuitePass, others: readonly SuitePass[], phase = pass.phase): SuitePass | undefined =>
+  others.find((it) => it.phase === phase && it.name === pass.name);
+
+/** Later tests can fail as a result of the first one, so only that counts. */
+export const failsAlike = ({ failedTests: [first = ""] }: SuitePass, other: SuitePass | undefined): boolean =>
+  other?.failedTests.includes(first) === true;
+
 /** The requests without success, apart from those that a test provokes on purpose. */
 export function brokenAmong(requests: Requests, usual: Requests): LoggedRequest[] {
   const keyOf = (it: LoggedRequest): string => `${kindOf(it)} ${it.outcome} ${it.status}`;

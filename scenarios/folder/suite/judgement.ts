@@ -13,7 +13,6 @@ import type { Violation } from "../../check/verdict.ts";
 import { doubtOf, type Untested } from "../../findings/untested.ts";
 import type { PlannedCommands } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { isCrash } from "../point-fault-table.ts";
 import type { LoggedRequest } from "../requests/requests.ts";
 import type { Course } from "../run/long-outages.ts";
 import { repetitionDelayMs, type SuitePass } from "../run/suite-pass.ts";
@@ -23,13 +22,16 @@ import {
   brokenAmong,
   counterpartsOf,
   deviationIn,
+  failsAlike,
   isBroken,
   longestOf,
   outcomeText,
   slowestAmong,
+  twinOf,
   waitsOf,
 } from "./evidence.ts";
 import { interruptions, lateExcuses } from "./excuses.ts";
+import { described } from "./finding.ts";
 
 /** Yields the plans of control runs, and takes their passes. */
 type Controlled<Result> = Generator<Plan, Result, readonly SuitePass[]>;
@@ -49,7 +51,6 @@ const patiencesMs = [15_000, 330_000];
 const cutsMax = 8;
 /** A message more or less moves a step by less than this time. */
 const sameMsMax = 5;
-const shownRequestsMax = 4;
 
 /** @param passes those of a complete run with faults */
 export function* judgeSuite(plan: Plan, course: Course, passes: readonly SuitePass[]): Controlled<SuiteRuling> {
@@ -59,7 +60,8 @@ export function* judgeSuite(plan: Plan, course: Course, passes: readonly SuitePa
     (it) => it.phase === "recovery" && !it.failure && it.requests.slice(-1).some(isBroken),
   );
   if (failed.length + skipping.length === 0) return { excuses: [], doubts };
-  const trial = new Trial(plan, course, passes, yield withoutFaults(plan));
+  const usual = yield withoutFaults(plan);
+  const trial = new Trial(plan, course, passes, usual);
   for (const pass of skipping) {
     const last = trial.brokenIn(pass).find((it) => it === pass.requests.at(-1));
     const name = last && `${pass.name} passes after the recovery, although its last request got ${outcomeText(last)}`;
@@ -72,19 +74,17 @@ export function* judgeSuite(plan: Plan, course: Course, passes: readonly SuitePa
     if (excuse !== undefined) excuses.set(phase, excuse);
     if (excuse !== undefined || failure === undefined) continue;
     if (phase !== "drivers" || pass.requests.every((it) => it.outcome !== "hidden" || it.toMs < course.faultMs))
-      return { violation: trial.described(pass, failure), pass, excuses: [...excuses.values()], doubts };
+      return {
+        violation: described(failure, pass, { plan, faultMs: course.faultMs, passes, calm: twinOf(pass, usual) }),
+        pass,
+        excuses: [...excuses.values()],
+        doubts,
+      };
     const reason = "TLS or HTTP/2 hides whether a service has answered with an error; let the tests use plain HTTP/1";
     doubts.push(doubtOf(course, failure.complaint ?? pass.name, reason));
   }
   return { excuses: [...excuses.values()], doubts };
 }
-
-const twinOf = (pass: SuitePass, others: readonly SuitePass[], phase = pass.phase): SuitePass | undefined =>
-  others.find((it) => it.phase === phase && it.name === pass.name);
-
-/** Later tests can fail as a result of the first one, so only that counts. */
-const failsAlike = ({ failedTests: [first = ""] }: SuitePass, other: SuitePass | undefined): boolean =>
-  other?.failedTests.includes(first) === true;
 
 class Trial {
   readonly #plan: Plan;
@@ -123,46 +123,6 @@ class Trial {
     return isLong && (yield* this.#failsWithout(pass, { pointsUntilMs: Math.ceil(toMs) }))
       ? lateExcuses.expired
       : undefined;
-  }
-
-  /** Adds the requests that lead to the first unusual answer. */
-  described(pass: SuitePass, failure: Violation): Violation {
-    const { requests, failedTests, phase } = pass;
-    const { request = requests.at(-1), usual } = deviationIn(requests, this.#usualOf(pass), this.#course.faultMs) ?? {};
-    const [got, expected] = [request, usual].map((it) => it && outcomeText(it));
-    const hasOtherOutcome = expected !== undefined && got !== expected;
-    const heals = phase === "recovery" && twinOf(pass, this.#passes, "repetition")?.failedTests.length === 0;
-    const when =
-      phase === "drivers" ? "" : heals ? "once after the recovery" : "after the recovery, and again a minute later";
-    const more = new Set(failedTests).size - 1;
-    const parts = [
-      failure.text + (more > 0 ? ` (and ${more} more)` : ""),
-      hasOtherOutcome && `${request?.label || "a request"} got ${got}, and ${expected} without faults`,
-      when && `this happens ${when}`,
-    ];
-    const complaint = [failure.complaint, when].filter(Boolean).join(", ");
-    const leading = requests.slice(0, request ? requests.indexOf(request) + 1 : 0);
-    // One bug fails whichever test meets the fault.
-    const place = when || (hasOtherOutcome && got);
-    return {
-      ...failure,
-      text: parts.filter(Boolean).join("; "),
-      complaint,
-      identity: `${complaint}, ${failure.trigger}`,
-      ...(place && { place }),
-      remedy: failsAlike(pass, twinOf(pass, this.#usual))
-        ? remedies.flaky
-        : [
-            failure.remedy ?? [],
-            heals ? remedies.heals : remedies[when ? "lasts" : "wrong"] + remedyOfMemory(this.#plan),
-          ]
-            .flat()
-            .join("; otherwise "),
-      requests: leading
-        .filter(({ key }, position) => key !== leading[position + 1]?.key)
-        .slice(-shownRequestsMax)
-        .map((it) => ({ atMs: it.fromMs, text: `${it.label || it.peer}: ${outcomeText(it)}` })),
-    };
   }
 
   #usualOf(pass: SuitePass): readonly LoggedRequest[] {
@@ -268,20 +228,4 @@ class Trial {
     const errorsOf = (it: SuitePass) => brokenAmong(it.requests, this.#usualOf(pass)).map(outcomeText);
     return errorsOf(pass).every((error) => errorsOf(control).includes(error));
   }
-}
-
-const remedies = {
-  wrong:
-    "no request had failed, so a service gave a wrong answer or lost work; if it cannot do its work, it must answer with a status of 500 or more",
-  heals: "a service may have used a connection from before the fault; let it check such a connection, or try again",
-  lasts: "a service does not connect again, or the fault has left wrong data",
-  flaky: "with this seed, the test also fails without faults; look for a random value or a race in it",
-};
-
-/** A stock Redis and most mocks forget their data when they end. */
-function remedyOfMemory(plan: Plan): string {
-  const { node } = commandsIn(plan).pointFaults.find((it) => isCrash(it) || it.by === "shutDown") ?? {};
-  return node
-    ? `. The service ${node} has lost its memory; only if it is a cache or a mock that may forget, set except=${node}.kill+${node}.powerLoss`
-    : "";
 }

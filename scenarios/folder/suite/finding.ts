@@ -1,0 +1,73 @@
+/*
+ * Words the failure of a test suite that no fault excuses.
+ */
+
+import type { Violation } from "../../check/verdict.ts";
+import type { Plan } from "../../plan/plan.ts";
+import { isCrash } from "../point-fault-table.ts";
+import type { SuitePass } from "../run/suite-pass.ts";
+import { commandsIn } from "../search/plans.ts";
+import { deviationIn, failsAlike, outcomeText, twinOf } from "./evidence.ts";
+
+interface FailedRun {
+  readonly plan: Plan;
+  readonly faultMs: number;
+  readonly passes: readonly SuitePass[];
+  /** The failed pass as it is without faults. */
+  readonly calm: SuitePass | undefined;
+}
+
+const shownRequestsMax = 4;
+
+/** Adds the requests that lead to the first unusual answer. */
+export function described(failure: Violation, pass: SuitePass, { plan, faultMs, passes, calm }: FailedRun): Violation {
+  const { requests, failedTests, phase } = pass;
+  const { request = requests.at(-1), usual } = deviationIn(requests, calm?.requests ?? [], faultMs) ?? {};
+  const [got, expected] = [request, usual].map((it) => it && outcomeText(it));
+  const hasOtherOutcome = expected !== undefined && got !== expected;
+  const heals = phase === "recovery" && twinOf(pass, passes, "repetition")?.failedTests.length === 0;
+  const when =
+    phase === "drivers" ? "" : heals ? "once after the recovery" : "after the recovery, and again a minute later";
+  const more = new Set(failedTests).size - 1;
+  const parts = [
+    failure.text + (more > 0 ? ` (and ${more} more)` : ""),
+    hasOtherOutcome && `${request?.label || "a request"} got ${got}, and ${expected} without faults`,
+    when && `this happens ${when}`,
+  ];
+  const complaint = [failure.complaint, when].filter(Boolean).join(", ");
+  const leading = requests.slice(0, request ? requests.indexOf(request) + 1 : 0);
+  // One bug fails whichever test meets the fault.
+  const place = when || (hasOtherOutcome && got);
+  return {
+    ...failure,
+    text: parts.filter(Boolean).join("; "),
+    complaint,
+    identity: `${complaint}, ${failure.trigger}`,
+    ...(place && { place }),
+    remedy: failsAlike(pass, calm)
+      ? remedies.flaky
+      : [failure.remedy ?? [], heals ? remedies.heals : remedies[when ? "lasts" : "wrong"] + remedyOfMemory(plan)]
+          .flat()
+          .join("; otherwise "),
+    requests: leading
+      .filter(({ key }, position) => key !== leading[position + 1]?.key)
+      .slice(-shownRequestsMax)
+      .map((it) => ({ atMs: it.fromMs, text: `${it.label || it.peer}: ${outcomeText(it)}` })),
+  };
+}
+
+const remedies = {
+  wrong:
+    "no request had failed, so a service gave a wrong answer or lost work; if it cannot do its work, it must answer with a status of 500 or more",
+  heals: "a service may have used a connection from before the fault; let it check such a connection, or try again",
+  lasts: "a service does not connect again, or the fault has left wrong data",
+  flaky: "with this seed, the test also fails without faults; look for a random value or a race in it",
+};
+
+/** A stock Redis and most mocks forget their data when they end. */
+function remedyOfMemory(plan: Plan): string {
+  const { node } = commandsIn(plan).pointFaults.find((it) => isCrash(it) || it.by === "shutDown") ?? {};
+  return node
+    ? `. The service ${node} has lost its memory; only if it is a cache or a mock that may forget, set except=${node}.kill+${node}.powerLoss`
+    : "";
+}
