@@ -12,7 +12,7 @@ import type { SuitePass } from "../../../../scenarios/folder/run/suite-pass.ts";
 import { compareWithControls, doubtCopies, type Revised } from "../../../../scenarios/folder/search/controls.ts";
 import { judgeSuite, type SuiteRuling } from "../../../../scenarios/folder/suite/judgement.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
-import type { RunResult, StoryStep } from "../../../../scenarios/run.ts";
+import type { RunResult } from "../../../../scenarios/run.ts";
 import { isFaultless } from "../../world/limits.ts";
 import { resultOfWorld } from "../../world/result.ts";
 import type { GuestWorld } from "../../world/world.ts";
@@ -75,8 +75,16 @@ export async function withControls(
     knownPasses.set(key, found);
     return found;
   });
+  // The output of an interrupted suite is no evidence.
+  const told = (
+    result.story ??
+    (ruling.pass && story.filter(({ atMs = 0 }) => atMs <= (ruling.pass?.toMs ?? 0)))
+  )?.filter(
+    ({ atMs, actor, isEvidence }) =>
+      !isEvidence || atMs === ruling.pass?.toMs || passes.every(({ name }) => name !== actor),
+  );
   return {
-    result: { ...(ruling.pass && { story: storyUpTo(ruling.pass, story) }), ...withRuling(result, ruling) },
+    result: { ...withRuling(result, ruling), ...(told && { story: told }) },
     ownControls,
   };
 }
@@ -89,10 +97,6 @@ async function drive<Seen, Value>(
   while (!step.done) step = steps.next(await run(step.value));
   return step.value;
 }
-
-/** The output of an interrupted suite is no evidence. */
-const storyUpTo = ({ name, toMs }: SuitePass, story: readonly StoryStep[]): StoryStep[] =>
-  story.filter(({ atMs = 0, actor, isEvidence }) => (isEvidence && actor === name ? atMs === toMs : atMs <= toMs));
 
 function withRuling(result: Result, { violation, excuses, doubts }: SuiteRuling): Result {
   const checks = result.checks.map((check) =>
