@@ -40,7 +40,7 @@ export function readEnvFile(path: string): readonly Assignment[] {
   });
 }
 
-/** Those of the file .env in that folder. Some tools replace a reference to another variable, and others keep it. */
+/** Reads the file .env of a project. It leaves out each value that refers to a variable, because only some tools expand it. */
 export function variablesOfProject(folder: string): { readonly [name: string]: string } {
   const file = join(folder, ".env");
   const lines = isReadable(file) ? readEnvFile(file) : [];

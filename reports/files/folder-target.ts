@@ -10,7 +10,7 @@ import {
   projectFileName,
   projectSettings,
 } from "../../scenarios/folder/project.ts";
-import { issueText } from "../../scenarios/shape.ts";
+import { issueText, type Shape } from "../../scenarios/shape.ts";
 import { UsageError } from "../exit-code.ts";
 import { isReadable, mayAccess } from "../paths.ts";
 import { readEnvFile } from "./env-file.ts";
@@ -57,12 +57,8 @@ export function parseFolderTarget(target: string): FolderTarget {
 
 function targetOfProject(path: string, ofTarget: FolderTarget["typed"]): FolderTarget {
   const [file, envFile, folder] = [join(path, projectFileName), join(path, ".env"), realpathSync(path)];
-  const value = readJsonFile(file);
-  const issue = projectSettings(value, file);
-  if (issue !== undefined) throw new UsageError(issueText(issue));
-  const settings = value as ProjectSettings;
-  const from = resolve(folder, settings.from);
-  if (!isFolder(from)) throw new UsageError(`${file}: the directory ${from} does not exist; correct the field "from"`);
+  const settings = readGeneratedSettings<ProjectSettings>(file, projectSettings);
+  const { from } = settings;
   const files = settings.files.map((name) => resolve(from, name));
   const [first = join(from, composeNameIn(from) ?? "Procfile"), ...overrides] = files;
   const missing = [first, ...overrides].find((it) => !isReadable(it));
@@ -85,7 +81,21 @@ function targetOfProject(path: string, ofTarget: FolderTarget["typed"]): FolderT
   return { path: relative(".", dirname(first)) || ".", typed, project, compose };
 }
 
-/** Whether a file of services is no compose file. */
+/** Reads the JSON file of a generated folder, and makes its field `from` absolute. @throws UsageError */
+export function readGeneratedSettings<Settings extends { readonly from: string }>(
+  file: string,
+  shape: Shape<Settings>,
+): Settings {
+  const value = readJsonFile(file);
+  const issue = shape(value, file);
+  if (issue !== undefined) throw new UsageError(issueText(issue));
+  const settings = value as Settings;
+  const from = resolve(realpathSync(dirname(file)), settings.from);
+  if (!isFolder(from)) throw new UsageError(`${file}: the directory ${from} does not exist; correct the field "from"`);
+  return { ...settings, from };
+}
+
+/** A file of services is a Procfile unless its name ends like that of a compose file. */
 export const isProcfileName = (name: string): boolean => !/\.(?:ya?ml|json)$/i.test(name);
 
 const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory();

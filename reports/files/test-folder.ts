@@ -18,7 +18,6 @@ import {
 } from "../../scenarios/folder/folder.ts";
 import { asProcessTypes, readProcfile } from "../../scenarios/folder/procfile.ts";
 import { readSettings } from "../../scenarios/folder/settings.ts";
-import { issueText } from "../../scenarios/shape.ts";
 import { UsageError } from "../exit-code.ts";
 import { isExecutable, isReadable, mayAccess } from "../paths.ts";
 import { readEnvFile, variablesOfProject } from "./env-file.ts";
@@ -28,9 +27,10 @@ import {
   type FolderTarget,
   noteOnManifests,
   parseFolderTarget,
+  readGeneratedSettings,
 } from "./folder-target.ts";
 import { hashOfTexts } from "./hash.ts";
-import { readJsonFile, readTextFile } from "./text-file.ts";
+import { readTextFile } from "./text-file.ts";
 
 const backupFile = /(?:~|\.(?:bak|orig|swp))$/;
 const sourceFile = /\.(?:c|cc|cpp|go|rs|java)$/;
@@ -46,7 +46,7 @@ export type FindCertificates = (
 /** What a Procfile or a compose file adds to the commands of its folder. */
 export interface NamedServices extends Pick<TestFolder, "services" | "places"> {
   readonly given: { readonly [name: string]: string };
-  /** Further variables, whose names are never those of settings. */
+  /** Further variables. None of them counts as a setting, whatever its name is. */
   readonly variables?: TestFolder["variables"];
   /** It stands for the services in the hash. */
   readonly identity: unknown;
@@ -193,14 +193,8 @@ const ownHistory = { history: { workload: "none" } } as const;
 function copyIn(path: string): Pick<TestFolder, "copy"> {
   const file = join(path, copyFileName);
   if (!existsSync(file)) return {};
-  const value = readJsonFile(file);
-  const issue = copySettings(value, file);
-  if (issue !== undefined) throw new UsageError(issueText(issue));
-  const copy = value as CopySettings;
-  const from = resolve(realpathSync(path), copy.from);
-  if (!statSync(from, { throwIfNoEntry: false })?.isDirectory())
-    throw new UsageError(`${file}: the directory ${from} does not exist; correct the field "from"`);
-  return { copy: { ...copy, from: realpathSync(from) } };
+  const copy = readGeneratedSettings<CopySettings>(file, copySettings);
+  return { copy: { ...copy, from: realpathSync(copy.from) } };
 }
 
 const scriptBytesMax = 2 ** 20;

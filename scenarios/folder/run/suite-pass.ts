@@ -18,7 +18,7 @@ export interface SuitePass {
   readonly phase: "drivers" | "recovery" | "repetition";
   readonly name: string;
   readonly toMs: number;
-  /** For a pass beside the faults: the beginning of the first one, if it has come. */
+  /** The time of the first fault. Absent if this pass has ended before it, or follows the recovery. */
   readonly faultMs?: number | undefined;
   /** It has ended with its container, or has failed after a pause of it. */
   readonly isStopped: boolean;
@@ -31,7 +31,7 @@ export interface SuitePass {
   readonly failure?: Violation | undefined;
 }
 
-/** The suite runs for a third time so long after a failure in the recovery. */
+/** The time between a failure after the recovery and the suite's third run. */
 export const repetitionDelayMs = 60_000;
 
 /** Describes the failed tests of a command. @param title its name in reports */
@@ -51,7 +51,7 @@ export function failedTestsOf({ ending, lines }: EndedCommand, title: string, li
   }));
 }
 
-/** Returns a world that makes the plan's hold in the command that it starts. */
+/** Returns a world in which a started command stands still or ends, as the plan's field `hold` says. */
 export function holding(world: FolderWorld, hold: NonNullable<PlannedCommands["hold"]>): FolderWorld {
   const { atMs, afterRequests, forMs } = hold;
   return {

@@ -15,7 +15,7 @@ import { ContainerFiles } from "./container-files.ts";
 
 type Parts = Omit<NamedServices, "given">;
 
-/** Of several replicas, the first one gets them. @throws UsageError */
+/** Of several replicas, the first one gets the commands. @throws UsageError */
 export function withProjectCommands(
   parts: Parts,
   { container: wanted, replacesCommand, folder }: FolderProject,
@@ -31,10 +31,8 @@ export function withProjectCommands(
       `the tests cannot run in ${wanted}, which is no active service; ${didYouMean(wanted, names, remedy)}`,
     );
   }
-  if (
-    new ContainerFiles(openImage(host.container.image.digest).root, host.container.mounts).fileAt("/bin/sh") ===
-    undefined
-  )
+  const files = new ContainerFiles(openImage(host.container.image.digest).root, host.container.mounts);
+  if (files.fileAt("/bin/sh") === undefined)
     throw new UsageError(
       `the tests cannot run in ${wanted}, whose image has no /bin/sh; choose another service, or none`,
     );

@@ -23,7 +23,7 @@ export class UnfailingSuite {
     this.#runs = runs;
   }
 
-  /** Takes each run with faults. Returns the run that proves it, which ends the search. */
+  /** Takes each run with faults. If the suite cannot fail, returns the run that proves this. */
   async proofAfter({ feedback }: FinishedTask, baseline: Plan): Promise<FinishedTask | undefined> {
     const { folder } = this.#runs;
     if (!folder.isSuite || feedback?.survey?.suite?.some(({ hasFailed }) => hasFailed)) this.#runsLeft = Infinity;

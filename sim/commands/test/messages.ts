@@ -68,7 +68,7 @@ export function checkBaseline(
   throw new UsageError([text, ...shown, `${remedy.replace(/^./, (it) => it.toUpperCase())}.`].join("\n"));
 }
 
-/** Such a service usually runs the same tests, which would then run twice at once. */
+/** Warns if the service of `--in` has ended by itself. Its own command usually runs the same tests a second time. */
 function warnOfRunner(folder: TestFolder, history: FinishedTask["result"]["history"]): void {
   const [place] = placesOf(folder).values();
   const hasEnded = history.some((it) => it.type === "life" && it.byItself && it.member === place?.service);

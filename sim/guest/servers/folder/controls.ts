@@ -12,7 +12,7 @@ import type { SuitePass } from "../../../../scenarios/folder/run/suite-pass.ts";
 import { compareWithControls, doubtCopies, type Revised } from "../../../../scenarios/folder/search/controls.ts";
 import { judgeSuite, type SuiteRuling } from "../../../../scenarios/folder/suite/judgement.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
-import type { RunResult } from "../../../../scenarios/run.ts";
+import type { RunResult, StoryStep } from "../../../../scenarios/run.ts";
 import { isFaultless } from "../../world/limits.ts";
 import { resultOfWorld } from "../../world/result.ts";
 import type { GuestWorld } from "../../world/world.ts";
@@ -26,7 +26,7 @@ export interface FolderRecord {
   /** Undefined if the run has ended early, or has no services. */
   readonly course?: Course | undefined;
   readonly passes: readonly SuitePass[];
-  /** Its result has none, because it is not violated yet. */
+  /** The steps for a report. A result gets them only if it is violated before the control runs. */
   readonly story?: RunResult["story"] | undefined;
 }
 
@@ -75,14 +75,11 @@ export async function withControls(
     knownPasses.set(key, found);
     return found;
   });
-  // The output of an interrupted suite is no evidence.
-  const told = (
-    result.story ??
-    (ruling.pass && story.filter(({ atMs = 0 }) => atMs <= (ruling.pass?.toMs ?? 0)))
-  )?.filter(
-    ({ atMs, actor, isEvidence }) =>
-      !isEvidence || atMs === ruling.pass?.toMs || passes.every(({ name }) => name !== actor),
-  );
+  const { pass } = ruling;
+  const steps = result.story ?? (pass && story.filter(({ atMs = 0 }) => atMs <= pass.toMs));
+  const isExcusedOutput = ({ atMs, actor, isEvidence }: StoryStep) =>
+    isEvidence && atMs !== pass?.toMs && passes.some(({ name }) => name === actor);
+  const told = steps?.filter((step) => !isExcusedOutput(step));
   return {
     result: { ...withRuling(result, ruling), ...(told && { story: told }) },
     ownControls,
