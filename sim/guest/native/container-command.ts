@@ -10,7 +10,7 @@ import { Pipe, PipeEnd } from "./files/pipes.ts";
 import type { Kernel } from "./kernel/kernel.ts";
 import { type Image, imageOf } from "./kernel/loader.ts";
 import type { Process } from "./kernel/process.ts";
-import { longs } from "./linux/bytes.ts";
+import { longs } from "./bytes.ts";
 import { type Credentials, credentialsOf } from "./linux/credentials.ts";
 import { E, Refusal, resultText, unlessRefusal } from "./linux/errors.ts";
 import { standardFolders } from "./search-path.ts";

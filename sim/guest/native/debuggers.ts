@@ -12,7 +12,7 @@ import { writeCore } from "./core-file.ts";
 import { rootOf } from "./files/root.ts";
 import type { Kernel } from "./kernel/kernel.ts";
 import { realMappingsOf } from "./kernel/system-files.ts";
-import { get64, ints, longs } from "./linux/bytes.ts";
+import { get64, ints, longs } from "./bytes.ts";
 import { must } from "./linux/supervisor.ts";
 import { Tracee } from "./linux/tracee.ts";
 

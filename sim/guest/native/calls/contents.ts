@@ -11,7 +11,7 @@ import { Device, NamedFile, rights } from "../files/entry.ts";
 import { seekData, seekHole } from "../files/mapped-copies.ts";
 import { fileType, O, type OpenFile } from "../files/open-file.ts";
 import { type Caller, type Calls, here, type Waiting } from "../kernel/caller.ts";
-import { cText, longs, padded, roundUp, shorts } from "../linux/bytes.ts";
+import { cText, longs, padded, roundUp, shorts } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
 import { fileBytesMax } from "./disk-transfers.ts";
 

@@ -3,7 +3,7 @@
  */
 import type { OpenFile } from "../files/open-file.ts";
 import type { Caller } from "../kernel/caller.ts";
-import { get64, ints, longs, padded, roundUp } from "../linux/bytes.ts";
+import { get64, ints, longs, padded, roundUp } from "../bytes.ts";
 import { mayBecome } from "../linux/credentials.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import {

@@ -7,7 +7,7 @@ import { NamedFile } from "../files/entry.ts";
 import { fileType, O, ready } from "../files/open-file.ts";
 import { Output, type Pipe, PipeEnd } from "../files/pipes.ts";
 import type { Caller, Calls, Waiting } from "../kernel/caller.ts";
-import { get64, longs } from "../linux/bytes.ts";
+import { get64, longs } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
 import { messageFlags, readBytes, readBytesMax, waitFor, writeBytes } from "./transfers.ts";
 

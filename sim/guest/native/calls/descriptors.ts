@@ -8,7 +8,7 @@ import { Counter, Pipe, PipeEnd } from "../files/pipes.ts";
 import { TerminalEnd } from "../files/terminal.ts";
 import type { Call, Caller, Calls } from "../kernel/caller.ts";
 import { ownerOf, setOwner, signalsIo } from "../kernel/io-signals.ts";
-import { ints, pageBytes } from "../linux/bytes.ts";
+import { ints, pageBytes } from "../bytes.ts";
 import { E, lack } from "../linux/errors.ts";
 import { SocketFile } from "../sockets/socket-file.ts";
 import { lockCommands, lockRange } from "./locks.ts";

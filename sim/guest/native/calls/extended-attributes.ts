@@ -7,7 +7,7 @@ import { type Entry, rights } from "../files/entry.ts";
 import { fileType } from "../files/open-file.ts";
 import { type Caller, type Calls, here, type Waiting } from "../kernel/caller.ts";
 import { IN } from "../kernel/watches.ts";
-import { cText, roundUp } from "../linux/bytes.ts";
+import { cText, roundUp } from "../bytes.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { entryOfDescriptor, setMode } from "./attributes.ts";
 

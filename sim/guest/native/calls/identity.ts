@@ -3,7 +3,7 @@
  * Source: setuid(2), setreuid(2), setresuid(2), setfsuid(2), getgroups(2), capget(2) and prctl(2).
  */
 import type { Caller, Calls } from "../kernel/caller.ts";
-import { ints } from "../linux/bytes.ts";
+import { ints } from "../bytes.ts";
 import {
   allCapabilities,
   type Credentials,

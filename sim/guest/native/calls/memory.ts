@@ -8,7 +8,7 @@ import { Device, NamedFile } from "../files/entry.ts";
 import { type MapRequest, mapFlags, protection } from "../kernel/address-space.ts";
 import { type Caller, type Calls, each } from "../kernel/caller.ts";
 import { realMappingsOf } from "../kernel/system-files.ts";
-import { pageBytes, roundUp } from "../linux/bytes.ts";
+import { pageBytes, roundUp } from "../bytes.ts";
 import { E, lack, Refusal } from "../linux/errors.ts";
 import { sync } from "./contents.ts";
 

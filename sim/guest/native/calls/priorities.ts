@@ -5,7 +5,7 @@
 import type { Caller, Calls } from "../kernel/caller.ts";
 import type { Thread } from "../kernel/thread.ts";
 import { timeBytes } from "../kernel/time.ts";
-import { ints, padded } from "../linux/bytes.ts";
+import { ints, padded } from "../bytes.ts";
 import { E, Refusal } from "../linux/errors.ts";
 
 /** SCHED_OTHER, SCHED_BATCH and SCHED_IDLE. */

@@ -4,7 +4,7 @@
 import type { Caller } from "../kernel/caller.ts";
 import { nameBytesMax } from "../kernel/kernel.ts";
 import { signals } from "../kernel/signals.ts";
-import { cText, ints, longs, padded } from "../linux/bytes.ts";
+import { cText, ints, longs, padded } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
 import { controlCredentials } from "./identity.ts";
 

@@ -4,7 +4,7 @@
 
 import type { Caller } from "../kernel/caller.ts";
 import { ownerOf, setOwner } from "../kernel/io-signals.ts";
-import { get64, ints } from "../linux/bytes.ts";
+import { get64, ints } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
 import { describeInterface, interfaceList, isAboutInterface, requestBytes } from "../sockets/interfaces.ts";
 import type { SocketFile } from "../sockets/socket-file.ts";

@@ -7,7 +7,7 @@ import { fileType, O } from "../files/open-file.ts";
 import { Caller, type Calls, here, type Waiting } from "../kernel/caller.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import { timeBytes } from "../kernel/time.ts";
-import { get64, ints, longs, noBytes } from "../linux/bytes.ts";
+import { get64, ints, longs, noBytes } from "../bytes.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { RouteSocket } from "../sockets/interfaces.ts";
 import { type LocalNames, LocalSocket } from "../sockets/local.ts";

@@ -4,7 +4,7 @@
 import { Master, type TerminalEnd } from "../files/terminal.ts";
 import type { Caller } from "../kernel/caller.ts";
 import { signals } from "../kernel/signals.ts";
-import { ints } from "../linux/bytes.ts";
+import { ints } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
 
 type Request = (caller: Caller, end: TerminalEnd, argument: number) => number;

@@ -20,7 +20,7 @@ import {
   Timer,
   timeBytes,
 } from "../kernel/time.ts";
-import { get64, ints, longs, padded } from "../linux/bytes.ts";
+import { get64, ints, longs, padded } from "../bytes.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { usageBytes } from "./processes.ts";
 

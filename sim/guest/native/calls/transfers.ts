@@ -12,7 +12,7 @@ import { Slave } from "../files/terminal.ts";
 import type { Caller, Calls, Wait, Waiting } from "../kernel/caller.ts";
 import { origin, signals } from "../kernel/signals.ts";
 import { after } from "../kernel/time.ts";
-import { get64, noBytes } from "../linux/bytes.ts";
+import { get64, noBytes } from "../bytes.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { type Message, option, SocketFile, socketType } from "../sockets/socket-file.ts";
 import { TcpSocket } from "../sockets/tcp.ts";

@@ -1,7 +1,7 @@
 /*
  * Reads the numbers of DWARF's tables. Source: DWARF 5 §7.6, and "DWARF Extensions" in the Linux Standard Base.
  */
-import { get64, textIn } from "../linux/bytes.ts";
+import { get64, textIn } from "../bytes.ts";
 
 /** A table is damaged, or uses a feature that compilers do not use for ordinary functions. */
 export class UnreadableTable extends Error {}

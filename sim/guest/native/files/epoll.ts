@@ -1,7 +1,7 @@
 /*
  * An instance of epoll(7).
  */
-import { ints } from "../linux/bytes.ts";
+import { ints } from "../bytes.ts";
 import { OpenFile, ready } from "./open-file.ts";
 
 const [oneShot, edgeTriggered] = [1 << 30, 1 << 31];

@@ -10,7 +10,7 @@ import { assert } from "../../../../core/index.ts";
 import { isBelow } from "../../../../reports/paths.ts";
 import type { LowerEntry } from "../../../../scenarios/disk/lower-node.ts";
 import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
-import { get64 } from "../linux/bytes.ts";
+import { get64 } from "../bytes.ts";
 import { guestCredentials } from "../linux/credentials.ts";
 import { rights } from "./entry.ts";
 import { checkoutSeconds, type HostEntry, HostFiles, inodeOfPath } from "./host-files.ts";

@@ -2,7 +2,7 @@
  * The two queues of a terminal. Their settings decide how input is edited and echoed, and which keys send signals.
  * Flow control, parity, delays and the keys VWERASE, VREPRINT and VLNEXT have no effect. Source: termios(3).
  */
-import { ints, padded } from "../linux/bytes.ts";
+import { ints, padded } from "../bytes.ts";
 
 /** The offset of each flag's field in `struct termios`, and its bit. */
 const flags = {

@@ -6,7 +6,7 @@
 import type { Range } from "../../../../scenarios/disk/extents.ts";
 import type { FileNode } from "../../../../scenarios/disk/file-tree.ts";
 import type { Disk } from "../../machine/disk.ts";
-import { pageBytes } from "../linux/bytes.ts";
+import { pageBytes } from "../bytes.ts";
 
 /** Comparing so many pages again is cheaper than trapping their next stores. */
 const keptPagesMax = 16;

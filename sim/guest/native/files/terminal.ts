@@ -1,7 +1,7 @@
 /*
  * A pseudo-terminal and its open files. Source: pty(7) and pts(4).
  */
-import { noBytes } from "../linux/bytes.ts";
+import { noBytes } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
 import type { FileStatus } from "../linux/x86-64.ts";
 import type { Entry } from "./entry.ts";

@@ -2,7 +2,7 @@
  * The threads that wait on futexes. No other thread runs between a comparison and its wait, so no wake-up is lost.
  */
 import { assert } from "../../../../core/index.ts";
-import { get64, ints } from "../linux/bytes.ts";
+import { get64, ints } from "../bytes.ts";
 import { Refusal } from "../linux/errors.ts";
 import type { AddressSpace } from "./address-space.ts";
 import type { Thread } from "./thread.ts";

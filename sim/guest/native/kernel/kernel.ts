@@ -9,7 +9,7 @@ import { windowed } from "../../machine/windowed-random.ts";
 import { FileSystem } from "../files/file-system.ts";
 import { O, OpenFile } from "../files/open-file.ts";
 import { rootOf } from "../files/root.ts";
-import { ints } from "../linux/bytes.ts";
+import { ints } from "../bytes.ts";
 import { afterExec } from "../linux/credentials.ts";
 import { lack } from "../linux/errors.ts";
 import { Tracee } from "../linux/tracee.ts";

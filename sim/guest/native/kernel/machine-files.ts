@@ -4,7 +4,7 @@
  * Source: proc(5) and sysfs(5).
  */
 import { deviceEntry, directoryEntry, type EntryMaker, textEntry } from "../files/entry.ts";
-import { noBytes } from "../linux/bytes.ts";
+import { noBytes } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
 import { interfaceFoldersOf, routeFilesOf } from "./interface-files.ts";
 import { type Kernel, nameBytesMax } from "./kernel.ts";

@@ -2,7 +2,7 @@
  * Reads the arguments and the environment of a process from its memory, where it may have written a title over them.
  * Source: proc_pid_cmdline(5) and proc_pid_environ(5).
  */
-import { noBytes, pageBytes } from "../linux/bytes.ts";
+import { noBytes, pageBytes } from "../bytes.ts";
 import { unlessRefusal } from "../linux/errors.ts";
 import { textPlacesOf } from "./loader.ts";
 import type { Process } from "./process.ts";

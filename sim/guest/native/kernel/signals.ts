@@ -2,7 +2,7 @@
  * The numbers of signals, their default actions, and what a guest learns about one. Source: signal(7).
  */
 import { constants } from "node:os";
-import { ints, longs, padded } from "../linux/bytes.ts";
+import { ints, longs, padded } from "../bytes.ts";
 
 /** The signals that the simulator itself uses. */
 export const signals = {

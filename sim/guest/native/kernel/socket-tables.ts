@@ -3,7 +3,7 @@
  * have a descriptor. Source: proc_net(5).
  */
 import { type EntryMaker, textEntry } from "../files/entry.ts";
-import { textIn } from "../linux/bytes.ts";
+import { textIn } from "../bytes.ts";
 import { family, option, SocketFile, socketType } from "../sockets/socket-file.ts";
 import type { Process } from "./process.ts";
 

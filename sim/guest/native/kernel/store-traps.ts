@@ -4,7 +4,7 @@
  */
 
 import type { StoredPages } from "../files/stored-pages.ts";
-import { pageBytes, roundUp } from "../linux/bytes.ts";
+import { pageBytes, roundUp } from "../bytes.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { must } from "../linux/supervisor.ts";
 import type { Fault, PageGuard, Tracee } from "../linux/tracee.ts";

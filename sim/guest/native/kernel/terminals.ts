@@ -5,7 +5,7 @@
 import { deviceEntry, directoryEntry, type Entry, type EntryMaker, NamedFile } from "../files/entry.ts";
 import { fileType, O, type OpenFile } from "../files/open-file.ts";
 import { Master, Slave, Terminal, terminalsPath } from "../files/terminal.ts";
-import { noBytes } from "../linux/bytes.ts";
+import { noBytes } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
 import type { FileStatus } from "../linux/x86-64.ts";
 import type { Process } from "./process.ts";

@@ -3,7 +3,7 @@
  */
 import { firstWallUs } from "../../machine/clock.ts";
 import type { Machine } from "../../machine/machine.ts";
-import { get64, longs } from "../linux/bytes.ts";
+import { get64, longs } from "../bytes.ts";
 import { E, Refusal } from "../linux/errors.ts";
 
 /** The unit of a `timespec`. */

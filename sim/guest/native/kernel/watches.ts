@@ -7,7 +7,7 @@ import type { MachineVersion } from "../../../../scenarios/plan/machine-version.
 import { DiskEntry } from "../files/disk-files.ts";
 import type { Entry } from "../files/entry.ts";
 import { fileType, O, OpenFile, ready } from "../files/open-file.ts";
-import { cText, ints, noBytes, padded, roundUp } from "../linux/bytes.ts";
+import { cText, ints, noBytes, padded, roundUp } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
 
 /** The events, and the flags of a watch. */

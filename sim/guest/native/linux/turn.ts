@@ -2,7 +2,7 @@
  * The four real calls that take a thread from one stop to the next: store its registers, resume it, wait for it, and load
  * its registers. They are one call into native code, because each such call costs about as much as a system call.
  */
-import { longs, pageBytes } from "./bytes.ts";
+import { longs, pageBytes } from "../bytes.ts";
 import { supervisor } from "./supervisor.ts";
 import { callNumber, type Registers, registerBytes } from "./x86-64.ts";
 

@@ -5,7 +5,7 @@
 import type { Machine } from "../../machine/machine.ts";
 import { type Address, anyIp, isLoopback, loopback6 } from "../../machine/net/addresses.ts";
 import { families, type GuestSocket, options } from "../../machine/net/guest-socket.ts";
-import { padded, shorts } from "../linux/bytes.ts";
+import { padded, shorts } from "../bytes.ts";
 import { E, Refusal, resultOf } from "../linux/errors.ts";
 import { family, option, SocketFile, type SocketKind } from "./socket-file.ts";
 

@@ -5,7 +5,7 @@
 import { assert } from "../../../../core/index.ts";
 import { bufferBytes } from "../../machine/net/guest-socket.ts";
 import { ready } from "../files/open-file.ts";
-import { ints, noBytes, shorts } from "../linux/bytes.ts";
+import { ints, noBytes, shorts } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
 import {
   controlTypes,

@@ -8,7 +8,7 @@ import { type Address, anyIp, isLoopback, isMulticast, loopback, loopback6 } fro
 import { DatagramSocket } from "../../machine/net/datagram-socket.ts";
 import { options } from "../../machine/net/guest-socket.ts";
 import { ready } from "../files/open-file.ts";
-import { ints, longs, noBytes, padded } from "../linux/bytes.ts";
+import { ints, longs, noBytes, padded } from "../bytes.ts";
 import { countOf, E, Refusal, resultOf } from "../linux/errors.ts";
 import { addressBytes, familyOnMachine, InternetSocket } from "./internet.ts";
 import { type Control, family, type Message, type Sending, type SocketKind, shut } from "./socket-file.ts";

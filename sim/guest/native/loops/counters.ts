@@ -5,7 +5,7 @@
  * be computed. All runs skip to the same one: the round in which the widest counter reaches a round number.
  */
 import { DataFlow, type Executed, risingMax, trendsOfCounter } from "./data-flow.ts";
-import { bytesIn, integerOf, isInteger, type Place, type Snapshot } from "./places.ts";
+import { bytesIn, integerOf, isInteger, type Place, type Snapshot } from "./snapshots.ts";
 
 /** One round of a loop, with all places that it uses, and their values around it. */
 export interface Round {

@@ -8,8 +8,8 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Fault, Tracee } from "../linux/tracee.ts";
 import { settledCounters } from "./counters.ts";
-import { type Effect, Effects } from "./effects.ts";
-import { furtherRegistersOf, type Place, readInteger, type Snapshot, snapshotOf, writeInteger } from "./places.ts";
+import { type Effect, Effects } from "../processor/x86-64/effects.ts";
+import { furtherRegistersOf, type Place, readInteger, type Snapshot, snapshotOf, writeInteger } from "./snapshots.ts";
 
 /** "loop": the thread only waits for a change of its memory, and stands at a repeatable point. */
 export type WatchedStop = "call" | "loop" | Fault;

@@ -1,9 +1,9 @@
 /*
  * Follows the instructions of a loop, and notes for each byte how its value would differ one round later.
  */
-import { iced } from "./decoder.ts";
-import type { Effect } from "./effects.ts";
-import { bytesIn, flagPlaces, type Place } from "./places.ts";
+import { iced } from "../processor/x86-64/decoder.ts";
+import type { Effect } from "../processor/x86-64/effects.ts";
+import { bytesIn, flagPlaces, type Place } from "./snapshots.ts";
 
 /**
  * An object is that byte of an integer which grows by `step` in each round. A "derived" byte follows from such integers

@@ -2,8 +2,8 @@
  * Describes what the next instruction of a stopped thread reads and writes.
  */
 import type { Instruction, Register, UsedMemory, UsedRegister } from "iced-x86";
-import { pageBytes } from "../linux/bytes.ts";
-import type { Tracee } from "../linux/tracee.ts";
+import { pageBytes } from "../../bytes.ts";
+import type { Tracee } from "../../linux/tracee.ts";
 import { decode, iced, instructionBytesMax } from "./decoder.ts";
 import {
   flagPlaces,
@@ -14,7 +14,7 @@ import {
   readIfMapped,
   readInteger,
   vectorPlace,
-} from "./places.ts";
+} from "../../loops/snapshots.ts";
 
 /** The instructions through which a counter can be followed, by iced's names. */
 const operations = [

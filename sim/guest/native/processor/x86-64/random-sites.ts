@@ -3,10 +3,10 @@
  * and in tables between the functions. So a site is certain only if the code of a known function leads to it.
  */
 import { closeSync, openSync, readSync, statSync } from "node:fs";
-import { CallFrames } from "../elf/call-frames.ts";
-import { UnreadableTable } from "../elf/dwarf-reader.ts";
-import { readElfTables } from "../elf/elf-tables.ts";
-import type { Segment } from "../linux/x86-64.ts";
+import { CallFrames } from "../../elf/call-frames.ts";
+import { UnreadableTable } from "../../elf/dwarf-reader.ts";
+import { readElfTables } from "../../elf/elf-tables.ts";
+import type { Segment } from "../../linux/x86-64.ts";
 import { decode, iced, instructionBytesMax } from "./decoder.ts";
 
 /** Both offsets are in the file. */

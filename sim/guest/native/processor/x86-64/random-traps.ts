@@ -3,7 +3,7 @@
  * each becomes an invalid instruction in the private memory of the guest, and the supervisor carries it out. Bytes that
  * only may be such an instruction get a breakpoint of the processor, which changes nothing and fires only if they are.
  */
-import { breakpointCode, type Fault, type Tracee } from "../linux/tracee.ts";
+import { breakpointCode, type Fault, type Tracee } from "../../linux/tracee.ts";
 import { nextCodeOf } from "./effects.ts";
 import { randomSitesOf } from "./random-sites.ts";
 
