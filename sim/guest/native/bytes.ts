@@ -59,3 +59,6 @@ export function textIn(bytes: Buffer): string {
   const end = bytes.indexOf(0);
   return bytes.toString("utf8", 0, end < 0 ? bytes.length : end);
 }
+
+/** Bytes from hexadecimal digits. A semicolon begins a comment. */
+export const hex = (text: string): Buffer => Buffer.from(text.replace(/;.*|\s/g, ""), "hex");

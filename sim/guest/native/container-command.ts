@@ -2,17 +2,19 @@
  * Starts a command in a container, as `docker run` and `docker exec` do. Its program, its variables and its user come
  * only from the image and from the description of the container.
  */
+
 import { posix } from "node:path";
 import type { ContainerUser } from "../../../scenarios/folder/container.ts";
+import { longs } from "./bytes.ts";
 import { type Entry, NamedFile, rights } from "./files/entry.ts";
 import { fileType, O, type OpenFile } from "./files/open-file.ts";
 import { Pipe, PipeEnd } from "./files/pipes.ts";
 import type { Kernel } from "./kernel/kernel.ts";
 import { type Image, imageOf } from "./kernel/loader.ts";
 import type { Process } from "./kernel/process.ts";
-import { longs } from "./bytes.ts";
 import { type Credentials, credentialsOf } from "./linux/credentials.ts";
 import { E, Refusal, resultText, unlessRefusal } from "./linux/errors.ts";
+import { processor } from "./processor/current.ts";
 import { standardFolders } from "./search-path.ts";
 
 /** How a command runs in its container. The fields other than `role` are those of `Container`. */
@@ -125,7 +127,7 @@ function explainedImageOf(...[find, call, who]: Parameters<typeof imageOf>): Ima
     const reasons = {
       [E.NOENT]: `the image lacks ${what}; add it, or ${remedy}`,
       [E.ACCES]: `user ${who.user.real} may not run ${what}; check that it is a program, and allow that with chmod`,
-      [E.NOEXEC]: `${what} is no program for Linux on x86-64; build it for linux/amd64, or begin a script with #!`,
+      [E.NOEXEC]: `${what} is no program for Linux on ${processor.names.text}; build it for linux/${processor.names.image}, or begin a script with #!`,
     };
     return refuse(
       call.path,

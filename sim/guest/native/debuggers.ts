@@ -8,11 +8,11 @@ import { join } from "node:path";
 import { shellWord } from "../../../core/text.ts";
 import type { LowerDirectory } from "../../../scenarios/disk/lower-node.ts";
 import { nodeAt, openImage } from "../images/image.ts";
+import { get64, ints, longs } from "./bytes.ts";
 import { writeCore } from "./core-file.ts";
 import { rootOf } from "./files/root.ts";
 import type { Kernel } from "./kernel/kernel.ts";
 import { realMappingsOf } from "./kernel/system-files.ts";
-import { get64, ints, longs } from "./bytes.ts";
 import { must } from "./linux/supervisor.ts";
 import { Tracee } from "./linux/tracee.ts";
 

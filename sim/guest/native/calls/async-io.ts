@@ -5,13 +5,13 @@
  */
 import { assert } from "../../../../core/index.ts";
 import type { Change, Disk } from "../../machine/disk.ts";
+import { get64, longs, pageBytes } from "../bytes.ts";
 import { DiskFile, diskEntryOf } from "../files/disk-files.ts";
 import { NamedFile } from "../files/entry.ts";
 import { type OpenFile, ready, Watched } from "../files/open-file.ts";
 import { Counter } from "../files/pipes.ts";
 import { type AddressSpace, privateMemory, protection } from "../kernel/address-space.ts";
 import type { Caller, Calls, Waiting } from "../kernel/caller.ts";
-import { get64, longs, pageBytes } from "../bytes.ts";
 import { E, Refusal, resultOf } from "../linux/errors.ts";
 import { diskWriteOf, isMisaligned, refusalOf, type Vectors } from "./disk-transfers.ts";
 import { gather, read, vectorsAt, writeBytes } from "./transfers.ts";

@@ -6,12 +6,12 @@
 import { allocationOf } from "../../../../scenarios/disk/allocation.ts";
 import type { Range } from "../../../../scenarios/disk/extents.ts";
 import { pathOf } from "../../../../scenarios/disk/file-tree.ts";
+import { cText, longs, padded, roundUp, shorts } from "../bytes.ts";
 import { DiskEntry, DiskFile, diskEntryOf, requireWritableMount } from "../files/disk-files.ts";
 import { Device, NamedFile, rights } from "../files/entry.ts";
 import { seekData, seekHole } from "../files/mapped-copies.ts";
 import { fileType, O, type OpenFile } from "../files/open-file.ts";
 import { type Caller, type Calls, here, type Waiting } from "../kernel/caller.ts";
-import { cText, longs, padded, roundUp, shorts } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
 import { fileBytesMax } from "./disk-transfers.ts";
 

@@ -1,9 +1,10 @@
 /*
  * The control messages of sendmsg(2) and recvmsg(2). Source: cmsg(3) and unix(7).
  */
+
+import { get64, ints, longs, padded, roundUp } from "../bytes.ts";
 import type { OpenFile } from "../files/open-file.ts";
 import type { Caller } from "../kernel/caller.ts";
-import { get64, ints, longs, padded, roundUp } from "../bytes.ts";
 import { mayBecome } from "../linux/credentials.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import {

@@ -2,12 +2,13 @@
  * The calls that move bytes from one descriptor to another. Each is a read and a write, so it meets their faults.
  * Source: sendfile(2), copy_file_range(2) and splice(2).
  */
+
+import { get64, longs } from "../bytes.ts";
 import { DiskFile } from "../files/disk-files.ts";
 import { NamedFile } from "../files/entry.ts";
 import { fileType, O, ready } from "../files/open-file.ts";
 import { Output, type Pipe, PipeEnd } from "../files/pipes.ts";
 import type { Caller, Calls, Waiting } from "../kernel/caller.ts";
-import { get64, longs } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
 import { messageFlags, readBytes, readBytesMax, waitFor, writeBytes } from "./transfers.ts";
 

@@ -2,13 +2,13 @@
  * The calls that create, copy, control and close descriptors. Source: dup(2), fcntl(2), ioctl(2) and pipe(2).
  */
 
+import { ints, pageBytes } from "../bytes.ts";
 import { DiskFile, diskEntryOf } from "../files/disk-files.ts";
 import { O, type OpenFile } from "../files/open-file.ts";
 import { Counter, Pipe, PipeEnd } from "../files/pipes.ts";
 import { TerminalEnd } from "../files/terminal.ts";
 import type { Call, Caller, Calls } from "../kernel/caller.ts";
 import { ownerOf, setOwner, signalsIo } from "../kernel/io-signals.ts";
-import { ints, pageBytes } from "../bytes.ts";
 import { E, lack } from "../linux/errors.ts";
 import { SocketFile } from "../sockets/socket-file.ts";
 import { lockCommands, lockRange } from "./locks.ts";

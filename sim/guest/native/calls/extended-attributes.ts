@@ -2,12 +2,12 @@
  * Extended attributes, as ext4 gives them to an ordinary user. Source: xattr(7) and acl(5).
  */
 
+import { cText, roundUp } from "../bytes.ts";
 import { DiskEntry, requireWritableMount } from "../files/disk-files.ts";
 import { type Entry, rights } from "../files/entry.ts";
 import { fileType } from "../files/open-file.ts";
 import { type Caller, type Calls, here, type Waiting } from "../kernel/caller.ts";
 import { IN } from "../kernel/watches.ts";
-import { cText, roundUp } from "../bytes.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { entryOfDescriptor, setMode } from "./attributes.ts";
 

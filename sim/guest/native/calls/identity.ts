@@ -2,8 +2,9 @@
  * The calls that read or change the credentials of a thread. The C library repeats a change in all other threads.
  * Source: setuid(2), setreuid(2), setresuid(2), setfsuid(2), getgroups(2), capget(2) and prctl(2).
  */
-import type { Caller, Calls } from "../kernel/caller.ts";
+
 import { ints } from "../bytes.ts";
+import type { Caller, Calls } from "../kernel/caller.ts";
 import {
   allCapabilities,
   type Credentials,

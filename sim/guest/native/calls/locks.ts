@@ -2,11 +2,11 @@
  * The calls for locks on files. Source: flock(2), and "Advisory record locking" in fcntl(2).
  */
 import type { Lock } from "../../machine/locks.ts";
+import { get64, ints, longs, shorts } from "../bytes.ts";
 import { type DiskEntry, diskEntryOf, type Volume } from "../files/disk-files.ts";
 import { NamedFile } from "../files/entry.ts";
 import type { OpenFile } from "../files/open-file.ts";
 import type { Caller, Calls, Waiting } from "../kernel/caller.ts";
-import { get64, ints, longs, shorts } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
 
 /** Each has a command that asks, one that tries, and one that waits. */

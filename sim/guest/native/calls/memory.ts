@@ -3,12 +3,12 @@
  */
 
 import { pathOf } from "../../../../scenarios/disk/file-tree.ts";
+import { pageBytes, roundUp } from "../bytes.ts";
 import { DiskFile, diskEntryOf } from "../files/disk-files.ts";
 import { Device, NamedFile } from "../files/entry.ts";
 import { type MapRequest, mapFlags, protection } from "../kernel/address-space.ts";
 import { type Caller, type Calls, each } from "../kernel/caller.ts";
 import { realMappingsOf } from "../kernel/system-files.ts";
-import { pageBytes, roundUp } from "../bytes.ts";
 import { E, lack, Refusal } from "../linux/errors.ts";
 import { sync } from "./contents.ts";
 

@@ -2,10 +2,11 @@
  * The calls for the priorities of threads. A thread gets back what it has set, but the seed alone chooses which one runs.
  * Source: sched(7), setpriority(2) and ioprio_set(2).
  */
+
+import { ints, padded } from "../bytes.ts";
 import type { Caller, Calls } from "../kernel/caller.ts";
 import type { Thread } from "../kernel/thread.ts";
 import { timeBytes } from "../kernel/time.ts";
-import { ints, padded } from "../bytes.ts";
 import { E, Refusal } from "../linux/errors.ts";
 
 /** SCHED_OTHER, SCHED_BATCH and SCHED_IDLE. */

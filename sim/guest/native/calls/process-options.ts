@@ -1,10 +1,11 @@
 /*
  * The options of a process. Source: prctl(2).
  */
+
+import { cText, ints, longs, padded } from "../bytes.ts";
 import type { Caller } from "../kernel/caller.ts";
 import { nameBytesMax } from "../kernel/kernel.ts";
 import { signals } from "../kernel/signals.ts";
-import { cText, ints, longs, padded } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
 import { controlCredentials } from "./identity.ts";
 

@@ -2,9 +2,9 @@
  * The requests of ioctl(2) that only a socket answers. Source: socket(7), tcp(7) and netdevice(7).
  */
 
+import { get64, ints } from "../bytes.ts";
 import type { Caller } from "../kernel/caller.ts";
 import { ownerOf, setOwner } from "../kernel/io-signals.ts";
-import { get64, ints } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
 import { describeInterface, interfaceList, isAboutInterface, requestBytes } from "../sockets/interfaces.ts";
 import type { SocketFile } from "../sockets/socket-file.ts";

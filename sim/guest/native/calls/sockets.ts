@@ -1,13 +1,14 @@
 /*
  * The calls for sockets. No guest ever gets a real one. Source: socket(2), sendmsg(2), recvmsg(2) and cmsg(3).
  */
+
+import { get64, ints, longs, noBytes } from "../bytes.ts";
 import { DiskEntry } from "../files/disk-files.ts";
 import { rights } from "../files/entry.ts";
 import { fileType, O } from "../files/open-file.ts";
 import { Caller, type Calls, here, type Waiting } from "../kernel/caller.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import { timeBytes } from "../kernel/time.ts";
-import { get64, ints, longs, noBytes } from "../bytes.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { RouteSocket } from "../sockets/interfaces.ts";
 import { type LocalNames, LocalSocket } from "../sockets/local.ts";

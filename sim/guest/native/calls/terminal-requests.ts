@@ -1,10 +1,11 @@
 /*
  * The requests of ioctl(2) for a pseudo-terminal. Source: ioctl_tty(2).
  */
+
+import { ints } from "../bytes.ts";
 import { Master, type TerminalEnd } from "../files/terminal.ts";
 import type { Caller } from "../kernel/caller.ts";
 import { signals } from "../kernel/signals.ts";
-import { ints } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
 
 type Request = (caller: Caller, end: TerminalEnd, argument: number) => number;

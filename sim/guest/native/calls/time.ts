@@ -3,6 +3,7 @@
  * timerfd_create(2).
  */
 import type { Clock } from "../../machine/clock.ts";
+import { get64, ints, longs, padded } from "../bytes.ts";
 import { O, ready } from "../files/open-file.ts";
 import { Counter } from "../files/pipes.ts";
 import type { Caller, Calls, Waiting } from "../kernel/caller.ts";
@@ -20,7 +21,6 @@ import {
   Timer,
   timeBytes,
 } from "../kernel/time.ts";
-import { get64, ints, longs, padded } from "../bytes.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { usageBytes } from "./processes.ts";
 

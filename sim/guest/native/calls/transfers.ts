@@ -4,6 +4,7 @@
 
 import { loopbackNs } from "../../machine/net/flow.ts";
 import { nsPerMs } from "../../machine/timeline.ts";
+import { get64, noBytes } from "../bytes.ts";
 import { DiskFile } from "../files/disk-files.ts";
 import { Device, NamedFile } from "../files/entry.ts";
 import { O, type OpenFile, ready } from "../files/open-file.ts";
@@ -12,7 +13,6 @@ import { Slave } from "../files/terminal.ts";
 import type { Caller, Calls, Wait, Waiting } from "../kernel/caller.ts";
 import { origin, signals } from "../kernel/signals.ts";
 import { after } from "../kernel/time.ts";
-import { get64, noBytes } from "../bytes.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { type Message, option, SocketFile, socketType } from "../sockets/socket-file.ts";
 import { TcpSocket } from "../sockets/tcp.ts";

@@ -3,7 +3,7 @@
  */
 import { noBytes } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
-import type { FileStatus } from "../linux/x86-64.ts";
+import type { FileStatus } from "../linux/file-status.ts";
 import type { Entry } from "./entry.ts";
 import { LineDiscipline } from "./line-discipline.ts";
 import { OpenFile, ready } from "./open-file.ts";

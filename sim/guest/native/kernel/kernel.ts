@@ -6,10 +6,10 @@
 import { assert, type Random } from "../../../../core/index.ts";
 import type { Machine } from "../../machine/machine.ts";
 import { windowed } from "../../machine/windowed-random.ts";
+import { ints } from "../bytes.ts";
 import { FileSystem } from "../files/file-system.ts";
 import { O, OpenFile } from "../files/open-file.ts";
 import { rootOf } from "../files/root.ts";
-import { ints } from "../bytes.ts";
 import { afterExec } from "../linux/credentials.ts";
 import { lack } from "../linux/errors.ts";
 import { Tracee } from "../linux/tracee.ts";

@@ -3,8 +3,9 @@
  * `system-files.ts`. Libraries for metrics and checks at a server's start parse them, so they have the formats of Linux.
  * Source: proc(5) and sysfs(5).
  */
-import { deviceEntry, directoryEntry, type EntryMaker, textEntry } from "../files/entry.ts";
+
 import { noBytes } from "../bytes.ts";
+import { deviceEntry, directoryEntry, type EntryMaker, textEntry } from "../files/entry.ts";
 import { E } from "../linux/errors.ts";
 import { interfaceFoldersOf, routeFilesOf } from "./interface-files.ts";
 import { type Kernel, nameBytesMax } from "./kernel.ts";

@@ -64,7 +64,7 @@ export const handlers = { default: 0, ignore: 1 } as const;
 export const defaultAction: Action = { handler: handlers.default, flags: 0, returnAt: 0, mask: 0n };
 /** The flags of sigaction(2). */
 export const actionFlags = {
-  ...{ noChildStops: 1, noZombies: 2, onStack: 0x800_0000 },
+  ...{ noChildStops: 1, noZombies: 2, hasRestorer: 0x400_0000, onStack: 0x800_0000 },
   ...{ restarts: 0x1000_0000, staysUnblocked: 0x4000_0000, once: 1 << 31 },
 };
 

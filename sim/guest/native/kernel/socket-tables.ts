@@ -2,8 +2,9 @@
  * The lists of sockets in /proc/net, which health checks read with netstat, ss or grep. They have only the sockets that
  * have a descriptor. Source: proc_net(5).
  */
-import { type EntryMaker, textEntry } from "../files/entry.ts";
+
 import { textIn } from "../bytes.ts";
+import { type EntryMaker, textEntry } from "../files/entry.ts";
 import { family, option, SocketFile, socketType } from "../sockets/socket-file.ts";
 import type { Process } from "./process.ts";
 

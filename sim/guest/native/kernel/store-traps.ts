@@ -3,18 +3,19 @@
  * page makes that page writable. Such a trap takes no virtual time, and depends on no feature of the real kernel.
  */
 
-import type { StoredPages } from "../files/stored-pages.ts";
 import { pageBytes, roundUp } from "../bytes.ts";
+import type { StoredPages } from "../files/stored-pages.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { must } from "../linux/supervisor.ts";
 import type { Fault, PageGuard, Tracee } from "../linux/tracee.ts";
+import { processor } from "../processor/current.ts";
 import { signals } from "./signals.ts";
 
 /** The rights of a mapping. */
 export const protection = { none: 0, read: 1, write: 2, execute: 4 } as const;
 /** SEGV_ACCERR, and also BUS_ADRERR. */
 const refusedAccess = 2;
-const instructionBytesMax = 15;
+const instructionBytesMax = processor.instructions.bytesMax;
 
 /** Whole pages that show one file. */
 interface Region {

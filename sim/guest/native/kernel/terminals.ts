@@ -2,12 +2,13 @@
  * The pseudo-terminals of one start: their files in /dev, and the sessions that they control. A background group may
  * read and write like the foreground group. Source: pts(4), tty(4) and credentials(7).
  */
+
+import { noBytes } from "../bytes.ts";
 import { deviceEntry, directoryEntry, type Entry, type EntryMaker, NamedFile } from "../files/entry.ts";
 import { fileType, O, type OpenFile } from "../files/open-file.ts";
 import { Master, Slave, Terminal, terminalsPath } from "../files/terminal.ts";
-import { noBytes } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
-import type { FileStatus } from "../linux/x86-64.ts";
+import type { FileStatus } from "../linux/file-status.ts";
 import type { Process } from "./process.ts";
 import { signals } from "./signals.ts";
 

@@ -4,10 +4,10 @@
 import { posix } from "node:path";
 import type { Place, TreeNode } from "../../../../scenarios/disk/file-tree.ts";
 import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
+import { cText, ints, noBytes, padded, roundUp } from "../bytes.ts";
 import { DiskEntry } from "../files/disk-files.ts";
 import type { Entry } from "../files/entry.ts";
 import { fileType, O, OpenFile, ready } from "../files/open-file.ts";
-import { cText, ints, noBytes, padded, roundUp } from "../bytes.ts";
 import { E } from "../linux/errors.ts";
 
 /** The events, and the flags of a watch. */

@@ -4,8 +4,10 @@
  * A real timer has interrupted such a loop, so its counters differ from run to run. But the state of each later round can
  * be computed. All runs skip to the same one: the round in which the widest counter reaches a round number.
  */
+
+import { bytesIn, isInteger, type Place } from "../processor/contract/places.ts";
 import { DataFlow, type Executed, risingMax, trendsOfCounter } from "./data-flow.ts";
-import { bytesIn, integerOf, isInteger, type Place, type Snapshot } from "./snapshots.ts";
+import { integerOf, type Snapshot } from "./snapshots.ts";
 
 /** One round of a loop, with all places that it uses, and their values around it. */
 export interface Round {

@@ -1,9 +1,8 @@
 /*
  * Follows the instructions of a loop, and notes for each byte how its value would differ one round later.
  */
-import { iced } from "../processor/x86-64/decoder.ts";
-import type { Effect } from "../processor/x86-64/effects.ts";
-import { bytesIn, flagPlaces, type Place } from "./snapshots.ts";
+import type { Effect } from "../processor/contract/effect.ts";
+import { bytesIn, flag, flagPlaces, orderFlags, type Place } from "../processor/contract/places.ts";
 
 /**
  * An object is that byte of an integer which grows by `step` in each round. A "derived" byte follows from such integers
@@ -29,7 +28,7 @@ type Trends = readonly (Trend | undefined)[];
 
 /** The results that are known more exactly than "derived". */
 interface Results {
-  /** For the first operands. The rest of a register is cleared. */
+  /** For the targets. The rest of a register is cleared. */
   readonly operands: readonly Trends[];
   /** A mask of the flags that are the same in each round. */
   readonly steadyFlags?: number;
@@ -76,26 +75,31 @@ export class DataFlow {
   }
 
   follow(executed: Executed): void {
-    const { operation, operands, reads, writes, writtenFlags, steering } = executed;
+    const { operation, operands, targets = operands, reads, writes, writtenFlags, steering } = executed;
     if (operation === "nothing") return;
     if (operation === "opaque" || this.#joined(steering) !== undefined) this.keepsPath = false;
     const joined = this.#joined(reads);
     const results = joined === undefined ? undefined : this.#resultsOf(executed, joined);
     for (const place of writes) this.set(place, Array(place.sizeBytes).fill(results ? undefined : joined));
-    for (const flag of writtenFlags) this.set(flag, [joined]);
-    for (const flag of flagPlaces(results?.steadyFlags ?? 0)) this.set(flag, [undefined]);
+    for (const place of writtenFlags) this.set(place, [joined]);
+    if (writtenFlags.length > 0)
+      for (const place of flagPlaces(results?.steadyFlags ?? 0)) this.set(place, [undefined]);
     for (const [position, trends] of results?.operands.entries() ?? []) {
-      const operand = operands[position];
+      const operand = targets[position];
       if (typeof operand === "object") this.set(operand, trends.slice(0, operand.sizeBytes));
     }
   }
 
   #resultsOf({ operation, operands, values }: Executed, joined: Trend): Results | undefined {
     const [first, second] = operands;
+    const copies = (sources: Effect["operands"]): Trends[] =>
+      sources.map((it) => (typeof it === "object" ? this.#of(it) : []));
+    if (operation === "movePair") return { operands: copies(operands) };
+    if (operation === "exchange") return { operands: copies(operands.toReversed()) };
     if (typeof first !== "object") return undefined;
     if (operation === "move" && typeof second === "object") return { operands: [this.#of(second)] };
-    if (operation === "exchange" && typeof second === "object")
-      return { operands: [this.#of(second), this.#of(first)] };
+    if (operation === "extend" && typeof second === "object")
+      return { operands: [this.#of(second).concat(Array(first.sizeBytes - second.sizeBytes).fill(joined))] };
     const { sizeBytes } = first;
     if (operation === "add" && !this.#excludesOverflow) return this.#sumOf(operands, sizeBytes, joined);
     if (operation === "address") return this.#sumOf(operands.slice(1), sizeBytes, joined);
@@ -103,8 +107,7 @@ export class DataFlow {
     if (steps === undefined) return undefined;
     const [left = 0n, right = 0n] = steps;
     const growing = (...all: bigint[]): Results => ({ operands: all.map((step) => trendsOfCounter(step, sizeBytes)) });
-    const { OF, SF, ZF, CF } = iced().RflagsBits;
-    const steadyOrder: Results = { operands: [], steadyFlags: OF | SF | ZF | CF };
+    const steadyOrder: Results = { operands: [], steadyFlags: orderFlags };
     const staysPositive = (): boolean =>
       this.#excludesOverflow &&
       values.every((value, at) =>
@@ -114,15 +117,15 @@ export class DataFlow {
       );
     switch (operation) {
       case "add":
-        return { ...growing(left + right), steadyFlags: staysPositive() ? OF | SF | ZF | CF : 0 };
+        return { ...growing(left + right), steadyFlags: staysPositive() ? orderFlags : 0 };
       case "subtract":
         return growing(left - right);
       case "exchangeAdd":
         return growing(left + right, left);
       case "compareExchange":
-        return steps.every((step) => step === left) ? { ...growing(...steps), steadyFlags: ZF } : undefined;
+        return steps.every((step) => step === left) ? { ...growing(...steps), steadyFlags: flag.zero } : undefined;
       case "compare":
-        if (left === right) return staysPositive() ? steadyOrder : { operands: [], steadyFlags: ZF };
+        if (left === right) return staysPositive() ? steadyOrder : { operands: [], steadyFlags: flag.zero };
         return this.#notePassedLimit(sizeBytes, steps, values) ? steadyOrder : undefined;
       case "mask":
         return typeof second === "bigint" && second < (left & -left) ? steadyOrder : undefined;

@@ -7,9 +7,11 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import type { Fault, Tracee } from "../linux/tracee.ts";
+import type { Effect } from "../processor/contract/effect.ts";
+import type { Place } from "../processor/contract/places.ts";
 import { settledCounters } from "./counters.ts";
-import { type Effect, Effects } from "../processor/x86-64/effects.ts";
-import { furtherRegistersOf, type Place, readInteger, type Snapshot, snapshotOf, writeInteger } from "./snapshots.ts";
+import { Effects } from "./effects.ts";
+import { furtherRegistersOf, readInteger, type Snapshot, snapshotOf, writeInteger } from "./snapshots.ts";
 
 /** "loop": the thread only waits for a change of its memory, and stands at a repeatable point. */
 export type WatchedStop = "call" | "loop" | Fault;

@@ -3,8 +3,8 @@
  */
 import type { Machine } from "../../machine/machine.ts";
 import { isLoopback, loopback } from "../../machine/net/addresses.ts";
-import { ready } from "../files/open-file.ts";
 import { cText, ints, padded, roundUp, shorts, textIn } from "../bytes.ts";
+import { ready } from "../files/open-file.ts";
 import { E } from "../linux/errors.ts";
 import { addressBytes } from "./internet.ts";
 import { family, type Message, SocketFile, type SocketKind } from "./socket-file.ts";

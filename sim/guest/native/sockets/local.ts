@@ -4,8 +4,8 @@
 
 import { assert } from "../../../../core/index.ts";
 import { bufferBytes } from "../../machine/net/guest-socket.ts";
-import { ready } from "../files/open-file.ts";
 import { ints, noBytes, shorts } from "../bytes.ts";
+import { ready } from "../files/open-file.ts";
 import { E } from "../linux/errors.ts";
 import {
   controlTypes,

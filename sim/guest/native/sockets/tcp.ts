@@ -7,8 +7,8 @@ import type { ConnectionObserver } from "../../../../scenarios/folder/requests/r
 import type { Machine } from "../../machine/machine.ts";
 import { options } from "../../machine/net/guest-socket.ts";
 import { StreamSocket } from "../../machine/net/stream-socket.ts";
-import { ready } from "../files/open-file.ts";
 import { noBytes, padded } from "../bytes.ts";
+import { ready } from "../files/open-file.ts";
 import { countOf, E, resultOf } from "../linux/errors.ts";
 import { familyOnMachine, InternetSocket, unbound } from "./internet.ts";
 import { type Message, option, type Sending, type SocketFile, type SocketKind, shut } from "./socket-file.ts";

@@ -1,20 +1,10 @@
 /*
- * Describes what the next instruction of a stopped thread reads and writes.
+ * Describes what an instruction of x86-64 reads and writes.
  */
 import type { Instruction, Register, UsedMemory, UsedRegister } from "iced-x86";
-import { pageBytes } from "../../bytes.ts";
-import type { Tracee } from "../../linux/tracee.ts";
-import { decode, iced, instructionBytesMax } from "./decoder.ts";
-import {
-  flagPlaces,
-  furtherPlace,
-  generalPlace,
-  isInteger,
-  type Place,
-  readIfMapped,
-  readInteger,
-  vectorPlace,
-} from "../../loops/snapshots.ts";
+import type { Effect, Reference } from "../contract/effect.ts";
+import { flagPlaces, furtherPlace, generalPlace, isInteger, type Place, vectorPlace } from "../contract/places.ts";
+import { iced } from "./decoder.ts";
 
 /** The instructions through which a counter can be followed, by iced's names. */
 const operations = [
@@ -30,72 +20,10 @@ const operations = [
   ["nothing", /^Vzeroupper$/],
 ] as const;
 
-/** One execution of an instruction. */
-export interface Effect<Where = Place> {
-  /** "opaque": the places are incomplete, or the result does not follow from them. */
-  readonly operation: (typeof operations)[number][0] | "other" | "opaque";
-  /** The destination comes first. For "address", the others are the terms of the sum. */
-  readonly operands: readonly (Where | bigint)[];
-  readonly reads: readonly Where[];
-  readonly writes: readonly Where[];
-  readonly writtenFlags: readonly Place[];
-  /** The places that decide an address, or the next instruction. */
-  readonly steering: readonly Where[];
-  readonly isAtomic: boolean;
-}
-
-/** Memory whose address depends on registers. */
-interface Reference {
-  /** An index appears as often as its scale says. */
-  readonly terms: readonly Place[];
-  readonly displacement: bigint;
-  readonly isOfThread: boolean;
-  readonly sizeBytes: number;
-}
-
 const stackPointer = generalPlace(4);
 
-/** Decodes each instruction once, so use it only while the code cannot change. */
-export class Effects {
-  readonly #tracee: Tracee;
-  readonly #decoded = new Map<number, Effect<Place | Reference>>();
-
-  constructor(tracee: Tracee) {
-    this.#tracee = tracee;
-  }
-
-  next(): Effect {
-    const at = this.#tracee.registers.instructionAt;
-    const effect = this.#decoded.get(at) ?? decode(nextCodeOf(this.#tracee), at, effectOf);
-    this.#decoded.set(at, effect);
-    return {
-      ...effect,
-      operands: effect.operands.map((each) => (typeof each === "bigint" ? each : this.#resolve(each))),
-      reads: effect.reads.map(this.#resolve),
-      writes: effect.writes.map(this.#resolve),
-      steering: effect.steering.map(this.#resolve),
-    };
-  }
-
-  readonly #resolve = (where: Place | Reference): Place => {
-    if ("at" in where) return where;
-    const start = where.displacement + BigInt(where.isOfThread ? this.#tracee.registers.threadPointer : 0);
-    const at = where.terms.reduce((sum, term) => sum + readInteger(this.#tracee, term), start);
-    return { at: Number(BigInt.asUintN(64, at)), sizeBytes: where.sizeBytes };
-  };
-}
-
-/** The bytes that can belong to the next instruction. The following page may be missing. */
-export function nextCodeOf(tracee: Tracee): Buffer {
-  const at = tracee.registers.instructionAt;
-  const inPage = Math.min(instructionBytesMax, pageBytes - (at % pageBytes));
-  return Buffer.concat([
-    readIfMapped(tracee, { at, sizeBytes: inPage }),
-    readIfMapped(tracee, { at: at + inPage, sizeBytes: instructionBytesMax - inPage }),
-  ]);
-}
-
-function effectOf(instruction: Instruction): Effect<Place | Reference> {
+/** The result stays valid after the instruction is freed. */
+export function effectOf(instruction: Instruction): Effect<Place | Reference> {
   const { FlowControl, Mnemonic, OpAccess } = iced();
   const uses = usesOf(instruction);
   const memory = uses.flatMap(({ where }) => ("terms" in where ? where : []));

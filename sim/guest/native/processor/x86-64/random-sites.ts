@@ -6,7 +6,7 @@ import { closeSync, openSync, readSync, statSync } from "node:fs";
 import { CallFrames } from "../../elf/call-frames.ts";
 import { UnreadableTable } from "../../elf/dwarf-reader.ts";
 import { readElfTables } from "../../elf/elf-tables.ts";
-import type { Segment } from "../../linux/x86-64.ts";
+import type { Segment } from "../../elf/headers.ts";
 import { decode, iced, instructionBytesMax } from "./decoder.ts";
 
 /** Both offsets are in the file. */
