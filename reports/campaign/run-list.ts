@@ -138,7 +138,7 @@ export class RunList {
     if (!this.#counter.absorbs(listed.summary)) this.runs.push(listed);
     if (isFailure(run) && plan !== undefined) {
       this.#storeCauses({ ...run, plan });
-      if (isKept && run.verdict === "violated" && world.explainAtOnce && this.#kept.get(keptKeyOf(run)) === 1) {
+      if (isKept && run.verdict === "violated" && world.explainAtOnce && this.#standsForEntry(run, listed)) {
         listed = await world.explainAtOnce({ run: { ...run, plan }, listed }, this.#progress);
         this.runs[this.runs.length - 1] = listed;
       }
@@ -148,6 +148,13 @@ export class RunList {
         this.#offerExample({ world, run: { ...run, plan }, position: this.runs.length - 1 }, extent);
     }
     return { ...listed, run };
+  }
+
+  /** Whether the run is the first of an entry, or has a milder fault than its example so far. */
+  #standsForEntry(run: Run, { directory }: ListedRun): boolean {
+    return (
+      this.#kept.get(keptKeyOf(run)) === 1 && causesOf(this.runs).some(({ example }) => example.directory === directory)
+    );
   }
 
   /** Adds the new causes of the run to the directory of `--excuse` or `--accepted`, or gives them a smaller plan. */

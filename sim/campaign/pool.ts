@@ -46,6 +46,8 @@ export interface FinishedTask extends TaskOutcome {
 
 interface SubmittedBatch {
   readonly tasks: readonly RunTask[];
+  /** Gives it to the threads, unless they have it. */
+  start(): void;
   isFinished(): boolean;
   /** An error is thrown here, so abandoned batches report none. Undefined if an abort has ended the batch. */
   outcome(): Promise<BatchOutcome | undefined>;
@@ -82,35 +84,49 @@ export class Pool {
     this.#threads = await this.#starting;
     const source = batches[Symbol.iterator]();
     let queue: SubmittedBatch[] = [];
-    let [takesMore, waitedMs] = [true, 0];
-    for (let finished = 0; !signal.aborted; finished++) {
-      if (takesMore && finished > 0 && isOver?.()) {
-        takesMore = false;
-        // One thread has only just taken its batch.
-        const running = unfinishedOf(queue).slice(0, areRunsLong ? jobs - 1 : 0);
-        queue = queue.filter((batch) => batch.isFinished() || running.includes(batch));
+    let [takesMore, isAbandoned, waitedMs] = [true, false, 0];
+    // The first batch keeps its thread until the caller has dealt with it, so a run that the caller needs for that starts at once.
+    const startMore = (): void => {
+      if (isAbandoned || signal.aborted) return;
+      const open = queue.filter((batch, position) => position === 0 || !batch.isFinished());
+      for (const batch of open.slice(0, jobs)) batch.start();
+    };
+    try {
+      for (let finished = 0; !signal.aborted; finished++) {
+        if (takesMore && finished > 0 && isOver?.()) {
+          takesMore = false;
+          // One thread has not taken its next batch yet.
+          const running = unfinishedOf(queue).slice(0, areRunsLong ? jobs - 1 : 0);
+          queue = queue.filter((batch) => batch.isFinished() || running.includes(batch));
+        }
+        while (takesMore && queue.length < batchesAhead(finished)) {
+          const next = source.next();
+          if (next.done === true) break;
+          const tasks = next.value;
+          queue.push(
+            this.#submit({ tasks, mode, firstLimitMs: firstLimitMsOf(tasks) }, areRunsLong ? startMore : undefined),
+          );
+        }
+        if (areRunsLong) startMore();
+        const [first] = queue;
+        if (first === undefined) return;
+        const beganMs = performance.now();
+        const outcomes = await first.outcome();
+        if (outcomes === undefined) {
+          waitedMs = performance.now() - beganMs;
+          break;
+        }
+        yield* finishedTasksOf(first, outcomes);
+        queue.shift();
       }
-      while (takesMore && queue.length < batchesAhead(finished)) {
-        const next = source.next();
-        if (next.done === true) break;
-        const tasks = next.value;
-        queue.push(this.#submit({ tasks, mode, firstLimitMs: firstLimitMsOf(tasks) }));
-      }
-      const [first] = queue;
-      if (first === undefined) return;
-      const beganMs = performance.now();
-      const outcomes = await first.outcome();
-      if (outcomes === undefined) {
-        waitedMs = performance.now() - beganMs;
-        break;
-      }
-      queue.shift();
-      yield* finishedTasksOf(first, outcomes);
+    } finally {
+      isAbandoned = true;
     }
     if (!isTimeUp(signal)) return;
     for (const [position, { tasks }] of unfinishedOf(queue).slice(0, jobs).entries()) {
       const [task, ...others] = tasks;
-      if (task !== undefined) this.#options.onCutOff?.([task, ...others], position === 0 ? waitedMs : 0);
+      if (task !== undefined && !task.isExplained)
+        this.#options.onCutOff?.([task, ...others], position === 0 ? waitedMs : 0);
     }
     if (isOver === undefined) return;
     for (const batch of queue) if (batch.isFinished()) yield* finishedTasksOf(batch, (await batch.outcome()) ?? []);
@@ -138,25 +154,33 @@ export class Pool {
     if (threads !== undefined) await stopThreads(threads);
   }
 
-  #submit(batch: Batch): SubmittedBatch {
-    const [{ signal }, { tasks }] = [this.#options, batch];
-    if (this.#threads === undefined) {
+  /** @param onEnd absent: the batch starts at once */
+  #submit(batch: Batch, onEnd: (() => void) | undefined): SubmittedBatch {
+    const [{ signal }, { tasks }, threads] = [this.#options, batch, this.#threads];
+    if (threads === undefined) {
       const outcome = async () => this.#unlessInterrupted(() => (signal.aborted ? undefined : runBatch(batch)));
-      return { tasks, outcome, isFinished: () => false };
+      return { tasks, outcome, start: () => undefined, isFinished: () => false };
     }
     let isFinished = false;
-    this.#unfinished += 1;
-    const settled = Promise.allSettled([this.#threads.run(batch)]).finally(() => {
-      this.#unfinished -= 1;
-      isFinished = !signal.aborted;
-    });
+    let settled: Promise<[PromiseSettledResult<BatchOutcome>]> | undefined;
+    const start = () => {
+      if (settled !== undefined) return settled;
+      this.#unfinished += 1;
+      settled = Promise.allSettled([threads.run(batch)]).finally(() => {
+        this.#unfinished -= 1;
+        isFinished = !signal.aborted;
+        if (this.#threads !== undefined) onEnd?.();
+      });
+      return settled;
+    };
+    if (onEnd === undefined) void start();
     const outcome = async (): Promise<BatchOutcome | undefined> => {
-      const [result] = await settled;
+      const [result] = await start();
       if (result.status === "fulfilled") return result.value;
       if (signal.aborted) return undefined;
       throw result.reason;
     };
-    return { tasks, outcome, isFinished: () => isFinished };
+    return { tasks, outcome, start: () => void start(), isFinished: () => isFinished };
   }
 }
 

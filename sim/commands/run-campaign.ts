@@ -79,6 +79,7 @@ class Simulation {
     });
     this.#world = new SimulatedWorld({
       ...{ out, mode, signal, drills: shrinking.drills },
+      searchPool: this.#pool,
       shrinkJobs: guest === undefined ? 1 : jobs,
       known: exchange && { exchange, runs: shrinking.cause.runs },
     });

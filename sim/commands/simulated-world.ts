@@ -3,7 +3,7 @@
  */
 
 import { join } from "node:path";
-import { type Budget, isEmpty } from "../../reports/campaign/budget.ts";
+import type { Budget } from "../../reports/campaign/budget.ts";
 import type { Failure, FailureWork, FinishedRun, World } from "../../reports/campaign/world.ts";
 import type { Progress } from "../../reports/cli/command.ts";
 import { faultlineLine, flagsOfMode } from "../../reports/command-line.ts";
@@ -27,6 +27,8 @@ interface WorldOptions {
   readonly out: string;
   readonly mode: RunMode;
   readonly signal: AbortSignal;
+  /** Its threads explain a failure while the search goes on. They have compiled the simulator, and know the baseline. */
+  readonly searchPool?: Pool;
   /** The threads that shrink failures of a Go server. Absent: 1. */
   readonly shrinkJobs?: number;
   /** The most drills in which each shrunk failure of a Go server is tried. Absent: none. */
@@ -40,7 +42,7 @@ export class SimulatedWorld implements World {
   readonly repeatsExactly = true;
   readonly shrinkJobs: number;
   readonly #options: WorldOptions;
-  readonly #explained = new WeakSet<ListedRun>();
+  readonly #explanations = new WeakMap<AnyPlan, RunResult<AnyPlan>>();
   #pool: Pool | undefined;
 
   constructor(options: WorldOptions) {
@@ -69,19 +71,24 @@ export class SimulatedWorld implements World {
   async explainAtOnce(failure: Failure, progress: Progress): Promise<ListedRun> {
     const { plan } = failure.run;
     if (!isGuestPlan(plan) || plan.commands === undefined || plan.members.length === 1) return failure.listed;
-    const listed = await this.shrink(failure, { ms: 0, runs: 0 }, progress);
-    this.#explained.add(listed);
-    return listed;
+    return this.#explain(failure.run, { ms: 0, runs: 0 }, progress, this.#options.searchPool ?? this.pool());
   }
 
   /** A run on a Go server takes seconds. It gets a thread, so that this one can show progress. */
-  async shrink({ run: failed, listed }: Failure, budget: Budget, progress: Progress): Promise<ListedRun> {
+  shrink({ run }: Failure, budget: Budget, progress: Progress): Promise<ListedRun> {
+    return this.#explain(run, budget, progress, isGuestPlan(run.plan) ? this.pool() : undefined);
+  }
+
+  async #explain(
+    failed: Failure["run"],
+    budget: Budget,
+    progress: Progress,
+    pool: Pool | undefined,
+  ): Promise<ListedRun> {
     const { mode, signal, known } = this.#options;
-    const isExplained = this.#explained.has(listed) && listed.summary.causes?.[0]?.cause === failed.causes?.[0]?.cause;
-    if (isExplained && (signal.aborted || isEmpty(budget))) return listed;
     const { directory, run } = this.#placed(failed);
-    const pool = isGuestPlan(run.plan) ? this.pool() : undefined;
-    const summary = await explainRun(directory, run, { mode, budget, progress, signal, pool });
+    const explanations = this.#explanations;
+    const summary = await explainRun(directory, run, { mode, budget, progress, signal, pool, explanations });
     const shrunk = known && readShrunk(directory);
     if (shrunk !== undefined) known?.exchange.add(shrunk, run);
     return { summary, directory };

@@ -52,6 +52,8 @@ export interface Shrinking extends Pick<FailureShrinking, "pool" | "signal"> {
   /** Empty: the plan is explained as it is. */
   readonly budget: Budget;
   readonly progress: Progress;
+  /** The runs that have explained a plan so far. Most plans of a folder have one fault, so shrinking returns the same one. */
+  readonly explanations?: WeakMap<AnyPlan, RunResult<AnyPlan>>;
   /** The command that the report names. Undefined: the replay of the shrunk plan. */
   readonly repeat?: string | undefined;
 }
@@ -152,10 +154,12 @@ function repeated(
 /** Runs the plan again for what only the simulator can tell. That takes seconds on a Go server, so an abort gives undefined there. */
 async function explanationRunOf(
   plan: AnyPlan,
-  { mode, signal, pool }: Shrinking,
+  { mode, signal, pool, explanations }: Shrinking,
 ): Promise<RunResult<AnyPlan> | undefined> {
   const explain = () => scopeOf(plan).explain(plan, mode);
   if (!isGuestPlan(plan)) return unlessTimeIsUp(explain, signal);
-  if (signal?.aborted) return undefined;
-  return pool === undefined ? unlessInterrupted(explain) : pool.runOnGuests(plan, { isExplained: true });
+  if (signal?.aborted || explanations?.has(plan)) return explanations?.get(plan);
+  const run = await (pool === undefined ? unlessInterrupted(explain) : pool.runOnGuests(plan, { isExplained: true }));
+  if (run !== undefined && plan.commands !== undefined) explanations?.set(plan, run);
+  return run;
 }

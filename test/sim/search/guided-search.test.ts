@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { mergeCoverage, missedPoints } from "../../../reports/explain/campaign/coverage.ts";
 import { Pool } from "../../../sim/campaign/pool.ts";
 import { Corpus, type Recipe } from "../../../sim/campaign/search/corpus.ts";
@@ -33,25 +33,21 @@ test("a search runs each inherited run once", () => {
   expect([...a, ...b, ...c, ...d].filter(({ seed }) => seed === 777)).toHaveLength(1);
 });
 
-test("at the end of its time, a pool takes no further batch, but returns those that have finished", async () => {
+// The queue starts with eight batches. One thread waits for the caller, who may need it for the report of a run.
+test.each([
+  [1, [1]],
+  [2, [1, 2, 3, 4, 5, 6, 7, 8]],
+])("at the end of its time, a pool of %i threads returns only the finished batches", async (jobs, expected) => {
   const signal = new AbortController().signal;
-  const pool = new Pool({ jobs: 2, mode: defaultMode, plannedRuns: 0, signal, areRunsLong: true });
-  const batchOf = (seed: number) => [{ ...recipeOf(seed), scenario: "store" }];
-  const seedsIn = async (runs: ReturnType<Pool["run"]>, afterFirst = async () => {}) => {
-    const seeds: number[] = [];
-    for await (const { task } of runs) if (seeds.push(task.seed) === 1) await afterFirst();
-    return seeds;
-  };
-  // A thread takes its batches in order, so when two later ones have finished, at most one earlier one is still running.
-  const awaitOthers = async () => void (await seedsIn(pool.run([batchOf(101), batchOf(102)])));
-  const batches = Array.from({ length: 50 }, (_, seed) => batchOf(seed + 1));
-  const seeds = await seedsIn(
-    pool.run(batches, () => true),
-    awaitOthers,
-  ).finally(() => pool.close());
-  // The queue starts with eight batches.
-  expect(seeds.length).toBeGreaterThanOrEqual(7);
-  expect(Math.max(...seeds)).toBeLessThanOrEqual(8);
+  const pool = new Pool({ jobs, mode: defaultMode, plannedRuns: 0, signal, areRunsLong: true });
+  onTestFinished(() => pool.close());
+  const batches = Array.from({ length: 50 }, (_, seed) => [{ ...recipeOf(seed + 1), scenario: "store" }]);
+  const seeds: number[] = [];
+  for await (const { task } of pool.run(batches, () => true)) {
+    seeds.push(task.seed);
+    await vi.waitUntil(() => pool.isIdle, { timeout: 60_000 });
+  }
+  expect(seeds).toEqual(expected);
 });
 
 test.each([1, 3, 200])("%i shards of a small scope together run each seed once", (count) => {
