@@ -12,8 +12,6 @@ interface Row {
   readonly calls?: readonly string[];
   /** At a send, it also comes as a long outage. */
   readonly mayBeLong?: true;
-  /** Its part of the search of services. The usual bugs of applications need those with more than the default, 1. */
-  readonly share?: number;
   /** `except` leaves it out together with that fault. */
   readonly partOf?: PointFaultKind;
   /** The name with which `except` leaves it out without its parts. */
@@ -26,8 +24,8 @@ interface Row {
 
 /** `run/outages.ts` makes them. */
 export const pointFaultTable: { readonly [Kind in PointFaultKind]: Row } = {
-  kill: { effect: "crash", mayBeLong: true, share: 4, plainName: "plainKill", inRounds: ["kill"] },
-  powerLoss: { effect: "crash", share: 2, inRounds: ["powerLoss"] },
+  kill: { effect: "crash", mayBeLong: true, plainName: "plainKill", inRounds: ["kill"] },
+  powerLoss: { effect: "crash", inRounds: ["powerLoss"] },
   failedWrite: {
     effect: "diskError",
     calls: ["write", "resize", "create", "rename", "remove"],
@@ -48,14 +46,13 @@ export const pointFaultTable: { readonly [Kind in PointFaultKind]: Row } = {
     effect: "outage",
     calls: ["send"],
     mayBeLong: true,
-    share: 3,
     plainName: "plainPause",
     forms: ["stall"],
     inRounds: ["pause", "stall"],
   },
-  lostReply: { effect: "outage", share: 4, partOf: "partition" },
-  lateRequest: { effect: "outage", mayBeLong: true, share: 2, partOf: "partition" },
-  peerPartition: { effect: "outage", mayBeLong: true, share: 3, partOf: "partition" },
+  lostReply: { effect: "outage", partOf: "partition" },
+  lateRequest: { effect: "outage", mayBeLong: true, partOf: "partition" },
+  peerPartition: { effect: "outage", mayBeLong: true, partOf: "partition" },
   shutDown: { effect: "outage", partOf: "kill", inRounds: ["shutDown", "terminate"] },
   clockJump: { effect: "outage", partOf: "pause", forms: ["clockAhead", "clockBack"] },
 };

@@ -21,6 +21,7 @@ import { defaultMode, type PlanScope, type RunMode, type TraceOptions } from "..
 import type { GuestProcess } from "./machine/process.ts";
 import { releaseProcesses, writeCoreFiles } from "./native/debuggers.ts";
 import { NativeGuest } from "./native/guest.ts";
+import { baselineBytesMax, keepComparisonRun } from "./servers/folder/comparison-runs.ts";
 import { recordOf, withControls } from "./servers/folder/controls.ts";
 import { effectOfFaults } from "./servers/folder/effect.ts";
 import { keptScript } from "./servers/store/store-script.ts";
@@ -54,10 +55,21 @@ export async function runOnGuests(
   inquiry?: Inquiry,
 ) {
   const repetition = new Repetition();
+  const recording = inquiry?.keepsMessages && { isRecorded: true, recordedBytesMax: baselineBytesMax };
   const { result, seen, ownControls } = await checkedRunOf(
     plan,
-    { untilMs, inquiry, onProgress, runsOn: !isAttempt, ...(verify && { onEffect: repetition.addFirst }) },
-    (world) => ({ points: world.assertions.met, survey: inquiry && surveyOf(world) }),
+    {
+      untilMs,
+      inquiry,
+      onProgress,
+      runsOn: !isAttempt,
+      ...recording,
+      ...(verify && { onEffect: repetition.addFirst }),
+    },
+    (world) => {
+      if (recording) keepComparisonRun(world);
+      return { points: world.assertions.met, survey: inquiry && surveyOf(world) };
+    },
   );
   const reached = { ...seen, survey: seen.survey && { ...seen.survey, work: seen.survey.work * (1 + ownControls) } };
   if (!verify) return { result, reached };

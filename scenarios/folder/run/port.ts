@@ -133,6 +133,8 @@ export interface Step {
   readonly receiver?: string;
   /** For a send to another machine over TCP. `isReply`: the sender has accepted the connection. */
   readonly connection?: { readonly clientPort: number; readonly isReply: boolean };
+  /** For a send: the time at which its machine has last stored data. */
+  readonly wroteAtMs?: number | undefined;
   /** It goes from or to a container that only runs commands. */
   readonly isWithClient?: true;
   /** Equal for sends that differ only in numbers and generated names. */

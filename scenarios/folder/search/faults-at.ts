@@ -12,7 +12,7 @@ import { shortOutageMs } from "../run/outages.ts";
 import type { Point } from "../run/port.ts";
 
 /** They outlast the usual timeouts and leases: those of up to a minute, and those of five minutes. */
-const longOutagesMs = [75_000, 330_000] as const;
+export const longOutagesMs = [75_000, 330_000] as const;
 
 /** In the order of their kinds. One kind can have several forms, such as lengths. */
 export const faultsAt = (place: Point, folder: TestFolder): PointFault[] =>

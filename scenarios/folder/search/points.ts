@@ -57,6 +57,8 @@ export interface Inquiry {
   readonly tellsEnds?: boolean;
   /** The run computes the states that these crashes of one phase would leave. It makes none of them, and ends after the last. */
   readonly foresees?: { readonly crashes: readonly Foresight[]; readonly statesMax: number };
+  /** It is a baseline of services, whose thread keeps its messages for reports. */
+  readonly keepsMessages?: true;
   readonly wantsLastState?: true;
   /** The run ends for that reason when its `work` exceeds the limit. */
   readonly limit?: { readonly work: number; readonly reason: string };

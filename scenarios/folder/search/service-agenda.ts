@@ -1,20 +1,21 @@
 /*
  * The order in which the points of services get their faults.
  *
- * Each kind of step gets each fault before any kind gets it at a second point. Within such a turn, the forms of faults
- * share the effort. So a long outage comes early if waiting is cheap, and rarely if heartbeats make it costly.
+ * Each kind of step gets each fault before any kind gets a plain fault at a second point. Within such a turn, each aim and
+ * each other form of a fault is a queue, and the queues share the effort by their grades. So a long outage comes often if
+ * waiting is cheap, and rarely if heartbeats make it costly.
  */
 
 import type { PointFault, PointFaultKind } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { TestFolder } from "../folder.ts";
-import { pointFaultTable } from "../point-fault-table.ts";
 import { delayMsOf, isLong, shortOutageMs } from "../run/outages.ts";
 import type { Point } from "../run/port.ts";
-import { faultsAt } from "./faults-at.ts";
+import { aimOf, plainGrade } from "./aims.ts";
+import { faultsAt, longOutagesMs } from "./faults-at.ts";
+import { defaultTurns, type Place, placesOf } from "./places.ts";
 import { commandsIn, withCommands } from "./plans.ts";
-import { spread } from "./points.ts";
-import { isRequest, isWithCommands, type StepKind } from "./step-kinds.ts";
+import type { StepKind } from "./step-kinds.ts";
 
 /** A run without faults. */
 export interface Reference {
@@ -34,18 +35,18 @@ export interface Attempt {
   readonly turn: number;
   /** No limit of turns applies to it, because steps of one kind can still differ in their meaning. */
   readonly isBasic: boolean;
-  /** Grows with each attempt of the same form, and faster if that form has a small share. */
+  /** Grows with each attempt of the same queue, and faster if that has a higher grade. */
   readonly rank: number;
 }
 
-/** A default search gives all faults to this many points of each kind. */
-export const defaultTurns = 3;
+type Origin = Pick<Attempt, "reference" | "earlier">;
+
 /** The first turn has at most this many kinds of steps that need an earlier fault. */
 const firstReactionsMax = 12;
-/** A second fault, and a second state of a power loss, get this part of the share. */
-const minorShare = 0.2;
-/** Even the search of a costly system reaches each kind of fault. */
-const firstRankMax = 0.4;
+/** A queue gets so many times the effort of one with the next grade. */
+const gradeRatio = 4;
+/** Each kind of fault has an attempt of at most this rank, so even the search of a costly system reaches it. */
+const earlyRank = 3;
 /** An outage that exceeds both limits follows the default turns. It has that cost if a client polls without a pause. */
 const costlyOutage = { effort: 30_000, runs: 10 };
 
@@ -59,74 +60,67 @@ export const planOf = ({ reference, earlier, point, fault }: Attempt): Plan =>
 /** The untried faults of one seed. */
 export class ServiceAgenda {
   readonly #folder: TestFolder;
-  readonly #ranks = new Map<string, number>();
-  #attempts: Attempt[] = [];
+  /** The lengths of the queues of second faults. */
+  readonly #lengths = new Map<string, number>();
+  readonly #shard: { readonly index: number; readonly count: number };
+  /** Whether each point of a reference belongs to this shard. */
+  readonly #owned = new Map<string, boolean>();
+  readonly #plans: Plan[] = [];
+  readonly #listed = new Set<string>();
+  readonly #untried = new Map<string, Attempt>();
   #reactions = 0;
   /** What the runs have taken beyond their references. */
   readonly #waiting = { effort: 0, ms: 0 };
   /** The effort for each millisecond of a long outage. It is high if a client polls the missing service. */
   readonly #rates = new Map<string, number>();
 
-  constructor(folder: TestFolder) {
+  /** @param shard its `index` counts from 1 */
+  constructor(folder: TestFolder, shard = { index: 1, count: 1 }) {
     this.#folder = folder;
+    this.#shard = shard;
   }
 
-  /** Returns the new attempts. @param isOwn chooses the points of a shard */
-  add(
-    origin: Pick<Attempt, "reference" | "earlier">,
-    kinds: readonly StepKind[],
-    isOwn: (position: number) => boolean = () => true,
-  ): Attempt[] {
-    const isReaction = origin.earlier.length > 0;
-    // The drivers take turns, so that one with many steps does not use up the effort.
-    const ranks = isReaction ? this.#ranks : new Map<string, number>();
-    const seen = new Set<PointFaultKind>();
-    const places = placesOf(kinds).filter((_, position) => isOwn(position));
-    return places.flatMap(({ point, turn, isMinor }) => {
-      const delay = isReaction && this.#reactions++ >= firstReactionsMax ? 1 : 0;
-      const forms = new Set<string>();
-      const faults = faultsAt(point, this.#folder).filter(
-        (it) => !isReaction || isSecondFault(it, point, origin.reference),
-      );
-      const attempts = faults.map((fault): Attempt => {
-        const form = [fault.by, fault.forMs, fault.jumpMs, fault.atUs === undefined].join();
-        const share = this.#shareOf(fault, point) * (isReaction || forms.has(form) ? minorShare : 1);
-        const queue = [form, share, turn + delay].join();
-        const rank = (ranks.get(queue) ?? 0) + 1 / share;
-        forms.add(form);
-        ranks.set(queue, rank);
-        const isFirst = !isReaction && !seen.has(fault.by);
-        seen.add(fault.by);
-        const isBasic = !isMinor && !isLong(fault);
-        return {
-          ...origin,
-          point,
-          fault,
-          isBasic,
-          turn: turn + delay,
-          rank: isFirst ? Math.min(rank, firstRankMax) : rank,
-        };
-      });
-      this.#attempts.push(...attempts);
-      return attempts;
-    });
+  /** The number of untried attempts that `take` never holds back. */
+  get basicAttempts(): number {
+    return [...this.#untried.values()].filter(({ isBasic }) => isBasic).length;
+  }
+
+  /** Returns the new attempts. A longer run of the same plan can follow, which also orders the untried ones again. */
+  add(origin: Origin, kinds: readonly StepKind[]): Attempt[] {
+    const { plan } = origin.reference;
+    if (!this.#plans.includes(plan)) this.#plans.push(plan);
+    const keyOf = ({ node, call, point, atMs }: Point, fault?: PointFault): string =>
+      JSON.stringify([this.#plans.indexOf(plan), origin.earlier, node, call, point, atMs, fault]);
+    const places = placesOf(kinds).filter(({ point }) => origin.earlier.length > 0 || this.#owns(keyOf(point)));
+    const added: Attempt[] = [];
+    for (const attempt of this.#attemptsAt(places, origin)) {
+      const key = keyOf(attempt.point, attempt.fault);
+      const known = this.#untried.get(key);
+      if (known !== undefined) this.#untried.set(key, { ...attempt, fault: known.fault });
+      if (this.#listed.has(key)) continue;
+      this.#listed.add(key);
+      this.#untried.set(key, attempt);
+      added.push(attempt);
+    }
+    return added;
   }
 
   /** Removes the next attempts. The last one may exceed the effort, unless it is a costly outage. */
   take(limits: { readonly count: number; readonly effort: number; readonly turns: number }): Attempt[] {
-    const queue = this.#attempts.map((attempt) => {
+    const queue = [...this.#untried].map(([key, attempt]) => {
+      const { reference, rank, fault } = attempt;
       const effort = this.effortOf(attempt);
-      const runs = effort / attempt.reference.effort;
-      const isCostly = isLong(attempt.fault) && effort > costlyOutage.effort && runs > costlyOutage.runs;
-      // A form that costs two runs or more gets half of its share, so the short forms reach more kinds of steps.
-      return { attempt, effort, isCostly, due: attempt.rank * effort * Math.min(runs, 2) };
+      const isCostly = isLong(fault) && effort > costlyOutage.effort && effort > costlyOutage.runs * reference.effort;
+      // A mere estimate of its cost must not hold back an early attempt.
+      const isEarly = rank <= earlyRank && !this.#rates.has(longOutageOf(fault) ?? "");
+      return { key, attempt, effort, isCostly, due: rank * (isEarly ? reference.effort : effort) };
     });
     const turnOf = ({ attempt, isCostly }: (typeof queue)[number]) => attempt.turn + (isCostly ? defaultTurns : 0);
     queue.sort((a, b) => turnOf(a) - turnOf(b) || a.due - b.due);
     const taken: Attempt[] = [];
     const probed = new Set<string | undefined>();
     let left = limits.effort;
-    for (const { attempt, effort, isCostly } of queue) {
+    for (const { key, attempt, effort, isCostly } of queue) {
       if (taken.length === limits.count || left <= 0) break;
       const outage = longOutageOf(attempt.fault);
       if ((attempt.turn >= limits.turns && !attempt.isBasic) || probed.has(outage)) continue;
@@ -134,14 +128,15 @@ export class ServiceAgenda {
       // One run shows the cost of such an outage, before further ones can exceed the effort.
       if (outage !== undefined && !this.#rates.has(outage) && left < Infinity) probed.add(outage);
       taken.push(attempt);
+      this.#untried.delete(key);
       left -= effort;
     }
-    this.#attempts = this.#attempts.filter((it) => !taken.includes(it));
     return taken;
   }
 
   dropLongOutages(): void {
-    this.#attempts = this.#attempts.filter(({ earlier, fault }) => ![...earlier, fault].some(isLong));
+    for (const [key, { earlier, fault }] of this.#untried)
+      if ([...earlier, fault].some(isLong)) this.#untried.delete(key);
   }
 
   /** An estimate. Until runs show the cost of waiting, a short outage adds a fifth. */
@@ -163,17 +158,50 @@ export class ServiceAgenda {
     this.#waiting.ms += delayMsOf(fault);
   }
 
-  #shareOf(fault: PointFault, point: Point): number {
-    const { by, forMs } = fault;
-    // A paused holder of a lock sends a stale request, and a deposed primary confirms a write to a client.
-    const fits =
-      by === "pause"
-        ? isRequest(point)
-        : by === "peerPartition"
-          ? isWithCommands(point)
-          : by !== "kill" || !isLong(fault);
-    const isAskedFor = forMs !== undefined && this.#folder.outageMs?.includes(forMs);
-    return (fits ? (pointFaultTable[by].share ?? 1) : 1) * (isAskedFor ? 4 : 1);
+  #owns(point: string): boolean {
+    const { index, count } = this.#shard;
+    const isOwn = this.#owned.get(point) ?? this.#owned.size % count === index - 1;
+    this.#owned.set(point, isOwn);
+    return isOwn;
+  }
+
+  *#attemptsAt(places: readonly Place[], origin: Origin): Generator<Attempt> {
+    const isReaction = origin.earlier.length > 0;
+    // The drivers take turns, so that one with many steps does not use up the effort.
+    const lengths = isReaction ? this.#lengths : new Map<string, number>();
+    const seen = new Set<PointFaultKind>();
+    for (const place of places) {
+      const { point, isMinor } = place;
+      const delay = Number(isReaction && place.turn === 0 && this.#reactions++ >= firstReactionsMax);
+      const forms = new Set<string>();
+      for (const fault of faultsAt(point, this.#folder)) {
+        if (isReaction && !isSecondFault(fault, point, origin.reference)) continue;
+        const form = [fault.by, fault.forMs, fault.jumpMs, fault.atUs === undefined, point.call === "send"].join();
+        const { bug = form, grade, turn } = this.#queueOf(fault, place, isReaction || forms.has(form));
+        const queue = [bug, grade, turn + delay].join();
+        const position = lengths.get(queue) ?? 0;
+        const rank = Math.min(
+          (position + 0.5) * gradeRatio ** grade,
+          isReaction || seen.has(fault.by) ? Infinity : earlyRank,
+        );
+        lengths.set(queue, position + 1);
+        forms.add(form);
+        seen.add(fault.by);
+        yield { ...origin, point, fault, rank, turn: turn + delay, isBasic: !isMinor && !isLong(fault) };
+      }
+    }
+  }
+
+  /** @param isSecond it is a second fault, or a second state of a power loss */
+  #queueOf(fault: PointFault, { point, turn, isMinor }: Place, isSecond: boolean) {
+    const aim = aimOf(fault, point);
+    const { forMs = 0 } = fault;
+    // The same change may fail only when it meets an earlier one, so its best faults do not wait for their turn.
+    const isAhead = aim?.grade === 0 && point.exchange?.role !== "read" && turn > 0 && turn < defaultTurns;
+    const ofLength = this.#folder.outageMs?.includes(forMs) ? -1 : Number(forMs > longOutagesMs[0]);
+    const ofAim = isSecond ? plainGrade + Number(aim === undefined) : (aim?.grade ?? plainGrade);
+    const grade = ofAim + ofLength + Number(isAhead) + Number(isMinor);
+    return { bug: aim?.bug, grade: Math.max(0, grade), turn: isAhead ? 0 : turn };
   }
 }
 
@@ -185,27 +213,4 @@ const longOutageOf = (fault: PointFault): string | undefined =>
 function isSecondFault({ by, forMs, jumpMs }: PointFault, { node, call }: Point, { kinds }: Reference): boolean {
   if (by !== "powerLoss") return forMs === undefined && jumpMs === undefined;
   return call !== "send" || kinds.some(({ points: [first] }) => first?.node === node && first.losses?.length);
-}
-
-/** The machines take turns. Routines and sends within a machine come last, and most of them only in the second turn. */
-function placesOf(
-  kinds: readonly StepKind[],
-): { readonly point: Point; readonly turn: number; readonly isMinor: boolean }[] {
-  const groups = new Map<string, { readonly points: readonly Point[]; readonly isMinor: boolean }[]>();
-  for (const { points, isRoutine } of kinds) {
-    const [first] = points;
-    if (first === undefined) continue;
-    const isMinor = isRoutine || (first.call === "send" && first.receiver === undefined);
-    const key = [first.node, first.call, isMinor, isWithCommands(first)].join();
-    groups.set(key, [...(groups.get(key) ?? []), { points, isMinor }]);
-  }
-  const places = [...groups.values()].flatMap((group) =>
-    spread(group).flatMap(({ points, isMinor }, position) =>
-      spread(points).map((point, sample) => {
-        const turn = isMinor ? sample * defaultTurns + Math.min(position, 1) : sample;
-        return { point, turn, isMinor, position: point.call === "end" ? 1.5 : position };
-      }),
-    ),
-  );
-  return places.sort((a, b) => a.turn - b.turn || Number(a.isMinor) - Number(b.isMinor) || a.position - b.position);
 }

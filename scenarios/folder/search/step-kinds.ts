@@ -5,14 +5,20 @@
 import { testMachine } from "../folder.ts";
 import type { Point } from "../run/port.ts";
 import { kindOfStep } from "./points.ts";
+import { type Exchange, exchangesOf } from "./request-roles.ts";
+
+/** The first send of a request or of a reply has its exchange. */
+export interface KnownPoint extends Point {
+  readonly exchange?: Exchange | undefined;
+}
 
 /** The points of one run whose steps differ only in numbers and generated names. */
 export interface StepKind {
   readonly name: string;
   /** Those that can get a fault, in their order. */
-  readonly points: readonly Point[];
+  readonly points: readonly KnownPoint[];
   /** Those that follow the phase with faults. */
-  readonly late: readonly Point[];
+  readonly late: readonly KnownPoint[];
   /** It goes on without any load, as a heartbeat does. */
   readonly isRoutine: boolean;
 }
@@ -29,11 +35,13 @@ const leadMsMax = 5_000;
 /** In the order of their first steps. Many replies look alike, so the request belongs to the kind of a reply. */
 export function stepKindsOf(all: readonly Point[]): StepKind[] {
   const requests = new Map<string, string>();
-  const groups = new Map<string, Point[]>();
+  const groups = new Map<string, KnownPoint[]>();
   const topicOf = topicsIn(all);
   /** The kind of each reply that may go on, by its connection. */
   const unfinished = new Map<string, string | undefined>();
-  for (const point of withIdleTimes(all)) {
+  const timed = withIdleTimes(all);
+  const exchanges = exchangesOf(timed);
+  for (const point of timed) {
     const { node, receiver = node, connection, lengthBytes = 0 } = point;
     const topic = topicOf(point);
     const key = `${connection?.isReply ? receiver : node}:${connection?.clientPort}`;
@@ -42,7 +50,7 @@ export function stepKindsOf(all: readonly Point[]): StepKind[] {
     else if (connection !== undefined) requests.set(key, topic ?? "");
     unfinished.set(key, connection?.isReply && lengthBytes >= partBytesMin ? name : undefined);
     const group = groups.get(name) ?? [];
-    group.push(point);
+    group.push({ ...point, exchange: exchanges.get(point) });
     groups.set(name, group);
   }
   return [...groups].map(([name, group]) => {

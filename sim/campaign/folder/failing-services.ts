@@ -18,18 +18,23 @@ export class FailingServices {
   baseline: Plan | undefined;
   readonly #runs: FolderRuns;
   #watchedMs = 0;
+  /** The length of the longest run that holds although a service has failed in it. */
+  #suspectMs = 0;
 
   constructor(runs: FolderRuns) {
     this.#runs = runs;
   }
 
-  /** If a service has failed in that run, a longer one without faults shows whether a fault was the reason. */
+  /** Takes each run with faults. */
+  note({ result: { verdict, simulatedMs = 0 }, feedback }: FinishedTask): void {
+    if (verdict === "holds" && feedback?.survey?.hasServiceFailed)
+      this.#suspectMs = Math.max(this.#suspectMs, simulatedMs);
+  }
+
+  /** If a service has failed so far, a longer run without faults shows whether a fault was the reason. */
   async judge(finished: FinishedTask): Promise<FinishedTask> {
-    const { verdict, simulatedMs = 0 } = finished.result;
-    const hasExit = verdict === "holds" && finished.feedback?.survey?.hasServiceFailed;
-    if (!hasExit || this.baseline === undefined || this.#watchedMs >= Math.min(simulatedMs, watchedMsMax))
-      return finished;
-    this.#watchedMs = Math.min(2 * simulatedMs, watchedMsMax);
+    if (this.baseline === undefined || this.#watchedMs >= Math.min(this.#suspectMs, watchedMsMax)) return finished;
+    this.#watchedMs = Math.min(2 * this.#suspectMs, watchedMsMax);
     const calm = await this.#runs.one(withCommands(this.baseline, { pointsUntilMs: this.#watchedMs }));
     const failing = calm?.result.untested?.filter((it) => it.failingService) ?? [];
     if (failing.length === 0) return finished;

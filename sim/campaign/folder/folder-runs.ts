@@ -186,6 +186,7 @@ export class FolderRuns {
     while (!step.done) {
       const usual: Inquiry = {
         wantsLastState: true,
+        ...(this.folder.services.length > 0 && { keepsMessages: true }),
         ...(this.extent.efforts.spent === 0 && { tellsEnds: true }),
         ...(this.folder.isSuite && Number.isFinite(this.extent.left) && { limit: suiteLimit }),
       };

@@ -7,11 +7,11 @@ import { keyOfUntested, untestedChecks } from "../../../scenarios/findings/untes
 import { isExcepted } from "../../../scenarios/folder/except.ts";
 import { asUnproven, hasFailedCheck } from "../../../scenarios/folder/run/command-check.ts";
 import { isLong } from "../../../scenarios/folder/run/outages.ts";
+import { defaultTurns } from "../../../scenarios/folder/search/places.ts";
 import { withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { withinLoad } from "../../../scenarios/folder/search/rounds.ts";
 import {
   type Attempt,
-  defaultTurns,
   planOf,
   type Reference,
   ServiceAgenda,
@@ -33,8 +33,10 @@ export const serviceEffort = 130_000;
 const furtherExtent = { runs: 100, effortMax: 1_000_000 };
 /** Frameworks and test runners compute much between their calls, so this effort takes about as long as `effortMax`. */
 const suiteEffortMax = 370_000;
-/** The search learns between two portions. Without the default extent they grow, so that many threads have work. */
-const portions = { first: 16, max: 128 };
+/** The search learns between two portions. They grow, so that many threads have work. */
+const portions = { first: 4, defaultMax: 16, max: 128 };
+/** Most findings come within so many attempts. Runs that only prepare or qualify others wait for them. */
+const openingAttempts = 32;
 const attemptsPerRound = 16;
 /** A default search repeats at most so many runs to reach the late steps that their faults have caused. */
 const repetitions = { first: 2, perAttempt: 1 / 12 };
@@ -48,6 +50,15 @@ const costlyOutages = {
   isLasting: true,
 } as const;
 
+/** An attempt that holds, and the kinds of steps that its faults have caused. */
+interface Passed {
+  readonly attempt: Attempt;
+  readonly kinds: Reference["kinds"];
+}
+
+const hasLateChange = ({ kinds }: Reference): boolean =>
+  kinds.some(({ late }) => late.some(({ exchange }) => exchange?.role === "change"));
+
 /** Chooses the runs of one command. */
 export class ServiceSearch {
   readonly #runs: FolderRuns;
@@ -56,13 +67,18 @@ export class ServiceSearch {
   /** The kinds of steps that have followed a fault in this seed. */
   readonly #reactions = new Set<string>();
   readonly #load = { durationMs: 0, writers: new Set<string>() };
+  /** The baselines whose late steps have no points yet. */
+  #unreached: Reference[] = [];
   #rounds = 0;
+  /** The search may hold soon, or has had its opening. */
+  #needsControls: boolean;
   #hasFailedCheck = false;
   #hasViolation = false;
   #repetitionsLeft = repetitions.first;
 
   constructor(runs: FolderRuns) {
     this.#runs = runs;
+    this.#needsControls = runs.options.hasBudget;
     this.#late = new LateSteps(runs);
     this.#failing = new FailingServices(runs);
   }
@@ -70,7 +86,8 @@ export class ServiceSearch {
   async *runs(): Runs {
     const unfailing = new UnfailingSuite(this.#runs);
     for await (const finished of this.#search()) {
-      yield this.#withProof(await this.#failing.judge(finished));
+      this.#failing.note(finished);
+      yield this.#withProof(this.#needsControls ? await this.#failing.judge(finished) : finished);
       const proof = this.#failing.baseline && (await unfailing.proofAfter(finished, this.#failing.baseline));
       if (proof !== undefined) return yield proof;
     }
@@ -92,10 +109,11 @@ export class ServiceSearch {
   }
 
   async *#search(): Runs {
-    const { seeds, hasBudget } = this.#runs.options;
+    const { seeds, shard, hasBudget } = this.#runs.options;
     for (let seed = seeds.from; seed <= seeds.to; seed++) {
-      const agenda = new ServiceAgenda(this.#runs.folder);
+      const agenda = new ServiceAgenda(this.#runs.folder, shard);
       this.#reactions.clear();
+      this.#unreached = [];
       let hasPoints = false;
       for (const origin of yield* this.#runs.baselines(seed))
         if (yield* this.#addBaseline(agenda, origin)) hasPoints = true;
@@ -109,51 +127,66 @@ export class ServiceSearch {
   /** Returns false if no fault can hit it. */
   async *#addBaseline(agenda: ServiceAgenda, origin: Origin): Runs<boolean> {
     const { plan, finished } = origin;
-    const { index, count } = this.#runs.options.shard;
     this.#failing.baseline ??= plan;
-    const usual = this.#late.kindsIn(finished);
-    const kinds = (await this.#late.reach(plan, usual)) ?? usual;
-    const obstacle = this.#runs.whyNoFaultAt(kinds.flatMap(({ points }) => points));
+    let reference: Reference = { plan, kinds: this.#late.kindsIn(finished), effort: effortOf(finished) };
+    const whyNoFault = () => this.#runs.whyNoFaultAt(reference.kinds.flatMap(({ points }) => points));
+    if (whyNoFault() !== undefined) reference = await this.#withLatePoints(reference);
+    else if (reference.kinds.some(({ late }) => late.length > 0)) this.#unreached.push(reference);
+    const obstacle = whyNoFault();
     if (obstacle !== undefined) {
       yield undecided(finished, obstacle);
       return false;
     }
     if (origin.points.length === 0) yield* tryLastFault(this.#runs, origin);
-    const reference: Reference = { plan, kinds, effort: effortOf(finished) };
     const further = Math.min(
       furtherExtent.runs * reference.effort,
       this.#runs.folder.isSuite ? suiteEffortMax : furtherExtent.effortMax,
     );
     this.#runs.extent.allowAtLeast(serviceEffort + further);
+    this.#addPoints(agenda, reference);
+    return true;
+  }
+
+  async #withLatePoints(reference: Reference): Promise<Reference> {
+    const { plan, kinds } = reference;
+    return { ...reference, kinds: (await this.#late.reach(plan, kinds)) ?? kinds };
+  }
+
+  #addPoints(agenda: ServiceAgenda, reference: Reference): void {
+    const { kinds } = reference;
     const work = kinds.filter(({ isRoutine }) => !isRoutine).flatMap(({ points }) => points);
     const load = this.#load;
     for (const { atMs } of work) load.durationMs = Math.max(load.durationMs, atMs - (work[0]?.atMs ?? 0));
     for (const { node, call } of kinds.flatMap(({ points }) => points))
       if (call !== "send" && call !== "end") load.writers.add(node);
-    this.#expect(
-      agenda,
-      agenda.add({ reference, earlier: [] }, kinds, (position) => position % count === index - 1),
-    );
-    return true;
+    this.#expect(agenda, agenda.add({ reference, earlier: [] }, kinds));
   }
 
   async *#follow(agenda: ServiceAgenda): Runs {
     const { extent } = this.#runs;
     const isDefault = Number.isFinite(extent.left);
+    const passed: Passed[] = [];
     for (let made = 0; ; ) {
-      const count = isDefault ? portions.first : Math.min(portions.max, Math.max(portions.first, made));
+      const count = Math.min(isDefault ? portions.defaultMax : portions.max, Math.max(portions.first, made));
+      // The opening also ends with the known points or with the extent, because the result must count all points.
+      const isOpening = made < openingAttempts && agenda.basicAttempts > count && extent.left > 0;
+      if (!isOpening || (made > 0 && this.#unreached.some(hasLateChange)))
+        for (const reference of this.#unreached.splice(0))
+          this.#addPoints(agenda, await this.#withLatePoints(reference));
+      if (!isOpening) for (const each of passed.splice(0)) await this.#addReactions(agenda, each);
       const attempts = agenda.take({ count, effort: extent.left, turns: isDefault ? defaultTurns : Infinity });
+      this.#needsControls ||= made >= openingAttempts || attempts.length === 0;
       if (attempts.length === 0) break;
-      if (made > 0) yield* this.#runs.all(this.#roundsTasks(count / attemptsPerRound));
-      if (!(yield* this.#try(agenda, attempts))) return;
+      if (!isOpening) yield* this.#runs.all(this.#roundsTasks(Math.floor(count / attemptsPerRound)));
+      if (!(yield* this.#try(agenda, attempts, passed))) return;
       made += attempts.length;
     }
     if (!this.#hasFailedCheck) await this.#runs.proveChecks();
     yield* this.#runs.all(this.#roundsTasks(Math.max(1, extent.left > 0 ? roundsMin - this.#rounds : 0)));
   }
 
-  /** Returns false after Ctrl-C, and when a suite with a finding has used its extent. */
-  async *#try(agenda: ServiceAgenda, attempts: readonly Attempt[]): Runs<boolean> {
+  /** Returns false after Ctrl-C, and when a suite with a finding has used its extent. Adds to `passed`. */
+  async *#try(agenda: ServiceAgenda, attempts: readonly Attempt[], passed: Passed[]): Runs<boolean> {
     const runs = this.#runs.all(attempts.map((attempt) => this.#runs.taskOf(planOf(attempt))));
     for (const attempt of attempts) {
       const { done, value: finished } = await runs.next();
@@ -167,7 +200,11 @@ export class ServiceSearch {
       this.#runs.extent.noteTried(attempt.fault);
       yield finished;
       if (this.#runs.folder.isSuite && this.#hasViolation && this.#runs.extent.left === 0) return false;
-      if (finished.result.verdict === "holds") await this.#addReactions(agenda, attempt, finished);
+      if (finished.result.verdict === "holds")
+        passed.push({
+          attempt,
+          kinds: reactionsOf(this.#late.kindsIn(finished), attempt.reference.kinds, attempt.point.atMs),
+        });
     }
     return true;
   }
@@ -179,23 +216,26 @@ export class ServiceSearch {
   }
 
   /** The new kinds of steps after a fault get a second one. */
-  async #addReactions(agenda: ServiceAgenda, attempt: Attempt, finished: FinishedTask): Promise<void> {
+  async #addReactions(agenda: ServiceAgenda, { attempt, kinds: caused }: Passed): Promise<void> {
     const { reference, earlier, point, fault } = attempt;
     // A fault at the last point would move if the points went on. So would the kill that follows a failed sync.
     if (earlier.length > 0 || point.call === "end" || fault.by === "failedSync") return;
     const newOf = (kinds: Reference["kinds"]) =>
-      reactionsOf(kinds, reference.kinds, point.atMs).filter(
+      kinds.filter(
         ({ name, points, late }) =>
           !this.#reactions.has(name) && !isExcepted(this.#runs.folder, "recovery", (points[0] ?? late[0])?.node),
       );
     this.#repetitionsLeft += repetitions.perAttempt;
     const mayRepeat = this.#repetitionsLeft >= 1 || !Number.isFinite(this.#runs.extent.left);
-    const all = newOf(this.#late.kindsIn(finished));
+    const all = newOf(caused);
     const seen = all.filter(({ late }) => mayRepeat || late.length === 0);
     if (seen.length < all.length) this.#late.noteUnreached();
     const later = await this.#late.reach(planOf(attempt), seen);
     if (later !== undefined) this.#repetitionsLeft -= 1;
-    const kinds = later === undefined ? seen : newOf(later).filter(({ points }) => points.length > 0);
+    const kinds =
+      later === undefined
+        ? seen
+        : newOf(reactionsOf(later, reference.kinds, point.atMs)).filter(({ points }) => points.length > 0);
     for (const { name } of [...seen, ...kinds]) this.#reactions.add(name);
     this.#expect(agenda, agenda.add({ reference, earlier: [fault] }, kinds));
   }

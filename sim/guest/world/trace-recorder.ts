@@ -39,18 +39,21 @@ class Direction implements Tap {
   readonly sentMarks: { readonly end: number; readonly place: Place }[] = [];
   readonly arrivedMarks: Direction["sentMarks"] = [];
   readonly #placeNow: () => Place;
+  readonly #takes: (count: number) => boolean;
 
-  constructor(placeNow: () => Place) {
+  constructor(placeNow: () => Place, takes: (count: number) => boolean) {
+    this.#takes = takes;
     this.#placeNow = placeNow;
   }
 
   sent(bytes: Uint8Array): void {
+    if (!this.#takes(bytes.length)) return;
     this.parts.push(bytes);
     this.#mark(this.sentMarks, bytes.length);
   }
 
   arrived(count: number): void {
-    this.#mark(this.arrivedMarks, count);
+    if (this.#takes(0)) this.#mark(this.arrivedMarks, count);
   }
 
   writesAs(direction: Write["direction"]): (Write & Place)[] {
@@ -83,19 +86,33 @@ interface Connection {
   readonly response: Direction;
 }
 
+/** The memory that a write needs beside its bytes. */
+const writeOverheadBytes = 500;
+
 export class TraceRecorder {
+  readonly bytesMax: number;
   readonly #now: () => Omit<Place, "position">;
   readonly #connections: Connection[] = [];
   readonly #notes: TraceEvent[] = [];
   #positions = 0;
+  #bytes = 0;
 
-  constructor(now: () => Omit<Place, "position">) {
+  constructor(now: () => Omit<Place, "position">, bytesMax = Infinity) {
     this.#now = now;
+    this.bytesMax = bytesMax;
+  }
+
+  /** False if it lacks the messages beyond `bytesMax`. */
+  get isComplete(): boolean {
+    return this.#bytes <= this.bytesMax;
   }
 
   /** Observes a new connection. */
   tapsOf(ends: Pick<Connection, "client" | "server" | "decode">): Connection {
-    const [request, response] = [new Direction(this.#placeNow), new Direction(this.#placeNow)];
+    const [request, response] = [
+      new Direction(this.#placeNow, this.#takes),
+      new Direction(this.#placeNow, this.#takes),
+    ];
     const connection = { ...ends, request, response };
     this.#connections.push(connection);
     return connection;
@@ -129,6 +146,11 @@ export class TraceRecorder {
     // The start of the cluster comes before the history, and explains nothing.
     return events.map((event) => (event.historyLength === 0 ? { ...event, isRoutine: true } : event));
   }
+
+  readonly #takes = (count: number): boolean => {
+    this.#bytes += count + writeOverheadBytes;
+    return this.isComplete;
+  };
 
   readonly #placeNow = (): Place => ({ position: this.#positions++, ...this.#now() });
 }

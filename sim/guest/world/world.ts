@@ -46,6 +46,8 @@ import type { Watched } from "./watchdog.ts";
 export interface WorldOptions {
   /** The world keeps a trace of the logs and the messages. */
   readonly isRecorded?: boolean;
+  /** The trace ends after so many bytes of messages. Such a trace is not part of the result. */
+  readonly recordedBytesMax?: number;
   /** The world goes on after the plan, for the checks `idle` and `leaks`. */
   readonly inspects?: boolean;
   /** Only for a folder. */
@@ -125,7 +127,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     this.plan = plan;
     this.#untilMs = untilMs;
     const now = () => ({ ...this.#time(), historyLength: this.run.recorder.history.length });
-    this.trace = isRecorded ? new TraceRecorder(now) : undefined;
+    this.trace = isRecorded ? new TraceRecorder(now, options.recordedBytesMax) : undefined;
     const random = new SimRandom(plan.seed).fork(kind.name);
     const network = new Network({
       timeline,

@@ -2,7 +2,7 @@
  * The report of a real run with services: its steps, its arrows and its lanes.
  */
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { runEventsOf } from "../../../reports/diagram/events.ts";
 import { shownHistoryOf } from "../../../reports/explain/history/shown-history.ts";
 import { timelineOf } from "../../../reports/explain/history/timeline.ts";
@@ -12,7 +12,9 @@ import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plan
 import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
 import { guestScope } from "../../../sim/guest/scope.ts";
 import { subjectOf } from "../../../sim/guest/subject-of.ts";
+import { GuestWorld } from "../../../sim/guest/world/world.ts";
 import { whyNotNative } from "../native/native.ts";
+import { searched } from "./folders.ts";
 
 const lack = whyNotNative();
 
@@ -39,3 +41,19 @@ test.skipIf(lack)(`a report shows the second charge, and the end of a pause${lac
   expect(members[1]?.spans.map(({ state }) => state)).toEqual(["unseen", "paused", "unseen"]);
   expect(runEventsOf(history).findLast(({ kind }) => kind === "state")).toMatchObject({ lane: "bank", text: "runs" });
 });
+
+test.skipIf(lack)(
+  `one run precedes the first fault, and one explains its finding${lack ? ` (${lack})` : ""}`,
+  async () => {
+    const starts = vi.spyOn(GuestWorld.prototype, "start");
+    // The second seller of this example works while the check waits, and a long pause needs a control run.
+    const { finished } = await searched("./sim/examples/lock", { endsAtViolation: true });
+    expect(starts).toHaveBeenCalledTimes(1 + finished.length + 1);
+    starts.mockClear();
+    const plan = finished.at(-1)?.task.plan ?? expect.unreachable();
+    const { story } = await guestScope.explain(plan);
+    expect(starts).toHaveBeenCalledTimes(1);
+    expect(story).toContainEqual(expect.objectContaining({ isExtra: true, text: expect.stringContaining("sell ben") }));
+    starts.mockRestore();
+  },
+);

@@ -1,14 +1,17 @@
 /*
  * Which faults the points of services get, and in which order.
  */
+
 import assert from "node:assert";
 import { expect, test } from "vitest";
 import type { TestFolder } from "../../../scenarios/folder/folder.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
+import { defaultTurns } from "../../../scenarios/folder/search/places.ts";
 import { baselinesOf, commandsIn } from "../../../scenarios/folder/search/plans.ts";
+import { exchangesOf } from "../../../scenarios/folder/search/request-roles.ts";
 import { roundsPlanOf, roundsScenarioOf, withinLoad } from "../../../scenarios/folder/search/rounds.ts";
-import { defaultTurns, ServiceAgenda } from "../../../scenarios/folder/search/service-agenda.ts";
+import { ServiceAgenda } from "../../../scenarios/folder/search/service-agenda.ts";
 import { stepKindsOf } from "../../../scenarios/folder/search/step-kinds.ts";
 import { readSettings } from "../../../scenarios/folder/settings.ts";
 import { countedKindOf } from "../../../scenarios/plan/counted-faults.ts";
@@ -168,4 +171,68 @@ test("a server is killed between its previous reply and each request, also if th
   const kinds = stepKindsOf([request("get", 10), reply(30), request("get", 31), reply(32), reply(60)]);
   const faults = kinds.flatMap(({ points }) => points).flatMap((point) => faultsAt(point, folderOf()));
   expect([...new Set(faults.flatMap(({ atUs }) => atUs ?? []))]).toEqual([5_000_001, 30_000_001, 55_000_001]);
+});
+
+/** The requests of one connection, with their replies. The server writes to its disk for those that end with "!". */
+const dialogue = (texts: readonly string[]): Point[] =>
+  texts.flatMap((text, at) => {
+    const sent = { ...request(text.replace("!", ""), at + 1), subject: `"${text}"` };
+    const answer = { node: "db", receiver: "app", topic: "OK", connection: { clientPort: 1, isReply: true } };
+    return [sent, { ...sent, ...answer, atMs: sent.atMs + 2, wroteAtMs: text.endsWith("!") ? sent.atMs + 1 : 0 }];
+  });
+
+test.each([
+  ["HELLO 3,SELECT 0,GET a,SET a 1,MULTI | INCR a | EXEC", "handshake handshake read change change"],
+  ["user | shop!,BEGIN,UPDATE a,COMMIT!,SELECT pay()!", "handshake handshake draft change change"],
+  ["BEGIN,INSERT a,COMMIT", "handshake draft change"],
+  ["LPOP jobs,LPOP jobs!,BEGIN,COMMIT", "draft change handshake read"],
+  ["GET /healthz,GET /orders,POST /orders", "handshake read change"],
+  ["seats,sell!", "read change"],
+  ["seats,sell", "change change"],
+])("the requests %s have the roles %s", (texts, roles) => {
+  const exchanges = new Set(exchangesOf(dialogue(texts.split(","))).values());
+  expect([...exchanges].map(({ role }) => role).join(" ")).toBe(roles);
+});
+
+function agendaOf(shard?: { index: number; count: number }) {
+  const [agenda, [plan]] = [new ServiceAgenda(folderOf(), shard), baselinesOf(folderOf(), 1)];
+  assert(plan !== undefined);
+  return {
+    add(texts: readonly string[]) {
+      const kinds = stepKindsOf(dialogue(texts));
+      return agenda.add({ reference: { plan, kinds, effort: 100 }, earlier: [] }, kinds);
+    },
+    take: (count = Infinity) => agenda.take({ count, effort: Infinity, turns: Infinity }),
+  };
+}
+
+const locking = ["HELLO 3", "CLIENT SETINFO", "SET lock NX", "GET seats", "SET seats", "DEL lock"];
+
+test("the holder of a lock is paused at its write within four runs, and its handshakes come last", () => {
+  const { add, take } = agendaOf();
+  add(locking);
+  const attempts = take().map(({ fault, point }) => `${fault.by} ${fault.forMs} ${point.subject}`);
+  expect(attempts.slice(0, 4)).toContain('pause 75000 "SET seats"');
+  const isHandshake = (it: string) => /HELLO|CLIENT/.test(it);
+  expect(attempts.findIndex(isHandshake)).toBe(attempts.findLastIndex((it) => !isHandshake(it)) + 1);
+});
+
+test("the commits of different statements each lose their reply before one does so again", () => {
+  const { add, take } = agendaOf();
+  add(["audit", "payments", "audit", "audit"].flatMap((table) => ["BEGIN", `INSERT ${table}`, "COMMIT!"]));
+  const lost = take().filter(({ fault, point }) => fault.by === "lostReply" && point.subject.includes("COMMIT"));
+  expect(lost.slice(0, 2).map(({ point }) => point.point)).toEqual([3, 6]);
+});
+
+test("when a longer run adds points, the shards together still make each attempt once", () => {
+  const faultsOf = (attempts: readonly { fault: object }[]) =>
+    attempts.map(({ fault }) => JSON.stringify(fault)).sort();
+  const made = [1, 2, 3].flatMap((index) => {
+    const { add, take } = agendaOf({ index, count: 3 });
+    add(locking.slice(0, 4));
+    const first = take(4);
+    add(locking);
+    return [...first, ...take()];
+  });
+  expect(faultsOf(made)).toEqual(faultsOf(agendaOf().add(locking)));
 });

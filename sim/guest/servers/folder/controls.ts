@@ -30,12 +30,15 @@ export interface FolderRecord {
   readonly story?: RunResult["story"] | undefined;
 }
 
-/** Most failed runs of a suite need the same controls without faults. Their plans are the keys. */
-const knownPasses = new Map<string, readonly SuitePass[]>();
-const knownPassesMax = 500;
+/** What a control run has shown. */
+type Control = Pick<FolderRecord, "passes"> & Pick<Result, "checks">;
+
+/** Many failed runs need the same controls, and so does the run that explains one of them. Their plans are the keys. */
+const known = new Map<string, Control>();
+const knownMax = 500;
 
 /** A baseline lacks these fields, which change no run without faults. */
-const keyOf = (plan: Plan): string =>
+export const keyOfControl = (plan: Plan): string =>
   JSON.stringify(plan, (name, value) =>
     name === "largeBudgets" || (name === "pointsUntilMs" && value === 0) ? undefined : value,
   );
@@ -60,21 +63,22 @@ export async function withControls(
   const { plan, checks } = result;
   if (plan.commands?.passesShared && plan.folder)
     return { result: revised(result, doubtCopies(checks, keptFolder(plan.folder))) };
-  if (passes.length > 0 && isFaultless(plan)) knownPasses.set(keyOf(plan), passes);
-  if (course === undefined || isFaultless(plan)) return { result };
-  if (passes.length === 0) {
-    const checksOf = (control: Plan) => run(control, (world) => resultOfWorld(world).checks);
-    return { result: revised(result, await drive(compareWithControls(plan, course, checks), checksOf)) };
+  if (course === undefined) return { result };
+  if (isFaultless(plan)) {
+    remember(plan, { passes, checks });
+    return { result };
   }
   let ownControls = 0;
-  const ruling = await drive(judgeSuite(plan, course, passes), async (control) => {
-    const key = keyOf(control);
-    const found = knownPasses.get(key) ?? (await run(control, recordOf)).passes;
+  const controlOf = async (control: Plan): Promise<Control> => {
     if (!isFaultless(control)) ownControls += 1;
-    if (knownPasses.size >= knownPassesMax) knownPasses.clear();
-    knownPasses.set(key, found);
-    return found;
-  });
+    const look = (world: GuestWorld) => ({ passes: recordOf(world).passes, checks: resultOfWorld(world).checks });
+    return known.get(keyOfControl(control)) ?? remember(control, await run(control, look));
+  };
+  if (passes.length === 0) {
+    const checksOf = async (control: Plan) => (await controlOf(control)).checks;
+    return { result: revised(result, await drive(compareWithControls(plan, course, checks), checksOf)) };
+  }
+  const ruling = await drive(judgeSuite(plan, course, passes), async (control) => (await controlOf(control)).passes);
   const { pass } = ruling;
   const steps = result.story ?? (pass && story.filter(({ atMs = 0 }) => atMs <= pass.toMs));
   const isExcusedOutput = ({ atMs, actor, isEvidence }: StoryStep) =>
@@ -84,6 +88,12 @@ export async function withControls(
     result: { ...withRuling(result, ruling), ...(told && { story: told }) },
     ownControls,
   };
+}
+
+function remember(plan: Plan, control: Control): Control {
+  if (known.size >= knownMax) known.clear();
+  known.set(keyOfControl(plan), control);
+  return control;
 }
 
 async function drive<Seen, Value>(

@@ -1,5 +1,5 @@
 /*
- * Runs a failed plan with services once more without its faults, so that its report can show what they have changed.
+ * Compares a failed plan with services with its run without faults, so that its report can show what they have changed.
  */
 
 import { effectOf } from "../../../../scenarios/folder/effect/effect.ts";
@@ -9,6 +9,7 @@ import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../../scenarios/run.ts";
 import { ipText } from "../../machine/net/network.ts";
 import type { GuestWorld } from "../../world/world.ts";
+import { keepComparisonRun, knownComparisonRun } from "./comparison-runs.ts";
 import { Hosts } from "./container/hosts.ts";
 import { keptFolder } from "./subject.ts";
 
@@ -23,10 +24,8 @@ export async function effectOfFaults(
   const requests = checks.flatMap(({ violations }) => violations.flatMap((it) => it.requests ?? []));
   const failed = { history, trace, story, culprits, requestsMs: requests.map(({ atMs }) => atMs) };
   if (plan.faults.length + plan.commands.pointFaults.length === 0) return withNames(effectOf(failed, failed), plan);
-  const baseline = await record(withCommands({ ...plan, faults: [] }, { pointFaults: [] }), ({ run, ending }) =>
-    // A run that has ended early lacks messages for another reason.
-    run.isComplete ? { history: run.recorder.history, trace: ending.trace } : failed,
-  );
+  const faultless = withCommands({ ...plan, faults: [] }, { pointFaults: [] });
+  const baseline = knownComparisonRun(faultless) ?? (await record(faultless, keepComparisonRun)) ?? failed;
   return withNames(effectOf(failed, baseline), plan);
 }
 
