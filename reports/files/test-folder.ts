@@ -3,7 +3,7 @@
  */
 
 import { constants, existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
-import { delimiter, dirname, join, resolve } from "node:path";
+import { delimiter, dirname, join, relative, resolve } from "node:path";
 import { shellWord } from "../../core/text.ts";
 import type { Untested } from "../../scenarios/findings/untested.ts";
 import { type CopySettings, copyFileName, copySettings } from "../../scenarios/folder/copy/copy.ts";
@@ -126,7 +126,7 @@ export function readFolderWith(target: string, named: NamedServices, findCertifi
   requireExecutable(commands.map((name) => join(path, name)));
   const texts = commands.map((name) => readCommand(join(path, name), searchPathOf(settings)));
   const scripts = [...texts.filter((text) => text.startsWith("#!")), ...named.scripts];
-  const helpers = helpersOf(home, names, scripts);
+  const helpers = helpersOf({ path, home }, names, scripts);
   const hash = hashOfTexts([JSON.stringify([commands, named.identity, settings]), ...texts, ...helpers]);
   const contents = [...scripts, ...Object.values(settings.variables)]
     .map((text): Buffer => Buffer.from(text))
@@ -202,12 +202,18 @@ const namedPath =
   /(?<=(?:\$\{?TEST_DIR\}?|\$\(dirname "?\$0"?\)|\$\{0%\/\*\}|\/opt\/antithesis\/test\/v1\/[\w.-]+)"?\/)[\w./+-]+/g;
 
 /** The contents of the helpers, and of the other files that a script or such a file names relative to the folder. */
-function helpersOf(path: string, names: readonly string[], scripts: readonly string[]): readonly Buffer[] {
-  const helpers = names.filter((name) => name.startsWith("helper_") && !backupFile.test(name));
+function helpersOf(
+  { path, home }: { readonly path: string; readonly home: string },
+  names: readonly string[],
+  scripts: readonly string[],
+): readonly Buffer[] {
+  const helpers = names
+    .filter((name) => name.startsWith("helper_") && !backupFile.test(name))
+    .map((name) => relative(home, join(path, name)));
   const found = new Set([...helpers, ...scripts.flatMap((text) => text.match(namedPath) ?? [])]);
   const contents: Buffer[] = [];
   for (const name of found) {
-    const file = join(path, name);
+    const file = join(home, name);
     if (!isReadable(file) || statSync(file).size > programBytesMax) continue;
     const content = readFileSync(file);
     contents.push(content);

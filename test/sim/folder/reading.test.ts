@@ -198,3 +198,10 @@ test("the only write that follows a note is among the first points", () => {
   }));
   expect(differentFirst(points).slice(0, 3)).toContain(points[77]);
 });
+
+test("the hash of a project's folder covers the helpers in that folder", () => {
+  const project = JSON.stringify({ format: 1, from: folderWith({ Procfile: "a: x" }), files: [], titles: [] });
+  const hashWith = (helper_a: string) =>
+    readTestFolder(folderWith({ ...good, helper_a, "faultline-project.json": project })).hash;
+  expect([hashWith("one"), hashWith("two")].map((it) => it === hashWith("one"))).toEqual([true, false]);
+});
