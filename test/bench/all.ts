@@ -21,6 +21,8 @@ interface Benchmark {
   readonly args: readonly string[];
   /** Whether it also measures a stock etcd, for a column of its own. */
   readonly isCompared: boolean;
+  /** The commit of Faultline that it measures for that column instead. */
+  readonly earlierCommit?: string;
   /** One JSON object for each line that the benchmark printed. */
   readonly rowsOf: (lines: readonly Fields[]) => readonly Row[];
 }
@@ -86,6 +88,19 @@ const checking: Benchmark = {
   ],
 };
 
+const firstFindings: Benchmark = {
+  ...costs("first-findings.ts"),
+  earlierCommit: "a4bc929c",
+  rowsOf: (lines) =>
+    lines.map((line) => ({
+      what: String(line["what"]),
+      unit: String(line["unit"]),
+      ours: numberOf(line, "ours"),
+      reference: numberOf(line, "reference"),
+      ...("ratio" in line && { ratio: numberOf(line, "ratio") }),
+    })),
+};
+
 /** Keeps the rows whose "what, unit" matches. */
 const only = (pattern: RegExp, benchmark: Benchmark): Benchmark => ({
   ...benchmark,
@@ -119,6 +134,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "faults at every point": costs("points.ts"),
   "runs of services": costs("services.ts"),
   "searches of services": costs("service-searches.ts"),
+  "first findings": firstFindings,
   containers: costs("containers.ts"),
   "unpacking of images": costs("unpacking.ts"),
   "Go package": costs("go-package.ts"),
@@ -155,7 +171,7 @@ const minorOf = (release: string): number => Number(/\b3\.(\d+)/.exec(release)?.
 
 /** Returns the heading of the reference's column, if the section has one. */
 function referenceOf(name: string): string | undefined {
-  if (benchmarks[name]?.isCompared === false) return undefined;
+  if (benchmarks[name]?.isCompared === false) return benchmarks[name].earlierCommit;
   const release = stockRelease();
   if (name !== "API v2" && minorOf(release) < minorOf(etcdVersion)) {
     process.stderr.write(`${release} is older than etcd ${etcdVersion}; set FAULTLINE_ETCD to the newest release\n`);

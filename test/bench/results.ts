@@ -11,7 +11,7 @@ export interface Row {
   readonly what: string;
   readonly unit: string;
   readonly ours: number;
-  /** The figure of a stock etcd. */
+  /** The figure of a stock etcd, or of an earlier commit. */
   readonly reference?: number;
   /** 1 or more: ours is not worse. */
   readonly ratio?: number;
@@ -20,7 +20,7 @@ export interface Row {
 export interface Section {
   readonly name: string;
   readonly command: string;
-  /** The release of the stock etcd. Without it, the section has only our figures. */
+  /** The release of the stock etcd, or the earlier commit. Without it, the section has only our figures. */
   readonly referenceName: string | undefined;
   readonly rows: readonly Row[];
 }
@@ -29,7 +29,7 @@ const page = join(import.meta.dirname, "results.md");
 const intro = `# Figures
 
 Written by \`npm run bench\`; [README.md](README.md) describes the method. A ratio of 1 or more means that Faultline is not
-worse than etcd. Each section names its version and its machine; figures of different machines do not compare.
+worse than etcd, or than its earlier commit. Each section names its version and its machine; figures of different machines do not compare.
 [Where members are behind](README.md#where-members-are-behind) says what is known about the ratios below 1 beside etcd.
 `;
 

@@ -1,5 +1,5 @@
 /*
- * Measures the default searches of the examples with services: until the bug is found, and to the end after its repair.
+ * Measures the default searches of the examples with services, after the repair of their bugs.
  *
  *     npm run build && node --import tsx test/bench/service-searches.ts [EXAMPLE...]
  */
@@ -20,18 +20,17 @@ try {
   for (const [name, repair] of Object.entries(repairs)) {
     if (chosen.length > 0 && !chosen.includes(name)) continue;
     const repaired = `${name}:${repair}`;
-    printFigure({ what: `finding the bug of ${name}`, unit: "CPU s", value: costOf(name, 1) });
-    printFigure({ what: `the default search of ${repaired}`, unit: "CPU s", value: costOf(repaired, 0) });
+    printFigure({ what: `the default search of ${repaired}`, unit: "CPU s", value: costOf(repaired) });
   }
 } finally {
   rmSync(cwd, { recursive: true, force: true });
 }
 
-function costOf(example: string, exitCode: number): number {
+function costOf(example: string): number {
   const command = [join(root, "dist/faultline.js"), "sim", "--target", join(root, "sim/examples", example)];
   const flags = ["--jobs", "1", "--drills", "0", "--no-shrink", "--no-keep-going"];
   const beganS = cpuS();
   const { status } = spawnSync(process.execPath, [...command, ...flags], { cwd, stdio: ["ignore", 2, 2] });
-  assert.strictEqual(status, exitCode, `${example} has the wrong verdict`);
+  assert.strictEqual(status, 0, `${example} has the wrong verdict`);
   return cpuS() - beganS;
 }

@@ -1,7 +1,7 @@
 /*
  * Reads from Linux how much CPU time a process and its main thread spend on some work.
  */
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { cpuMs } from "../servers.ts";
 
 export interface CpuTime {
@@ -22,8 +22,37 @@ export function startCpuTimer(pid: number): () => CpuTime {
   };
 }
 
-/** Of this process and of the children that have ended. Linux counts in hundredths of a second. */
-export function cpuS(): number {
-  const fields = readFileSync("/proc/self/stat", "utf8").replace(/.*\) /s, "").split(" ");
-  return fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) / 100;
+/** Of this process and of the children that have ended. */
+export const cpuS = (): number => usageOf(process.pid).spentS;
+
+/** Of a process and all its descendants, whether they run or have ended. Undefined if the process is gone. */
+export function cpuOfTreeS(rootPid: number): number | undefined {
+  const pids = readdirSync("/proc").map(Number).filter(Number.isInteger);
+  const all = pids.flatMap((pid) => {
+    try {
+      return [usageOf(pid)];
+    } catch (error) {
+      // The process has ended since the listing.
+      if (/ENOENT|ESRCH/.test(String(error))) return [];
+      throw error;
+    }
+  });
+  const totalOf = ({ pid, spentS }: Usage): number =>
+    all.filter(({ parentPid }) => parentPid === pid).reduce((sum, child) => sum + totalOf(child), spentS);
+  const root = all.find(({ pid }) => pid === rootPid);
+  return root && totalOf(root);
+}
+
+interface Usage {
+  readonly pid: number;
+  readonly parentPid: number;
+  /** With the children that have ended. */
+  readonly spentS: number;
+}
+
+/** Linux counts in hundredths of a second. */
+function usageOf(pid: number): Usage {
+  const fields = readFileSync(`/proc/${pid}/stat`, "utf8").replace(/.*\) /s, "").split(" ");
+  const spentS = fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) / 100;
+  return { pid, parentPid: Number(fields[1]), spentS };
 }
