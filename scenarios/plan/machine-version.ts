@@ -24,7 +24,7 @@
  *    The reads of a running script have no points. Clients go on until a write follows the last repair.
  *    A failed lookup of a path counts as little towards polling as a reading of a clock.
  *    Native programs have pseudo-terminals, process titles, names for ::1, and files for routes, links and CPU features.
- *    Their devices have numbers, and /proc/net lists their sockets outside containers too.
+ *    Their devices have numbers, and /proc/net lists their sockets outside containers too. Processes have the file `smaps`.
  *    Containers publish their ports on the machine of the commands. All machines share the files of common mounts, and a
  *    volume inside another mount has the files of the image. In a strict folder, a container obeys its key `restart`.
  *    The command of `faultline crash` has a writable view of the real files, in place of a copy of some.

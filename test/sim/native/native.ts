@@ -1,11 +1,13 @@
 /*
  * What the tests of native guests share.
  */
+
 import { execFileSync, spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { expect } from "vitest";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
+import { processor } from "../../../sim/guest/native/processor/current.ts";
 import { whyNoNativeGuests } from "../../../sim/guest/native/support.ts";
 import { subjectOf } from "../../../sim/guest/subject-of.ts";
 
@@ -16,6 +18,10 @@ export function whyNotNative(): string | undefined {
   if (reason !== undefined && process.env["CI"] === "true") throw new Error(`native guests cannot run: ${reason}`);
   return reason;
 }
+
+/** Returns why a test of one processor's code or digests must be skipped, or undefined. */
+export const whyNotOn = (name: typeof processor.names.text): string | undefined =>
+  processor.names.text === name ? undefined : `its code or its digests are those of ${name}`;
 
 /** The first calls of the trial, with these faults. */
 export async function shortPlan(target: string, faults: Plan["faults"] = []): Promise<Plan> {

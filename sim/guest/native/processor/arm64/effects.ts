@@ -16,7 +16,7 @@ const conditions = [zero, carry, sign, overflow, carry | zero, sign | overflow, 
 const shiftMax = 4;
 
 /** The first form that fits describes an instruction. */
-const forms: readonly Form[] = [
+export const forms: readonly Form[] = [
   // The launcher has switched off the keys, so the hints that sign a pointer change nothing.
   [0xffff_fc1f, 0xd503_201f, () => nothing], // nop, yield, wfe, paciasp and the other hints below 32
   [0xffff_ff3f, 0xd503_241f, () => nothing], // bti
