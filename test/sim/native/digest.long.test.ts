@@ -9,12 +9,12 @@ import { nativeBuildsOf } from "../../../sim/campaign/store-builds.ts";
 import { machineWithData, runAlone } from "../../../sim/guest/native/alone.ts";
 import { NativeGuest } from "../../../sim/guest/native/guest.ts";
 import { buildMsMax, whyNoGo } from "../guest/go.ts";
-import { whyNotNative } from "./native.ts";
+import { whyNotNative, whyNotOn } from "./native.ts";
 
 const recordPath = join(import.meta.dirname, "static/digest.txt");
 
 test("a static program repeats its recorded digest", { timeout: buildMsMax }, async ({ skip }) => {
-  const reason = whyNotNative() ?? whyNoGo();
+  const reason = whyNotNative() ?? whyNotOn("x86-64") ?? whyNoGo();
   skip(reason !== undefined, reason);
   vi.stubEnv("CGO_ENABLED", "0");
   onTestFinished(() => void vi.unstubAllEnvs());

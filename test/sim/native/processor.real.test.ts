@@ -3,6 +3,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { builds, runGuest } from "./builds.ts";
+import { whyNotOn } from "./native.ts";
 
 const build = builds();
 
@@ -66,7 +67,9 @@ test.for([
   ["a program", () => [build("random", "-O1")]],
   ["a static and stripped program", () => [build("random", "-O1", "-static", "-s")]],
   ["a library that is loaded later", () => [build("random", "-O1"), build("random", "-shared", "-fPIC", "-s")]],
-] as const)("the seed decides rdrand and rdseed in %s, and similar bytes stay as they are", ([, words]) => {
+] as const)("the seed decides rdrand and rdseed in %s, and similar bytes stay as they are", ([, words], { skip }) => {
+  const reason = whyNotOn("x86-64");
+  skip(reason !== undefined, reason);
   const linesOf = (seed: number) => runGuest(words(), seed).lines;
   const first = linesOf(1);
   expect(linesOf(1)).toEqual(first);

@@ -10,7 +10,7 @@ import { printedBy } from "../../kit/printed.ts";
 import { run } from "../../kit/run-command.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { buildMsMax, whyNoGo } from "../guest/go.ts";
-import { whyNotNative } from "./native.ts";
+import { whyNotNative, whyNotOn } from "./native.ts";
 
 const storeFile = join(import.meta.dirname, "released/store.mjs");
 
@@ -32,7 +32,7 @@ test.for([
   { name: "folder-power-loss", verdict: "violated" },
   { name: "folder-full-disk", verdict: "violated" },
 ])("$name replays with its recorded digest", { timeout: buildMsMax }, async ({ name, verdict }, { skip }) => {
-  const reason = whyNotNative() ?? whyNoGo();
+  const reason = whyNotNative() ?? whyNotOn("x86-64") ?? whyNoGo();
   skip(reason !== undefined, reason);
   vi.stubEnv("CGO_ENABLED", "0");
   onTestFinished(() => void vi.unstubAllEnvs());

@@ -15,7 +15,7 @@ import { defaultMode } from "../../../sim/scope.ts";
 import { whyNoImages, writeImage } from "../../kit/images.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { buildMsMax, whyNoGo } from "../guest/go.ts";
-import { whyNotNative } from "./native.ts";
+import { whyNotNative, whyNotOn } from "./native.ts";
 
 const released = join(import.meta.dirname, "released");
 const visitCommands = ["singleton_driver_visit", "eventually_once"];
@@ -57,7 +57,7 @@ const folders = {
   },
 };
 
-const lack = whyNotNative() ?? whyNoGo() ?? whyNoImages();
+const lack = whyNotNative() ?? whyNotOn("x86-64") ?? whyNoGo() ?? whyNoImages();
 describe.skipIf(lack)(`machine 4${lack ? ` (${lack})` : ""}`, () => {
   beforeAll(async () => {
     vi.stubEnv("CGO_ENABLED", "0");

@@ -1,6 +1,7 @@
 /*
  * The users and the processes of a container.
  */
+
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,6 +14,7 @@ import { machineWithData, runAlone } from "../../../sim/guest/native/alone.ts";
 import { containerRootOf } from "../../../sim/guest/native/files/container-root.ts";
 import { giveRoot } from "../../../sim/guest/native/files/root.ts";
 import { NativeGuest, type Start } from "../../../sim/guest/native/guest.ts";
+import { processor } from "../../../sim/guest/native/processor/current.ts";
 import { whyNoImages, writeBusyBoxImage } from "../../kit/images.ts";
 import { builds } from "./builds.ts";
 import { whyNotNative } from "./native.ts";
@@ -30,7 +32,7 @@ beforeAll(async () => {
   const content = readFileSync(build("users", "-static"));
   const files = {
     "usr/local/bin/users": { content },
-    "bin/arm": { content: Buffer.from(content.subarray(0, 64)).fill(183, 18, 19) },
+    "bin/riscv": { content: Buffer.from(content.subarray(0, 64)).fill(243, 18, 19) },
     "bin/script": "#!/bin/bash\n",
     "bin/text": "words",
     "var/log/out": { linkpath: "/dev/stdout" },
@@ -116,7 +118,7 @@ test.for<[string, number, string]>([
   ["gcc", 127, "the image has no such program in its PATH"],
   ["/usr/bin/gcc", 127, "the image lacks this file"],
   ["script", 127, "the image lacks its interpreter /bin/bash"],
-  ["arm", 126, "build it for linux/amd64"],
+  ["riscv", 126, `build it for linux/${processor.names.image}`],
   ["text", 126, "user 0 may not run this file"],
 ])("the command %s ends with %i, and says why", ([word, exitCode, text]) => {
   expect(run([word])).toMatchObject({ exitCode, lines: [expect.stringContaining(text)] });
