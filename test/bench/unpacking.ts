@@ -19,8 +19,9 @@ const program = `
   import { readFileSync } from "node:fs";
   import { nodeAt, openImage } from "${modules}/image.js";
   import { prepareImages } from "${modules}/prepare.js";
+  import { ownPlatform } from "${modules}/../../campaign/compose/platform.js";
   const cpuMs = () => (process.cpuUsage().user + process.cpuUsage().system) / 1000;
-  const digests = await prepareImages({ folder: ".", wanted: [{ service: "app", name: "app" }], onNote() {} });
+  const digests = await prepareImages({ platform: ownPlatform, folder: ".", wanted: [{ service: "app", name: "app" }], onNote() {} });
   const prepareMs = cpuMs();
   if (!nodeAt(openImage(digests.get("app")).root, "/lib/7/file-7")) throw new Error("the image lacks a file");
   const peakKiB = /VmHWM:\\s*(\\d+)/.exec(readFileSync("/proc/self/status", "utf8"))[1];

@@ -21,6 +21,7 @@ import { ContainerFiles } from "./container-files.ts";
 import { projectOf } from "./keys.ts";
 import { type ComposeMachine, hostNamesOf, machinesIn, orderOf } from "./machines.ts";
 import { type ComposeContext, mountsOf } from "./mounts.ts";
+import { ownPlatform } from "./platform.ts";
 import { publishedPortsOf } from "./ports.ts";
 import { processOf } from "./process.ts";
 import { withProjectCommands } from "./project-commands.ts";
@@ -177,7 +178,7 @@ async function openContainers(machines: readonly ComposeMachine[], context: Comp
   const onNote = (note: string): void => void process.stderr.write(`image    ${note}\n`);
   // Ctrl-C first removes the unfinished image, and frees the cache for the next command.
   const digests = await withAbortSignal((signal) =>
-    prepareImages({ folder, wanted, signal, onNote }).finally(
+    prepareImages({ platform: ownPlatform, folder, wanted, signal, onNote }).finally(
       () => signal.aborted && process.exit(exitCodes.interrupted),
     ),
   );

@@ -24,6 +24,7 @@ import {
   wholeNumber,
 } from "../../../scenarios/shape.ts";
 import { didYouMean } from "../../../scenarios/similar-names.ts";
+import { ownPlatform } from "./platform.ts";
 
 /** A resolved compose file. */
 export type ComposeProject = ValueOf<ReturnType<typeof tableOf>>;
@@ -107,8 +108,11 @@ function tableOf(onIgnored: OnIgnored) {
     ulimits: named(either({ yes: keys({ soft: limit, hard: limit }), no: limit }, isRecord)),
     restart,
     platform: unless(
-      /^linux(?:\/(?:amd64|x86[_-]64)(?:\/v\d)?)?$/,
-      refused("the simulator runs only linux/amd64", "use an image for that platform"),
+      { test: ownPlatform.runs },
+      refused(
+        `on this computer the simulator runs only ${ownPlatform.name}`,
+        `remove the key, and use an image for ${ownPlatform.name}`,
+      ),
     ),
     depends_on: named(
       keys(
@@ -277,7 +281,7 @@ function refused(reason: string, remedy = "remove it"): Shape {
 }
 
 /** A value that matches is obeyed, or has the class `usual`. */
-function unless(pattern: RegExp, other: Shape, usual?: Shape): Shape {
+function unless(pattern: Pick<RegExp, "test">, other: Shape, usual?: Shape): Shape {
   return (value, place) => (pattern.test(String(value)) ? usual : other)?.(value, place);
 }
 

@@ -1,9 +1,11 @@
 /*
  * Decides which saved image a name means. It never guesses, because the verdict would be about another program.
  */
+
 import { basename } from "node:path";
 import { BuildError } from "../compile/go/build-error.ts";
-import { type Listed, type Manifest, ownPlatform } from "./archive/catalog.ts";
+import type { Listed, Manifest } from "./archive/catalog.ts";
+import type { Platform } from "./archive/members.ts";
 import { BadImage } from "./problem.ts";
 
 /** An image, with the path of its archive or layout. */
@@ -50,10 +52,14 @@ function rulesFor(name: string): readonly ((image: Saved) => boolean)[] {
 }
 
 /** Returns the one image that the simulator can run. @throws BadImage, BuildError */
-export function runnableOf(images: readonly Saved[]): { readonly path: string; readonly manifest: Manifest } {
-  const platformOf = ({ platform = ownPlatform }: Saved): string => platform;
+export function runnableOf(
+  images: readonly Saved[],
+  own: Platform,
+): { readonly path: string; readonly manifest: Manifest } {
+  const platformOf = (image: Saved): string =>
+    image.platforms.find((it) => !own.runs(it)) ?? image.platforms[0] ?? own.name;
   const platforms = [...new Set(images.map(platformOf))].sort();
-  const fitting = images.filter((image) => platformOf(image).startsWith(ownPlatform));
+  const fitting = images.filter((image) => own.runs(platformOf(image)));
   // The lowest variant in an archive runs on most processors.
   const [first, ...others] = fitting
     .filter((image) => !fitting.some((other) => other.path === image.path && platformOf(other) < platformOf(image)))
@@ -63,7 +69,7 @@ export function runnableOf(images: readonly Saved[]): { readonly path: string; r
     });
   if (first === undefined)
     throw new BuildError(
-      `it is for ${platforms.join(" and ")}, but the simulator runs only ${ownPlatform}: build or pull it with --platform ${ownPlatform}, and save it again`,
+      `it is for ${platforms.join(" and ")}, but on this computer the simulator runs only ${own.name}: build or pull it with --platform ${own.name}, and save it again`,
     );
   const rival = others.find(({ manifest }) => manifest.digest !== first.manifest.digest);
   if (rival === undefined) return first;

@@ -1,6 +1,7 @@
 /*
  * Asks Docker or Podman for an image that they already have. Neither `image inspect` nor `save` builds or pulls.
  */
+
 import { execFile } from "node:child_process";
 import { mkdtempSync, readdirSync } from "node:fs";
 import { rm } from "node:fs/promises";
@@ -9,7 +10,7 @@ import { lastWords } from "../../../core/text.ts";
 import { catalogOf } from "./archive/catalog.ts";
 import { openMembers, type Workplace, wholeFile } from "./archive/members.ts";
 import { runnableOf } from "./choice.ts";
-import { isCached, keepFact, keptFact } from "./image-cache.ts";
+import { isCached, keepFact, keptFact, useImage } from "./image-cache.ts";
 import { Allowance } from "./limits.ts";
 import { BadImage, within } from "./problem.ts";
 import { unpack } from "./unpack.ts";
@@ -49,8 +50,14 @@ async function imageFrom(tool: string, name: string, workplace: Workplace): Prom
   );
   const [id, hex] = /^(?:sha256:)?([\da-f]{64})$/m.exec(answer) ?? [];
   if (id === undefined) throw new BadImage("`image inspect` has printed no id");
+  const { platform } = workplace;
+  // Two processors can share a cache, and each takes another image of an index.
+  const key = `${id} ${platform.name}`;
   // With containerd's store, the id is the digest of an index instead of the configuration.
-  const cached = (): string | undefined => [keptFact<string>(id) ?? `sha256:${hex}`].find(isCached);
+  const cached = (): string | undefined => {
+    const digest = keptFact<string>(key) ?? [`sha256:${hex}`].find((it) => useImage(it)?.platform === platform.name);
+    return digest !== undefined && isCached(digest) ? digest : undefined;
+  };
   const known = cached() ?? (await workplace.scratch().then(cached));
   if (known !== undefined) return known;
 
@@ -63,10 +70,10 @@ async function imageFrom(tool: string, name: string, workplace: Workplace): Prom
     const members = await openMembers(path, workplace);
     const images = catalogOf(members).map((image) => ({ ...image, path: name }));
     if (images.length === 0) throw new BadImage("it has no image");
-    const { manifest } = runnableOf(images);
+    const { manifest } = runnableOf(images, platform);
     await unpack(name, manifest, members, workplace);
     await rm(folder, { recursive: true });
-    return keepFact(id, manifest.digest);
+    return keepFact(key, manifest.digest);
   });
 }
 

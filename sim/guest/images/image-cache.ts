@@ -3,6 +3,7 @@
  * rename. A process has a shared flock(2) on each image that it uses. The kernel frees that lock at any end of the
  * process, and keeps it while the process is stopped in a debugger.
  */
+
 import { randomUUID } from "node:crypto";
 import {
   closeSync,
@@ -28,6 +29,8 @@ import { blockBytes } from "./limits.ts";
 /** What the cache knows about an image besides its tree. */
 export interface Summary {
   readonly config: ImageConfig;
+  /** That of the computer which has unpacked it. Absent in the entries of earlier releases. */
+  readonly platform?: string;
   readonly createdMs?: number | undefined;
   /** The size of each file, by its id. A file that a later layer has removed has -1. */
   readonly sizes: readonly number[];

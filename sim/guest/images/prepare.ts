@@ -6,7 +6,7 @@ import { basename, join, relative } from "node:path";
 import { firstWords, shellWord } from "../../../core/text.ts";
 import { type CacheLock, lockInCache, unusableCache } from "../compile/cache.ts";
 import { BuildError } from "../compile/go/build-error.ts";
-import type { Workplace } from "./archive/members.ts";
+import type { Platform, Workplace } from "./archive/members.ts";
 import { fileNameOf, imagesNamed, runnableOf, withTag } from "./choice.ts";
 import { imageFromEngine, type Refusal } from "./engines.ts";
 import { isCached, trimCache } from "./image-cache.ts";
@@ -26,6 +26,7 @@ export interface ImageRequest {
   /** The parent of `images/`. */
   readonly folder: string;
   readonly wanted: readonly WantedImage[];
+  readonly platform: Platform;
   readonly signal?: AbortSignal | undefined;
   readonly onNote: (text: string) => void;
 }
@@ -43,12 +44,13 @@ type Missing = WantedImage & { readonly refusals: readonly Refusal[] };
  * @throws BuildError with the service and the remedy
  */
 export async function prepareImages(request: ImageRequest): Promise<ReadonlyMap<string, string>> {
-  const { folder, onNote, signal = new AbortController().signal } = request;
+  const { folder, platform, onNote, signal = new AbortController().signal } = request;
   const bytesMax = cacheBytesMax();
   let lock: CacheLock | undefined;
   let saved: SavedImages | undefined;
   const preparation: Preparation = {
     folder,
+    platform,
     signal,
     onNote,
     async scratch() {
@@ -109,7 +111,7 @@ async function digestOf(
       throw new BadImage(unreadable.map(({ path, problem }) => `${path}: ${problem}`).join("\n"));
     return imageFromEngine(name, preparation);
   }
-  const { path, manifest } = runnableOf(found);
+  const { path, manifest } = runnableOf(found, preparation.platform);
   if (isBuilt)
     preparation.onNote(`${name} comes from ${path}, and not from your last build; save it again after each build`);
   if (!isCached(manifest.digest))

@@ -20,6 +20,8 @@ export interface SavedImages {
 }
 
 const depthMax = 4;
+/** Raise this number when `Listed` changes, so that older lists in the cache are ignored. */
+const listFormat = 2;
 
 /** Follows links, and ignores hidden names and other files, such as a README. */
 export async function savedImagesIn(folder: string, workplace: Workplace): Promise<SavedImages> {
@@ -35,7 +37,7 @@ export async function savedImagesIn(folder: string, workplace: Workplace): Promi
     const [stats, realPath] = [statSync(path, { bigint: true }), realpathSync(path)];
     if (!stats.isDirectory()) {
       if (!isArchive(path)) return [];
-      const key = [realPath, stats.ino, stats.size, stats.mtimeNs, stats.ctimeNs].join(" ");
+      const key = [listFormat, realPath, stats.ino, stats.size, stats.mtimeNs, stats.ctimeNs].join(" ");
       return keptFact<readonly Listed[]>(key) ?? keepFact(key, catalogOf(await membersOf(path)));
     }
     const names = readdirSync(path).filter((name) => !name.startsWith("."));

@@ -1,6 +1,7 @@
 /*
  * Streams the layers of an image into the cache. The image appears there only after all its digests were right.
  */
+
 import { randomUUID } from "node:crypto";
 import { closeSync, mkdirSync, openSync, writeFileSync } from "node:fs";
 import { unlink } from "node:fs/promises";
@@ -70,7 +71,7 @@ export async function unpack(name: string, manifest: Manifest, members: Members,
   addImage(
     manifest.digest,
     folder,
-    { config, sizes, createdMs: Date.parse(`${document["created"]}`) || undefined },
+    { config, sizes, platform: workplace.platform.name, createdMs: Date.parse(`${document["created"]}`) || undefined },
     text,
   );
   // A container's own /dev covers that of its image.

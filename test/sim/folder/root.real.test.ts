@@ -1,6 +1,7 @@
 /*
  * The writable root of a service, above an image and above the files of this computer.
  */
+
 import assert from "node:assert";
 import { chmodSync, existsSync, readdirSync, readFileSync, symlinkSync, truncateSync } from "node:fs";
 import { join } from "node:path";
@@ -8,6 +9,7 @@ import { describe, expect, test } from "vitest";
 import { readTestFolder } from "../../../reports/files/test-folder.ts";
 import { crashStatesOf } from "../../../scenarios/disk/crash-states.ts";
 import type { Container, Mount } from "../../../scenarios/folder/container.ts";
+import { ownPlatform } from "../../../sim/campaign/compose/platform.ts";
 import { writeMemberFiles } from "../../../sim/commands/member-files.ts";
 import { prepareImages } from "../../../sim/guest/images/prepare.ts";
 import { machineWithData, runAlone } from "../../../sim/guest/native/alone.ts";
@@ -46,7 +48,9 @@ async function containerWith(changes: Partial<Container> = {}) {
     writeBusyBoxImage(join(folder, "images"), name, {
       files: { ...files, "run/": {}, "opt/": {}, "var/run": { linkpath: "../run" } },
     });
-    digest = (await prepareImages({ folder, wanted: [{ service: "a", name }], onNote: () => undefined })).get(name);
+    digest = (
+      await prepareImages({ platform: ownPlatform, folder, wanted: [{ service: "a", name }], onNote: () => undefined })
+    ).get(name);
   }
   assert(digest);
   const container: Container = {

@@ -2,8 +2,10 @@ import { readdirSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { imagesNamed } from "../../../sim/guest/images/choice.ts";
+import { processor } from "../../../sim/guest/native/processor/current.ts";
 import { tarOf } from "../../kit/images.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { otherProcessor } from "../platforms/processors.ts";
 import { configOf, digestOf, folderWith, isolate, legacyArchive, prepared } from "./prepared.ts";
 
 beforeEach(() => void isolate());
@@ -13,6 +15,8 @@ const changed = (archive: Buffer, from: string, to: string): Buffer =>
   Buffer.from(archive.toString("latin1").replace(from, to), "latin1");
 const [pinned, other] = [digestOf("1"), digestOf("2")];
 
+const [own, foreign] = [processor.names.image, otherProcessor.names.image];
+
 /** An archive in the form of Docker with containerd's store. Its index also lists platforms that it lacks. */
 function indexedArchive(present: readonly string[]): Buffer {
   const blobs: { [path: string]: { content: string | Buffer } } = {};
@@ -20,7 +24,7 @@ function indexedArchive(present: readonly string[]): Buffer {
     blobs[`blobs/${digestOf(content).replace(":", "/")}`] = { content };
     return { digest: digestOf(content) };
   };
-  const manifests = ["s390x", "arm64", "amd64/v3", "amd64", "unknown"].map((name) => {
+  const manifests = ["s390x", foreign, `${own}/v9`, own, "unknown"].map((name) => {
     const [architecture, variant] = name.split("/");
     const [platform, layer] = [{ os: "linux", architecture, variant }, tarOf({ a: name })];
     if (!present.includes(name)) return { platform, digest: digestOf(name) };
@@ -40,8 +44,8 @@ function indexedArchive(present: readonly string[]): Buffer {
 }
 
 test("a nested index gives the image for the simulator's processor", async () => {
-  const folder = temporaryFolder({ "images/all": indexedArchive(["arm64", "amd64/v3", "amd64", "unknown"]) });
-  expect((await prepared(folder)).files).toEqual(["a=amd64"]);
+  const folder = temporaryFolder({ "images/all": indexedArchive([foreign, `${own}/v9`, own, "unknown"]) });
+  expect((await prepared(folder)).files).toEqual([`a=${own}`]);
 });
 
 test.each<[string, string[], string, boolean]>([
@@ -81,15 +85,15 @@ test.each<[string, Buffer | string]>([
   ["compressed with xz", Buffer.from("fd377a585a00", "hex")],
   ["its content has the wrong digest", changed(good, "right", "wrong")],
   ["json has the wrong digest", changed(good, "linux", "Linux")],
-  [": it has the wrong digest", changed(indexedArchive(["amd64"]), "\x8b\b\0\0", "\x8b\b\0x")],
+  [": it has the wrong digest", changed(indexedArchive([own]), "\x8b\b\0\0", "\x8b\b\0x")],
   ["9/layer.tar is missing", changed(good, '"0/', '"9/')],
   ["not valid JSON", tarOf({ "index.json": "{" })],
   ["not a tar archive", "text".repeat(200)],
   ["docker export", tarOf({ "bin/sh": "" })],
   ["git lfs pull", "version https://git-lfs.github.com/spec/v1\n"],
   ["field Env", legacyArchive([], ["app"], { config: { Env: "A=1" } })],
-  ["for linux/arm64, but", indexedArchive(["arm64", "unknown"])],
-  ["for windows/amd64, but", legacyArchive([], ["app"], { os: "windows" })],
+  [`for linux/${foreign}, but`, indexedArchive([foreign, "unknown"])],
+  [`for windows/${own}, but`, legacyArchive([], ["app"], { os: "windows" })],
 ])("the message for a bad archive has the service and a remedy: %s", async (problem, archive) => {
   await expect(prepared(folderWith(archive))).rejects.toThrow(
     new RegExp(`^the service web .*${problem}.*save .* again`, "s"),

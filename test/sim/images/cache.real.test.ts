@@ -92,6 +92,19 @@ function mockTools(scripts: { readonly [tool: string]: string }): string {
   return folder;
 }
 
+test("an image that another processor has left in the cache is still refused", async () => {
+  const folder = mockTools({ podman: 'if [ $1 = save ]; then cp archive "$3"; else cat id; fi' });
+  const archive = legacyArchive([{ a: "1" }], ["app"], { architecture: "s390x" });
+  const platform = { name: "linux/s390x", runs: () => true };
+  writeFileSync(join(folder, "archive"), archive);
+  writeFileSync(join(folder, "id"), (await prepared(folderWith(archive), "app", { platform })).digest);
+  await expect(prepared(folder)).rejects.toThrow("it is for linux/s390x");
+  // The id of an index.
+  writeFileSync(join(folder, "id"), digestOf("index"));
+  await prepared(folder, "app", { platform });
+  await expect(prepared(folder)).rejects.toThrow("it is for linux/s390x");
+});
+
 test("an engine saves an image once, and again after a build", async () => {
   const folder = mockTools({
     docker: "exit 1",

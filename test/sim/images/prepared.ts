@@ -1,12 +1,15 @@
 /*
  * Prepares images in a cache of the test's own, and writes the forms of archives that no installed tool writes.
  */
+
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { vi } from "vitest";
 import type { LowerDirectory } from "../../../scenarios/disk/lower-node.ts";
+import { ownPlatform } from "../../../sim/campaign/compose/platform.ts";
 import { openImage } from "../../../sim/guest/images/image.ts";
 import { type ImageRequest, prepareImages } from "../../../sim/guest/images/prepare.ts";
+import { processor } from "../../../sim/guest/native/processor/current.ts";
 import { type LayerFiles, tarOf } from "../../kit/images.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
@@ -25,6 +28,7 @@ export function isolate(): string {
 export async function prepared(folder: string, name = "app", request: Partial<ImageRequest> = {}) {
   const notes: string[] = [];
   const digests = await prepareImages({
+    platform: ownPlatform,
     folder,
     wanted: [{ service: "web", name }],
     onNote: (note) => notes.push(note),
@@ -44,7 +48,12 @@ const listing = ({ entries }: LowerDirectory, above = ""): string[] =>
   });
 
 export const configOf = (layers: readonly Buffer[], fields: object = {}): string =>
-  JSON.stringify({ os: "linux", architecture: "amd64", rootfs: { diff_ids: layers.map(digestOf) }, ...fields });
+  JSON.stringify({
+    os: "linux",
+    architecture: processor.names.image,
+    rootfs: { diff_ids: layers.map(digestOf) },
+    ...fields,
+  });
 
 /** An archive as Docker 24 writes it: a repeated layer is a link. */
 export function legacyArchive(

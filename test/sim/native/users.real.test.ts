@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import type { Container } from "../../../scenarios/folder/container.ts";
+import { ownPlatform } from "../../../sim/campaign/compose/platform.ts";
 import { openImage } from "../../../sim/guest/images/image.ts";
 import { prepareImages } from "../../../sim/guest/images/prepare.ts";
 import { machineWithData, runAlone } from "../../../sim/guest/native/alone.ts";
@@ -39,6 +40,7 @@ beforeAll(async () => {
   };
   writeBusyBoxImage(join(folder, "images"), image.name, { files });
   const digests = await prepareImages({
+    platform: ownPlatform,
     folder,
     wanted: [{ service: "a", name: image.name }],
     onNote: () => undefined,

@@ -12,8 +12,16 @@ import { TarReader, tarBlockBytes } from "./tar.ts";
 /** Returns undefined if no regular file has that name. */
 export type Members = (name: string) => Extent | undefined;
 
+/** The simulator runs only programs of this platform. */
+export interface Platform {
+  readonly name: string;
+  /** @param platform such as `linux/arm64/v8` */
+  runs(platform: string): boolean;
+}
+
 /** What the steps of one preparation share. */
 export interface Workplace {
+  readonly platform: Platform;
   readonly signal: AbortSignal;
   onNote(text: string): void;
   /** Returns a temporary folder in the cache. The first call waits until no other command changes the images there. */
