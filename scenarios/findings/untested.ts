@@ -30,7 +30,7 @@ export interface Untested {
   readonly isRequired?: true;
   /** A longer search would not test it, for example because the store file excludes it. The terminal shows its reason. */
   readonly isLasting?: true;
-  /** A fault that the user has written did nothing. Each report shows its reason, even if the run holds. */
+  /** Each report shows its reason, even if the run holds. For example, a fault that the user has written did nothing. */
   readonly isWarning?: true;
   /** The target has nothing that this check could judge. The run accounts for it, but no report lists it. */
   readonly doesNotApply?: true;

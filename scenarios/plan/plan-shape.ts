@@ -30,7 +30,7 @@ import { faultShape } from "./faults.ts";
 import { plannedCommands } from "./folder-plan.ts";
 import { fileSystemKinds, hazardNames } from "./hazards.ts";
 import { newestMachine } from "./machine-version.ts";
-import { auditNames, leftOutKinds, planFormat, planVersion } from "./plan.ts";
+import { architectures, auditNames, leftOutKinds, planFormat, planVersion } from "./plan.ts";
 import { situations } from "./situations.ts";
 
 const revision = wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER });
@@ -215,7 +215,8 @@ const watch = objectOf(
   },
 );
 
-const native = objectOf({ files: listOf(objectOf({ name, hash: name })), processor: name });
+const architecture = oneOfTexts(architectures);
+const native = objectOf({ files: listOf(objectOf({ name, hash: name })), processor: name }, { architecture });
 
 /** The whole plan. References between its parts are checked in plan-format.ts. */
 export const planShape = objectOf(
@@ -271,6 +272,7 @@ export const planShape = objectOf(
           { files: listOf(objectOf({ name, hash: name })), processor: name },
           {
             version: name,
+            architecture,
             isCostly: trueOrFalse,
             classArchives: listOf(objectOf({ members: listOf(name), hash: name })),
           },

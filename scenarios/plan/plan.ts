@@ -223,11 +223,21 @@ export interface RecordedRun {
   readonly projectFiles?: readonly HashedFile[];
 }
 
+/** The kinds of processors on which native guests run. A run repeats only on the same one. */
+export const architectures = ["x86-64", "arm64"] as const;
+export type Architecture = (typeof architectures)[number];
+
+/** Releases that did not record it ran only on x86-64. */
+export const architectureOf = ({ architecture = "x86-64" }: NativePrograms): Architecture => architecture;
+
 /** What a run of native guests depends on, beside its builds. Only the same values repeat it exactly. */
 export interface NativePrograms {
   /** The installed programs and libraries that a node loads at its start. */
   readonly files: readonly HashedFile[];
+  /** Its model. */
   readonly processor: string;
+  /** Read it with `architectureOf`. */
+  readonly architecture?: Architecture;
   /** As the command `version` of the file prints it. */
   readonly version?: string;
   /** A start costs seconds, so the trial has few calls, and each run of a search has many faults. */

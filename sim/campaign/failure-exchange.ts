@@ -25,6 +25,7 @@ import { isGuestPlan } from "../guest/world/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { withPresentBuilds } from "./guest-targets.ts";
+import { adviceOnArchitecture } from "./other-system.ts";
 import type { Pool } from "./pool.ts";
 import { readPlan } from "./read-plan.ts";
 import { shrinkFailure } from "./shrink-failure.ts";
@@ -80,8 +81,15 @@ export class FailureExchange {
       const unexcused = failed.find(
         (run) => run.verdict !== "violated" || findingsOf(run).some((it) => excused?.nameOf(it) === undefined),
       );
-      yield { ...(unexcused ?? failed[0] ?? result), known: name };
+      yield { ...(unexcused ?? failed[0] ?? this.#withWarning(name, result)), known: name };
     }
+  }
+
+  /** A plan of the other architecture can hold although its bug is still there. */
+  #withWarning(name: string, run: RunResult<AnyPlan>): RunResult<AnyPlan> {
+    const reason = isFailure(run) ? undefined : adviceOnArchitecture(this.#known.planOf(name));
+    if (reason === undefined) return run;
+    return { ...run, untested: [...(run.untested ?? []), { kind: "test", name, reason, isWarning: true }] };
   }
 
   /** Stores the plan of a run that violates a check; ignores other runs. @param original the run that was shrunk to it */

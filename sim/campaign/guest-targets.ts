@@ -25,7 +25,7 @@ import { afterTrial, type GuestPlan, type GuestTarget, isGuestPlan, nativeOf } f
 import { readComposeFolder } from "./compose/compose-folder.ts";
 import { buildEtcds, buildsOfTarget, etcdSourcesOf } from "./etcd-builds.ts";
 import { nativeMembers, presentBuildOf } from "./native-members.ts";
-import { differencesOf } from "./other-system.ts";
+import { adviceOnArchitecture, differencesOf } from "./other-system.ts";
 import type { GuestKind } from "./store-guests.ts";
 import { storeTargetOf } from "./store-target.ts";
 
@@ -89,7 +89,14 @@ async function folderTargetOf(target: string, kind?: GuestKind): Promise<GuestTa
  * @param target replaces the programs of the plan
  */
 export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise<AnyPlan> {
-  if (target === undefined) return isGuestPlan(plan) ? withOwnTarget(plan) : plan;
+  const advice = adviceOnArchitecture(plan);
+  if (advice !== undefined) process.stderr.write(`${advice}\n`);
+  if (target === undefined) {
+    if (!isGuestPlan(plan)) return plan;
+    const present = await withOwnTarget(plan);
+    if (advice === undefined) tellChanges(plan, present);
+    return present;
+  }
   if (isStepPlan(plan)) {
     if (!namesGuest(target)) return plan;
     throw new UsageError(`--target ${target} needs the plan of a cluster, not one of the scope ${plan.scope}`);
@@ -104,7 +111,7 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise
       ? await storeTargetOf(target, plan.store.native && "native", machineVersionOf(plan))
       : await guestOfTarget(target);
   if (guest === undefined) return bare;
-  tellOtherImages(plan.folder, guest.folder);
+  if (advice === undefined) tellOtherImages(plan.folder, guest.folder);
   const adopted = asItRan(plan, subjectOf(afterTrial(guest, plan.store?.baseline)).adopt(bare));
   if (plan.store !== undefined) tellOtherChecks(plan, adopted, target);
   return adopted;
@@ -139,11 +146,10 @@ function asItRan<Changed extends Plan>(original: Plan, changed: Changed): Change
   return { ...changed, machine, store: { ...store, native } };
 }
 
-/** Tells if a build differs, because the run then differs too. @throws UsageError */
+/** @throws UsageError */
 async function withOwnTarget(plan: GuestPlan): Promise<GuestPlan> {
   if (plan.folder !== undefined) {
     const guest = await folderTargetOf(plan.folder.target);
-    tellOtherImages(plan.folder, guest.folder);
     return { ...subjectOf(guest).adopt(plan), builds: [] };
   }
   if (plan.store !== undefined) return asItRan(plan, await withOwnStore(plan, plan.store));
@@ -156,12 +162,7 @@ async function withOwnTarget(plan: GuestPlan): Promise<GuestPlan> {
     );
   }
   const present = await buildEtcds(sources);
-  const builds = plan.builds.map((old, position) => {
-    const build = { ...old, ...present[position] };
-    tellChange(`etcd@${old.source}`, old.hash, build.hash);
-    return build;
-  });
-  return { ...plan, builds };
+  return { ...plan, builds: plan.builds.map((old, position) => ({ ...old, ...present[position] })) };
 }
 
 function withOwnMembers(plan: GuestPlan): GuestPlan {
@@ -170,7 +171,6 @@ function withOwnMembers(plan: GuestPlan): GuestPlan {
     const remedy = `give --target ${subjectOf(plan).name}`;
     throw new UsageError(`the plan ran on ${old.source}, which does not exist here: ${remedy}`);
   });
-  tellDifferences(plan, { ...plan, builds });
   return { ...plan, builds };
 }
 
@@ -181,13 +181,21 @@ async function withOwnStore(plan: GuestPlan, planned: PlannedStore): Promise<Gue
     machineVersionOf(plan),
   );
   const members = plan.members.map(({ name }) => name);
-  if (planned.hash !== store.hash)
-    tellDifferentRun(`the code, the imports or the settings of ${planned.target} have changed since the plan ran`);
-  for (const { command, source, hash: now } of builds) {
-    tellChange(`${command} (${source})`, plan.builds.find((old) => old.command === command)?.hash, now);
-  }
-  tellDifferences(plan, { ...plan, store });
   return afterTrial({ ...plan, store, builds: builds.map((build) => ({ ...build, members })) }, planned.baseline);
+}
+
+/** Tells if a build differs, because the run then differs too. */
+function tellChanges(recorded: GuestPlan, present: GuestPlan): void {
+  const { folder, store, builds } = recorded;
+  if (store !== undefined && store.hash !== present.store?.hash)
+    tellDifferentRun(`the code, the imports or the settings of ${store.target} have changed since the plan ran`);
+  for (const [position, { command, source, hash, native }] of present.builds.entries()) {
+    if (store !== undefined)
+      tellChange(`${command} (${source})`, builds.find((old) => old.command === command)?.hash, hash);
+    else if (native === undefined) tellChange(`etcd@${source}`, builds[position]?.hash, hash);
+  }
+  if (folder === undefined) tellDifferences(recorded, present);
+  else tellOtherImages(folder, present.folder);
 }
 
 function tellDifferences(recorded: GuestPlan, present: GuestPlan): void {

@@ -18,7 +18,7 @@ import { whyNoNativeGuests } from "../guest/native/support.ts";
 import { isOwnBuild, ownCommand, usualBinary } from "../guest/servers/etcd/etcd-program.ts";
 import { binaryCommandOf, runBriefly } from "../guest/servers/etcd/launch/native.ts";
 import { installMember, memberCommandOf } from "../guest/servers/etcd/launch/own-member.ts";
-import { processorName } from "../guest/servers/store/native-programs.ts";
+import { presentProcessor } from "../guest/servers/store/native-programs.ts";
 import type { Build } from "../guest/world/target.ts";
 
 /** By the value of `--target`. Each function throws a UsageError. */
@@ -83,7 +83,7 @@ function binaryBuildOf(source: string): Build {
 function requireNativeGuests(title: string, drilled: string): void {
   const lack = whyNoNativeGuests();
   if (lack === undefined) return;
-  throw new UsageError(`${title} must run as a native guest, but ${lack}; use faultline drill --target ${drilled}`);
+  throw new UsageError(`${title} must run as a native guest, but ${lack}; or use faultline drill --target ${drilled}`);
 }
 
 const isElf = (bytes: Buffer): boolean => bytes.toString("latin1", 0, 4) === "\x7fELF";
@@ -101,5 +101,5 @@ function loadedBy(command: NativeCommand, title: string): NativePrograms {
     const name = basename(shownPaths.get(path) ?? path);
     return isElf(bytes) || /\.c?js$/.test(path) ? { name, hash: hashOf(bytes) } : [];
   });
-  return { files, processor: processorName() };
+  return { files, ...presentProcessor() };
 }

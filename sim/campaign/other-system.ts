@@ -2,17 +2,41 @@
  * Replays the plan of native guests on a system whose programs or processor differ from the recorded ones. The guests then
  * make other calls, so the same seed is only one schedule among many.
  */
+
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
-import type { NativePrograms } from "../../scenarios/plan/plan.ts";
+import { type Architecture, architectureOf, type NativePrograms } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import { processor } from "../guest/native/processor/current.ts";
 import { isGuestPlan, nativeOf } from "../guest/world/target.ts";
 
 const furtherSchedulesMax = 8;
 
+/** The architecture on which the native guests of a plan have run, unless it is that of this computer. */
+export function otherArchitectureOf(plan: AnyPlan): Architecture | undefined {
+  const native = isGuestPlan(plan) ? nativeOf(plan) : undefined;
+  const recorded = native && architectureOf(native);
+  return recorded === processor.names.text ? undefined : recorded;
+}
+
+/** The same as a clause. It replaces each other reason for a different run, because all programs and images differ then. */
+export function changeOfArchitecture(plan: AnyPlan): string | undefined {
+  const other = otherArchitectureOf(plan);
+  return other && `the plan ran on ${other}, and this computer is ${processor.names.text}`;
+}
+
+/** The same with its consequence and a remedy. */
+export function adviceOnArchitecture(plan: AnyPlan): string | undefined {
+  const change = changeOfArchitecture(plan);
+  const remedy = `replay it on ${otherArchitectureOf(plan)}, or search again here`;
+  return change && `${change}, so its faults may hit other steps, and a run that holds confirms no fix; ${remedy}`;
+}
+
 /** One clause for each difference between the systems of the two plans. Empty unless both have native guests. */
 export function differencesOf(recorded: AnyPlan, present: AnyPlan): readonly string[] {
   const [before, now] = [recorded, present].map((plan) => (isGuestPlan(plan) ? nativeOf(plan) : undefined));
-  return before && now ? nativeDifferences(before, now) : [];
+  if (before === undefined || now === undefined) return [];
+  const change = changeOfArchitecture(recorded);
+  return change === undefined ? nativeDifferences(before, now) : [change];
 }
 
 function nativeDifferences(recorded: NativePrograms, present: NativePrograms): readonly string[] {

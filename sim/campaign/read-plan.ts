@@ -19,6 +19,7 @@ import { toolVersion } from "../../scenarios/version.ts";
 import { keptFolder } from "../guest/servers/folder/subject.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import { scopeOf } from "../scope-of-plan.ts";
+import { changeOfArchitecture } from "./other-system.ts";
 
 const changesMax = 8;
 
@@ -57,6 +58,7 @@ export function noteOnDigest(path: string, replayed: RecordedRun & { readonly pl
     return changes.length === 0 ? undefined : `${firstNames(changes, changesMax)}; a replay uses the present files`;
   }
   const reason =
+    changeOfArchitecture(plan) ||
     firstNames(projectFiles.flatMap(changeOf), changesMax) ||
     changeOfFolder(plan, replayed.plan) ||
     "the code has changed since, or the plan, or what the nodes read";

@@ -16,6 +16,7 @@ import { programOf } from "../guest/servers/etcd/etcd-program.ts";
 import { keptScript } from "../guest/servers/store/store-script.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { type GuestPlan, isGuestPlan } from "../guest/world/target.ts";
+import { changeOfArchitecture } from "./other-system.ts";
 import { readPlan } from "./read-plan.ts";
 
 /** Reads the plan at this path, with the hashes of its files. @throws UsageError */
@@ -25,6 +26,9 @@ export const readWithRecordedBuilds = (path: string): AnyPlan =>
 /** Returns the plan as it is, if all its code is still available. @throws UsageError */
 export function withRecordedBuilds(plan: AnyPlan, projectFiles: readonly HashedFile[] = []): AnyPlan {
   if (!isGuestPlan(plan)) throw new UsageError("--build applies only to the plan of a Go server: leave it out");
+  const change = changeOfArchitecture(plan);
+  if (change !== undefined)
+    throw new UsageError(`--build recorded: ${change}, which cannot run those programs; leave --build out`);
   const loss = lossOf(plan, projectFiles);
   if (loss === undefined) return plan;
   throw new UsageError(`--build recorded: ${loss}; restore the code of that run, and leave --build out`);

@@ -17,7 +17,7 @@ import { usedAs } from "../guest/native/files/host-files.ts";
 import { findProgram } from "../guest/native/search-path.ts";
 import { whyNoNativeGuests } from "../guest/native/support.ts";
 import { initialized, runOnNode } from "../guest/servers/store/first-start.ts";
-import { type LoadedPrograms, nativeProgramsOf, processorName } from "../guest/servers/store/native-programs.ts";
+import { type LoadedPrograms, nativeProgramsOf, presentProcessor } from "../guest/servers/store/native-programs.ts";
 import type { PreparedNode } from "../guest/servers/store/preparation.ts";
 import { inputsOf, nativePrograms, type Programs, whyNotWebAssembly } from "../guest/servers/store/programs.ts";
 import { type Derived, Remembered } from "../guest/servers/store/remembered.ts";
@@ -121,7 +121,7 @@ async function nativeGuests(order: StoreOrder, why?: string): Promise<StoreGuest
 /** The hash of the file is not enough, because it may compute its commands from variables or other files. */
 function hashOfInputs({ facts, nodes }: StoreOrder, programs: Programs): string {
   const ofNodes = nodes.map((node) => inputsOf(programs, [...node.initialize, ...node.commands], node.files));
-  return hashOf(JSON.stringify([facts, ofNodes, ownBuildFiles(), process.version, processorName()]));
+  return hashOf(JSON.stringify([facts, ofNodes, ownBuildFiles(), process.version, presentProcessor()]));
 }
 
 /** The command also shows whether the server behind a program such as java is installed. @throws UsageError */

@@ -30,6 +30,7 @@ import { planFileText } from "../../scenarios/plan/plan-format.ts";
 import { toolVersion } from "../../scenarios/version.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { warnOfWithoutInvariants, withPresentBuilds } from "../campaign/guest-targets.ts";
+import { changeOfArchitecture } from "../campaign/other-system.ts";
 import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
 import { readWithRecordedBuilds } from "../campaign/recorded-builds.ts";
 import { showingCauseOf } from "../campaign/shrink-failure.ts";
@@ -106,7 +107,8 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   progress.clear();
   const failure = firstRuleOf(failed);
   if (failure === undefined) {
-    const why = noteOnDrill(path, plan) ?? "shrinking needs a plan that violates a check";
+    const why =
+      noteOnDrill(path, plan) ?? changeOfArchitecture(readPlan(path)) ?? "shrinking needs a plan that violates a check";
     throw new UsageError(`the plan in ${path} does not fail: ${why}`);
   }
   const isDirectory = statSync(path).isDirectory();

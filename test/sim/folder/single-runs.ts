@@ -27,18 +27,22 @@ export function composeFolder(services: object, files: Files, imageFiles: Files 
 }
 
 /** The faults come during the drivers. */
-export async function runOf(
+export async function writtenPlanOf(
   target: string,
   faults: readonly Omit<PointFault, "during">[] = [],
   changes: Partial<Plan> = {},
-) {
+): Promise<Plan> {
   const guest = await guestOfTarget(target);
   assert(guest?.folder);
   const [baseline] = baselinesOf(keptFolder(guest.folder), 1);
   assert(baseline);
   const pointFaults = faults.map((it) => ({ ...it, during: "drivers" as const }));
-  const plan = withCommands({ ...subjectOf(guest).complete(baseline), ...changes }, { pointFaults });
-  const { result, reached } = await runOnGuests(plan, defaultMode, {});
+  return withCommands({ ...subjectOf(guest).complete(baseline), ...changes }, { pointFaults });
+}
+
+/** Runs such a plan. */
+export async function runOf(...written: Parameters<typeof writtenPlanOf>) {
+  const { result, reached } = await runOnGuests(await writtenPlanOf(...written), defaultMode, {});
   return {
     verdict: result.verdict,
     details: result.checks.map(({ verdict, detail }) => `${verdict} ${detail}`).join("\n"),

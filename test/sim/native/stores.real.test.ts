@@ -134,7 +134,10 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
     const files = store.native?.files.map((file) => (file.name === "libc.so.6" ? { ...file, hash: "0" } : file));
     const out = temporaryFolder();
     const path = join(out, "plan.json");
-    writeFileSync(path, JSON.stringify({ ...plan, store: { ...store, native: { files, processor: "Z80" } } }));
+    writeFileSync(
+      path,
+      JSON.stringify({ ...plan, store: { ...store, native: { ...store.native, files, processor: "Z80" } } }),
+    );
     const { stdout, stderr } = await faultline(["replay", path, "--until-ms", "50", "--debug", "n1", "--out", out]);
     expect(stderr).toMatch(/may differ: libc\.so\.6 differs; the processor is .*, not Z80\n/);
     const [, core = ""] = /^ {2}gdb \S*redis\S* (\S+)$/m.exec(stdout) ?? expect.unreachable(stdout);

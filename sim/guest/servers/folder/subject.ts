@@ -22,7 +22,7 @@ import { advance } from "../../world/watchdog.ts";
 import { GuestWorld, type WorldOptions } from "../../world/world.ts";
 import { timeWithin } from "../store/certificates.ts";
 import { keep, kept } from "../store/kept.ts";
-import { processorName } from "../store/native-programs.ts";
+import { presentProcessor } from "../store/native-programs.ts";
 import { Remembered } from "../store/remembered.ts";
 import type { GuestSubject } from "../subject.ts";
 import { shellOf } from "./commands.ts";
@@ -46,7 +46,7 @@ export function targetOfFolder(folder: KeptFolder): GuestTarget {
   const { target, hash } = keep(keyOf(folder), folder);
   const digests = folder.services.flatMap(({ name, container }) => (container ? [[name, container.image.digest]] : []));
   const images = digests.length > 0 && { images: Object.fromEntries(digests) };
-  return { builds: [], folder: { target, hash, ...images, native: { files: [], processor: processorName() } } };
+  return { builds: [], folder: { target, hash, ...images, native: { files: [], ...presentProcessor() } } };
 }
 
 /** @throws BuildError */

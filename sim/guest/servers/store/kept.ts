@@ -1,12 +1,14 @@
 /*
  * Keeps in the cache what the threads and the commands of one store share. A week without a change removes it.
  */
+
 import { randomUUID } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { deserialize, serialize } from "node:v8";
 import { isReadable } from "../../../../reports/paths.ts";
 import { cacheFolder, unusableCache } from "../../compile/cache.ts";
+import { processor } from "../../native/processor/current.ts";
 
 const unusedMsMax = 7 * 24 * 3_600_000;
 const sweepEveryMs = 3_600_000;
@@ -39,8 +41,9 @@ export function keepFile(name: string, content: string | Uint8Array, mode = 0o66
   }
 }
 
-/** Each major version of Node has its own format. */
-const fileOf = (name: string): string => `${name}-${Number.parseInt(process.versions.node, 10)}.v8`;
+/** Each major version of Node has its own format. Two processors can share a cache, but not the results of programs. */
+const fileOf = (name: string): string =>
+  `${name}-${processor.names.text}-${Number.parseInt(process.versions.node, 10)}.v8`;
 
 /** Returns the value. Only this user can read the file, because variables and disks may have secrets. */
 export function keep<Value>(name: string, value: Value): Value {

@@ -11,6 +11,7 @@ import type { NativePrograms } from "../../../../scenarios/plan/plan.ts";
 import { cacheFolder, hashOf } from "../../compile/cache.ts";
 import { namedPathsOf, surroundingsOf } from "../../native/command.ts";
 import { usedAs } from "../../native/files/host-files.ts";
+import { processor } from "../../native/processor/current.ts";
 import { archiveClasses } from "./class-archives.ts";
 import { initialized, runOnNode, wallMsFor } from "./first-start.ts";
 import { keptPathOf } from "./kept.ts";
@@ -70,7 +71,7 @@ export function nativeProgramsOf(
   const loadedBytes = nodes.length * code.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   const native: NativePrograms = {
     files: code.map(({ name, hash }) => ({ name, hash })),
-    processor: processorName(),
+    ...presentProcessor(),
     ...(classArchives.length > 0 && { classArchives }),
     ...((classArchives.length > 0 || loadedBytes >= costlyBytesMin) && { isCostly: true }),
   };
@@ -118,7 +119,10 @@ function creates({ alone, commands }: LoneNode, programs: Programs, path: string
 }
 
 /** Libraries choose their code by the processor. */
-export const processorName = (): string => cpus()[0]?.model.trim() || "unknown";
+export const presentProcessor = (): Pick<NativePrograms, "processor" | "architecture"> => ({
+  processor: cpus()[0]?.model.trim() || "unknown",
+  architecture: processor.names.text,
+});
 
 /** Equal for the same programs and libraries, on any processor. */
 export const nativeHashOf = ({ files }: NativePrograms): string => hashOf(files.map(({ hash }) => hash).join());
