@@ -11,7 +11,12 @@ export function nativeLibraryProblem(error: unknown): string | undefined {
     return `LMDB, which stores the data, cannot be loaded: ${reason}; it needs glibc 2.34 or later: use Debian 12, Ubuntu 22.04, RHEL 9 or later, or a container image based on one of them`;
   }
   const isLibrary = "code" in error && error.code === "ERR_DLOPEN_FAILED";
-  if (!isLibrary && !/^No native build was found|^The package "@esbuild\/.*could not be found/.test(reason))
+  if (
+    !isLibrary &&
+    !/^No native build was found|^Cannot find the native Koffi|^The package "@esbuild\/.*could not be found/.test(
+      reason,
+    )
+  )
     return undefined;
-  return `a native library cannot be loaded: ${reason.replace(/\.$/, "")}; install Faultline again on this system, with optional packages`;
+  return `a native library cannot be loaded: ${reason.replace(/\.$|; did you bundle.*/, "")}; install Faultline again on this system, with optional packages`;
 }

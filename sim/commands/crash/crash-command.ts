@@ -54,7 +54,7 @@ export function run(argv: readonly string[]): Promise<number> {
   addSearchFlags(program).addHelpText("after", help);
   return runVerb(program, argv, async (words: readonly string[], flags: SearchFlags & FolderFlags) =>
     searchFolder(
-      generateFolder(words, flags),
+      () => generateFolder(words, flags),
       // A plan has one command, and its search has tried the milder faults already.
       { ...flags, shrink: false },
       { onBaseline: ({ result }) => refuseFailure(result), view: linesOfDamage },

@@ -10,6 +10,7 @@ import { flag } from "../../../reports/cli/flags.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { hashOfTexts } from "../../../reports/files/hash.ts";
 import { createDirectory, isWithin, replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
+import { whyNoNativeGuests } from "../../guest/native/support.ts";
 import { reportsMarker } from "../../guest/servers/folder/copy/scope.ts";
 import { type CampaignFlags, chooseCampaign } from "../choose-campaign.ts";
 import { type FolderHooks, simulate } from "../run-campaign.ts";
@@ -42,7 +43,15 @@ export function addSearchFlags(program: Command): Command {
 }
 
 /** @returns the exit code @throws UsageError */
-export async function searchFolder(folder: GeneratedFolder, flags: SearchFlags, hooks: FolderHooks): Promise<number> {
+export async function searchFolder(
+  generate: () => GeneratedFolder,
+  flags: SearchFlags,
+  hooks: FolderHooks,
+): Promise<number> {
+  // On another system, the paths and programs of the folder would cause misleading errors.
+  const lack = whyNoNativeGuests();
+  if (lack !== undefined) throw new UsageError(`your command must run as a native guest, but ${lack}`);
+  const folder = generate();
   for (const [name, path] of Object.entries({ "--out": flags.out, "--keep": flags.keep })) {
     if (path === undefined) continue;
     if (isWithin(".", path))

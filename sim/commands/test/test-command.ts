@@ -48,6 +48,6 @@ export function run(argv: readonly string[]): Promise<number> {
     addSearchFlags(program).addHelpText("after", help),
     argv,
     (words: readonly string[], flags: SuiteFlags & SearchFlags) =>
-      searchFolder(generateSuiteFolder(words, flags), flags, { onBaseline: checkBaseline }),
+      searchFolder(() => generateSuiteFolder(words, flags), flags, { onBaseline: checkBaseline }),
   );
 }

@@ -15,5 +15,7 @@ test("a library that needs a newer system names the systems that have it", () =>
 test("a missing library names the installation, and other errors are not explained", () => {
   const missing = new Error("No native build was found for platform=linux arch=x64 libc=musl\n    attempted loading …");
   expect(nativeLibraryProblem(missing)).toMatch(/libc=musl; install Faultline again/);
+  const ofOtherSystem = new Error("Cannot find the native Koffi module; did you bundle it correctly?");
+  expect(nativeLibraryProblem(ofOtherSystem)).toMatch(/Koffi module; install Faultline again on this system/);
   expect(nativeLibraryProblem(new Error("x is not a function"))).toBeUndefined();
 });

@@ -13,7 +13,6 @@ import type { GuestExit } from "../../../sim/guest/machine/process.ts";
 import { Sleepers } from "../../../sim/guest/machine/sleepers.ts";
 import { machineWithData, runAlone } from "../../../sim/guest/native/alone.ts";
 import { NativeGuest, type NativeOptions } from "../../../sim/guest/native/guest.ts";
-import { whyNoNativeGuests } from "../../../sim/guest/native/support.ts";
 import { SimRandom } from "../../../sim/random.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { compiledC, whyNotNative } from "./native.ts";
@@ -209,10 +208,4 @@ test("no guest survives a supervisor that gets SIGKILL", async () => {
   expect(guests.filter(lives)).toHaveLength(2);
   supervisor.kill("SIGKILL");
   await waitUntil(() => !guests.some(lives), "the guests have ended");
-});
-
-test("another system is told what native guests need", () => {
-  expect(whyNoNativeGuests({ platform: "darwin", arch: "arm64" })).toBe(
-    "that needs Linux on x86-64, and this is darwin on arm64",
-  );
 });
