@@ -28,6 +28,7 @@
  *    Containers publish their ports on the machine of the commands. All machines share the files of common mounts, and a
  *    volume inside another mount has the files of the image. In a strict folder, a container obeys its key `restart`.
  *    The command of `faultline crash` has a writable view of the real files, in place of a copy of some.
+ *    A dynamic loader reads 0 from the counter of the processor, and gets its random bytes when it has set up its thread.
  */
 export type MachineVersion = 1 | 2 | 3 | 4 | 5;
 

@@ -9,10 +9,12 @@ import { interruptibleSeries } from "../../reports/interruptible.ts";
 import { isTimeUp } from "../../scenarios/drive/time-up.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult, Trace } from "../../scenarios/run.ts";
+import { reapCopiesOf } from "../guest/native/remembered/copies.ts";
 import type { GuestPlan } from "../guest/world/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scenarioScope } from "../scopes.ts";
 import { firstLimitMsOf } from "./endless-run.ts";
+import { mayRemember } from "./remembered-runs.ts";
 import { SlowRuns } from "./slow-runs.ts";
 import { setV8Flags, youngGenerationMb } from "./v8-flags.ts";
 import {
@@ -61,12 +63,14 @@ export class Pool {
   readonly slowRuns = new SlowRuns();
   readonly #options: PoolOptions;
   readonly #unlessInterrupted: ReturnType<typeof interruptibleSeries>;
+  readonly #mayRemember: boolean;
   #starting: Promise<Piscina<Batch, BatchOutcome>> | undefined;
   #threads: Piscina<Batch, BatchOutcome> | undefined;
   #unfinished = 0;
 
   constructor(options: PoolOptions) {
     this.#options = options;
+    this.#mayRemember = mayRemember(options.jobs);
     this.#unlessInterrupted = interruptibleSeries(options.signal);
     setV8Flags(options.plannedRuns, options.areRunsLong);
   }
@@ -135,7 +139,7 @@ export class Pool {
   /** Runs one plan for a Go server, beside those of other callers. Returns undefined after an abort. */
   async runOnGuests(
     plan: GuestPlan,
-    how: Pick<RunTask, "isExplained" | "keep" | "untilMs" | "verify"> = {},
+    how: Pick<RunTask, "isExplained" | "keep" | "programs" | "untilMs" | "verify"> = {},
   ): Promise<RunResult<AnyPlan> | undefined> {
     const { scenario, seed } = plan;
     const task = { scope: scenarioScope, scenario, seed, variations: [], guest: plan, plan, ...how };
@@ -166,7 +170,7 @@ export class Pool {
     const start = () => {
       if (settled !== undefined) return settled;
       this.#unfinished += 1;
-      settled = Promise.allSettled([threads.run(batch)]).finally(() => {
+      settled = Promise.allSettled([threads.run({ ...batch, mayRemember: this.#mayRemember })]).finally(() => {
         this.#unfinished -= 1;
         isFinished = !signal.aborted;
         if (this.#threads !== undefined) onEnd?.();
@@ -237,10 +241,12 @@ async function startThreads<Task = Batch, Outcome = BatchOutcome>(
   return threads;
 }
 
-function stopThreads<Task, Outcome>(threads: Piscina<Task, Outcome>): Promise<void> {
+async function stopThreads<Task, Outcome>(threads: Piscina<Task, Outcome>): Promise<void> {
   // The result of an abandoned batch may still arrive. Piscina reports it as an error, which would end the process.
   threads.on("error", (error: Error) => {
     if (!error.message.startsWith("Unexpected message from Worker")) throw error;
   });
-  return threads.destroy();
+  const ids = threads.threads.map(({ threadId }) => threadId);
+  await threads.destroy();
+  reapCopiesOf(ids);
 }

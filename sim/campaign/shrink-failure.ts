@@ -48,7 +48,7 @@ export async function shrinkFailure(
   const unlessInterrupted = interruptibleSeries(signal);
   const run = (plan: AnyPlan, untilMs?: number) =>
     pool !== undefined && isGuestPlan(plan)
-      ? pool.runOnGuests(plan, { untilMs })
+      ? pool.runOnGuests(plan, { untilMs, programs: "remembered" })
       : unlessInterrupted(() => scope.run(plan, { ...mode, untilMs, isAttempt: true }));
   let tries = 0;
   let effort = 0;

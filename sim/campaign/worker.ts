@@ -18,6 +18,8 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult, Trace } from "../../scenarios/run.ts";
 import { planOf } from "../cluster/runner.ts";
 import { BuildError } from "../guest/compile/go/build-error.ts";
+import type { Launcher } from "../guest/native/linux/tracee.ts";
+import type { ProgramUse } from "../guest/native/remembered/programs.ts";
 import { guestScope, runOnGuests } from "../guest/scope.ts";
 import type { GuestSubject } from "../guest/servers/subject.ts";
 import { subjectOf } from "../guest/subject-of.ts";
@@ -25,6 +27,7 @@ import type { GuestTarget } from "../guest/world/target.ts";
 import type { OnClock, RunMode, SimulatedRun, TraceOptions } from "../scope.ts";
 import { scopes } from "../scopes.ts";
 import { endlessRunOf } from "./endless-run.ts";
+import { RememberedRuns } from "./remembered-runs.ts";
 import type { ScenarioRecipe } from "./search/guided-search.ts";
 import { type Recording, record } from "./search/point-recorder.ts";
 import { pointsOf, type ReachedPoints } from "./search/points.ts";
@@ -44,6 +47,8 @@ export interface RunTask extends ScenarioRecipe {
   readonly untilMs?: number | undefined;
   /** With a folder: what its search wants to know of the run. */
   readonly inquiry?: Inquiry | undefined;
+  /** With a folder, unless the run is verified or explained. Absent: it shares no work with other runs. */
+  readonly programs?: ProgramUse;
   /** With `guest`: replaces that part of the mode. */
   readonly verify?: boolean;
   /** Return plan and history even when all checks hold. */
@@ -54,6 +59,8 @@ export interface Batch {
   /** All of one scope. */
   readonly tasks: readonly RunTask[];
   readonly mode: RunMode;
+  /** Absent: `programs` has no effect. */
+  readonly mayRemember?: boolean;
   /** See `simulateWithin`. Absent: no limit. */
   readonly firstLimitMs?: number | undefined;
 }
@@ -104,13 +111,20 @@ export function runOnCore({ tasks, mode, firstLimitMs }: Batch): BatchOutcome {
   }
 }
 
-async function runInTurn({ tasks, mode }: Batch, guest: GuestTarget): Promise<BatchOutcome> {
+async function runInTurn(batch: Batch, guest: GuestTarget): Promise<BatchOutcome> {
   const outcomes: TaskOutcome[] = [];
-  for (const task of tasks) outcomes.push(await runGuestTask(task, subjectOf(guest), mode).catch(failedAt(task)));
+  for (const task of batch.tasks)
+    outcomes.push(await runGuestTask(task, subjectOf(guest), batch).catch(failedAt(task)));
   return outcomes;
 }
 
-async function runGuestTask(task: RunTask, { planOf, searched }: GuestSubject, mode: RunMode): Promise<TaskOutcome> {
+let rememberedRuns: RememberedRuns | undefined;
+
+async function runGuestTask(
+  task: RunTask,
+  { planOf, searched }: GuestSubject,
+  { mode, mayRemember }: Batch,
+): Promise<TaskOutcome> {
   const { file, scenario, seed } = task;
   const generate = (): Plan =>
     file ? planOfFile(file, seed, planOf) : planOf(builtInScenario(scenario, searched), seed);
@@ -120,10 +134,15 @@ async function runGuestTask(task: RunTask, { planOf, searched }: GuestSubject, m
     const result = await reportingProgress(plan, (onProgress) => guestScope.explain(plan, { ...mode, onProgress }));
     return { result, reached };
   }
-  const { untilMs, verify = mode.verify } = task;
-  const { result, reached: feedback } = await reportingProgress(plan, (onProgress) =>
-    runOnGuests(plan, { ...mode, untilMs, verify, isAttempt: true, onProgress }, task.inquiry),
-  );
+  const { untilMs, programs, verify = mode.verify } = task;
+  const { result, reached: feedback } = await reportingProgress(plan, (onProgress) => {
+    const run = (launch?: Launcher) =>
+      runOnGuests(plan, { ...mode, untilMs, verify, isAttempt: true, onProgress, launch }, task.inquiry);
+    // Each run of another target has a new seed, so its programs would hardly repeat.
+    if (programs === undefined || !mayRemember || verify || plan.folder === undefined) return run();
+    rememberedRuns ??= new RememberedRuns();
+    return rememberedRuns.make(programs, run, (remark) => onProgress({ phase: "start", atMs: 0, lines: [], remark }));
+  });
   return { result: resultToSend(task, mode, result), reached, feedback };
 }
 

@@ -33,7 +33,7 @@ import { resultOfWorld } from "./world/result.ts";
 import { shrinkOnGuests } from "./world/shrink.ts";
 import type { GuestWorld, WorldOptions } from "./world/world.ts";
 
-type Observed<Options> = Options & Pick<WorldOptions, "onProgress">;
+type Observed<Options> = Options & Pick<WorldOptions, "onProgress" | "launch">;
 
 export const guestScope = {
   isSmall: false,
@@ -51,7 +51,7 @@ export const guestScope = {
 /** @returns also the assertions that the run has met */
 export async function runOnGuests(
   plan: Plan,
-  { verify, untilMs, isAttempt, onProgress }: Observed<RunMode> = defaultMode,
+  { verify, untilMs, isAttempt, onProgress, launch }: Observed<RunMode> = defaultMode,
   inquiry?: Inquiry,
 ) {
   const repetition = new Repetition();
@@ -62,6 +62,7 @@ export async function runOnGuests(
       untilMs,
       inquiry,
       onProgress,
+      launch,
       runsOn: !isAttempt,
       ...recording,
       ...(verify && { onEffect: repetition.addFirst }),
@@ -154,7 +155,7 @@ async function checkedRunOf<Seen>(
     };
   });
   const { result: compared, ownControls = 0 } = await withControls(first.result, first.record, (control, see) =>
-    withWorld(control, {}, see),
+    withWorld(control, { launch: options.launch }, see),
   );
   const decided = first.isUndecided ? await withLeaksDecided(plan, compared) : compared;
   const result = runsOn ? withOverrun(decided, await overrunOf(plan, first.missedRule)) : decided;

@@ -141,7 +141,9 @@ export class FolderRuns {
 
   taskOf(plan: Plan, inquiry: Inquiry = {}): RunTask {
     const { scenario, seed } = plan;
-    return { scope: scenarioScope, scenario, seed, variations: [], guest: this.options.guest, plan, inquiry };
+    // Only a baseline wants that state.
+    const programs = inquiry.wantsLastState ? "recorded" : "remembered";
+    return { scope: scenarioScope, scenario, seed, variations: [], guest: this.options.guest, plan, inquiry, programs };
   }
 
   /** Runs the plan without faults. Returns the points of this shard, unless faults could show nothing. */

@@ -14,7 +14,7 @@ import { rootOf } from "./files/root.ts";
 import type { Kernel } from "./kernel/kernel.ts";
 import { realMappingsOf } from "./kernel/system-files.ts";
 import { must } from "./linux/supervisor.ts";
-import { Tracee } from "./linux/tracee.ts";
+import { RealTracee, type Tracee } from "./linux/tracee.ts";
 
 /** Writes one core file for each running process into that directory. Returns the commands that open them. */
 export function writeCoreFiles(kernel: Kernel, directory: string): readonly string[] {
@@ -52,7 +52,7 @@ export function releaseProcesses(kernel: Kernel): readonly string[] {
     const tracees = process.threads.map(({ tracee }) => tracee);
     const { realId } = tracees[0] ?? thread.tracee;
     showAuxiliaryVector(thread.tracee, process.auxiliaryVector);
-    Tracee.release(realId, tracees);
+    RealTracee.release(realId, tracees);
     const path = shellWord(program);
     return `gdb ${libraries}${gdbSettings} ${path} -p ${realId}${ifGo(program, `dlv attach ${realId} ${path}`)}`;
   });

@@ -14,6 +14,7 @@ import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { Network } from "../machine/net/network.ts";
 import type { Timeline } from "../machine/timeline.ts";
+import type { Launcher } from "../native/linux/tracee.ts";
 
 export interface Stage {
   readonly plan: Plan;
@@ -26,6 +27,8 @@ export interface Stage {
   readonly logs: NodeLogs;
   /** Undefined before version 4 of the machine. */
   readonly budgets: Budgets | undefined;
+  /** See `WorldOptions`. */
+  readonly launch?: Launcher | undefined;
   readonly emit: (event: NodeEvent) => void;
   /** The time of the history, which begins when all initial nodes serve. */
   readonly nowMs: () => number;

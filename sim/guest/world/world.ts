@@ -29,6 +29,7 @@ import { SimRandom } from "../../random.ts";
 import { type Address, isLoopback } from "../machine/net/addresses.ts";
 import { Network } from "../machine/net/network.ts";
 import { type Route, Timeline } from "../machine/timeline.ts";
+import type { Launcher } from "../native/linux/tracee.ts";
 import { blockedFunctionsOf, type StuckProcess } from "./goroutines.ts";
 import { activityMeterOf } from "./inspection/activity.ts";
 import { LeakSearch, type LeakWorld } from "./inspection/leaks.ts";
@@ -52,6 +53,8 @@ export interface WorldOptions {
   readonly inspects?: boolean;
   /** Only for a folder. */
   readonly inquiry?: Inquiry | undefined;
+  /** Only for a folder. Absent: each program is a real process. */
+  readonly launch?: Launcher | undefined;
   /** The world runs on when it first misses the time limit of this rule, and then stops with an `overrun`. */
   readonly runsOnAfter?: string;
   /** The time of the history at which the world stops. */
@@ -155,6 +158,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     const stage: Stage = {
       ...{ plan, random, timeline, network, diskFaults, diskUses, nowMs, logs: this.logs, budgets: this.budgets },
       ...{ log: this.#log, notice: this.#notice, ended: this.#noteEnd },
+      launch: options.launch,
       emit: (event) => this.#emit(event),
       record: (event) => this.run.record(event),
       started: (name) => this.run.started(name),

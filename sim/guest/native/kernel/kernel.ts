@@ -12,7 +12,7 @@ import { O, OpenFile } from "../files/open-file.ts";
 import { rootOf } from "../files/root.ts";
 import { afterExec } from "../linux/credentials.ts";
 import { lack } from "../linux/errors.ts";
-import { Tracee } from "../linux/tracee.ts";
+import { type Launcher, RealTracee, type Tracee } from "../linux/tracee.ts";
 import type { LocalSocket } from "../sockets/local.ts";
 import type { Sending } from "../sockets/socket-file.ts";
 import { AddressSpace } from "./address-space.ts";
@@ -57,6 +57,7 @@ interface ProcessObserver {
 interface KernelOptions {
   readonly machine: Machine;
   readonly random: Random;
+  readonly launch: Launcher | undefined;
   /** Runs the thread up to its next call, and begins that call. */
   step(thread: Thread, process: Process): void;
   /** Runs before each call that sends bytes or changes a file. It may end all processes, and then throws `ended`. */
@@ -123,10 +124,11 @@ export class Kernel {
   /** The process of `current`, but only during its step. */
   running: Process | undefined;
   readonly observer: ProcessObserver;
+  readonly #launch: Launcher;
   readonly #entropy: Random;
   #isHalted = false;
 
-  constructor({ machine, random, step, beforeEffect, observer }: KernelOptions) {
+  constructor({ machine, random, launch = RealTracee.launch, step, beforeEffect, observer }: KernelOptions) {
     this.machine = machine;
     this.isContainer = rootOf(machine)?.container !== undefined;
     this.boot = Boot.of(machine, random.fork("ids"));
@@ -135,6 +137,7 @@ export class Kernel {
     this.boot.memory = this.files.memory.disk;
     this.beforeEffect = beforeEffect;
     this.observer = observer;
+    this.#launch = launch;
     this.#entropy = windowed(random.fork("entropy"), machine);
     if (machine.version >= 3) machine.clock.jumpWatchers.add(this.#onJump);
     this.scheduler = new Scheduler(machine.timeline, windowed(random.fork("switches"), machine), (thread) => {
@@ -186,7 +189,7 @@ export class Kernel {
       const ofInit = { ...image, path: initPath, words: [initPath, "--", ...image.words] };
       this.init = { process: create(initId, { ...command, image: ofInit }), child: process };
     }
-    this.#load(process, this.addProcess(process, Tracee.launch(process.space.addresses)));
+    this.#load(process, this.addProcess(process, this.#launch(process.space.addresses)));
     return process;
   }
 
@@ -225,7 +228,7 @@ export class Kernel {
     process.exitSignal = signals.child;
     process.unshare();
     process.space = new AddressSpace(this.newId(), this.machine.version);
-    const thread = this.addThread(process, Tracee.launch(process.space.addresses), process.id);
+    const thread = this.addThread(process, this.#launch(process.space.addresses), process.id);
     thread.mask = caller.mask;
     thread.pending.push(...caller.pending);
     this.#load(process, thread);
@@ -374,7 +377,7 @@ export class Kernel {
   #endThreads(process: Process, isSilent: boolean): void {
     if (!isSilent) for (const thread of process.liveThreads) this.futexes.abandon(thread, process.space);
     const threads = process.threads.splice(0);
-    Tracee.kill(threads.map(({ tracee }) => tracee));
+    threads[0]?.tracee.kill(threads.map(({ tracee }) => tracee));
     for (const thread of threads) {
       thread.state = "ended";
       this.scheduler.remove(thread);

@@ -6,15 +6,12 @@
  * A search that finds no such loop changes nothing. So it does not matter to a run when a search takes place.
  */
 import { isDeepStrictEqual } from "node:util";
-import type { Fault, Tracee } from "../linux/tracee.ts";
+import type { Tracee, WatchedStop } from "../linux/tracee.ts";
 import type { Effect } from "../processor/contract/effect.ts";
 import type { Place } from "../processor/contract/places.ts";
 import { settledCounters } from "./counters.ts";
 import { Effects } from "./effects.ts";
 import { furtherRegistersOf, readInteger, type Snapshot, snapshotOf, writeInteger } from "./snapshots.ts";
-
-/** "loop": the thread only waits for a change of its memory, and stands at a repeatable point. */
-export type WatchedStop = "call" | "loop" | Fault;
 
 /** Yields for each single step. A call or a fault abandons it. */
 type Stepping<Result> = Generator<void, Result, void>;

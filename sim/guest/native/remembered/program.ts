@@ -1,0 +1,210 @@
+/*
+ * Follows one address space through the tree. While its inputs are known, it has no process. At its first new input, it is
+ * forked from the nearest frozen copy, and gets the inputs since that copy again. It must repeat each recorded answer.
+ *
+ * Real time decides only where copies are made, which no guest can see.
+ */
+import { assert } from "../../../../core/index.ts";
+import { noBytes } from "../bytes.ts";
+import { callName } from "../linux/call-numbers.ts";
+import { Obstacle } from "../linux/errors.ts";
+import { supervisor } from "../linux/supervisor.ts";
+import type { Tracee } from "../linux/tracee.ts";
+import type { Copies } from "./copies.ts";
+import { hasVaryingAnswer, kinds, RecallFailure } from "./inputs.ts";
+import { RealProgram } from "./real-program.ts";
+import { areEqual, type Input, root, type Step, type Tree, type Values } from "./tree.ts";
+
+/** What the programs of one run share. */
+export interface Recollection {
+  readonly tree: Tree;
+  readonly copies: Copies;
+  /** All programs are real from their launch on, and are recorded to their end. */
+  readonly onlyRecords: boolean;
+  /** Those that have not ended. */
+  readonly live: Set<RealProgram>;
+  /** The number of answers that the tree has given. */
+  recalled: number;
+  /** The first one. The kernel may catch it, or meet further errors while it cleans up. */
+  failure: RecallFailure | undefined;
+  /** Returns a text that changes with that real file. */
+  versionOf(path: string): string;
+}
+
+/** Most new branches are never taken again. One that a run has followed to its end gets a long continuation. */
+const recordedSteps = { branch: 100, continuation: 30_000 };
+
+/** A copy must save this time, because the fork and the copying of changed pages have a cost. */
+interface Price {
+  readonly ms: number;
+  readonly msPerMb: number;
+}
+/** Runs have parted at this step. */
+const atBranch: Price = { ms: 1, msPerMb: 0.3 };
+/** Runs may part here, because the program is about to hear from another one. */
+const atWait: Price = { ms: 15, msPerMb: 1.5 };
+const waitingCall = /^(?:connect|accept|recv|epoll_p?wait|p?poll|p?select|wait)/;
+
+/** One for each launch and each fork. */
+export class Program {
+  readonly recollection: Recollection;
+  readonly addresses: Tracee["addresses"];
+  /** Undefined after it has left the tree. */
+  #step: Step | undefined = root;
+  /** Undefined while the tree answers. */
+  #real: RealProgram | undefined;
+  #stepsLeft = Number.POSITIVE_INFINITY;
+  /** The real time of its steps since the last copy on its path. */
+  #unsavedMs = 0;
+  #sizeMb = 0;
+
+  constructor(recollection: Recollection, addresses: Tracee["addresses"]) {
+    this.recollection = recollection;
+    this.addresses = addresses;
+  }
+
+  get isInTree(): boolean {
+    return this.#step !== undefined;
+  }
+
+  /** Returns the known answer, and moves on. Returns undefined if a real process must answer. */
+  recall(input: Input): Values | undefined {
+    const { recollection } = this;
+    if (this.#real !== undefined || this.#step === undefined || recollection.onlyRecords) return undefined;
+    const step = recollection.tree.find(this.#step, input);
+    if (step === undefined) return undefined;
+    this.#step = step;
+    recollection.recalled += 1;
+    return recollection.tree.answerOf(step);
+  }
+
+  /** The bytes of the answer are valid until the next input. @throws RecallFailure */
+  ask(input: Input): Values {
+    const known = this.recall(input);
+    if (known !== undefined) return known;
+    const answer = this.real().perform(input);
+    this.#record(input, answer);
+    return answer;
+  }
+
+  /** Takes a run that its real thread has made. */
+  noteRun(input: Input, answer: Values, tookMs: number): void {
+    this.#record(input, answer);
+    this.#unsavedMs += tookMs;
+    if (this.recollection.onlyRecords && this.#step !== undefined) this.#maybeFreezeAtWait(this.#step, input);
+  }
+
+  /** Creates its processes if it has none. @throws RecallFailure */
+  real(): RealProgram {
+    if (this.#real !== undefined) return this.#real;
+    const [{ tree, live, onlyRecords }, here] = [this.recollection, this.#step];
+    assert(here !== undefined, "a program without a process is in the tree");
+    const clocks = Buffer.from(supervisor().clockBytes);
+    this.#real = new RealProgram(this.addresses);
+    live.add(this.#real);
+    try {
+      this.#step = undefined;
+      this.#catchUp(this.#real, here);
+      this.#step = here;
+    } catch (error) {
+      if (error instanceof Obstacle) this.fail(`the copy of a program ${error.text}`);
+      throw error;
+    }
+    supervisor().clockBytes.set(clocks);
+    if (!onlyRecords) this.#stepsLeft = tree.isLeaf(here) ? recordedSteps.continuation : recordedSteps.branch;
+    return this.#real;
+  }
+
+  /** From now on, its state depends on something that is no input. */
+  leave(): void {
+    this.real();
+    this.#step = undefined;
+  }
+
+  /** The child continues the path of its parent. A fork changes nothing in the parent. */
+  fork(thread: number): Program {
+    const child = new Program(this.recollection, this.addresses);
+    const input = { kind: kinds.fork, thread, a: 0, b: 0, bytes: noBytes };
+    child.#step = this.#step;
+    if (child.recall(input) !== undefined) return child;
+    child.#real = this.real().fork(thread);
+    this.recollection.live.add(child.#real);
+    child.#stepsLeft = this.#stepsLeft;
+    child.#unsavedMs = this.#unsavedMs;
+    child.#record(input, input);
+    return child;
+  }
+
+  /** A measurement is no input, because the other programs of the node decide when it takes place. */
+  residentMb(thread: number): number {
+    const { tree } = this.recollection;
+    if (this.#real === undefined && this.#step !== undefined) return tree.sizeMbAt(this.#step);
+    const sizeMb = this.real().tracee(thread).residentMb();
+    if (this.#step !== undefined) tree.noteSize(this.#step, sizeMb);
+    return sizeMb;
+  }
+
+  fail(reason: string): never {
+    this.recollection.failure ??= new RecallFailure(reason);
+    throw this.recollection.failure;
+  }
+
+  end(): void {
+    this.#step = undefined;
+    if (this.#real !== undefined && this.recollection.live.delete(this.#real)) this.#real.end();
+  }
+
+  #record(input: Input, answer: Values): void {
+    if (this.#step === undefined) return;
+    const { tree } = this.recollection;
+    const known = tree.find(this.#step, input);
+    if (known === undefined) this.#step = this.#stepsLeft-- > 0 ? tree.add(this.#step, input, answer) : undefined;
+    else {
+      this.#step = known;
+      this.#compare(known, input, answer);
+    }
+  }
+
+  #compare(step: Step, input: Input, answer: Values): void {
+    if (hasVaryingAnswer(input) || areEqual(answer, this.recollection.tree.answerOf(step))) return;
+    this.#step = undefined;
+    this.fail("a program gives different answers to the same inputs");
+  }
+
+  #catchUp(real: RealProgram, here: Step): void {
+    const { tree, copies } = this.recollection;
+    const path: Step[] = [];
+    let from = here;
+    for (; from !== root && !copies.has(from); from = tree.parentOf(from)) path.push(from);
+    const copy = copies.use(from);
+    if (copy !== undefined) real.thaw(copy);
+    for (const step of path.reverse()) {
+      const input = tree.inputOf(step);
+      // A copy of the parent also serves its later children.
+      if (input.kind === kinds.fork) this.#maybeFreeze(tree.parentOf(step), atBranch);
+      const beganMs = performance.now();
+      this.#compare(step, input, real.perform(input));
+      this.#unsavedMs += performance.now() - beganMs;
+      if (input.kind === kinds.run) this.#maybeFreezeAtWait(step, input);
+    }
+    this.#maybeFreeze(here, atBranch);
+  }
+
+  #maybeFreezeAtWait(step: Step, { thread }: Input): void {
+    if (this.#repays(atWait) && waitingCall.test(callName(this.real().tracee(thread).registers.call)))
+      this.#maybeFreeze(step, atWait);
+  }
+
+  #maybeFreeze(step: Step, price: Price): void {
+    const [{ copies }, real] = [this.recollection, this.real()];
+    if (!this.#repays(price) || !real.canFreeze) return;
+    this.#sizeMb = real.tracee(0).residentMb();
+    if (!this.#repays(price)) return;
+    if (!copies.has(step)) copies.offer(step, real, { savedMs: this.#unsavedMs, sizeMb: this.#sizeMb });
+    this.#unsavedMs = 0;
+  }
+
+  #repays({ ms, msPerMb }: Price): boolean {
+    return this.#unsavedMs >= ms + msPerMb * this.#sizeMb;
+  }
+}
