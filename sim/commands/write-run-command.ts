@@ -160,6 +160,6 @@ async function explanationRunOf(
   if (!isGuestPlan(plan)) return unlessTimeIsUp(explain, signal);
   if (signal?.aborted || explanations?.has(plan)) return explanations?.get(plan);
   const run = await (pool === undefined ? unlessInterrupted(explain) : pool.runOnGuests(plan, { isExplained: true }));
-  if (run !== undefined && plan.commands !== undefined) explanations?.set(plan, run);
+  if (run !== undefined) explanations?.set(plan, run);
   return run;
 }

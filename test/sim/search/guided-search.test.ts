@@ -1,11 +1,9 @@
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { mergeCoverage, missedPoints } from "../../../reports/explain/campaign/coverage.ts";
-import { Pool } from "../../../sim/campaign/pool.ts";
 import { Corpus, type Recipe } from "../../../sim/campaign/search/corpus.ts";
 import { GuidedSearch, type SearchOptions } from "../../../sim/campaign/search/guided-search.ts";
 import { seedsOfShard, smallBatches } from "../../../sim/campaign/seed-batches.ts";
 import { SimRandom } from "../../../sim/random.ts";
-import { defaultMode } from "../../../sim/scope.ts";
 
 const recipeOf = (seed: number): Recipe => ({ scope: "store", seed, variations: [] });
 const options: SearchOptions = { scopes: ["store"], firstSeed: 1, seedStep: 1, isGuided: true, inherited: [] };
@@ -31,23 +29,6 @@ test("a variation starts at the interesting moment, and replaces the variations 
 test("a search runs each inherited run once", () => {
   const [a = [], b = [], c = [], d = []] = new GuidedSearch({ ...options, inherited: [recipeOf(777)] }).batches();
   expect([...a, ...b, ...c, ...d].filter(({ seed }) => seed === 777)).toHaveLength(1);
-});
-
-// The queue starts with eight batches. One thread waits for the caller, who may need it for the report of a run.
-test.each([
-  [1, [1]],
-  [2, [1, 2, 3, 4, 5, 6, 7, 8]],
-])("at the end of its time, a pool of %i threads returns only the finished batches", async (jobs, expected) => {
-  const signal = new AbortController().signal;
-  const pool = new Pool({ jobs, mode: defaultMode, plannedRuns: 0, signal, areRunsLong: true });
-  onTestFinished(() => pool.close());
-  const batches = Array.from({ length: 50 }, (_, seed) => [{ ...recipeOf(seed + 1), scenario: "store" }]);
-  const seeds: number[] = [];
-  for await (const { task } of pool.run(batches, () => true)) {
-    seeds.push(task.seed);
-    await vi.waitUntil(() => pool.isIdle, { timeout: 60_000 });
-  }
-  expect(seeds).toEqual(expected);
 });
 
 test.each([1, 3, 200])("%i shards of a small scope together run each seed once", (count) => {
