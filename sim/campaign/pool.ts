@@ -14,7 +14,7 @@ import type { GuestPlan } from "../guest/world/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scenarioScope } from "../scopes.ts";
 import { firstLimitMsOf } from "./endless-run.ts";
-import { mayRemember } from "./remembered-runs.ts";
+import { rememberingOn } from "./remembered-runs.ts";
 import { SlowRuns } from "./slow-runs.ts";
 import { setV8Flags, youngGenerationMb } from "./v8-flags.ts";
 import {
@@ -63,14 +63,14 @@ export class Pool {
   readonly slowRuns = new SlowRuns();
   readonly #options: PoolOptions;
   readonly #unlessInterrupted: ReturnType<typeof interruptibleSeries>;
-  readonly #mayRemember: boolean;
+  readonly #nextRemembering: ReturnType<typeof rememberingOn>;
   #starting: Promise<Piscina<Batch, BatchOutcome>> | undefined;
   #threads: Piscina<Batch, BatchOutcome> | undefined;
   #unfinished = 0;
 
   constructor(options: PoolOptions) {
     this.#options = options;
-    this.#mayRemember = mayRemember(options.jobs);
+    this.#nextRemembering = rememberingOn(options.jobs);
     this.#unlessInterrupted = interruptibleSeries(options.signal);
     setV8Flags(options.plannedRuns, options.areRunsLong);
   }
@@ -165,12 +165,13 @@ export class Pool {
       const outcome = async () => this.#unlessInterrupted(() => (signal.aborted ? undefined : runBatch(batch)));
       return { tasks, outcome, start: () => undefined, isFinished: () => false };
     }
+    const remembering = tasks[0]?.programs && this.#nextRemembering();
     let isFinished = false;
     let settled: Promise<[PromiseSettledResult<BatchOutcome>]> | undefined;
     const start = () => {
       if (settled !== undefined) return settled;
       this.#unfinished += 1;
-      settled = Promise.allSettled([threads.run({ ...batch, mayRemember: this.#mayRemember })]).finally(() => {
+      settled = Promise.allSettled([threads.run({ ...batch, remembering })]).finally(() => {
         this.#unfinished -= 1;
         isFinished = !signal.aborted;
         if (this.#threads !== undefined) onEnd?.();

@@ -1,67 +1,98 @@
 /*
  * Makes the runs of one thread with remembered programs, and checks them against real processes.
  *
- * The run that explains a failure confirms it, because it has real processes. This file repeats the failures that get no
- * such run, and a sample of all runs. After a difference, the real run counts, and the thread remembers nothing more.
+ * The run that explains a finding has real processes, and its caller reports another digest. This file repeats the
+ * violations that get no such run, and a sample of all runs. Here the real run counts, and a difference ends the remembering.
  */
 import { totalmem } from "node:os";
 import { hangsBusily, hasExceededBudget } from "../../scenarios/budget/excess.ts";
+import type { Untested } from "../../scenarios/findings/untested.ts";
 import { HostError } from "../../scenarios/program/run-errors.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { Launcher } from "../guest/native/linux/tracee.ts";
-import { RecallFailure } from "../guest/native/remembered/inputs.ts";
+import { Difference, RecallFailure } from "../guest/native/remembered/inputs.ts";
 import { type ProgramUse, RememberedPrograms } from "../guest/native/remembered/programs.ts";
+import { forgetControls } from "../guest/servers/folder/controls.ts";
+import { repeatableCheck } from "../guest/world/repetition.ts";
+
+/** What the pool decides for a run that may use remembered programs. */
+export interface Remembering {
+  /** Real processes repeat it. */
+  readonly isSample: boolean;
+}
+
+interface Request<Outcome> extends Remembering {
+  readonly use: ProgramUse;
+  /** Makes the run, and may be called again. Without a launcher, it must use real processes. */
+  run(launch?: Launcher): Promise<Outcome>;
+  /** Shows a line to the user. */
+  tell(line: string): void;
+}
+
+type WithResult = { readonly result: RunResult };
 
 const sample = { first: 16, every: 64 };
-/** A register can differ without any effect, as when it holds the number of a core. So one failure proves little. */
-const failuresMax = 3;
 const jobBytesMin = 2 ** 30;
 
-/** Whether the user and the memory of this computer allow it. */
-export const mayRemember = (jobs: number): boolean =>
-  process.env["FAULTLINE_REMEMBER"] !== "0" &&
-  Math.min(totalmem(), process.constrainedMemory() || Infinity) >= jobs * jobBytesMin;
+const unrepeatable: Untested = {
+  kind: "check",
+  name: repeatableCheck,
+  reason:
+    "a program is not deterministic, so a replay may differ, and earlier runs have reused one of its behaviours; search again with FAULTLINE_REMEMBER=0, or with --verify",
+  isLasting: true,
+  isWarning: true,
+};
+
+/** Returns a function to call for each such run. It returns undefined if the user or a lack of memory forbids remembering. */
+export function rememberingOn(jobs: number): () => Remembering | undefined {
+  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  const isAllowed = process.env["FAULTLINE_REMEMBER"] !== "0" && memoryBytes >= jobs * jobBytesMin;
+  let runs = 0;
+  return () => (isAllowed ? { isSample: ++runs % sample.every === sample.first } : undefined);
+}
 
 /** One for each thread. */
 export class RememberedRuns {
-  /** Undefined after it has given up. */
+  /** Undefined after `close`. */
   #programs: RememberedPrograms | undefined = new RememberedPrograms();
-  #runs = 0;
-  #failures = 0;
+  #hasDiffered = false;
 
-  /**
-   * @param run makes the run, and may be called again. Without a launcher, it must use real processes
-   * @param tell shows a line to the user
-   */
-  async make<Outcome extends { readonly result: RunResult }>(
-    use: ProgramUse,
-    run: (launch?: Launcher) => Promise<Outcome>,
-    tell: (line: string) => void,
-  ): Promise<Outcome> {
-    const giveUp = (reason: string): void => {
-      this.#programs?.clear();
-      this.#programs = undefined;
-      tell(`faultline: ${reason}; this job now computes each run from its start`);
-    };
-    const served = await this.#programs?.serve(use, run).catch((error: unknown) => {
+  async make<Outcome extends WithResult>(request: Request<Outcome>): Promise<Outcome> {
+    try {
+      if (this.#programs !== undefined) return await checkedRun(this.#programs, request);
+    } catch (error) {
       // The copies may have used up a limit on processes. If not, the real run meets the same error.
       if (!(error instanceof RecallFailure || error instanceof HostError)) throw error;
-      if (++this.#failures === failuresMax) giveUp(error.message);
-    });
-    if (served === undefined) return run();
-    const { result } = served.value;
-    if (served.recalled === 0 || !this.#needsRealRun(result)) return served.value;
-    const real = await run();
-    const [first, second] = [result, real.result].map(({ digest, verdict }) => `${digest} (${verdict})`);
-    if (first !== second)
-      giveUp(
-        `seed ${result.seed} does not repeat: its digest was ${first}, and then ${second}; --verify shows the first difference`,
-      );
-    return real;
+      this.close();
+      this.#hasDiffered = error instanceof Difference;
+      request.tell(`faultline: ${error.message}, so this job now computes each run from its start`);
+    }
+    const real = await request.run();
+    if (!this.#hasDiffered) return real;
+    // A search does not report all its runs, so each later one has the entry too.
+    return { ...real, result: { ...real.result, untested: [...(real.result.untested ?? []), unrepeatable] } };
   }
 
-  #needsRealRun(result: RunResult): boolean {
-    const isUnexplained = result.verdict === "violated" && (hasExceededBudget(result) || hangsBusily(result));
-    return ++this.#runs % sample.every === sample.first || isUnexplained;
+  /** Ends its copies. No later run depends on a remembered answer. */
+  close(): void {
+    this.#programs?.clear();
+    this.#programs = undefined;
+    forgetControls();
   }
+}
+
+async function checkedRun<Outcome extends WithResult>(
+  programs: RememberedPrograms,
+  { use, isSample, run }: Request<Outcome>,
+): Promise<Outcome> {
+  const { value, recalled } = await programs.serve(use, run);
+  const { result } = value;
+  const isUnexplained = result.verdict === "violated" && (hasExceededBudget(result) || hangsBusily(result));
+  if (recalled === 0 || !(isSample || isUnexplained)) return value;
+  // This also compares each answer with the tree, so it finds differences that no digest shows.
+  const { value: real } = await programs.serve("recorded", run);
+  if (real.result.digest === result.digest) return real;
+  throw new Difference(
+    `seed ${result.seed} does not repeat: its digest was ${result.digest}, and then ${real.result.digest}`,
+  );
 }

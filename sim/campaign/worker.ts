@@ -27,7 +27,7 @@ import type { GuestTarget } from "../guest/world/target.ts";
 import type { OnClock, RunMode, SimulatedRun, TraceOptions } from "../scope.ts";
 import { scopes } from "../scopes.ts";
 import { endlessRunOf } from "./endless-run.ts";
-import { RememberedRuns } from "./remembered-runs.ts";
+import { RememberedRuns, type Remembering } from "./remembered-runs.ts";
 import type { ScenarioRecipe } from "./search/guided-search.ts";
 import { type Recording, record } from "./search/point-recorder.ts";
 import { pointsOf, type ReachedPoints } from "./search/points.ts";
@@ -60,7 +60,7 @@ export interface Batch {
   readonly tasks: readonly RunTask[];
   readonly mode: RunMode;
   /** Absent: `programs` has no effect. */
-  readonly mayRemember?: boolean;
+  readonly remembering?: Remembering | undefined;
   /** See `simulateWithin`. Absent: no limit. */
   readonly firstLimitMs?: number | undefined;
 }
@@ -123,7 +123,7 @@ let rememberedRuns: RememberedRuns | undefined;
 async function runGuestTask(
   task: RunTask,
   { planOf, searched }: GuestSubject,
-  { mode, mayRemember }: Batch,
+  { mode, remembering }: Batch,
 ): Promise<TaskOutcome> {
   const { file, scenario, seed } = task;
   const generate = (): Plan =>
@@ -139,9 +139,10 @@ async function runGuestTask(
     const run = (launch?: Launcher) =>
       runOnGuests(plan, { ...mode, untilMs, verify, isAttempt: true, onProgress, launch }, task.inquiry);
     // Each run of another target has a new seed, so its programs would hardly repeat.
-    if (programs === undefined || !mayRemember || verify || plan.folder === undefined) return run();
+    if (programs === undefined || remembering === undefined || verify || plan.folder === undefined) return run();
     rememberedRuns ??= new RememberedRuns();
-    return rememberedRuns.make(programs, run, (remark) => onProgress({ phase: "start", atMs: 0, lines: [], remark }));
+    const tell = (remark: string) => onProgress({ phase: "start", atMs: 0, lines: [], remark });
+    return rememberedRuns.make({ ...remembering, use: programs, run, tell });
   });
   return { result: resultToSend(task, mode, result), reached, feedback };
 }

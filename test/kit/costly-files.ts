@@ -60,6 +60,7 @@ export const costlyFiles: readonly string[] = [
   "test/sim/native/members.real.test.ts",
   "test/sim/native/processor.real.test.ts",
   "test/sim/native/projects.real.test.ts",
+  "test/sim/native/remembered-programs.real.test.ts",
   "test/sim/native/sanitizers.real.test.ts",
   "test/sim/native/stack/c.real.test.ts",
   "test/sim/native/stores.real.test.ts",

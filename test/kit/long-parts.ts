@@ -14,7 +14,8 @@ const patterns = {
   simulator: "(auth|check|exhaustive|planted|reports|sim/program|sim/search)/.*|sim/manifests",
   go: "sim/guest/(go-packages|like-linux|limits|markers|probing-store|releases|test-kinds)",
   etcd: "sim/guest/(checkout|engines|etcd|exercises)",
-  native: "sim/native/(attach|go|java|paged-lists|stack/.*)|(sim/images|workload|harness/languages)/.*",
+  native:
+    "sim/native/(attach|go|java|paged-lists|remembered-programs|stack/.*)|(sim/images|workload|harness/languages)/.*",
   "native-members": "sim/native/(each-fault|lost-disks)",
   "crash-tests": "sim/folder/(crash|litmus|order|own|search|stores)",
   services: "sim/folder/(examples|outages|restarts)",

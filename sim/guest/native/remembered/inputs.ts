@@ -46,6 +46,9 @@ export interface RealCall {
 /** The run cannot go on with remembered programs. It must start again. */
 export class RecallFailure extends Error {}
 
+/** A program is not deterministic. */
+export class Difference extends RecallFailure {}
+
 /** For the rare inputs that have a structure. */
 export const encode = (value: RealCall | readonly number[]): Buffer => Buffer.from(JSON.stringify(value));
 /** Reads UTF-8. */

@@ -11,12 +11,12 @@ import { Obstacle } from "../linux/errors.ts";
 import { supervisor } from "../linux/supervisor.ts";
 import type { Tracee } from "../linux/tracee.ts";
 import type { Copies } from "./copies.ts";
-import { hasVaryingAnswer, kinds, RecallFailure } from "./inputs.ts";
+import { Difference, hasVaryingAnswer, kinds, RecallFailure } from "./inputs.ts";
 import { RealProgram } from "./real-program.ts";
 import { areEqual, type Input, root, type Step, type Tree, type Values } from "./tree.ts";
 
 /** What the programs of one run share. */
-export interface Recollection {
+export interface RunContext {
   readonly tree: Tree;
   readonly copies: Copies;
   /** All programs are real from their launch on, and are recorded to their end. */
@@ -47,7 +47,7 @@ const waitingCall = /^(?:connect|accept|recv|epoll_p?wait|p?poll|p?select|wait)/
 
 /** One for each launch and each fork. */
 export class Program {
-  readonly recollection: Recollection;
+  readonly context: RunContext;
   readonly addresses: Tracee["addresses"];
   /** Undefined after it has left the tree. */
   #step: Step | undefined = root;
@@ -58,8 +58,8 @@ export class Program {
   #unsavedMs = 0;
   #sizeMb = 0;
 
-  constructor(recollection: Recollection, addresses: Tracee["addresses"]) {
-    this.recollection = recollection;
+  constructor(context: RunContext, addresses: Tracee["addresses"]) {
+    this.context = context;
     this.addresses = addresses;
   }
 
@@ -69,13 +69,13 @@ export class Program {
 
   /** Returns the known answer, and moves on. Returns undefined if a real process must answer. */
   recall(input: Input): Values | undefined {
-    const { recollection } = this;
-    if (this.#real !== undefined || this.#step === undefined || recollection.onlyRecords) return undefined;
-    const step = recollection.tree.find(this.#step, input);
+    const { context } = this;
+    if (this.#real !== undefined || this.#step === undefined || context.onlyRecords) return undefined;
+    const step = context.tree.find(this.#step, input);
     if (step === undefined) return undefined;
     this.#step = step;
-    recollection.recalled += 1;
-    return recollection.tree.answerOf(step);
+    context.recalled += 1;
+    return context.tree.answerOf(step);
   }
 
   /** The bytes of the answer are valid until the next input. @throws RecallFailure */
@@ -91,13 +91,13 @@ export class Program {
   noteRun(input: Input, answer: Values, tookMs: number): void {
     this.#record(input, answer);
     this.#unsavedMs += tookMs;
-    if (this.recollection.onlyRecords && this.#step !== undefined) this.#maybeFreezeAtWait(this.#step, input);
+    if (this.context.onlyRecords && this.#step !== undefined) this.#maybeFreezeAtWait(this.#step, input);
   }
 
   /** Creates its processes if it has none. @throws RecallFailure */
   real(): RealProgram {
     if (this.#real !== undefined) return this.#real;
-    const [{ tree, live, onlyRecords }, here] = [this.recollection, this.#step];
+    const [{ tree, live, onlyRecords }, here] = [this.context, this.#step];
     assert(here !== undefined, "a program without a process is in the tree");
     const clocks = Buffer.from(supervisor().clockBytes);
     this.#real = new RealProgram(this.addresses);
@@ -107,7 +107,7 @@ export class Program {
       this.#catchUp(this.#real, here);
       this.#step = here;
     } catch (error) {
-      if (error instanceof Obstacle) this.fail(`the copy of a program ${error.text}`);
+      if (error instanceof Obstacle) this.fail(new RecallFailure(`the copy of a program ${error.text}`));
       throw error;
     }
     supervisor().clockBytes.set(clocks);
@@ -123,12 +123,12 @@ export class Program {
 
   /** The child continues the path of its parent. A fork changes nothing in the parent. */
   fork(thread: number): Program {
-    const child = new Program(this.recollection, this.addresses);
+    const child = new Program(this.context, this.addresses);
     const input = { kind: kinds.fork, thread, a: 0, b: 0, bytes: noBytes };
     child.#step = this.#step;
     if (child.recall(input) !== undefined) return child;
     child.#real = this.real().fork(thread);
-    this.recollection.live.add(child.#real);
+    this.context.live.add(child.#real);
     child.#stepsLeft = this.#stepsLeft;
     child.#unsavedMs = this.#unsavedMs;
     child.#record(input, input);
@@ -137,26 +137,26 @@ export class Program {
 
   /** A measurement is no input, because the other programs of the node decide when it takes place. */
   residentMb(thread: number): number {
-    const { tree } = this.recollection;
+    const { tree } = this.context;
     if (this.#real === undefined && this.#step !== undefined) return tree.sizeMbAt(this.#step);
     const sizeMb = this.real().tracee(thread).residentMb();
     if (this.#step !== undefined) tree.noteSize(this.#step, sizeMb);
     return sizeMb;
   }
 
-  fail(reason: string): never {
-    this.recollection.failure ??= new RecallFailure(reason);
-    throw this.recollection.failure;
+  fail(failure: RecallFailure): never {
+    this.context.failure ??= failure;
+    throw this.context.failure;
   }
 
   end(): void {
     this.#step = undefined;
-    if (this.#real !== undefined && this.recollection.live.delete(this.#real)) this.#real.end();
+    if (this.#real !== undefined && this.context.live.delete(this.#real)) this.#real.end();
   }
 
   #record(input: Input, answer: Values): void {
     if (this.#step === undefined) return;
-    const { tree } = this.recollection;
+    const { tree } = this.context;
     const known = tree.find(this.#step, input);
     if (known === undefined) this.#step = this.#stepsLeft-- > 0 ? tree.add(this.#step, input, answer) : undefined;
     else {
@@ -166,13 +166,13 @@ export class Program {
   }
 
   #compare(step: Step, input: Input, answer: Values): void {
-    if (hasVaryingAnswer(input) || areEqual(answer, this.recollection.tree.answerOf(step))) return;
+    if (hasVaryingAnswer(input) || areEqual(answer, this.context.tree.answerOf(step))) return;
     this.#step = undefined;
-    this.fail("a program gives different answers to the same inputs");
+    this.fail(new Difference("a program gives different answers to the same inputs"));
   }
 
   #catchUp(real: RealProgram, here: Step): void {
-    const { tree, copies } = this.recollection;
+    const { tree, copies } = this.context;
     const path: Step[] = [];
     let from = here;
     for (; from !== root && !copies.has(from); from = tree.parentOf(from)) path.push(from);
@@ -196,7 +196,7 @@ export class Program {
   }
 
   #maybeFreeze(step: Step, price: Price): void {
-    const [{ copies }, real] = [this.recollection, this.real()];
+    const [{ copies }, real] = [this.context, this.real()];
     if (!this.#repays(price) || !real.canFreeze) return;
     this.#sizeMb = real.tracee(0).residentMb();
     if (!this.#repays(price)) return;

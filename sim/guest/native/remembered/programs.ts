@@ -5,7 +5,7 @@
 import { statSync } from "node:fs";
 import type { Launcher } from "../linux/tracee.ts";
 import { Copies } from "./copies.ts";
-import { Program, type Recollection } from "./program.ts";
+import { Program, type RunContext } from "./program.ts";
 import { RememberedTracee } from "./remembered-tracee.ts";
 import { root, Tree } from "./tree.ts";
 
@@ -35,16 +35,16 @@ export class RememberedPrograms {
    */
   async serve<Value>(use: ProgramUse, run: (launch: Launcher) => Value | Promise<Value>) {
     if (this.#tree.isFull && ++this.#fullRuns > fullRunsMax) this.clear();
-    const recollection = this.#recollectionFor(use);
+    const context = this.#contextFor(use);
     try {
-      const value = await run((addresses) => RememberedTracee.launch(new Program(recollection, addresses)));
-      if (recollection.failure !== undefined) throw recollection.failure;
+      const value = await run((addresses) => RememberedTracee.launch(new Program(context, addresses)));
+      if (context.failure !== undefined) throw context.failure;
       this.#copies.afterRun();
-      return { value, recalled: recollection.recalled };
+      return { value, recalled: context.recalled };
     } catch (error) {
-      for (const program of recollection.live) program.end();
+      for (const program of context.live) program.end();
       this.clear();
-      throw recollection.failure ?? error;
+      throw context.failure ?? error;
     }
   }
 
@@ -54,7 +54,7 @@ export class RememberedPrograms {
     this.#fullRuns = 0;
   }
 
-  #recollectionFor(use: ProgramUse): Recollection {
+  #contextFor(use: ProgramUse): RunContext {
     const versions = new Map<string, string>();
     return {
       tree: this.#tree,

@@ -13,7 +13,7 @@ import {
   type WatchedStop,
 } from "../linux/tracee.ts";
 import { processor } from "../processor/current.ts";
-import { answerOfRun, applyRun, encode, kinds, stateOf, textOf } from "./inputs.ts";
+import { answerOfRun, applyRun, encode, kinds, RecallFailure, stateOf, textOf } from "./inputs.ts";
 import type { Program } from "./program.ts";
 import type { Input, Values } from "./tree.ts";
 
@@ -116,7 +116,7 @@ export class RememberedTracee implements Tracee {
       this.share(this.#shared);
     }
     if (!program.isInTree && name !== "exit") return this.#real().call(name, ...values);
-    const file = path !== undefined && { file: { path, version: program.recollection.versionOf(path) } };
+    const file = path !== undefined && { file: { path, version: program.context.versionOf(path) } };
     const result = this.#ask(kinds.call, 0, 0, encode({ name, values, ...file })).a;
     if (name === "exit") this.#noteEnd();
     return result;
@@ -169,8 +169,8 @@ export class RememberedTracee implements Tracee {
 
   /** Its share of the pages is true only if it stems from no frozen copy, and has none. */
   proportionalMb(): number {
-    const { onlyRecords, copies } = this.#program.recollection;
-    if (!onlyRecords) this.#program.fail("a node is near its budget of memory");
+    const { onlyRecords, copies } = this.#program.context;
+    if (!onlyRecords) this.#program.fail(new RecallFailure("a node is near its budget of memory"));
     copies.clear();
     return this.#real().proportionalMb();
   }

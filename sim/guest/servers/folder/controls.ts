@@ -90,6 +90,9 @@ export async function withControls(
   };
 }
 
+/** Call it when the earlier runs of this thread cannot be trusted. */
+export const forgetControls = (): void => known.clear();
+
 function remember(plan: Plan, control: Control): Control {
   if (known.size >= knownMax) known.clear();
   known.set(keyOfControl(plan), control);

@@ -1,0 +1,169 @@
+/*
+ * A run with remembered programs equals a run with real processes. scripted.c explains the letters of the scripts.
+ */
+import { copyFileSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { proportionalMbOf } from "../../../scenarios/budget/process-memory.ts";
+import { RememberedRuns, rememberingOn } from "../../../sim/campaign/remembered-runs.ts";
+import { machineWithData, runAlone } from "../../../sim/guest/native/alone.ts";
+import { NativeGuest } from "../../../sim/guest/native/guest.ts";
+import type { Launcher } from "../../../sim/guest/native/linux/tracee.ts";
+import { RememberedPrograms } from "../../../sim/guest/native/remembered/programs.ts";
+import { runOnGuests } from "../../../sim/guest/scope.ts";
+import { SimRandom } from "../../../sim/random.ts";
+import { defaultMode } from "../../../sim/scope.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { folderWith } from "../folder/scripts.ts";
+import { writtenPlanOf } from "../folder/single-runs.ts";
+import { builds } from "./builds.ts";
+import { copiesOf, readProc } from "./frozen-copies.ts";
+
+const build = builds();
+const scripted = (): string => build("scripted", "-O1", "-Wl,--no-as-needed", "-lm");
+
+function setUp(bounds?: { treeMb: number; copiesMb: number }) {
+  const [programs, folder] = [new RememberedPrograms(bounds), temporaryFolder({ mapped: "1" })];
+  onTestFinished(() => programs.clear());
+  const commands = [{ words: [scripted(), join(folder, "script"), join(folder, "mapped")] }];
+  const runOf =
+    (script: string, { seed = 1, startNs = 0 } = {}) =>
+    (launch?: Launcher) => {
+      writeFileSync(join(folder, "script"), script);
+      const [machine, random] = [machineWithData(), new SimRandom(seed)];
+      machine.timeline.nowNs = startNs;
+      const { exitCode, lines } = runAlone(
+        machine,
+        (start) => new NativeGuest({ ...start, commands, random, launch }),
+        9_000,
+      );
+      return { exitCode, lines, digest: machine.timeline.digest };
+    };
+  const compare = async (...how: Parameters<typeof runOf>) => {
+    const { value, recalled } = await programs.serve("remembered", runOf(...how));
+    expect(value).toEqual({ ...runOf(...how)(), exitCode: 0 });
+    return { recalled, lastLine: value.lines.at(-1) };
+  };
+  return { programs, folder, runOf, compare };
+}
+
+test.for([
+  ["threads with registers of their own", "utqw?qu"],
+  ["advice about forks", "aw?f1w?f2"],
+  ["a child that gets the new input", "awf?f?"],
+  ["a child that borrows the memory", "wv?w?v1"],
+  ["shared memory", "wsf?w?f1"],
+  ["a mapped file of the simulated disk", "wdf?w?f1"],
+  ["handlers of signals and bad addresses", "gew?ge"],
+  ["a loop without calls", "wl?"],
+])("a program continues from a frozen copy with %s", async ([, script = ""]) => {
+  const { compare, programs } = setUp();
+  const recalled: boolean[] = [];
+  for (const [first = "", second = ""] of ["11", "21", "31", "32", "33", "12", "11"])
+    recalled.push((await compare(script.replace("?", first).replace("?", second))).recalled > 0);
+  expect(recalled).toEqual([false, true, true, true, true, true, true]);
+  expect(copiesOf(process.pid)).not.toEqual([]);
+  programs.clear();
+  expect(copiesOf(process.pid)).toEqual([]);
+});
+
+test("the clock, the random bytes of the start and each mapped file are inputs", async () => {
+  const { compare, folder } = setUp();
+  const runs = [
+    await compare("wmcr"),
+    await compare("wmcr", { startNs: 7_000 }),
+    await compare("wr"),
+    await compare("wr", { seed: 2 }),
+  ];
+  writeFileSync(join(folder, "mapped"), "2");
+  runs.push(await compare("wmcr"));
+  writeFileSync(join(folder, "new"), "3");
+  renameSync(join(folder, "new"), join(folder, "mapped"));
+  runs.push(await compare("wmcr"));
+  expect(new Set(runs.map(({ lastLine }) => lastLine)).size).toBe(runs.length);
+});
+
+test("a baseline takes no answer from the tree", async () => {
+  const { programs, runOf, compare } = setUp();
+  await compare("1");
+  expect(await programs.serve("recorded", runOf("1"))).toMatchObject({ recalled: 0 });
+});
+
+test("the copies stay within their bound on memory", async () => {
+  const { compare } = setUp({ treeMb: 1, copiesMb: 40 });
+  const sizesMb: number[] = [];
+  for (const count of [6, 1, 2, 3, 4, 5]) {
+    await compare("bww".repeat(count));
+    sizesMb.push(copiesOf(process.pid).reduce((sum, id) => sum + proportionalMbOf(id, readProc), 0));
+  }
+  expect(Math.max(...sizesMb)).toSatisfy((sizeMb: number) => sizeMb > 16 && sizeMb <= 40);
+});
+
+test("a full tree still answers, and is cleared later", async () => {
+  const { compare } = setUp({ treeMb: 1 / 64, copiesMb: 40 });
+  const fresh: number[] = [];
+  for (let run = 0; run < 67; run++) if ((await compare(`${run}`)).recalled === 0) fresh.push(run);
+  expect(fresh).toEqual([0, 65]);
+});
+
+test("a killed copy makes the run start again", async () => {
+  const { compare } = setUp();
+  for (const script of ["w1", "w2"]) await compare(script);
+  for (const id of copiesOf(process.pid)) process.kill(id, "SIGKILL");
+  await expect(compare("w3")).rejects.toThrow("the copy of a program was killed from outside");
+  expect(await compare("w3")).toMatchObject({ recalled: 0 });
+});
+
+/** Makes runs of a folder whose driver has a script. */
+function folderRuns() {
+  const folder = folderWith({
+    singleton_driver_act: "exec $TEST_DIR/helper_scripted $TEST_DIR/script",
+    eventually_pass: "true",
+  });
+  copyFileSync(scripted(), join(folder, "helper_scripted"));
+  const [runs, told]: [RememberedRuns, string[]] = [new RememberedRuns(), []];
+  onTestFinished(() => runs.close());
+  const make = async (letters: string, { settings = "", isSample = false } = {}) => {
+    writeFileSync(join(folder, "script"), letters);
+    const plan = await writtenPlanOf(folder + settings);
+    const run = (launch?: Launcher) => runOnGuests(plan, { ...defaultMode, launch });
+    return (await runs.make({ use: "remembered", isSample, run, tell: (line) => told.push(line) })).result;
+  };
+  return { make, told };
+}
+
+const isStackFixed = (): boolean => readFileSync("/proc/sys/kernel/randomize_va_space", "utf8").startsWith("0");
+
+test.for([
+  { by: "a sample", letters: "n1", isSample: true },
+  { by: "a new input", letters: "n2", isSample: false },
+])("$by reveals a program that is not deterministic, and real processes follow", async (last, { skip }) => {
+  skip(isStackFixed(), "the program needs random addresses");
+  const { make, told } = folderRuns();
+  const runs = [await make("n1"), await make("n1"), await make(last.letters, last), await make("n1")];
+  expect(told).toEqual([expect.stringContaining("a program gives different answers to the same inputs")]);
+  expect(runs.map(({ digest }) => digest === runs[0]?.digest)).toEqual([true, true, false, false]);
+  expect(runs.map(({ untested = [] }) => untested.some(({ name }) => name === "repeatable"))).toEqual([
+    false,
+    false,
+    true,
+    true,
+  ]);
+});
+
+test("the budget of memory counts a program without a process, and real processes decide", async () => {
+  const { make, told } = folderRuns();
+  const excess = expect.objectContaining({ name: "budgets", verdict: "violated" });
+  expect((await make("b", { settings: ":residentMb=99" })).checks).not.toContainEqual(excess);
+  expect((await make("b", { settings: ":residentMb=10" })).checks).toContainEqual(excess);
+  expect(told).toEqual([expect.stringContaining("near its budget of memory")]);
+});
+
+test("a pool takes samples, unless the user or a lack of memory forbids remembering", () => {
+  const runs = Array.from({ length: 100 }, rememberingOn(1));
+  expect(runs.flatMap((it, position) => (it?.isSample ? position + 1 : []))).toEqual([16, 80]);
+  expect(rememberingOn(1_000_000)()).toBeUndefined();
+  vi.stubEnv("FAULTLINE_REMEMBER", "0");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(rememberingOn(1)()).toBeUndefined();
+});
