@@ -196,7 +196,7 @@ export class ServiceAgenda {
   #queueOf(fault: PointFault, { point, turn, isMinor }: Place, isSecond: boolean) {
     const aim = aimOf(fault, point);
     const { forMs = 0 } = fault;
-    // The same change may fail only when it meets an earlier one, so its best faults do not wait for their turn.
+    // A second payment may fail where the first one has not. So repeated changes get the faults of grade 0 in the first turn.
     const isAhead = aim?.grade === 0 && point.exchange?.role !== "read" && turn > 0 && turn < defaultTurns;
     const ofLength = this.#folder.outageMs?.includes(forMs) ? -1 : Number(forMs > longOutagesMs[0]);
     const ofAim = isSecond ? plainGrade + Number(aim === undefined) : (aim?.grade ?? plainGrade);

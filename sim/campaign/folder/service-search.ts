@@ -35,7 +35,10 @@ const furtherExtent = { runs: 100, effortMax: 1_000_000 };
 const suiteEffortMax = 370_000;
 /** The search learns between two portions. They grow, so that many threads have work. */
 const portions = { first: 4, defaultMax: 16, max: 128 };
-/** Most findings come within so many attempts. Runs that only prepare or qualify others wait for them. */
+/**
+ * Most findings come within so many attempts, which are the opening of a search. Rounds, second faults and longer runs
+ * without faults follow it. A search with a budget has no opening, because it can end at any run and must count all points.
+ */
 const openingAttempts = 32;
 const attemptsPerRound = 16;
 /** A default search repeats at most so many runs to reach the late steps that their faults have caused. */
@@ -56,8 +59,11 @@ interface Passed {
   readonly kinds: Reference["kinds"];
 }
 
+/** Whether a service changes a file, or asks another one for a change, while a check waits. */
 const hasLateChange = ({ kinds }: Reference): boolean =>
-  kinds.some(({ late }) => late.some(({ exchange }) => exchange?.role === "change"));
+  kinds.some(({ late, isRoutine }) =>
+    late.some(({ call, exchange }) => (call === "send" ? exchange?.role === "change" : !isRoutine)),
+  );
 
 /** Chooses the runs of one command. */
 export class ServiceSearch {
@@ -70,15 +76,16 @@ export class ServiceSearch {
   /** The baselines whose late steps have no points yet. */
   #unreached: Reference[] = [];
   #rounds = 0;
-  /** The search may hold soon, or has had its opening. */
-  #needsControls: boolean;
+  /** The attempts whose reactions have no second faults yet. */
+  readonly #passed: Passed[] = [];
+  #isOpening: boolean;
   #hasFailedCheck = false;
   #hasViolation = false;
   #repetitionsLeft = repetitions.first;
 
   constructor(runs: FolderRuns) {
     this.#runs = runs;
-    this.#needsControls = runs.options.hasBudget;
+    this.#isOpening = !runs.options.hasBudget;
     this.#late = new LateSteps(runs);
     this.#failing = new FailingServices(runs);
   }
@@ -87,7 +94,7 @@ export class ServiceSearch {
     const unfailing = new UnfailingSuite(this.#runs);
     for await (const finished of this.#search()) {
       this.#failing.note(finished);
-      yield this.#withProof(this.#needsControls ? await this.#failing.judge(finished) : finished);
+      yield this.#withProof(this.#isOpening ? finished : await this.#failing.judge(finished));
       const proof = this.#failing.baseline && (await unfailing.proofAfter(finished, this.#failing.baseline));
       if (proof !== undefined) return yield proof;
     }
@@ -130,7 +137,7 @@ export class ServiceSearch {
     this.#failing.baseline ??= plan;
     let reference: Reference = { plan, kinds: this.#late.kindsIn(finished), effort: effortOf(finished) };
     const whyNoFault = () => this.#runs.whyNoFaultAt(reference.kinds.flatMap(({ points }) => points));
-    if (whyNoFault() !== undefined) reference = await this.#withLatePoints(reference);
+    if (this.#runs.options.hasBudget || whyNoFault() !== undefined) reference = await this.#withLatePoints(reference);
     else if (reference.kinds.some(({ late }) => late.length > 0)) this.#unreached.push(reference);
     const obstacle = whyNoFault();
     if (obstacle !== undefined) {
@@ -165,28 +172,26 @@ export class ServiceSearch {
   async *#follow(agenda: ServiceAgenda): Runs {
     const { extent } = this.#runs;
     const isDefault = Number.isFinite(extent.left);
-    const passed: Passed[] = [];
     for (let made = 0; ; ) {
       const count = Math.min(isDefault ? portions.defaultMax : portions.max, Math.max(portions.first, made));
       // The opening also ends with the known points or with the extent, because the result must count all points.
-      const isOpening = made < openingAttempts && agenda.basicAttempts > count && extent.left > 0;
-      if (!isOpening || (made > 0 && this.#unreached.some(hasLateChange)))
+      this.#isOpening &&= made < openingAttempts && agenda.basicAttempts > count && extent.left > 0;
+      if (!this.#isOpening || (made > 0 && this.#unreached.some(hasLateChange)))
         for (const reference of this.#unreached.splice(0))
           this.#addPoints(agenda, await this.#withLatePoints(reference));
-      if (!isOpening) for (const each of passed.splice(0)) await this.#addReactions(agenda, each);
+      await this.#learnFromPassed(agenda);
       const attempts = agenda.take({ count, effort: extent.left, turns: isDefault ? defaultTurns : Infinity });
-      this.#needsControls ||= made >= openingAttempts || attempts.length === 0;
       if (attempts.length === 0) break;
-      if (!isOpening) yield* this.#runs.all(this.#roundsTasks(Math.floor(count / attemptsPerRound)));
-      if (!(yield* this.#try(agenda, attempts, passed))) return;
+      if (!this.#isOpening) yield* this.#runs.all(this.#roundsTasks(Math.floor(count / attemptsPerRound)));
+      if (!(yield* this.#try(agenda, attempts))) return;
       made += attempts.length;
     }
     if (!this.#hasFailedCheck) await this.#runs.proveChecks();
     yield* this.#runs.all(this.#roundsTasks(Math.max(1, extent.left > 0 ? roundsMin - this.#rounds : 0)));
   }
 
-  /** Returns false after Ctrl-C, and when a suite with a finding has used its extent. Adds to `passed`. */
-  async *#try(agenda: ServiceAgenda, attempts: readonly Attempt[], passed: Passed[]): Runs<boolean> {
+  /** Returns false after Ctrl-C. */
+  async *#try(agenda: ServiceAgenda, attempts: readonly Attempt[]): Runs<boolean> {
     const runs = this.#runs.all(attempts.map((attempt) => this.#runs.taskOf(planOf(attempt))));
     for (const attempt of attempts) {
       const { done, value: finished } = await runs.next();
@@ -199,14 +204,18 @@ export class ServiceSearch {
       }
       this.#runs.extent.noteTried(attempt.fault);
       yield finished;
-      if (this.#runs.folder.isSuite && this.#hasViolation && this.#runs.extent.left === 0) return false;
-      if (finished.result.verdict === "holds")
-        passed.push({
-          attempt,
-          kinds: reactionsOf(this.#late.kindsIn(finished), attempt.reference.kinds, attempt.point.atMs),
-        });
+      if (this.#runs.folder.isSuite && this.#hasViolation && this.#runs.extent.left === 0) break;
+      if (finished.result.verdict !== "holds") continue;
+      const kinds = reactionsOf(this.#late.kindsIn(finished), attempt.reference.kinds, attempt.point.atMs);
+      this.#passed.push({ attempt, kinds });
+      await this.#learnFromPassed(agenda);
     }
+    await runs.return();
     return true;
+  }
+
+  async #learnFromPassed(agenda: ServiceAgenda): Promise<void> {
+    if (!this.#isOpening) for (const each of this.#passed.splice(0)) await this.#addReactions(agenda, each);
   }
 
   /** The user of a suite has not written the clients, which may poll a missing service many times in each second. */

@@ -40,7 +40,7 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
     target,
     tested,
     digest,
-    ...(world.trace?.bytesMax !== Infinity && { logLines: world.runLog.lines }),
+    ...(!world.trace?.isForResult && { logLines: world.runLog.lines }),
     events,
     simulatedMs: Math.floor(atMs),
   };

@@ -90,7 +90,7 @@ interface Connection {
 const writeOverheadBytes = 500;
 
 export class TraceRecorder {
-  readonly bytesMax: number;
+  readonly #bytesMax: number;
   readonly #now: () => Omit<Place, "position">;
   readonly #connections: Connection[] = [];
   readonly #notes: TraceEvent[] = [];
@@ -99,12 +99,17 @@ export class TraceRecorder {
 
   constructor(now: () => Omit<Place, "position">, bytesMax = Infinity) {
     this.#now = now;
-    this.bytesMax = bytesMax;
+    this.#bytesMax = bytesMax;
+  }
+
+  /** A trace with a bound only serves a comparison with later runs. */
+  get isForResult(): boolean {
+    return this.#bytesMax === Infinity;
   }
 
   /** False if it lacks the messages beyond `bytesMax`. */
   get isComplete(): boolean {
-    return this.#bytes <= this.bytesMax;
+    return this.#bytes <= this.#bytesMax;
   }
 
   /** Observes a new connection. */

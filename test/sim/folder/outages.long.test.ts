@@ -75,6 +75,15 @@ describe.skipIf(lack)(`a search of services${lack ? ` (${lack})` : ""}`, () => {
     ]);
   });
 
+  test("counts the late steps even if its budget ends after a few runs", async () => {
+    const pointsWith = async (late: string) => {
+      const folder = folderWith({ ...counterFiles(`sleep 40; ${late}`), eventually_a: "sleep 50" });
+      const { tried } = await searched(folder, { hasBudget: true, runsMax: 1 });
+      return tried.reduce((sum, { total }) => sum + total, 0);
+    };
+    expect(await pointsWith("echo done >/data/job")).toBeGreaterThan(await pointsWith(":"));
+  });
+
   test("reaches the last job of a slow queue", async () => {
     const worker = "for i in 1 2 3 4 5 6; do sleep 7; ask job; s=$?; done; echo $s >/notes/last";
     const { finished } = await search(worker, "sleep 70; exit $(</notes/last)", "kill+pause+plainPartition+longOutage");
