@@ -8,6 +8,7 @@ import { proportionalMbOf } from "../../../scenarios/budget/process-memory.ts";
 import { RememberedRuns, rememberingOn } from "../../../sim/campaign/remembered-runs.ts";
 import { machineWithData, runAlone } from "../../../sim/guest/native/alone.ts";
 import { NativeGuest } from "../../../sim/guest/native/guest.ts";
+import { supervisor } from "../../../sim/guest/native/linux/supervisor.ts";
 import type { Launcher } from "../../../sim/guest/native/linux/tracee.ts";
 import { RememberedPrograms } from "../../../sim/guest/native/remembered/programs.ts";
 import { runOnGuests } from "../../../sim/guest/scope.ts";
@@ -18,6 +19,7 @@ import { folderWith } from "../folder/scripts.ts";
 import { writtenPlanOf } from "../folder/single-runs.ts";
 import { builds } from "./builds.ts";
 import { copiesOf, readProc } from "./frozen-copies.ts";
+import { whyNotOn } from "./native.ts";
 
 const build = builds();
 const scripted = (): string => build("scripted", "-O1", "-Wl,--no-as-needed", "-lm");
@@ -81,6 +83,20 @@ test("the clock, the random bytes of the start and each mapped file are inputs",
   renameSync(join(folder, "new"), join(folder, "mapped"));
   runs.push(await compare("wmcr"));
   expect(new Set(runs.map(({ lastLine }) => lastLine)).size).toBe(runs.length);
+});
+
+test("the number of the core in an unused register is no difference", async ({ skip }) => {
+  skip(whyNotOn("x86-64") !== undefined, whyNotOn("x86-64"));
+  const cores =
+    /^Cpus_allowed_list:\s*(\d+)\D(\d+)/m.exec(readFileSync("/proc/thread-self/status", "utf8")) ??
+    skip("it needs two cores");
+  const { programs, runOf, compare } = setUp();
+  onTestFinished(supervisor().pin());
+  supervisor().moveToCore(0, Number(cores[1]));
+  await compare("i1");
+  supervisor().moveToCore(0, Number(cores[2]));
+  expect((await compare("i2")).recalled).toBeGreaterThan(0);
+  expect((await programs.serve("recorded", runOf("i1"))).value).toEqual(runOf("i1")());
 });
 
 test("a baseline takes no answer from the tree", async () => {

@@ -75,6 +75,10 @@ int main(int argc, char **argv) {
       wait(0);
       break;
     case 'g': signal(SIGUSR1, handle); raise(SIGUSR1); break;
+#ifdef __x86_64__
+    // As in Go, rbx has the number of the core at a call.
+    case 'i': asm volatile("mov $1, %%eax; cpuid; mov $39, %%eax; syscall" ::: "rax", "rbx", "rcx", "rdx", "r11"); break;
+#endif
     case 'l': pthread_create(&thread, 0, release, 0); while (!released); break;
     case 'm': state += *map(MAP_PRIVATE, open(argv[2], O_RDONLY)); break;
     case 'n': state += free_bytes(); break;

@@ -2,7 +2,8 @@
  * Follows one address space through the tree. While its inputs are known, it has no process. At its first new input, it is
  * forked from the nearest frozen copy, and gets the inputs since that copy again. It must repeat each recorded answer.
  *
- * Real time decides only where copies are made, which no guest can see.
+ * Real time decides only where copies are made, which no guest can see. The core is the one input that cannot be fixed: a
+ * program can ask the processor for it, and Go has it in an unused register at its first call.
  */
 import { assert } from "../../../../core/index.ts";
 import { noBytes } from "../bytes.ts";
@@ -57,6 +58,8 @@ export class Program {
   /** The real time of its steps since the last copy on its path. */
   #unsavedMs = 0;
   #sizeMb = 0;
+  /** That of its real threads. */
+  #core = 0;
 
   constructor(context: RunContext, addresses: Tracee["addresses"]) {
     this.context = context;
@@ -101,10 +104,11 @@ export class Program {
     assert(here !== undefined, "a program without a process is in the tree");
     const clocks = Buffer.from(supervisor().clockBytes);
     this.#real = new RealProgram(this.addresses);
+    this.#core = supervisor().core();
     live.add(this.#real);
     try {
       this.#step = undefined;
-      this.#catchUp(this.#real, here);
+      if (!this.#catchUp(here, "fromCopy") && !this.#catchUp(here, "onRecordedCores")) this.#failByDifference();
       this.#step = here;
     } catch (error) {
       if (error instanceof Obstacle) this.fail(new RecallFailure(`the copy of a program ${error.text}`));
@@ -129,6 +133,7 @@ export class Program {
     if (child.recall(input) !== undefined) return child;
     child.#real = this.real().fork(thread);
     this.context.live.add(child.#real);
+    child.#core = this.#core;
     child.#stepsLeft = this.#stepsLeft;
     child.#unsavedMs = this.#unsavedMs;
     child.#record(input, input);
@@ -158,36 +163,47 @@ export class Program {
     if (this.#step === undefined) return;
     const { tree } = this.context;
     const known = tree.find(this.#step, input);
-    if (known === undefined) this.#step = this.#stepsLeft-- > 0 ? tree.add(this.#step, input, answer) : undefined;
+    if (known === undefined)
+      this.#step = this.#stepsLeft-- > 0 ? tree.add(this.#step, input, answer, this.#core) : undefined;
+    else if (this.#repeats(known, input, answer)) this.#step = known;
     else {
-      this.#step = known;
-      this.#compare(known, input, answer);
+      // The run has the real answer, so it is valid in both cases.
+      this.#step = undefined;
+      if (tree.coreOf(known) === this.#core || !mayDifferByCore(answer, tree.answerOf(known))) this.#failByDifference();
     }
   }
 
-  #compare(step: Step, input: Input, answer: Values): void {
-    if (hasVaryingAnswer(input) || areEqual(answer, this.context.tree.answerOf(step))) return;
-    this.#step = undefined;
+  #repeats(step: Step, input: Input, answer: Values): boolean {
+    return hasVaryingAnswer(input) || areEqual(answer, this.context.tree.answerOf(step));
+  }
+
+  #failByDifference(): never {
     this.fail(new Difference("a program gives different answers to the same inputs"));
   }
 
-  #catchUp(real: RealProgram, here: Step): void {
-    const { tree, copies } = this.context;
+  /** Returns false if an answer differs. The second way is slow, because it begins at the launch and disturbs other jobs. */
+  #catchUp(here: Step, way: "fromCopy" | "onRecordedCores"): boolean {
+    const [{ tree, copies }, real, isExact] = [this.context, this.real(), way === "onRecordedCores"];
     const path: Step[] = [];
     let from = here;
-    for (; from !== root && !copies.has(from); from = tree.parentOf(from)) path.push(from);
+    for (; from !== root && (isExact || !copies.has(from)); from = tree.parentOf(from)) path.push(from);
     const copy = copies.use(from);
+    real.end();
     if (copy !== undefined) real.thaw(copy);
     for (const step of path.reverse()) {
       const input = tree.inputOf(step);
       // A copy of the parent also serves its later children.
       if (input.kind === kinds.fork) this.#maybeFreeze(tree.parentOf(step), atBranch);
+      if (isExact && input.kind === kinds.run)
+        supervisor().moveToCore(real.tracee(input.thread).realId, tree.coreOf(step));
       const beganMs = performance.now();
-      this.#compare(step, input, real.perform(input));
+      if (!this.#repeats(step, input, real.perform(input))) return false;
       this.#unsavedMs += performance.now() - beganMs;
       if (input.kind === kinds.run) this.#maybeFreezeAtWait(step, input);
     }
+    if (isExact) real.moveToCore(this.#core);
     this.#maybeFreeze(here, atBranch);
+    return true;
   }
 
   #maybeFreezeAtWait(step: Step, { thread }: Input): void {
@@ -207,4 +223,11 @@ export class Program {
   #repays({ ms, msPerMb }: Price): boolean {
     return this.#unsavedMs >= ms + msPerMb * this.#sizeMb;
   }
+}
+
+/** The number of a core changes only a few bytes. */
+function mayDifferByCore(one: Values, other: Values): boolean {
+  const bytesMax = 3;
+  const hasSameShape = one.a === other.a && one.b === other.b && one.bytes.length === other.bytes.length;
+  return hasSameShape && one.bytes.filter((byte, at) => byte !== other.bytes[at]).length <= bytesMax;
 }

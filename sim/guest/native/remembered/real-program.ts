@@ -87,7 +87,7 @@ export class RealProgram {
 
   /** Takes the place of the launch and of all inputs before that copy. Each run brings its general registers along. */
   thaw({ tracee, threads, advised }: FrozenCopy): void {
-    supervisor().pullToOwnCores(tracee.realId);
+    supervisor().moveToCore(tracee.realId, supervisor().core());
     for (const [number, state] of threads.entries()) {
       if (state === undefined) {
         this.#threads.push(undefined);
@@ -101,8 +101,14 @@ export class RealProgram {
     this.#hasForkAdvice = advised.length > 0;
   }
 
+  moveToCore(core: number): void {
+    for (const thread of this.#threads) if (thread !== undefined) supervisor().moveToCore(thread.tracee.realId, core);
+  }
+
+  /** It can be launched or thawed again. */
   end(): void {
     for (const thread of this.#threads) if (thread !== undefined) this.#kill(thread.leader);
+    this.#threads = [];
   }
 
   /** Returns undefined for an input without an answer. */

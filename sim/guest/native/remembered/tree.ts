@@ -24,7 +24,17 @@ export type Step = number;
 export const root: Step = 0;
 
 /** Each field is a double. The input and the answer each have `a`, `b` and a length. Their bytes follow the fields. */
-const field = { parent: 0, firstChild: 1, sizeMb: 2, kind: 3, thread: 4, input: 5, answer: 8, count: 11 } as const;
+const field = {
+  parent: 0,
+  firstChild: 1,
+  sizeMb: 2,
+  core: 3,
+  kind: 4,
+  thread: 5,
+  input: 6,
+  answer: 9,
+  count: 12,
+} as const;
 const fieldBytes = Float64Array.BYTES_PER_ELEMENT;
 const branchesMax = 100_000;
 
@@ -54,7 +64,7 @@ export class Tree {
   }
 
   /** Returns undefined if the step does not fit. */
-  add(parent: Step, input: Input, answer: Values): Step | undefined {
+  add(parent: Step, input: Input, answer: Values, core: number): Step | undefined {
     const [step, fields] = [this.#end, this.#fields];
     const end = step + field.count + Math.ceil((input.bytes.length + answer.bytes.length) / fieldBytes);
     if (end > fields.length || this.#branches.size >= branchesMax) {
@@ -65,6 +75,7 @@ export class Tree {
     fields[step + field.parent] = parent;
     fields[step + field.firstChild] = root;
     fields[step + field.sizeMb] = this.sizeMbAt(parent);
+    fields[step + field.core] = core;
     fields[step + field.kind] = input.kind;
     fields[step + field.thread] = input.thread;
     this.#store(step + field.input, bytesAt(step), input);
@@ -76,6 +87,11 @@ export class Tree {
 
   parentOf(step: Step): Step {
     return this.#get(step + field.parent);
+  }
+
+  /** The core on which the answer was computed. */
+  coreOf(step: Step): number {
+    return this.#get(step + field.core);
   }
 
   isLeaf(step: Step): boolean {
