@@ -18,6 +18,22 @@ jobs:
       # Runs npm test, and replays the kept plans of etcd 3.7.5.
       - run: bash .ci/run
 
+  # Native guests on a real arm64 processor. The runner must have Linux 6.12 or later.
+  arm64:
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 30
+    container: { image: "node:20-trixie", options: --privileged --init }
+    steps:
+      - uses: actions/checkout@v5
+      - run: apt-get update -q
+      - run: apt-get install -q -y --no-install-recommends busybox-static default-jdk-headless gdb golang-go postgresql redis-server
+      - run: npm ci
+      - shell: bash
+        run: >-
+          npx vitest run
+          test/sim/native/{guests,calls,sockets,disk,arm64,container,processor,sanitizers,debuggers,stack/c}.real.test.ts
+          test/sim/platforms/{other-processor.real,commands.long,programs.long}.test.ts
+
   # The parts that the README expects to work on other systems.
   other-systems:
     strategy:

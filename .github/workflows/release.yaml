@@ -24,6 +24,8 @@ jobs:
           - etcd
           - native
           - native-members
+          - arm64
+          - arm64-programs
           - crash-tests
           - services
           - clients
@@ -48,7 +50,9 @@ jobs:
       - run: bash .ci/install-packages
       - run: npm ci
       - if: matrix.part == 'clients'
-        run: sudo apt-get install -q -y python3-requests python3-redis postgresql
+        run: apt-get install -q -y python3-requests python3-redis postgresql
+      - if: startsWith(matrix.part, 'arm64')
+        run: apt-get install -q -y --no-install-recommends qemu-system-arm e2fsprogs kmod cpio xz-utils default-jdk-headless
       - run: npm run test:long -- ${{ matrix.part }}
 
   pack:

@@ -15,8 +15,10 @@ const patterns = {
   go: "sim/guest/(go-packages|like-linux|limits|markers|probing-store|releases|test-kinds)",
   etcd: "sim/guest/(checkout|engines|etcd|exercises)",
   native:
-    "sim/native/(attach|go|java|paged-lists|remembered-programs|stack/.*)|(sim/images|workload|harness/languages)/.*",
+    "sim/native/(attach|go|java|paged-lists|remembered-programs|stack/.*)|sim/platforms/(commands|programs)|(sim/images|workload|harness/languages)/.*",
   "native-members": "sim/native/(each-fault|lost-disks)",
+  arm64: "sim/platforms/emulated-probes",
+  "arm64-programs": "sim/platforms/emulated-programs",
   "crash-tests": "sim/folder/(crash|litmus|order|own|search|stores)",
   services: "sim/folder/(examples|outages|restarts)",
   clients: "sim/folder/(clients|suite)",
