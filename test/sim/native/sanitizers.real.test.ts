@@ -2,14 +2,21 @@
  * Builds with sanitizers as native guests, and the clones that they need. `test/harness/languages` checks the verdicts.
  */
 import { execFileSync } from "node:child_process";
-import { expect, test } from "vitest";
+import { expect, type TestContext, test } from "vitest";
 import { builds, runGuest } from "./builds.ts";
+import { whyNotOn } from "./native.ts";
 
 const build = builds();
 const run = (sanitizer: string, mistake: string) =>
   runGuest([build("mistakes", "-g", `-fsanitize=${sanitizer}`), mistake]);
 
-test.for(["address,undefined", "thread"])("a correct program reports nothing with -fsanitize=%s", (sanitizer) => {
+function skipOldSanitizers({ skip }: TestContext): void {
+  const release = Number.parseInt(execFileSync("gcc", ["-dumpversion"], { encoding: "utf8" }), 10);
+  skip(whyNotOn("arm64") === undefined && release < 14, "sanitizers on arm64 need GCC 14");
+}
+
+test.for(["address,undefined", "thread"])("a correct program reports nothing with -fsanitize=%s", (sanitizer, context) => {
+  skipOldSanitizers(context);
   expect(run(sanitizer, "none")).toMatchObject({ exitCode: 0, lines: ["total 2"] });
 });
 
@@ -18,7 +25,8 @@ test.for([
   ["heap-overflow", "address,undefined", /SUMMARY: AddressSanitizer: heap-buffer-overflow .* in misbehave/],
   ["int-overflow", "address,undefined", /runtime error: signed integer overflow.* in misbehave/s],
   ["race", "thread", /SUMMARY: ThreadSanitizer: data race .* in misbehave/],
-] as const)("the report of a mistake names its function, and repeats: %s", ([mistake, sanitizer, report]) => {
+] as const)("the report of a mistake names its function, and repeats: %s", ([mistake, sanitizer, report], context) => {
+  skipOldSanitizers(context);
   const first = run(sanitizer, mistake);
   expect(first.lines.join("\n")).toMatch(report);
   expect(run(sanitizer, mistake)).toEqual(first);

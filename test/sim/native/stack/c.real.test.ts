@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
 import { crashViolation } from "../../../../scenarios/drive/logs/crash-log.ts";
 import { machineWithData } from "../../../../sim/guest/native/alone.ts";
-import { whyNotNative } from "../native.ts";
+import { whyNotNative, whyNotOn } from "../native.ts";
 import { buildFolder, compiled, crashOf, ownFrames, ownFunctions } from "./crashing.ts";
 
 const reason = whyNotNative();
@@ -26,7 +26,8 @@ test.for(["-O0", "-O2", "-O0 -static", "-O2 -static-pie"])(
     expect(ownFunctions(server, "recurse")).toEqual(Array(64).fill("recurse"));
     expect(ownFunctions(server, "in_thread")).toEqual(["measure"]);
     expect(ownFunctions(server, "at_sigterm")).toEqual(["give_up", "at_sigterm", "crash", "main"]);
-    expect(ownFunctions(server, "smash")).toEqual(["smash"]);
+    // On arm64, a return address lies below the variables. So an overflow destroys that of the caller.
+    expect(ownFunctions(server, "smash")).toEqual(whyNotOn("arm64") ? ["smash"] : ["smash", "crash"]);
     const [[first], [second]] = [ownFrames(server, "asserts"), ownFrames(server, "asserts_later")];
     expect(second?.function).toBe("asserts");
     expect(second?.offset).not.toBe(first?.offset);

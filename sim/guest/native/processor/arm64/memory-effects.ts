@@ -9,8 +9,8 @@ import { effect, type Form, field, type Instruction, nothing, type Operand, opaq
 /** The first form that fits describes an instruction. */
 export const memoryForms: readonly Form[] = [
   [0x3b00_0000, 0x3900_0000, (it) => single(it, it.bits(10, 12) * sizeOf(it))], // ldr, str
-  [0x3b20_0c00, 0x3800_0400, (it) => single(it, 0)], // the same, with a later update of the base
-  [0x3b20_0000, 0x3800_0000, (it) => single(it, it.signed(12, 9))], // ldur, stur, and with an earlier update
+  [0x3b20_0400, 0x3800_0400, withUpdate],
+  [0x3b20_0000, 0x3800_0000, (it) => single(it, it.signed(12, 9))], // ldur, stur
   [0x3b20_4c00, 0x3820_4800, indexed],
   [0x3f20_0c00, 0x1900_0000, (it) => single(it, it.signed(12, 9))], // ldapur, stlur
   [0xbf00_0000, 0x1800_0000, literal],
@@ -47,6 +47,15 @@ function single(it: Instruction, offset: number, index: readonly Term[] = []): E
   return cell.sizeBytes === 8 ? nothing : effect("extend", [it.orZero(field.d, it.bits(22) ? 4 : 8)], [cell]);
 }
 
+/** If such an instruction also updates its base, the result depends on the model. */
+const movesBase = (it: Instruction, from: number): boolean =>
+  !isVector(it) && it.bits(from, 5) === it.bits(field.n, 5) && it.orZero(from) !== 0n;
+
+/** ldr and str that update their base, before or after the access. */
+function withUpdate(it: Instruction): Effect<Where> {
+  return movesBase(it, field.d) ? opaque : single(it, it.bits(11) ? it.signed(12, 9) : 0);
+}
+
 function indexed(it: Instruction): Effect<Where> {
   const index = it.orZero(field.m, it.bits(13) ? 8 : 4);
   if (typeof index === "bigint") return single(it, 0);
@@ -61,6 +70,9 @@ function literal(it: Instruction): Effect<Where> {
 }
 
 function pair(it: Instruction, sizeBytes: number): Effect<Where> {
+  if (it.bits(23) && (movesBase(it, field.d) || movesBase(it, field.a))) return opaque;
+  // The result of two loads into one register also depends on the model.
+  if (it.bits(22) && it.bits(field.d, 5) === it.bits(field.a, 5)) return opaque;
   const updatesLater = it.bits(23, 2) === 1;
   const first = updatesLater ? 0 : it.signed(15, 7) * sizeBytes;
   const cells = [first, first + sizeBytes].map((offset) => ({ ...cellOf(it, offset), sizeBytes }));
