@@ -31,7 +31,7 @@ jobs:
       - shell: bash
         run: >-
           npx vitest run
-          test/sim/native/{guests,calls,sockets,disk,arm64,container,processor,sanitizers,debuggers,stack/c}.real.test.ts
+          test/sim/native/{guests,calls,sockets,disk,arm64,arm64-effects,remembered-programs,container,processor,sanitizers,debuggers,stack/c}.real.test.ts
           test/sim/platforms/{other-processor.real,commands.long,programs.long}.test.ts
 
   # The parts that the README expects to work on other systems.

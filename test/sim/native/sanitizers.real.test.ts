@@ -15,10 +15,13 @@ function skipOldSanitizers({ skip }: TestContext): void {
   skip(whyNotOn("arm64") === undefined && release < 14, "sanitizers on arm64 need GCC 14");
 }
 
-test.for(["address,undefined", "thread"])("a correct program reports nothing with -fsanitize=%s", (sanitizer, context) => {
-  skipOldSanitizers(context);
-  expect(run(sanitizer, "none")).toMatchObject({ exitCode: 0, lines: ["total 2"] });
-});
+test.for(["address,undefined", "thread"])(
+  "a correct program reports nothing with -fsanitize=%s",
+  (sanitizer, context) => {
+    skipOldSanitizers(context);
+    expect(run(sanitizer, "none")).toMatchObject({ exitCode: 0, lines: ["total 2"] });
+  },
+);
 
 test.for([
   ["leak", "address,undefined", /Direct leak of 32 byte.* in misbehave .* 32 byte\(s\) leaked/s],
