@@ -34,14 +34,13 @@ type WithResult = { readonly result: RunResult };
 const sample = { first: 16, every: 64 };
 const jobBytesMin = 2 ** 30;
 
-const unrepeatable: Untested = {
+const warningOf = ({ message }: Difference): Untested => ({
   kind: "check",
   name: repeatableCheck,
-  reason:
-    "a program is not deterministic, so a replay may differ, and earlier runs have reused one of its behaviours; search again with FAULTLINE_REMEMBER=0, or with --verify",
+  reason: `${message}, so a replay may differ, and earlier runs have reused one of its behaviours; search again with FAULTLINE_REMEMBER=0, or with --verify`,
   isLasting: true,
   isWarning: true,
-};
+});
 
 /** Returns a function to call for each such run. It returns undefined if the user or a lack of memory forbids remembering. */
 export function rememberingOn(jobs: number): () => Remembering | undefined {
@@ -55,7 +54,7 @@ export function rememberingOn(jobs: number): () => Remembering | undefined {
 export class RememberedRuns {
   /** Undefined after `close`. */
   #programs: RememberedPrograms | undefined = new RememberedPrograms();
-  #hasDiffered = false;
+  #warning: Untested | undefined;
 
   async make<Outcome extends WithResult>(request: Request<Outcome>): Promise<Outcome> {
     try {
@@ -64,13 +63,13 @@ export class RememberedRuns {
       // The copies may have used up a limit on processes. If not, the real run meets the same error.
       if (!(error instanceof RecallFailure || error instanceof HostError)) throw error;
       this.close();
-      this.#hasDiffered = error instanceof Difference;
+      if (error instanceof Difference) this.#warning = warningOf(error);
       request.tell(`faultline: ${error.message}, so this job now computes each run from its start`);
     }
     const real = await request.run();
-    if (!this.#hasDiffered) return real;
+    if (this.#warning === undefined) return real;
     // A search does not report all its runs, so each later one has the entry too.
-    return { ...real, result: { ...real.result, untested: [...(real.result.untested ?? []), unrepeatable] } };
+    return { ...real, result: { ...real.result, untested: [...(real.result.untested ?? []), this.#warning] } };
   }
 
   /** Ends its copies. No later run depends on a remembered answer. */

@@ -126,7 +126,7 @@ test("a killed copy makes the run start again", async () => {
   const { compare } = setUp();
   for (const script of ["w1", "w2"]) await compare(script);
   for (const id of copiesOf(process.pid)) process.kill(id, "SIGKILL");
-  await expect(compare("w3")).rejects.toThrow("the copy of a program was killed from outside");
+  await expect(compare("w3")).rejects.toThrow(/the copy of scripted.* was killed from outside/);
   expect(await compare("w3")).toMatchObject({ recalled: 0 });
 });
 
@@ -157,7 +157,7 @@ test.for([
   skip(isStackFixed(), "the program needs random addresses");
   const { make, told } = folderRuns();
   const runs = [await make("n1"), await make("n1"), await make(last.letters, last), await make("n1")];
-  expect(told).toEqual([expect.stringContaining("a program gives different answers to the same inputs")]);
+  expect(told).toEqual([expect.stringContaining("helper_scripted on test gives different answers to the same inputs")]);
   expect(runs.map(({ digest }) => digest === runs[0]?.digest)).toEqual([true, true, false, false]);
   expect(runs.map(({ untested = [] }) => untested.some(({ name }) => name === "repeatable"))).toEqual([
     false,

@@ -189,7 +189,7 @@ export class Kernel {
       const ofInit = { ...image, path: initPath, words: [initPath, "--", ...image.words] };
       this.init = { process: create(initId, { ...command, image: ofInit }), child: process };
     }
-    this.#load(process, this.addProcess(process, this.#launch(process.space.addresses)));
+    this.#load(process, this.addProcess(process, this.#launchFor(process)));
     return process;
   }
 
@@ -228,7 +228,7 @@ export class Kernel {
     process.exitSignal = signals.child;
     process.unshare();
     process.space = new AddressSpace(this.newId(), this.machine.version);
-    const thread = this.addThread(process, this.#launch(process.space.addresses), process.id);
+    const thread = this.addThread(process, this.#launchFor(process), process.id);
     thread.mask = caller.mask;
     thread.pending.push(...caller.pending);
     this.#load(process, thread);
@@ -347,6 +347,10 @@ export class Kernel {
     const isUnwanted = handler === handlers.ignore || flags & actionFlags.noZombies;
     if (isUnwanted && process.exitSignal === signals.child) this.processes.delete(process.id);
     this.#tellParent(process, status);
+  }
+
+  #launchFor({ space, name }: Process): Tracee {
+    return this.#launch(space.addresses, `${name} on ${this.machine.name}`);
   }
 
   #load(process: Process, thread: Thread): void {

@@ -50,6 +50,7 @@ const waitingCall = /^(?:connect|accept|recv|epoll_p?wait|p?poll|p?select|wait)/
 export class Program {
   readonly context: RunContext;
   readonly addresses: Tracee["addresses"];
+  readonly #name: string;
   /** Undefined after it has left the tree. */
   #step: Step | undefined = root;
   /** Undefined while the tree answers. */
@@ -61,7 +62,8 @@ export class Program {
   /** That of its real threads. */
   #core = 0;
 
-  constructor(context: RunContext, addresses: Tracee["addresses"]) {
+  constructor(context: RunContext, addresses: Tracee["addresses"], name: string) {
+    this.#name = name;
     this.context = context;
     this.addresses = addresses;
   }
@@ -111,7 +113,7 @@ export class Program {
       if (!this.#catchUp(here, "fromCopy") && !this.#catchUp(here, "onRecordedCores")) this.#failByDifference();
       this.#step = here;
     } catch (error) {
-      if (error instanceof Obstacle) this.fail(new RecallFailure(`the copy of a program ${error.text}`));
+      if (error instanceof Obstacle) this.fail(new RecallFailure(`the copy of ${this.#name} ${error.text}`));
       throw error;
     }
     supervisor().clockBytes.set(clocks);
@@ -127,7 +129,7 @@ export class Program {
 
   /** The child continues the path of its parent. A fork changes nothing in the parent. */
   fork(thread: number): Program {
-    const child = new Program(this.context, this.addresses);
+    const child = new Program(this.context, this.addresses, this.#name);
     const input = { kind: kinds.fork, thread, a: 0, b: 0, bytes: noBytes };
     child.#step = this.#step;
     if (child.recall(input) !== undefined) return child;
@@ -178,7 +180,7 @@ export class Program {
   }
 
   #failByDifference(): never {
-    this.fail(new Difference("a program gives different answers to the same inputs"));
+    this.fail(new Difference(`${this.#name} gives different answers to the same inputs`));
   }
 
   /** Returns false if an answer differs. The second way is slow, because it begins at the launch and disturbs other jobs. */
