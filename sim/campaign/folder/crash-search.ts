@@ -29,9 +29,9 @@ import { withSeparateTmp } from "./separate-tmp.ts";
 import { tryLastFault, tryOnlookers } from "./whole-runs.ts";
 
 /** The extent of a default search. */
-export const crashEffort = 24_000;
+export const crashEffort = 36_000;
 /** A costly test gets a longer one, which pays for this many runs of its checks, or for this many whole runs. */
-const longerExtent = { checks: 100, wholeRuns: 10, effortMax: 120_000 };
+const longerExtent = { checks: 150, wholeRuns: 15, effortMax: 180_000 };
 /** The states of a portion are in memory together. */
 const portionRuns = { crashesMin: 12, errorsMin: 2, small: 32, max: 512 };
 /** After a disk error, a power loss follows each of so many notes. A later sync would hide what the handling lacks. */
@@ -41,7 +41,7 @@ const firstEffort = 500;
 /** The first portion of a longer run has only early points. */
 const [longRunEffort, earlyPoints] = [1_000, 200];
 /** The recoveries wait at most until the crashes of the drivers have taken this effort. */
-const effortBeforeRecoveries = crashEffort / 6;
+const effortBeforeRecoveries = 4_000;
 const attemptsPerOpening = 3_000;
 
 /** The estimated effort of a whole run, and of the checks alone. */

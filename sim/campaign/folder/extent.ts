@@ -2,7 +2,7 @@
  * What the search of a folder has tried, what is left, and when a default search ends.
  *
  * Its unit is the effort of a run. That follows from counts, so it does not depend on the machine, the number of threads
- * or a cache. One unit is one or two milliseconds of CPU time.
+ * or a cache. One unit is about a millisecond of CPU time.
  */
 
 import { assert } from "../../../core/index.ts";

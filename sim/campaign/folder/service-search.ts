@@ -28,9 +28,9 @@ import { UnfailingSuite } from "./unfailing-suite.ts";
 import { tryLastFault } from "./whole-runs.ts";
 
 /** The extent of a default search. */
-export const serviceEffort = 130_000;
+export const serviceEffort = 195_000;
 /** It grows by the effort of so many runs without faults, because a costly system has no fewer kinds of steps. */
-const furtherExtent = { runs: 100, effortMax: 1_000_000 };
+const furtherExtent = { runs: 150, effortMax: 1_500_000 };
 /** Frameworks and test runners compute much between their calls, so this effort takes about as long as `effortMax`. */
 const suiteEffortMax = 370_000;
 /** The search learns between two portions. They grow, so that many threads have work. */
