@@ -35,7 +35,7 @@ const PATH = installSubjects(join(folder, "subjects"));
 
 const measured: Measured[] = [];
 for (const subject of chosen) measured.push(await measure(subject));
-for (const row of rowsOf(measured)) process.stdout.write(`${JSON.stringify(row)}\n`);
+for (const row of rowsOf(measured, capS)) process.stdout.write(`${JSON.stringify(row)}\n`);
 
 function subjectNamed(name: string): Subject {
   const subject = subjects.find((it) => it.name === name);

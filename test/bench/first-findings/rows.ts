@@ -12,36 +12,37 @@ export interface Measured {
   readonly reference: readonly Outcome[];
 }
 
-/** A search without the bug counts with all its time, which is less than a user would wait. */
-export function rowsOf(measured: readonly Measured[]): Row[] {
-  const ours = median(measured.map((it) => meanOf(it.ours, "cpuS")));
-  const reference = median(measured.map((it) => meanOf(it.reference, "cpuS")));
+/** A search without the bug counts as `capS`. Otherwise a version that gives up sooner would look faster. */
+export function rowsOf(measured: readonly Measured[], capS: number): Row[] {
+  const timeOf = (subject: Measured) => meansOf(subject, "CPU s", ({ end, cpuS }) => (end === "found" ? cpuS : capS));
+  const medianOf = (column: "ours" | "reference" | "ratio") => median(measured.map((it) => timeOf(it)[column]));
+  const misses = measured.map(missesOf);
   return [
-    ...measured.flatMap(rowsOfSubject),
-    { what: "median of the subjects", unit: "CPU s", ours, reference, ratio: reference / ours },
+    ...measured.flatMap((it) => [timeOf(it), meansOf(it, "runs", ({ runs }) => runs)]),
     {
-      what: "lost: only the other version finds the bug",
+      what: "median of each column",
+      unit: "CPU s",
+      ours: medianOf("ours"),
+      reference: medianOf("reference"),
+      ratio: medianOf("ratio"),
+    },
+    ...misses.filter(({ ours, reference }) => ours + reference > 0),
+    {
+      what: "lost: the other version finds the bug from more seeds",
       unit: "subjects",
-      ours: measured.filter((it) => hitsOf(it.ours) === 0 && hitsOf(it.reference) > 0).length,
-      reference: measured.filter((it) => hitsOf(it.reference) === 0 && hitsOf(it.ours) > 0).length,
+      ours: misses.filter(({ ours, reference }) => ours > reference).length,
+      reference: misses.filter(({ ours, reference }) => reference > ours).length,
     },
   ];
 }
 
-function rowsOfSubject({ name: what, ours, reference }: Measured): Row[] {
-  const compared = (unit: string, field: "cpuS" | "runs"): Row => {
-    const means = { ours: meanOf(ours, field), reference: meanOf(reference, field) };
-    return { what, unit, ...means, ratio: means.reference / means.ours };
-  };
-  const misses = { ours: ours.length - hitsOf(ours), reference: reference.length - hitsOf(reference) };
-  return [
-    compared("CPU s", "cpuS"),
-    compared("runs", "runs"),
-    ...(misses.ours + misses.reference === 0 ? [] : [{ what, unit: "searches without the bug", ...misses }]),
-  ];
+function meansOf(subject: Measured, unit: string, figureOf: (outcome: Outcome) => number): Required<Row> {
+  const meanOf = (outcomes: readonly Outcome[]) => outcomes.reduce((sum, it) => sum + figureOf(it), 0) / outcomes.length;
+  const [ours, reference] = [meanOf(subject.ours), meanOf(subject.reference)];
+  return { what: subject.name, unit, ours, reference, ratio: reference / ours };
 }
 
-const hitsOf = (outcomes: readonly Outcome[]): number => outcomes.filter(({ end }) => end === "found").length;
-
-const meanOf = (outcomes: readonly Outcome[], field: "cpuS" | "runs"): number =>
-  outcomes.reduce((sum, outcome) => sum + outcome[field], 0) / outcomes.length;
+function missesOf({ name, ours, reference }: Measured): Row & { readonly reference: number } {
+  const countOf = (outcomes: readonly Outcome[]) => outcomes.filter(({ end }) => end !== "found").length;
+  return { what: `${name}: the bug is not found`, unit: "seeds", ours: countOf(ours), reference: countOf(reference) };
+}
