@@ -37,7 +37,8 @@ export function rowsOf(measured: readonly Measured[], capS: number): Row[] {
 }
 
 function meansOf(subject: Measured, unit: string, figureOf: (outcome: Outcome) => number): Required<Row> {
-  const meanOf = (outcomes: readonly Outcome[]) => outcomes.reduce((sum, it) => sum + figureOf(it), 0) / outcomes.length;
+  const meanOf = (outcomes: readonly Outcome[]) =>
+    outcomes.reduce((sum, it) => sum + figureOf(it), 0) / outcomes.length;
   const [ours, reference] = [meanOf(subject.ours), meanOf(subject.reference)];
   return { what: subject.name, unit, ours, reference, ratio: reference / ours };
 }
