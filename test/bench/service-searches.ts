@@ -1,36 +1,63 @@
 /*
- * Measures the default searches of the examples with services, after the repair of their bugs.
+ * Measures the default searches of folders without a bug. Each search has one job and an empty cache.
  *
- *     npm run build && node --import tsx test/bench/service-searches.ts [EXAMPLE...]
+ *     npm run build && node --import tsx test/bench/service-searches.ts [SUBJECT...]
+ *
+ * The ratios compare the first 60 CPU seconds of three searches: a usual one, one with FAULTLINE_REMEMBER=0, and one of the
+ * checkout in FAULTLINE_RELEASE. Only the first two make the same runs, because the order of faults differs in the third.
  */
 import assert from "node:assert";
-import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { cpuS } from "./cost/cpu-time.ts";
+import { join, resolve } from "node:path";
 import { printFigure } from "./cost/figure.ts";
+import { type Outcome, searchUntilBug } from "./first-findings/search.ts";
+import { root } from "./servers.ts";
 
-const repairs = { payment: "CHARGE=once", lock: "FENCING=on", sentinel: "CONFIRM=both" };
-const root = join(import.meta.dirname, "../..");
+const subjects = [
+  { name: "payment", target: "sim/examples/payment:CHARGE=once", hasLength: true, hasRatios: true },
+  { name: "lock", target: "sim/examples/lock:FENCING=on", hasLength: true, hasRatios: false },
+  { name: "sentinel", target: "sim/examples/sentinel:CONFIRM=both", hasLength: false, hasRatios: true },
+  { name: "web-shop", target: "test/bench/web-shop", hasLength: false, hasRatios: true },
+];
+const comparedS = 60;
+
+const release = process.env["FAULTLINE_RELEASE"];
+assert(release, "set FAULTLINE_RELEASE to a built checkout of the earlier commit; see test/bench/README.md");
 const chosen = process.argv.slice(2);
-const cwd = mkdtempSync(join(tmpdir(), "faultline-bench-searches-"));
 
-try {
-  for (const [name, repair] of Object.entries(repairs)) {
-    if (chosen.length > 0 && !chosen.includes(name)) continue;
-    const repaired = `${name}:${repair}`;
-    printFigure({ what: `the default search of ${repaired}`, unit: "CPU s", value: costOf(repaired) });
-  }
-} finally {
-  rmSync(cwd, { recursive: true, force: true });
+for (const { name, target, hasLength, hasRatios } of subjects) {
+  if (chosen.length > 0 && !chosen.includes(name)) continue;
+  const what = `the default search of ${target.replace(/.*\//, "")}`;
+  const whole = hasLength ? await search(target, { capS: Infinity }) : undefined;
+  if (whole) printFigure({ what, unit: "CPU s", value: whole.cpuS });
+  if (!hasRatios) continue;
+  const rate = rateOf(whole && whole.cpuS < comparedS ? whole : await search(target));
+  const withoutTree = rateOf(await search(target, { remembers: false }));
+  printFigure({ what, unit: "runs per CPU s, ratio to FAULTLINE_REMEMBER=0", value: rate / withoutTree });
+  const earlier = rateOf(await search(target, { checkout: resolve(release) }));
+  printFigure({ what, unit: "runs per CPU s, ratio to a4bc929c", value: rate / earlier });
 }
 
-function costOf(example: string): number {
-  const command = [join(root, "dist/faultline.js"), "sim", "--target", join(root, "sim/examples", example)];
-  const flags = ["--jobs", "1", "--drills", "0", "--no-shrink", "--no-keep-going"];
-  const beganS = cpuS();
-  const { status } = spawnSync(process.execPath, [...command, ...flags], { cwd, stdio: ["ignore", 2, 2] });
-  assert.strictEqual(status, 0, `${example} has the wrong verdict`);
-  return cpuS() - beganS;
+function rateOf({ runs, cpuS }: Outcome): number {
+  return runs / cpuS;
+}
+
+async function search(path: string, { checkout = root, remembers = true, capS = comparedS } = {}): Promise<Outcome> {
+  const out = mkdtempSync(join(tmpdir(), "faultline-bench-searches-"));
+  const env = { ...process.env, FAULTLINE_CACHE: join(out, "cache"), FAULTLINE_REMEMBER: remembers ? "1" : "0" };
+  const outcome = await searchUntilBug({
+    checkout,
+    target: join(checkout, path),
+    message: "",
+    seed: 1,
+    capS,
+    env,
+    out,
+  });
+  const holds = /^ *[\d.]+ holds /m.test(readFileSync(join(out, "output.log"), "utf8"));
+  assert(holds || outcome.end === "capped", `${path} has the wrong verdict; see ${out}`);
+  process.stderr.write(`${path}: ${outcome.runs} runs in ${outcome.cpuS.toFixed(1)} CPU s\n`);
+  rmSync(out, { recursive: true });
+  return outcome;
 }
