@@ -1,12 +1,13 @@
 /*
  * Makes the runs of one thread with remembered programs, and checks them against real processes.
  *
- * The run that explains a finding has real processes, and its caller reports another digest. This file repeats the
- * violations that get no such run, and a sample of all runs. Here the real run counts, and a difference ends the remembering.
+ * Real processes repeat the first run with each failure or doubt, and a sample of all runs. The real run counts, and a
+ * difference ends the remembering.
  */
 import { totalmem } from "node:os";
-import { hangsBusily, hasExceededBudget } from "../../scenarios/budget/excess.ts";
-import type { Untested } from "../../scenarios/findings/untested.ts";
+import { causeOf, findingsOf } from "../../scenarios/findings/causes.ts";
+import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
+import { doubtsIn, type Untested } from "../../scenarios/findings/untested.ts";
 import { HostError } from "../../scenarios/program/run-errors.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { Launcher } from "../guest/native/linux/tracee.ts";
@@ -54,11 +55,13 @@ export function rememberingOn(jobs: number): () => Remembering | undefined {
 export class RememberedRuns {
   /** Undefined after `close`. */
   #programs: RememberedPrograms | undefined = new RememberedPrograms();
+  /** The failures and doubts that real processes have shown. */
+  readonly #confirmed = new Set<string>();
   #warning: Untested | undefined;
 
   async make<Outcome extends WithResult>(request: Request<Outcome>): Promise<Outcome> {
     try {
-      if (this.#programs !== undefined) return await checkedRun(this.#programs, request);
+      if (this.#programs !== undefined) return await checkedRun(this.#programs, this.#confirmed, request);
     } catch (error) {
       // The copies may have used up a limit on processes. If not, the real run meets the same error.
       if (!(error instanceof RecallFailure || error instanceof HostError)) throw error;
@@ -82,16 +85,24 @@ export class RememberedRuns {
 
 async function checkedRun<Outcome extends WithResult>(
   programs: RememberedPrograms,
+  confirmed: Set<string>,
   { use, isSample, run }: Request<Outcome>,
 ): Promise<Outcome> {
   const { value, recalled } = await programs.serve(use, run);
   const { result } = value;
-  const isUnexplained = result.verdict === "violated" && (hasExceededBudget(result) || hangsBusily(result));
-  if (recalled === 0 || !(isSample || isUnexplained)) return value;
+  const fresh = signaturesOf(result).filter((it) => !confirmed.has(it));
+  for (const signature of fresh) confirmed.add(signature);
+  if (recalled === 0 || !(isSample || fresh.length > 0)) return value;
   // This also compares each answer with the tree, so it finds differences that no digest shows.
   const { value: real } = await programs.serve("recorded", run);
-  if (real.result.digest === result.digest) return real;
-  throw new Difference(
-    `seed ${result.seed} does not repeat: its digest was ${result.digest}, and then ${real.result.digest}`,
-  );
+  // A digest does not cover the exit code of a check.
+  const [first, second] = [result, real.result].map(({ digest, verdict }) => `${digest} (${verdict})`);
+  if (first === second) return real;
+  throw new Difference(`seed ${result.seed} does not repeat: its digest was ${first}, and then ${second}`);
 }
+
+const signaturesOf = (result: RunResult): string[] => [
+  ...(result.verdict === "holds" || testedTooLittle(result) ? [] : [causeOf(result) ?? result.verdict]),
+  ...(result.verdict === "violated" ? findingsOf(result).map(({ cause }) => cause) : []),
+  ...doubtsIn(result).map(({ name }) => name),
+];

@@ -167,6 +167,26 @@ test.for([
   ]);
 });
 
+test.for([
+  { really: "false", verdict: "violated", runs: 3 },
+  { really: "true", verdict: "unknown", runs: 4 },
+])("real processes decide about a new failure: the check is $really there", async ({ really, verdict, runs }) => {
+  const planWith = (check: string) => writtenPlanOf(folderWith({ singleton_driver_a: ":", eventually_a: check }));
+  const [passing, failing] = [await planWith("true"), await planWith("false")];
+  const remembered = new RememberedRuns();
+  onTestFinished(() => remembered.close());
+  // The first run fills the tree, and the second one stands for a failure that comes from it.
+  const plans = [passing, failing];
+  const run = vi.fn((launch?: Launcher) =>
+    runOnGuests(plans.shift() ?? (really === "true" ? passing : failing), { ...defaultMode, launch }),
+  );
+  const make = () => remembered.make({ use: "remembered", isSample: false, run, tell: () => undefined });
+  await make();
+  expect([(await make()).result.verdict, run.mock.calls.length]).toEqual([verdict, runs]);
+  await make();
+  expect(run).toHaveBeenCalledTimes(runs + 1);
+});
+
 test("the budget of memory counts a program without a process, and real processes decide", async () => {
   const { make, told } = folderRuns();
   const excess = expect.objectContaining({ name: "budgets", verdict: "violated" });
