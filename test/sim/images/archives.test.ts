@@ -63,7 +63,9 @@ test.each<[string, string[], string, boolean]>([
   [`app@${other}`, [], `app-sha256-${other.slice(7)}.tar`, true],
   [`docker.io/library/app:1@${other}`, [], `docker.io-library-app-1-sha256-${other.slice(7)}.tar`, true],
 ])("the name %s means the image %j in %s: %s", (name, names, path, isMeant) => {
-  expect(imagesNamed(name, [{ names, path, digests: [pinned], problem: "" }])).toHaveLength(Number(isMeant));
+  expect(imagesNamed(name, [{ names, path, digests: [pinned], platforms: [], problem: "" }])).toHaveLength(
+    Number(isMeant),
+  );
 });
 
 test("two archives may have one name only for the same image", async () => {
