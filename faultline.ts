@@ -45,7 +45,7 @@ const commands: readonly Command[] = [
   {
     name: "test",
     group: "Test",
-    purpose: "run your integration tests under faults, beside a compose file or a Procfile",
+    purpose: "run your integration tests while faults hit the services of a compose file or a Procfile",
     run: async (argv) => (await simulator()).test(argv),
   },
   {
@@ -57,13 +57,13 @@ const commands: readonly Command[] = [
   {
     name: "sim",
     group: "Test",
-    purpose: "test your server or etcd in the simulator, where a seed repeats exactly",
+    purpose: "test your services, your server or etcd in the simulator, where a seed repeats exactly",
     run: async (argv) => (await simulator()).sim(argv),
   },
   {
     name: "drill",
     group: "Test",
-    purpose: "test etcd or any other store on real processes",
+    purpose: "test your services, etcd or any other store on real processes",
     run: async (argv) => (await real()).drill(argv),
   },
   {
@@ -143,15 +143,21 @@ const commands: readonly Command[] = [
   },
 ];
 
-const examples = [
-  ["faultline sim leader-killed --seed 17", "simulate a scenario; the same seed gives the same run"],
-  ["faultline drill stale-snapshot-restored", "run a scenario on real processes"],
+const storeExamples = [
+  ["faultline sim --seeds 100", "run property tests, for example in CI"],
+  ["faultline sim leader-killed --seed 17", "replay a run from its seed"],
+  ["faultline check history.jsonl --report page.html", "write a linearizability report"],
+  ["faultline drill stale-snapshot-restored", "run a chaos drill on real processes"],
+  ["faultline etcd", "start a member on localhost:2379"],
+];
+
+const userExamples = [
   ["faultline crash -- prettier --write .", "crash-test a command on a copy of your files"],
   ["faultline test -- pytest tests/e2e", "run a test suite while faults hit its services"],
+  ["faultline sim --target ./test", "test services or a compose file with your own scripts"],
   ["faultline sim --search-s 300 --target ./kv.ts", "search for bugs in the server that this file describes"],
   ["faultline drill --search-s 300 --target redis", "search for bugs in an installed store"],
   ["faultline run --checks all -- ./cmd/worker", "test a Go program that uses etcd"],
-  ["faultline etcd", "start a member on localhost:2379"],
 ];
 
 function usage(isFull = false): string {
@@ -163,11 +169,15 @@ function usage(isFull = false): string {
   return [
     "Usage: faultline COMMAND [options]",
     "",
-    "Faultline finds the bugs that crashes, partitions and failing disks cause in stores and in their clients.",
+    "Faultline finds bugs in distributed systems with a deterministic simulator and chaos drills,",
+    "and includes an etcd-compatible store that runs in both.",
     ...lines,
     "",
-    "Examples:",
-    ...tableLines(examples).map((line) => `  ${line}`),
+    "Examples with Faultline's store:",
+    ...tableLines(storeExamples).map((line) => `  ${line}`),
+    "",
+    "Examples with your software:",
+    ...tableLines(userExamples).map((line) => `  ${line}`),
     "",
     "faultline COMMAND --help shows the options of a command, and faultline --version the version.",
     "--help-all also shows the commands and options that few users need.",

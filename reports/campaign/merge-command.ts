@@ -44,7 +44,10 @@ Example:
 export function runMerge(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline merge")
     .description("Merges the results of all shards of a command into one report and one exit code.")
-    .argument("<PATH...>", "result files of faultline sim or drill with --shard, or directories that contain them")
+    .argument(
+      "<PATH...>",
+      "result files of faultline sim --shard or faultline drill --shard, or directories that contain them",
+    )
     .addOption(flag("--out", "it gets overview.html and junit.xml").default("reports/out/merged"))
     .addOption(flag("--known", "give the directory that the shards used"))
     .addOption(flag("--excuse", "give the directory that the shards used").conflicts("known"))

@@ -46,7 +46,7 @@ const rows = {
   },
   "--search-s": {
     value: "n",
-    meaning: `search for failures for n seconds, starting at --seed; the whole command, without compiling and the runs of --seeds, takes at most ${marginText} longer, plus --shrink-s if you give it`,
+    meaning: `search for failures for n seconds, starting at --seed; the whole command, without compiling, takes at most ${marginText} longer`,
     parse: wholeNumber({ min: 1, max: 1_000_000 }),
   },
   "--search-runs": {

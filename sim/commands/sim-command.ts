@@ -22,6 +22,7 @@ import {
 } from "./choose-campaign.ts";
 import { exhaust, smallScenarioHelp, statesMaxDefault } from "./exhaustive-command.ts";
 import { simulate } from "./run-campaign.ts";
+import { shortSimHelp, simExamples } from "./sim-help.ts";
 import { guestShrinkRunsDefault, shrinkSDefault } from "./write-run-command.ts";
 
 interface Flags extends CampaignFlags {
@@ -33,7 +34,7 @@ interface Flags extends CampaignFlags {
 export function run(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline sim")
     .description(
-      "Tests your server, a stock etcd or Faultline's own core in the deterministic simulator, where a seed repeats " +
+      "Tests a folder of commands, your server, a stock etcd or Faultline's own core in the deterministic simulator, where a seed repeats " +
         "exactly. --target chooses the server. Exits with 1 when a check is violated.\n" +
         "With a range of seeds and several scenarios, the seeds take the scenarios in turn.",
     )
@@ -52,7 +53,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(
       flag(
         "--search-s",
-        "the search takes the named scenarios in turn; without names, or after --seeds, it combines loads and faults itself; the time begins after the runs of --seeds",
+        "--shrink-s adds to that time; the search takes the named scenarios in turn; without names, or after --seeds, it combines loads and faults itself; the time begins after the runs of --seeds",
       ),
     )
     .addOption(flag("--search-runs"))
@@ -62,7 +63,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(new Option("--points", "list all coverage points, with the number of runs that reached each").hideHelp())
     .addOption(flag("--from"))
     .addOption(flag("--seed", "every chosen scenario runs with it (default: 1)"))
-    .addOption(flag("--seeds"))
+    .addOption(flag("--seeds", "with a folder, each seed repeats the search"))
     .addOption(flag("--jobs", "(default: one for each core, within a container's limits)"))
     .addOption(flag("--shard"))
     .option(
@@ -129,16 +130,8 @@ export function run(argv: readonly string[]): Promise<number> {
       ),
     )
     .addOption(exhaustiveLimit("--budget-s", "time limit for each scenario, in seconds", 1_000_000))
-    .addHelpText(
-      "after",
-      () =>
-        (asksFullHelp(argv) ? exhaustiveHelp() : "") +
-        termsHelp +
-        "\nExamples:\n  faultline sim --search-runs 100 --target ./kv.ts\n" +
-        "  faultline sim --from ./my-scenario.ts --seeds 200 --target ./kv.ts\n" +
-        "  faultline sim --search-s 600 --target etcd@3.7.5\n" +
-        "  faultline sim --search-s 60\n  faultline sim leader-killed --seed 17 --verify\n",
-    );
+    .addHelpText("after", () => (asksFullHelp(argv) ? exhaustiveHelp() + termsHelp : "") + simExamples);
+  if (!asksFullHelp(argv)) program.configureHelp({ formatHelp: () => shortSimHelp });
   return runVerb(program, argv, (names: readonly string[], flags: Flags) => {
     const explores = flags.exhaustive && !isOfFolder(flags);
     if (!explores) refuseOwnCommand(argv);

@@ -69,7 +69,7 @@ export function run(argv: readonly string[], compiler?: TargetOptions["compiler"
     .addOption(flag("--seed", "every chosen scenario runs with it (default: derived from the current time)"))
     .addOption(flag("--seeds", "the seeds take the scenarios in turn").conflicts("plan"))
     .addOption(flag("--from"))
-    .addOption(flag("--search-s", "failures are grouped by their signature"))
+    .addOption(flag("--search-s", "--shrink-s adds to that time; failures are grouped by their signature"))
     .addOption(flag("--keep-going", "(default in a search)"))
     .addOption(flag("--no-keep-going"))
     .addOption(flag("--excuse", "a new signature fails the command once, and is added"))
