@@ -46,6 +46,21 @@ test("source files named in backticks exist", () => {
   expect(pages.flatMap((page) => missingFilesOf(page, committedFiles))).toEqual([]);
 });
 
+test("each feature in CONTRIBUTING leads to files and to tests that exist", () => {
+  const [, table = ""] =
+    /^## Features\n.*?---\|\n(.*?)\n\n/ms.exec(readFileSync(join(root, "CONTRIBUTING.md"), "utf8")) ?? [];
+  const tests = committedFiles.filter((path) => path.endsWith(".test.ts"));
+  const missing = (cell: string, among: readonly string[]): string[] =>
+    cell
+      .split(",")
+      .map((path) => path.trim().replaceAll("`", ""))
+      .filter((path) => !among.some((file) => (path.endsWith("/") ? file.startsWith(path) : file === path)));
+  for (const row of table.split("\n")) {
+    const [, , ofCode = "", ofTests = ""] = row.split("|");
+    expect([...missing(ofCode, committedFiles), ...missing(ofTests, tests)], row).toEqual([]);
+  }
+});
+
 test("the npm package contains every page, and every image that a page links to", () => {
   // In the checkout, npm would build the product again while other tests use it, and compress all of it.
   const manifest = { ...JSON.parse(readFileSync(join(root, "package.json"), "utf8")), scripts: {} };
