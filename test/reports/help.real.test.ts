@@ -63,7 +63,7 @@ async function unknownFlagsIn(text: string, name: string): Promise<string[]> {
 
 test("the package, the main help and the first pages describe Faultline with the same sentence", () => {
   const { description }: { description: string } = JSON.parse(read("package.json"));
-  for (const text of [mainHelp(), read("README.md")])
+  for (const text of [mainHelp(), read("README.md"), read("entry/manual/README.md")])
     expect(text.split("\n\n")[1]?.replaceAll("\n", " ")).toContain(description);
 });
 
