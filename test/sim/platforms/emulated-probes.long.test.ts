@@ -4,7 +4,9 @@
 import { test } from "vitest";
 import { expectPassing, machineMsMax, makeMachine, whyNoMachine } from "./machine.ts";
 
-const probes = ["guests", "calls", "sockets", "disk", "arm64"].map((name) => `test/sim/native/${name}.real.test.ts`);
+const probes = ["guests", "calls", "sockets", "disk", "arm64", "arm64-effects", "processor", "container"].map(
+  (name) => `test/sim/native/${name}.real.test.ts`,
+);
 const files = [...probes, "test/sim/platforms/commands.long.test.ts"];
 
 test("the probes and a crash test pass on an emulated arm64 machine", { timeout: machineMsMax }, async ({ skip }) => {
