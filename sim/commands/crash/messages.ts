@@ -8,6 +8,7 @@ import { fileRules } from "../../../scenarios/folder/copy/old-or-new.ts";
 import { commandsCheck } from "../../../scenarios/folder/run/command-check.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { checkCommand } from "../generated/command-words.ts";
+import { foreignProgram } from "../generated/foreign-program.ts";
 
 const noNetwork = "The simulated machine has no network. Use local files, and a flag such as --offline";
 const noInput =
@@ -15,6 +16,7 @@ const noInput =
 
 /** The first pattern that matches the output gives the remedy. */
 const remedies: readonly (readonly [RegExp, string])[] = [
+  foreignProgram,
   [
     /read-only|EROFS|EACCES|permission denied|EBUSY|resource busy/i,
     "The command cannot change a path of --read-only, or use a file that your user may not read. For a real file in /run, /var/tmp or /dev/shm, add --include PATH",

@@ -8,9 +8,11 @@ import { UsageError } from "../../../reports/exit-code.ts";
 import { tellOfShellVariables } from "../../../reports/files/test-folder.ts";
 import { placesOf, type TestFolder } from "../../../scenarios/folder/folder.ts";
 import type { FinishedTask } from "../../campaign/pool.ts";
+import { foreignProgram } from "../generated/foreign-program.ts";
 
 /** The first pattern that matches the output gives the remedy. */
 const remedies: readonly (readonly [RegExp, string])[] = [
+  foreignProgram,
   [
     /docker\.sock|docker (?:daemon|environment|not found)|DockerException|testcontainers|container runtime|\bdocker(?:-compose)?'?: (?:command )?not found/i,
     "The simulator has no Docker. Faultline starts the services itself, so describe them all in your compose file, and select tests that only call them",

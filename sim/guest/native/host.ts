@@ -20,10 +20,10 @@ export interface HostFacts extends Pick<NodeJS.Process, "platform" | "arch"> {
   readonly cpuInfo?: string | undefined;
 }
 
-/** The second volume hides the native libraries that npm has installed for macOS. */
-export const containerCommand = `docker run --rm -it -v "$PWD:/work" -v /work/node_modules -w /work node:22 sh -c 'npm install && npx faultline ARGUMENTS'`;
-/** Without a login shell, WSL may find the npx of Windows. */
-export const wslCommand = `wsl bash -lic "npm install && npx faultline ARGUMENTS"`;
+/** The second volume hides the native libraries that npm has installed for macOS. The third keeps the reports. */
+export const containerCommand = `docker run --rm -it -v "$PWD:/work" -v /work/node_modules -v /tmp/faultline:/tmp/faultline -e TMPDIR=/tmp/faultline -w /work node:22 sh -c 'npm install && npx faultline "$@"' sh ARGUMENTS`;
+/** For the shell that `wsl` opens. The shells of Windows would treat the quotes of the arguments differently. */
+export const wslCommand = "npm install && npx faultline ARGUMENTS";
 
 const auxiliaryKeys = { pageBytes: 6, randomBytesAt: 25 } as const;
 const ofContainers = "a container has the kernel of its host, or of Docker's virtual machine";
@@ -73,7 +73,7 @@ export function whyUnsuitable(host: HostFacts): string | undefined {
 function otherSystemText({ platform }: HostFacts): string {
   if (platform === "darwin") return `this is macOS; run Faultline in a Linux container with \`${containerCommand}\``;
   if (platform === "win32")
-    return `this is Windows; set up WSL 2 with \`wsl --install\`, install Node in it, and run \`${wslCommand}\``;
+    return `this is Windows; set up WSL 2 with \`wsl --install\`, open its shell with \`wsl\`, install Node there, and run \`${wslCommand}\``;
   return `this is ${platform}; run Faultline in a virtual machine with Linux`;
 }
 

@@ -1,6 +1,7 @@
 /*
  * Plans, compose files and programs that were made for the other processor.
  */
+
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
@@ -10,6 +11,7 @@ import { processor } from "../../../sim/guest/native/processor/current.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { run } from "../../kit/run-command.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { faultlineIn } from "../folder/crash.ts";
 import { folderWith } from "../folder/scripts.ts";
 import { writtenPlanOf } from "../folder/single-runs.ts";
 import { whyNotNative } from "../native/native.ts";
@@ -74,4 +76,12 @@ test("a command for the other processor gets no verdict", async () => {
   writeFileSync(join(target, "singleton_driver_write"), program);
   const printed = await faultline("sim", "--target", target, "--jobs", "1", "--out", temporaryFolder());
   expect(printed.stderr).toMatch(new RegExp(`unknown .* no program for Linux on ${own.text}; build it for`));
+});
+
+test.for(["crash", "test"])("faultline %s names the processor for a program of the other one", (command) => {
+  const [project, program] = [temporaryFolder({ Procfile: "idle: sleep 1000\n" }), readFileSync("/bin/true")];
+  program.writeUInt16LE(other.elf, 18);
+  writeFileSync(join(project, "tool"), program, { mode: 0o755 });
+  const { status, text } = faultlineIn(project, [command, "--jobs", "1", "--", "./tool"]);
+  expect([status, text]).toEqual([2, expect.stringContaining(`no program for Linux on ${own.text}. Build or install`)]);
 });
