@@ -15,7 +15,6 @@ import {
   bundlePath,
   bundlesFolder,
   commonJsForm,
-  compressedPath,
   isCurrent,
   writeBytecode,
 } from "../../reports/cli/bundles.ts";
@@ -23,13 +22,11 @@ import { scriptFiles } from "../../reports/page/scripts.ts";
 import { bundleForBrowser, packScript } from "../../sim/browser-bundle.ts";
 import { recordingPlugin } from "../../sim/campaign/search/recording-plugin.ts";
 import { copyDeclarations } from "./bundle-types.ts";
-import { compressed, compressModule } from "./compression.ts";
-import { packedFile, packedPackages, writePackages } from "./packed-packages.ts";
 
 const dist = dirname(bundlesFolder);
 
-/** The packages inside the library's bundles. The fake timers must see the global object of the test, which Jest replaces. */
-const libraryPackages = /^(?:@bufbuild\/protobuf|@sinonjs\/fake-timers|seedrandom)(?:\/|$)/;
+/** This ES module is written for bundlers, and is needed synchronously. Its WebAssembly stays in its package. */
+const demanglerBindings = "gecko-profiler-demangle/index_bg.js";
 
 /** The modules that the library's users import. */
 const entryPoints = ["index", "sim", "check"];
@@ -57,23 +54,21 @@ const libraryFolder = 'process.getBuiltinModule("node:url").fileURLToPath(new UR
 
 const isOurs = (path: string): boolean => path.startsWith(`${dist}${sep}`);
 
-/** @param folder an expression for the folder of the bundle at run time */
-const projectRules = (packages: RegExp, folder: string): Plugin => ({
+interface Rules {
+  /** An expression for the folder of the bundle at run time. */
+  readonly folder: string;
+  /** The packages inside the bundle. All others are loaded from `node_modules`. */
+  readonly packages?: RegExp;
+  /** The function that imports jose. That package has only ES modules, which `require` refuses in Node 22 before 22.12. */
+  readonly importer?: string;
+}
+
+const projectRules = ({ folder, packages, importer = "import" }: Rules): Plugin => ({
   name: "project-rules",
   setup({ onLoad, onResolve }) {
-    onResolve({ filter: /^[^./]/ }, ({ path, importer, kind }) => {
-      if (!isOurs(importer) || packages.test(path) || kind === "entry-point") return undefined;
-      if (!packedPackages.includes(path)) return { external: true };
-      return kind === "require-call" ? { path: packedFile(path), external: true } : { path, namespace: "packed" };
-    });
-    // The names are listed, because a dynamic import of CommonJS code would have only a default export.
-    onLoad({ filter: /^/, namespace: "packed" }, async ({ path }) => {
-      const names = Object.keys(await import(path)).filter((name) => /^[\w$]+$/.test(name) && name !== "default");
-      return {
-        contents: `const all = require("${packedFile(path)}"); export default all; export const { ${names} } = all;`,
-      };
-    });
-    onResolve({ filter: /^/, namespace: "packed" }, () => ({ external: true }));
+    onResolve({ filter: /^[^./]/ }, ({ path, importer: user }) =>
+      !isOurs(user) || packages?.test(path) || path === demanglerBindings ? undefined : { external: true },
+    );
     // In a bundle, `import.meta` still describes the compiled module, so paths relative to it keep their meaning.
     onLoad({ filter: /\.js$/, namespace: "file" }, ({ path }) => {
       if (!isOurs(path)) return undefined;
@@ -82,7 +77,7 @@ const projectRules = (packages: RegExp, folder: string): Plugin => ({
       const contents = readFileSync(path, "utf8")
         // esbuild finds the packages that are loaded on demand only in this form.
         .replaceAll('createRequire(import.meta.url)("', 'require("')
-        .replaceAll(/readFileSync\(createRequire\(import\.meta\.url\)\.resolve\(("[^"]+\.wasm")\)\)/g, "require($1)")
+        .replaceAll('import("jose")', `${importer}("jose")`)
         .replaceAll("import.meta.url", `process.getBuiltinModule("node:url").pathToFileURL(${atRunTime(path)}).href`)
         .replaceAll("import.meta.dirname", atRunTime(dirname(path)));
       return { contents };
@@ -105,25 +100,28 @@ async function writeLibrary(): Promise<readonly string[]> {
     format: "esm",
     splitting: true,
     banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
-    plugins: [projectRules(libraryPackages, libraryFolder)],
+    plugins: [projectRules({ folder: libraryFolder })],
   });
   return Object.keys(metafile.inputs);
 }
 
 /**
  * Writes the entry points again as CommonJS, for Jest, whose `require` cannot load ES modules. One file holds all three, so
- * that each class exists once, and evaluates each on demand. Node's own `require` gets the ES modules.
+ * that each class exists once, and evaluates each on demand. Node's own `require` gets the ES modules. The file contains
+ * jose, which has only ES modules.
+ *
+ * @returns the files in the bundle
  */
-async function writeCommonJsLibrary(): Promise<void> {
+async function writeCommonJsLibrary(): Promise<readonly string[]> {
   const contents = entryPoints.map((name) => `exports.${name} = () => require("./${name}.js");`).join("\n");
   const outfile = join(bundlesFolder, "library.cjs");
-  await build({
+  const { metafile } = await build({
     ...commonJsOptions,
     stdin: { contents, resolveDir: dist },
     outfile,
-    plugins: [projectRules(libraryPackages, "__dirname")],
+    plugins: [projectRules({ folder: "__dirname", packages: /^jose$/ })],
   });
-  compressModule(outfile);
+  return Object.keys(metafile.inputs);
 }
 
 function writeForwarders(): void {
@@ -143,11 +141,10 @@ async function writeBundle(name: string, module: string): Promise<readonly strin
     outfile: bundlePath(name),
     plugins: [
       ...(module.startsWith("sim/") || name === "real" ? [recordingPlugin] : []),
-      projectRules(bundledPackages, "__dirname"),
+      projectRules({ folder: "__dirname", packages: bundledPackages, importer: "importPackage" }),
     ],
   });
   writeBytecode(name);
-  writeFileSync(compressedPath(name), compressed(readFileSync(bundlePath(name))));
   return Object.keys(metafile.inputs);
 }
 
@@ -169,7 +166,7 @@ async function writePageScripts(): Promise<void> {
     const { script, files } = await bundleForBrowser(join(dist, module));
     return `/*\n${licencesOf(files)}\n*/\n${script}`;
   };
-  writeFileSync(join(bundlesFolder, scriptFiles.page), compressed(await scriptOf("reports/page/browser/main.js")));
+  writeFileSync(join(bundlesFolder, scriptFiles.page), await scriptOf("reports/page/browser/main.js"));
   writeFileSync(join(bundlesFolder, scriptFiles.simulator), packScript(await scriptOf("sim/browser-worker.js")));
 }
 
@@ -177,11 +174,9 @@ if (!Object.keys(bundledModules).every(isCurrent)) {
   rmSync(bundlesFolder, { recursive: true, force: true });
   mkdirSync(bundlesFolder);
   await writePageScripts();
-  const library = await writeLibrary();
-  await writeCommonJsLibrary();
+  const library = [...(await writeLibrary()), ...(await writeCommonJsLibrary())];
   writeForwarders();
   const files = await Promise.all(Object.entries(bundledModules).map(([name, module]) => writeBundle(name, module)));
-  const packages = await writePackages(commonOptions);
   await copyDeclarations(entryPoints, { from: dist, to: join(bundlesFolder, "types") });
-  writeFileSync(join(bundlesFolder, "LICENSES.txt"), licencesOf([...library, ...files.flat(), ...packages]));
+  writeFileSync(join(bundlesFolder, "LICENSES.txt"), licencesOf([...library, ...files.flat()]));
 }

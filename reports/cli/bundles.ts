@@ -35,8 +35,6 @@ const dist = join(import.meta.dirname, "../..");
 export const commandFile = join(dist, "faultline.js");
 export const bundlesFolder = join(dist, "bundles");
 export const bundlePath = (name: string, folder = bundlesFolder): string => join(folder, `${name}.cjs`);
-/** The package has only this form. The bundles share much code, and would otherwise be half of its size. */
-export const compressedPath = (name: string, folder = bundlesFolder): string => `${bundlePath(name, folder)}.br`;
 /** V8's bytecode of the bundle. It fits only the Node that wrote it, so it is not part of the package. */
 export const bytecodePath = (name: string, folder = bundlesFolder): string =>
   join(folder, `${name}.${process.version}.bytecode`);
@@ -48,7 +46,7 @@ export async function loadBundled<Module>(name: BundleName, importModule: () => 
 
 /** False if the bundle is missing, or if the compiler has run in this checkout after the bundle was written. */
 export function isCurrent(name: string): boolean {
-  const writtenMs = statSync(compressedPath(name), { throwIfNoEntry: false })?.mtimeMs;
+  const writtenMs = statSync(bundlePath(name), { throwIfNoEntry: false })?.mtimeMs;
   if (writtenMs === undefined) return false;
   return compilerRecords().every((file) => statSync(file).mtimeMs <= writtenMs);
 }
@@ -60,10 +58,13 @@ function compilerRecords(): readonly string[] {
 }
 
 /** One of these files changes with each build or installation of the simulator. */
-export const ownBuildFiles = (): readonly string[] => [compressedPath("sim"), ...compilerRecords()];
+export const ownBuildFiles = (): readonly string[] => [bundlePath("sim"), ...compilerRecords()];
 
-/** Packages that are loaded at each start, and do not look for files of their own. All others stay outside. */
-export const bundledPackages = /^(?:@bufbuild\/protobuf|@grpc\/grpc-js|commander|pino|prom-client|ws)(?:\/|$)/;
+/**
+ * The packages inside the bundles of commands. A member loads them at each start, which takes much longer from their own
+ * files. package.json declares their exact versions, so that `npm audit` reports on the code that runs.
+ */
+export const bundledPackages = /^(?:@bufbuild\/protobuf|commander|pino|prom-client)(?:\/|$)/;
 
 /** The options of esbuild for CommonJS that node:vm runs, as Jest also does. Such code cannot use `import()`. */
 export const commonJsForm = {
@@ -74,10 +75,8 @@ export const commonJsForm = {
 /** The options of esbuild that make a bundle one function, which returns its exports. */
 export const bundleForm = {
   ...commonJsForm,
-  banner: { js: '(function (module, require, __dirname) { "use strict";' },
+  banner: { js: '(function (module, require, __dirname, importPackage) { "use strict";' },
   footer: { js: "return module.exports; })" },
-  // Optional or rarely used dependencies of the bundled packages.
-  external: ["@grpc/proto-loader", "bufferutil", "utf-8-validate"],
 };
 
 /** Compiles every function. V8 accepts bytecode only under the flags that it was stored with, so they are reset first. */
@@ -94,14 +93,6 @@ export function writeBytecode(name: string, folder = bundlesFolder): void {
 export function runBundle<Module>(name: string, folder = bundlesFolder): Module {
   const [filename, bytecode] = [bundlePath(name, folder), bytecodePath(name, folder)];
   const cachedData = existsSync(bytecode) ? readFileSync(bytecode) : undefined;
-  const source = codeOfBundle(name, folder);
-  return new Script(source, { filename, cachedData }).runInThisContext()({}, createRequire(filename), folder);
-}
-
-/** Reads the plain form of a bundle, or else the compressed one. */
-export function codeOfBundle(name: string, folder: string): string {
-  if (existsSync(bundlePath(name, folder))) return readFileSync(bundlePath(name, folder), "utf8");
-  const { brotliDecompressSync } = process.getBuiltinModule("node:zlib");
-  // With the default size of a chunk, the result would be joined from a hundred parts.
-  return brotliDecompressSync(readFileSync(compressedPath(name, folder)), { chunkSize: 4 << 20 }).toString();
+  const script = new Script(readFileSync(filename, "utf8"), { filename, cachedData });
+  return script.runInThisContext()({}, createRequire(filename), folder, (specifier: string) => import(specifier));
 }

@@ -4,17 +4,16 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { brotliDecompressSync } from "node:zlib";
 
-export const scriptFiles = { page: "page.js.br", simulator: "simulator.js.gz.base64" } as const;
+export const scriptFiles = { page: "page.js", simulator: "simulator.js.gz.base64" } as const;
 
 /** The root of the package, whether this module runs compiled or from its source. */
 const root = join(import.meta.dirname, import.meta.url.endsWith(".js") ? "../../.." : "../..");
 
-const read = (file: string): Buffer => readFileSync(join(root, "dist/bundles", file));
+const read = (file: string): string => readFileSync(join(root, "dist/bundles", file), "utf8");
 
 /** Draws the timeline and the charts, and controls the replay. */
-export const pageScript = (): string => brotliDecompressSync(read(scriptFiles.page)).toString();
+export const pageScript = (): string => read(scriptFiles.page);
 
 /** The simulator of this build as the script of a worker, compressed with gzip, in base64. */
-export const simulatorScript = (): string => read(scriptFiles.simulator).toString();
+export const simulatorScript = (): string => read(scriptFiles.simulator);

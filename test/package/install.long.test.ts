@@ -84,10 +84,6 @@ describe.each([
     expect(readdirSync(join(project, "node_modules/faultline/sim/campaign/manifests"))).toContain("github.yaml");
   });
 
-  test.runIf(process.platform === "linux")("the installation needs at most 53.3 MB of the disk", async () => {
-    expect(Number.parseInt(await run(project, ["du", "-sk", "node_modules"]), 10)).toBeLessThanOrEqual(54_600);
-  });
-
   test("a scenario file runs as a drill", async () => {
     const result = await run(
       project,

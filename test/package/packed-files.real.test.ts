@@ -18,7 +18,6 @@ import { tmpdir } from "node:os";
 import { dirname, join, relative, sep } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, expect, test } from "vitest";
-import { bundledModules } from "../../reports/cli/bundles.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { whyNotNative } from "../sim/native/native.ts";
 import { root } from "../tidy/sources.ts";
@@ -77,7 +76,7 @@ test("the library starts a cluster with TLS and proxies, and a member in its own
   expect((await node("start.mjs")).stdout).toBe("started\n");
 });
 
-test("the simulator decodes machine code and demangles symbols without the packages for that", async ({ skip }) => {
+test("the simulator decodes machine code and demangles symbols", async ({ skip }) => {
   const reason = whyNotNative();
   skip(reason !== undefined, reason);
   const folder = temporaryFolder({ eventually_nothing: "#!/bin/sh\n" });
@@ -99,14 +98,21 @@ test("the shipped types import only dependencies", () => {
   expect(imported).toContain("fast-check");
 });
 
-test("the package has the bundles of the commands only in their compressed form", () => {
-  const files = readdirSync(join(installed, "dist/bundles"));
-  for (const name of Object.keys(bundledModules)) {
-    expect(files.filter((file) => file.startsWith(`${name}.cjs`))).toEqual([`${name}.cjs.br`]);
-  }
+test("each package inside a bundle is a dependency in exactly that version, or is needed by one", () => {
+  const licences = readFileSync(join(installed, "dist/bundles/LICENSES.txt"), "utf8");
+  const copies = [...licences.matchAll(/^(\S+) (\d+\.\d+\.\d+): /gm)].map(([, name = "", version]) => ({
+    name,
+    version,
+  }));
+  const { packages } = JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8"));
+  expect(copies.filter(({ name }) => packages[`node_modules/${name}`].dev)).toEqual([]);
+  const direct = ["@bufbuild/protobuf", "commander", "gecko-profiler-demangle", "jose", "pino", "prom-client"];
+  expect(copies.filter(({ name }) => name in manifest.dependencies)).toEqual(
+    direct.map((name) => ({ name, version: manifest.dependencies[name] })),
+  );
 });
 
-test("a member reads its configuration file without the package yaml", async () => {
+test("a member reads its configuration file", async () => {
   writeFileSync(join(project, "wrong.yaml"), "snapshot-count: many\n");
   await expect(program("faultline-etcd", "--config-file", "wrong.yaml")).rejects.toThrow(/wrong\.yaml.*snapshot-count/);
 });

@@ -1,7 +1,6 @@
 import { cpSync, mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { brotliCompressSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
 import { root } from "../tidy/sources.ts";
 
@@ -15,11 +14,8 @@ test("a command starts from its bundle, unless that is missing or older than the
   expect(await load()).toBe("modules");
 
   mkdirSync(copy.bundlesFolder);
-  writeFileSync(copy.compressedPath("sim"), brotliCompressSync('() => "compressed bundle"'));
-  utimesSync(copy.compressedPath("sim"), 1, 1);
-  expect(await load()).toBe("compressed bundle");
-
   writeFileSync(copy.bundlePath("sim"), '() => "bundle"');
+  utimesSync(copy.bundlePath("sim"), 1, 1);
   writeFileSync(copy.bytecodePath("sim"), "bytecode of another program");
   expect(await load()).toBe("bundle");
 

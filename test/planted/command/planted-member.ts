@@ -11,7 +11,7 @@ import { commonOptions, plantingPlugin } from "./bundle.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 import { PlantedCopy } from "./planted-copy.ts";
 
-/** A simulated member finds only the packages with native libraries, and its plans need jose for signed tokens. */
+/** Like the real member, it loads most packages from `node_modules`. Not every Node can `require` jose. */
 const otherPackages: Plugin = {
   name: "other-packages",
   setup: ({ onResolve }) =>

@@ -21,10 +21,10 @@ export default scenario({
   settleMs: 100,
 });`;
 
-/** Like the package, the copy has neither bytecode nor the plain bundle of the member. */
+/** Like the package, the copy has no bytecode. */
 function copyOfPackage(): string {
   const copy = join(temporaryFolder(), "another folder");
-  const filter = (path: string): boolean => !/(?:\.bytecode|\.map|\.d\.ts|\/etcd\.cjs)$/.test(path);
+  const filter = (path: string): boolean => !/(?:\.bytecode|\.map|\.d\.ts)$/.test(path);
   for (const name of ["dist", "package.json"]) cpSync(join(root, name), join(copy, name), { recursive: true, filter });
   symlinkSync(join(root, "node_modules"), join(copy, "node_modules"));
   return copy;

@@ -4,8 +4,9 @@
  * a WebSocket close frame. The behaviour is that of grpc-websocket-proxy, which etcd uses.
  */
 import type { IncomingMessage } from "node:http";
+import { createRequire } from "node:module";
 import type { Duplex } from "node:stream";
-import { WebSocket, WebSocketServer } from "ws";
+import type * as Ws from "ws";
 import { rpcCodeNumbers } from "../../../../core/index.ts";
 import type { CallOptions, CallStatus } from "../../calls/call-bridge.ts";
 import type { Method } from "../../calls/service-definitions.ts";
@@ -32,15 +33,16 @@ interface Answers {
 /** Takes over an upgraded connection. Returns false if the request does not ask for a WebSocket. */
 export type WebSocketHandler = (pathname: string, request: IncomingMessage, socket: Duplex, head: Buffer) => boolean;
 
-/** Answers a close frame with its code only, like etcd. The package `ws` would also repeat the client's reason. */
-class CodeOnlyWebSocket extends WebSocket {
-  override close(code?: number): void {
-    super.close(code);
+/** Loads `ws` on demand, because most members never get a request for a WebSocket. */
+function newServer(options: JsonGatewayOptions): Ws.WebSocketServer {
+  const { WebSocket, WebSocketServer }: typeof Ws = createRequire(import.meta.url)("ws");
+  /** Answers a close frame with its code only, like etcd. The package `ws` would also repeat the client's reason. */
+  class CodeOnlyWebSocket extends WebSocket {
+    override close(code?: number): void {
+      super.close(code);
+    }
   }
-}
-
-export function webSocketHandler(options: JsonGatewayOptions): WebSocketHandler {
-  const server = new WebSocketServer({
+  return new WebSocketServer({
     noServer: true,
     WebSocket: CodeOnlyWebSocket,
     clientTracking: false,
@@ -50,8 +52,13 @@ export function webSocketHandler(options: JsonGatewayOptions): WebSocketHandler 
     maxPayload: options.messageBytesMax,
     handleProtocols: (protocols) => (protocols.has("Bearer") ? "Bearer" : false),
   });
+}
+
+export function webSocketHandler(options: JsonGatewayOptions): WebSocketHandler {
+  let server: Ws.WebSocketServer | undefined;
   return (pathname, request, socket, head) => {
     if (request.headers.upgrade?.toLowerCase() !== "websocket") return false;
+    server ??= newServer(options);
     server.handleUpgrade(request, socket, head, (webSocket) => {
       serveCall(options, { pathname, request, socket, webSocket });
     });
@@ -65,7 +72,7 @@ function serveCall(
     readonly pathname: string;
     readonly request: IncomingMessage;
     readonly socket: Duplex;
-    readonly webSocket: WebSocket;
+    readonly webSocket: Ws.WebSocket;
   },
 ): void {
   const { pathname, request, socket, webSocket } = client;

@@ -4,8 +4,7 @@
  */
 
 import { existsSync, readFileSync, realpathSync } from "node:fs";
-import { createRequire } from "node:module";
-import { basename, dirname, join } from "node:path";
+import { basename, join } from "node:path";
 import { assert } from "../../../../../core/index.ts";
 import { hashOf } from "../../../compile/cache.ts";
 import { BuildError, RemovedFromCache } from "../../../compile/go/build-error.ts";
@@ -14,6 +13,7 @@ import type { NativeCommand } from "../../../native/command.ts";
 import { NativeGuest, type Start } from "../../../native/guest.ts";
 import { keepFile, keptPathOf } from "../../store/kept.ts";
 import { runBriefly, withFlags } from "./native.ts";
+import { packageTree } from "./package-tree.ts";
 
 const root = "/faultline-member";
 const shownBundles = `${root}/dist/bundles`;
@@ -24,7 +24,7 @@ const shownBytecode = `${shownBundles}/etcd.${process.version}.bytecode`;
 
 const [mainFile, loaderFile] = ["chaos/etcd-command.js", "reports/cli/bundles.js"];
 const toolFile = "chaos/ctl/etcdutl-command.js";
-/** The parts of `dist` that load the bundle, and those that the bundle loads. */
+/** The parts of `dist` that load the bundle. */
 const distFiles = [
   mainFile,
   loaderFile,
@@ -32,10 +32,20 @@ const distFiles = [
   "core/text.js",
   "reports/exit-code.js",
   "reports/native-library.js",
-  "bundles/packages",
 ];
-/** These have native libraries, so no bundle contains them. */
-const outsidePackages = ["lmdb", "koffi", "@node-rs/bcrypt", "@node-rs/crc32"];
+/** The packages that the member and `etcdutl` load from `node_modules`. */
+const outsidePackages = [
+  "lmdb",
+  "koffi",
+  "@node-rs/bcrypt",
+  "@node-rs/crc32",
+  "@grpc/grpc-js",
+  "jose",
+  "selfsigned",
+  "ws",
+  "yaml",
+  "zx",
+];
 
 const manifestName = "member-package.json";
 /** The names of the files in the cache. */
@@ -59,19 +69,15 @@ export function installMember(code: string): string {
 /** The command that starts the installed member with this hash. @throws BuildError if the cache has lost it */
 export const memberCommandOf = (hash: string): NativeCommand => ({
   words: [process.execPath, `${root}/dist/${mainFile}`],
-  shown: new Map([
-    ...sourcesOf(hash),
-    [shownBytecode, existingPathOf(keptNamesOf(hash).bytecode)],
-    ...packagesOf(outsidePackages, dist, root),
-  ]),
+  shown: new Map([...sourcesOf(hash), [shownBytecode, existingPathOf(keptNamesOf(hash).bytecode)], ...shownPackages()]),
 });
 
 /** Starts the `etcdutl` of this installation, as a drill does for any build of the member. */
 export function startTool(words: readonly string[], start: Start): NativeGuest {
   const shown = new Map([
     [`${root}/package.json`, existingPathOf(manifestName)],
-    ...[...distFiles, toolFile, "bundles/etcdutl.cjs.br"].map(shownOfDist),
-    ...packagesOf(outsidePackages, dist, root),
+    ...[...distFiles, toolFile, "bundles/etcdutl.cjs"].map(shownOfDist),
+    ...shownPackages(),
   ]);
   const tool = { words: [process.execPath, `${root}/dist/${toolFile}`], shown };
   return new NativeGuest({ ...start, commands: [withFlags(tool, words)] });
@@ -87,8 +93,6 @@ function sourcesOf(hash: string): readonly Shown[] {
   return [
     [`${root}/package.json`, existingPathOf(manifest)],
     [shownBundle, existingPathOf(bundle)],
-    // The loader demands that the compressed form exists. It reads only the plain one, so any file will do.
-    [`${shownBundle}.br`, existingPathOf(manifest)],
     ...distFiles.map(shownOfDist),
   ];
 }
@@ -99,28 +103,11 @@ function existingPathOf(name: string): string {
   return realpathSync(path);
 }
 
-interface Manifest {
-  readonly dependencies?: object;
-  readonly optionalDependencies?: object;
-}
+let packages: readonly Shown[] | undefined;
 
-/**
- * Each package gets its dependencies in a `node_modules` of its own, however the package manager has arranged them.
- * Those that are not installed are left out, as the libraries for other systems are.
- *
- * @param user the real folder from which the packages are required
- * @param shownUser that folder in the guest
- */
-function packagesOf(names: readonly string[], user: string, shownUser: string): readonly Shown[] {
-  const { resolve } = createRequire(join(user, "index.js"));
-  return names.flatMap((name) => {
-    const candidates = resolve.paths(name)?.map((folder) => join(folder, name, "package.json"));
-    const manifest = candidates?.find((path) => existsSync(path));
-    if (manifest === undefined) return [];
-    const [path, realPath] = [`${shownUser}/node_modules/${name}`, realpathSync(dirname(manifest))];
-    const { dependencies, optionalDependencies }: Manifest = JSON.parse(readFileSync(manifest, "utf8"));
-    return [[path, realPath], ...packagesOf(Object.keys({ ...dependencies, ...optionalDependencies }), realPath, path)];
-  });
+function shownPackages(): readonly Shown[] {
+  packages ??= [...packageTree(outsidePackages, { from: dist, to: root })];
+  return packages;
 }
 
 /** A guest compiles the bundle, because it then gets the same bytes each time. @throws BuildError */
