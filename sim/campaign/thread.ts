@@ -5,6 +5,7 @@ import { loadBundled } from "../../reports/cli/bundles.ts";
 
 const { loadWorker } = await loadBundled("sim", async () => ({ loadWorker: () => import("./worker.ts") }));
 
-export const { runBatch, runTrace } = await loadWorker();
+const worker = await loadWorker();
 
-export default runBatch;
+export const { runTrace } = worker;
+export default worker.runBatch;
