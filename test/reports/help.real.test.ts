@@ -79,8 +79,8 @@ test("the examples of the main help have only flags that exist", async () => {
 });
 
 test("the check of flags detects those of another command", async () => {
-  const text = "--seed, plus --shrink-s; see faultline sim --target and faultline sim --keep";
-  expect(await unknownFlagsIn(text, "crash")).toEqual(["crash --shrink-s", "sim --keep"]);
+  const text = "--seed, plus --shrink-runs; see faultline sim --target and faultline sim --keep";
+  expect(await unknownFlagsIn(text, "crash")).toEqual(["crash --shrink-runs", "sim --keep"]);
 });
 
 test("the short help of sim has at most 50 lines of 80 columns", async () => {
