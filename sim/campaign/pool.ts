@@ -48,7 +48,7 @@ export interface FinishedTask extends TaskOutcome {
 
 interface SubmittedBatch {
   readonly tasks: readonly RunTask[];
-  /** Gives it to the threads, unless they have it. */
+  /** Sends the batch to a thread. A second call does nothing. */
   start(): void;
   isFinished(): boolean;
   /** An error is thrown here, so abandoned batches report none. Undefined if an abort has ended the batch. */
@@ -89,7 +89,7 @@ export class Pool {
     const source = batches[Symbol.iterator]();
     let queue: SubmittedBatch[] = [];
     let [takesMore, isAbandoned, waitedMs] = [true, false, 0];
-    // The first batch keeps its thread until the caller has dealt with it, so a run that the caller needs for that starts at once.
+    // One thread stays free while the caller handles a result, so a run that explains this result can start at once.
     const startMore = (): void => {
       if (isAbandoned || signal.aborted) return;
       const open = queue.filter((batch, position) => position === 0 || !batch.isFinished());

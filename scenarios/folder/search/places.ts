@@ -9,7 +9,7 @@ import { isWithCommands, type KnownPoint, type StepKind } from "./step-kinds.ts"
 /** A point in the order of a search. */
 export interface Place {
   readonly point: KnownPoint;
-  /** 0 for the first point of its kind, unless that kind comes last. */
+  /** 0 for the first point of its kind, but 1 for that of a handshake and of most routines. */
   readonly turn: number;
   /** It is a routine, or a send within one machine. */
   readonly isMinor: boolean;
@@ -27,7 +27,7 @@ interface Kind {
   readonly isMinor: boolean;
 }
 
-/** Within one role the machines take turns. A machine that only does what another one does, like a second worker, follows. */
+/** Within one role the machines take turns. If two workers send the same request, the second one's comes later. */
 export function placesOf(stepKinds: readonly StepKind[]): Place[] {
   const kinds = stepKinds.flatMap(byMeaning);
   const twins = new Set([...groupMap(kinds, ({ first }) => workOf(first)).values()].flatMap((it) => it.slice(1)));
@@ -51,13 +51,10 @@ export function placesOf(stepKinds: readonly StepKind[]): Place[] {
 
 /** Equal words can have several meanings: a poll finds a job or none, and a commit follows different statements. */
 function byMeaning({ points: all, isRoutine }: StepKind): Kind[] {
-  return [...groupMap(all, ({ exchange }) => [exchange?.role, exchange?.statement].join()).values()].flatMap(
-    (points) => {
-      const [first] = points;
-      if (first === undefined) return [];
-      return { first, points, isMinor: isRoutine || (first.call === "send" && first.receiver === undefined) };
-    },
-  );
+  return [...groupMap(all, ({ exchange }) => [exchange?.role, exchange?.statement].join()).values()].map((points) => {
+    const [first] = points;
+    return { first, points, isMinor: isRoutine || (first.call === "send" && first.receiver === undefined) };
+  });
 }
 
 /** Equal for the same request of two clients, and for the replies to it. */

@@ -85,7 +85,7 @@ export class ServiceAgenda {
     return [...this.#untried.values()].filter(({ isBasic }) => isBasic).length;
   }
 
-  /** Returns the new attempts. A longer run of the same plan can follow, which also orders the untried ones again. */
+  /** Returns the new attempts. A second call with a longer run of the same plan also reorders the untried ones. */
   add(origin: Origin, kinds: readonly StepKind[]): Attempt[] {
     const { plan } = origin.reference;
     if (!this.#plans.includes(plan)) this.#plans.push(plan);

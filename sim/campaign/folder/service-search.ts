@@ -174,7 +174,7 @@ export class ServiceSearch {
     const isDefault = Number.isFinite(extent.left);
     for (let made = 0; ; ) {
       const count = Math.min(isDefault ? portions.defaultMax : portions.max, Math.max(portions.first, made));
-      // The opening also ends with the known points or with the extent, because the result must count all points.
+      // The opening ends early if the attempts or the effort run out, because the result must count all points.
       this.#isOpening &&= made < openingAttempts && agenda.basicAttempts > count && extent.left > 0;
       if (!this.#isOpening || (made > 0 && this.#unreached.some(hasLateChange)))
         for (const reference of this.#unreached.splice(0))

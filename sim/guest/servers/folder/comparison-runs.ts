@@ -19,7 +19,7 @@ let known: readonly { readonly key: string; readonly endMs: number; readonly run
 
 const keyOf = (plan: Plan): string => keyOfControl(withCommands(plan, { pointsUntilMs: 0 }));
 
-/** Takes a world without faults at its end. Returns undefined if it lacks messages for another reason, such as an early end. */
+/** Takes a world without faults at its end. Returns undefined if the run has ended early, or its trace is incomplete. */
 export function keepComparisonRun(world: GuestWorld): RecordedRun | undefined {
   const { plan, server, trace } = world;
   if (!world.run.isComplete || !trace?.isComplete) return undefined;

@@ -1,5 +1,5 @@
 /*
- * Compares a failed plan with services with its run without faults, so that its report can show what they have changed.
+ * Compares a failed run of services with the run without faults, so that its report can show what the faults have changed.
  */
 
 import { effectOf } from "../../../../scenarios/folder/effect/effect.ts";
