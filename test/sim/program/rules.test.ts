@@ -24,6 +24,8 @@ import {
 
 const checked = { checks: "all", progress: false } as const;
 const twice = <Item>(item: Item): [Item, Item] => [item, item];
+/** The path of a report has random letters and digits, which can spell the name of an instance. */
+const withoutPath = ({ message }: Error): string => message.replace(/^report .*/m, "");
 
 const buggy: [string, string, Program][] = [
   ["leased-key-lost", "holder-cut-off", running(registration("stops"))],
@@ -156,7 +158,6 @@ test("the name of a situation repeats its failure, and so do the faults of the e
   expect(planned.message).toMatch(/^leased-key-lost: p1 /);
   vi.stubEnv("FAULTLINE_SEED", "holder-cut-off");
   onTestFinished(() => void vi.unstubAllEnvs());
-  const withoutPath = ({ message }: Error): string => message.replace(/^report .*/m, "");
   expect(withoutPath(await failureOf(checked, program))).toBe(withoutPath(first));
 });
 
@@ -186,10 +187,8 @@ test("without the option checks, a finding is a warning, and a rule that is igno
 });
 
 test("the explanation of the program's own error marks the instance that has lost its lease", async () => {
-  const { message } = await failureOf(
-    { faults: longCut, shrink: false },
-    afterLongCut(() => expect.fail("a key is missing")),
-  );
+  const program = afterLongCut(() => expect.fail("a key is missing"));
+  const message = withoutPath(await failureOf({ faults: longCut, shrink: false }, program));
   expect(message).toMatch(/>lease +lease …\d+ of p1 has expired, which deleted "svc\/p1"/);
   expect(message).toMatch(/^note +p1 lost "svc\/p1"/m);
   expect(message).not.toContain("p2");
