@@ -1,13 +1,16 @@
 /*
- * Measures writes and reads of API v2 with 16 clients: one of our members and a stock etcd in turns.
+ * Measures writes and reads of API v2 with 16 clients: one of our members and a stock etcd in turns. V8 compiles a
+ * member's code during its first calls, so each method has a row before a warm-up and a row after it.
  *
  *     node --import tsx test/bench/api-v2.ts
  */
 import { Agent, request } from "node:http";
 import { type Cluster, median, print } from "./servers.ts";
-import { onlyServer, sideBySide } from "./side-by-side.ts";
+import { onlyServer, type Pair, sideBySide } from "./side-by-side.ts";
 
 const clients = 16;
+const warmUpCalls = 20_000;
+const methods = ["PUT", "GET"];
 const agent = new Agent({ keepAlive: true });
 
 function call(port: number, method: string, path: string): Promise<void> {
@@ -20,11 +23,11 @@ function call(port: number, method: string, path: string): Promise<void> {
   });
 }
 
-async function callsPerSecond(cluster: Cluster, method: string): Promise<number> {
+async function callsPerSecond(cluster: Cluster, method: string, callsMin = 0): Promise<number> {
   const beganMs = performance.now();
   let calls = 0;
   const client = async (_none: unknown, number: number): Promise<void> => {
-    for (; performance.now() - beganMs < 1_000; calls++) {
+    for (; performance.now() - beganMs < 1_000 || calls < callsMin; calls++) {
       await call(onlyServer(cluster).clientPort, method, `/v2/keys/bench/${number}?value=1`);
     }
   };
@@ -32,10 +35,18 @@ async function callsPerSecond(cluster: Cluster, method: string): Promise<number>
   return (1_000 * calls) / (performance.now() - beganMs);
 }
 
-await sideBySide(1, ["--enable-v2"], async (pair) => {
-  for (const method of ["PUT", "GET"]) {
+async function measure(pair: Pair, state: string): Promise<void> {
+  for (const method of methods) {
     const { own, reference } = await pair.inTurns(3, (cluster) => callsPerSecond(cluster, method));
-    const what = `${method} /v2/keys, ${clients} clients`;
+    const what = `${method} /v2/keys, ${clients} clients, ${state}`;
     print({ what, unit: "calls/s", ours: median(own), reference: median(reference), better: "more" });
   }
+}
+
+await sideBySide(1, ["--enable-v2"], async (pair) => {
+  await measure(pair, "just started");
+  await pair.each(async (cluster) => {
+    for (const method of methods) await callsPerSecond(cluster, method, warmUpCalls);
+  });
+  await measure(pair, "warm");
 });
