@@ -51,7 +51,7 @@ const commands: readonly Command[] = [
   {
     name: "init",
     group: "Test",
-    purpose: "write a first test: a folder of commands, or a store file",
+    purpose: "write a first crash test, test of services or store file",
     run: async (argv) => (await results()).init(argv),
   },
   {

@@ -9,7 +9,7 @@ import { newCommand, runVerb } from "../cli/command.ts";
 import { faultlineLine } from "../command-line.ts";
 import { exitCodes, UsageError } from "../exit-code.ts";
 import { createDirectory, writingTo } from "../files/output.ts";
-import { folderTemplate, storeTemplate } from "./templates.ts";
+import { folderTemplate, servicesTemplate, storeTemplate } from "./templates.ts";
 
 interface NewFile {
   readonly path: string;
@@ -17,22 +17,31 @@ interface NewFile {
   readonly mode: number;
 }
 
+const examples = `
+Examples:
+  faultline init crash-test
+  faultline init --services visits
+  faultline init kv.ts
+`;
+
 /** @param argv after the command @returns the exit code of the process */
 export function runInit(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline init")
-    .description("Writes a small folder of test commands, or a first store file. It never overwrites a file.")
+    .description("Writes a first crash test, test of services or store file. It never overwrites a file.")
     .argument("<NAME>", "a new or empty folder, or a new file that ends in .ts")
-    .addHelpText("after", "\nExamples:\n  faultline init crash-test\n  faultline init kv.ts\n");
+    .option("--services", "write a test of services, whose example needs Redis")
+    .addHelpText("after", examples);
   return runVerb(program, argv, init);
 }
 
-function init(name: string): number {
+function init(name: string, { services }: { readonly services?: boolean }): number {
   if (name === "") throw new UsageError("the name is empty: give one such as crash-test or kv.ts");
   if (name.includes(":"))
     throw new UsageError(`${name}: a colon begins the settings of --target; give a name without one`);
   // Without a slash, a name such as redis would mean the built-in target.
   const target = /^\.{0,2}\//.test(name) ? name : `./${name}`;
   const isStore = namesStore(target);
+  if (isStore && services) throw new UsageError(`${name}: --services writes a folder; give a name such as visits`);
   if (isStore && !/\.m?ts$/.test(name))
     throw new UsageError(`${name}: the first store file is a module in TypeScript; give a name that ends in .ts`);
   const path = normalize(name);
@@ -43,10 +52,10 @@ function init(name: string): number {
   if (!isFree) throw new UsageError(`${name} exists already: give another name, or move it aside`);
   const files = isStore
     ? [{ path, text: storeTemplate(), mode: 0o666 }]
-    : Object.entries(folderTemplate).map(([file, text]) => ({
+    : Object.entries(services ? servicesTemplate : folderTemplate).map(([file, text]) => ({
         path: join(path, file),
         text,
-        mode: file === ".env" ? 0o666 : 0o777,
+        mode: text.startsWith("#!") ? 0o777 : 0o666,
       }));
   createAll(files);
   const next = isStore

@@ -7,9 +7,11 @@ import { join } from "node:path";
 
 const root = join(import.meta.dirname, import.meta.url.endsWith(".js") ? "../../.." : "../..");
 
-/** The files of a first folder, by name. Its commands need only sh and coreutils, and hold under all faults. */
+const strictSetting = "# A failure that may or may not be a bug makes the verdict unknown.\nstrict=true\n";
+
+/** The files of a first crash test, by name. Its commands need only sh and coreutils, and hold under all faults. */
 export const folderTemplate = {
-  ".env": "# A failure that may or may not be a bug makes the verdict unknown.\nstrict=true\n",
+  ".env": strictSetting,
   first_create: `#!/bin/sh -e
 # Prepares the data in the working directory, /data. No fault hits this command.
 echo 0 >counter
@@ -31,6 +33,38 @@ done
 # Runs after the fault. If a promise is broken, it says which one, and exits with an error.
 # The step that was in progress may have happened, so the counter may be ahead of the notes.
 [ "$(cat counter)" -ge "$(tail -n 1 /notes/saved)" ] || { echo "a saved count is lost"; exit 1; }
+`,
+};
+
+/** The files of a first test of services, by name. They need Redis. */
+export const servicesTemplate = {
+  ".env": `${strictSetting}# Redis can need a manual repair after these faults.\nexcept=redis.failedSync+redis.powerLoss\n`,
+  Procfile: `# Each line starts a service, and its name becomes a host name. $TEST_DIR is this folder.
+# A service must stay in the foreground and listen on 0.0.0.0.
+redis: exec redis-server --protected-mode no --appendonly yes --appendfsync always
+`,
+  singleton_driver_visit: `#!/bin/sh
+# Uses the application, under faults. Replace the call of Redis by a call of your service.
+for attempt in 1 2 3 4 5; do
+  # Replace sadd with rpush to see a failure: a retry then repeats the visit.
+  if redis-cli -e -h redis sadd visitors ada; then
+    # No fault reaches /notes. Record there what your service has confirmed.
+    echo ada >/notes/confirmed
+    exit 0
+  fi
+  sleep 3
+done
+# This code says that the driver has stopped waiting.
+exit 75
+`,
+  eventually_once: `#!/bin/sh -e
+# Runs after the faults. If a promise is broken, it says which one, and exits with an error.
+visitors=$(redis-cli -e -h redis sort visitors alpha)
+case $visitors in
+  ada) ;;
+  "") [ ! -s /notes/confirmed ] || { echo "a confirmed visit is lost"; exit 1; } ;;
+  *) echo "a visit is repeated"; exit 1 ;;
+esac
 `,
 };
 

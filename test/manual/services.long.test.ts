@@ -32,6 +32,14 @@ describe.skipIf(lack)(`the first example${lack ? ` (${lack})` : ""}`, () => {
   test("of services.md works", () =>
     expectToWork(commandsOf("services.md"), {}, { "visits/Procfile": procfile, ...scriptsIn("visits") }));
 
+  test("of init --services holds, and fails with its marked change", () =>
+    expectToWork([
+      { text: "npx faultline init --services visits", output: [] },
+      { text: "npx faultline sim --target ./visits", output: [] },
+      { text: "sed -i 's/redis sadd/redis rpush/' visits/singleton_driver_visit", output: [] },
+      { text: "npx faultline sim --target ./visits --no-keep-going", output: ["a visit is repeated"], exitCode: 1 },
+    ]));
+
   test("of compose.md works, with an image of this computer's Redis in place of the pull", async ({ skip }) => {
     const hasCompose = spawnSync("docker", ["compose", "version"]).status === 0;
     const whyNot = hasCompose ? whyNoImages() : "Docker's plugin Compose is not installed";

@@ -13,7 +13,7 @@ import { whyNotNative } from "../native/native.ts";
 import { onlyCrashes, searched } from "./folders.ts";
 import { folderWith } from "./scripts.ts";
 
-const init = (name: string) => printedBy(() => runInit([name]));
+const init = (...words: string[]) => printedBy(() => runInit(words));
 const lack = whyNotNative();
 
 test.skipIf(lack)(`the first folder holds, and fails without its marked line${lack ? ` (${lack})` : ""}`, async () => {
@@ -67,4 +67,9 @@ test.each([
   expect(await init(join(folder, name))).toMatchObject({ code: 2, stderr: expect.stringContaining(problem) });
   expect(readdirSync(folder).sort()).toEqual(["kv.ts", "link.ts"]);
   expect(readFileSync(join(folder, "kv.ts"), "utf8")).toBe("mine");
+});
+
+test("init refuses --services for a store file", async () => {
+  const printed = await init("--services", join(temporaryFolder(), "kv.ts"));
+  expect(printed).toMatchObject({ code: 2, stderr: expect.stringContaining("--services writes a folder") });
 });
