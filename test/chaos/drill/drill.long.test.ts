@@ -54,11 +54,14 @@ test("members of Faultline are added, promoted, made leader and removed under lo
 function refusingEtcd({ afterSeconds }: { readonly afterSeconds: number }): Target {
   const { binary } = stockEtcd;
   const logs = temporaryFolder();
+  const refusal = JSON.stringify({ level: "fatal", msg: "member 1 has already been bootstrapped" });
   const script = [
     "#!/bin/sh",
     `for arg in "$@"; do case "$arg" in --data-dir=*) data="\${arg#*=}" ;; --name=*) name="\${arg#*=}" ;; esac; done`,
     `case "$*" in *cluster-state=existing*|*--version) exec "${binary}" "$@" ;; esac`,
-    `if [ -e "${logs}/began-$name" ] && [ ! -e "$data/member" ]; then sleep ${afterSeconds}; exit 1; fi`,
+    `if [ -e "${logs}/began-$name" ] && [ ! -e "$data/member" ]; then`,
+    `  sleep ${afterSeconds}; echo '${refusal}' >&2; exit 1`,
+    "fi",
     `touch "${logs}/began-$name"`,
     `exec "${binary}" "$@"`,
   ];
