@@ -1,5 +1,6 @@
 /*
  * The calls that move bytes through any descriptor. Source: read(2), write(2), send(2) and recv(2).
+ * A negative length fails with EINVAL, where Linux has EFAULT.
  */
 
 import { loopbackNs } from "../../machine/net/flow.ts";

@@ -1,6 +1,7 @@
 /*
  * The files of /proc, /sys and /dev that the machine has from version 3 on, beside or instead of those of
  * `system-files.ts`. Libraries for metrics and checks at a server's start parse them, so they have the formats of Linux.
+ * They list no addresses or routes of IPv6.
  * Source: proc(5) and sysfs(5).
  */
 

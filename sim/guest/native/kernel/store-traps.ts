@@ -1,6 +1,7 @@
 /*
  * Finds the stores of one address space into mapped files. The real mappings are read-only, and the first store into a
  * page makes that page writable. Such a trap takes no virtual time, and depends on no feature of the real kernel.
+ * /proc/self/maps can therefore show a writable shared mapping as read-only.
  */
 
 import { pageBytes, roundUp } from "../bytes.ts";

@@ -1,6 +1,7 @@
 /*
  * The pseudo-terminals of one start: their files in /dev, and the sessions that they control. A background group may
  * read and write like the foreground group. Source: pts(4), tty(4) and credentials(7).
+ * A terminal has no packet mode, and each user can open it.
  */
 
 import { noBytes } from "../bytes.ts";

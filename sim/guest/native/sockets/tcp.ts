@@ -1,5 +1,6 @@
 /*
  * TCP of a native guest, on the sockets of its machine. Source: tcp(7).
+ * If shutdown(2) aborts an attempt, the next connect(2) fails with ECONNRESET, unless another call has reported that.
  */
 
 import { assert } from "../../../../core/index.ts";

@@ -1,5 +1,6 @@
 /*
  * UDP of a native guest, on the sockets of its machine. Source: udp(7), ip(7) and ipv6(7).
+ * Received control messages always have the default hop limit and traffic class.
  */
 
 import { firstWallUs } from "../../machine/clock.ts";
