@@ -1,6 +1,6 @@
 /*
  * The lines of a result in a terminal. Each has a label of eight columns. `--verbose` adds the details, and changes no other
- * line. entry/manual/verdicts.md and failures.md show the screens.
+ * line. entry/manual/verdicts.md explains the labels.
  */
 
 /** A text that is always shown, or one that only `--verbose` shows. */

@@ -1,4 +1,13 @@
-# A million seeds as an Indexed Job, for Kubernetes 1.33 or later. entry/manual/ci.md has the commands.
+# A million seeds as an Indexed Job, for Kubernetes 1.33 or later.
+# Build and push an image from the package's Dockerfile, or from kubernetes.Dockerfile in go-server/ or folder/. Enter its
+# name in each `image` field here and in kubernetes-merge.yaml. Copy accepted-causes to the volume, if you have it. Then run:
+#
+#   kubectl delete job faultline-shards faultline-merge --ignore-not-found
+#   kubectl apply -f kubernetes-shards.yaml
+#   until kubectl get job faultline-shards -o jsonpath='{.status.conditions[*].type}' | grep -qwE 'Complete|Failed'; do sleep 60; done
+#   kubectl apply -f kubernetes-merge.yaml
+#   until kubectl get job faultline-merge -o jsonpath='{.status.conditions[*].type}' | grep -qwE 'Complete|Failed'; do sleep 5; done
+#   kubectl logs job/faultline-merge
 apiVersion: v1
 kind: ConfigMap
 metadata:

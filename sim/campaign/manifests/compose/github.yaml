@@ -1,5 +1,5 @@
 # Saves the images of a compose file once, and searches its services on 4 shards of GitHub Actions. Copy this file to
-# .github/workflows of a project that depends on faultline.
+# .github/workflows of a project that depends on faultline. Keep images/ out of your build contexts.
 name: faultline
 on:
   workflow_dispatch:

@@ -1,5 +1,5 @@
 # Saves the images of a compose file once, and searches its services on 4 parallel jobs of GitLab CI. Use this file as
-# .gitlab-ci.yml of a project that depends on faultline.
+# .gitlab-ci.yml of a project that depends on faultline. Keep images/ out of your build contexts.
 workflow:
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule" || $CI_PIPELINE_SOURCE == "web"

@@ -1,5 +1,5 @@
 # Compiles a Go server once, and searches it on 20 shards of GitHub Actions. Copy this file to .github/workflows of a
-# project that depends on faultline.
+# project that depends on faultline. The shards need no Go, but all jobs need the same path for their checkout.
 name: faultline
 on:
   workflow_dispatch:

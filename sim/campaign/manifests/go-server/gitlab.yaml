@@ -1,5 +1,5 @@
 # Compiles a Go server once, and searches it on 20 parallel jobs of GitLab CI. Use this file as .gitlab-ci.yml of a project
-# that depends on faultline.
+# that depends on faultline. The shards need no Go, but all jobs need the same path for their checkout.
 workflow:
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule" || $CI_PIPELINE_SOURCE == "web"
