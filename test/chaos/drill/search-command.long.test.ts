@@ -195,7 +195,8 @@ test.each([
   const binary = join(directory, "server");
   const script = `#!/bin/sh\ncase "$*" in *--data-dir*) echo first line; echo second line; ${end};; esac\n`;
   writeFileSync(binary, script, { mode: 0o755 });
-  const { code, stderr } = await faultline(`${search} --target etcd`, { FAULTLINE_ETCD: binary });
+  // On a busy machine, a cluster gets two minutes for its start. The search must not end before that.
+  const { code, stderr } = await faultline(`${search} --search-s 200 --target etcd`, { FAULTLINE_ETCD: binary });
   expect(stderr).toContain(message);
   expect(stderr).toContain("last lines of its log:\n  first line\n  second line");
   expect(code).toBe(3);
