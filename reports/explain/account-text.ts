@@ -164,9 +164,7 @@ function linesOfCalls({ calls }: Account): Line[] {
 /** In a search of points, a correct command can fail in every counted run. */
 function linesOfCommands({ commands, points = [] }: Account): Line[] {
   const needsNote = points.some(({ runs }) => runs > 0) && Object.values(commands).some(({ ok }) => ok === 0);
-  const note = needsNote
-    ? " (not counted: successful runs without faults, and drivers whose crash states come from such a run)"
-    : "";
+  const note = needsNote ? " (under faults; successful runs without faults are not counted)" : "";
   const texts = outcomeTexts(commands, "commands");
   const rest = texts.splice(commandsShownMax);
   const more = rest.length > 0 ? `; ${amountText(rest.length, "more command")}` : "";

@@ -1,5 +1,5 @@
 /*
- * The steps of a run of `faultline crash`. Its user knows a command and files, but neither drivers nor the machine's name.
+ * The words for a run of `faultline crash`. Its user knows a command and files, but neither drivers nor the machine's name.
  */
 import { testMachine } from "../../scenarios/plan/folder-plan.ts";
 import type { StoryStep } from "../../scenarios/run.ts";
@@ -38,6 +38,12 @@ export function withCommandNames(steps: readonly StoryStep[]): StoryStep[] {
     return { ...step, text: remark };
   });
 }
+
+/** Rewords the headline and the sentence of a crashed process. */
+export const withoutNode = (text: string): string =>
+  text
+    .replace(/^a node /, "a process ")
+    .replace(new RegExp(`^the child process (\\S+) of ${testMachine} ended by itself`), "$1 crashed");
 
 const faultText = (text: string, victim: string): string =>
   text === `${testMachine} is killed`

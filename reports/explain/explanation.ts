@@ -17,7 +17,7 @@ import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, RunSummary, StoryStep } from "../../scenarios/run.ts";
 import { countText, secondsText } from "../html.ts";
 import { adviceOf } from "./advice.ts";
-import { withCommandNames, withEvidenceOfFiles } from "./crash-steps.ts";
+import { withCommandNames, withEvidenceOfFiles, withoutNode } from "./crash-steps.ts";
 import { divergenceText } from "./divergence.ts";
 import type { DrillTrial } from "./drill-trial.ts";
 import { harmOf } from "./harm.ts";
@@ -123,8 +123,10 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
   const cause = firstRuleOf(run);
   if (check === undefined || cause === undefined) return undefined;
   const [violation = { rule: check.name, text: check.detail, calls: [], watches: [] }] = check.violations;
-  const { name, divergence } = harmOf(violation, run.history ?? [], run.checks);
-  const { losses, text } = violation;
+  const { name: harm, divergence } = harmOf(violation, run.history ?? [], run.checks);
+  const { losses } = violation;
+  const isOfCommand = run.tested?.command !== undefined;
+  const [name, text] = isOfCommand ? [withoutNode(harm), withoutNode(violation.text)] : [harm, violation.text];
   const [test] = check.name === programCheck ? failedTestsIn(run.tests ?? []) : [];
   const place =
     check.name === programCheck && violation.place?.match(/:\d+:\d+$/)
@@ -137,9 +139,7 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
   const words = violation.rule === "AssertionError" && /^.*:\n/.test(text) ? text.replace(/\s+/g, " ").trim() : text;
   const story =
     run.story ?? storyOf(run, violation, { divergence, loss, trace: run.trace, isShrunk: run.shrinking !== undefined });
-  const steps = lastSteps(
-    run.tested?.command === undefined ? story : withCommandNames(withEvidenceOfFiles(story, violation.files ?? [])),
-  );
+  const steps = lastSteps(isOfCommand ? withCommandNames(withEvidenceOfFiles(story, violation.files ?? [])) : story);
   const { history = [], plan } = run;
   const origin = [
     ofData,

@@ -160,7 +160,7 @@ test("a search is short below 150 runs in all its shards, and a folder's until i
     "untested 7 points with kill: the search ended earlier",
   );
   expect(linesOfAccount({ ...account, commands: { sh: { ok: 0, failed: 7, unknown: 0 } } }, "holds")).toContain(
-    "commands sh 0 passed, 7 failed (not counted: successful runs without faults, and drivers whose crash states come from such a run)",
+    "commands sh 0 passed, 7 failed (under faults; successful runs without faults are not counted)",
   );
 });
 

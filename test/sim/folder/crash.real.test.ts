@@ -28,6 +28,13 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     expect(replay).toContain("./ has changed since");
   });
 
+  test("it describes a crash of the command without nodes", () => {
+    const script = "echo new >b || kill -SEGV $$; mv b a";
+    const flags = ["--except", "kill+powerLoss+fullDisk", "--no-keep-going"];
+    const { text } = crashIn(temporaryFolder({ a: "old\n" }), [...flags, "--", "sh", "-c", script]);
+    expect(text).toMatch(/^failure +a process crashed\n.*: sh crashed at \d+ ms \(SIGSEGV\)/m);
+  });
+
   test("the copy has the links, times and packages of its project, and neither reports nor variables", () => {
     const root = temporaryFolder({
       "package.json": "",
