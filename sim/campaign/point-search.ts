@@ -58,7 +58,7 @@ export class PointSearch {
       done: `${countText(sumOf("runs"))} of ${all}`,
       leftMs: this.#isEndless ? Infinity : msOf(efforts.planned),
       ...(isSample && {
-        notice: `the ${all} that are known so far${states} would take about ${roughText(msOf(efforts.spent + efforts.untried))}, so this search tries a sample; --exhaustive tries all`,
+        notice: `the ${all} that are known so far${states} would take about ${roughText(msOf(efforts.spent + efforts.untried))} at the present pace, so this search may try only a sample; --exhaustive tries all`,
       }),
     };
   }

@@ -44,7 +44,7 @@ interface SlowRun {
 
 const phaseTexts: { readonly [Phase in RunPosition["phase"]]: string } = {
   start: "starts its nodes",
-  safety: "runs its load",
+  safety: "runs the test",
   liveness: "waits for recovery",
   final: "makes its final reads",
   inspection: "is checked for idle work and leaks",

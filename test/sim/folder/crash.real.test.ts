@@ -30,7 +30,7 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
 
   test("it describes a crash of the command without nodes", () => {
     const script = "echo new >b || kill -SEGV $$; mv b a";
-    const flags = ["--except", "kill+powerLoss+fullDisk", "--no-keep-going"];
+    const flags = ["--except", "kill+powerLoss+fullDisk"];
     const { text } = crashIn(temporaryFolder({ a: "old\n" }), [...flags, "--", "sh", "-c", script]);
     expect(text).toMatch(/^failure +a process crashed\n.*: sh crashed at \d+ ms \(SIGSEGV\)/m);
   });
