@@ -151,6 +151,7 @@ function figuresOf({ planned = 0, judgement }: JudgedCampaign, { runsMs, shards 
   const undecided = countOf(failed.filter((run) => verdictForCommand(run) === "unknown"));
   const [failures, excused] = [countOf(failed) - undecided, countOf(excuses.keys())];
   const runs = total < planned ? `${countText(total)} of ${amountText(planned, "run")}` : amountText(total, "run");
+  const replaced = judgement.verdict === "holds" ? " (other runs had the evidence)" : "";
   return [
     shards === undefined ? runs : `${runs} of ${amountText(shards, "shard")}`,
     `${countText(failures)} failed`,
@@ -158,7 +159,7 @@ function figuresOf({ planned = 0, judgement }: JudgedCampaign, { runsMs, shards 
     ...(judgement.expected === 0 ? [] : [`${countText(judgement.expected)} violated as expected`]),
     ...countOfDoubts(judgement),
     ...(excused === 0 ? [] : [`${countText(excused)} excused`]),
-    ...(lacking === 0 ? [] : [`${countText(lacking)} tested too little`]),
+    ...(lacking === 0 ? [] : [`${countText(lacking)} tested too little${replaced}`]),
     // `runsMs` leaves out builds and trials, so it would mislead without a run.
     ...(runsMs === undefined || total === 0
       ? []

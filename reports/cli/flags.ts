@@ -41,7 +41,7 @@ const rows = {
   },
   "--seeds": {
     value: "count|range",
-    meaning: "make one run for each seed; give a range such as 100..199, or a number of seeds from --seed (or 1) on",
+    meaning: "use several seeds; give a range such as 100..199, or a number of seeds from --seed (or 1) on",
     parse: rangeOf,
   },
   "--search-s": {

@@ -32,7 +32,7 @@ export function untestedDisksOf(settings: Settings, victims: readonly string[]):
   const reason = `no call to these disks fails, and they lose nothing; to test one, set disks=${spared[0]}`;
   return spared.length === 0
     ? []
-    : [{ kind: "fault", name: `of the disks of ${spared.join(", ")}`, reason, isLasting: true }];
+    : [{ kind: "fault", name: `disk faults (${spared.join(", ")})`, reason, isLasting: true }];
 }
 
 /** @param node absent: whether it is left out at all machines */

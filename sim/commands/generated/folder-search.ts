@@ -36,7 +36,7 @@ export function addSearchFlags(program: Command): Command {
     .option("--exhaustive", "try all points, however long that takes")
     .addOption(flag("--out", "(default: a new temporary directory)"));
   for (const name of ["--search-s", "--search-runs", "--seed", "--seeds", "--jobs", "--accepted", "--json"] as const)
-    program.addOption(flag(name, name === "--seeds" ? "here, each seed repeats the whole search" : undefined));
+    program.addOption(flag(name, name === "--seeds" ? "each seed repeats the whole search" : undefined));
   program.addOption(flag("--verbose"));
   for (const name of ["--verify", "--no-shrink", "--shrink-s"] as const) program.addOption(flag(name).hideHelp());
   return program;

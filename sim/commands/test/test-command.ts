@@ -12,7 +12,7 @@ import { generateSuiteFolder, type SuiteFlags } from "./suite-folder.ts";
 const help = `
 Examples:
   faultline test -- pytest tests/e2e
-  faultline test --in api -- go test ./e2e
+  faultline test --in api -- npm test
   faultline test --file compose.test.yaml --as tests -- npm test
 `;
 
@@ -21,8 +21,8 @@ export function run(argv: readonly string[]): Promise<number> {
     .usage("[options] -- COMMAND...")
     .description(
       "Runs your tests in the simulator, while faults hit the services of your compose file or Procfile. A test may fail " +
-        "after a broken request, or after a status of 500 or more. Any other failure is a finding. After the recovery, " +
-        "all tests must pass. Your real files never change.",
+        "after a broken request, or after a status of 500 or more. Any other failure is a finding, unless control runs " +
+        "explain it. After the recovery, all tests must pass. Your real files never change.",
     )
     .argument("[command...]")
     .passThroughOptions()
