@@ -24,6 +24,8 @@ export interface ProcessIdentity {
 }
 
 const pollMs = 20;
+/** Other programs can start processes without end, or hang in `execve`. A scan waits only this long for them. */
+const settleMsMax = 500;
 const hasProc = existsSync("/proc/self/stat");
 
 export class ProcessTree {
@@ -108,28 +110,66 @@ export class ProcessTree {
     return true;
   }
 
+  /** A listed process can start a child and exit before it is examined. So only a list without new ids proves the end. */
   #scanProc(root: number): readonly number[] {
-    const candidates = readdirSync("/proc")
-      .flatMap((name) => (/^\d+$/.test(name) && entryOf(Number(name))) || [])
+    const endMs = performance.now() + settleMsMax;
+    const examined = new Set<number>();
+    for (;;) {
+      const pids = listProcesses().filter((pid) => !examined.has(pid));
+      const members = this.#membersAmong(pids, root, endMs);
+      if (members.length > 0 || pids.length === 0 || performance.now() > endMs) {
+        this.#known = new Map(members.map(({ pid, startTicks }) => [pid, startTicks]));
+        return [...this.#known.keys()];
+      }
+      for (const pid of pids) examined.add(pid);
+    }
+  }
+
+  #membersAmong(pids: readonly number[], root: number, endMs: number): readonly ProcessEntry[] {
+    const candidates = pids
+      .flatMap((pid) => entryOf(pid) ?? [])
       .filter(({ startTicks }) => startTicks >= this.#rootStartTicks);
     const hasId = (text = ""): boolean => text.includes(this.variables.FAULTLINE_TREE_ID);
     const isMember = ({ pid, session, startTicks }: ProcessEntry): boolean =>
       session === root ||
       this.#known.get(pid) === startTicks ||
-      hasId(readProc(pid, "environ")) ||
+      hasId(environmentOf(pid, endMs)) ||
       hasId(unlessGone(() => readlinkSync(`/proc/${pid}/fd/3`)));
     const members = new Set(candidates.filter(isMember));
     // The loop also visits the members that it adds.
     for (const { pid } of members) for (const child of candidates) if (child.parent === pid) members.add(child);
-    this.#known = new Map([...members].map(({ pid, startTicks }) => [pid, startTicks]));
-    return [...this.#known.keys()];
+    return [...members];
   }
 }
 
-/** Returns undefined for a process that has ended. Source: proc_pid_stat(5). */
-function entryOf(pid: number): ProcessEntry | undefined {
+const listProcesses = (): readonly number[] => readdirSync("/proc").map(Number).filter(Number.isInteger);
+
+/** The fields after the name of the program. Source: proc_pid_stat(5). */
+function statOf(pid: number): readonly string[] | undefined {
   const stat = readProc(pid, "stat");
-  const fields = stat?.slice(stat.lastIndexOf(")") + 2).split(" ");
+  return stat?.slice(stat.lastIndexOf(")") + 2).split(" ");
+}
+
+/** Waits for the end of an `execve`, during which Linux shows an empty environment. */
+function environmentOf(pid: number, endMs: number): string | undefined {
+  for (;;) {
+    const text = readProc(pid, "environ");
+    if (text !== "" || lacksEnvironment(pid) || performance.now() > endMs) return text;
+  }
+}
+
+/** `execve` sets the address of the code last. Threads of the kernel and exiting processes have no memory. */
+function lacksEnvironment(pid: number): boolean {
+  const fields = statOf(pid);
+  // A kernel that only imitates Linux may show no addresses at all.
+  if (fields === undefined || statOf(process.pid)?.[23] === "0") return true;
+  const { 20: memoryBytes, 23: codeStart, 47: environmentStart, 48: environmentEnd } = fields;
+  return memoryBytes === "0" || (codeStart !== "0" && environmentStart === environmentEnd);
+}
+
+/** Returns undefined for a process that has ended. */
+function entryOf(pid: number): ProcessEntry | undefined {
+  const fields = statOf(pid);
   // A process whose first thread has ended is shown as a zombie while its other threads hold its files.
   if (fields === undefined || (/[ZX]/.test(fields[0] ?? "") && Number(fields[17]) <= 1)) return undefined;
   return { pid, parent: Number(fields[1]), session: Number(fields[3]), startTicks: Number(fields[19]) };
