@@ -24,8 +24,9 @@ export interface ProcessIdentity {
 }
 
 const pollMs = 20;
-/** Other programs can start processes without end, or hang in `execve`. A scan waits only this long for them. */
-const settleMsMax = 500;
+/** Other programs can start processes without end, or hang in `execve`. This limits the wait to about half a second. */
+const passesMax = 300;
+const passPauseMs = 1;
 const hasProc = existsSync("/proc/self/stat");
 
 export class ProcessTree {
@@ -110,35 +111,45 @@ export class ProcessTree {
     return true;
   }
 
-  /** A listed process can start a child and exit before it is examined. So only a list without new ids proves the end. */
+  /**
+   * A listed process can start a child and exit before it is examined, or it can be in `execve`. An empty result is final,
+   * so it needs a list whose processes are all examined. Any other result can lack such a process until the next scan.
+   */
   #scanProc(root: number): readonly number[] {
-    const endMs = performance.now() + settleMsMax;
     const examined = new Set<number>();
-    for (;;) {
+    for (let pass = 0; pass < passesMax; pass++) {
       const pids = listProcesses().filter((pid) => !examined.has(pid));
-      const members = this.#membersAmong(pids, root, endMs);
-      if (members.length > 0 || pids.length === 0 || performance.now() > endMs) {
+      if (pids.length === 0) break;
+      const { members, undecided } = this.#examine(pids, root);
+      if (members.length > 0) {
         this.#known = new Map(members.map(({ pid, startTicks }) => [pid, startTicks]));
         return [...this.#known.keys()];
       }
-      for (const pid of pids) examined.add(pid);
+      for (const pid of pids) if (!undecided.includes(pid)) examined.add(pid);
+      if (undecided.length > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, passPauseMs);
     }
+    return [];
   }
 
-  #membersAmong(pids: readonly number[], root: number, endMs: number): readonly ProcessEntry[] {
+  #examine(pids: readonly number[], root: number): { members: ProcessEntry[]; undecided: number[] } {
     const candidates = pids
       .flatMap((pid) => entryOf(pid) ?? [])
       .filter(({ startTicks }) => startTicks >= this.#rootStartTicks);
-    const hasId = (text = ""): boolean => text.includes(this.variables.FAULTLINE_TREE_ID);
-    const isMember = ({ pid, session, startTicks }: ProcessEntry): boolean =>
-      session === root ||
-      this.#known.get(pid) === startTicks ||
-      hasId(environmentOf(pid, endMs)) ||
-      hasId(unlessGone(() => readlinkSync(`/proc/${pid}/fd/3`)));
-    const members = new Set(candidates.filter(isMember));
+    const answers = candidates.map((entry) => this.#isMember(entry, root));
+    const members = new Set(candidates.filter((_entry, position) => answers[position]));
     // The loop also visits the members that it adds.
     for (const { pid } of members) for (const child of candidates) if (child.parent === pid) members.add(child);
-    return [...members];
+    const undecided = candidates.filter((_entry, position) => answers[position] === undefined).map(({ pid }) => pid);
+    return { members: [...members], undecided };
+  }
+
+  /** Returns undefined if an `execve` hides the answer. */
+  #isMember({ pid, session, startTicks }: ProcessEntry, root: number): boolean | undefined {
+    if (session === root || this.#known.get(pid) === startTicks) return true;
+    const hasId = (text = ""): boolean => text.includes(this.variables.FAULTLINE_TREE_ID);
+    const environment = readProc(pid, "environ");
+    if (hasId(environment) || hasId(unlessGone(() => readlinkSync(`/proc/${pid}/fd/3`)))) return true;
+    return environment !== undefined && isCutByExec(pid, environment) ? undefined : false;
   }
 }
 
@@ -150,21 +161,14 @@ function statOf(pid: number): readonly string[] | undefined {
   return stat?.slice(stat.lastIndexOf(")") + 2).split(" ");
 }
 
-/** Waits for the end of an `execve`, during which Linux shows an empty environment. */
-function environmentOf(pid: number, endMs: number): string | undefined {
-  for (;;) {
-    const text = readProc(pid, "environ");
-    if (text !== "" || lacksEnvironment(pid) || performance.now() > endMs) return text;
-  }
-}
-
-/** `execve` sets the address of the code last. Threads of the kernel and exiting processes have no memory. */
-function lacksEnvironment(pid: number): boolean {
-  const fields = statOf(pid);
+/** During `execve`, Linux shows only a part of the environment, or none. It sets the address of the code afterwards. */
+function isCutByExec(pid: number, environment: string): boolean {
+  const { 20: memoryBytes = "0", 23: codeStart, 47: environmentStart, 48: environmentEnd } = statOf(pid) ?? [];
+  // Threads of the kernel and exiting processes have no memory.
+  if (memoryBytes === "0") return false;
   // A kernel that only imitates Linux may show no addresses at all.
-  if (fields === undefined || statOf(process.pid)?.[23] === "0") return true;
-  const { 20: memoryBytes, 23: codeStart, 47: environmentStart, 48: environmentEnd } = fields;
-  return memoryBytes === "0" || (codeStart !== "0" && environmentStart === environmentEnd);
+  if (codeStart === "0") return statOf(process.pid)?.[23] !== "0";
+  return environment.length < Number(environmentEnd) - Number(environmentStart);
 }
 
 /** Returns undefined for a process that has ended. */
