@@ -118,7 +118,8 @@ function commandsOfStore(subject: StoreSubject, folder: string): Commands {
     `export default storeOf(${JSON.stringify(subject)}, ${JSON.stringify(server)});`,
   ];
   writeFileSync(join(folder, "store.ts"), lines.join("\n"));
-  const faults = 'at(500).pause("n1"), at(800).resume("n1"), at(1500).powerLoss("n1"), at(1800).restart("n1")';
+  // Only a write within an outage exposes a client's cache. On a busy machine, a late power loss shortens its outage.
+  const faults = 'at(500).pause("n1"), at(800).resume("n1"), at(1500).powerLoss("n1"), at(2800).restart("n1")';
   const from = writeScenario(folder, `cluster: { voters: 1 }, faults: [${faults}], durationMs: 5000`);
   return commandsOf([builtProgram, "drill", "--target", "./store.ts", ...from], /^(?:holds|unknown|violated) /m);
 }
