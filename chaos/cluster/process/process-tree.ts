@@ -77,6 +77,7 @@ export class ProcessTree {
     return found;
   }
 
+  /** Beside other processes of the tree, this can miss a new daemon that forks or is in `execve` during each scan. */
   signal(signal: NodeJS.Signals): void {
     // A process can start a child between the scan and its signal. After these two signals it cannot start another.
     const repeats = signal === "SIGSTOP" || signal === "SIGKILL";
@@ -113,7 +114,8 @@ export class ProcessTree {
 
   /**
    * A listed process can start a child and exit before it is examined, or it can be in `execve`. An empty result is final,
-   * so it needs a list whose processes are all examined. Any other result can lack such a process until the next scan.
+   * so the scan first examines all new and undecided processes again, up to `passesMax` times. Any other result can lack
+   * such a process.
    */
   #scanProc(root: number): readonly number[] {
     const examined = new Set<number>();
