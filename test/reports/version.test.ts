@@ -13,7 +13,7 @@ import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 
 /** Release 0.1.0 wrote this file. */
-const oldFile = join(import.meta.dirname, "../sim/native/released/plans/folder-power-loss.json");
+const oldFile = join(import.meta.dirname, "../sim/native/released/plans/3/folder-power-loss.json");
 const { plan } = readPlanFile(oldFile);
 
 test("a plan is the same whether or not its file names a release", () => {

@@ -1,5 +1,5 @@
 /*
- * Plans of a native store and of a folder keep the digests that a release has recorded in them on machine 3.
+ * Plans of a native store and of a folder keep the digests that a release has recorded in them.
  * `.ci/run` runs this file. Never record these digests again: a change of the simulator needs a new machine.
  */
 import { copyFileSync, mkdirSync, readFileSync } from "node:fs";
@@ -27,20 +27,28 @@ async function folderTarget(): Promise<string> {
 }
 
 test.for([
-  { name: "store-1", verdict: "holds" },
-  { name: "store-2", verdict: "holds" },
-  { name: "folder-power-loss", verdict: "violated" },
-  { name: "folder-full-disk", verdict: "violated" },
-])("$name replays with its recorded digest", { timeout: buildMsMax }, async ({ name, verdict }, { skip }) => {
-  const reason = whyNotNative() ?? whyNotOn("x86-64") ?? whyNoGo();
-  skip(reason !== undefined, reason);
-  vi.stubEnv("CGO_ENABLED", "0");
-  onTestFinished(() => void vi.unstubAllEnvs());
-  const path = join(import.meta.dirname, `released/plans/${name}.json`);
-  const { machine, digest, folder } = JSON.parse(readFileSync(path, "utf8"));
-  const target = folder === undefined ? storeFile : await folderTarget();
-  const words = ["replay", path, "--target", target, "--json", "--out", temporaryFolder()];
-  const { stdout, stderr } = await printedBy(() => run(words));
-  expect([machine, digest]).toEqual([3, expect.stringMatching(/^[\da-f]{16}$/)]);
-  expect(JSON.parse(stdout), stderr).toMatchObject({ digest, verdict });
-});
+  { machine: 1, name: "store-2", verdict: "holds" },
+  { machine: 2, name: "store-2", verdict: "holds" },
+  { machine: 3, name: "store-1", verdict: "holds" },
+  { machine: 3, name: "store-2", verdict: "holds" },
+  { machine: 3, name: "folder-power-loss", verdict: "violated" },
+  { machine: 3, name: "folder-full-disk", verdict: "violated" },
+  { machine: 4, name: "store-2", verdict: "holds" },
+  { machine: 5, name: "store-2", verdict: "holds" },
+])(
+  "on machine $machine, $name replays with its recorded digest",
+  { timeout: buildMsMax },
+  async ({ machine, name, verdict }, { skip }) => {
+    const reason = whyNotNative() ?? whyNotOn("x86-64") ?? whyNoGo();
+    skip(reason !== undefined, reason);
+    vi.stubEnv("CGO_ENABLED", "0");
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const path = join(import.meta.dirname, `released/plans/${machine}/${name}.json`);
+    const { machine: planned, digest, folder } = JSON.parse(readFileSync(path, "utf8"));
+    const target = folder === undefined ? storeFile : await folderTarget();
+    const words = ["replay", path, "--target", target, "--json", "--out", temporaryFolder()];
+    const { stdout, stderr } = await printedBy(() => run(words));
+    expect([planned, digest]).toEqual([machine, expect.stringMatching(/^[\da-f]{16}$/)]);
+    expect(JSON.parse(stdout), stderr).toMatchObject({ digest, verdict });
+  },
+);

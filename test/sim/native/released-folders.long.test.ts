@@ -1,9 +1,9 @@
 /*
- * Plans of services, a compose file, a crash test and `faultline crash` keep the digests that a release has recorded in
- * them on machine 4. `.ci/run` runs this file. Never record these digests again.
+ * Plans of services, compose files, a crash test, `faultline crash` and `faultline test` keep the digests that a release
+ * has recorded in them. `.ci/run` runs this file. Never record these digests again.
  */
 import assert from "node:assert";
-import { chmodSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, copyFileSync, existsSync, mkdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
@@ -20,6 +20,7 @@ import { whyNotNative, whyNotOn } from "./native.ts";
 const released = join(import.meta.dirname, "released");
 const visitCommands = ["singleton_driver_visit", "eventually_once"];
 const { entryAt } = HostFiles.prototype;
+const list = "ada\n".repeat(3_000);
 let program = "";
 
 /** The commands are copies of one static program, so a run uses no file of this computer. */
@@ -31,34 +32,70 @@ function folderWith(commands: readonly string[], texts: { readonly [name: string
   return folder;
 }
 
+/** The line of a service runs in /bin/sh, so guests get the static program there. */
+function replaceShell(): void {
+  const bin = folderWith(["sh"]);
+  vi.spyOn(HostFiles.prototype, "entryAt").mockImplementation(function (this: HostFiles, path, realPath) {
+    return entryAt.call(this, path, path === "/bin" ? bin : realPath);
+  });
+}
+
+/** The real path of a project enters the digest. Other checkouts may use the folder at the same time, so it stays. */
+function fixedProject(): string {
+  const project = "/tmp/faultline-released-project";
+  mkdirSync(project, { recursive: true });
+  for (const [name, text] of Object.entries({ list, Procfile: "db: ./serve\n" })) {
+    const path = join(project, name);
+    if (existsSync(path)) continue;
+    writeFileSync(path, text);
+    chmodSync(path, 0o644);
+    utimesSync(path, 1_790_000_000, 1_790_000_000);
+  }
+  return project;
+}
+
+function folderWithContainers(services: object): string {
+  const folder = folderWith(visitCommands, { "compose.json": JSON.stringify({ services }) });
+  writeImage(join(folder, "images"), "visits:1", { layers: [{ serve: { content: readFileSync(program) } }] });
+  return folder;
+}
+
+const db = { image: "visits:1", command: ["/serve"] };
 const folders = {
   services() {
-    // The line of a service runs in /bin/sh, so guests get the static program there.
-    const bin = folderWith(["sh"]);
-    vi.spyOn(HostFiles.prototype, "entryAt").mockImplementation(function (this: HostFiles, path, realPath) {
-      return entryAt.call(this, path, path === "/bin" ? bin : realPath);
-    });
+    replaceShell();
     return folderWith(visitCommands, { Procfile: "db: serve\n" });
   },
-  compose() {
-    const services = { db: { image: "visits:1", command: ["/serve"] } };
-    const folder = folderWith(visitCommands, { "compose.json": JSON.stringify({ services }) });
-    writeImage(join(folder, "images"), "visits:1", { layers: [{ serve: { content: readFileSync(program) } }] });
-    return folder;
+  compose: () => folderWithContainers({ db }),
+  /** The task adds the visitor to the file of the server, so the check sees her twice. */
+  mount() {
+    const sharing = { ...db, working_dir: "/shared", volumes: [{ type: "volume", source: "all", target: "/shared" }] };
+    return folderWithContainers({
+      task: { ...sharing, command: ["/serve", "singleton_driver_add"] },
+      db: { ...sharing, depends_on: { task: { condition: "service_completed_successfully" } } },
+      twin: sharing,
+    });
   },
   /** Each check fails if it sees what the other has written. */
   checks: () => folderWith(["singleton_driver_add", "eventually_a", "eventually_b"]),
-  crash() {
-    const from = folderWith([], { list: "ada\n".repeat(3_000) });
-    chmodSync(join(from, "list"), 0o644);
+  crash(machine: number) {
+    const from = machine > 4 ? fixedProject() : folderWith([], { list });
+    if (machine === 4) chmodSync(join(from, "list"), 0o644);
     const titles = [{ file: "singleton_driver_command", title: "upper" }];
-    const copy = { format: 1, from, named: [], include: [], readOnly: [], titles };
+    const copy = { format: machine > 4 ? 2 : 1, from, named: [], include: [], readOnly: [], titles };
     return folderWith(["singleton_driver_command"], { "faultline-copy.json": JSON.stringify(copy) });
+  },
+  suite() {
+    replaceShell();
+    const settings = ["strict=true", "driver=suite", "disks=none", "except=clockJump", "localhost=shared"];
+    const titles = [{ file: "singleton_driver_visit", title: "visit" }];
+    const project = { format: 1, from: fixedProject(), files: ["Procfile"], settings, titles };
+    return folderWith(["singleton_driver_visit"], { "faultline-project.json": JSON.stringify(project) });
   },
 };
 
 const lack = whyNotNative() ?? whyNotOn("x86-64") ?? whyNoGo() ?? whyNoImages();
-describe.skipIf(lack)(`machine 4${lack ? ` (${lack})` : ""}`, () => {
+describe.skipIf(lack)(`released folders${lack ? ` (${lack})` : ""}`, () => {
   beforeAll(async () => {
     vi.stubEnv("CGO_ENABLED", "0");
     const [build] = await nativeBuildsOf(join(released, "store.mjs"), { visits: "./visits" });
@@ -67,24 +104,36 @@ describe.skipIf(lack)(`machine 4${lack ? ` (${lack})` : ""}`, () => {
   }, buildMsMax);
   afterAll(() => void vi.unstubAllEnvs());
 
-  test.for<[kind: keyof typeof folders, fault: string, verdict: string]>([
-    ["services", "long-outage", "holds"],
-    ["services", "lost-reply", "violated"],
-    ["services", "power-loss", "holds"],
-    ["compose", "long-outage", "holds"],
-    ["compose", "lost-reply", "violated"],
-    ["checks", "kill", "holds"],
-    ["checks", "killed-recovery", "violated"],
-    ["crash", "failed-read", "holds"],
-    ["crash", "full-disk", "holds"],
-    ["crash", "power-loss", "holds"],
-  ])("%s-%s replays with its recorded digest", async ([kind, fault, verdict], { onTestFinished }) => {
-    onTestFinished(() => void vi.restoreAllMocks());
-    const guest = await guestOfTarget(`${folders[kind]()}:PATH=/bin`);
-    assert(guest);
-    const plan = JSON.parse(readFileSync(join(released, `plans/${kind}-${fault}.json`), "utf8"));
-    const { result } = await runOnGuests(subjectOf(guest).adopt(plan), defaultMode, {});
-    expect([plan.machine, plan.digest]).toEqual([4, expect.stringMatching(/^[\da-f]{16}$/)]);
-    expect([result.digest, result.verdict]).toEqual([plan.digest, verdict]);
-  });
+  test.for<[machine: number, kind: keyof typeof folders, fault: string, verdict: string]>([
+    [4, "services", "long-outage", "holds"],
+    [4, "services", "lost-reply", "violated"],
+    [4, "services", "power-loss", "holds"],
+    [4, "compose", "long-outage", "holds"],
+    [4, "compose", "lost-reply", "violated"],
+    [4, "checks", "kill", "holds"],
+    [4, "checks", "killed-recovery", "violated"],
+    [4, "crash", "failed-read", "holds"],
+    [4, "crash", "full-disk", "holds"],
+    [4, "crash", "power-loss", "holds"],
+    [5, "services", "long-outage", "holds"],
+    [5, "services", "lost-reply", "violated"],
+    [5, "services", "power-loss", "holds"],
+    [5, "mount", "long-outage", "violated"],
+    [5, "crash", "failed-read", "holds"],
+    [5, "crash", "full-disk", "holds"],
+    [5, "crash", "power-loss", "holds"],
+    [5, "suite", "lost-reply", "holds"],
+    [5, "suite", "long-outage", "holds"],
+  ])(
+    "on machine %i, %s-%s replays with its recorded digest",
+    async ([machine, kind, fault, verdict], { onTestFinished }) => {
+      onTestFinished(() => void vi.restoreAllMocks());
+      const guest = await guestOfTarget(`${folders[kind](machine)}:PATH=/bin`);
+      assert(guest);
+      const plan = JSON.parse(readFileSync(join(released, `plans/${machine}/${kind}-${fault}.json`), "utf8"));
+      const { result } = await runOnGuests(subjectOf(guest).adopt(plan), defaultMode, {});
+      expect([plan.machine, plan.digest]).toEqual([machine, expect.stringMatching(/^[\da-f]{16}$/)]);
+      expect([result.digest, result.verdict]).toEqual([plan.digest, verdict]);
+    },
+  );
 });

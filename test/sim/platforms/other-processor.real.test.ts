@@ -38,7 +38,7 @@ async function foreignPlan() {
 }
 
 test("a plan of a release without the field has run on x86-64", () => {
-  const { plan } = readPlanFile(join(import.meta.dirname, "../native/released/plans/checks-kill.json"));
+  const { plan } = readPlanFile(join(import.meta.dirname, "../native/released/plans/4/checks-kill.json"));
   expect(otherArchitectureOf(plan) ?? own.text).toBe("x86-64");
 });
 
