@@ -7,6 +7,7 @@ import type { BrokenRule, CheckResult, VerdictWord } from "./check/verdict.ts";
 import type { Tally } from "./findings/tally.ts";
 import type { Traits } from "./findings/traits.ts";
 import type { Skipped, Untested } from "./findings/untested.ts";
+import type { FaultImpact } from "./history/fault-impact.ts";
 import type { FaultCounts, Latency } from "./history/figures.ts";
 import type { HistoryEvent } from "./history/history.ts";
 import type { Tested } from "./history/tested.ts";
@@ -86,6 +87,8 @@ export interface RunResult<Kind = Plan> {
   readonly skipped?: readonly Skipped[];
   /** Longest time without an acknowledged write; drills only. */
   readonly unavailableMs?: number;
+  /** One for each fault that a drill has made under its own load. */
+  readonly impacts?: readonly FaultImpact[];
   /** The Go tests of a program. Absent: it has printed or reported none. */
   readonly tests?: readonly TestResult[];
   /** The steps that explain a failure, if the history cannot tell them: those of a program or of a small scope. */

@@ -2,6 +2,7 @@
  * The campaign of `faultline sim`, `drill` and `all`: it runs its stages, shrinks one run of each cause, and writes the
  * results. After Ctrl-C, at its time limit or after an error, it still reports the runs so far.
  */
+
 import { basename } from "node:path";
 import { verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import { isTimeUp } from "../../scenarios/drive/time-up.ts";
@@ -15,6 +16,7 @@ import { exitCodes } from "../exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "../explain/campaign/campaign.ts";
 import type { Coverage } from "../explain/campaign/coverage.ts";
 import { listedRunsMax } from "../explain/campaign/totals.ts";
+import { linesOfImpacts } from "../explain/impact-table.ts";
 import { type Line, shown } from "../explain/screen.ts";
 import { exitCodeOfJudgement, headlineOf } from "../explain/verdict.ts";
 import { blobVersion, removeBlob, writeBlob } from "../files/blob.ts";
@@ -197,8 +199,10 @@ class Campaign {
 
   async #add(finished: FinishedRun, stage: Stage): Promise<boolean> {
     // Real runs are few and slow, so each gets a line.
-    if (!stage.world.repeatsExactly && stage.extent !== 1 && !this.#order.viewsDrills)
-      this.#progress.print([headlineOf(finished.run)]);
+    if (!stage.world.repeatsExactly && stage.extent !== 1 && !this.#order.viewsDrills) {
+      const impacts = typeof stage.extent === "number" ? linesOfImpacts(finished.run.impacts) : [];
+      this.#progress.print([headlineOf(finished.run), ...impacts]);
+    }
     const added = await this.#list.add(finished, stage);
     this.#counts.done += 1;
     this.#longestRunMs = Math.max(this.#longestRunMs ?? 0, finished.run.wallMs);

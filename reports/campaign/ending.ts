@@ -23,6 +23,7 @@ import { linesOfCause } from "../explain/campaign/entry-text.ts";
 import { countOfDoubts, linesOfDoubts } from "../explain/doubt-text.ts";
 import { explanationOf, shortened } from "../explain/explanation.ts";
 import { linesOfHeld } from "../explain/held-text.ts";
+import { linesOfImpacts } from "../explain/impact-table.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { linesOfRun, linesOfTested } from "../explain/run-text.ts";
 import { details, firstNames, indented, type Line, linesOfScreen, row } from "../explain/screen.ts";
@@ -81,6 +82,7 @@ export function linesOfEnding(campaign: JudgedCampaign, ending: Ending): Line[] 
         { hasWorldLine: shards === undefined },
       ),
       ...linesOfEvidence(campaign),
+      ...(judgement.total === 1 && !isSearch ? linesOfImpacts(only?.summary.impacts) : []),
       ...details(coverage === undefined ? [] : linesOfCoverage(coverage), judgement.verdict === "violated"),
       ...linesOfGaps({ ...judgement, untested }, campaign),
       ...excused.flatMap(linesOfCause),

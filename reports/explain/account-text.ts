@@ -121,7 +121,7 @@ function linesOfFaults(account: Account): Line[] {
   const rest = made.length > faultsShownMax + 1 ? made.slice(faultsShownMax) : [];
   const texts = [
     `${firstNames(made, faultsShownMax) || "none"}${rest.length > 0 ? " kinds" : ""}`,
-    ...(longestOutageMs > 0 ? [`longest outage ${durationText(longestOutageMs)}`] : []),
+    ...(longestOutageMs > 0 ? [`longest injected outage ${durationText(longestOutageMs)}`] : []),
     ...(skipped.length > 0 ? [skippedText(account)] : []),
     ...(uncountedRuns > 0 ? [`counted in ${countText(runs)} of ${amountText(runs + uncountedRuns, "run")}`] : []),
   ];

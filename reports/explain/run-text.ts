@@ -11,6 +11,7 @@ import { linesOfDoubts } from "./doubt-text.ts";
 import type { ExplainableRun } from "./explanation.ts";
 import { linesOfFinding } from "./failure-text.ts";
 import { linesOfHeldInRun } from "./held-text.ts";
+import { linesOfImpacts } from "./impact-table.ts";
 import { details, indented, type Line, linesOfScreen, row } from "./screen.ts";
 import { linesOfGaps, untoldOf } from "./untested-text.ts";
 import { headlineOf } from "./verdict.ts";
@@ -40,6 +41,7 @@ export function linesOfRun(
       ...linesOfTested([run]),
       ...details(linesOfHeldInRun(run.checks, run.operations), verdict === "violated"),
       ...(account.runs === 0 ? [] : linesOfAccount(account, verdict)),
+      ...linesOfImpacts(run.impacts),
       ...linesOfGaps({ verdict, account, untested: untoldOf({ ...run, untested }) }),
       ...row("limit", run.limit && `the run ended early: ${run.limit}`),
       ...row("undone", run.lossUndone && "a member got its lost state back, because no answer revealed the loss"),

@@ -46,7 +46,7 @@ export function findingOf({
   // The failure of a user's program says nothing about the members.
   if (checks.every((check) => check.name === programCheck || check.verdict !== "violated")) return undefined;
   if (verdict !== "violated" || world !== "real" || isOwnTarget(target) || namesStore(target)) return undefined;
-  if (ranOnNodes({ world, target })) return "this is how your cluster behaves under these faults";
+  if (ranOnNodes({ world, target })) return "this is how your cluster itself behaves in this run";
   return `this is how ${target} itself behaves in this run; no Faultline member took part`;
 }
 
@@ -66,8 +66,8 @@ export function faultRows(history: readonly HistoryEvent[]): FaultRow[] {
 }
 
 /**
- * The JSON object that `--json` prints for a run. Only a drill has `target`, `network`, `faults` and `unavailableMs`;
- * only a simulated run has `digest`, `events` and `simulatedMs`.
+ * The JSON object that `--json` prints for a run. Only a drill has `target`, `network`, `faults`, `impacts` and
+ * `unavailableMs`; only a simulated run has `digest`, `events` and `simulatedMs`.
  *
  * @param runDirectory undefined if the run was not kept
  */
@@ -100,7 +100,9 @@ export function jsonOfRun(
     }),
     ...accountOfRun(run),
     ...(run.tests && { tests: run.tests }),
-    ...(run.world === "real" ? { faults: faultRows(run.history), unavailableMs: run.unavailableMs ?? null } : {}),
+    ...(run.world === "real"
+      ? { faults: faultRows(run.history), impacts: run.impacts ?? [], unavailableMs: run.unavailableMs ?? null }
+      : {}),
     ...(run.events === undefined ? {} : { events: run.events }),
     ...(run.simulatedMs === undefined ? {} : { simulatedMs: run.simulatedMs }),
     wallMs: run.wallMs,

@@ -21,7 +21,7 @@ import type { PicturedRun } from "../diagram/picture.ts";
 import { UsageError } from "../exit-code.ts";
 import { type ExplainedSummary, explanationOf, furtherExplanationsOf } from "../explain/explanation.ts";
 import { timedLineOf } from "../explain/history/log-steps.ts";
-import { issueTextOf } from "../page/issue-text.ts";
+import { drillTextOf, issueTextOf } from "../page/issue-text.ts";
 import { junitOf } from "../page/junit.ts";
 import { pageOf } from "../page/page.ts";
 import { createDirectory, replaceTextFile, writingTo } from "./output.ts";
@@ -115,7 +115,7 @@ export class RunDirectory {
     // The verdict follows its evidence, so a directory with a verdict is complete.
     write("verdict.json", indented(stored));
     write("report.html", pageOf(run, { shrunk, steps: steps?.trace, simulator }));
-    const issue = shrunk && issueTextOf(summary, shrunk);
+    const issue = (shrunk && issueTextOf(summary, shrunk)) ?? drillTextOf(summary);
     if (issue !== undefined) write("report.md", issue);
     write("junit.xml", junitOf([summary]));
     return summary;

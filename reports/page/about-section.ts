@@ -6,7 +6,6 @@ import { machinesText } from "../../scenarios/plan/hazards.ts";
 import type { Trace } from "../../scenarios/run.ts";
 import { toolVersion } from "../../scenarios/version.ts";
 import type { PicturedRun } from "../diagram/picture.ts";
-import { longestWriteGap } from "../explain/history/summary.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { amountText, countText, durationText, escapeHtml, htmlTable } from "../html.ts";
 import { commandBox } from "./notes.ts";
@@ -30,8 +29,6 @@ export function aboutSection(run: PicturedRun): string {
 
 function factsOf(run: PicturedRun): readonly (readonly [name: string, value: string | undefined])[] {
   const { unavailableMs, simulatedMs, events } = run;
-  const gap = unavailableMs === undefined ? undefined : longestWriteGap(run.history);
-  const since = gap === undefined ? "" : ` (from ${durationText(gap.fromMs)})`;
   return [
     [run.scope === undefined ? "calls" : "steps", ranCommands(run) ? undefined : countText(run.operations)],
     ["simulated time", simulatedMs === undefined ? undefined : durationText(simulatedMs)],
@@ -42,7 +39,7 @@ function factsOf(run: PicturedRun): readonly (readonly [name: string, value: str
     ["machines", run.world === "sim" && run.plan && "builds" in run.plan ? machinesText(run.plan) : undefined],
     [
       "longest time without an acknowledged write",
-      unavailableMs === undefined ? undefined : `${durationText(unavailableMs)}${since}`,
+      unavailableMs === undefined ? undefined : durationText(unavailableMs),
     ],
   ];
 }

@@ -19,7 +19,7 @@ export function accountSection(account: Account, tiles: readonly Tile[] = [], la
   if (runs === 0 && tiles.length === 0) return "";
   const own: Tile[] = [
     [totalOf(faults), `${totalOf(faults) === 1 ? "fault" : "faults"} with an effect`],
-    [longestOutageMs && durationText(longestOutageMs), "longest outage of a node"],
+    [longestOutageMs && durationText(longestOutageMs), "longest injected outage"],
   ];
   return [
     `<h2 id="tested">What was tested${label}</h2><div class="tiles">${[...tiles, ...own].map(tileOf).join("")}</div>`,

@@ -1,6 +1,8 @@
 /*
- * report.md: the shrunk failure of a simulated Go server as a text that its owner can file as an issue.
+ * report.md: the shrunk failure of a simulated Go server as a text that its owner can file as an issue, or the
+ * impact of a drill's faults.
  */
+
 import { shortened } from "../../scenarios/drive/logs/crash-log.ts";
 import { testedOf, testedText } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
@@ -10,12 +12,27 @@ import { drillTrialText } from "../explain/drill-trial.ts";
 import { type ExplainedSummary, firstViolationOf, linesOfSteps } from "../explain/explanation.ts";
 import { groupBy } from "../explain/groups.ts";
 import { logLinesOf } from "../explain/history/log-steps.ts";
+import { impactTable } from "../explain/impact-table.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
+import { headlineOf } from "../explain/verdict.ts";
 import { codeBlock, lightMarkdownText } from "../markdown.ts";
 
 const logLinesMax = 12;
 const logsNote =
   "The last lines of each member up to the last step, without stack traces and the JSON lines of an SDK. `members/` has all lines.";
+
+/** Undefined unless a drill has made a fault. */
+export function drillTextOf(summary: ExplainedSummary): string | undefined {
+  const { impacts = [], scenario, checks } = summary;
+  if (impacts.length === 0) return undefined;
+  const failed = checks.filter(({ verdict }) => verdict !== "holds");
+  return `${[
+    `# Drill ${lightMarkdownText(scenario)}`,
+    lightMarkdownText(headlineOf(summary)),
+    ...failed.map(({ name, verdict, detail }) => `- ${lightMarkdownText(`${name} is ${verdict}: ${detail}`)}`),
+    codeBlock(impactTable(impacts).join("\n")),
+  ].join("\n\n")}\n`;
+}
 
 /** Undefined unless the run of a Go server has a violation. */
 export function issueTextOf(summary: ExplainedSummary, shrunk: RunResult<AnyPlan>): string | undefined {

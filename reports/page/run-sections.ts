@@ -2,11 +2,14 @@
  * The sections of a page about the whole run: its timeline, its latency and throughput, and its faults. Only the timeline
  * and the charts need the page's script.
  */
+
+import type { FaultImpact } from "../../scenarios/history/fault-impact.ts";
 import type { FaultEvent } from "../../scenarios/history/history.ts";
 import { faultTable, isFaultName } from "../../scenarios/plan/faults.ts";
 import type { ShownPair } from "../explain/history/pairs.ts";
 import { figuresOf } from "../explain/history/summary.ts";
 import type { Timeline } from "../explain/history/timeline.ts";
+import { cellsOfImpact, impactColumns } from "../explain/impact-table.ts";
 import {
   amountText,
   countText,
@@ -64,6 +67,16 @@ function legendOf({ members, watches, faults }: Timeline, hasCalls: boolean): st
   };
   const swatches = Object.entries(texts).map(([name, text]) => `<span><i class="${name}"></i>${text}</span>`);
   return `<div class="legend">${swatches.join("")}</div>`;
+}
+
+export function impactSection(impacts: readonly FaultImpact[], label: string): string {
+  if (impacts.length === 0) return "";
+  const rows = impacts.map((impact) => cellsOfImpact(impact).map(escapeHtml));
+  return [
+    `<h2 id="impact">Impact of each fault${label}</h2>`,
+    '<p class="quiet">A row covers the time from its fault until the first fault after its repair. "over": the wait had not ended when it was last observed.</p>',
+    htmlTable(impactColumns, rows),
+  ].join("\n");
 }
 
 /** @param label says which run the heading is about, if the page has two */

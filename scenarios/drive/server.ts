@@ -42,6 +42,8 @@ export interface Server {
   clientsOf(user: string | undefined): readonly MemberClient[];
   /** Whether each node serves that runs. */
   allServe(): Work<boolean>;
+  /** Whether the node at that position answers a read in time. Absent: the world asks through etcd's API. */
+  serves?(node: number, timeoutMs: number): Work<boolean>;
   /** Whether the node at that position is a voter now. Absent: each node is. */
   servesClients?(position: number): boolean;
   /** Returns a write that proves progress if it succeeds. Absent: a put of etcd. */

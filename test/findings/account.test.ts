@@ -214,7 +214,7 @@ async function merged(second: object) {
 test("a merge adds up the accounts of its shards in each output", async () => {
   const { text, json, page } = await merged({});
   expect(text).toMatch(
-    /^faults +2 kill, 2 powerLoss, 2 clockJump; longest outage 1.20 s; 4 skipped[\s\S]*^never .*clockJump back/m,
+    /^faults +2 kill, 2 powerLoss, 2 clockJump; longest injected outage 1.20 s; 4 skipped[\s\S]*^never .*clockJump back/m,
   );
   expect(text).toMatch(/^short .* 2 runs .*; run: faultline sim --search-runs 150$/m);
   expect(json.account).toMatchObject({ runs: 2, faults: { kill: 2 } });

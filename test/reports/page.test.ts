@@ -4,7 +4,6 @@ import { judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
 import { causesOf } from "../../reports/explain/campaign/causes.ts";
 import { memberLanes } from "../../reports/explain/history/members.ts";
 import { shownHistoryOf } from "../../reports/explain/history/shown-history.ts";
-import { longestWriteGap } from "../../reports/explain/history/summary.ts";
 import { operationsShownMax, type Timeline, timelineOf } from "../../reports/explain/history/timeline.ts";
 import { summaryOf } from "../../reports/files/run-directory.ts";
 import { overviewOf } from "../../reports/page/overview.ts";
@@ -167,43 +166,6 @@ describe("the page of a run", () => {
     }
     expect(members[0]?.spans.some(({ state, fromMs }) => state === "down" && fromMs === 3_000)).toBe(true);
     expect(members[2]?.spans.some(({ state, fromMs }) => state === "paused" && fromMs === 6_000)).toBe(true);
-  });
-
-  test("the longest time without a write counts acknowledged writes only", () => {
-    const event = (id: number, atMs: number, op: "put" | "range", ok: boolean): HistoryEvent[] => [
-      {
-        type: "call",
-        id,
-        client: id,
-        atMs,
-        member: "m1",
-        operation: op === "put" ? { op, key: "k", value: "v" } : { op, key: "k" },
-      },
-      ok
-        ? {
-            type: "return",
-            id,
-            client: id,
-            atMs,
-            outcome: "ok",
-            revision: 2,
-            raftTerm: 1,
-            answer: op === "put" ? { op } : { op, kvs: [], count: 0, more: false },
-          }
-        : { type: "return", id, client: id, atMs, outcome: "unknown", error: "lost" },
-    ];
-    const history = [
-      event(1, 10, "put", true),
-      event(2, 20, "range", true),
-      event(3, 30, "put", false),
-      event(4, 90, "put", true),
-    ].flat();
-    expect(longestWriteGap(history)).toEqual({ fromMs: 10, toMs: 90 });
-    expect(longestWriteGap(event(2, 20, "range", true))).toBeUndefined();
-    const endsInOutage = [...history, ...event(5, 300, "put", false)];
-    expect(longestWriteGap(endsInOutage)).toEqual({ fromMs: 90, toMs: 300 });
-    const beginsInOutage = [...event(6, 0, "put", false), ...history.slice(-2)];
-    expect(longestWriteGap(beginsInOutage)).toEqual({ fromMs: 0, toMs: 90 });
   });
 
   test("the state of a member that does not answer is not known", () => {

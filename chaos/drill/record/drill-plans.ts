@@ -9,7 +9,6 @@ import type { FinishedRun } from "../../../reports/campaign/world.ts";
 import { faultlineLine } from "../../../reports/command-line.ts";
 import { exitCodes } from "../../../reports/exit-code.ts";
 import type { ExplainedSummary } from "../../../reports/explain/explanation.ts";
-import { longestWriteGap } from "../../../reports/explain/history/summary.ts";
 import { fileNameOf, RunDirectory, summaryOf } from "../../../reports/files/run-directory.ts";
 import { pathBesideFailures } from "../../../reports/files/run-path.ts";
 import { timeLimitOf } from "../../../reports/time-limit.ts";
@@ -139,17 +138,13 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
     });
     if (failure !== undefined) throw failure;
     writing(out, () => history.close());
-    const gap = target.lacksSteadyLoad ? undefined : longestWriteGap(checked.history);
     const { path } = directory;
     // The account also names the faults that the user's file allows, and that this machine cannot make.
     const profile = profileOf(options);
     const abilities = new Set([...profile.abilities, ...((target.searchScenario && target.possibleAbilities) ?? [])]);
     const possible = possibilitiesOf(target.searchScenario ?? combined, { ...profile, abilities });
     return {
-      run: {
-        ...withPossibilities(checked, possible),
-        ...(gap && { unavailableMs: Math.round(gap.toMs - gap.fromMs) }),
-      },
+      run: withPossibilities(checked, possible),
       directory: path,
       failure: clusterFailure,
       async keep(run) {

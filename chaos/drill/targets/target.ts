@@ -90,6 +90,8 @@ export interface OpenTarget {
   make?(fault: Fault): Work<FaultResult>;
   /** Absent: those of the cluster's server. */
   readonly finalReads?: FinalReads;
+  /** The longest time for which a fault may stop the writes. Absent: the run has no check `failover-limit`. */
+  readonly failoverLimitMs?: number | undefined;
   /** The processes that do the members' work. Absent: they may be elsewhere, for example in containers. */
   readonly pids?: (() => readonly number[]) | undefined;
   /** Removes all that the run has created, and repairs what it has broken. @throws ClusterError */

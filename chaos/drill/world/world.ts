@@ -40,6 +40,7 @@ import { observeAlarms } from "../observe/alarm-observer.ts";
 import { excuseMissedLimits, hasLimitsBeforeHealing, whyTooBusy } from "../observe/busy-machine.ts";
 import { checkHistory } from "../observe/check-history.ts";
 import { excuseFullDisk } from "../observe/full-machine.ts";
+import { ImpactMeter } from "../observe/impact-meter.ts";
 import { LostTime } from "../observe/lost-time.ts";
 import { MemberLogs } from "../observe/member-logs.ts";
 import { RoleObserver } from "../observe/roles.ts";
@@ -150,6 +151,7 @@ class DrillWorld {
   readonly #closing = new AbortController();
   readonly #logs: MemberLogs | undefined;
   readonly #lines = new NodeLogs((event) => this.run.note(event));
+  readonly #impact: ImpactMeter | undefined;
   #operator: EtcdOperator | undefined;
   #lostDisks: LostDisks | undefined;
   #beside: BesideLoad | undefined;
@@ -167,7 +169,8 @@ class DrillWorld {
     this.#target = target;
     this.#observed = observed;
     this.#logs = logFileOf && new MemberLogs(new Map(names.map((name) => [name, logFileOf(name)])));
-    this.run = new Run(options.plan, this.#server(), {
+    const server = this.#server();
+    this.run = new Run(options.plan, server, {
       ...{ nowMs: this.#nowMs, later: this.#timers.later, launch: background.launch, broken: this.#broken },
       ...{
         sink: options.sink,
@@ -178,9 +181,12 @@ class DrillWorld {
       inspect: (work) => work,
       signs: () => workOf(async () => target.processes?.signs()),
       faultsOf: (run) => this.#faultsOf(run),
-      aroundFault: (fault, making) => this.#aroundFault(fault, making),
+      aroundFault: (fault, making) => this.#aroundFault(fault, this.#impact?.aroundFault(fault, making) ?? making),
       track: (making) => workOf(() => background.run(() => promiseOf(making))),
     });
+    const { startsMembers, lacksSteadyLoad } = options.target;
+    const metered = { server, startsMembers, nowMs: this.#nowMs, later: this.#timers.later, broken: this.#broken };
+    if (!lacksSteadyLoad && !options.prologue) this.#impact = new ImpactMeter(this.run, { ...target, ...metered });
   }
 
   readonly #nowMs = (): number => Math.round((performance.now() - this.#zeroMs) * 1_000) / 1_000;
@@ -277,10 +283,11 @@ class DrillWorld {
     const planned = await checkHistory(history, plan, signal);
     const excess = processes?.watch?.budgets.excess;
     const incomplete = run.isComplete ? [] : [this.#incomplete()];
+    const impact = this.#impact?.result();
     let tooBusy: string | undefined;
     const result = run.result({
       ofHistory: (revise?.(planned) ?? planned).filter((check) => excess === undefined || precedesExcess(check)),
-      ofWorld: excess === undefined ? incomplete : resultsOfExcess(excess),
+      ofWorld: excess === undefined ? [...(impact?.checks ?? []), ...incomplete] : resultsOfExcess(excess),
       untested: processes?.setup.output === undefined ? [] : gapsInRealTime,
       installedSnapshots: logs?.snapshots,
       revise: (all) => {
@@ -299,7 +306,7 @@ class DrillWorld {
     });
     const story =
       plan.commands && result.verdict === "violated" && withHistoryCalls(storyOf(history, plan, []), result);
-    return { ...result, ...(story && { story }), ...(tooBusy !== undefined && { tooBusy }) };
+    return { ...result, ...impact?.figures, ...(story && { story }), ...(tooBusy !== undefined && { tooBusy }) };
   }
 
   #server(): Server {

@@ -8,7 +8,7 @@ import { describe, expect, test } from "vitest";
 import { runningTarget } from "../../../chaos/drill/targets/running.ts";
 import type { Target } from "../../../chaos/drill/targets/target.ts";
 import { startCluster } from "../../../index.ts";
-import { longestWriteGap } from "../../../reports/explain/history/summary.ts";
+import { attemptsIn, longestGap, writeGapsOf } from "../../../scenarios/impact/attempts.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitMsMax } from "../../kit/wait-until.ts";
@@ -82,7 +82,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`a drill on a stock etcd ${whyNoSt
     expect(failedChecks(run)).toEqual([]);
     expect(resultsOf(run)).toEqual(["kill done", "restart done", "healAll done"]);
     // An election begins after one second without a heartbeat.
-    const { fromMs = 0, toMs = 0 } = longestWriteGap(run.history) ?? {};
+    const { fromMs = 0, toMs = 0 } = longestGap(writeGapsOf(attemptsIn(run.history))) ?? {};
     expect(toMs - fromMs).toBeGreaterThan(500);
     expect(existsSync(run.logFileOf("n1"))).toBe(true);
   });

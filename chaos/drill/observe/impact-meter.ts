@@ -1,0 +1,84 @@
+/*
+ * Connects scenarios/impact/ to the cluster of a drill.
+ */
+
+import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import type { Run } from "../../../scenarios/drive/run.ts";
+import type { Server } from "../../../scenarios/drive/server.ts";
+import { start, type Work } from "../../../scenarios/drive/work.ts";
+import { lengthMsOf } from "../../../scenarios/impact/attempts.ts";
+import { checkFailoverLimit } from "../../../scenarios/impact/failover-limit.ts";
+import { measureFaults } from "../../../scenarios/impact/impacts.ts";
+import { Probes, type ProbeWorld } from "../../../scenarios/impact/probes.ts";
+import type { Fault } from "../../../scenarios/plan/faults.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
+import { workOf } from "../load/promises.ts";
+import type { Cluster } from "../members/cluster.ts";
+
+interface MeteredDrill extends Pick<ProbeWorld, "nowMs" | "later"> {
+  readonly cluster: Cluster;
+  readonly server: Server;
+  readonly startsMembers: boolean;
+  readonly failoverLimitMs?: number | undefined;
+  readonly broken: (error: unknown) => void;
+}
+
+const readMs = 1_000;
+
+export class ImpactMeter {
+  readonly #run: Run;
+  readonly #limitMs: number | undefined;
+  readonly #probes: Probes | undefined;
+
+  constructor(run: Run, drill: MeteredDrill) {
+    this.#run = run;
+    this.#limitMs = drill.failoverLimitMs;
+    // The plans of a search have audits. They look for stuck nodes, which a further call could cure.
+    if (run.plan.audits === undefined || this.#limitMs !== undefined) this.#probes = probesOf(run, drill);
+  }
+
+  aroundFault(fault: Fault, making: Work): Work {
+    return this.#probes?.aroundFault(fault, making) ?? making;
+  }
+
+  result(): {
+    readonly figures: Pick<RunResult, "impacts" | "unavailableMs">;
+    readonly checks: readonly CheckResult[];
+  } {
+    const [{ recorder, log, isComplete }, limitMs] = [this.#run, this.#limitMs];
+    const probes = this.#probes?.attempts ?? [];
+    const { faults, longestGap } = measureFaults({ history: recorder.history, outcomes: log.outcomes, probes });
+    return {
+      figures: {
+        impacts: faults.map(({ impact }) => impact),
+        ...(longestGap && { unavailableMs: Math.round(lengthMsOf(longestGap)) }),
+      },
+      checks: limitMs === undefined ? [] : [checkFailoverLimit(faults, { limitMs, isComplete })],
+    };
+  }
+}
+
+function probesOf({ recorder }: Run, drill: MeteredDrill): Probes {
+  const { cluster, server, nowMs, later, broken } = drill;
+  const { names } = cluster;
+  // A server that only imitates etcd's API may refuse the write of a probe.
+  const audited = server.audited ?? (drill.startsMembers ? undefined : cluster.auditedBy(server.clientsOf(undefined)));
+  const called = audited === undefined || audited.whyNoWrite !== undefined ? [] : (server.calledNames ?? names);
+  return new Probes({
+    ...{ nowMs, later, history: recorder.history, fillsPauses: drill.failoverLimitMs !== undefined },
+    launch: (work) => start(work, () => undefined, broken),
+    writers() {
+      const voters = called.filter((name) => cluster.servesClients(names.indexOf(name)));
+      const running = voters.filter((name) => cluster.stateOf(name) === "running");
+      return running.length > 0 ? running : voters;
+    },
+    *call(kind, name) {
+      const node = names.indexOf(name);
+      if (kind === "write") return audited !== undefined && (yield* audited.writeAt(node)) === undefined;
+      // A learner refuses linearizable reads, and so do the followers of some stores.
+      const mayRefuse = cluster.isLearner(name) || server.finalReads?.readsAt === "leader";
+      if (mayRefuse && audited !== undefined) return (yield* audited.whyNotReady(node)) === undefined;
+      return yield* server.serves?.(node, readMs) ?? workOf(() => cluster.serves(node, readMs));
+    },
+  });
+}

@@ -1,0 +1,177 @@
+/*
+ * Measures what each fault of a drill has meant for the clients.
+ *
+ * A fault's window lasts from the beginning of its command until the first fault after its repair. So it includes an
+ * election that the returning node causes. Faults that overlap share their gaps and their failed calls.
+ */
+
+import { refusals } from "../../core/index.ts";
+import type { Outcome } from "../drive/fault-effect.ts";
+import { asOutage, faultPeriodsOf } from "../findings/fault-periods.ts";
+import { countsAsFault } from "../findings/fault-tally.ts";
+import type { FaultImpact, Wait } from "../history/fault-impact.ts";
+import type { FaultEvent, HistoryEvent, RoleEvent } from "../history/history.ts";
+import { madeFaults } from "../history/made-faults.ts";
+import { isRepair } from "../plan/faults.ts";
+import {
+  type Attempt,
+  attemptsIn,
+  callsIn,
+  lastMsOf,
+  lengthMsOf,
+  longestGap,
+  precisionMs,
+  type WriteGap,
+  writeGapsOf,
+} from "./attempts.ts";
+
+export interface MeasuredRun {
+  readonly history: readonly HistoryEvent[];
+  /** The fault log. The history has only the end of each fault's command, which can take seconds. */
+  readonly outcomes: readonly Pick<Outcome, "fault" | "beganMs" | "atMs">[];
+  readonly probes: readonly Attempt[];
+}
+
+export interface MeasuredFault {
+  readonly impact: FaultImpact;
+  readonly gaps: readonly WriteGap[];
+}
+
+export interface Measurement {
+  readonly faults: readonly MeasuredFault[];
+  /** Of the whole run. Undefined if no write was tried. */
+  readonly longestGap: WriteGap | undefined;
+}
+
+interface Window {
+  readonly event: FaultEvent;
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** When its repair began. Infinite if the run ended first; undefined if such a fault has none. */
+  readonly repairMs: number | undefined;
+  /** When the first fault after its repair began at one of its nodes. */
+  readonly hitAgainMs: number;
+}
+
+/** A fault also hits the calls that began this shortly before it. */
+const inFlightMs = 250;
+
+/** The load provokes these refusals on purpose. */
+const usualErrors: readonly string[] = Object.values(refusals).flatMap(({ code, text }) =>
+  ["INVALID_ARGUMENT", "NOT_FOUND", "OUT_OF_RANGE", "FAILED_PRECONDITION", "PERMISSION_DENIED"].includes(code)
+    ? text
+    : [],
+);
+
+export function measureFaults(run: MeasuredRun): Measurement {
+  const { history } = run;
+  const attempts = [...attemptsIn(history), ...run.probes];
+  const finalMs = history.filter((it) => it.type === "phase").find(({ phase }) => phase === "final")?.atMs;
+  // The last write of a complete run may fail, for example at a crashed node. That is no outage.
+  const allGaps = writeGapsOf(attempts).filter(
+    (gap) => gap.end !== "never" || finalMs === undefined || gap.provenMs > precisionMs,
+  );
+  const roles = history.filter((event) => event.type === "role").filter(({ role }) => role !== "unreachable");
+  const failuresMs = callsIn(history).flatMap(([call, returned]) =>
+    returned === undefined || returned.outcome === "ok" || usualErrors.includes(returned.error)
+      ? []
+      : Math.min(returned.atMs, call.atMs + inFlightMs),
+  );
+  const faults = windowsOf(run, finalMs ?? Infinity).map((window): MeasuredFault => {
+    const { event, fromMs, toMs } = window;
+    const gaps = allGaps.filter((gap) => gap.toMs > fromMs && Math.min(gap.toMs, gap.firstTryMs + inFlightMs) <= toMs);
+    const observed = { ...window, toMs: Math.min(toMs, lastMsOf(history)) };
+    const impact = {
+      ...{ atMs: event.atMs, fault: event.powerLoss ? "powerLoss" : event.fault, nodes: event.members },
+      newLeader: untilNewLeader(observed, roles, onsetMsOf(window, gaps, attempts)),
+      writeGap: untilWrite(window, gaps),
+      served: untilServed(window, attempts),
+      failedCalls: failuresMs.filter((atMs) => atMs >= fromMs && atMs < toMs).length,
+    };
+    return { impact, gaps };
+  });
+  return { faults, longestGap: longestGap(allGaps) };
+}
+
+/** The restarts by which a check tests the nodes after the load have no window. */
+function windowsOf({ history, outcomes }: MeasuredRun, finalMs: number): Window[] {
+  const made = madeFaults(history);
+  const periods = faultPeriodsOf(made.map(asOutage));
+  const beganMsOf = (atMs: number): number => outcomes.find((it) => it.atMs === atMs)?.beganMs ?? atMs;
+  const faults = made
+    .filter(({ fault, atMs }) => countsAsFault(fault, false) && beganMsOf(atMs) < finalMs)
+    .filter(
+      ({ fault, atMs }) => !outcomes.some((it) => it.atMs === atMs && it.fault.fault === fault && isRepair(it.fault)),
+    )
+    .map((event) => ({ event, fromMs: beganMsOf(event.atMs) }));
+  return faults.map(({ event, fromMs }) => {
+    const repairedMs = periods.find((period) => period.fromMs === event.atMs)?.toMs;
+    const later = faults.filter((next) => next.event !== event && next.fromMs >= (repairedMs ?? event.atMs));
+    const again = later.find((next) => next.event.members.some((node) => event.members.includes(node)));
+    return {
+      ...{ event, fromMs, toMs: later[0]?.fromMs ?? Infinity, hitAgainMs: again?.fromMs ?? Infinity },
+      repairMs: repairedMs === undefined ? undefined : beganMsOf(repairedMs),
+    };
+  });
+}
+
+/** Estimates when the fault's command took effect: when the writes stopped, or else when its nodes last served. */
+function onsetMsOf({ event, fromMs }: Window, gaps: readonly WriteGap[], attempts: readonly Attempt[]): number {
+  const gap = longestGap(gaps.filter((it) => it.fromMs <= event.atMs));
+  if (gap !== undefined && lengthMsOf(gap) > 2 * inFlightMs) return Math.max(fromMs, gap.fromMs);
+  return attempts
+    .filter(({ isOk, node, endedMs }) => isOk && endedMs <= event.atMs && event.members.includes(node))
+    .reduce((latestMs, { endedMs }) => Math.max(latestMs, endedMs), fromMs);
+}
+
+const waitOf = (ms: number, bound?: "atLeast" | "atMost"): Wait => ({
+  ms: Math.max(0, Math.round(ms)),
+  ...(bound && { bound }),
+});
+
+function untilNewLeader({ fromMs, toMs }: Window, roles: readonly RoleEvent[], onsetMs: number): Wait {
+  const claims = roles.filter(({ role }) => role === "leader");
+  if (!claims.some(({ atMs }) => atMs < fromMs)) return "unknown";
+  const old = leaderAt(fromMs, roles);
+  // The nodes of a store file have no terms.
+  const isNew = ({ member, term }: RoleEvent): boolean =>
+    old === undefined || term > old.term || (term === old.term && member !== old.member);
+  const next = claims.find((claim) => claim.atMs >= fromMs && claim.atMs <= toMs && isNew(claim));
+  if (next !== undefined) return waitOf(next.atMs - onsetMs);
+  return leaderAt(toMs, roles) === undefined ? waitOf(toMs - onsetMs, "atLeast") : "none";
+}
+
+/** A deposed leader may not know its successor yet, so the highest term counts, and then the newest claim. */
+function leaderAt(timeMs: number, roles: readonly RoleEvent[]): RoleEvent | undefined {
+  const last = new Map(roles.filter(({ atMs }) => atMs <= timeMs).map((event) => [event.member, event]));
+  return [...last.values()]
+    .filter(({ role }) => role === "leader")
+    .sort((a, b) => b.term - a.term || b.atMs - a.atMs)[0];
+}
+
+function untilWrite({ event, repairMs = Infinity }: Window, gaps: readonly WriteGap[]): Wait {
+  const gap = longestGap(gaps);
+  // Writes that begin long after the fault do not show how long it has stopped the cluster.
+  const untilMs = Math.min(event.atMs + precisionMs, repairMs + inFlightMs);
+  const wasTried = gaps.some(({ fromMs, toMs }) => fromMs <= untilMs && toMs >= event.atMs);
+  if (gap === undefined || (!wasTried && gap.provenMs < precisionMs)) return "unknown";
+  if (!wasTried || gaps.some(({ end }) => end !== "write")) return waitOf(gap.provenMs, "atLeast");
+  return waitOf(lengthMsOf(gap), gap.provenMs < lengthMsOf(gap) ? "atMost" : undefined);
+}
+
+function untilServed({ event, repairMs, hitAgainMs }: Window, attempts: readonly Attempt[]): Wait {
+  if (repairMs === undefined || event.members.length === 0) return "none";
+  const since = attempts.filter((it) => it.beganMs >= event.atMs && it.endedMs >= repairMs && it.endedMs < hitAgainMs);
+  // Each node began to serve between its last failed attempt and its first success.
+  const bounds = event.members.map((member) => {
+    const own = since.filter(({ node }) => node === member);
+    const highMs = own.reduce((firstMs, it) => (it.isOk ? Math.min(firstMs, it.endedMs) : firstMs), Infinity);
+    const failed = own.filter(({ isOk, beganMs }) => !isOk && beganMs < highMs);
+    const waiting = own.find(({ isOk, endedMs }) => isOk && endedMs === highMs);
+    const lowMs = failed.reduce((lastMs, { beganMs }) => Math.max(lastMs, beganMs), repairMs);
+    return { lowMs: waiting !== undefined && waiting.beganMs - lowMs <= precisionMs ? highMs : lowMs, highMs };
+  });
+  const [lowMs, highMs] = [Math.max(...bounds.map((it) => it.lowMs)), Math.max(...bounds.map((it) => it.highMs))];
+  if (highMs < Infinity) return waitOf(highMs - repairMs, highMs - lowMs > precisionMs ? "atMost" : undefined);
+  return lowMs > repairMs ? waitOf(lowMs - repairMs, "atLeast") : "unknown";
+}

@@ -1,0 +1,145 @@
+import { expect, test } from "vitest";
+import { impactTable } from "../../reports/explain/impact-table.ts";
+import { atOnce, launch, sleep } from "../../scenarios/drive/work.ts";
+import type { HistoryEvent, RoleEvent } from "../../scenarios/history/history.ts";
+import type { Attempt } from "../../scenarios/impact/attempts.ts";
+import { checkFailoverLimit } from "../../scenarios/impact/failover-limit.ts";
+import { measureFaults } from "../../scenarios/impact/impacts.ts";
+import { Probes } from "../../scenarios/impact/probes.ts";
+import type { Later } from "../../scenarios/later.ts";
+import { at } from "../../scenarios/plan/timeline.ts";
+
+type Event = Exclude<HistoryEvent, { type: "meta" }>;
+type Step = readonly [fault: "kill" | "restart", node: string, beganMs: number, atMs: number];
+
+let calls = 0;
+function put(member: string, atMs: number, endMs: number, isOk: boolean): Event[] {
+  const ids = { id: ++calls, client: calls };
+  const ok = { outcome: "ok", revision: 2, raftTerm: 1, answer: { op: "put" } } as const;
+  return [
+    { type: "call", ...ids, atMs, member, operation: { op: "put", key: "k", value: "v" } },
+    { type: "return", ...ids, atMs: endMs, ...(isOk ? ok : { outcome: "unknown", error: "lost" }) },
+  ];
+}
+/** One every 100 ms, including both ends. */
+const puts = (node: string, fromMs: number, toMs: number, isOk = true): Event[] =>
+  fromMs > toMs ? [] : [...put(node, fromMs, fromMs, isOk), ...puts(node, fromMs + 100, toMs, isOk)];
+const role = (member: string, atMs: number, role: RoleEvent["role"], term: number): Event => ({
+  type: "role",
+  member,
+  atMs,
+  role,
+  term,
+});
+const historyOf = (steps: readonly Step[], events: readonly Event[]): Event[] =>
+  steps
+    .map(
+      ([fault, node, , atMs]): Event => ({ type: "fault", fault, members: [node], atMs, result: "done", detail: "" }),
+    )
+    .concat(events)
+    .sort((a, b) => a.atMs - b.atMs);
+
+function measured(steps: readonly Step[], events: readonly Event[], probes: readonly Attempt[] = []) {
+  const outcomes = steps.map(([name, node, beganMs, atMs]) => ({ fault: at(0)[name](node).fault, beganMs, atMs }));
+  const { faults, longestGap } = measureFaults({ history: historyOf(steps, events), outcomes, probes });
+  const check = (limitMs: number, isComplete = true) => checkFailoverLimit(faults, { limitMs, isComplete });
+  return { impacts: faults.map(({ impact }) => impact), longestGap, check };
+}
+
+const kill: Step = ["kill", "n1", 1_000, 1_010];
+const before = [role("n1", 0, "leader", 1), ...puts("n1", 0, 1_000)];
+
+test("a failover that is over before the fault's command returns belongs to that fault, and not to the next", () => {
+  const { impacts, check } = measured(
+    [
+      ["kill", "n1", 200, 4_000],
+      ["restart", "n1", 5_000, 8_000],
+      ["kill", "n3", 9_000, 9_010],
+    ],
+    [
+      ...[...before, ...puts("n2", 1_100, 2_400, false), role("n2", 2_300, "leader", 2), ...puts("n2", 2_500, 11_000)],
+      ...[...puts("n1", 6_900, 6_900, false), ...puts("n1", 7_000, 7_000)],
+    ],
+  );
+  expect(impactTable(impacts)).toEqual([
+    "    at  fault  node  new leader  no writes  repair to serving  failed calls",
+    "4.00 s  kill   n1        1.30 s     1.50 s             2.00 s            15",
+    "9.01 s  kill   n3     unchanged     100 ms            unknown             0",
+  ]);
+  expect(check(1_500)).toMatchObject({ verdict: "holds", judged: 2 });
+  expect(check(1_499)).toMatchObject({
+    verdict: "violated",
+    detail: "after the fault kill at n1, no write was acknowledged for 1500 ms; the limit is 1499 ms",
+  });
+});
+
+test("a gap that begins just before a fault does not belong to the previous one", () => {
+  const steps: Step[] = [
+    ["kill", "n3", 200, 210],
+    ["restart", "n3", 500, 510],
+    ["kill", "n1", 1_150, 1_160],
+  ];
+  const { impacts } = measured(steps, [...before, ...puts("n2", 1_100, 2_900, false), ...puts("n2", 3_000, 3_000)]);
+  expect(impacts.map(({ writeGap }) => writeGap)).toEqual([{ ms: 100 }, { ms: 2_000 }]);
+});
+
+test("a time in which no write was tried is no gap, and no evidence", () => {
+  const { impacts, longestGap, check } = measured([kill], [...before, ...puts("n2", 17_000, 18_000)]);
+  expect(longestGap).toMatchObject({ provenMs: 100, end: "write" });
+  expect([impacts[0]?.writeGap, check(2_000).verdict]).toEqual(["unknown", "unknown"]);
+});
+
+test("writes that never resume violate any limit, unless the run was interrupted within it", () => {
+  const { impacts, check } = measured(
+    [kill, ["restart", "n1", 2_000, 2_010]],
+    [...before, role("n1", 1_005, "down", 1), ...puts("n1", 1_100, 5_000, false)],
+  );
+  const over = (ms: number) => ({ ms, bound: "atLeast" });
+  expect(impacts).toMatchObject([{ newLeader: over(4_000), writeGap: over(4_000), served: over(3_000) }]);
+  const checks = [check(9_000), check(9_000, false), check(3_000, false)];
+  expect(checks.map(({ verdict }) => verdict)).toEqual(["violated", "unknown", "violated"]);
+});
+
+test("a run without faults does not test the limit", () => {
+  expect(measured([], before).check(1)).toMatchObject({ judged: 0, violations: [] });
+});
+
+/** Runs the probes beside these events. The cluster takes writes again from 2.5 s, and n1 serves from 4.5 s. */
+function probesBeside(events: readonly Event[]): readonly Attempt[] {
+  let nowMs = 0;
+  const timers = new Map<number, (() => void)[]>();
+  const later: Later = (ms, work) => void timers.set(nowMs + ms, [...(timers.get(nowMs + ms) ?? []), work]);
+  const history: Event[] = [];
+  const probes = new Probes({
+    ...{ nowMs: () => nowMs, later, launch, history, writers: () => ["n2", "n3"], fillsPauses: false },
+    *call(kind) {
+      const isOk = nowMs >= (kind === "write" ? 2_500 : 4_500);
+      yield* sleep(later, kind === "write" && !isOk ? 2_000 : 10);
+      return isOk;
+    },
+  });
+  for (const event of events) later(event.atMs, () => history.push(event));
+  later(1_000, () => launch(probes.aroundFault(at(0).kill("n1").fault, atOnce())));
+  for (; nowMs < 10_000; nowMs++) for (const work of timers.get(nowMs) ?? []) work();
+  return probes.attempts;
+}
+
+test("a client that hangs gives only upper bounds, and the probes give the real times", () => {
+  const steps: Step[] = [kill, ["restart", "n1", 4_000, 4_010]];
+  const events = [...before, ...put("n2", 1_050, 8_000, false), ...puts("n1", 8_000, 9_000)];
+  const alone = measured(steps, events);
+  expect(alone.impacts).toMatchObject([
+    { writeGap: { ms: 7_000, bound: "atMost" }, served: { ms: 4_000, bound: "atMost" } },
+  ]);
+  expect(alone.check(2_000).verdict).toBe("unknown");
+  const { impacts, check } = measured(steps, events, probesBeside(historyOf(steps, events)));
+  expect([impacts[0]?.writeGap, impacts[0]?.served, check(2_000).verdict]).toEqual([
+    { ms: 1_510 },
+    { ms: 510 },
+    "holds",
+  ]);
+});
+
+test("the probes leave a quiet period of the load quiet", () => {
+  expect(probesBeside(historyOf([kill], before))).toEqual([]);
+});
