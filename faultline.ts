@@ -51,8 +51,8 @@ const commands: readonly Command[] = [
   {
     name: "init",
     group: "Test",
-    purpose: "write a first crash test, test of services or store file",
-    run: async (argv) => (await results()).init(argv),
+    purpose: "write a first crash test, test of services, store file or nodes file",
+    run: async (argv) => (await real()).init(argv),
   },
   {
     name: "sim",

@@ -9,5 +9,3 @@ export const report = async (argv: readonly string[]): Promise<number> =>
   (await import("./cli/report-command.ts")).runReport(argv);
 export const merge = async (argv: readonly string[]): Promise<number> =>
   (await import("./campaign/merge-command.ts")).runMerge(argv);
-export const init = async (argv: readonly string[]): Promise<number> =>
-  (await import("./init/init-command.ts")).runInit(argv);

@@ -1,5 +1,5 @@
 /*
- * The commands that start clusters of real processes, which share one bundle. Each is loaded only when it is used. It
+ * The commands that work with clusters of real processes, which share one bundle. Each is loaded only when it is used. It
  * takes the arguments after its name, and returns the exit code.
  */
 
@@ -10,6 +10,10 @@ export const run = async (argv: readonly string[]): Promise<number> => (await im
 export const drill = async (argv: readonly string[]): Promise<number> => (await import("./drill-job.ts")).run(argv);
 export const runbook = async (argv: readonly string[]): Promise<number> =>
   (await import("../../chaos/runbook/commands/runbook-command.ts")).run(argv, compileEtcd);
+export const init = async (argv: readonly string[]): Promise<number> =>
+  (await import("../../reports/init/init-command.ts")).runInit(argv, async (host) =>
+    (await import("../../chaos/drill/discover/discover.ts")).discoverNodes(host),
+  );
 
 export const compileEtcd: CompileEtcd = async (target, name) =>
   (await import("../../sim/campaign/etcd-builds.ts")).nativeProgramOf(target, name);

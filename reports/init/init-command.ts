@@ -1,5 +1,5 @@
 /*
- * faultline init writes a first folder of test commands, or a first store file.
+ * faultline init writes a first folder of test commands, a first store file, or a nodes file.
  */
 
 import { closeSync, lstatSync, openSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -17,24 +17,66 @@ interface NewFile {
   readonly mode: number;
 }
 
+/** The text of a nodes file, and the remarks that the command prints about it. */
+export interface NodesDraft {
+  readonly text: string;
+  readonly remarks: readonly { readonly label: string; readonly text: string }[];
+}
+
+/** Reads one host of a running cluster. */
+export type DiscoverNodes = (host: {
+  readonly login: string;
+  readonly unit: string | undefined;
+}) => Promise<NodesDraft>;
+
+interface InitFlags {
+  readonly services?: boolean;
+  readonly nodes?: string;
+  readonly unit?: string;
+}
+
 const examples = `
 Examples:
   faultline init crash-test
   faultline init --services visits
   faultline init kv.ts
+  faultline init --nodes admin@etcd1 staging.yaml
 `;
 
 /** @param argv after the command @returns the exit code of the process */
-export function runInit(argv: readonly string[]): Promise<number> {
+export function runInit(argv: readonly string[], discover: DiscoverNodes): Promise<number> {
   const program = newCommand("faultline init")
-    .description("Writes a first crash test, test of services or store file. It never overwrites a file.")
-    .argument("<NAME>", "a new or empty folder, or a new file that ends in .ts")
+    .description("Writes a first crash test, test of services, store file or nodes file. It never overwrites a file.")
+    .argument("<NAME>", "a new or empty folder, or a new file that ends in .ts (with --nodes, in .yaml)")
     .option("--services", "write a test of services, whose example needs Redis")
+    .option("--nodes <login>", "write the nodes file of your etcd cluster; it only reads this one host, over ssh")
+    .option("--unit <name>", "with --nodes: the systemd unit, if the host runs several members")
     .addHelpText("after", examples);
-  return runVerb(program, argv, init);
+  return runVerb(program, argv, (name: string, { services, nodes: login, unit }: InitFlags) => {
+    if (login === undefined) {
+      if (unit !== undefined) throw new UsageError("--unit applies only to a nodes file; add --nodes USER@HOST");
+      return init(name, services);
+    }
+    if (services) throw new UsageError("--nodes writes a nodes file, and --services a folder; give only one");
+    return initNodes(name, () => discover({ login, unit }));
+  });
 }
 
-function init(name: string, { services }: { readonly services?: boolean }): number {
+async function initNodes(path: string, draft: () => Promise<NodesDraft>): Promise<number> {
+  if (!/\.ya?ml$/.test(path))
+    throw new UsageError(`"${path}": the nodes file is in YAML; give a name such as staging.yaml`);
+  if (writingTo(path, () => lstatSync(path, { throwIfNoEntry: false })) !== undefined) throw existsAlready(path);
+  const { text, remarks } = await draft();
+  createAll([{ path, text, mode: 0o666 }]);
+  const next = faultlineLine(["drill", "leader-killed", "--target", `nodes:${path}`, "--dry-run"]);
+  const lines = [{ label: "wrote", text: path }, ...remarks, { label: "next", text: next }];
+  process.stdout.write(lines.map((line) => `${line.label.padEnd(9)}${line.text}\n`).join(""));
+  return exitCodes.passed;
+}
+
+const existsAlready = (name: string) => new UsageError(`${name} exists already: give another name, or move it aside`);
+
+function init(name: string, services: boolean | undefined): number {
   if (name === "") throw new UsageError("the name is empty: give one such as crash-test or kv.ts");
   if (name.includes(":"))
     throw new UsageError(`${name}: a colon begins the settings of --target; give a name without one`);
@@ -49,7 +91,7 @@ function init(name: string, { services }: { readonly services?: boolean }): numb
     const found = lstatSync(path, { throwIfNoEntry: false });
     return found === undefined || (!isStore && found.isDirectory() && readdirSync(path).length === 0);
   });
-  if (!isFree) throw new UsageError(`${name} exists already: give another name, or move it aside`);
+  if (!isFree) throw existsAlready(name);
   const files = isStore
     ? [{ path, text: storeTemplate(), mode: 0o666 }]
     : Object.entries(services ? servicesTemplate : folderTemplate).map(([file, text]) => ({

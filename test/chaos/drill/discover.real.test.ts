@@ -1,0 +1,160 @@
+/*
+ * `faultline init --nodes`. Here `ssh` runs its script on a folder that stands for the host's /proc and its programs.
+ */
+import { chmodSync, existsSync, readFileSync, symlinkSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { afterEach, expect, test, vi } from "vitest";
+import { parse } from "yaml";
+import { init } from "../../../entry/commands/real-commands.ts";
+import { printedBy } from "../../kit/printed.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+
+type Files = { readonly [path: string]: string };
+
+afterEach(() => void vi.unstubAllEnvs());
+
+const programs = {
+  ssh: 'cd "$(dirname "$0")"; while [ "$1" != -- ]; do shift; done; printf Welcome; sed "s,/proc/,proc/,g" | $3',
+  id: 'if [ "$1" = -u ]; then echo 1000; else echo admin; fi',
+  sudo: '[ "$1" = -n ] && shift && "$@"',
+  systemctl: "echo MainPID=7",
+  curl: 'printf "%s\\n" "$@" >>requests; case "$*" in */members) cat members ;; *) cat range ;; esac',
+  etcdctl: "exit 127",
+};
+const member = (name: string, more: object = {}) => ({
+  name,
+  peerURLs: [`http://${name}.invalid:2380`],
+  clientURLs: ["http://localhost:2379", `http://${name}.invalid:2379`],
+  ...more,
+});
+const listing = (...members: object[]): Files => ({ members: JSON.stringify(members) });
+const running = (words: readonly string[], { pid = 7, group = "etcd.service" } = {}): Files => ({
+  [`proc/${pid}/cmdline`]: `${words.join("\0")}\0`,
+  [`proc/${pid}/cgroup`]: `0::/system.slice/${group}\n`,
+  [`proc/${pid}/environ`]: "HOME=/\0ETCD_NAME=m2\0ETCD_DATA_DIR=/var/lib/etcd\0",
+});
+
+async function discover(files: Files, ...flags: string[]) {
+  const members = listing(member("m10"), member("m2"), member("m1"));
+  const host = temporaryFolder({
+    ...programs,
+    ...running(["/usr/bin/etcd"]),
+    ...members,
+    range: '{"header":{}}',
+    ...files,
+  });
+  for (const name of Object.keys(programs)) chmodSync(join(host, name), 0o755);
+  symlinkSync(host, join(host, "proc/7/cwd"));
+  vi.stubEnv("PATH", `${host}${delimiter}${process.env["PATH"]}`);
+  const path = join(host, "staging.yaml");
+  const printed = await printedBy(() => init(["--nodes", "second.invalid", path, ...flags]));
+  return { ...printed, host, path, file: existsSync(path) ? parse(readFileSync(path, "utf8")) : undefined };
+}
+
+test("the file has the current voters, the unit and the settings of its environment", async () => {
+  const learner = member("m4", { isLearner: true });
+  const members = listing(
+    member("m10", { peerURLs: ["http://[2001:db8::1]:2390"] }),
+    member("m2"),
+    learner,
+    member("m1"),
+  );
+  const { code, file, stdout, path } = await discover({ ...members, ...running(["etcdctl", "watch"], { pid: 8 }) });
+  expect(code).toBe(0);
+  expect(file).toEqual({
+    nodes: [
+      { endpoint: "http://m1.invalid:2379", ssh: "admin@m1.invalid" },
+      { endpoint: "http://m2.invalid:2379", ssh: "second.invalid" },
+      { endpoint: "http://m10.invalid:2379", ssh: "admin@m10.invalid", address: "2001:db8::1" },
+    ],
+    systemd: "etcd",
+    sudo: true,
+    "data-dir": "/var/lib/etcd",
+    "peer-ports": [2380, 2390],
+    "election-timeout": 1_000,
+    "keep-quorum": true,
+    allow: ["lostDisk"],
+  });
+  expect(stdout).toMatch(/1 learner.*needs no user.*remove lostDisk/s);
+  expect(stdout).toContain(`drill leader-killed --target nodes:${path} --dry-run\n`);
+});
+
+test("--unit chooses Faultline's member, whose flags count; root needs no sudo", async () => {
+  const words = ["node", "/usr/bin/faultline-etcd", "--pre-vote", "-data-dir", "/srv/m2", "--election-timeout=2500"];
+  const root = { id: 'if [ "$1" = -u ]; then echo 0; else echo root; fi', sudo: "exit 1" };
+  const files = { ...root, ...running(words, { pid: 8, group: "faultline.service" }) };
+  const { file, stdout } = await discover(files, "--unit", "faultline.service");
+  expect(file).toMatchObject({ systemd: "faultline", sudo: false, "data-dir": "/srv/m2", "election-timeout": 2_500 });
+  expect(stdout).toContain('data-dir contains the name of the member "m2"');
+});
+
+test("a configuration file replaces the environment; its names and paths stay text, and the TLS files are named", async () => {
+  const odd = `it's "$(touch ran)" #\nsteady: x\u2028`;
+  const config = {
+    name: odd,
+    "listen-peer-urls": "https://0.0.0.0:2380",
+    "client-transport-security": { "trusted-ca-file": "/pki/ca.crt" },
+    "peer-transport-security": { "cert-file": `/${odd}`, "key-file": "/pki/key" },
+  };
+  const { file, stdout, host } = await discover({
+    ...running(["etcd", "--config-file", odd]),
+    ...listing(member("m1", { name: odd, clientURLs: ["https://m1.invalid:2379"] })),
+    [odd]: JSON.stringify(config),
+    range: "Not Found",
+  });
+  expect(file).toMatchObject({
+    "data-dir": `${host}/${odd}.etcd`,
+    cacert: "ca.pem",
+    cert: "client.pem",
+    key: "client-key.pem",
+  });
+  expect([file.steady, existsSync(join(host, "ran"))]).toEqual([undefined, false]);
+  expect(readFileSync(join(host, "requests"), "utf8")).toContain(
+    `/${odd}\n--key\n/pki/key\nhttps://127.0.0.1:2380/members`,
+  );
+  expect(stdout).toMatch(/needs +client.pem .*\/pki\/ca.crt.*if authentication is on/s);
+});
+
+test("without a list of members the file follows initial-cluster, and the output says so", async () => {
+  const words = ["etcd", "--initial-cluster=m1=http://a.invalid:1,m2=http://b.invalid:1,m1=http://c.invalid:1"];
+  const { file, stdout } = await discover({ ...running(words), members: "" });
+  expect(file.nodes).toMatchObject([{ endpoint: "http://a.invalid:2379" }, { endpoint: "http://b.invalid:2379" }]);
+  expect(stdout).toContain("they come from initial-cluster");
+});
+
+test("authentication adds a user, and a separate log rules out stale snapshots", async () => {
+  const range = '{"error":"etcdserver: user name is empty"}';
+  const { file, stdout } = await discover({ ...running(["etcd", "--wal-dir=/wal"]), range });
+  expect([file.user, file.allow, file["data-dir"]]).toEqual(["root", [], undefined]);
+  expect(stdout).toMatch(/because authentication is on.*separate wal-dir/s);
+});
+
+test.each<[string, Files, ...string[]]>([
+  ["(Permission denied); make", { ssh: "echo Permission denied >&2; exit 255" }],
+  ["NOPASSWD", { sudo: "echo sudo: a password is required >&2; exit 1" }],
+  ["give a login with a shell", { ssh: "echo menu" }],
+  ["neither etcd nor Faultline's member runs", running(["etcd", "grpc-proxy"])],
+  ["not as a service of systemd", running(["etcd"], { group: "docker-1.scope" })],
+  ["add --unit cron", { ...running(["etcd"], { group: "cron.service" }), systemctl: "echo MainPID=70" }],
+  ["--unit one of: etcd, events", running(["etcd"], { pid: 8, group: "events.service" })],
+  ['no etcd runs in the unit "ectd"', {}, "--unit=ectd"],
+  ["gone.yaml does not exist", running(["etcd", "--config-file=gone.yaml"])],
+  ["is not valid YAML", { ...running(["etcd", "--config-file=broken"]), broken: "[" }],
+  ["initial-cluster is not set", { members: "[1]" }],
+  ["has never started", listing(member("m1", { name: undefined }))],
+  ["advertises no URL", listing(member("m1", { clientURLs: ["http://127.0.0.1:2379", "http://-o$(x):1"] }))],
+  ["share an address", listing(member("m1"), member("m1", { name: "m2" }))],
+  ["is not a login", {}, "--nodes=-v"],
+  ["give only one", {}, "--services"],
+])("an error leaves no file: %s", async (message, files, ...flags) => {
+  expect(await discover(files, ...flags)).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining(message),
+    file: undefined,
+  });
+});
+
+test("an existing file stays, and is reported before the login", async () => {
+  const result = await discover({ "staging.yaml": "mine", ssh: "exit 255" });
+  expect(result).toMatchObject({ code: 2, stderr: expect.stringContaining("exists already"), file: "mine" });
+});
