@@ -4,6 +4,7 @@
 
 import type { Trigger } from "./check/triggers.ts";
 import type { BrokenRule, CheckResult, VerdictWord } from "./check/verdict.ts";
+import type { ExcusedFailure } from "./findings/excused-failures.ts";
 import type { Tally } from "./findings/tally.ts";
 import type { Traits } from "./findings/traits.ts";
 import type { Skipped, Untested } from "./findings/untested.ts";
@@ -36,6 +37,8 @@ export interface RunResult<Kind = Plan> {
   readonly untested?: readonly Untested[];
   /** The number of errors that were no violations, by their excuse. */
   readonly excused?: { readonly [what: string]: number };
+  /** The failed tests of a suite among them. */
+  readonly excusedFailures?: readonly ExcusedFailure[];
   /** What it has tried. Absent in old files. Read it with `tallyOfRun`. */
   readonly tally?: Tally | undefined;
   /** Hash of all events of a simulated run: 16 hex digits, or 8 in a small scope. */

@@ -15,6 +15,7 @@ import {
   symptomsOf,
   toldCausesOf,
 } from "../../scenarios/findings/causes.ts";
+import { keyOfExcused } from "../../scenarios/findings/excused-failures.ts";
 import { knownCausesOf, testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { doubtsIn } from "../../scenarios/findings/untested.ts";
 import { ranCommands, simulatesOwnCore } from "../../scenarios/history/tested.ts";
@@ -58,7 +59,7 @@ export class RunList {
   readonly #counts = new Map<string, number>();
   /** The same, with the causes of the trial as one group, and with undecided runs. */
   readonly #kept = new Map<string, number>();
-  /** The causes and doubts that a run of a folder shows in its directory. */
+  /** The causes, doubts and excused failures that a run of a folder shows in its directory. */
   readonly #replayable = new Set<string>();
   readonly #examples = new Map<string, Example & { readonly size: number }>();
   readonly #printed = new Set<string>();
@@ -115,16 +116,19 @@ export class RunList {
   /** @returns the run with its causes and its directory; undefined for a passed run of a simulated search */
   async add(finished: FinishedRun, { world, extent }: Stage): Promise<(ListedRun & { readonly run: Run }) | undefined> {
     if (finished.isRepeat) this.#markRepeated(finished.run);
-    const doubts = doubtsIn(finished.run).filter(({ name }) => !this.#replayable.has(name));
-    for (const { name } of doubts) this.#replayable.add(name);
-    if (passes(finished.run) && doubts.length === 0 && world.repeatsExactly && typeof extent !== "number") {
+    const fresh = [
+      ...doubtsIn(finished.run).map(({ name }) => name),
+      ...(finished.run.excusedFailures ?? []).map(keyOfExcused),
+    ].filter((name) => !this.#replayable.has(name));
+    for (const name of fresh) this.#replayable.add(name);
+    if (passes(finished.run) && fresh.length === 0 && world.repeatsExactly && typeof extent !== "number") {
       this.#counter.count(finished.run);
       return undefined;
     }
     const run = this.#withCauses(this.#asAccepted(finished.run));
     const { plan } = run;
     const isKept =
-      (this.#decideDirectory(run, world, finished.isWanted === true) || doubts.length > 0) && plan !== undefined;
+      (this.#decideDirectory(run, world, finished.isWanted === true) || fresh.length > 0) && plan !== undefined;
     let listed: ListedRun;
     try {
       listed = isKept

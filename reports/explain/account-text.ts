@@ -7,6 +7,7 @@ import { type Account, type Shortfall, sumOfStates, type TriedPoints } from "../
 import { type Counts, type OutcomesByKind, sumCounts, totalOf } from "../../scenarios/findings/tally.ts";
 import { interruptions, lateExcuses } from "../../scenarios/folder/suite/excuses.ts";
 import { amountText, countText, durationText } from "../html.ts";
+import { linesOfExcusedFailures } from "./excused-text.ts";
 import { shortened } from "./explanation.ts";
 import { madeFaultsOf } from "./fault-names.ts";
 import { groupBy } from "./groups.ts";
@@ -36,6 +37,7 @@ export function linesOfAccount(account: Account, verdict: VerdictWord): Line[] {
   return [
     ...details(load, isViolated),
     ...linesOfSuite(account),
+    ...linesOfExcusedFailures(account),
     ...linesOfFaults(account),
     ...details([...linesOfPoints(account), ...row("states", statesText(account))], isViolated),
     ...row("short", short && `${shortText(short)}${short.command === null ? "" : `; run: ${short.command}`}`),

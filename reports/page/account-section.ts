@@ -29,8 +29,21 @@ export function accountSection(account: Account, tiles: readonly Tile[] = [], la
     outcomeTable(account, "commands"),
     pointTable(account),
     sharesRuns(account) ? quietNote("Points with the same outcome can share one run, which counts as one fault.") : "",
-    totalOf(excused) === 0 ? "" : `<p>Faultline has excused ${escapeHtml(excusedText(excused))}.</p>`,
+    totalOf(excused) === 0
+      ? ""
+      : `<p>Faultline has excused ${escapeHtml(excusedText(excused))}.</p>${excusedTable(account)}`,
   ].join("\n");
+}
+
+function excusedTable({ excusedFailures = [] }: Account): string {
+  const rows = excusedFailures.map(({ test, error, by, isUnjudged, runs, replay }) => [
+    countText(runs),
+    `<b>${escapeHtml(test)}</b>: ${escapeHtml(error)}${replay ? `<br><code>${escapeHtml(replay)}</code>` : ""}`,
+    `${escapeHtml(by)}${isUnjudged ? ', <span class="word unknown">not judged</span>' : ""}`,
+  ]);
+  return rows.length === 0
+    ? ""
+    : `<h3>Excused failures</h3>${htmlTable({ runs: "number", failure: "text", excuse: "text" }, rows)}`;
 }
 
 /** The notice of a short search, for the top of its page. */

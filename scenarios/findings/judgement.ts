@@ -35,6 +35,7 @@ export type JudgedRun = Pick<
   | "isSample"
   | "tally"
   | "excused"
+  | "excusedFailures"
   | "scope"
   | "known"
   | "repeat"

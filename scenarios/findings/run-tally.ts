@@ -19,13 +19,18 @@ import { countsOf, emptyTally, OutcomeCounter, skipText, type Tally } from "./ta
 export type FaultSources = ReadonlyMap<FaultEvent, Fault>;
 
 /** A run, or its summary. */
-export type TalliedRun = Pick<RunResult, "tally" | "scope" | "excused"> & Partial<Pick<RunResult, "history">>;
+export type TalliedRun = Pick<RunResult, "tally" | "scope" | "excused" | "excusedFailures" | "repeat"> &
+  Partial<Pick<RunResult, "history">>;
 
 /** Returns undefined for the summary of an earlier release. The run of a small scope has no history, and counts nothing. */
-export function tallyOfRun({ tally, scope, history, excused = {} }: TalliedRun): Tally | undefined {
+export function tallyOfRun(run: TalliedRun): Tally | undefined {
+  const { tally, scope, history, excused = {}, repeat = "" } = run;
   if (scope !== undefined) return emptyTally;
   const counted = tally ?? (history && tallyOfHistory(history));
-  return counted && { ...counted, excused };
+  // The command of a run without a directory repeats its whole search.
+  const replay = repeat.includes(" replay ") && { replay: repeat };
+  const excusedFailures = run.excusedFailures?.map((it) => ({ ...it, ...replay }));
+  return counted && { ...counted, excused, ...(excusedFailures && { excusedFailures }) };
 }
 
 /** Adds what the target of the run can have. */

@@ -3,6 +3,7 @@
  * result of a shard. run-tally.ts counts one run, and account.ts turns the sum into the account of a result.
  */
 import type { Possibilities } from "../plan/counted-faults.ts";
+import { type ExcusedFailure, sumExcusedFailures } from "./excused-failures.ts";
 
 export type Counts = { readonly [name: string]: number };
 
@@ -29,6 +30,8 @@ export interface Tally {
   readonly commands: OutcomesByKind;
   /** The errors that a fault explains, by that explanation. */
   readonly excused: Counts;
+  /** The distinct ones of a test suite. Absent: none. */
+  readonly excusedFailures?: readonly ExcusedFailure[];
   /** Absent: the run does not know what its target can have. */
   readonly possible?: Possibilities | undefined;
 }
@@ -96,6 +99,9 @@ export function sumTallies(all: readonly Tally[]): Tally {
     calls: sumOutcomes(all.map((it) => it.calls)),
     commands: sumOutcomes(all.map((it) => it.commands)),
     excused: sumCounts(all.map((it) => it.excused)),
+    ...(all.some((it) => it.excusedFailures) && {
+      excusedFailures: sumExcusedFailures(all.flatMap((it) => it.excusedFailures ?? [])),
+    }),
     ...(possible.length > 0 && { possible: { faults: unionOf("faults"), calls: unionOf("calls") } }),
   };
 }

@@ -16,6 +16,8 @@ export interface FolderSettings {
   readonly isStrict?: true | undefined;
   /** The drivers are ordinary tests, which expect success. See suite/. */
   readonly isSuite?: true;
+  /** A regular expression for the errors with which an interrupted test of a suite may fail. Absent: any error. */
+  readonly allowError?: string | undefined;
   /** The services whose disks get faults. Absent: all. */
   readonly disks?: readonly string[];
   /** Whether each final check gets its own copy of the files. Absent: the runs without faults decide. */
@@ -47,6 +49,7 @@ const choices = {
 export const settingNames = [
   "except",
   "disks",
+  "allowError",
   ...Object.keys(choices),
   "commandMs",
   "startMs",
@@ -85,7 +88,9 @@ export function readSettings(
     if (!/^[1-9]\d*$/.test(text) || Number(text) > limitMsMax)
       return { problem: `${name}=${text} is no time; give milliseconds from 1 to ${limitMsMax}` };
   }
-  const { date } = given;
+  const { date, allowError } = given;
+  const ofPattern = allowError && problemOfErrorPattern(allowError);
+  if (ofPattern) return { problem: `allowError=${allowError} ${ofPattern}` };
   const dateMs = date === undefined ? undefined : dateMsOf(date);
   if (date !== undefined && dateMs === undefined)
     return {
@@ -122,6 +127,7 @@ export function readSettings(
       except,
       ...stated,
       ...(driver && { isSuite: true }),
+      ...(allowError && { allowError }),
       ...(disks && { disks }),
       ...(given["strict"] === "true" && { isStrict: true }),
       ...(given["checks"] && { checks: given["checks"] }),
@@ -136,6 +142,18 @@ export function readSettings(
   const ofOne = services.length > 0 ? `, or name one fault of one service, as in ${services[0]}.kill` : "";
   const remedy = didYouMean(wrong, all, `join some of ${names.join(", ")} with +${ofOne}`);
   return { problem: `except: "${wrong}" is no fault and no service; ${remedy}` };
+}
+
+/** Says why a value of `allowError` cannot be used, with the remedy. */
+export function problemOfErrorPattern(pattern: string): string | undefined {
+  try {
+    return new RegExp(pattern).test("")
+      ? "matches even an empty error; name the honest errors, as in 'ConnectionError|503'"
+      : undefined;
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    return `is no regular expression of JavaScript (${error.message.replace(/.*: /s, "")}); write \\ before a sign such as ( or [ to match it`;
+  }
 }
 
 function dateMsOf(text: string): number | undefined {

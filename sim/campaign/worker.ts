@@ -211,7 +211,8 @@ function forTask<Result>(task: RunTask, work: () => Result): Result {
 }
 
 function resultToSend(task: RunTask, mode: RunMode, run: RunResult<AnyPlan>): TaskOutcome["result"] {
-  const isKept = task.keep === true || run.verdict !== "holds" || doubtsIn(run).length > 0;
+  const isKept =
+    task.keep === true || run.verdict !== "holds" || doubtsIn(run).length > 0 || run.excusedFailures !== undefined;
   const figures = run.history.length === 0 ? {} : { faultCounts: faultCountsOf(run.history) };
   return Object.assign(
     run,

@@ -7,6 +7,7 @@ import { type Judgement, judge, type Work } from "../../../scenarios/findings/ju
 import { type Counts, sumCounts } from "../../../scenarios/findings/tally.ts";
 import { amountText, countText } from "../../html.ts";
 import { countOfDoubts } from "../doubt-text.ts";
+import { unjudgedText } from "../excused-text.ts";
 import { type ExplainedSummary, explanationOf } from "../explanation.ts";
 import { groupBy } from "../groups.ts";
 import { type Cause, causesOf, type ListedRun } from "./causes.ts";
@@ -71,7 +72,7 @@ export function heldRunsOf({ runs, unlisted = [], judgement }: JudgedCampaign): 
 export function tallyText({
   planned = 0,
   wasInterrupted,
-  judgement: { holding, expected, total, failed, excuses, untested },
+  judgement: { holding, expected, total, failed, excuses, untested, account },
 }: JudgedCampaign): string {
   const known = [...excuses.keys()].filter(({ verdict }) => verdict === "violated").length;
   const unknown = excuses.size - known + failed.filter(({ verdict }) => verdict === "unknown").length;
@@ -83,5 +84,7 @@ export function tallyText({
     ...(unknown === 0 ? [] : [`${countText(unknown)} unknown`]),
     ...countOfDoubts({ untested }),
     ...(wasInterrupted ? ["interrupted"] : []),
-  ].join(", ");
+  ]
+    .join(", ")
+    .concat(unjudgedText(account));
 }

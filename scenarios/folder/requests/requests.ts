@@ -19,7 +19,13 @@ export interface Request {
 /** A request from its first byte to the last news of it. */
 export interface LoggedRequest extends Pick<Request, "peer" | "fromMs"> {
   readonly label: string;
+  /** Counts the connections of the command. */
+  readonly connection: number;
   key: Request["key"];
+  /** A fault has held back some of its bytes. */
+  isHeld?: true;
+  /** It stands for several attempts. See ../suite/retries.ts. */
+  readonly isRetried?: true;
   /** The peer has closed the connection, and the protocol does not show whether it had said everything. */
   isHungUp?: true;
   /** Absent: the client has not waited for an answer. */
@@ -33,6 +39,8 @@ export interface LoggedRequest extends Pick<Request, "peer" | "fromMs"> {
 /** Learns what the calls on one connection return. Each character of a text is one byte. */
 export interface ConnectionObserver {
   sent(text: string): void;
+  /** A fault keeps sent bytes from arriving. */
+  readonly held: () => void;
   received(text: string): void;
   /** @param isBroken a call has failed, or the peer's machine has gone down. Otherwise the peer has chosen to close */
   ended(isBroken: boolean): void;
@@ -46,7 +54,7 @@ const failuresMax = 100;
 const nothing: Received = { head: "", tail: "", length: 0 };
 
 /** Whether a service may have done the work and said so. */
-export const hasAnswer = ({ outcome }: Pick<Request, "outcome">): boolean =>
+export const hasAnswer = ({ outcome }: Pick<LoggedRequest, "outcome">): boolean =>
   outcome === "answered" || outcome === "hidden";
 
 /** One for each start of a command. */
@@ -65,17 +73,18 @@ export class Requests {
   /** Gets the position in the log of each request that has just got its first outcome. */
   onOutcome: ((position: number) => void) | undefined;
   #lastAnswered: Request | undefined;
+  #connections = 0;
 
   /** The command dials that address. */
   follow(peer: string, nowMs: () => number): ConnectionObserver {
-    const dialledMs = nowMs();
+    const [dialledMs, connection] = [nowMs(), ++this.#connections];
     let protocol: Protocol | undefined;
     let [request, received, sentMs, activeMs] = ["", nothing, dialledMs, dialledMs];
     let state: ReturnType<Protocol["answerIn"]>;
     let [hasWorked, isOver] = [false, false];
     let logged: LoggedRequest | undefined;
     const begin = (): LoggedRequest => {
-      logged = { peer, label: labelOf(request), key: request, body: "", fromMs: activeMs, toMs: activeMs };
+      logged = { peer, connection, label: labelOf(request), key: request, body: "", fromMs: activeMs, toMs: activeMs };
       this.log.push(logged);
       return logged;
     };
@@ -102,6 +111,10 @@ export class Requests {
         if (isNext) [request, received, sentMs, state] = ["", nothing, nowMs(), undefined];
         [request, activeMs, isOver] = [(request + part).slice(0, keptBytes.head), nowMs(), false];
         if (isNext || logged === undefined) begin();
+      },
+      held() {
+        // A goodbye is no part of the last request.
+        if (logged !== undefined && state === undefined) logged.isHeld = true;
       },
       received(text) {
         if (isOver || state?.isWhole) return;

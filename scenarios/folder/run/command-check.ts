@@ -291,10 +291,12 @@ export class CommandCheck {
     const [{ ending, atMs: toMs, conduct }, { phase }] = [ended, this];
     const failed = failedTestsOf(ended, name, this.#folder.commandMs);
     const rule = ending.type === "hangs" ? "command-hangs" : "command-failed";
-    const [failure] = (this.#lacksService ? [] : failed).map(({ identity, text }) =>
-      this.#violationOf({ rule, command: name, identity, text }),
-    );
-    const [requests, failedTests] = [conduct?.requests.log ?? [], failed.map(({ test }) => test)];
+    const failedTests = failed.map(({ identity, text, ...test }) => ({
+      ...test,
+      violation: this.#violationOf({ rule, command: name, identity, text }),
+    }));
+    const failure = this.#lacksService ? undefined : failedTests[0]?.violation;
+    const requests = conduct?.requests.log ?? [];
     const output = failure && !this.hasFaults && phase === "drivers" ? ended.lines.join("\n") : "";
     const host = placesOf(this.#folder).get(ended.name)?.service;
     const wasPaused = faults.some(

@@ -9,7 +9,7 @@ import type { Conduct, FolderWorld, RunningCommand } from "./port.ts";
 
 /** In a world without budgets, a command that prints more is ended. Each write counts as at least one line. */
 export const outputMax = { characters: 16_000_000, lines: 200_000 };
-const keptCharacters = 100_000;
+const tailCharacters = 100_000;
 
 /** "killed": a fault has hit its machine. */
 export type Ending =
@@ -30,13 +30,15 @@ export interface EndedCommand {
 /**
  * Kills what a command leaves behind unless it passes, because those processes could hold locks that a check needs.
  * @param sparesBackground leaves them alive after a failure too, for a caller that waits for them
+ * @param keepsAll returns more than the end of a long output, for a caller that judges each failed test
  */
 export function* runCommand(
   name: string,
   limitMs: number,
   world: Pick<FolderWorld, "nowMs" | "later" | "start" | "lacksBudgets" | "mask">,
-  { sparesBackground = false } = {},
+  { sparesBackground = false, keepsAll = false } = {},
 ): Work<EndedCommand> {
+  const keptCharacters = keepsAll ? outputMax.characters : tailCharacters;
   const output = { text: "", characters: 0, lines: 0 };
   const startedMs = world.nowMs();
   let command: RunningCommand | undefined;

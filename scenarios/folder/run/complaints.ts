@@ -15,7 +15,12 @@ export interface Complaint {
   /** Equal for the same assertion with other values. */
   readonly identity: string;
   /** A test runner has reported it. */
-  readonly test?: { readonly name: string; readonly error: string };
+  readonly test?: {
+    readonly name: string;
+    readonly error: string;
+    /** The whole message, without source code and logs. Absent: `error` is all. */
+    readonly lines?: readonly string[] | undefined;
+  };
 }
 
 type Reader = (lines: readonly string[]) => Complaint[];
@@ -86,6 +91,18 @@ function sectionsOf(lines: readonly string[], heading: RegExp): { name: string; 
 const matchesIn = (lines: readonly string[], pattern: RegExp): string[] =>
   lines.flatMap((line) => pattern.exec(line)?.[1] ?? []);
 
+/** A frame of a stack, a quoted line of code, a rule, or the next field or result of a test runner. */
+const afterMessage =
+  /^\s*(?:at |❯ |# |>? *\d+ ?\||[-=⎯]{5}|\.\.\.$|(?:code|stack|Test|note):|(?:not )?ok\b|(?:---|===) [A-Z]{3}|FAIL|Stdout:|Stderr:|failures:)/;
+const messageLinesMax = 12;
+
+/** The lines that continue the message at that position. Many assertions have their values there. */
+function linesAfter(body: readonly string[], position: number): string[] {
+  const rest = position < 0 ? [] : body.slice(position + 1, position + messageLinesMax);
+  const end = rest.findIndex((line) => afterMessage.test(line));
+  return end < 0 ? rest : rest.slice(0, end);
+}
+
 const ofPytest: Reader = (lines) =>
   sectionsOf(lines, /^_+ ([^_ ].*?)(?:\[.*\])? _+$/).flatMap(({ name, body }) => {
     const position = body.findIndex((line) => line.startsWith("E  "));
@@ -95,13 +112,16 @@ const ofPytest: Reader = (lines) =>
     const statement = matchesIn(body, /^>\s+(.*)/)[0] ?? matchesIn(body.slice(0, position), /^\s+(\w.*)/).at(-1);
     const isPlain = statement !== undefined && /^(?:AssertionError: )?assert /.test(error);
     const parts = [name, statement ?? [], isPlain ? [] : wordsOf(error)].flat();
-    return { message: `${name}: ${error}`, identity: exactIdentityOf(parts.join(": ")), test: { name, error } };
+    // Of chained exceptions, only the last one has reached the test.
+    const last = body.findLastIndex((line, at) => /^E(?: |$)/.test(line) && !/^E(?: |$)/.test(body[at - 1] ?? ""));
+    const test = { name, error, lines: matchesIn(body.slice(last, last + messageLinesMax), /^E (.*)/) };
+    return { message: `${name}: ${error}`, identity: exactIdentityOf(parts.join(": ")), test };
   });
 
-const ofTest = (name: string, error: string): Complaint => ({
+const ofTest = (name: string, error: string, lines?: readonly string[]): Complaint => ({
   message: `${name}: ${error}`,
   identity: `${exactIdentityOf(name)}: ${wordsOf(error)}`,
-  test: { name, error },
+  test: { name, error, lines },
 });
 
 const ofPytestSummary: Reader = (lines) =>
@@ -116,7 +136,10 @@ const ofGoTest: Reader = (lines) => {
   return matchesIn(lines, /^\s*--- FAIL: (\S+)/).flatMap((name) => {
     const body = sections.flatMap((it) => (it.name === name ? it.body : []));
     const error = matchesIn(body, /^\s+(?:\S+\.go:\d+|Error|Messages):\s+(\S.*)/).at(-1);
-    return error === undefined ? [] : ofTest(name, error);
+    const start = /^\s+(?:\S+\.go:\d+|Error):\s+(?=\S)/;
+    const position = body.findLastIndex((line) => start.test(line));
+    const rest = linesAfter(body, position).filter((line) => /^\s/.test(line));
+    return error === undefined ? [] : ofTest(name, error, [body[position]?.replace(start, "") ?? error, ...rest]);
   });
 };
 
@@ -124,7 +147,14 @@ const ofGoTest: Reader = (lines) => {
 const ofTap: Reader = (lines) =>
   sectionsOf(lines, /^\s*not ok \d+ (?:- )?(.*)/).map(({ name, body }) => {
     const [, ofNode, ofBats = "failed"] = /^\s+error: (?:\|-\s+)?(.*)|^#\s+(`.*)/m.exec(body.join("\n")) ?? [];
-    return ofTest(name, ofNode ?? ofBats);
+    const block = linesAfter(
+      body,
+      body.findIndex((line) => /^\s+error: \|-/.test(line)),
+    );
+    const kind = matchesIn(body, /^\s+name: '(\w+)'$/)
+      .slice(0, 1)
+      .map((it) => `${it}:`);
+    return ofTest(name, ofNode ?? ofBats, [...kind, ...(block.length > 0 ? block : [ofNode ?? ofBats])]);
   });
 
 /** The summary tells which runner has printed the output. Each heading has the name of one failed test. */
@@ -150,16 +180,19 @@ const ofOtherRunners: Reader = (lines) => {
     const error = entry?.message ?? body.find((line) => /Error\b|Exception\b|expect\(/.test(line))?.trim();
     // Mocha gives each level of a title its own line.
     const levels = /^((?: {7,}.*\n)* {7,}.*):\n/.exec(body.join("\n"))?.[1]?.replace(/\s+/g, " ") ?? "";
-    return { name, levels, error, place: entry === undefined ? "" : placeOf(entry) };
+    const position = body.findLastIndex((line) => /\w/.test(line) && error?.endsWith(line.trim()));
+    const rest = error === undefined ? linesAfter(["", ...body], 0) : linesAfter(body, position);
+    return { name, levels, error, rest, place: entry === undefined ? "" : placeOf(entry) };
   });
   return sections
     .filter(({ name, error }) => error !== undefined || sections.every((it) => it.name !== name || !it.error))
-    .map(({ name, levels, error = "failed", place }) => {
+    .map(({ name, levels, error = "failed", rest, place }) => {
+      const own = levels ? error.replace(/^.*?:: /, "") : error;
       const { message, identity } = ofTest(name, error);
       return {
         message,
         identity: `${identity}${place}`,
-        test: { name: name + levels, error: levels ? error.replace(/^.*?:: /, "") : error },
+        test: { name: name + levels, error: own, lines: [own, ...rest] },
       };
     });
 };

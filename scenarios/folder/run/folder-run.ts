@@ -172,6 +172,7 @@ export class FolderRun implements OwnLoad {
     if (this.#hasLatePoints)
       this.course = {
         isStrict: this.#folder.isStrict,
+        allowError: this.#folder.allowError,
         clients: clientsOf(this.#folder),
         fromMs,
         toMs: this.#world.nowMs(),
@@ -509,6 +510,7 @@ export class FolderRun implements OwnLoad {
     const sparesBackground = this.#folder.copy !== undefined && isDriver(name);
     const ended = yield* runCommand(name, limitMs, isHeld ? holding(this.#world, hold) : this.#world, {
       sparesBackground,
+      keepsAll: this.#folder.allowError !== undefined,
     });
     const { ending, lines } = ended;
     endTurn?.(ending.type === "passed");

@@ -12,6 +12,18 @@ import type { EndedCommand } from "./command.ts";
 import { complaintsIn } from "./complaints.ts";
 import type { FolderWorld } from "./port.ts";
 
+/** One failure in the output of a suite. */
+export interface FailedTest {
+  /** Equal in all runs in which this test fails. */
+  readonly test: string;
+  /** Its name in reports. */
+  readonly title: string;
+  /** All lines of its message, as one line. */
+  readonly error: string;
+  /** It applies unless a fault explains the failure. */
+  readonly violation: Violation;
+}
+
 /** One start of the suite, or of a check beside it. */
 export interface SuitePass {
   /** "repetition" follows a failure in the recovery. */
@@ -25,8 +37,8 @@ export interface SuitePass {
   readonly requests: readonly LoggedRequest[];
   /** Empty unless it has failed in the first run without faults. */
   readonly output: string;
-  /** The names of its failed tests. Without a known test runner, its last line stands for one. */
-  readonly failedTests: readonly string[];
+  /** Without a known test runner, its last line stands for one. */
+  readonly failedTests: readonly FailedTest[];
   /** The violation of its first failed test, unless a fault explains that. */
   readonly failure?: Violation | undefined;
 }
@@ -36,20 +48,26 @@ export const repetitionDelayMs = 60_000;
 
 /** Describes the failed tests of a command. @param title its name in reports */
 export function failedTestsOf({ ending, lines }: EndedCommand, title: string, limitMs: number) {
-  if (ending.type === "hangs")
-    return [{ test: "no end", identity: title, text: `${title} does not end within ${limitMs} ms` }];
+  const ofCommand = (test: string, identity: string, error: string) => [
+    { test, title, identity, error, text: `${title} ${error}` },
+  ];
+  if (ending.type === "hangs") return ofCommand("no end", title, `does not end within ${limitMs} ms`);
   if (ending.type !== "failed" || ending.isReported) return [];
   const how = statusText(ending.status);
   const complaints = complaintsIn(lines);
-  if (complaints.length === 0)
-    return [{ test: how, identity: `${title}: ${how}`, text: `${title} fails with ${how}, and prints nothing` }];
-  const ofTests = complaints.filter(({ test }) => test !== undefined);
+  if (complaints.length === 0) return ofCommand(how, `${title}: ${how}`, `fails with ${how}, and prints nothing`);
+  const ofTests = complaints.filter(({ test }) => test !== undefined && !ofGroup.test(test.error));
   return (ofTests.length > 0 ? ofTests : complaints).map(({ test, identity, message }) => ({
     test: test?.name ?? identity,
+    title: printable(test?.name ?? title),
+    error: printable((test ? (test.lines ?? [test.error]).join(" ") : message).replace(/\s+/g, " ").trim()),
     identity: `${title}: ${test?.name ?? identity}`,
     text: printable(test ? `the test ${test.name} fails: ${test.error}` : `${title} fails with ${how}: ${message}`),
   }));
 }
+
+/** `node --test` also reports the group of a failed test. */
+const ofGroup = /^'\d+ subtests? failed'$/;
 
 /** Returns a world in which a started command stands still or ends, as the plan's field `hold` says. */
 export function holding(world: FolderWorld, hold: NonNullable<PlannedCommands["hold"]>): FolderWorld {

@@ -15,40 +15,47 @@ export interface Wait {
 }
 
 /** A shorter time between two requests can be that of a computation. */
-const waitMsMin = 20;
+export const waitMsMin = 20;
 /** A faster answer has not waited for a fault. */
 const slowMsMin = 200;
 
-const kindOf = ({ peer, label }: LoggedRequest): string =>
+/** A server answers so if a request has not reached it, for example behind a proxy. Source: RFC 9110 §15.5.9. */
+const requestTimeout = 408;
+
+/** Equal for requests that differ only in their values. */
+export const kindOf = ({ peer, label }: LoggedRequest): string =>
   `${peer} ${kindOfName(label.replace(/[\da-f-]{16,}/gi, ""))}`;
 /** Whether it has failed, has got no answer, or has been refused. */
-export const isBroken = ({ outcome }: LoggedRequest): boolean => outcome !== undefined && !hasAnswer({ outcome });
+export const isBroken = ({ outcome, status }: LoggedRequest): boolean =>
+  outcome !== undefined && (!hasAnswer({ outcome }) || status === requestTimeout);
 
 /** The start of the same command in another run, or in another phase. */
 export const twinOf = (pass: SuitePass, others: readonly SuitePass[], phase = pass.phase): SuitePass | undefined =>
   others.find((it) => it.phase === phase && it.name === pass.name);
 
 /** Later tests can fail as a result of the first one, so only that counts. */
-export const failsAlike = ({ failedTests: [first = ""] }: SuitePass, other: SuitePass | undefined): boolean =>
-  other?.failedTests.includes(first) === true;
+export const failsAlike = ({ failedTests: [first] }: SuitePass, other: SuitePass | undefined): boolean =>
+  other?.failedTests.some(({ test }) => test === first?.test) === true;
 
-/** The requests without success, apart from those that a test provokes on purpose. */
+/** The requests that had no success or were held back, apart from those that a test provokes on purpose. */
 export function brokenAmong(requests: Requests, usual: Requests): LoggedRequest[] {
   const keyOf = (it: LoggedRequest): string => `${kindOf(it)} ${it.outcome} ${it.status}`;
   // A proxy passes a failure on by closing its client's connection.
   const endOf = (it: LoggedRequest): string => `${it.peer} ${it.outcome} ${it.isHungUp}`;
   const usualEnds = new Set(usual.map(endOf));
-  const broken = requests.filter((it) => isBroken(it) || (it.isHungUp && !usualEnds.has(endOf(it))));
+  const broken = requests.filter((it) => isBroken(it) || it.isHeld || (it.isHungUp && !usualEnds.has(endOf(it))));
   for (const expected of usual.filter(isBroken)) {
-    const same = broken.find((it) => keyOf(it) === keyOf(expected));
+    const same = broken.find((it) => !it.isHeld && keyOf(it) === keyOf(expected));
     if (same !== undefined) broken.splice(broken.indexOf(same), 1);
   }
   return broken;
 }
 
-/** The request that has taken longest, if it has waited and has ended after that time. */
+/** The request that has taken longest, if it has waited or was repeated, and has ended after that time. */
 export const slowestAmong = (requests: Requests, faultMs: number): LoggedRequest | undefined =>
-  longestOf(requests.filter(({ fromMs, toMs }) => toMs > faultMs && toMs - fromMs >= slowMsMin))[0];
+  longestOf(
+    requests.filter(({ fromMs, toMs, isRetried }) => toMs > faultMs && toMs - fromMs >= (isRetried ? 0 : slowMsMin)),
+  )[0];
 
 /** Returns at most one. */
 export const longestOf = <Period extends Wait>(periods: readonly Period[]): Period[] =>

@@ -3,6 +3,7 @@
  */
 
 import type { Violation } from "../../check/verdict.ts";
+import { exactIdentityOf } from "../../log/identity.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { isCrash } from "../point-fault-table.ts";
 import type { SuitePass } from "../run/suite-pass.ts";
@@ -15,12 +16,18 @@ interface FailedRun {
   readonly passes: readonly SuitePass[];
   /** The failed pass as it is without faults. */
   readonly calm: SuitePass | undefined;
+  /** The pass was interrupted, but the setting `allowError` does not match its error. */
+  readonly isDisallowed: boolean;
 }
 
 const shownRequestsMax = 4;
 
 /** Adds the requests that lead to the first unusual answer. */
-export function described(failure: Violation, pass: SuitePass, { plan, faultMs, passes, calm }: FailedRun): Violation {
+export function described(
+  failure: Violation,
+  pass: SuitePass,
+  { plan, faultMs, passes, calm, isDisallowed }: FailedRun,
+): Violation {
   const { requests, failedTests, phase } = pass;
   const { request = requests.at(-1), usual } = deviationIn(requests, calm?.requests ?? [], faultMs) ?? {};
   const [got, expected] = [request, usual].map((it) => it && outcomeText(it));
@@ -28,13 +35,20 @@ export function described(failure: Violation, pass: SuitePass, { plan, faultMs, 
   const heals = phase === "recovery" && twinOf(pass, passes, "repetition")?.failedTests.length === 0;
   const when =
     phase === "drivers" ? "" : heals ? "once after the recovery" : "after the recovery, and again a minute later";
-  const more = new Set(failedTests).size - 1;
+  const more = new Set(failedTests.map(({ test }) => test)).size - 1;
+  const retried = requests.find(({ isRetried }) => isRetried);
+  const ofAnswer = isDisallowed
+    ? `--allow-error does not match the error: ${exactIdentityOf(failedTests[0]?.error ?? "")}; ${remedies.disallowed}`
+    : remedies[retried ? "retried" : "wrong"];
   const parts = [
     failure.text + (more > 0 ? ` (and ${more} more)` : ""),
     hasOtherOutcome && `${request?.label || "a request"} got ${got}, and ${expected} without faults`,
+    retried && `${retried.label || "a request"} had failed, and was repeated with success`,
     when && `this happens ${when}`,
   ];
-  const complaint = [failure.complaint, when].filter(Boolean).join(", ");
+  // An accepted retry must not hide a swallowed error in the same test.
+  const how = isDisallowed ? "with an error that is not allowed" : retried && "after a retry";
+  const complaint = [failure.complaint, how, when].filter(Boolean).join(", ");
   const leading = requests.slice(0, request ? requests.indexOf(request) + 1 : 0);
   // One bug fails whichever test meets the fault.
   const place = when || (hasOtherOutcome && got);
@@ -46,7 +60,7 @@ export function described(failure: Violation, pass: SuitePass, { plan, faultMs, 
     ...(place && { place }),
     remedy: failsAlike(pass, calm)
       ? remedies.flaky
-      : [failure.remedy ?? [], heals ? remedies.heals : remedies[when ? "lasts" : "wrong"] + remedyOfMemory(plan)]
+      : [failure.remedy ?? [], heals ? remedies.heals : (when ? remedies.lasts : ofAnswer) + remedyOfMemory(plan)]
           .flat()
           .join("; otherwise "),
     requests: leading
@@ -59,6 +73,8 @@ export function described(failure: Violation, pass: SuitePass, { plan, faultMs, 
 const remedies = {
   wrong:
     "no request had failed, so a service gave a wrong answer or lost work; if it cannot do its work, it must answer with a status of 500 or more",
+  retried: "the first attempt may have taken effect too; make that request idempotent, or do not repeat it",
+  disallowed: "look for code that hides a failed request, or add this error to the pattern if it is honest",
   heals: "a service may have used a connection from before the fault; let it check such a connection, or try again",
   lasts: "a service does not connect again, or the fault has left wrong data",
   flaky: "with this seed, the test also fails without faults; look for a random value or a race in it",

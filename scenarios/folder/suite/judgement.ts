@@ -1,6 +1,7 @@
 /*
- * Judges a test suite by what it has received, and never by its words. A suite expects success, so it may fail when a fault
- * has broken one of its requests, or when a service has answered with a status of 500 or more.
+ * Judges a test suite by what it has received. A suite expects success, so it may fail when a fault has broken one of its
+ * requests, or when a service has answered with a status of 500 or more. A successful retry takes that excuse away. The
+ * words of an error count only if the user has declared the honest ones, with the setting `allowError`.
  *
  * Each other failure is a finding, unless a control run shows that a correct application causes it too:
  *
@@ -10,12 +11,15 @@
  */
 
 import type { Violation } from "../../check/verdict.ts";
+import { type ExcusedFailure, sumExcusedFailures } from "../../findings/excused-failures.ts";
 import { doubtOf, type Untested } from "../../findings/untested.ts";
 import type { PlannedCommands } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
-import type { LoggedRequest } from "../requests/requests.ts";
+import { isCrash } from "../point-fault-table.ts";
+import { hasAnswer, type LoggedRequest } from "../requests/requests.ts";
+import { brokenAssertion } from "../run/contract.ts";
 import type { Course } from "../run/long-outages.ts";
-import { repetitionDelayMs, type SuitePass } from "../run/suite-pass.ts";
+import { type FailedTest, repetitionDelayMs, type SuitePass } from "../run/suite-pass.ts";
 import { withoutFaults } from "../search/controls.ts";
 import { commandsIn, withCommands } from "../search/plans.ts";
 import {
@@ -28,10 +32,12 @@ import {
   outcomeText,
   slowestAmong,
   twinOf,
+  waitMsMin,
   waitsOf,
 } from "./evidence.ts";
 import { interruptions, lateExcuses } from "./excuses.ts";
 import { described } from "./finding.ts";
+import { withoutRetries } from "./retries.ts";
 
 /** Yields the plans of control runs, and takes their passes. */
 type Controlled<Result> = Generator<Plan, Result, readonly SuitePass[]>;
@@ -42,7 +48,19 @@ export interface SuiteRuling {
   /** The one with that violation. */
   readonly pass?: SuitePass;
   readonly excuses: readonly string[];
+  /** Without those whose errors the user has allowed. */
+  readonly excusedFailures: readonly ExcusedFailure[];
   readonly doubts: readonly Untested[];
+}
+
+/** What one failed pass means. */
+interface PassRuling {
+  /** Undefined for a finding. */
+  readonly excuse: string | undefined;
+  /** The pass with only the failed tests that the result must show. */
+  readonly shown: SuitePass;
+  readonly isUnjudged?: boolean;
+  readonly isDisallowed?: boolean;
 }
 
 /** A queue may take minutes to deliver a job again. The short wait comes first, because it is cheap. */
@@ -51,6 +69,7 @@ const patiencesMs = [15_000, 330_000];
 const cutsMax = 8;
 /** A message more or less moves a step by less than this time. */
 const sameMsMax = 5;
+const errorLengthMax = 300;
 
 /** @param passes those of a complete run with faults */
 export function* judgeSuite(plan: Plan, course: Course, passes: readonly SuitePass[]): Controlled<SuiteRuling> {
@@ -59,7 +78,7 @@ export function* judgeSuite(plan: Plan, course: Course, passes: readonly SuitePa
   const skipping = passes.filter(
     (it) => it.phase === "recovery" && !it.failure && it.requests.slice(-1).some(isBroken),
   );
-  if (failed.length + skipping.length === 0) return { excuses: [], doubts };
+  if (failed.length + skipping.length === 0) return { excuses: [], excusedFailures: [], doubts };
   const usual = yield withoutFaults(plan);
   const trial = new Trial(plan, course, passes, usual);
   for (const pass of skipping) {
@@ -68,23 +87,51 @@ export function* judgeSuite(plan: Plan, course: Course, passes: readonly SuitePa
     if (name)
       doubts.push(doubtOf(course, name, "it may have skipped its tests; let it fail if a service does not work"));
   }
+  const excused: ExcusedFailure[] = [];
+  const ruling = (): SuiteRuling => ({
+    excuses: [...excuses.values()],
+    excusedFailures: sumExcusedFailures(excused).map((it) => ({ ...it, runs: 1 })),
+    doubts,
+  });
   for (const pass of failed) {
-    const { failure, phase } = pass;
-    const excuse = yield* phase === "drivers" ? trial.interruptionOf(pass) : trial.lateExcuseOf(pass);
-    if (excuse !== undefined) excuses.set(phase, excuse);
+    const { phase } = pass;
+    const {
+      excuse,
+      shown,
+      isUnjudged = false,
+      isDisallowed = false,
+    }: PassRuling = phase === "drivers"
+      ? yield* trial.rulingOn(pass)
+      : { excuse: yield* trial.lateExcuseOf(pass), shown: pass };
+    if (excuse !== undefined) {
+      excuses.set(phase, excuse);
+      excused.push(...shown.failedTests.map((it) => excusedFailureOf(it, excuse, isUnjudged)));
+    }
+    const { failure } = shown;
     if (excuse !== undefined || failure === undefined) continue;
-    if (phase !== "drivers" || pass.requests.every((it) => it.outcome !== "hidden" || it.toMs < course.faultMs))
-      return {
-        violation: described(failure, pass, { plan, faultMs: course.faultMs, passes, calm: twinOf(pass, usual) }),
-        pass,
-        excuses: [...excuses.values()],
-        doubts,
-      };
-    const reason = "TLS or HTTP/2 hides whether a service has answered with an error; let the tests use plain HTTP/1";
+    if (phase !== "drivers" || isDisallowed || !trial.hasHiddenAnswer(pass)) {
+      const run = { plan, faultMs: course.faultMs, passes, calm: twinOf(pass, usual), isDisallowed };
+      return { ...ruling(), violation: described(failure, shown, run), pass };
+    }
+    const reason =
+      "TLS or HTTP/2 hides whether a service has answered with an error; let the tests use plain HTTP/1, or name the honest errors with --allow-error";
     doubts.push(doubtOf(course, failure.complaint ?? pass.name, reason));
   }
-  return { excuses: [...excuses.values()], doubts };
+  return ruling();
 }
+
+function excusedFailureOf({ title, error }: FailedTest, by: string, isUnjudged: boolean): ExcusedFailure {
+  // Jest names the call instead of the class of its error.
+  const isAssertion = brokenAssertion.test(error) || /^expect/i.test(error);
+  const shown = error.length > errorLengthMax ? `${error.slice(0, errorLengthMax)}…` : error;
+  return { test: title, error: shown, isAssertion, by, isUnjudged, runs: 1 };
+}
+
+const withFailed = (pass: SuitePass, failedTests: readonly FailedTest[]): SuitePass => ({
+  ...pass,
+  failedTests,
+  failure: failedTests[0]?.violation,
+});
 
 class Trial {
   readonly #plan: Plan;
@@ -101,12 +148,60 @@ class Trial {
   }
 
   /** For a pass beside the faults. */
-  *interruptionOf(pass: SuitePass): Controlled<string | undefined> {
-    if (pass.isStopped) return interruptions.killed;
-    const [broken] = this.brokenIn(pass);
-    if (broken !== undefined) return broken.outcome === "refused" ? interruptions.refused : interruptions.broken;
-    const isLate = (yield* this.#isImpatient(pass)) && !(yield* this.#needsNoLateWork(pass));
-    return isLate || (yield* this.#expiresIn(pass)) ? interruptions.late : undefined;
+  *rulingOn(whole: SuitePass): Controlled<PassRuling> {
+    if (whole.isStopped) return { excuse: interruptions.killed, shown: whole };
+    const pass = this.#withoutRetries(whole);
+    const broken = this.brokenIn(pass);
+    const excuse = broken[0]?.outcome === "refused" ? interruptions.refused : interruptions.broken;
+    if (this.#course.allowError === undefined) {
+      if (broken.length > 0) return { excuse, shown: pass, isUnjudged: broken.some((it) => !this.#speaksHttp(it)) };
+      return {
+        excuse: (yield* this.#isLate(pass, this.#course.faultMs)) ? interruptions.late : undefined,
+        shown: pass,
+      };
+    }
+    const isInterrupted = broken.length > 0 || this.hasHiddenAnswer(pass);
+    const open = pass.failedTests.filter((it) => !isInterrupted || !this.#allows(it));
+    // A control that waits out the outage would also hide what the application makes of an error.
+    const errors = broken.filter(
+      ({ key, fromMs }) => !pass.requests.some((it) => it.fromMs >= fromMs && hasAnswer(it) && it.key.startsWith(key)),
+    );
+    const sinceMs = errors.reduce((last, { toMs }) => Math.max(last, toMs), this.#course.faultMs);
+    for (const position of open.keys()) {
+      const rest = withFailed(pass, open.slice(position));
+      if (!(yield* this.#isLate(rest, sinceMs))) return { excuse: undefined, shown: rest, isDisallowed: isInterrupted };
+    }
+    return { excuse: open.length > 0 ? interruptions.late : excuse, shown: withFailed(pass, open) };
+  }
+
+  #allows({ error }: FailedTest): boolean {
+    return new RegExp(this.#course.allowError ?? "").test(error);
+  }
+
+  hasHiddenAnswer({ requests }: SuitePass): boolean {
+    return requests.some(({ outcome, toMs }) => outcome === "hidden" && toMs >= this.#course.faultMs);
+  }
+
+  #speaksHttp({ peer }: LoggedRequest): boolean {
+    return this.#usual.some(({ requests }) => requests.some((it) => it.peer === peer && it.status !== undefined));
+  }
+
+  #withoutRetries(pass: SuitePass): SuitePass {
+    const broken = this.brokenIn(pass);
+    // No retry brings back what a stock Redis or a broker forgets in a restart.
+    const hasRestart =
+      commandsIn(this.#plan).pointFaults.some((it) => isCrash(it) || it.by === "shutDown") ||
+      this.#plan.faults.some(({ fault }) => fault.fault === "kill" || fault.fault === "terminate");
+    if (pass.phase !== "drivers" || this.hasHiddenAnswer(pass)) return pass;
+    if (hasRestart && this.#course.allowError === undefined && broken.some((it) => !this.#speaksHttp(it))) return pass;
+    const usual = { first: this.#usualOf(pass), second: twinOf(pass, this.#usual, "recovery")?.requests ?? [] };
+    return { ...pass, requests: withoutRetries(pass.requests, broken, usual) };
+  }
+
+  /** Whether a delay after that time explains its first failed test. */
+  *#isLate(pass: SuitePass, sinceMs: number): Controlled<boolean> {
+    if ((yield* this.#isImpatient(pass, sinceMs)) && !(yield* this.#needsNoLateWork(pass))) return true;
+    return yield* this.#expiresIn(pass, sinceMs);
   }
 
   /** For a pass after the recovery. */
@@ -134,19 +229,19 @@ class Trial {
   }
 
   /** The suite and its clock stand still in one of its waits, so that none of its time limits ends. */
-  *#isImpatient(pass: SuitePass): Controlled<boolean> {
+  *#isImpatient(pass: SuitePass, sinceMs = this.#course.faultMs): Controlled<boolean> {
     const { faultMs } = this.#course;
     const { request, usual } = deviationIn(pass.requests, this.#usualOf(pass), faultMs) ?? {};
     const isFinal =
       request?.status !== usual?.status && request === pass.requests.findLast((it) => it.label === request?.label);
     // No later wait explains a wrong status, unless the suite asks again.
-    const waits = waitsOf(isFinal && request ? { ...pass, toMs: request.toMs } : pass, faultMs);
+    const waits = waitsOf(isFinal && request ? { ...pass, toMs: request.toMs } : pass, sinceMs);
     const holds: { atMs?: number; afterRequests?: number }[] = [
       ...new Set([...longestOf(waits), ...waits.slice(0, 1)]),
     ].map((it) => ({ atMs: it.fromMs }));
     // A long poll has its time limit in the server, so the suite must stand still before that request.
-    const slowest = slowestAmong(pass.requests, faultMs);
-    const afterRequests = slowest ? pass.requests.indexOf(slowest) : 0;
+    const slowest = slowestAmong(pass.requests, sinceMs);
+    const afterRequests = slowest && !slowest.isRetried ? pass.requests.indexOf(slowest) : 0;
     if (afterRequests > 0 && pass.phase === "drivers") holds.push({ afterRequests });
     for (const patienceMs of patiencesMs) {
       for (const hold of holds) {
@@ -156,7 +251,10 @@ class Trial {
         // The held request may have led to the point of the fault.
         const hasSameFault = hold.atMs !== undefined || Math.abs((patient?.faultMs ?? Infinity) - faultMs) < sameMsMax;
         if (patient === undefined || !hasSameFault) continue;
-        const isRefused = pass.phase === "drivers" && this.brokenIn(patient).some(({ fromMs }) => fromMs <= atMs);
+        const isRefused =
+          pass.phase === "drivers" &&
+          this.brokenIn(this.#withoutRetries(patient)).some(({ fromMs }) => fromMs <= atMs) &&
+          patient.failedTests.every((it) => it.test !== pass.failedTests[0]?.test || this.#allows(it));
         if (isRefused || !failsAlike(pass, patient)) return true;
       }
     }
@@ -191,10 +289,11 @@ class Trial {
   }
 
   /** The delay of its slowest request comes before or after that request. */
-  *#expiresIn(pass: SuitePass): Controlled<boolean> {
-    const slowest = slowestAmong(pass.requests, this.#course.faultMs);
+  *#expiresIn(pass: SuitePass, sinceMs: number): Controlled<boolean> {
+    const slowest = slowestAmong(pass.requests, sinceMs);
     if (slowest === undefined) return false;
-    const forMs = 1_000 * Math.ceil((slowest.toMs - slowest.fromMs) / 1_000);
+    const stepMs = slowest.isRetried ? waitMsMin : 1_000;
+    const forMs = stepMs * Math.ceil((slowest.toMs - slowest.fromMs) / stepMs);
     for (const afterRequests of this.#placesAround(pass, [slowest]))
       if (yield* this.#failsWithout(pass, { hold: { afterRequests, forMs } })) return true;
     return false;
@@ -225,7 +324,10 @@ class Trial {
   *#failsWithout(pass: SuitePass, changes: Partial<PlannedCommands>): Controlled<boolean> {
     const control = twinOf(pass, yield withCommands(withoutFaults(this.#plan), changes));
     if (control === undefined || !failsAlike(pass, control)) return false;
-    const errorsOf = (it: SuitePass) => brokenAmong(it.requests, this.#usualOf(pass)).map(outcomeText);
+    const errorsOf = (it: SuitePass) =>
+      brokenAmong(it.requests, this.#usualOf(pass))
+        .filter((one) => !one.isHeld || isBroken(one))
+        .map(outcomeText);
     return errorsOf(pass).every((error) => errorsOf(control).includes(error));
   }
 }

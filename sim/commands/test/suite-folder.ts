@@ -13,6 +13,7 @@ import {
 } from "../../../reports/files/folder-target.ts";
 import { isReadable } from "../../../reports/paths.ts";
 import { type ProjectSettings, projectFileName } from "../../../scenarios/folder/project.ts";
+import { problemOfErrorPattern } from "../../../scenarios/folder/settings.ts";
 import { checkCommand, commandOfWords, filesOfCheck, pathOfProgram } from "../generated/command-words.ts";
 import type { GeneratedFolder } from "../generated/folder-search.ts";
 
@@ -24,6 +25,7 @@ export interface SuiteFlags {
   readonly disks?: readonly string[];
   readonly except?: readonly string[];
   readonly set?: readonly string[];
+  readonly allowError?: readonly string[];
   readonly check?: string;
   readonly commandS: number;
 }
@@ -34,7 +36,11 @@ const joined = (lists: readonly string[]): string => lists.flatMap((list) => lis
 
 /** @param words the command @throws UsageError */
 export function generateSuiteFolder(words: readonly string[], flags: SuiteFlags): GeneratedFolder {
-  const { file = [], disks = ["none"], except = [], set = [], commandS } = flags;
+  const { file = [], disks = ["none"], except = [], set = [], allowError = [], commandS } = flags;
+  for (const pattern of allowError) {
+    const problem = problemOfErrorPattern(pattern);
+    if (problem !== undefined) throw new UsageError(`--allow-error '${pattern}' ${problem}`);
+  }
   const { program, title, script } = commandOfWords(words, "faultline test -- pytest tests/e2e");
   const container = flags.in ?? flags.as;
   if (/^(?:docker|podman)(?:-compose)?$/.test(basename(program)))
@@ -56,6 +62,7 @@ export function generateSuiteFolder(words: readonly string[], flags: SuiteFlags)
     except: joined([usual, ...except].filter(Boolean)),
     commandMs: String(commandS * 1_000),
     ...(files.some(isProcfileName) && { localhost: "shared" }),
+    ...(allowError.length > 0 && { allowError: allowError.join("|") }),
     ...given,
   };
   const value: Omit<ProjectSettings, "from"> = {

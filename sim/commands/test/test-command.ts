@@ -12,6 +12,7 @@ import { generateSuiteFolder, type SuiteFlags } from "./suite-folder.ts";
 const help = `
 Examples:
   faultline test -- pytest tests/e2e
+  faultline test --allow-error 'ConnectionError|TimeoutError' -- pytest tests/db
   faultline test --in api -- npm test
   faultline test --file compose.test.yaml --as tests -- npm test
 `;
@@ -33,6 +34,7 @@ export function run(argv: readonly string[]): Promise<number> {
       ),
     )
     .option("-f, --file <file>", "take the services from this compose file or Procfile; may be repeated", repeated)
+    .option("--allow-error <regex>", "an interrupted test must fail with a matching error; may be repeated", repeated)
     .option("--disks <services>", "also test the disks of these services, as in api+db or all", repeated)
     .option("--except <faults>", "leave these faults or services out, as in longOutage+mail+redis.kill", repeated)
     .option("--set <name=value>", "a variable for the services and the tests, or a setting; may be repeated", repeated)

@@ -28,6 +28,8 @@ interface FlowOptions {
   readonly tap: Tap | undefined;
   /** Runs when a cut has destroyed packets. */
   readonly onLoss: () => void;
+  /** Runs when a fault keeps bytes from arriving. */
+  readonly onHeld?: () => void;
 }
 
 /** The packets that one socket has sent, and its peer has not received yet. */
@@ -70,8 +72,11 @@ export class Flow implements HeldPackets {
   };
 
   readonly deliver = (): void => {
-    const { timeline, link, tap } = this.#options;
-    if (this.#packets.length === 0 || link?.holds(this)) return;
+    const { timeline, link, tap, onHeld } = this.#options;
+    if (this.#packets.length === 0 || link?.holds(this)) {
+      if (this.#packets.some(({ sizeBytes }) => sizeBytes > 0)) onHeld?.();
+      return;
+    }
     for (let next = this.#packets[0]; next !== undefined && next.atNs <= timeline.nowNs; next = this.#packets[0]) {
       this.#packets.shift();
       if (next.arrive() === true) tap?.arrived(next.sizeBytes);

@@ -181,6 +181,7 @@ export class Network {
       link: this.#linkOf(machine, target),
       tap: taps?.request,
       onLoss,
+      onHeld: (): void => near.onHeld?.(),
     });
     const response = new Flow({
       timeline,

@@ -113,6 +113,8 @@ export class Socket implements Channel {
   onReady: (mode: number) => void = () => undefined;
   /** Called before another byte becomes the urgent one. */
   onUrgent: () => void = () => undefined;
+  /** Called when a fault holds back what a client has sent. */
+  onHeld: (() => void) | undefined;
   readonly #carry: Carrier;
   readonly #end: End;
   #peer: Socket = this;

@@ -107,6 +107,7 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
     [this.#hasToldOutcome, this.#hasToldError, this.#isAborted] = [false, false, false];
     this.#observer = this.machine.onDial?.(address);
     const result = resultOf(this.inner.connect(address));
+    if (this.inner.connection !== undefined) this.inner.connection.onHeld = this.#observer?.held;
     this.#expectUrgent();
     return result;
   }

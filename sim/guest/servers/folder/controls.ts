@@ -68,9 +68,9 @@ export async function withControls(
     remember(plan, { passes, checks });
     return { result };
   }
-  let ownControls = 0;
+  const ownControls = new Set<string>();
   const controlOf = async (control: Plan): Promise<Control> => {
-    if (!isFaultless(control)) ownControls += 1;
+    if (!isFaultless(control)) ownControls.add(keyOfControl(control));
     const look = (world: GuestWorld) => ({ passes: recordOf(world).passes, checks: resultOfWorld(world).checks });
     return known.get(keyOfControl(control)) ?? remember(control, await run(control, look));
   };
@@ -86,7 +86,7 @@ export async function withControls(
   const told = steps?.filter((step) => !isExcusedOutput(step));
   return {
     result: { ...withRuling(result, ruling), ...(told && { story: told }) },
-    ownControls,
+    ownControls: ownControls.size,
   };
 }
 
@@ -108,7 +108,7 @@ async function drive<Seen, Value>(
   return step.value;
 }
 
-function withRuling(result: Result, { violation, excuses, doubts }: SuiteRuling): Result {
+function withRuling(result: Result, { violation, excuses, excusedFailures, doubts }: SuiteRuling): Result {
   const checks = result.checks.map((check) =>
     violation && check.name === commandsCheck
       ? resultOf(commandsCheck, [violation, ...check.violations], check.judged, "")
@@ -116,7 +116,12 @@ function withRuling(result: Result, { violation, excuses, doubts }: SuiteRuling)
   );
   const excused = sumExcused([result.excused, ...excuses.map((name) => ({ [name]: 1 }))]);
   const untested = [...(result.untested ?? []), ...doubts];
-  return { ...result, ...verdictOfRun({ ...result, checks, untested }), ...(excused && { excused }) };
+  return {
+    ...result,
+    ...verdictOfRun({ ...result, checks, untested }),
+    ...(excused && { excused }),
+    ...(excusedFailures.length > 0 && { excusedFailures }),
+  };
 }
 
 function revised(result: Result, { checks, untested }: Revised): Result {

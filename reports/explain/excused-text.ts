@@ -1,0 +1,33 @@
+/*
+ * The excused failures of a test suite, in words.
+ */
+
+import type { Tally } from "../../scenarios/findings/tally.ts";
+import { amountText } from "../html.ts";
+import { details, indented, type Line, row } from "./screen.ts";
+
+type Result = Pick<Tally, "excusedFailures">;
+
+const shownMax = 5;
+
+/** Each failure with its count and its replay. */
+export function linesOfExcusedFailures({ excusedFailures = [] }: Result): Line[] {
+  const blocks = excusedFailures.map(({ test, error, runs, replay }) => [
+    ...row("excused", `in ${amountText(runs, "run")}, ${test}: ${error}`),
+    ...indented(row("repeat", replay)),
+  ]);
+  const rest = blocks.splice(shownMax);
+  return [
+    ...blocks.flat(),
+    ...row("excused", rest.length > 0 && `${rest.length} more, which --verbose and the report list`),
+    ...details(rest.flat()),
+  ];
+}
+
+/** The end of the line of a verdict. Empty if each failure was judged. */
+export function unjudgedText({ excusedFailures = [] }: Result): string {
+  const { length } = excusedFailures.filter(({ isUnjudged }) => isUnjudged);
+  return length === 0
+    ? ""
+    : `; ${amountText(length, "excused failure")} ${length === 1 ? "was" : "were"} not judged: name the honest errors with --allow-error`;
+}

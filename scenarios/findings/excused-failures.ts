@@ -1,0 +1,45 @@
+/*
+ * The failed tests of a suite that are no findings. A result lists them, because one may be a wrong answer after all.
+ */
+
+import { compareText } from "../history/operations.ts";
+
+/** One distinct failure. This is an item of the JSON field `account.excusedFailures`. */
+export interface ExcusedFailure {
+  /** One error that is no assertion stands for all tests that have it. */
+  readonly test: string;
+  readonly error: string;
+  readonly isAssertion: boolean;
+  /** Its excuse, as in the field `excused`. */
+  readonly by: string;
+  /** The broken request went to a database or a broker, so no status shows whether the application was honest. */
+  readonly isUnjudged: boolean;
+  readonly runs: number;
+  /** The command line that repeats one of those runs. */
+  readonly replay?: string;
+}
+
+/** Leaves out generated names, times and addresses. Small numbers stay, because a 404 is no 503. */
+export function keyOfExcused({ test, error, isAssertion, isUnjudged }: ExcusedFailure): string {
+  const words = error.replace(/\w+(?:[.:-]\w+)*/g, (word) =>
+    word.length > 3 && /\d/.test(word) && !/^\D+\d{3}$/.test(word) ? "" : word,
+  );
+  return [isAssertion ? test : "", words, isUnjudged].join("\n");
+}
+
+/** Adds up equal failures. Assertions come first. Then rare failures do, because most faults cause the same honest error. */
+export function sumExcusedFailures(all: readonly ExcusedFailure[]): ExcusedFailure[] {
+  const sums = new Map<string, ExcusedFailure>();
+  for (const failure of all) {
+    const key = keyOfExcused(failure);
+    const sum = sums.get(key);
+    sums.set(key, { ...(sum?.replay === undefined ? failure : sum), runs: failure.runs + (sum?.runs ?? 0) });
+  }
+  return [...sums.values()].sort(
+    (a, b) =>
+      Number(b.isAssertion) - Number(a.isAssertion) ||
+      Number(b.isUnjudged) - Number(a.isUnjudged) ||
+      a.runs - b.runs ||
+      compareText(keyOfExcused(a), keyOfExcused(b)),
+  );
+}

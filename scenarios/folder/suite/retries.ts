@@ -1,0 +1,94 @@
+/*
+ * Finds the failed requests that a suite has repeated with success. Equal bytes do not prove that: after an honest error,
+ * the next test sends the same handshake, login or clean-up. So the run without faults must confirm each retry:
+ *
+ * - The request succeeds as often as usual, so its repetition is not that of a later test.
+ * - The usual requests follow it, up to an unusual answer or to the end. A test that has got the error skips some.
+ */
+
+import { hasAnswer, type LoggedRequest } from "../requests/requests.ts";
+import { kindOf, waitMsMin } from "./evidence.ts";
+
+type Requests = readonly LoggedRequest[];
+
+/** The requests of both passes of the run without faults. `second` is empty if a check replaces that pass. */
+export interface UsualRequests {
+  readonly first: Requests;
+  readonly second: Requests;
+}
+
+/** A longer answer can have an id or a time. */
+const plainBodyBytesMax = 16;
+
+/** A retry can have a new time or port. */
+const keyOf = (request: LoggedRequest | undefined): string | undefined => request?.key.replace(/\d{5,}/g, "");
+
+/**
+ * Replaces all attempts of each such request with the successful one, which then begins with the first. A timeout stays,
+ * because data may have expired meanwhile.
+ *
+ * @param broken those of the requests that a retry can make up for
+ */
+export function withoutRetries(requests: Requests, broken: Requests, usual: UsualRequests): Requests {
+  const failed = new Set(broken.filter(({ outcome, isHeld }) => outcome !== "unanswered" && !isHeld));
+  const kept: LoggedRequest[] = [];
+  let next = 0;
+  for (const [position, request] of requests.entries()) {
+    if (position < next) continue;
+    if (!failed.has(request)) {
+      kept.push(request);
+      continue;
+    }
+    const later = requests.slice(position).filter((it) => !failed.has(it));
+    const key = keyOf(usual.first[kept.length]);
+    const retry = later.find((it) => keyOf(it) === key);
+    // A connection can fail before the request is complete.
+    if (retry === undefined || !hasAnswer(retry) || !key?.startsWith(keyOf(request) ?? "")) return requests;
+    const countIn = (all: Requests): number => all.filter((it) => keyOf(it) === key).length;
+    if (countIn(later) < countIn(usual.first.slice(kept.length))) return requests;
+    if (!onlyRepeats(later.slice(0, later.indexOf(retry)), request, kept)) return requests;
+    kept.push({ ...retry, fromMs: request.fromMs, isRetried: true });
+    next = requests.indexOf(retry) + 1;
+  }
+  return next > 0 && goesOnAsUsual(kept, usual) ? kept : requests;
+}
+
+/** Before its retry, a client may repeat the handshake of the failed connection, and the start of its transaction. */
+function onlyRepeats(between: Requests, failed: LoggedRequest, earlier: Requests): boolean {
+  const last = between.findLastIndex((it, position) => keyOf(it) !== keyOf(earlier.at(position - between.length)));
+  const opening = earlier.filter(({ connection }) => connection === failed.connection);
+  return between
+    .slice(0, last + 1)
+    .every(({ connection, label }, position) => connection !== failed.connection && label === opening[position]?.label);
+}
+
+function goesOnAsUsual(requests: Requests, usual: UsualRequests): boolean {
+  const from = requests.findLastIndex(({ isRetried }) => isRetried);
+  for (const [position, expected] of usual.first.entries()) {
+    if (position < from) continue;
+    const request = requests[position];
+    if (request === undefined || keyOf(request) !== keyOf(expected)) return false;
+    if (hasOtherAnswer(request, expected, usual)) return true;
+  }
+  // With the usual answers, the pause before a retry can be the only reason for the failure.
+  return (
+    requests.every(({ isRetried, fromMs, toMs }) => !isRetried || toMs - fromMs < waitMsMin) ||
+    requests.some(({ body }, position) => position > from && body !== usual.first[position]?.body)
+  );
+}
+
+/** Ids and times also differ between the two passes without faults, so only the words of both count. */
+function hasOtherAnswer(request: LoggedRequest, expected: LoggedRequest, { first, second }: UsualRequests): boolean {
+  if (request.status === expected.status && request.body === expected.body) return false;
+  const kind = kindOf(expected);
+  const alike = (all: Requests): Requests => all.filter((it) => kindOf(it) === kind);
+  const again = alike(second)[alike(first).indexOf(expected)];
+  if (again === undefined) return request.status !== expected.status || expected.body.length <= plainBodyBytesMax;
+  const wordsOf = ({ status, body }: LoggedRequest): string[] => `${status} ${body}`.split(/[\s\0,"]+/);
+  const [got, once, twice] = [wordsOf(request), wordsOf(expected), wordsOf(again)];
+  if (once.join() === twice.join()) return true;
+  return once.some((word) => {
+    const countIn = (words: readonly string[]): number => words.filter((it) => it === word).length;
+    return word !== "" && countIn(got) < Math.min(countIn(once), countIn(twice));
+  });
+}
