@@ -92,6 +92,8 @@ export interface RunResult<Kind = Plan> {
   readonly unavailableMs?: number;
   /** One for each fault that a drill has made under its own load. */
   readonly impacts?: readonly FaultImpact[];
+  /** How a drill has left an operator's cluster. */
+  readonly cluster?: ClusterState;
   /** The Go tests of a program. Absent: it has printed or reported none. */
   readonly tests?: readonly TestResult[];
   /** The steps that explain a failure, if the history cannot tell them: those of a program or of a small scope. */
@@ -121,6 +123,23 @@ export interface RunResult<Kind = Plan> {
   readonly logLines?: readonly TraceEvent[] | undefined;
   /** The directory with the logs of real members, while the run has no directory of its own. */
   readonly memberLogs?: string;
+}
+
+/** An operator's cluster after a run and its last repairs. */
+export interface ClusterState {
+  readonly nodes: readonly {
+    readonly name: string;
+    readonly endpoint: string;
+    readonly serves: boolean;
+    /** For example "serves as the leader". */
+    readonly state: string;
+  }[];
+  /** The shell commands that the operator must run, in order. */
+  readonly commands: readonly string[];
+  /** What else the drill has done or left, such as data that it has set aside. */
+  readonly notes: readonly string[];
+  /** Why the drill has stopped its faults, or has not repaired them. No further run may begin. */
+  readonly problem?: string;
 }
 
 /** A real path that a native guest has used. After a mere lookup, only its type, its rights and its size matter. */

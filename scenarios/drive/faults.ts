@@ -103,9 +103,11 @@ export class Faults {
   /** The faults of a plan come one after the other. Those of interrupts come at any time. */
   *make(fault: Fault): Work<FaultResult | undefined> {
     const run = this.#run;
-    const reason = run.machines.whyNot(fault) ?? run.log.whyNoRepair(fault);
+    const { cycle } = run.machines;
+    const reason = run.machines.whyNot(fault) ?? run.log.whyNoRepair(fault) ?? (cycle && (yield* cycle.prepare(fault)));
     const making = reason === undefined ? makeAtAnyRole(run.log.aimed(fault), run) : ready(skippedFault(fault, reason));
     const result = yield* run.log.observe(fault, making);
+    if (cycle !== undefined) yield* cycle.settle();
     if (fault.fault !== "healAll") return result;
     // Waits for membership changes and operations, because the final reads must know the members.
     yield* run.turns.take(atOnce());
@@ -152,6 +154,8 @@ const makeRow = <Name extends FaultName>(name: Name, fault: FaultOf<Name>, run: 
 /** A store without etcd's API may need seconds for an election. Meanwhile, a fault of its leader hits a follower. */
 function* makeAtAnyRole(fault: Fault, run: Run): Work<FaultResult | undefined> {
   const result = yield* makeRow(fault.fault, fault, run);
+  const { cycle } = run.machines;
+  if (cycle !== undefined) return result && (yield* cycle.carryOut(fault, result));
   const hitsFollower = result === withoutLeader && run.machines.operator === undefined && "target" in fault;
   if (!hitsFollower) return result;
   // The result of a stall comes later, and must count for the planned one.
@@ -461,7 +465,7 @@ const resumed = (members: readonly string[], none: string): FaultResult => ({
 type Cut = FaultOf<"isolate" | "cutOneWay" | "partition">;
 type Cutter = Pick<Machines, "names" | "candidates" | "cut">;
 
-export function makeCut(fault: Cut, machines: Cutter): Work<FaultResult> {
+function makeCut(fault: Cut, machines: Cutter): Work<FaultResult> {
   const { names } = machines;
   const made = (links: readonly Link[], result: FaultResult) => described(machines.cut(links), result);
   if (fault.fault === "cutOneWay") {

@@ -12,7 +12,7 @@ import type { Roster } from "./fault-targets.ts";
 import type { Occasion } from "./interrupts.ts";
 import type { End } from "./process-ends.ts";
 import type { OnMissedLimit } from "./run-on.ts";
-import type { Work } from "./work.ts";
+import type { Signal, Work } from "./work.ts";
 
 /** One direction between two members. */
 export interface Link {
@@ -26,6 +26,10 @@ export function linksBetween(names: readonly string[], isChosen = (_from: string
 }
 
 export interface Machines extends Roster {
+  /** Faultline has not started the nodes. Only the faults of the plan may touch them, and no check or study. */
+  readonly areForeign?: true;
+  /** With it, the methods below only collect the changes of a fault, and the cycle makes them. */
+  readonly cycle?: FaultCycle;
   /** The fault `shutDown` allows this much more time for each peer. */
   readonly shutdownMsPerPeer: number;
   /** The time that the server may need after SIGTERM, if its file says so. */
@@ -96,6 +100,20 @@ export interface Machines extends Roster {
   readonly operations: Operations | undefined;
   /** The faults that only one world has. */
   readonly own: OwnFaults;
+}
+
+/** The steps of each fault and repair on a cluster that must survive the run. None of them throws for a failed node. */
+export interface FaultCycle {
+  /** Checks the untouched nodes. Returns why the fault must be skipped, if it must. */
+  prepare(fault: Fault): Work<string | undefined>;
+  /** Makes the collected changes, and looks for their effect. @param decided the result if all goes well */
+  carryOut(fault: Fault, decided: FaultResult): Work<FaultResult>;
+  /** Waits until the repaired nodes serve. The result is in the history by then. */
+  settle(): Work;
+  /** Aborted: the fault phase must end now. */
+  readonly halt: Signal;
+  /** Whether the node has not returned. The world reports that, and the final reads leave the node out. */
+  isAway(name: string): boolean;
 }
 
 /** Makes the faults that need etcd's API. */

@@ -6,6 +6,7 @@ import type { Later } from "../later.ts";
 import { type Fault, isRepair } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
 import { phaseEnded } from "./fault-effect.ts";
+import type { FaultCycle } from "./machines.ts";
 
 export interface FaultWorld {
   readonly nowMs: () => number;
@@ -16,6 +17,27 @@ export interface FaultWorld {
   readonly skipFault?: ((fault: Fault, reason: string) => void) | undefined;
   /** Answers whether every running member serves. Absent: the plan does not wait for restarts. */
   readonly allServe?: ((answer: (serve: boolean) => void) => void) | undefined;
+  /** With it, `makeFault` waits for a repaired node itself. */
+  readonly cycle?: Pick<FaultCycle, "halt"> | undefined;
+}
+
+/** The reason for each fault that follows the halt of a cycle. */
+export const halted = "the drill had stopped its faults to protect the cluster";
+/** No run lasts a week, and a timer can still wait that long. */
+const openEndMs = 7 * 24 * 3_600_000;
+
+/**
+ * Returns the plan as machines with a cycle run it. Only the gaps between its faults count, however long each one takes.
+ * Its last healing includes all nodes, because the planned core may be no majority of these.
+ */
+export function withOpenEnd({ audits: _audits, ...plan }: Plan): Plan {
+  const { core: _core, safetyMs, faultsMs = safetyMs, ...phases } = plan.phases;
+  return {
+    ...plan,
+    // The role in a repair then means the node that has the fault.
+    isWritten: true,
+    phases: { ...phases, safetyMs: openEndMs, faultsMs, awaitsRestarts: true },
+  };
 }
 
 /** A fault that follows a restart more closely is meant to meet the member while it starts. */
@@ -26,14 +48,16 @@ const stepMs = 20;
 
 /** Calls `done` after the last fault and the rest of `faultsMs`, or when the fault phase is over. */
 export function makePacedFaults(plan: Plan, world: FaultWorld, done: () => void): void {
-  const { nowMs, later, makeFault, skipFault, allServe } = world;
+  const { nowMs, later, makeFault, skipFault, allServe, cycle } = world;
   const faults = plan.faults.toSorted((a, b) => a.atMs - b.atMs);
-  const leftMs = (untilMs: number): number => Math.min(untilMs, plan.phases.safetyMs) - nowMs();
+  const isHalted = (): boolean => cycle?.halt.isAborted === true;
+  const leftMs = (untilMs: number): number => (isHalted() ? 0 : Math.min(untilMs, plan.phases.safetyMs) - nowMs());
+  const sleepMsMax = cycle === undefined ? Number.POSITIVE_INFINITY : stepMs;
   // A real timer may fire early.
   const at = (dueMs: number, next: () => void): void =>
-    later(Math.max(0, leftMs(dueMs)), () => (leftMs(dueMs) > 0 ? at(dueMs, next) : next()));
+    later(Math.min(sleepMsMax, Math.max(0, leftMs(dueMs))), () => (leftMs(dueMs) > 0 ? at(dueMs, next) : next()));
   const afterServing = (untilMs: number, next: () => void): void => {
-    if (allServe === undefined || leftMs(untilMs) <= 0) next();
+    if (allServe === undefined || cycle !== undefined || leftMs(untilMs) <= 0) next();
     else allServe((serve) => (serve ? next() : later(stepMs, () => afterServing(untilMs, next))));
   };
   const make = (position: number): void => {
@@ -43,7 +67,8 @@ export function makePacedFaults(plan: Plan, world: FaultWorld, done: () => void)
       return;
     }
     // The healing that follows replaces a late repair.
-    for (const { fault } of faults.slice(position)) if (!isRepair(fault)) skipFault?.(fault, phaseEnded);
+    for (const { fault } of faults.slice(position))
+      if (!isRepair(fault)) skipFault?.(fault, isHalted() ? halted : phaseEnded);
     done();
   };
   const continueAt = (position: number): void => {

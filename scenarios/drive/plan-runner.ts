@@ -8,7 +8,7 @@ import { defaultCheckOptions } from "../check/context.ts";
 import type { Violation } from "../check/verdict.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { Later } from "../later.ts";
-import type { PlannedFault } from "../plan/faults.ts";
+import { isRepair, type PlannedFault } from "../plan/faults.ts";
 import type { PlannedClient } from "../plan/plan.ts";
 import { callMsOf, type FinalReads } from "../session/final.ts";
 import { type PhaseOutput, PhaseSchedule } from "../session/phase-schedule.ts";
@@ -18,6 +18,7 @@ import { PlannedSessions } from "./clients/sessions.ts";
 import { type FaultWorld, makePacedFaults } from "./paced-faults.ts";
 import { patientWriter, patientWriterAfterMs, type WriterWorld } from "./patient-writer.ts";
 import { type OnMissedLimit, patience } from "./run-on.ts";
+import { steadyClients } from "./steady-clients.ts";
 import { launch, sleep, type Work, waitFor } from "./work.ts";
 
 export interface PlanWorld extends FaultWorld, WriterWorld, Pick<LinkOptions, "clientsOf"> {
@@ -66,6 +67,10 @@ const caughtUpAfterMs = 400;
 /** Silence after which a watch that is behind counts as stuck. The watch check allows a little less. */
 const stuckAfterMs = defaultCheckOptions.watchDelayMs + 500;
 
+/** If a repair with a cycle takes longer, the plan's clients keep their remaining calls for the next fault. */
+const plannedLoadInRepairMs = 2_000;
+const heldCallCheckMs = 100;
+
 export class PlanRunner {
   readonly #world: PlanWorld;
   readonly #schedule: PhaseSchedule;
@@ -73,6 +78,8 @@ export class PlanRunner {
   readonly #sessions: PlannedSessions;
   #clients: readonly PlannedClient[];
   #pausedAtMs: number | undefined;
+  /** From when the current repair holds the planned calls back, and how long the earlier repairs have done so. */
+  readonly #held = { fromMs: Number.POSITIVE_INFINITY, totalMs: 0 };
   /** Faults, and the final reads after them. The first one is in progress. */
   readonly #jobs: ((done: () => void) => void)[] = [];
   #missing: readonly Violation[] = [];
@@ -101,7 +108,11 @@ export class PlanRunner {
       world: {
         nowMs,
         servesClients,
-        dueMsOf: (plannedMs) => this.#schedule.dueMsOf(plannedMs, nowMs()),
+        dueMsOf: (plannedMs) => {
+          if (nowMs() >= this.#held.fromMs) return nowMs() + heldCallCheckMs;
+          const heldMs = plannedMs < plan.phases.safetyMs ? this.#held.totalMs : 0;
+          return this.#schedule.dueMsOf(plannedMs + heldMs, nowMs());
+        },
         wakeAt: (caller, atMs) => this.#later(atMs - nowMs(), () => this.#sessions.wake(caller)),
         finalFinished: (missing, isStale) => {
           this.#noteFinalReads(missing);
@@ -112,10 +123,10 @@ export class PlanRunner {
   }
 
   begin(): void {
-    const { plan, nowMs } = this.#world;
+    const { plan, nowMs, cycle, members } = this.#world;
     if (plan.phases.awaitsRestarts === true) {
       this.#inTurn((done) =>
-        makePacedFaults(plan, { ...this.#world, later: this.#later }, () => {
+        makePacedFaults(plan, { ...this.#world, later: this.#later, makeFault: this.#makePacedFault }, () => {
           done();
           if (plan.phases.faultsMs === undefined) return;
           this.endFaults();
@@ -126,7 +137,20 @@ export class PlanRunner {
     }
     this.#carryOut(this.#schedule.wake(nowMs()));
     this.#sessions.start();
+    if (cycle === undefined || plan.faults.length === 0) return;
+    for (const { client, nextCall } of steadyClients(this.#world, members.length))
+      this.#sessions.startClient(client, nextCall);
   }
+
+  readonly #makePacedFault: FaultWorld["makeFault"] = (fault, done) => {
+    const [{ nowMs, cycle, makeFault }, held] = [this.#world, this.#held];
+    if (cycle !== undefined && isRepair(fault)) held.fromMs = nowMs() + plannedLoadInRepairMs;
+    makeFault(fault, () => {
+      held.totalMs += Math.max(0, nowMs() - held.fromMs);
+      held.fromMs = Number.POSITIVE_INFINITY;
+      done();
+    });
+  };
 
   /** Starts no more calls, and calls `done` when none is in flight. Watches continue. */
   pauseClients(done: () => void): void {

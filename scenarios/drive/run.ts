@@ -28,12 +28,13 @@ import { nodeChecksOf } from "./checks/table.ts";
 import type { NodeEvent } from "./events.ts";
 import { sumExcused } from "./excuses/ledger.ts";
 import { statusText } from "./exit.ts";
-import { type FaultResult, faultEventOf, skipped } from "./fault-effect.ts";
+import { faultEventOf, skipped } from "./fault-effect.ts";
 import { FaultLog, type LogWorld } from "./fault-log.ts";
 import { Faults, type TableWorld } from "./faults.ts";
 import { News, waitsForNews } from "./logs/news.ts";
 import type { NodeLogs } from "./logs/node-logs.ts";
-import type { Machines } from "./machines.ts";
+import type { FaultCycle, Machines } from "./machines.ts";
+import { withOpenEnd } from "./paced-faults.ts";
 import { type PlanOutcome, PlanRunner, type PlanWorld } from "./plan-runner.ts";
 import { type End, ProcessEnds } from "./process-ends.ts";
 import { isCrash } from "./process-exit.ts";
@@ -49,8 +50,7 @@ export interface RunWorld
   readonly logs?: NodeLogs | undefined;
   /** Receives each event of the history before the next one happens. */
   readonly sink?: (event: HistoryEvent) => void;
-  /** The machines of the nodes. A world that has not started the nodes makes a few faults itself. */
-  faultsOf(run: Run): Machines | ((fault: Fault) => Work<FaultResult>);
+  machinesOf(run: Run): Machines;
   /** Why a power loss is only a kill in this world. */
   readonly whyNoPowerLoss?: string | undefined;
   /** Lets the world act before and after each fault. */
@@ -85,14 +85,14 @@ export class Run {
   readonly recorder: Recorder;
   readonly log: FaultLog;
   readonly ends = new ProcessEnds();
-  /** Undefined if the world has not started the nodes. */
-  readonly table: Faults | undefined;
+  readonly table: Faults;
   /** Undefined until the final reads and the work beside the load have ended. */
   outcome: PlanOutcome | undefined;
   readonly #server: Server;
   readonly #world: RunWorld;
+  /** Undefined if the world has not started the nodes. */
   readonly #machines: Machines | undefined;
-  readonly #make: (fault: Fault) => Work<FaultResult | undefined>;
+  readonly #cycle: FaultCycle | undefined;
   readonly #checks: RunChecks;
   readonly #supervisor: Supervisor;
   /** False for a simulated plan of an earlier release, whose first crash has ended its faults. */
@@ -115,15 +115,11 @@ export class Run {
     this.log = new FaultLog({ ...world, record: this.record });
     const makeFault: MakeFault = (fault) => world.track?.(this.makeFault(fault)) ?? this.makeFault(fault);
     this.#supervisor = new Supervisor(world.later, (target) => world.launch(makeFault({ fault: "restart", target })));
-    const faults = world.faultsOf(this);
-    if (typeof faults === "function") this.#make = (fault) => this.log.observe(fault, faults(fault));
-    else {
-      const table = new Faults(faults, this.log, { ...world, makeFault, server: server.audited });
-      this.table = table;
-      this.#machines = faults;
-      this.#make = (fault) => table.make(fault);
-    }
-    this.#checks = this.#beginChecks();
+    const machines = world.machinesOf(this);
+    this.table = new Faults(machines, this.log, { ...world, makeFault, server: server.audited });
+    this.#machines = machines.areForeign ? undefined : machines;
+    this.#cycle = machines.cycle;
+    this.#checks = this.#beginChecks(machines);
   }
 
   get hasBegun(): boolean {
@@ -189,7 +185,7 @@ export class Run {
       const violations = this.#checks.results(this.#end).checks.flatMap((check) => check.violations);
       if (violations.some((it) => it.member === member && it.endedAtMs === atMs)) this.recorder.record(event);
     }
-    this.table?.noticeEnd(member, end.reason);
+    this.table.noticeEnd(member, end.reason);
   }
 
   readonly makeFault: MakeFault = (fault) => {
@@ -200,8 +196,9 @@ export class Run {
   /** Ends the plan early and in order. */
   readonly interrupt = this.#interruption.abort;
 
-  /** @param plan replaces the run's own, after a program has made the calls and faults of the first phase */
-  *carryOut(plan = this.plan): Work {
+  /** @param given replaces the run's own plan, after a program has made the calls and faults of the first phase */
+  *carryOut(given = this.plan): Work {
+    const plan = this.#cycle === undefined ? given : withOpenEnd(given);
     const { inspect, nowMs, signs } = this.#world;
     const faults = this.log.expect(plan);
     const beside = this.#server.besideLoad?.(this.makeFault, 0);
@@ -323,7 +320,7 @@ export class Run {
         ...{ ...load, finalReads: server.finalReads, members, later, ended, broken },
         clientsOf: ({ user }) => server.clientsOf(user),
         servesClients: (position) => this.isAsked(server.names.indexOf(members[position] ?? "")),
-        isDamaged: (name) => table?.isDamaged(name) === true,
+        isDamaged: table.isDamaged,
         progressWrite: server.progressWrite,
         makeFault: (fault, done) => launch(this.#makeInTurn(fault), () => done()),
         afterFinalReads: isAudited ? (answer) => launch(this.#checks.afterFinalReads(), answer) : undefined,
@@ -332,9 +329,10 @@ export class Run {
         missed: isAudited ? this.#world.missed : undefined,
         takesWrite: this.#writeAtAll(members),
         skipFault: this.log.skip,
+        cycle: this.#cycle,
         faultsEnded: () => {
           this.#areFaultsOver = true;
-          table?.endPhase();
+          table.endPhase();
           beside?.endFaults?.();
         },
         allServe: (answer) => launch(server.allServe(), answer),
@@ -378,7 +376,7 @@ export class Run {
   /** Whether the final reads include that node. Those of a crashed node would only delay the verdict. */
   isAsked(position: number): boolean {
     const name = this.#server.names[position] ?? "";
-    const isGone = this.staysDown(name) || this.table?.refusesDamage(name) === true;
+    const isGone = this.staysDown(name) || this.table.refusesDamage(name) || this.#cycle?.isAway(name) === true;
     return this.#server.servesClients?.(position) !== false && !isGone;
   }
 
@@ -388,17 +386,22 @@ export class Run {
     logs.onLine = (node, line) => {
       if (!news.isNew(node, line, nowMs())) return;
       this.#runner?.noticeNews(node);
-      this.table?.notice("newLineLogged", { member: node });
+      this.table.notice("newLineLogged", { member: node });
     };
   }
 
-  #beginChecks(): RunChecks {
+  #beginChecks(machines: Machines): RunChecks {
     const { nowMs, later, launch, logs, missed = () => atOnce() } = this.#world;
     const { names, audited, exceptions = [] } = this.#server;
-    const { audits = [], phases } = this.plan;
+    const { phases } = this.plan;
+    // An audit pauses and kills nodes beside the plan.
+    const audits = machines.areForeign ? [] : (this.plan.audits ?? []);
+    const seesEnds = !machines.areForeign || logs !== undefined;
     const isEarlier = this.plan.store !== undefined && machineVersionOf(this.plan) < 4;
     const offers: Offers = {
-      machines: this.#machines ?? { lack: "Faultline has not started these nodes, so it cannot see their processes" },
+      machines: seesEnds
+        ? machines
+        : { lack: "Faultline has not started these nodes, so it cannot see their processes" },
       logs: logs ?? { lack: "Faultline cannot read the logs of these nodes" },
       server: audited ?? { lack: "Faultline cannot ask this server for its leader and for a write of its own" },
       writer: isEarlier
@@ -418,7 +421,7 @@ export class Run {
       outcomes: () => this.log.outcomes,
       isRestarting: this.#supervisor.isRestarting,
       excepts: this.#excepts,
-      isDamaged: (name: string) => this.table?.isDamaged(name) === true,
+      isDamaged: this.table.isDamaged,
     };
     return new RunChecks(run, { offers, audits, exceptions, rows: nodeChecksOf(this.plan) });
   }
@@ -438,10 +441,10 @@ export class Run {
   *#makeAsAble(planned: Fault): Work {
     const { whyNoPowerLoss, nowMs } = this.#world;
     if (whyNoPowerLoss === undefined || !("powerLoss" in planned && planned.powerLoss)) {
-      yield* this.#make(planned);
+      yield* this.table.make(planned);
       return;
     }
-    const result = yield* this.#make(this.log.inPlaceOf(planned, { ...planned, powerLoss: false }));
+    const result = yield* this.table.make(this.log.inPlaceOf(planned, { ...planned, powerLoss: false }));
     if (result !== undefined && result.skipped !== true)
       this.record(faultEventOf("powerLoss", skipped(whyNoPowerLoss, result.members), nowMs()));
   }

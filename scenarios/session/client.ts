@@ -36,7 +36,8 @@ interface CallInFlight {
 }
 
 export class ClientSession {
-  readonly #calls: readonly PlannedCall[];
+  #calls: readonly PlannedCall[];
+  readonly #nextCall: ((nowMs: number) => PlannedCall) | undefined;
   readonly #members: readonly string[];
   readonly #timeoutMs: number;
   readonly #failover: boolean;
@@ -73,7 +74,10 @@ export class ClientSession {
     readonly recorder: Recorder;
     /** The time of a call that is planned for that time. Absent: the same. */
     readonly dueMsOf?: ((plannedMs: number) => number) | undefined;
+    /** Returns a further call whenever the last one begins. Absent: the client ends with its planned calls. */
+    readonly nextCall?: ((nowMs: number) => PlannedCall) | undefined;
   }) {
+    this.#nextCall = options.nextCall;
     this.#dueMsOf = options.dueMsOf;
     const { client } = options;
     this.#calls = client.calls;
@@ -133,6 +137,10 @@ export class ClientSession {
       return;
     }
     this.#next += 1;
+    if (this.#nextCall !== undefined && this.#next === this.#calls.length) {
+      this.#calls = [this.#nextCall(nowMs)];
+      this.#next = 0;
+    }
     this.#hasNews = false;
     const operation = this.#resolve(call);
     this.#inFlight = { callId: call.id, operation, deadlineMs: nowMs + this.#timeoutMs };

@@ -7,12 +7,13 @@ import { setImmediate as promisesSettled } from "node:timers/promises";
 import { seededRandom } from "../../chaos/member/random.ts";
 import { checkRun } from "../../scenarios/check/check-run.ts";
 import { lacksInRealTime } from "../../scenarios/drive/checks/row.ts";
-import { type FaultResult, skipped } from "../../scenarios/drive/fault-effect.ts";
+import { foreignMachines } from "../../scenarios/drive/foreign-machines.ts";
+import type { Machines } from "../../scenarios/drive/machines.ts";
 import type { Signs } from "../../scenarios/drive/observed-effect.ts";
+import { killedBy } from "../../scenarios/drive/process-ends.ts";
 import { Run, type RunWorld } from "../../scenarios/drive/run.ts";
-import { launch, waitFor } from "../../scenarios/drive/work.ts";
+import { computed, launch, ready, waitFor } from "../../scenarios/drive/work.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
-import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { StoreFacts } from "../../scenarios/store/facts.ts";
@@ -67,7 +68,7 @@ export async function drillInVirtualTime(
     ...{ ...circumstances, nowMs, later, launch },
     offers: lacksInRealTime,
     signs: () => waitFor((done) => done(node.signs)),
-    faultsOf: () => (fault) => waitFor((done) => done(node.make(fault))),
+    machinesOf: () => node.machines,
   });
   const origin = { world: "real", target: "flawed" } as const;
   run.begin({ ...origin, startRevision: unreported }, []);
@@ -100,29 +101,38 @@ class VirtualNode {
     return { disks: new Map([["n1", { changedAtMs: this.#changedAtMs }]]), stoppedData: 0 };
   }
 
-  make(fault: Fault): FaultResult {
-    const done = { members: ["n1"], detail: fault.fault };
-    switch (fault.fault) {
-      case "kill":
-      case "killAll":
-      case "terminate": {
-        const losesPower = fault.fault !== "terminate" && fault.powerLoss;
+  get machines(): Machines {
+    const [names, reason] = [["n1"], "a virtual node has only faults of its process"];
+    const possible = ["kill", "killAll", "terminate", "pause", "restart", "resume", "healAll"];
+    const end = <Result>(result: Result, losesPower = false) =>
+      computed(() => {
         if (losesPower && !this.#flaws.includes("logIsElsewhere")) this.#entries.length = this.#synced;
         this.#answer = undefined;
-        return { ...done, ...(losesPower && { powerLoss: true }) };
-      }
-      case "pause":
-        this.#isPaused = true;
-        return done;
-      case "restart":
-      case "resume":
-      case "healAll":
         this.#isPaused = false;
-        if (this.#answer === undefined) this.#start(true);
-        return done;
-      default:
-        return skipped("a virtual node has only faults of its process");
-    }
+        return result;
+      });
+    const setPaused = (isPaused: boolean): boolean => {
+      const changes = this.#answer !== undefined && this.#isPaused !== isPaused;
+      if (changes) this.#isPaused = isPaused;
+      return changes;
+    };
+    return {
+      ...foreignMachines(names, reason),
+      keepsUnsyncedData: true,
+      whyNot: ({ fault }) => (possible.includes(fault) ? undefined : reason),
+      stateOf: () => (this.#answer === undefined ? "down" : this.#isPaused ? "paused" : "running"),
+      candidates: () => ready({ names, leader: () => "n1", isRunning: () => true, choose: () => 0 }),
+      kill: () => end(undefined),
+      losePower: () => end(["its unsynced entries"], true),
+      shutDown: () => end(killedBy("SIGKILL")),
+      pause: () => setPaused(true),
+      resume: () => setPaused(false),
+      start: (down) =>
+        computed(() => {
+          if (down.length > 0) this.#start(true);
+          return [];
+        }),
+    };
   }
 
   async send(call: Call): Promise<Answer> {

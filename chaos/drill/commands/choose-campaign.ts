@@ -18,6 +18,7 @@ import {
 import { requireRunsInShard, type Shard, shardFileOf, shardOfFlags } from "../../../reports/cli/shard.ts";
 import { faultlineLine } from "../../../reports/command-line.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
+import { linesOfCluster } from "../../../reports/explain/cluster-text.ts";
 import type { SkipNotice } from "../../../reports/explain/drill-trial.ts";
 import { hashOfFiles, hashOfTexts } from "../../../reports/files/hash.ts";
 import { openKnownFailures } from "../../../reports/files/known-failures.ts";
@@ -26,6 +27,7 @@ import { verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts
 import { scenarios } from "../../../scenarios/catalog/index.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { ClusterState } from "../../../scenarios/run.ts";
 import { fitPlan } from "../../../scenarios/server/fit-plan.ts";
 import { toolVersion } from "../../../scenarios/version.ts";
 import { programNamed } from "../../cluster/programs.ts";
@@ -57,6 +59,7 @@ export interface DrillFlags extends TargetOptions {
   readonly jobs?: number;
   readonly network: string;
   readonly probe?: boolean;
+  readonly dryRun?: boolean;
   /** For `faultline sim`: refuses a plan if this machine can make none of its faults. */
   readonly needsFault?: true;
   readonly out: string;
@@ -81,7 +84,12 @@ interface Request {
 type Choice = Request & ChosenScenarios & { readonly shard: Shard | undefined; readonly runsAll: boolean };
 
 /** The plans of a campaign depend on what the probe of the machine has found. */
-export type DrillCampaign = (options: DrillOptions) => Promise<CampaignOrder>;
+export type DrillCampaign = (options: DrillOptions) => Promise<CampaignOrder & WithPlans>;
+
+interface WithPlans {
+  /** Absent in a search, which generates its plans as it goes. */
+  readonly plans?: readonly Plan[];
+}
 
 export const shrinkSDefault = 120;
 /** Most clusters need less than one core. One thread makes the load of all, and more would overload it. */
@@ -123,7 +131,7 @@ export async function chooseCampaign(request: Request): Promise<DrillCampaign> {
 type StagesOf = (
   options: DrillOptions,
   planner?: Planner,
-) => Pick<CampaignOrder, "stages" | "view" | "neededRuns" | "longerSearch"> & { readonly json?: false };
+) => Pick<CampaignOrder, "stages" | "view" | "neededRuns" | "longerSearch"> & WithPlans & { readonly json?: false };
 
 const searchedOf = (target: Target) => target.searchScenario ?? combined;
 
@@ -164,7 +172,12 @@ function choosePlans({
         else process.stderr.write(`${line}\n`);
       }
     }
-    return { stages: [plannedDrills(plans, options, flags.jobs ?? 1)] };
+    const states: ClusterState[] = [];
+    return {
+      plans,
+      stages: [plannedDrills(plans, options, flags.jobs ?? 1, states)],
+      view: () => linesOfCluster(...states),
+    };
   };
 }
 

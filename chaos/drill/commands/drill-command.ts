@@ -104,6 +104,12 @@ export function run(argv: readonly string[], compiler?: TargetOptions["compiler"
       "--probe",
       "list the faults that this machine supports, test a store file in a baseline run without faults, and exit",
     )
+    .addOption(
+      new Option(
+        "--dry-run",
+        "with nodes:FILE: print each command with its node, check the nodes, and change nothing",
+      ).conflicts(["probe", "json"]),
+    )
     .addOption(flag("--out").default(defaultOut))
     .addOption(flag("--verbose"))
     .addOption(flag("--json", "one object for each run, or one for a whole search"))
@@ -133,7 +139,7 @@ Examples:
   faultline drill leader-cut-off --network netns
   faultline drill leader-cut-off --tls
   faultline drill --probe --network netns --target etcd
-  faultline drill leader-killed --target nodes:staging.yaml
+  faultline drill leader-killed --target nodes:staging.yaml --dry-run
   faultline drill --probe --target 'command:server --listen {client-address} --data {data-dir}'
   faultline drill leader-killed --target zookeeper
   faultline drill --search-s 300 --target ./my-store.ts
@@ -212,6 +218,10 @@ function checkCombination(flags: DrillFlags, target: Target): void {
       "--search-s starts a new cluster for each run; give a --target that the drill starts itself",
     );
   }
+  refuseIf(
+    flags.dryRun === true && target.commandLines === undefined,
+    "--dry-run prints the commands for your own nodes; give --target nodes:FILE, or leave --dry-run out",
+  );
   refuseIf(jobs > jobsMax, `--jobs ${jobs}: a drill drives at most ${jobsMax} clusters; use --shard for more`);
   refuseIf(jobs > 1 && !target.startsMembers, `--target ${target.name} is one cluster; leave --jobs out`);
   refuseIf(
@@ -286,6 +296,17 @@ async function runDrills(
   whenOuterEnds(interruption.interrupt);
   try {
     const signal = signalOf(flags, interruption.signal);
+    if (flags.dryRun === true) {
+      const { plans = [] } = await campaign({
+        target: given,
+        machine: await probeMachine(given, network),
+        out: flags.out,
+        signal,
+      });
+      process.stdout.write(`${given.commandLines?.(plans).join("\n")}\n`);
+      process.stdout.write(`checked  ${await given.preflight?.(plans, signal)}; nothing was changed\n`);
+      return exitCodes.passed;
+    }
     const logFile = join(flags.out, "server-probe.log");
     if (flags.probe !== true || (given.examine ?? given.trial) !== undefined)
       requireWritableDirectory("--out", flags.out);
@@ -328,6 +349,7 @@ async function runDrills(
     if (!isTimeUp(signal)) for (const line of told) process.stderr.write(`${line}\n`);
     const options = { target, machine, out: flags.out, signal };
     const order = await campaign(options);
+    await target.preflight?.(order.plans ?? [], signal);
     return await runCampaign({ ...order, stages: [...trialStages(warned, drilledWorld(options)), ...order.stages] });
   } catch (error) {
     return exitCodeOfDrillError(error, interruption.signal);

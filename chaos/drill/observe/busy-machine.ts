@@ -20,7 +20,8 @@ const delayMaxMs = 20;
 const timedRules =
   /^(?:no-progress|(?:lease|shutdown)-late|(?:watch|learner)-behind|watch-unanswered|connections-break|response-stuck)$/;
 
-const isExplainedBySlowness = ({ rule, isLate }: Violation): boolean =>
+/** Whether the violation is only a missed time limit. */
+export const isExplainedBySlowness = ({ rule, isLate }: Violation): boolean =>
   timedRules.test(rule) || rule.endsWith("-when-healed") || isLate === true;
 
 export interface MeasuredRun extends Pick<Plan, "faults"> {

@@ -139,6 +139,8 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
     if (failure !== undefined) throw failure;
     writing(out, () => history.close());
     const { path } = directory;
+    // The exit code of a violation outranks that of a failed repair.
+    const isHalted = checked.cluster?.problem !== undefined && checked.verdict !== "violated";
     // The account also names the faults that the user's file allows, and that this machine cannot make.
     const profile = profileOf(options);
     const abilities = new Set([...profile.abilities, ...((target.searchScenario && target.possibleAbilities) ?? [])]);
@@ -146,7 +148,7 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
     return {
       run: withPossibilities(checked, possible),
       directory: path,
-      failure: clusterFailure,
+      failure: isHalted ? new ClusterError(`the drill has stopped: ${checked.cluster?.problem}`) : clusterFailure,
       async keep(run) {
         const repeatPlan = repeatCommandOf(join(path, "plan.json"), options);
         const kept = { ...run, repeat: repeatOf(plan, options) ?? repeatPlan, repeatPlan };

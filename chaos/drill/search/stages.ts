@@ -4,6 +4,7 @@
 import { availableParallelism } from "node:os";
 import type { Search, Stage } from "../../../reports/campaign/world.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { ClusterState } from "../../../scenarios/run.ts";
 import { OptionError, RecurringError } from "../../cluster/cluster-error.ts";
 import { type DrillOptions, drillOne, noteIfCutOff } from "../record/drill-plans.ts";
 import { drilledWorld } from "./reduce.ts";
@@ -13,8 +14,14 @@ import type { SearchLoad } from "./summary.ts";
  * Runs the plans and keeps the directory of each. The stage ends with a ClusterError if members cannot be started or reached.
  *
  * @param jobs the number of plans that start together. The next ones start when all of them have ended.
+ * @param states receives the state of an operator's cluster after each run
  */
-export const plannedDrills = (plans: readonly Plan[], options: DrillOptions, jobs: number): Stage<Plan> => ({
+export const plannedDrills = (
+  plans: readonly Plan[],
+  options: DrillOptions,
+  jobs: number,
+  states: ClusterState[] = [],
+): Stage<Plan> => ({
   world: drilledWorld(options),
   extent: plans.length,
   async run(sink) {
@@ -25,6 +32,7 @@ export const plannedDrills = (plans: readonly Plan[], options: DrillOptions, job
       for (const drill of started) {
         try {
           const finished = await drill;
+          if (finished.run.cluster !== undefined) states.push(finished.run.cluster);
           await sink.add({ ...finished, isWanted: true });
           if (finished.failure !== undefined) failures.push(finished.failure);
         } catch (error) {
@@ -33,6 +41,7 @@ export const plannedDrills = (plans: readonly Plan[], options: DrillOptions, job
       }
       await ended;
       if (failures.length > 0) throw failures[0];
+      if (states.at(-1)?.problem !== undefined) return;
     }
   },
 });

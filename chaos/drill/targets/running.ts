@@ -4,8 +4,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { unaryCalls } from "../../../core/wire/calls.ts";
 import { StatusResponseSchema } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { skippedFault } from "../../../scenarios/drive/fault-log.ts";
-import { ready } from "../../../scenarios/drive/work.ts";
+import { foreignMachines } from "../../../scenarios/drive/foreign-machines.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
 import { EtcdClient } from "../../client/client.ts";
 import { needsToken } from "../../cluster/admin-client.ts";
@@ -37,7 +36,7 @@ async function open(names: readonly string[], options: ClusterOptions): Promise<
     if (late !== undefined) throw new ClusterError(late.problem);
     return {
       cluster,
-      make: (fault) => ready(skippedFault(fault, whyNot)),
+      foreign: { machines: foreignMachines(names, whyNot) },
       close: () => cluster.close().then(() => ({})),
     };
   } catch (error) {

@@ -4,14 +4,14 @@
  */
 
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
-import type { FaultResult } from "../../../scenarios/drive/fault-effect.ts";
-import type { Work } from "../../../scenarios/drive/work.ts";
+import type { Machines } from "../../../scenarios/drive/machines.ts";
+import type { End } from "../../../scenarios/drive/process-ends.ts";
+import type { Untested } from "../../../scenarios/findings/untested.ts";
 import type { GuidedScenario } from "../../../scenarios/generate/recipe.ts";
 import type { Tested, Variables } from "../../../scenarios/history/tested.ts";
-import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { Plan, PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { Facility, WorldProfile } from "../../../scenarios/plan/profile.ts";
-import type { RunResult } from "../../../scenarios/run.ts";
+import type { ClusterState, RunResult } from "../../../scenarios/run.ts";
 import type { Fitting, Problem } from "../../../scenarios/server/fit-plan.ts";
 import type { FinalReads } from "../../../scenarios/session/final.ts";
 import type { Trial } from "../../../scenarios/store/trial.ts";
@@ -73,6 +73,10 @@ export interface Target extends Fitting {
    * nothing; its last run then has the verdict.
    */
   survey?(drill: (plan: Plan) => Promise<RunResult>, world: WorldProfile): Promise<Planner | undefined>;
+  /** For `--dry-run`: the commands that these plans can run on its nodes. */
+  commandLines?(plans: readonly Plan[]): readonly string[];
+  /** Checks that its nodes are fit for these plans, and changes nothing. @returns what it has checked @throws ClusterError */
+  preflight?(plans: readonly Plan[], signal: AbortSignal): Promise<string>;
   /** The faults that it supports on this machine. For `netns` it must run inside the drill's namespaces. */
   abilities(network: NetworkKind): Promise<Capabilities>;
   /** @param clients one for each member that runs; none if the cluster did not start */
@@ -86,8 +90,8 @@ export interface OpenTarget {
   readonly cluster: Cluster;
   /** Absent: the drill has not started the members, and sees neither their ends, nor their disks and links. */
   readonly processes?: MemberProcesses;
-  /** Makes the faults of members that the drill has not started. */
-  make?(fault: Fault): Work<FaultResult>;
+  /** Takes the place of `processes`. */
+  readonly foreign?: ForeignNodes;
   /** Absent: those of the cluster's server. */
   readonly finalReads?: FinalReads;
   /** The longest time for which a fault may stop the writes. Absent: the run has no check `failover-limit`. */
@@ -98,10 +102,23 @@ export interface OpenTarget {
   readonly close: () => Promise<Aftermath>;
 }
 
+/** The nodes of a cluster that was running before the drill. */
+export interface ForeignNodes {
+  readonly machines: Machines;
+  /** Their logs arrive in the files of `logFileOf`, and show the ends of their processes. */
+  readonly hasLogs?: boolean;
+  /** The end that `onEnd` has just reported. */
+  endOf?(name: string): End | undefined;
+  /** The nodes that have got an old copy of their data. */
+  restored?(): readonly string[];
+}
+
 /** What a target has found out that the history does not show. */
 export interface Aftermath {
   /** The revisions in which other clients changed their own keys. */
   readonly otherRevisions?: readonly number[];
+  readonly cluster?: ClusterState;
+  readonly untested?: readonly Untested[];
   /** Returns the checks of the plan without the verdicts that are unfounded, and with checks of the target. */
   readonly revise?: (checks: readonly CheckResult[]) => readonly CheckResult[];
 }

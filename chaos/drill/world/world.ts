@@ -3,17 +3,19 @@
  * everything afterwards. It withdraws the violations that a busy or full machine explains.
  */
 
-import type { Random } from "../../../core/index.ts";
+import { assert, type Random } from "../../../core/index.ts";
+import { linesOfCluster } from "../../../reports/explain/cluster-text.ts";
 import { precedesExcess, resultsOfExcess } from "../../../scenarios/budget/excess.ts";
 import { type CheckResult, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
 import { gapsInRealTime } from "../../../scenarios/drive/checks/crashes.ts";
 import { lacksInRealTime } from "../../../scenarios/drive/checks/row.ts";
-import { type Outcome, skipped } from "../../../scenarios/drive/fault-effect.ts";
+import type { Outcome } from "../../../scenarios/drive/fault-effect.ts";
 import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
+import type { Machines } from "../../../scenarios/drive/machines.ts";
 import { killedBy, stayUpCheck } from "../../../scenarios/drive/process-ends.ts";
-import { Run, type RunWorld } from "../../../scenarios/drive/run.ts";
+import { Run } from "../../../scenarios/drive/run.ts";
 import type { BesideLoad, Server } from "../../../scenarios/drive/server.ts";
-import { atOnce, ready, type Work } from "../../../scenarios/drive/work.ts";
+import { atOnce, type Work } from "../../../scenarios/drive/work.ts";
 import { withHistoryCalls } from "../../../scenarios/folder/history/steps.ts";
 import { storyOf } from "../../../scenarios/folder/run/story.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
@@ -119,10 +121,11 @@ export async function runDrill(options: DrillOptions): Promise<RunResult> {
     await world.carryOut({ promises: 2, world: "real", target: target.name, tested, startRevision });
   } catch (error) {
     // If the cluster cannot be closed either, the user needs both errors.
-    await close().catch((later: Error) => {
+    const { cluster } = await close().catch((later: Error) => {
       const areTwo = error instanceof ClusterError && error !== later;
       throw areTwo ? new ClusterError(`${error.message}\n${later.message}`) : later;
     });
+    if (cluster !== undefined) process.stderr.write(`${linesOfCluster(cluster).join("\n")}\n`);
     throw error;
   }
   return {
@@ -163,7 +166,7 @@ class DrillWorld {
   #recordedSettings = 0;
 
   constructor(options: DrillOptions, target: OpenTarget, observed: Observed) {
-    const { names, logFileOf } = target.cluster;
+    const { names, logFileOf = target.foreign?.hasLogs ? options.logFileOf : undefined } = target.cluster;
     const background = this.#background;
     this.#options = options;
     this.#target = target;
@@ -180,7 +183,7 @@ class DrillWorld {
       offers: lacksInRealTime,
       inspect: (work) => work,
       signs: () => workOf(async () => target.processes?.signs()),
-      faultsOf: (run) => this.#faultsOf(run),
+      machinesOf: (run) => this.#machinesOf(run),
       aroundFault: (fault, making) => this.#aroundFault(fault, this.#impact?.aroundFault(fault, making) ?? making),
       track: (making) => workOf(() => background.run(() => promiseOf(making))),
     });
@@ -235,8 +238,8 @@ class DrillWorld {
   }
 
   noteEnd(ended: ProcessEnd): void {
-    const [run, { cluster, processes }, { name }] = [this.run, this.#target, ended];
-    const [end, ...others] = processes?.endsOf(name) ?? [killedBy("SIGKILL")];
+    const [run, { cluster, processes, foreign }, { name }] = [this.run, this.#target, ended];
+    const [end, ...others] = processes?.endsOf(name) ?? [foreign?.endOf?.(name) ?? killedBy("SIGKILL")];
     for (const other of others) run.note({ type: "ended", node: name, end: other, atMs: this.#nowMs() });
     // The server that has survived its kill still has the port, so the new process fails.
     const hasSurvived = ({ fault, result }: Outcome): boolean =>
@@ -261,12 +264,12 @@ class DrillWorld {
     this.#timers.close();
     const unended = this.run.outcome === undefined ? this.#beside : undefined;
     if (unended !== undefined) await promiseOf(unended.end({ isHealthy: false, beforeRestarts: atOnce() }));
-    await this.#background.settled(this.run.table?.cancel() ?? atOnce());
+    await this.#background.settled(this.run.table.cancel());
   }
 
   /** Call it when the cluster is closed. */
-  async resultOf({ otherRevisions = [], revise }: Aftermath) {
-    const [run, { processes }, options] = [this.run, this.#target, this.#options];
+  async resultOf({ otherRevisions = [], revise, cluster, untested = [] }: Aftermath) {
+    const [run, { processes, foreign }, options] = [this.run, this.#target, this.#options];
     const [{ plan, target, signal }, { recorder }] = [options, run];
     const { history } = recorder;
     if (otherRevisions.length > 0) {
@@ -275,8 +278,9 @@ class DrillWorld {
       recorder.record({ type: "otherWrites", atMs, revisions: otherRevisions });
     }
     const logs = this.#logs?.readInto(this.#lines, {
-      isEtcd: processes?.setup.hasUnknownLog !== true,
-      mayHaveLostState: (atMs) => mayHaveLostState(plan.members, this.#lostDisks, atMs),
+      isEtcd:
+        processes === undefined ? this.#target.cluster.clients.length > 0 : processes.setup.hasUnknownLog !== true,
+      mayHaveLostState: (atMs) => foreign?.restored?.() ?? mayHaveLostState(plan.members, this.#lostDisks, atMs),
       hasDiskFailed: (name, log) => processes?.disks.failedAtMs(name, log) !== undefined,
     });
     for (const event of processes?.assertionEvents() ?? []) run.note(event);
@@ -288,7 +292,7 @@ class DrillWorld {
     const result = run.result({
       ofHistory: (revise?.(planned) ?? planned).filter((check) => excess === undefined || precedesExcess(check)),
       ofWorld: excess === undefined ? [...(impact?.checks ?? []), ...incomplete] : resultsOfExcess(excess),
-      untested: processes?.setup.output === undefined ? [] : gapsInRealTime,
+      untested: processes?.setup.output === undefined ? untested : gapsInRealTime,
       installedSnapshots: logs?.snapshots,
       revise: (all) => {
         const promised = target.facilities.includes("ownMember") ? all : withoutUnpromised(all, history);
@@ -306,7 +310,13 @@ class DrillWorld {
     });
     const story =
       plan.commands && result.verdict === "violated" && withHistoryCalls(storyOf(history, plan, []), result);
-    return { ...result, ...impact?.figures, ...(story && { story }), ...(tooBusy !== undefined && { tooBusy }) };
+    return {
+      ...result,
+      ...impact?.figures,
+      ...(story && { story }),
+      ...(cluster && { cluster }),
+      ...(tooBusy !== undefined && { tooBusy }),
+    };
   }
 
   #server(): Server {
@@ -331,14 +341,14 @@ class DrillWorld {
     };
   }
 
-  #faultsOf(run: Run): ReturnType<RunWorld["faultsOf"]> {
-    const target = this.#target;
-    const { cluster, processes } = target;
-    if (processes === undefined) return (fault) => target.make?.(fault) ?? ready(skipped("the target has no faults"));
+  #machinesOf(run: Run): Machines {
+    const { cluster, processes, foreign } = this.#target;
+    if (foreign !== undefined) return foreign.machines;
+    assert(processes !== undefined, "a target has processes or foreign nodes");
     const machines = localMachines(this.#options.capabilities, {
       ...{ cluster, processes, background: this.#background, record: run.log.record, makeFault: this.#makeFault },
       nowMs: this.#nowMs,
-      notice: (moment, member) => run.table?.notice(moment, { member }),
+      notice: (moment, member) => run.table.notice(moment, { member }),
     });
     this.#operator = machines.operator;
     this.#lostDisks = machines.lostDisks;
@@ -347,7 +357,7 @@ class DrillWorld {
 
   *#aroundFault({ fault }: Fault, making: Work): Work {
     if (this.#closing.signal.aborted) return;
-    const { cluster, processes, pids } = this.#target;
+    const { cluster, pids } = this.#target;
     this.#logs?.endCalm(this.#nowMs());
     const isLast = (event: HistoryEvent): boolean => event.type === "phase" && event.phase === "liveness";
     const isHealing = (fault === "healAll" || fault === "healCore") && this.run.recorder.history.some(isLast);
@@ -355,12 +365,7 @@ class DrillWorld {
     yield* making;
     if (isHealing) this.#healedMs ??= performance.now();
     this.#recordSettings();
-    for (const name of cluster.names) {
-      const state = cluster.stateOf(name);
-      // Nothing reports the start of a node that an operator's command has repaired.
-      if (processes === undefined && state === "running" && !this.run.ends.running.has(name)) this.run.started(name);
-      if (state === "paused") this.#roles?.note(name, "paused");
-    }
+    for (const name of cluster.names) if (cluster.stateOf(name) === "paused") this.#roles?.note(name, "paused");
   }
 
   /** Records the notes that the starts since the last call have added. Another release may lack other flags. */

@@ -5,7 +5,7 @@
 
 import { assert, unreachable } from "../../../core/index.ts";
 import type { Violation } from "../../check/verdict.ts";
-import type { Plan, PlannedClient } from "../../plan/plan.ts";
+import type { Plan, PlannedCall, PlannedClient } from "../../plan/plan.ts";
 import { type ClientInput, type ClientOutput, ClientSession } from "../../session/client.ts";
 import { requestOf } from "../../session/convert.ts";
 import { type FinalReads, FinalSession } from "../../session/final.ts";
@@ -65,9 +65,9 @@ export class PlannedSessions {
     for (const caller of this.#sessions.keys()) this.#world.wakeAt(caller, this.#world.nowMs());
   }
 
-  /** Starts a client that is not part of the plan. */
-  startClient(client: PlannedClient): void {
-    this.#world.wakeAt(this.#addClient(client), this.#world.nowMs());
+  /** Starts a client that is not part of the plan. @param nextCall lets it call until it is stopped */
+  startClient(client: PlannedClient, nextCall?: (nowMs: number) => PlannedCall): void {
+    this.#world.wakeAt(this.#addClient(client, nextCall), this.#world.nowMs());
   }
 
   beginFinal(how: FinalReads = {}, boundMs?: number): void {
@@ -122,13 +122,14 @@ export class PlannedSessions {
     this.#step(caller, { type: "wake", nowMs: this.#world.nowMs() });
   }
 
-  #addClient(client: PlannedClient): CallerId {
+  #addClient(client: PlannedClient, nextCall?: (nowMs: number) => PlannedCall): CallerId {
     if (client.user !== undefined) this.#finalUser = "root";
     const session = new ClientSession({
       client: this.#atHome(client),
       members: this.#members,
       recorder: this.#recorder,
-      dueMsOf: this.#world.dueMsOf,
+      dueMsOf: nextCall === undefined ? this.#world.dueMsOf : undefined,
+      nextCall,
     });
     return this.#add(client, { kind: "client", requireLeader: client.requireLeader === true, session });
   }

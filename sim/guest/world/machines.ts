@@ -62,7 +62,7 @@ export class GuestMachines implements Machines {
 
   /** A node has reached a moment. It is inside a call to its host, so a kill comes before that call. */
   notice(member: string, moment: CriticalMoment): void {
-    this.#run.table?.notice(moment, { member, makeAtOnce: this.#killAtOnce });
+    this.#run.table.notice(moment, { member, makeAtOnce: this.#killAtOnce });
   }
 
   readonly #killAtOnce = (fault: Fault): boolean => {

@@ -183,7 +183,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     this.run = new Run(plan, this.server, {
       ...{ nowMs, later: timeline.later, launch, logs: this.logs },
       signs: () => ready(this.#machines?.signs()),
-      faultsOf: (run) => (this.#machines = new GuestMachines(stage, this.server, run)),
+      machinesOf: (run) => (this.#machines = new GuestMachines(stage, this.server, run)),
       offers: {
         activity: activityMeterOf(nodes, network),
         holdings: this.leaks ?? {

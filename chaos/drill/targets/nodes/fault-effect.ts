@@ -1,23 +1,109 @@
 /*
- * Tests whether the operator's commands had an effect. A command that exits with 0 proves nothing: it may name another
+ * Tests whether the commands of a fault had an effect. A command that exits with 0 proves nothing: it may name another
  * service, or filter another port.
  */
 
 import { setTimeout as pause } from "node:timers/promises";
-import type { CheckResult } from "../../../../scenarios/check/verdict.ts";
-import { unknownResult } from "../../../../scenarios/check/verdict.ts";
-import type { NodeFault } from "./node-commands.ts";
+import { damages } from "./damages.ts";
+import { commandOn, faultCommandOf, runCommand } from "./node-commands.ts";
+import type { NodeFault } from "./node-fault.ts";
+import type { Nodes, Probe } from "./node-service.ts";
 import type { Node } from "./nodes-file.ts";
+import { cutOffNodes } from "./quorum.ts";
+import { countDelayed } from "./systemd/links.ts";
+import { rebootsAfterMs } from "./systemd/preset.ts";
 
 /** Some commands return before their effect, such as `kubectl delete --wait=false`. */
-export const effectWithinMs = 5_000;
+const effectWithinMs = 5_000;
 const answerWithinMs = 1_000;
 const probePauseMs = 50;
 
-/** Whether the node at that position answers a certain request in time. */
-export type Probe = (node: number, timeoutMs: number) => Promise<boolean>;
+/** What came of commands that have succeeded. */
+export interface Effect {
+  /** The node has gone on as before. The text names the command to correct. */
+  readonly lack?: string;
+  /** The drill cannot see the effect, so a client must notice it. */
+  readonly isUnproven?: boolean;
+}
 
-export interface EffectTest {
+/** Makes faults that all have the same damage. @throws CommandError */
+export async function makeWithEffect(nodes: Nodes, faults: readonly NodeFault[]): Promise<Effect> {
+  const [first] = faults;
+  if (first === undefined) return {};
+  if (damages[first.damage].state !== undefined) return stop(nodes, faults);
+  if (first.damage === "jump-clock") return jumpClock(nodes, first);
+  await nodes.control.make(faults);
+  if (first.damage === "cut") return effectOfCuts(nodes);
+  return first.damage === "delay" ? effectOfDelays(nodes, faults) : {};
+}
+
+async function stop(nodes: Nodes, faults: readonly NodeFault[]): Promise<Effect> {
+  const isReboot = faults.some(({ damage }) => damage === "reboot");
+  const making = nodes.control.make(faults).then(() => (isReboot ? pause(rebootsAfterMs) : undefined));
+  const answering = await firstAnswering(faults, nodes.service.isAlive, { making, graceMs: effectWithinMs });
+  return lackOf(nodes, answering, "still answers");
+}
+
+/** A node without a majority must not answer a linearizable read. Other cuts count only if a client notices them. */
+async function effectOfCuts(nodes: Nodes): Promise<Effect> {
+  const { file, control, service } = nodes;
+  if (!service.readsNeedMajority) return { isUnproven: true };
+  const cuts = control.due.filter(({ damage }) => damage === "cut");
+  const faults = cutOffNodes(file.nodes, cuts).flatMap((node) => cuts.find((fault) => fault.node === node) ?? []);
+  const test = { making: Promise.resolve(), graceMs: effectWithinMs + 2 * file.electionTimeoutMs };
+  const answering = await firstAnswering(faults, service.serves, test);
+  return { ...lackOf(nodes, answering, "still reaches a majority"), isUnproven: faults.length === 0 };
+}
+
+/** The preset's queues count their packets. Two followers may exchange none, so one link suffices. */
+async function effectOfDelays(nodes: Nodes, faults: readonly NodeFault[]): Promise<Effect> {
+  const senders = [...new Set(faults.map(({ node }) => node))];
+  if (senders.some(({ commands }) => commands.delay !== undefined)) return { isUnproven: true };
+  for (const endMs = performance.now() + effectWithinMs; performance.now() < endMs; await pause(answerWithinMs)) {
+    for (const node of senders) if ((await numberFrom(nodes, node, countDelayed)) > 0) return {};
+  }
+  return lackOf(nodes, faults[0], "has delayed no packet");
+}
+
+/** A time service may undo the jump at once. A jump within the precision of the two readings counts as made. */
+async function jumpClock(nodes: Nodes, fault: NodeFault): Promise<Effect> {
+  const { node, byMs = 0 } = fault;
+  if (node.ssh === undefined) return nodes.control.make([fault]).then(() => ({ isUnproven: true }));
+  const readOffset = async () => {
+    const askedMs = performance.now();
+    const nodeMs = 1_000 * (await numberFrom(nodes, node, "date +%s"));
+    return { minMs: nodeMs - performance.now(), maxMs: nodeMs + 1_000 - askedMs };
+  };
+  const before = await readOffset();
+  await nodes.control.make([fault]);
+  const after = await readOffset();
+  const hasJumped = byMs > 0 ? after.maxMs - before.minMs >= byMs : after.minMs - before.maxMs <= byMs;
+  return hasJumped ? {} : lackOf(nodes, fault, "still has its old time");
+}
+
+async function numberFrom({ file }: Nodes, node: Node, script: string): Promise<number> {
+  const output = await runCommand(commandOn(file, node, { script }), file.commandSeconds);
+  return Number(output.trim().split("\n").at(-1));
+}
+
+function lackOf({ file }: Nodes, fault: NodeFault | undefined, sign: string): Effect {
+  if (fault === undefined) return {};
+  const { node, damage, peer } = fault;
+  const keys = damage in node.commands ? `the command ${damage}` : peer ? "address and peer-ports" : "ssh and systemd";
+  const remedy = `${damage === "jump-clock" ? "stop its time service, or " : ""}correct ${keys} in ${file.path}`;
+  return { lack: `${node.name} (${node.endpoint}) ${sign} after ${faultCommandOf(file, fault).text}; ${remedy}` };
+}
+
+/** Returns a fault whose node keeps answering the probe. @throws the error of the commands */
+async function firstAnswering(faults: readonly NodeFault[], probe: Probe, test: EffectTest) {
+  const [answers] = await Promise.all([
+    Promise.all(faults.map((it) => keepsAnswering(probe, it.node, test))),
+    test.making,
+  ]);
+  return faults[answers.indexOf(true)];
+}
+
+interface EffectTest {
   /** The commands. Their failure ends the test. */
   readonly making: Promise<void>;
   /** Time after the commands within which the node must miss an answer. */
@@ -30,7 +116,7 @@ export interface EffectTest {
  *
  * @returns whether the node answered every request
  */
-export async function keepsAnswering(probe: Probe, node: number, { making, graceMs }: EffectTest): Promise<boolean> {
+async function keepsAnswering(probe: Probe, node: Node, { making, graceMs }: EffectTest): Promise<boolean> {
   let endMs = Number.POSITIVE_INFINITY;
   making.then(
     () => {
@@ -46,19 +132,3 @@ export async function keepsAnswering(probe: Probe, node: number, { making, grace
   }
   return true;
 }
-
-/** The nodes that reach no majority, not even through other nodes or over links that work in one direction. */
-export function cutOffNodes(nodes: readonly Node[], faults: readonly NodeFault[]): Node[] {
-  const drops = (node: Node, peer: Node) => faults.some((it) => it.node === node && it.peer === peer);
-  return nodes.filter((first) => {
-    const reached = new Set([first]);
-    for (const node of reached) {
-      for (const peer of nodes) if (!drops(node, peer) || !drops(peer, node)) reached.add(peer);
-    }
-    return reached.size <= nodes.length / 2;
-  });
-}
-
-/** A run with a fault that had no effect has not tested what its scenario is about. */
-export const effectChecks = (faultsWithoutEffect: readonly string[]): CheckResult[] =>
-  faultsWithoutEffect.slice(0, 1).map((detail) => unknownResult("faults-take-effect", 0, detail));

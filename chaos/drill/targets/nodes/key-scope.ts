@@ -31,6 +31,8 @@ export class KeyScope {
   /** The ids, in the store, of all leases that the plan may have created. */
   readonly leases = new Set<LeaseId>();
   readonly startRevision: number;
+  /** The newest revision, in the store, of any answer to the drill. */
+  newestRevision = 0;
   readonly #id: bigint;
 
   /** @param id a random number below 2^62 @param startRevision the current revision of the store */
@@ -108,6 +110,7 @@ export class KeyScope {
   }
 
   header(header: Header): Header {
+    this.newestRevision = Math.max(this.newestRevision, header.revision);
     return { ...header, revision: this.#ownRevision(header.revision) };
   }
 

@@ -3,122 +3,154 @@
  * made, because a command that fails or is interrupted may still take effect.
  *
  * A repair can overtake its fault: ssh loses its connection during `kill`, `start` finds the service running, and then
- * `kill` ends it. Such a fault therefore stays due until a repair has begun after the time limit of its command.
+ * `kill` ends it. Such a fault therefore stays due until a repair has begun after the time limit of its command. The
+ * preset needs no such wait, because its nodes keep their own lists.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { shellWord } from "../../../../core/text.ts";
-import { ClusterError } from "../../../cluster/cluster-error.ts";
 import type { ProcessState } from "../../../cluster/process/supervisor.ts";
+import { damageNames, damages } from "./damages.ts";
 import { DueRepairs, repairPauseSeconds } from "./due-repairs.ts";
-import { CommandError, commandOf, type NodeCommand, type NodeFault, runCommand } from "./node-commands.ts";
-import { type Damage, type Node, type NodesFile, repairOf } from "./nodes-file.ts";
+import { CommandError, faultCommandOf, type NodeCommand, repairCommandOf, runCommand } from "./node-commands.ts";
+import type { DrilledFile, NodeFault } from "./node-fault.ts";
+import type { Node } from "./nodes-file.ts";
+
+type Choice = (fault: NodeFault) => boolean;
 
 /** For a repair that reaches its node and fails there. */
 const failedRepairsMax = 3;
 
 export class NodeControl {
-  readonly #file: NodesFile;
+  readonly #file: DrilledFile;
   /** The faults that are not repaired, each with the time until which its command may run (milliseconds since 1970). */
   readonly #active = new Map<NodeFault, number>();
   readonly #stored: DueRepairs;
   /** Commands run in order on each node, and at the same time on different nodes: a start may wait for a quorum. */
   readonly #queues = new Map<Node, Promise<unknown>>();
+  /** A repair of these nodes was given up, so each further one gets only one attempt. */
+  readonly #givenUp = new Set<Node>();
   #isClosing = false;
   /** The last repair that succeeded on each node. */
   readonly lastRepairs = new Map<Node, NodeCommand>();
 
   /** @param directory receives the script with the due repairs */
-  constructor(file: NodesFile, directory: string | undefined) {
+  constructor(file: DrilledFile, directory: string | undefined) {
     this.#file = file;
     this.#stored = new DueRepairs(directory, file.commandSeconds);
   }
 
-  /** The faults that are not repaired. Starts come last, because a service may wait for its peers. */
+  /** The faults that are not repaired, in the order of their repairs. */
   get due(): NodeFault[] {
-    return [...this.#active.keys()].sort((a, b) => Number(a.damage === "kill") - Number(b.damage === "kill"));
+    return [...this.#active.keys()].sort((a, b) => damageNames.indexOf(a.damage) - damageNames.indexOf(b.damage));
   }
 
   /** As far as the drill caused it. */
   stateOf(name: string): ProcessState {
-    const has = (damage: Damage) => this.due.some((it) => it.node.name === name && it.damage === damage);
-    return has("kill") ? "down" : has("pause") ? "paused" : "running";
+    return this.due.flatMap((it) => (it.node.name === name && damages[it.damage].state) || []).at(-1) ?? "running";
   }
 
-  /** Makes those faults that are not active yet. @throws ClusterError when a command fails */
+  /** @throws CommandError */
   async make(faults: readonly NodeFault[]): Promise<void> {
     const { commandSeconds } = this.#file;
     await this.#forEach(faults, async (fault) => {
       const { node, damage, peer } = fault;
       const own = this.due.filter((other) => other.node === node);
-      if (this.#isClosing || own.some((other) => other.damage === damage && other.peer === peer)) return;
-      this.#active.set(fault, Date.now() + commandSeconds * 1_000);
-      this.#store();
-      await runCommand(commandOf(this.#file, fault, damage), commandSeconds).catch((error: unknown) => {
-        if (!isUnknown(error)) this.#active.set(fault, 0);
+      const isCut = damage === "cut" && own.some((other) => other.damage === damage && other.peer === peer);
+      if (this.#isClosing || isCut) return;
+      const command = faultCommandOf(this.#file, fault);
+      const hasTimer = node.unit !== undefined && command.login !== undefined;
+      this.owe(fault, hasTimer ? 0 : Date.now() + commandSeconds * 1_000);
+      await runCommand(command, commandSeconds).catch((error: unknown) => {
+        if (!isUnknown(error)) this.owe(fault);
         throw error;
       });
-      this.#active.set(fault, 0);
-      if (damage === "kill") for (const other of own) if (other.damage === "pause") this.#active.delete(other);
+      this.owe(fault);
+      if (damages[damage].state !== "down") return;
+      for (const other of own) if (other.damage === "pause") this.#active.delete(other);
     });
   }
 
-  /** @returns the names of the nodes that had such a fault @throws ClusterError when a command fails */
-  async repair(isChosen: (fault: NodeFault) => boolean = () => true): Promise<string[]> {
-    const faults = this.due.filter(isChosen);
-    await this.#forEach(faults, async (fault) => {
-      if (!this.#active.has(fault)) return;
-      const beganMs = Date.now();
-      await runCommand(this.#repairOf(fault), this.#file.commandSeconds);
-      this.lastRepairs.set(fault.node, this.#repairOf(fault));
-      // A command without {peer} repairs all links of its node.
-      for (const other of faults) {
-        const isSame = other.node === fault.node && this.#repairLine(other) === this.#repairLine(fault);
-        if (isSame && (this.#active.get(other) ?? 0) <= beganMs) this.#active.delete(other);
-      }
-    });
-    return [...new Set(faults.map(({ node }) => node.name))];
+  /** Adds the repair of a fault to the list, if it has one. The drill also owes a start to a node that has crashed. */
+  owe(fault: NodeFault, unsettledUntilMs = 0): void {
+    if (repairCommandOf(this.#file, fault) !== undefined) this.#active.set(fault, unsettledUntilMs);
+    this.#store();
   }
 
-  /** Repairs everything and makes no more faults. @throws ClusterError with the commands that are still due */
-  async close(): Promise<void> {
+  /**
+   * Repeats the repairs until they succeed, for example while a machine boots.
+   *
+   * @param isNeeded false: the preset only takes them from its timer
+   * @returns why it has given up, for each such node
+   */
+  async repair(isChosen: Choice, isNeeded = true): Promise<string[]> {
+    const endMs = Math.max(Date.now(), ...this.#active.values()) + this.#file.commandSeconds * 1_000;
+    const problems = this.#file.nodes.map(async (node) => {
+      const isOwn: Choice = (fault) => fault.node === node && isChosen(fault);
+      const problem = await this.#repairUntil(isOwn, this.#givenUp.has(node) ? 0 : endMs, isNeeded);
+      if (problem !== undefined) this.#givenUp.add(node);
+      return problem ?? [];
+    });
+    return (await Promise.all(problems)).flat();
+  }
+
+  /** Waits for the commands in progress. Later faults are not made. */
+  async endFaults(): Promise<void> {
     this.#isClosing = true;
     await Promise.allSettled(this.#queues.values());
-    const endMs = Math.max(Date.now(), ...this.#active.values()) + this.#file.commandSeconds * 1_000;
-    const problems = await Promise.all(this.#file.nodes.map((node) => this.#repairUntil(node, endMs)));
-    this.#stored.leaveToOperator();
-    if (this.#active.size === 0) return;
-    const { path } = this.#stored;
-    throw new ClusterError(
-      [
-        `the nodes are not repaired: ${problems.flat().join("; ")}; run:`,
-        ...new Set(this.due.map((fault) => `  ${this.#repairLine(fault)}`)),
-        ...(path === undefined ? [] : [`or run them all with: sh ${shellWord(path)}`]),
-      ].join("\n"),
-    );
   }
 
-  /** Repeats the repairs of one node, and tells the operator why. @returns why it gave up; nothing after a success */
-  async #repairUntil(node: Node, endMs: number): Promise<string[]> {
-    const isOwn = (fault: NodeFault): boolean => fault.node === node;
+  /** Repairs everything. Returns what has failed, and what the operator must then run. */
+  async close(): Promise<{ problems: string[]; commands: string[]; notes: string[] }> {
+    await this.endFaults();
+    const problems = await this.repair(() => true);
+    this.#stored.leaveToOperator();
+    const { path } = this.#stored;
+    const commands = this.#repairsOf(this.due).map(({ line }) => line);
+    const notes = path === undefined || commands.length === 0 ? [] : [`sh ${shellWord(path)} repeats all due repairs`];
+    return { problems, commands, notes };
+  }
+
+  /** Repeats the repairs of one node, and tells the operator why. @returns why it gave up */
+  async #repairUntil(isChosen: Choice, endMs: number, isNeeded: boolean): Promise<string | undefined> {
     for (let attempt = 0, failures = 0; ; attempt++) {
       const beganMs = Date.now();
-      const failure = await this.repair(isOwn).then(
+      const failure = await this.#repairOnce(this.due.filter(isChosen), isNeeded).then(
         () => undefined,
         (error: Error) => error,
       );
-      const due = this.due.filter(isOwn);
-      if (due.length === 0) return [];
-      const problem = failure?.message ?? `${node.name}: the command of a fault may still be running`;
+      const due = this.due.filter(isChosen);
+      if (due[0] === undefined) return undefined;
+      const problem = failure?.message ?? `${due[0].node.name}: the command of a fault may still be running`;
       const isSettled = due.every((fault) => (this.#active.get(fault) ?? 0) <= beganMs);
       if (isSettled && !isUnknown(failure)) failures++;
-      if (failures === failedRepairsMax || beganMs >= endMs) return [problem];
-      if (attempt === 0) {
-        const lines = [...new Set(due.map((fault) => `  ${this.#repairLine(fault)}\n`))].join("");
+      if (failures === failedRepairsMax || beganMs >= endMs) return problem;
+      // A machine that boots refuses its logins.
+      if (attempt === 0 && !due.some(({ damage }) => damage === "reboot")) {
+        const lines = this.#repairsOf(due).map(({ line }) => `  ${line}\n`);
         const seconds = Math.ceil((endMs - Date.now()) / 1_000);
-        process.stderr.write(`faultline: ${problem}; repeating these due repairs for up to ${seconds} s:\n${lines}`);
+        process.stderr.write(
+          `faultline: ${problem}; repeating these due repairs for up to ${seconds} s:\n${lines.join("")}`,
+        );
       }
       await pause(repairPauseSeconds * 1_000);
     }
+  }
+
+  /** @param faults of one node. A command without {peer} repairs all its links, and runs only once */
+  async #repairOnce(faults: readonly NodeFault[], isNeeded: boolean): Promise<void> {
+    const tried = new Set<string>();
+    await this.#forEach(faults, async (fault) => {
+      const command = repairCommandOf(this.#file, fault, isNeeded);
+      if (command === undefined || !this.#active.has(fault) || tried.has(command.line)) return;
+      tried.add(command.line);
+      const beganMs = Date.now();
+      await runCommand(command, this.#file.commandSeconds);
+      this.lastRepairs.set(fault.node, command);
+      for (const [other, unsettledUntilMs] of this.#active) {
+        const isSame = other.node === fault.node && repairCommandOf(this.#file, other)?.line === command.line;
+        if (isSame && unsettledUntilMs <= beganMs) this.#active.delete(other);
+      }
+    });
   }
 
   /** Finishes all work, then throws the first error. */
@@ -134,15 +166,17 @@ export class NodeControl {
     await Promise.all(all);
   }
 
-  readonly #repairOf = (fault: NodeFault) => commandOf(this.#file, fault, repairOf[fault.damage]);
-  readonly #repairLine = (fault: NodeFault): string => this.#repairOf(fault).line;
+  #repairsOf(faults: readonly NodeFault[]): NodeCommand[] {
+    const commands = faults.flatMap((fault) => repairCommandOf(this.#file, fault) ?? []);
+    return [...new Map(commands.map((command) => [command.line, command])).values()];
+  }
 
   #store(): void {
     this.#stored.set(
       this.#file.nodes.flatMap((node) => {
         const due = this.due.filter((fault) => fault.node === node);
         const unsettledUntilMs = Math.max(...due.map((fault) => this.#active.get(fault) ?? 0));
-        const commands = [...new Map(due.map((fault) => [this.#repairLine(fault), this.#repairOf(fault)])).values()];
+        const commands = this.#repairsOf(due);
         return due.length === 0 ? [] : [{ name: node.name, commands, unsettledUntilMs }];
       }),
     );

@@ -2,30 +2,94 @@
  * What a drill may do on an operator's nodes: the faults that the file has commands for, and calls that stay inside the
  * drill's own keys.
  */
+import { countedKindOf } from "../../../../scenarios/plan/counted-faults.ts";
+import type { Fault } from "../../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
-import { type Answer, type Capabilities, capabilitiesFrom } from "../../machine/abilities.ts";
-import { type Damage, type NodesFile, repairOf } from "./nodes-file.ts";
+import { type Ability, type Answer, type Capabilities, capabilitiesFrom } from "../../machine/abilities.ts";
+import { type Damage, damages, damagesOf } from "./damages.ts";
+import type { Node, NodesFile } from "./nodes-file.ts";
 
-export const notOnNodes = "on your own nodes a drill only kills, pauses and partitions them";
+export const notOnNodes = "a drill never makes this fault on your own nodes";
+
+/** The entries of `allow`, of which the preset needs one. */
+const kindsOfDamages: { readonly [Name in Damage]?: readonly string[] } = {
+  ...{ copy: ["lostDisk"], restore: ["lostDisk"], reboot: ["powerLoss"] },
+  "jump-clock": ["clockAhead", "clockBack"],
+};
 
 /** Every node needs the command, because any of them can be the leader. */
-export function abilityOnNodes({ nodes, path }: NodesFile, damage: Damage): Answer {
-  const lacking = nodes.filter(({ commands }) => commands[damage] === undefined).map(({ name }) => name);
-  const commands = `commands ${damage} and ${repairOf[damage]}`;
-  return lacking.length === 0
-    ? { how: `the ${commands} of ${path}` }
-    : { whyNot: `${path} has no ${commands} for ${lacking.join(", ")}` };
+function whyNoDamage(file: NodesFile, damage: Damage, kinds = kindsOfDamages[damage]): string | undefined {
+  const { nodes, path, allowed, store } = file;
+  const [isOfData, isOfLinks] = [damage === "copy" || damage === "restore", damage === "cut" || damage === "delay"];
+  if (isOfData && (store !== undefined || nodes.length < 3))
+    return "a restore needs etcd's API, and a majority of other nodes that keep the data";
+  const ofPreset = nodes.filter(({ commands }) => !(damage in commands));
+  const lacks = (what: string, isLacking: (node: Node) => boolean): string | undefined => {
+    const names = ofPreset.filter(isLacking).map(({ name }) => name);
+    return names.length === 0 ? undefined : `${path} has no ${what} for ${names.join(", ")}`;
+  };
+  const pair = isOfData ? "copy and restore" : `${damage} and ${damages[damage].repair}`;
+  const isAllowed = ofPreset.length === 0 || (kinds?.some((kind) => allowed.includes(kind)) ?? true);
+  return (
+    lacks(`commands ${pair}`, ({ unit }) => unit === undefined) ??
+    (isAllowed ? undefined : `add ${kinds?.join(" or ")} to allow in ${path}`) ??
+    lacks("data-dir", ({ dataDir }) => isOfData && dataDir === undefined) ??
+    lacks("peer-ports", ({ peerPorts }) => isOfLinks && peerPorts.length === 0) ??
+    lacks("separate address", (it) => isOfLinks && nodes.some((other) => other !== it && other.address === it.address))
+  );
 }
 
-/** What a drill can do with the commands of the file. */
-export function capabilitiesOnNodes(file: NodesFile): Capabilities {
-  const damages = ["kill", "pause"] as const;
-  const both = damages.map((damage) => abilityOnNodes(file, damage));
-  const [part, other] = damages.filter((damage) => "how" in abilityOnNodes(file, damage));
-  const text = both.map((answer) => ("how" in answer ? answer.how : answer.whyNot)).join("; ");
-  const processes = part === undefined ? { whyNot: text } : { how: text, ...(other === undefined && { part }) };
-  return { ...capabilitiesFrom(() => ({ whyNot: notOnNodes })), processes, cut: abilityOnNodes(file, "cut") };
+/** Returns undefined if the file allows the fault. */
+export function whyNotOnNodes(file: NodesFile, fault: Fault): string | undefined {
+  const kinds = fault.fault === "clockJump" ? [countedKindOf(fault) ?? "clockAhead"] : undefined;
+  const reasons = damagesOf(fault)?.map((damage) => whyNoDamage(file, damage, kinds)) ?? [notOnNodes];
+  return reasons.find((reason) => reason !== undefined);
 }
+
+/** A fault of a plan as these nodes get it. */
+export interface PlannedStep {
+  readonly atMs: number;
+  readonly fault: Fault;
+  /** Why it will be skipped. */
+  readonly whyNot: string | undefined;
+}
+
+/** The faults of a plan in their order. As in a run, a power loss that is not allowed becomes a kill. */
+export const stepsOf = (file: NodesFile, { faults }: Pick<Plan, "faults">): PlannedStep[] =>
+  faults
+    .toSorted((a, b) => a.atMs - b.atMs)
+    .map(({ atMs, fault: planned }) => {
+      const isKill = "powerLoss" in planned && whyNoDamage(file, "reboot") !== undefined;
+      const fault = isKill ? { ...planned, powerLoss: false } : planned;
+      return { atMs, fault, whyNot: whyNotOnNodes(file, fault) };
+    });
+
+const damagesOfAbilities = new Map<Ability, readonly Damage[]>([
+  ["processes", ["kill", "pause", "stop"]],
+  ["cut", ["cut"]],
+  ["loss", ["delay"]],
+  ["delay", ["delay"]],
+  ["slowLinks", ["delay"]],
+  ["clockJump", ["jump-clock"]],
+  ["powerLoss", ["reboot"]],
+  ["oldDisk", ["restore"]],
+]);
+
+/** The abilities that a nodes file can give. */
+export const abilitiesOnNodes = [...damagesOfAbilities.keys()];
+
+/** What a drill can do with the commands of the file. */
+export const capabilitiesOnNodes = (file: NodesFile): Capabilities =>
+  capabilitiesFrom((ability): Answer => {
+    const all = damagesOfAbilities.get(ability) ?? [];
+    const possible = all.filter((damage) => whyNoDamage(file, damage) === undefined);
+    const reasons = all.flatMap((damage) => whyNoDamage(file, damage) ?? []);
+    if (possible.length === 0) return { whyNot: reasons.join("; ") || notOnNodes };
+    const source = (damage: Damage): string =>
+      `${damage} by ${file.nodes.some(({ commands }) => damage in commands) ? "your command" : "the preset"}`;
+    const how = [possible.map(source).join(", "), ...reasons].join("; ");
+    return { how, ...(reasons.length > 0 && { part: possible.join(", ") }) };
+  });
 
 /** Checks that need users, automatic compaction or damaged data. */
 export const impossibleChecks = ["rights", "retention", "corruption"];

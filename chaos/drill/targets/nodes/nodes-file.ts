@@ -6,10 +6,13 @@ import { dirname, resolve } from "node:path";
 import type * as Yaml from "yaml";
 import { messageOf } from "../../../../core/text.ts";
 import {
+  isRecord,
   listOf,
   matching,
   objectOf,
+  oneOfTexts,
   type Shape,
+  trueOrFalse,
   type ValidationIssue,
   type ValueOf,
   wholeNumber,
@@ -20,13 +23,14 @@ import { nestingProblem } from "../../../client/yaml-limits.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import type { Credentials } from "../../../cluster/credentials.ts";
 import { storeBeside } from "../store/load-store.ts";
+import { type CommandName, damageNames, damages, writtenCommands } from "./damages.ts";
 
-/** Each command that makes a fault, with the command that repairs it. */
-export const repairOf = { cut: "heal", pause: "resume", kill: "start" } as const;
-export type Damage = keyof typeof repairOf;
-export const damages = ["cut", "pause", "kill"] as const;
-export type CommandName = Damage | (typeof repairOf)[Damage];
-type Commands = { readonly [Name in CommandName]?: string };
+/** A shell command for the node, or one for the drill's machine, such as that of a hypervisor. */
+type Command = string | { readonly local: string };
+type Commands = { readonly [Name in CommandName]?: Command };
+
+/** The kinds of fault that the preset makes only with an entry in `allow`. */
+const riskyKinds = ["lostDisk", "powerLoss", "clockAhead", "clockBack"] as const;
 
 export interface Node {
   /** n1, n2, … in the order of the file, as plans name members. */
@@ -41,6 +45,13 @@ export interface Node {
   /** The further ports of a store, by their names in its file. */
   readonly ports?: { readonly [name: string]: number };
   readonly commands: Commands;
+  /** The unit of systemd, without ".service". With it, the preset supplies the commands that the file lacks. */
+  readonly unit: string | undefined;
+  /** Its commands run through `sudo -n`. */
+  readonly usesSudo: boolean;
+  readonly dataDir: string | undefined;
+  /** The ports on which it listens to its peers. Empty: they are unknown. */
+  readonly peerPorts: readonly number[];
 }
 
 export interface NodesFile {
@@ -53,16 +64,35 @@ export interface NodesFile {
   readonly electionTimeoutMs: number;
   /** Time limit of each command. */
   readonly commandSeconds: number;
+  readonly allowed: readonly string[];
+  readonly keepsQuorum: boolean;
+  readonly failoverLimitMs: number | undefined;
+  /** A command for the drill's machine that succeeds as long as the operator's application works. */
+  readonly steady: string | undefined;
 }
 
 type Written = ValueOf<typeof file>;
 
 const endpointPattern = /^(?:https?:\/\/)?(?:\[([\da-f:.]+)\]|([\w.-]+)):\d{1,5}\/?$/i;
 const text = matching(/\S/, "a string that is not empty");
-const commands = objectOf({}, { kill: text, start: text, pause: text, resume: text, cut: text, heal: text });
+const local = objectOf({ local: text });
+const command: Shape<Command> = (value, place) => (isRecord(value) ? local : text)(value, place);
+const knownCommands = objectOf({}, Object.fromEntries(writtenCommands.map((name) => [name, command])));
+const commands: Shape<Commands> = (value, place) =>
+  isRecord(value) && "steady" in value
+    ? { place: `${place}.steady`, problem: "runs on no node", remedy: "move it to the top level of the file" }
+    : knownCommands(value, place);
 const port = wholeNumber({ min: 1, max: 65_535 });
 const ports: Shape<{ readonly [name: string]: number }> = (value, place) =>
   objectOf(Object.fromEntries(Object.keys(Object(value)).map((name) => [name, port])))(value, place);
+/** The file has these keys for all nodes, and a node can replace them. */
+const ofEachNode = {
+  commands,
+  systemd: matching(/^\w[\w.@:-]*$/, "the name of one unit, such as etcd"),
+  sudo: trueOrFalse,
+  "data-dir": matching(/^\/[^\0\n]+$/, "an absolute path, such as /var/lib/etcd"),
+  "peer-ports": listOf(port),
+};
 const node = objectOf(
   { endpoint: matching(endpointPattern, "a client URL such as https://10.0.0.1:2379") },
   {
@@ -70,7 +100,7 @@ const node = objectOf(
     container: matching(/^\w[\w./-]*$/, "the name of a container or a pod"),
     address: matching(/^[\w:][\w.:-]*$/, "an IP address or a host name"),
     ports,
-    commands,
+    ...ofEachNode,
   },
 );
 const word: Shape<string | number> = (value, place) => (typeof value === "number" ? undefined : text(value, place));
@@ -83,7 +113,11 @@ const file = objectOf(
   { nodes: listOf(node) },
   {
     store: text,
-    commands,
+    ...ofEachNode,
+    allow: listOf(oneOfTexts(riskyKinds)),
+    "keep-quorum": trueOrFalse,
+    "failover-limit": wholeNumber({ min: 100, max: 3_600_000 }),
+    steady: text,
     "ssh-options": listOf(word),
     "election-timeout": wholeNumber({ min: 10, max: 50_000 }),
     "command-timeout": wholeNumber({ min: 1, max: 3_600 }),
@@ -156,6 +190,10 @@ export function readNodesFile(path: string): NodesFile {
     credentials: { caFile: beside(written.cacert), certFile: beside(written.cert), keyFile: beside(written.key), user },
     commandSeconds: written["command-timeout"] ?? standardCommandSeconds,
     electionTimeoutMs: written["election-timeout"] ?? 1_000,
+    allowed: written.allow ?? [],
+    keepsQuorum: written["keep-quorum"] ?? false,
+    failoverLimitMs: written["failover-limit"],
+    steady: written.steady,
   };
 }
 
@@ -179,35 +217,65 @@ function textAt(path: string): string {
   }
 }
 
+const etcdPeerPort = 2380;
+
 const nodesOf = (written: Written): Node[] =>
-  written.nodes.map((each, position) => ({
-    name: `n${position + 1}`,
-    address: each.endpoint.replace(endpointPattern, "$1$2"),
-    ...each,
-    commands: { ...written.commands, ...each.commands },
-  }));
+  written.nodes.map((each, position) => {
+    const { systemd, sudo, "data-dir": dataDir, "peer-ports": peerPorts } = { ...written, ...each };
+    return {
+      name: `n${position + 1}`,
+      address: addressOf(each).host,
+      ...each,
+      commands: { ...written.commands, ...each.commands },
+      unit: systemd?.replace(/\.service$/, ""),
+      usesSudo: sudo ?? (systemd !== undefined && each.ssh?.startsWith("root@") !== true),
+      dataDir: dataDir?.replace(/\/+$/, ""),
+      peerPorts: peerPorts ?? (written.store === undefined ? [etcdPeerPort] : []),
+    };
+  });
+
+/** The host and the port at which a node serves clients. */
+export const addressOf = ({ endpoint }: Pick<Node, "endpoint">): { readonly host: string; readonly port: number } => ({
+  host: endpoint.replace(endpointPattern, "$1$2"),
+  port: Number(/(\d+)\/?$/.exec(endpoint)?.[1]),
+});
+
+/** The text of a command, wherever it runs. */
+export const lineOf = (written: Command): string => (typeof written === "string" ? written : written.local);
 
 function issueOf(own: Node, all: readonly Node[]): ValidationIssue | undefined {
   const place = `.nodes[${all.indexOf(own)}]`;
-  const lines = Object.values(own.commands);
+  const has = (name: CommandName): boolean => name in own.commands;
+  const lacksPlace = (it: Command): boolean =>
+    (own.ssh === undefined && typeof it === "string") || lineOf(it).includes("{container}");
+  if (own.ssh === undefined && (own.unit !== undefined || own.usesSudo))
+    return { place, problem: "systemd and sudo need a login", remedy: "add ssh" };
   // A forgotten `ssh` must not stop the services of the operator's own machine.
-  if (own.container === undefined && lines.some((line) => own.ssh === undefined || line.includes("{container}"))) {
+  if (own.container === undefined && Object.values(own.commands).some(lacksPlace)) {
     return {
       place,
       problem: "its commands have no place to run",
       remedy: "add ssh, or container for commands that run on this machine or contain {container}",
     };
   }
-  const lasting = damages.find((name) => name in own.commands && !(repairOf[name] in own.commands));
+  if (has("copy") !== has("restore"))
+    return { place, problem: "it has only one of the commands copy and restore", remedy: "add the other" };
+  // The preset can start or resume any process of its unit, but it knows only its own rules and queues.
+  const hasRepair = (name: CommandName): boolean =>
+    has(name) ||
+    name === "discard" ||
+    name === "recover" ||
+    (own.unit !== undefined && name !== "heal" && name !== "undelay");
+  const lasting = damageNames.find((name) => has(name) && !hasRepair(damages[name].repair));
   if (lasting !== undefined) {
     return {
       place,
       problem: `its command ${lasting} cannot be undone`,
-      remedy: `add the command ${repairOf[lasting]}`,
+      remedy: `add the command ${damages[lasting].repair}`,
     };
   }
   if (own.commands.cut === undefined) return undefined;
-  if (!own.commands.cut.includes("{peer}")) {
+  if (!lineOf(own.commands.cut).includes("{peer}")) {
     return {
       place,
       problem: "its command cut has no {peer}",

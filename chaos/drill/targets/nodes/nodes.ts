@@ -1,26 +1,32 @@
 /*
- * The target `nodes:FILE`, an operator's running cluster. Opening it changes nothing, and refuses a cluster that is not
- * healthy. Closing it repairs the nodes, then deletes the drill's keys and leases.
+ * The target `nodes:FILE`, an operator's running cluster. Opening it refuses a cluster that is not healthy, and locks
+ * it. Closing it repairs the nodes, then deletes the drill's keys and leases.
  */
 
 import { randomBytes } from "node:crypto";
-import { refusals } from "../../../../core/index.ts";
+import { memberIdOf, refusals } from "../../../../core/index.ts";
+import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import type { ClusterState } from "../../../../scenarios/run.ts";
 import { memberListText } from "../../../client/member-names.ts";
-import { AdminClient, CallError, needsToken, within } from "../../../cluster/admin-client.ts";
+import { AdminClient, CallError, needsToken, type Retrying, within } from "../../../cluster/admin-client.ts";
 import { ClusterError } from "../../../cluster/cluster-error.ts";
 import { Cluster, emptyRead } from "../../members/cluster.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
 import { dropFlags, testedByStatus } from "../running.ts";
-import type { Aftermath, OpenTarget, Target } from "../target.ts";
-import { effectChecks } from "./fault-effect.ts";
+import type { Aftermath, OpenTarget, Problem, Target } from "../target.ts";
+import { lockEtcd, lockLease, refuseLocked } from "./drill-lock.ts";
+import { commandLinesOf } from "./dry-run.ts";
 import { KeyScope } from "./key-scope.ts";
 import { LoggedInClient } from "./logged-in-client.ts";
-import { checkLogins } from "./node-commands.ts";
 import { NodeControl } from "./node-control.ts";
-import { makeNodeFault, type Nodes } from "./node-faults.ts";
-import { capabilitiesOnNodes, planOnNodes } from "./node-plan.ts";
-import type { NodesFile } from "./nodes-file.ts";
-import { findOtherWrites, type OtherWrites, withoutOtherWriters } from "./other-writers.ts";
+import type { DrilledFile } from "./node-fault.ts";
+import { abilitiesOnNodes, capabilitiesOnNodes, planOnNodes } from "./node-plan.ts";
+import type { NodeService } from "./node-service.ts";
+import type { Node, NodesFile } from "./nodes-file.ts";
+import { openNodes } from "./open-nodes.ts";
+import { OtherWriters, withoutOtherWriters } from "./other-writers.ts";
+import { checkNodes } from "./preflight.ts";
+import { quorumProblemOf } from "./quorum.ts";
 import { ScopedClient } from "./scoped-client.ts";
 
 const healthyWithinMs = 20_000;
@@ -31,80 +37,137 @@ export const nodesTarget = (file: NodesFile): Target => ({
   startsMembers: false,
   facilities: [],
   whyNotAll: "name the scenarios for your own nodes, for example leader-killed: some stop every node",
+  possibleAbilities: abilitiesOnNodes,
   abilities: async () => capabilitiesOnNodes(file),
-  fit: (plan) => planOnNodes(plan, file),
+  fit: (plan) => withinQuorum(file, planOnNodes(plan, file)),
   tested: (_members, clients) => testedByStatus(`nodes:${file.path}`, clients),
-  open: (options) => open(file, options),
+  commandLines: (plans) => commandLinesOf(file, plans),
+  async preflight(plans, signal) {
+    const admin = new AdminClient(file.credentials);
+    const checked = await checkNodes(file, plans);
+    await atStart(file, signal, async (retrying) => {
+      await refuseLocked(admin, retrying);
+      await checkCluster(file, admin, retrying.signal);
+    }).finally(() => admin.close());
+    return [...checked, "each voter serves"].join(", ");
+  },
+  open: (options) => open(withRunId(file), options),
 });
 
-async function open(file: NodesFile, options: ClusterOptions): Promise<OpenTarget> {
-  dropFlags(options, "the running cluster");
-  const admin = new AdminClient(file.credentials);
+export const withRunId = (file: NodesFile): DrilledFile => ({ ...file, runId: randomBytes(6).toString("hex") });
+
+/** Refuses a fitted plan that `keep-quorum` forbids. It also drops the faults whose time comes after the fault phase. */
+export function withinQuorum(file: NodesFile, fitted: Plan | Problem): Plan | Problem {
+  if ("problem" in fitted) return fitted;
+  const plan = { ...fitted, faults: fitted.faults.filter(({ atMs }) => atMs < fitted.phases.safetyMs) };
+  const problem = quorumProblemOf(file, plan);
+  return problem === undefined ? plan : { problem };
+}
+
+/** Gives the calls before a run their time limit, and their errors a remedy. */
+async function atStart<Result>(file: NodesFile, outer: AbortSignal, work: (retrying: Retrying) => Promise<Result>) {
+  const endpoints = file.nodes.map(({ endpoint }) => endpoint);
   try {
-    await checkLogins(file);
-    const limit = { timeoutMs: healthyWithinMs, signal: options.signal };
-    const revision = await within(limit, (signal) => checkCluster(file, admin, signal));
-    const scope = new KeyScope(randomBytes(8).readBigUInt64BE() >> 2n, revision);
-    const control = new NodeControl(file, options.directory);
-    const clients = file.nodes.map(
-      (it) => new ScopedClient(admin.clientOptionsOf(it.endpoint), scope, file.credentials.user),
-    );
-    const known = { names: file.nodes.map(({ name }) => name), stateOf: (name: string) => control.stateOf(name) };
-    const cluster = new Cluster(known, { clients }, options);
-    const signs: Nodes["signs"] = {
-      isAlive: async (node, timeoutMs) => (await cluster.status(node, timeoutMs)) !== undefined,
-      hasMajority: (node, timeoutMs) => cluster.serves(node, timeoutMs),
-    };
-    const nodes: Nodes = { file, control, cluster, signs, onEnd: options.onEnd, faultsWithoutEffect: [] };
-    return {
-      cluster,
-      make: (fault) => makeNodeFault(fault, nodes),
-      close: () => close(nodes, admin, scope),
-    };
+    return await within({ timeoutMs: healthyWithinMs, signal: outer }, (signal) => work({ endpoints, signal }));
   } catch (error) {
-    admin.close();
     if (!(error instanceof CallError)) throw error;
+    const node = file.nodes.find(({ endpoint }) => error.message.startsWith(`${endpoint}: `));
     const isAboutUser = needsToken.test(error.reason) || error.reason === refusals.authFailed.text;
     const remedy = isAboutUser
       ? "the cluster requires a user with the role root; set user and password"
-      : "a drill begins only when every node serves; check endpoint, cacert, cert and key";
-    throw new ClusterError(`${error.message}; ${remedy} in ${file.path}`);
+      : "a drill begins only when every node serves; repair the cluster, or check endpoint, cacert, cert and key";
+    throw new ClusterError(
+      `${node === undefined ? "" : `${node.name} at `}${error.message}; ${remedy} in ${file.path}`,
+    );
   }
 }
 
-/** @throws ClusterError that says what is left to do */
-async function close(nodes: Nodes, admin: AdminClient, scope: KeyScope): Promise<Aftermath> {
-  const { file, control, cluster, faultsWithoutEffect } = nodes;
+async function open(file: DrilledFile, options: ClusterOptions): Promise<OpenTarget> {
+  dropFlags(options, "the running cluster");
+  const [admin, { user }] = [new AdminClient(file.credentials), file.credentials];
+  const connections = file.nodes.map(({ endpoint }) => admin.clientOptionsOf(endpoint));
+  const unscoped = connections.map((it) => new LoggedInClient(it, user));
+  const releases: (() => unknown)[] = [admin, ...unscoped].map((client) => () => client.close());
+  const release = async (): Promise<void> => {
+    for (const step of releases.toReversed()) await step();
+  };
   try {
-    await cluster.close();
-    await control.close();
-    const others = await within({ timeoutMs: cleanWithinMs }, (signal) => clean(file, admin, scope, signal));
-    return {
-      otherRevisions: others.revisions,
-      revise: (checks) => [...withoutOtherWriters(checks, others.problem), ...effectChecks(faultsWithoutEffect)],
+    const revision = await atStart(file, options.signal, async (retrying) => {
+      const applied = await checkCluster(file, admin, retrying.signal);
+      releases.push(await lockEtcd(admin, retrying, unscoped));
+      return applied;
+    });
+    const scope = new KeyScope(randomBytes(8).readBigUInt64BE() >> 2n, revision);
+    const control = new NodeControl(file, options.directory);
+    const known = { names: file.nodes.map(({ name }) => name), stateOf: (name: string) => control.stateOf(name) };
+    const cluster = new Cluster(
+      known,
+      { clients: connections.map((it) => new ScopedClient(it, scope, user)) },
+      options,
+    );
+    releases.push(() => cluster.close());
+    const nodes = await openNodes({ file, control, service: serviceOf(file, cluster, admin) }, options);
+    const writers = new OtherWriters(unscoped, scope);
+    const close = async (): Promise<Aftermath> => {
+      const { cluster: state, untested, revise } = await nodes.close();
+      const others = await writers.close();
+      return {
+        untested,
+        cluster: await clean(state, admin, scope),
+        otherRevisions: others.revisions,
+        revise: (checks) => revise(withoutOtherWriters(checks, others.problem)),
+      };
     };
+    return { cluster, foreign: nodes.foreign, close: () => close().finally(release) };
   } catch (error) {
-    if (!(error instanceof ClusterError)) throw error;
-    const repairs = [...control.lastRepairs.values()].map(({ node, text }) => `; ${node.name} got ${text}`).join("");
-    const problem =
-      error instanceof CallError ? `a node does not serve after its repair: ${error.message}${repairs}` : error.message;
-    throw new ClusterError(`${problem}\nthen delete the drill's keys: etcdctl del --prefix ${scope.prefix}`);
-  } finally {
-    admin.close();
+    await release();
+    throw error;
   }
 }
 
-async function clean(file: NodesFile, admin: AdminClient, scope: KeyScope, signal: AbortSignal): Promise<OtherWrites> {
-  await readEverywhere(file, admin, signal);
-  const retrying = { endpoints: file.nodes.map(({ endpoint }) => endpoint), signal };
-  for (const leaseId of scope.leases) {
-    await admin.call({ type: "leaseRevoke", leaseId }, retrying).catch((error: unknown) => {
-      if (!(error instanceof CallError && error.reason === refusals.leaseNotFound.text)) throw error;
+function serviceOf({ nodes, electionTimeoutMs }: NodesFile, cluster: Cluster, admin: AdminClient): NodeService {
+  const moveLeadership = async (avoided: Node, signal: AbortSignal): Promise<string> => {
+    const statusOf = async ({ name, endpoint }: Node) => {
+      const { header, leaderId } = await admin.call({ type: "status" }, { endpoints: [endpoint], signal });
+      return { name, endpoint, memberId: header.memberId, leads: header.memberId === leaderId };
+    };
+    const others = await Promise.all(nodes.filter((node) => node !== avoided).map(statusOf));
+    const [leader, next] = [others.find(({ leads }) => leads), others.find(({ leads }) => !leads)];
+    if (leader === undefined || next === undefined) throw new ClusterError("the other nodes have no leader");
+    await admin.call({ type: "moveLeader", targetId: next.memberId }, { endpoints: [leader.endpoint], signal });
+    return next.name;
+  };
+  return {
+    ...{ cluster, readsNeedMajority: true, needsOnlyMajority: true, failoverMs: electionTimeoutMs },
+    isAlive: async (node, timeoutMs) => (await cluster.status(nodes.indexOf(node), timeoutMs)) !== undefined,
+    serves: (node, timeoutMs) => cluster.serves(nodes.indexOf(node), timeoutMs),
+    moveLeadership: (avoided) => within({ timeoutMs: healthyWithinMs }, (signal) => moveLeadership(avoided, signal)),
+  };
+}
+
+/** Deletes the drill's keys and leases at the nodes that serve. If that fails, the state gets a command for the keys. */
+async function clean(state: ClusterState, admin: AdminClient, scope: KeyScope): Promise<ClusterState> {
+  const endpoints = state.nodes.flatMap(({ serves, endpoint }) => (serves ? endpoint : []));
+  const left = (reason: string): ClusterState => ({
+    ...state,
+    notes: [...state.notes, `the drill's keys remain: ${reason}`],
+    commands: [...state.commands, `etcdctl del --prefix ${scope.prefix}`],
+  });
+  if (endpoints.length === 0) return left("no node serves");
+  try {
+    await within({ timeoutMs: cleanWithinMs }, async (signal) => {
+      await admin.call({ type: "deleteRange", ...scope.keys, prevKv: false }, { endpoints, signal });
+      for (const leaseId of [...scope.leases, lockLease]) {
+        await admin.call({ type: "leaseRevoke", leaseId }, { endpoints, signal }).catch((error: unknown) => {
+          if (!(error instanceof CallError && error.reason === refusals.leaseNotFound.text)) throw error;
+        });
+      }
     });
+    return state;
+  } catch (error) {
+    if (!(error instanceof CallError)) throw error;
+    return left(error.message);
   }
-  const { header } = await admin.call({ type: "deleteRange", ...scope.keys, prevKv: false }, retrying);
-  const client = new LoggedInClient(admin.clientOptionsOf(retrying.endpoints[0] ?? ""), file.credentials.user);
-  return findOtherWrites(client, scope, header.revision).finally(() => client.close());
 }
 
 const readEverywhere = ({ nodes }: NodesFile, admin: AdminClient, signal: AbortSignal) =>
@@ -123,6 +186,13 @@ async function checkCluster(file: NodesFile, admin: AdminClient, signal: AbortSi
     throw new ClusterError(
       `${file.path} must list each voter of one cluster once; the voters are ${memberListText(voters)}`,
     );
+  }
+  const [alarm] = (
+    await admin.call({ type: "alarm", action: "get", memberId: memberIdOf(0n), alarm: "none" }, { endpoints, signal })
+  ).alarms;
+  if (alarm !== undefined) {
+    const name = file.nodes[ids.indexOf(alarm.memberId)]?.name ?? "a member";
+    throw new ClusterError(`${name} has the alarm ${alarm.alarm}; remove its cause, and run etcdctl alarm disarm`);
   }
   return Math.min(...headers.map(({ revision }) => revision));
 }

@@ -1,13 +1,19 @@
 /*
  * Finds the revisions that other clients wrote during a drill. The checks explain every revision, so without this list
- * they would report such a change as a violation.
+ * they would report such a change as a violation. It watches each node during the drill, because the nodes may be down
+ * afterwards.
  */
-import { watchIdOf } from "../../../../core/index.ts";
+import { setTimeout as pause } from "node:timers/promises";
+import { refusals, revisionOf, type WatchReply, watchIdOf } from "../../../../core/index.ts";
 import type { CheckResult } from "../../../../scenarios/check/verdict.ts";
 import type { EtcdClient } from "../../../client/client.ts";
+import { hasWaited } from "../../load/timers.ts";
+import { emptyRead } from "../../members/cluster.ts";
 import type { KeyScope } from "./key-scope.ts";
 
-const replayMs = 60_000;
+/** A stream does not notice that its machine has vanished, so each is replaced after this time. */
+const streamMs = 10_000;
+const retryMs = 200;
 const everything = Uint8Array.of(0);
 
 export interface OtherWrites {
@@ -17,41 +23,86 @@ export interface OtherWrites {
   readonly problem: string | undefined;
 }
 
-/** Replays all events up to that revision. */
-export function findOtherWrites(client: EtcdClient, scope: KeyScope, lastRevision: number): Promise<OtherWrites> {
-  if (lastRevision === scope.startRevision) return Promise.resolve({ revisions: [], problem: undefined });
-  return new Promise((resolve) => {
-    const [own, others] = [new Set<number>(), new Set<number>()];
-    const finish = (problem: string | undefined): void => {
-      stream.close();
-      const mixed = [...others].find((revision) => own.has(revision));
-      const intrusion = mixed && `another client changed keys of the drill at revision ${mixed}`;
-      resolve({
-        revisions: [...others].filter((revision) => !own.has(revision)),
-        problem: problem ?? (intrusion || undefined),
-      });
+/** Begins to watch when it is created. */
+export class OtherWriters {
+  readonly #clients: readonly EtcdClient[];
+  readonly #scope: KeyScope;
+  readonly #own = new Set<number>();
+  readonly #others = new Set<number>();
+  readonly #closing = new AbortController();
+  /** All events up to this revision have arrived. */
+  #revision: number;
+  #wasCompacted = false;
+  #lastEnd = "no node has sent the last events";
+
+  /** @param clients one for each node, without a scope */
+  constructor(clients: readonly EtcdClient[], scope: KeyScope) {
+    this.#clients = clients;
+    this.#scope = scope;
+    this.#revision = scope.startRevision;
+    for (const client of clients) void this.#follow(client);
+  }
+
+  /** Waits for the events of each revision that the drill has seen, as long as events arrive. Then it ends the watches. */
+  async close(): Promise<OtherWrites> {
+    const { newestRevision } = this.#scope;
+    const isBehind = (): boolean => this.#revision < newestRevision && !this.#wasCompacted;
+    for (let silentMs = 0; isBehind() && silentMs <= streamMs; ) {
+      const before = this.#revision;
+      await pause(retryMs);
+      silentMs = this.#revision === before ? silentMs + retryMs : 0;
+    }
+    this.#closing.abort();
+    const wasCompacted = this.#wasCompacted || (await this.#isStartCompacted());
+    const mixed = [...this.#others].find((revision) => this.#own.has(revision));
+    const problems = [
+      wasCompacted && "the store was compacted during the drill",
+      isBehind() && `the drill cannot tell whether another client wrote (${this.#lastEnd})`,
+      mixed !== undefined && `another client changed keys of the drill at revision ${mixed}`,
+    ];
+    return {
+      revisions: [...this.#others].filter((revision) => !this.#own.has(revision)),
+      problem: problems.find((problem) => problem !== false),
     };
-    const unknown = (reason: string) => finish(`the drill cannot tell whether another client wrote (${reason})`);
-    const stream = client.watch(
-      {
-        ended: unknown,
-        reply({ events, canceled, cancelReason, compactRevision }) {
-          for (const { keyValue } of events) {
-            const isOwn = Buffer.from(keyValue.key).toString().startsWith(scope.prefix);
-            (isOwn ? own : others).add(keyValue.modRevision - scope.startRevision + 1);
-          }
-          if (compactRevision > 0) finish("the store was compacted during the drill");
-          else if (canceled) unknown(cancelReason);
-          else if (events.some(({ keyValue }) => keyValue.modRevision >= lastRevision)) finish(undefined);
-          else stream.taken();
-        },
-      },
-      { timeoutMs: replayMs },
-    );
-    const plain = { progressNotify: false, noPut: false, noDelete: false, prevKv: false, fragment: false };
-    const range = { key: everything, rangeEnd: everything, startRevision: scope.startRevision + 1 };
-    stream.request({ type: "watchCreate", watchId: watchIdOf(0n), ...range, ...plain });
-  });
+  }
+
+  /** A compaction that the watches have survived still changes the answers to the drill's reads of old revisions. */
+  async #isStartCompacted(): Promise<boolean> {
+    const read = { ...emptyRead, serializable: true, revision: revisionOf(this.#scope.startRevision) };
+    const results = await Promise.all(this.#clients.map((it) => it.call(read, { timeoutMs: streamMs }).result));
+    return results.some((it) => it.type === "status" && it.text === refusals.compacted.text);
+  }
+
+  async #follow(client: EtcdClient): Promise<void> {
+    do this.#lastEnd = await this.#watch(client);
+    while (await hasWaited(retryMs, this.#closing.signal));
+  }
+
+  /** Returns why the stream has ended. */
+  #watch(client: EtcdClient): Promise<string> {
+    return new Promise((ended) => {
+      const reply = (it: WatchReply): void => {
+        this.#note(it);
+        if (!it.canceled && !this.#closing.signal.aborted) return void stream.taken();
+        stream.close();
+        ended(it.cancelReason);
+      };
+      const stream = client.watch({ ended, reply }, { timeoutMs: streamMs });
+      const plain = { progressNotify: false, noPut: false, noDelete: false, prevKv: false, fragment: false };
+      const range = { key: everything, rangeEnd: everything, startRevision: revisionOf(this.#revision + 1) };
+      stream.request({ type: "watchCreate", watchId: watchIdOf(0n), ...range, ...plain });
+    });
+  }
+
+  #note({ events, compactRevision }: WatchReply): void {
+    const { prefix, startRevision } = this.#scope;
+    if (compactRevision > 0) this.#wasCompacted = true;
+    for (const { keyValue } of events) {
+      const isOwn = Buffer.from(keyValue.key).toString().startsWith(prefix);
+      (isOwn ? this.#own : this.#others).add(keyValue.modRevision - startRevision + 1);
+      this.#revision = Math.max(this.#revision, keyValue.modRevision);
+    }
+  }
 }
 
 /** Checks that do not depend on who made a revision. */

@@ -2,8 +2,8 @@
  * An operator's nodes of a store without etcd's API. The store's file supplies only the client: the drill never prepares,
  * starts or sets up such nodes.
  */
-import { randomBytes } from "node:crypto";
 import { assert } from "../../../../core/index.ts";
+import { linesOfCluster } from "../../../../reports/explain/cluster-text.ts";
 import { withPlainData } from "../../../../scenarios/store/data-limits.ts";
 import { identityAt, takesCalls } from "../../../../scenarios/store/facts.ts";
 import type { StoreNodes } from "../../../../scenarios/store/store.ts";
@@ -15,12 +15,14 @@ import { seededRandom } from "../../../member/random.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
 import { type LoadedStore, StoreCluster } from "../store/store-cluster.ts";
 import type { Aftermath, OpenTarget, Target } from "../target.ts";
-import { effectChecks } from "./fault-effect.ts";
-import { checkLogins } from "./node-commands.ts";
+import { lockOnThisMachine } from "./drill-lock.ts";
 import { NodeControl } from "./node-control.ts";
-import { makeNodeFault, type Nodes } from "./node-faults.ts";
-import { nodesTarget } from "./nodes.ts";
-import type { NodesFile } from "./nodes-file.ts";
+import type { DrilledFile } from "./node-fault.ts";
+import type { NodeService } from "./node-service.ts";
+import { nodesTarget, withinQuorum, withRunId } from "./nodes.ts";
+import { addressOf, type NodesFile } from "./nodes-file.ts";
+import { openNodes } from "./open-nodes.ts";
+import { checkNodes } from "./preflight.ts";
 
 const removeMs = 10_000;
 
@@ -29,13 +31,15 @@ export function storeNodesTarget(file: NodesFile, given: LoadedStore): Target {
   const store = { ...given, nodes: file.nodes.length, has: given.has.filter((name) => name !== "setUp") };
   const nodes = addressesOf(file, store);
   const target = nodesTarget(file);
+  const fitting = storeFitting(target.name, withPlainData(store), seededRandom);
   return {
     ...target,
     trial: trialOf(store, seededRandom),
-    possibleAbilities: ["processes", "cut"],
-    ...storeFitting(target.name, withPlainData(store), seededRandom),
+    ...fitting,
+    fit: (plan) => withinQuorum(file, fitting.fit(plan)),
+    preflight: async (plans) => (await checkNodes(file, plans)).join(", "),
     tested: async () => ({ program: target.name, flags: [] }),
-    open: (options) => open(file, store, nodes, options),
+    open: (options) => open(withRunId(file), store, nodes, options),
   };
 }
 
@@ -52,63 +56,65 @@ function addressesOf({ path, nodes }: NodesFile, store: LoadedStore): StoreNodes
         `${path}: nodes[${position}].ports: ${file.name} has no port ${unknown}; use ${names.join(", ")}`,
       );
     }
-    const [, host = "", port] = /^(?:\w+:\/\/)?\[?(.*?)\]?:(\d+)\/?$/.exec(endpoint) ?? [];
-    return { name, ...identityAt(store, position), host, ports: { ...ports, [names[0]]: Number(port) }, directory: "" };
+    const { host, port } = addressOf({ endpoint });
+    return { name, ...identityAt(store, position), host, ports: { ...ports, [names[0]]: port }, directory: "" };
   });
   assert(first !== undefined, "a nodes file has a node");
   return [first, ...others];
 }
 
 async function open(
-  file: NodesFile,
+  file: DrilledFile,
   store: LoadedStore,
   addresses: StoreNodes,
   options: ClusterOptions,
 ): Promise<OpenTarget> {
-  await checkLogins(file);
-  const prefix = `faultline-drill-${randomBytes(6).toString("hex")}-`;
+  // The baseline run precedes the preflight.
+  await checkNodes(file, []);
+  const unlock = await lockOnThisMachine(file);
+  const prefix = `faultline-drill-${file.runId}-`;
   const control = new NodeControl(file, options.directory);
   const members = { names: addresses.map(({ name }) => name), stateOf: (name: string) => control.stateOf(name) };
   const cluster = new StoreCluster(store, { members, nodes: addresses, prefix }, options);
-  const nodes: Nodes = {
-    ...{ file, control, cluster, onEnd: options.onEnd, faultsWithoutEffect: [] },
-    // A store may answer reads without a majority, so no answer shows that a cut has failed.
-    signs: { isAlive: async (node, timeoutMs) => (await cluster.leads(node, timeoutMs)) !== undefined },
-  };
+  const release = (): Promise<void> => cluster.close().finally(unlock);
   try {
     await cluster.load();
     const late = await cluster.untilReady();
     if (late !== undefined)
       throw new ClusterError(`${late.problem}; a drill begins only when each node of ${file.path} serves`);
+    const nodes = await openNodes({ file, control, service: serviceOf(file, cluster) }, options);
+    const close = async (): Promise<Aftermath> => {
+      const { cluster: state, ...found } = await nodes.close();
+      const failure = await cluster.failureOfFile();
+      const reason = failure === undefined ? await clean(cluster, store) : `${store.file.name} has failed`;
+      const notes =
+        reason === undefined ? state.notes : [...state.notes, `${reason}; delete the keys that begin with ${prefix}`];
+      if (failure === undefined) return { ...found, cluster: { ...state, notes } };
+      // Without its client, the drill knows nothing about the nodes.
+      process.stderr.write(`${linesOfCluster({ nodes: [], commands: state.commands, notes }).join("\n")}\n`);
+      throw failure;
+    };
+    return { cluster, foreign: nodes.foreign, close: () => close().finally(release) };
   } catch (error) {
-    await cluster.close();
+    await release();
     throw error;
   }
-  const close = async () => {
-    try {
-      await control.close();
-      const failure = await cluster.failureOfFile();
-      if (failure !== undefined) {
-        process.stderr.write(`faultline: ${store.file.name} has failed; delete the keys that begin with ${prefix}\n`);
-        throw failure;
-      }
-      await clean(cluster, store, prefix);
-    } finally {
-      await cluster.close();
-    }
-    return { revise: (checks) => [...checks, ...effectChecks(nodes.faultsWithoutEffect)] } satisfies Aftermath;
-  };
-  return { cluster, make: (fault) => makeNodeFault(fault, nodes), close };
 }
 
-/** Waits until the repaired nodes serve, and deletes the drill's keys. @throws ClusterError that says what is left to do */
-async function clean(cluster: StoreCluster, store: LoadedStore, prefix: string): Promise<void> {
+const serviceOf = ({ nodes }: NodesFile, cluster: StoreCluster): NodeService => ({
+  cluster,
+  // A store may answer reads without a majority, so no answer shows that a cut has failed.
+  readsNeedMajority: false,
+  needsOnlyMajority: cluster.failover.needsOnlyMajority,
+  failoverMs: cluster.failover.failoverMs,
+  isAlive: async (node, timeoutMs) => (await cluster.leads(nodes.indexOf(node), timeoutMs)) !== undefined,
+  serves: (node, timeoutMs) => cluster.serves(nodes.indexOf(node), timeoutMs),
+});
+
+/** Deletes the drill's keys. Returns why some remain. */
+async function clean(cluster: StoreCluster, store: LoadedStore): Promise<string | undefined> {
   const { has, file } = store;
-  const remedy = `delete the keys that begin with ${prefix}`;
-  const late = await cluster.untilServing();
-  if (late !== undefined)
-    throw new ClusterError(`a node does not serve after its repair: ${late.problem}\nthen ${remedy}`);
-  if (!has.includes("remove")) return void process.stderr.write(`faultline: ${file.name} has no remove; ${remedy}\n`);
+  if (!has.includes("remove")) return `${file.name} has no remove`;
   const nodes = [...cluster.names.keys()].filter((node) => takesCalls(store, node));
   let turn = 0;
   for (const key of cluster.usedKeys) {
@@ -116,7 +122,8 @@ async function clean(cluster: StoreCluster, store: LoadedStore, prefix: string):
     for (let attempts = 1; ; attempts++, turn++) {
       const result = await cluster.host.ask(removeMs, "remove", nodes[turn % nodes.length] ?? 0, key);
       if ("value" in result) break;
-      if (attempts > nodes.length) throw new ClusterError(`${errorText(result.error, file)}; ${remedy}`);
+      if (attempts > nodes.length) return errorText(result.error, file);
     }
   }
+  return undefined;
 }

@@ -4,6 +4,7 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { memberIdOf } from "../../../../core/index.ts";
+import type { AuditedServer } from "../../../../scenarios/drive/checks/audited.ts";
 import type { Server } from "../../../../scenarios/drive/server.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import { excepts } from "../../../../scenarios/store/contract.ts";
@@ -111,6 +112,17 @@ export class StoreCluster extends Cluster {
 
   override allServe(timeoutMs?: number): Promise<boolean> {
     return promiseOf(this.#server.allServe(timeoutMs));
+  }
+
+  override async serves(node: number, timeoutMs: number): Promise<boolean> {
+    if ((await promiseOf(this.#server.audited.whyNotReady(node))) !== undefined) return false;
+    if (this.#store.readsAt !== "leader") return promiseOf(this.#server.serves(node, timeoutMs));
+    return !this.#store.has.includes("isLeader") || (await this.leads(node, timeoutMs)) !== undefined;
+  }
+
+  /** What the store promises while a node is away. */
+  get failover(): Pick<AuditedServer, "needsOnlyMajority" | "failoverMs"> {
+    return this.#server.audited;
   }
 
   /** Whether the node leads; undefined if it does not answer. */

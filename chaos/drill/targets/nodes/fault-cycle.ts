@@ -1,0 +1,232 @@
+/*
+ * The one cycle of each fault on an operator's nodes:
+ *
+ * 1. The untouched nodes serve, and the fault leaves the quorum if the file demands that.
+ * 2. The repair is armed, the commands run, and the drill sees their effect.
+ * 3. The repair runs, and lasts until each node serves. While other faults are active, step 1 of the next one waits instead.
+ *
+ * Any failure halts the cycle. Only repairs follow then, and the run goes on to its verdict.
+ */
+import { setTimeout as pause } from "node:timers/promises";
+import { statusText } from "../../../../scenarios/drive/exit.ts";
+import { type FaultResult, skipped } from "../../../../scenarios/drive/fault-effect.ts";
+import { roleNote } from "../../../../scenarios/drive/fault-targets.ts";
+import { shutdownResultOf } from "../../../../scenarios/drive/faults.ts";
+import type { FaultCycle } from "../../../../scenarios/drive/machines.ts";
+import { halted } from "../../../../scenarios/drive/paced-faults.ts";
+import { type End, killedBy } from "../../../../scenarios/drive/process-ends.ts";
+import { Signal, type Work } from "../../../../scenarios/drive/work.ts";
+import { type Fault, isRepair } from "../../../../scenarios/plan/faults.ts";
+import { workOf } from "../../load/promises.ts";
+import { damages } from "./damages.ts";
+import { type Effect, makeWithEffect } from "./fault-effect.ts";
+import { disturbs, Health, retryMs } from "./health.ts";
+import { CommandError } from "./node-commands.ts";
+import type { NodeFault } from "./node-fault.ts";
+import type { NodeProcesses } from "./node-processes.ts";
+import type { Nodes } from "./node-service.ts";
+import type { Node } from "./nodes-file.ts";
+import { majorityOf, servingOf } from "./quorum.ts";
+import { Recovery } from "./recovery.ts";
+
+/** The time in which the journal shows the exit of a stopped server. */
+const exitLoggedWithinMs = 5_000;
+
+export class NodeCycle implements FaultCycle {
+  readonly halt = new Signal();
+  /** What the table of faults has decided for the current fault. All its faults have the same damage. */
+  readonly order: { readonly faults: NodeFault[]; readonly repairs: NodeFault[] } = { faults: [], repairs: [] };
+  /** The faults whose commands have succeeded. */
+  readonly made: NodeFault[] = [];
+  /** Why the cycle has halted, in order. */
+  readonly problems = new Set<string>();
+  /** A sentence for each fault whose command has succeeded without an effect. */
+  readonly faultsWithoutEffect: string[] = [];
+  readonly recovery: Recovery;
+  readonly #nodes: Nodes;
+  readonly #processes: NodeProcesses;
+  readonly #health: Health;
+  readonly #ending = new AbortController();
+  /** The step in progress. After Ctrl-C, it must end before the last repairs begin. */
+  #step: Promise<unknown> = Promise.resolve();
+  #isHealing = false;
+
+  constructor(nodes: Nodes, processes: NodeProcesses) {
+    this.#nodes = nodes;
+    this.#processes = processes;
+    this.#health = new Health(nodes, this.#fail);
+    this.recovery = new Recovery(nodes, { processes, health: this.#health, onFailure: this.#fail });
+    processes.onSurprise = this.#noteEnd;
+    void this.#health.watch(this.#ending.signal);
+  }
+
+  prepare(fault: Fault): Work<string | undefined> {
+    return this.#inTurn(async () => {
+      if (isRepair(fault)) return undefined;
+      await this.#health.untilHealthy(this.#ending.signal);
+      return this.#ending.signal.aborted ? halted : undefined;
+    });
+  }
+
+  carryOut(fault: Fault, decided: FaultResult): Work<FaultResult> {
+    return this.#inTurn(async () => {
+      const [faults, repairs] = [this.order.faults.splice(0), this.order.repairs.splice(0)];
+      this.#isHealing = fault.fault === "healAll";
+      const reason = (await this.#repair((it) => repairs.includes(it))) ?? this.#whyUnsafe(faults);
+      if (reason !== undefined) return skipped(reason, decided.members);
+      const { lack, isUnproven } = await this.#make(faults).catch(async (error: unknown): Promise<Effect> => {
+        if (!(error instanceof CommandError)) throw error;
+        this.#fail(error.message);
+        await this.recovery.undoUnstartedRestore();
+        return { lack: error.message };
+      });
+      if (lack !== undefined) return skipped(lack, decided.members);
+      return { ...this.#described(fault, faults[0], decided), ...(isUnproven && { isUnproven }) };
+    });
+  }
+
+  settle(): Work {
+    return this.#inTurn(async () => {
+      if (!this.#isHealing && this.#nodes.control.due.some(disturbs)) return;
+      await this.recovery.untilServing();
+      if (this.#isHealing) await this.#health.untilHealthy(this.#ending.signal);
+    });
+  }
+
+  isAway(name: string): boolean {
+    return [...this.recovery.away].some((node) => node.name === name);
+  }
+
+  /** Repairs the faults that an interruption has left, and waits until the nodes serve. */
+  async close(): Promise<void> {
+    this.#ending.abort();
+    await Promise.allSettled([this.#step]);
+    await this.#nodes.control.endFaults();
+    await this.recovery.undoUnstartedRestore();
+    await this.#repair((it) => disturbs(it) || it.damage === "jump-clock");
+    await this.recovery.untilServing();
+    this.#processes.onSurprise = undefined;
+  }
+
+  #inTurn<Result>(step: () => Promise<Result>): Work<Result> {
+    return workOf(() => {
+      const done = step();
+      this.#step = done;
+      return done;
+    });
+  }
+
+  readonly #fail = (problem: string): void => {
+    if (this.problems.size === 0) process.stderr.write(`faultline: making no further fault: ${problem}\n`);
+    this.problems.add(problem);
+    this.#ending.abort();
+    this.halt.abort();
+  };
+
+  /** A node that an operator has stopped stays down. A crashed one gets one start. */
+  readonly #noteEnd = (node: Node, { status, wasAsked }: End): void => {
+    if (this.recovery.restoring?.node === node) return;
+    const problem = `${node.name} ${wasAsked ? "was stopped" : `has exited (${statusText(status)})`}, but not by the drill`;
+    if (!wasAsked && !this.problems.has(problem)) {
+      this.#nodes.control.owe({ node, damage: "kill" });
+      this.#health.recovering.add(node);
+    }
+    this.#fail(problem);
+  };
+
+  /** Returns why a repair was given up. */
+  async #repair(isChosen: (fault: NodeFault) => boolean): Promise<string | undefined> {
+    const { control } = this.#nodes;
+    const down = control.due.filter((it) => isChosen(it) && damages[it.damage].state === "down");
+    const problems = await control.repair(isChosen);
+    for (const { node } of down) if (control.stateOf(node.name) !== "down") this.#processes.noteStartCommand(node);
+    for (const problem of problems) this.#fail(problem);
+    return problems[0];
+  }
+
+  #whyUnsafe(faults: readonly NodeFault[]): string | undefined {
+    const [{ file, control }, [first]] = [this.#nodes, faults];
+    if (first === undefined) return undefined;
+    if (this.#ending.signal.aborted) return halted;
+    const { restoring, restored } = this.recovery;
+    if (restoring !== undefined) return `${restoring.node.name} has not yet recovered from its restore`;
+    const active = control.due.filter(disturbs);
+    if (first.damage === "restore") {
+      if (restored !== undefined) return "a run restores only one node, once";
+      if (active.some(({ node, peer }) => node !== first.node || peer))
+        return "a restore needs all other nodes and links";
+    }
+    // The repair of the clock is in the node's memory.
+    const hasJumped = ({ node }: NodeFault) => control.due.some((it) => it.node === node && it.damage === "jump-clock");
+    if (first.damage === "reboot" && faults.some(hasJumped)) return "a reboot could keep the node's wrong clock";
+    // A copy pauses its node, and a node that still starts is no part of a quorum.
+    const absent = [
+      ...(first.copy === undefined ? [] : [first.node]),
+      ...[...this.#health.recovering].filter((node) => this.recovery.stopped.has(node)),
+    ].map((node) => ({ node, damage: "pause" as const }));
+    const keepsQuorum = majorityOf(file, [...active, ...faults, ...absent]).length > 0;
+    return keepsQuorum || !file.keepsQuorum ? undefined : "it would take the quorum, which keep-quorum forbids";
+  }
+
+  /** @throws CommandError */
+  async #make(faults: readonly NodeFault[]): Promise<Effect> {
+    const [{ file, control }, [first]] = [this.#nodes, faults];
+    if (first === undefined) return {};
+    if (first.damage === "restore") {
+      const lack = await this.#prepareRestore(first.node);
+      if (lack !== undefined) return { lack };
+      this.recovery.beginRestore(first);
+    }
+    const serving = servingOf(file, [...control.due, ...faults]);
+    for (const { node, peer } of faults)
+      if (peer === undefined || !serving.includes(node)) this.#health.recovering.add(node);
+    const ending = faults.filter(({ damage }) => damages[damage].state === "down");
+    for (const { node, damage } of ending) {
+      this.#processes.of(node).expect(damage === "stop" ? "stop" : "kill");
+      this.recovery.stopped.add(node);
+    }
+    const effect = await makeWithEffect(this.#nodes, faults);
+    if (effect.lack !== undefined) {
+      // The command may have hit something else, so it must not run again.
+      this.faultsWithoutEffect.push(effect.lack);
+      this.#fail(effect.lack);
+      return effect;
+    }
+    this.made.push(...faults);
+    if (first.damage === "restore" && first.node.commands.restore !== undefined) this.#processes.skipLog(first.node);
+    await Promise.all(ending.map((fault) => this.#noteOwnEnd(fault)));
+    return effect;
+  }
+
+  /**
+   * Kills the node, and waits for a linearizable read at each other one. Without that, a restore could lose the operator's
+   * data: n1 and n2 have committed an entry, n1 gets its old data, and n1 then elects n3, which lacks the entry.
+   *
+   * @returns why the restore must not follow
+   */
+  async #prepareRestore(node: Node): Promise<string | undefined> {
+    const isDown = this.#nodes.control.stateOf(node.name) === "down";
+    const { lack } = await this.#make(isDown ? [] : [{ node, damage: "kill" }]);
+    await this.#health.untilHealthy(this.#ending.signal);
+    return lack ?? (this.#ending.signal.aborted ? halted : undefined);
+  }
+
+  async #noteOwnEnd({ node, damage }: NodeFault): Promise<void> {
+    const server = this.#processes.of(node);
+    const endMs = performance.now() + (damage === "stop" && node.unit !== undefined ? exitLoggedWithinMs : 0);
+    while (server.end === undefined && performance.now() < endMs) await pause(retryMs);
+    const killed = killedBy(damage === "reboot" ? "powerLoss" : "SIGKILL");
+    server.ended(damage === "stop" ? { ...killed, status: { type: "unseen" } } : killed);
+  }
+
+  /** The table names a signal, but the drill does not know what the operator's own command has sent. */
+  #described(fault: Fault, made: NodeFault | undefined, decided: FaultResult): FaultResult {
+    if (made === undefined || damages[made.damage].state === undefined) return decided;
+    const [{ node, damage }, target] = [made, "target" in fault ? fault.target : "all"];
+    const { end } = this.#processes.of(node);
+    if (damage === "stop" && end?.wasAsked)
+      return shutdownResultOf(node.name, end, { target, withinMs: 0 }, "the command stop");
+    const isKnown = damage !== "stop" && !(damage in node.commands);
+    return isKnown ? decided : { ...decided, detail: `the command ${damage}${roleNote(target)}` };
+  }
+}

@@ -1,0 +1,113 @@
+/*
+ * An operator's nodes as the table of faults sees them. Each method only adds to an order, which the cycle then carries out.
+ */
+import { skipped } from "../../../../scenarios/drive/fault-effect.ts";
+import { foreignMachines } from "../../../../scenarios/drive/foreign-machines.ts";
+import { type Link, linksBetween, type Machines } from "../../../../scenarios/drive/machines.ts";
+import { killedBy } from "../../../../scenarios/drive/process-ends.ts";
+import { atOnce, computed, ready } from "../../../../scenarios/drive/work.ts";
+import { workOf } from "../../load/promises.ts";
+import { type CommandName, type Damage, damages, type LinkShape, shapeOf } from "./damages.ts";
+import type { NodeCycle } from "./fault-cycle.ts";
+import type { NodeFault } from "./node-fault.ts";
+import { notOnNodes, whyNotOnNodes } from "./node-plan.ts";
+import type { Nodes } from "./node-service.ts";
+
+/** A busy leader can miss a question for its status. */
+const leaderQuestionsMax = 3;
+
+export function nodeMachines({ file, control, service }: Nodes, cycle: NodeCycle): Machines {
+  const names = file.nodes.map(({ name }) => name);
+  const named = (chosen: readonly string[]) => file.nodes.filter(({ name }) => chosen.includes(name));
+  const make = (damage: Damage, chosen: readonly string[], more: Partial<NodeFault> = {}): void =>
+    void cycle.order.faults.push(...named(chosen).map((node) => ({ node, damage, ...more })));
+  const repair = (command: CommandName, chosen: readonly string[]): boolean => {
+    const due = control.due.filter((it) => damages[it.damage].repair === command && chosen.includes(it.node.name));
+    cycle.order.repairs.push(...due);
+    return due.length > 0;
+  };
+  const delay = (links: readonly Link[], shape: LinkShape | undefined): void => {
+    if (shape === undefined) repair("undelay", names);
+    else for (const { from, to } of links) for (const peer of named([to])) make("delay", [from], { peer, shape });
+  };
+  /** The name on the node of each label, which may be any text. */
+  const copies = new Map<string, string>();
+  let copyCount = 0;
+  return {
+    ...foreignMachines(names, notOnNodes),
+    cycle,
+    whyNot: (fault) => whyNotOnNodes(file, fault),
+    stateOf: (name) => control.stateOf(name),
+    candidates: () =>
+      workOf(async () => {
+        let leader: string | undefined;
+        for (let asked = 0; asked < leaderQuestionsMax; asked++) leader ??= await service.cluster.leader();
+        return service.cluster.candidates(leader);
+      }),
+
+    kill: (chosen) => atOnce(() => make("kill", chosen)),
+    losePower: (chosen) =>
+      computed(() => {
+        make("reboot", chosen);
+        return chosen.map(() => "its machine rebooted without a sync");
+      }),
+    // The cycle replaces this end with the one in the journal.
+    shutDown: (name) =>
+      computed(() => {
+        make("stop", [name]);
+        return killedBy("SIGKILL");
+      }),
+    start: (chosen) =>
+      computed(() => {
+        repair("start", chosen);
+        return [];
+      }),
+    pause(name) {
+      const isRunning = control.stateOf(name) === "running";
+      if (isRunning) make("pause", [name]);
+      return isRunning;
+    },
+    resume: (name) => repair("resume", [name]),
+
+    cut: (links) =>
+      atOnce(() => {
+        for (const { from, to } of links) for (const peer of named([from])) make("cut", [to], { peer });
+      }),
+    slowLinks: (slow, fault) =>
+      atOnce(() =>
+        delay(
+          linksBetween(names, (from, to) => slow.includes(from) || slow.includes(to)),
+          shapeOf(fault),
+        ),
+      ),
+    setLinks: (law) =>
+      computed(() => {
+        delay(linksBetween(names), shapeOf({ fault: "linkLaw", law }));
+        return `a delay of ${law.minDelayMs} to ${law.maxDelayMs} ms, and a loss of ${law.lossPpm / 10_000} %`;
+      }),
+    healLinks: (among) =>
+      atOnce(() => {
+        repair("heal", among);
+        repair("undelay", among);
+      }),
+
+    jumpClock: (name, byMs) => make("jump-clock", [name], { byMs }),
+    restorePace: (name) => void repair("reset-clock", [name]),
+
+    own: {
+      copyDisk(name, { label }) {
+        if (control.stateOf(name) !== "running") return ready(skipped("it is down or paused", [name]));
+        const copy = `faultline-${file.runId}-${++copyCount}`;
+        copies.set(label, copy);
+        make("copy", [name], { copy });
+        return ready({ members: [name], detail: `disk copied as "${label}"` });
+      },
+      restoreDisk({ label }) {
+        const made = cycle.made.find(({ damage, copy }) => damage === "copy" && copy === copies.get(label));
+        if (made === undefined) return ready(skipped(`no disk was copied as "${label}"`));
+        cycle.order.faults.push({ ...made, damage: "restore" });
+        return ready({ members: [made.node.name], detail: `killed, disk replaced by "${label}"` });
+      },
+    },
+  };
+}

@@ -1,0 +1,85 @@
+/*
+ * Follows the servers on all nodes, and reports their starts and ends to the run.
+ */
+import { setTimeout as pause } from "node:timers/promises";
+import { assert } from "../../../../core/index.ts";
+import { statusText } from "../../../../scenarios/drive/exit.ts";
+import { type End, stayUpCheck } from "../../../../scenarios/drive/process-ends.ts";
+import type { Untested } from "../../../../scenarios/findings/untested.ts";
+import type { ClusterOptions } from "../../members/cluster-options.ts";
+import { commandOn, unitOf } from "./node-commands.ts";
+import type { DrilledFile } from "./node-fault.ts";
+import { lastLinesMs, NodeProcess } from "./node-process.ts";
+import type { Node } from "./nodes-file.ts";
+import { Journal } from "./systemd/journal.ts";
+
+/** Connects to the journals of the nodes with the preset when it is created. */
+export class NodeProcesses {
+  /** The nodes whose servers have ended without a command of the drill. */
+  readonly crashed = new Set<Node>();
+  /** Receives each such end. */
+  onSurprise: ((node: Node, end: End) => void) | undefined;
+  readonly #processes = new Map<string, NodeProcess>();
+  readonly #journals = new Map<string, Journal>();
+
+  constructor(file: DrilledFile, options: Pick<ClusterOptions, "logFileOf" | "onStart" | "onEnd">) {
+    for (const node of file.nodes) {
+      const [{ name }, unit] = [node, unitOf(file, node)];
+      const ended = (end: End, expected: boolean): void => {
+        options.onEnd?.({ name, how: statusText(end.status), exitCode: null, signal: null, expected });
+        if (expected) return;
+        this.crashed.add(node);
+        this.onSurprise?.(node, end);
+      };
+      const server = new NodeProcess({
+        logFile: options.logFileOf(name),
+        started: () => options.onStart?.(name),
+        ended,
+      });
+      this.#processes.set(name, server);
+      const wordsOf = (script: string) => commandOn(file, node, { script }).words;
+      if (unit !== undefined) this.#journals.set(name, new Journal(unit, wordsOf, server.read));
+    }
+  }
+
+  get hasLogs(): boolean {
+    return this.#journals.size > 0;
+  }
+
+  async opened(): Promise<void> {
+    await Promise.all([...this.#journals.values()].map(({ opened }) => opened));
+  }
+
+  of({ name }: Pick<Node, "name">): NodeProcess {
+    const server = this.#processes.get(name);
+    assert(server !== undefined, "each node has a process");
+    return server;
+  }
+
+  /** A journal shows the start itself, at the right place in the log. */
+  noteStartCommand(node: Node): void {
+    if (!this.#journals.has(node.name)) this.of(node).started();
+  }
+
+  /** The node's whole machine may have been restored. */
+  skipLog(node: Node): void {
+    const server = this.of(node);
+    this.#journals.get(node.name)?.skipToEnd();
+    server.expect(undefined);
+    server.logProblem = "the command restore may have rolled it back";
+  }
+
+  /** Ends the journals and their heartbeats. Returns what they may have missed. */
+  async close(): Promise<Untested[]> {
+    if (!this.hasLogs) return [];
+    await pause(lastLinesMs);
+    return [...this.#processes].flatMap(([name, server]): Untested[] => {
+      const journal = this.#journals.get(name);
+      const problem = journal === undefined ? "it has no key systemd" : (journal.problem ?? server.logProblem);
+      journal?.close();
+      server.flush();
+      const reason = `the drill lacks all or a part of the journal of ${name}: ${problem}`;
+      return problem === undefined ? [] : [{ kind: "check", name: stayUpCheck, reason }];
+    });
+  }
+}

@@ -1,0 +1,34 @@
+/*
+ * What the faults on an operator's nodes need to know about the server. nodes.ts answers for etcd's API, and store-nodes.ts
+ * for a store file.
+ */
+import type { Cluster } from "../../members/cluster.ts";
+import type { NodeControl } from "./node-control.ts";
+import type { DrilledFile } from "./node-fault.ts";
+import type { Node } from "./nodes-file.ts";
+
+/** Whether the node answers a certain request in time. */
+export type Probe = (node: Node, timeoutMs: number) => Promise<boolean>;
+
+export interface NodeService {
+  readonly cluster: Pick<Cluster, "leader" | "candidates">;
+  /** A request that its process answers alone. */
+  readonly isAlive: Probe;
+  /** A read of a client. */
+  readonly serves: Probe;
+  /** Such a read is linearizable. */
+  readonly readsNeedMajority: boolean;
+  /** A majority serves while the other nodes are away. */
+  readonly needsOnlyMajority: boolean;
+  /** The usual time of an election. */
+  readonly failoverMs: number;
+  /** Moves the leadership to a node other than this one. Returns the new leader. @throws ClusterError */
+  moveLeadership?(avoided: Node): Promise<string>;
+}
+
+/** The nodes during one run. */
+export interface Nodes {
+  readonly file: DrilledFile;
+  readonly control: NodeControl;
+  readonly service: NodeService;
+}

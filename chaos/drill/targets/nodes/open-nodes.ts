@@ -1,0 +1,99 @@
+/*
+ * The part of a run on an operator's nodes that is the same for each server. It arms the nodes, gives the run their
+ * machines, and at the end repairs them and states what is left. A node that stays away is a result, and no error.
+ */
+import { type CheckResult, resultOf, unknownResult } from "../../../../scenarios/check/verdict.ts";
+import type { Untested } from "../../../../scenarios/findings/untested.ts";
+import type { ClusterState } from "../../../../scenarios/run.ts";
+import type { ClusterOptions } from "../../members/cluster-options.ts";
+import { isExplainedBySlowness } from "../../observe/busy-machine.ts";
+import type { Aftermath, ForeignNodes } from "../target.ts";
+import { NodeCycle } from "./fault-cycle.ts";
+import { nodeMachines } from "./node-machines.ts";
+import { NodeProcesses } from "./node-processes.ts";
+import type { Nodes } from "./node-service.ts";
+
+export interface OpenNodes {
+  readonly foreign: ForeignNodes;
+  /** The clients of the service must still be open. */
+  close(): Promise<Required<Omit<Aftermath, "otherRevisions">>>;
+}
+
+/** @throws ClusterError if a node cannot be armed; the others are disarmed then */
+export async function openNodes(nodes: Nodes, options: ClusterOptions): Promise<OpenNodes> {
+  const { file, control } = nodes;
+  const processes = new NodeProcesses(file, options);
+  try {
+    await control.make(file.nodes.flatMap((node) => (node.unit === undefined ? [] : { node, damage: "arm" as const })));
+    await processes.opened();
+  } catch (error) {
+    // A node that cannot be disarmed has its timer, and no fault.
+    await Promise.all([processes.close(), control.close()]);
+    throw error;
+  }
+  const cycle = new NodeCycle(nodes, processes);
+  const { recovery } = cycle;
+  return {
+    foreign: {
+      machines: nodeMachines(nodes, cycle),
+      hasLogs: processes.hasLogs,
+      endOf: (name) => processes.of({ name }).end,
+      restored: () => (recovery.restored === undefined ? [] : [recovery.restored.node.name]),
+    },
+    async close() {
+      const wasAway = recovery.away.size > 0;
+      await cycle.close();
+      const untested = [...(await processes.close()), ...gapsOfRestore(cycle, processes)];
+      const cluster = await repairAndDescribe(nodes, cycle);
+      const revise = (checks: readonly CheckResult[]): CheckResult[] => [
+        ...(wasAway ? checks.map(withoutMissedLimits) : checks),
+        ...cycle.faultsWithoutEffect.slice(0, 1).map((detail) => unknownResult("faults-take-effect", 0, detail)),
+        ...checksOfHealth(cluster, cycle.made.length),
+      ];
+      return { cluster, untested, revise };
+    },
+  };
+}
+
+async function repairAndDescribe({ file, control, service }: Nodes, cycle: NodeCycle): Promise<ClusterState> {
+  const { problems, commands, notes } = await control.close();
+  const leader = await service.cluster.leader();
+  const nodes = file.nodes.map((node) => {
+    const { name, endpoint } = node;
+    const serves = !cycle.isAway(name);
+    const due = new Set(control.due.flatMap((it) => (it.node === node && it.damage !== "arm" ? it.damage : [])));
+    const service = serves ? `serves${name === leader ? " as the leader" : ""}` : "does not serve";
+    return {
+      name,
+      endpoint,
+      serves,
+      state: due.size === 0 ? service : `${service}; not repaired: ${[...due].join(", ")}`,
+    };
+  });
+  const copies = cycle.made
+    .filter(({ damage, node }) => damage === "copy" && "copy" in node.commands && !("discard" in node.commands))
+    .map(({ node, copy }) => `the copy ${copy} of ${node.name} remains, because ${file.path} has no command discard`);
+  const problem = [...new Set([...cycle.problems, ...problems])].join("; ");
+  return { nodes, commands, notes: [...cycle.recovery.notes, ...copies, ...notes], ...(problem && { problem }) };
+}
+
+function gapsOfRestore({ recovery: { restored } }: NodeCycle, { crashed }: NodeProcesses): Untested[] {
+  if (restored?.node.commands.restore === undefined || crashed.has(restored.node)) return [];
+  const reason = `the drill cannot see whether your command restore has given ${restored.node.name} its old data`;
+  return [{ kind: "check", name: "faults-take-effect", reason }];
+}
+
+/** A wrong command and a broken server both keep a node away, so the drill cannot blame the server. */
+function checksOfHealth({ problem }: ClusterState, faults: number): CheckResult[] {
+  const name = "cluster-health";
+  if (problem !== undefined) return [unknownResult(name, faults, problem)];
+  return faults === 0 ? [] : [resultOf(name, [], faults, "each node served again after its repair")];
+}
+
+/** The time limits after the healing assume that all faults have ended. Wrong answers and lost writes stay violations. */
+function withoutMissedLimits(check: CheckResult): CheckResult {
+  if (check.verdict !== "violated") return check;
+  const proven = check.violations.filter((violation) => !isExplainedBySlowness(violation));
+  if (proven[0] !== undefined) return { ...check, detail: proven[0].text, violations: proven };
+  return { ...check, verdict: "unknown", violations: [], detail: `${check.detail}; a node had not returned` };
+}

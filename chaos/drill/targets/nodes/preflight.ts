@@ -1,0 +1,53 @@
+/*
+ * Finds the mistakes in a nodes file and on its nodes before the first fault. It only reads.
+ */
+import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import { ClusterError } from "../../../cluster/cluster-error.ts";
+import { programNamed } from "../../../cluster/programs.ts";
+import { type Damage, damagesOf } from "./damages.ts";
+import { problemOfSteady } from "./health.ts";
+import { CommandError, commandOn, runCommand } from "./node-commands.ts";
+import { stepsOf } from "./node-plan.ts";
+import type { Node, NodesFile } from "./nodes-file.ts";
+import { preflightScript } from "./systemd/preset.ts";
+
+/** Also names the faults that will be skipped. @returns what it has checked @throws ClusterError with a line for each node */
+export async function checkNodes(file: NodesFile, plans: readonly Plan[]): Promise<string[]> {
+  const steps = plans.flatMap((plan) => stepsOf(file, plan));
+  const skips = steps.flatMap(({ fault, whyNot }) =>
+    whyNot ? `warning  ${fault.fault} will be skipped: ${whyNot}\n` : [],
+  );
+  process.stderr.write([...new Set(skips)].join(""));
+  const needed = [...new Set(steps.flatMap(({ fault, whyNot }) => (whyNot ? [] : (damagesOf(fault) ?? []))))];
+  const remote = file.nodes.filter(({ ssh }) => ssh !== undefined);
+  if (remote.length > 0 && programNamed("ssh") === undefined)
+    throw new ClusterError("ssh is not installed; install openssh-client");
+  const problems = (await Promise.all(remote.map((node) => problemsOf(file, node, needed)))).flat();
+  if (problems.length > 0) throw new ClusterError(problems.join("\n"));
+  const unsteady = await problemOfSteady(file);
+  if (unsteady !== undefined)
+    throw new ClusterError(`${file.path}: ${unsteady}; a drill begins only when that command succeeds`);
+  return [
+    "the file is valid",
+    ...(remote.length > 0 ? ["the logins work"] : []),
+    ...(remote.some(({ unit }) => unit !== undefined) ? ["the units and programs are there"] : []),
+    ...(file.steady === undefined ? [] : ["steady succeeds"]),
+  ];
+}
+
+async function problemsOf(file: NodesFile, node: Node, needed: readonly Damage[]): Promise<string[]> {
+  const peers = file.nodes.filter((it) => it !== node);
+  const script = node.unit === undefined ? "true" : preflightScript(node, peers, needed);
+  try {
+    await runCommand(commandOn(file, node, { script }), file.commandSeconds);
+    return [];
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    const remedy = error.isOutcomeUnknown
+      ? "; a drill needs a login without a password or a question"
+      : /\bsudo(?::|ers)|not allowed to execute/.test(error.reason)
+        ? "; give this login NOPASSWD: ALL in sudoers, or log in as root with sudo: false"
+        : "";
+    return [`${node.name} (${node.ssh}): ${error.reason}${remedy}`];
+  }
+}

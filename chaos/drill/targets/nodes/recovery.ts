@@ -1,0 +1,125 @@
+/*
+ * Waits until the nodes serve after their repairs, and helps a node that has got an old copy of its data.
+ *
+ * Stock etcd panics on such data, because its leader remembers a longer log. A new leader remembers nothing, and sends the
+ * node all that it lacks. So the drill moves the leadership, and starts the node again.
+ */
+import { setTimeout as pause } from "node:timers/promises";
+import { ClusterError } from "../../../cluster/cluster-error.ts";
+import { disturbs, type Health, probeMs, retryMs } from "./health.ts";
+import type { NodeFault } from "./node-fault.ts";
+import type { NodeProcesses } from "./node-processes.ts";
+import type { Nodes } from "./node-service.ts";
+import type { Node } from "./nodes-file.ts";
+import { asidePathOf } from "./systemd/data.ts";
+
+interface Observers {
+  readonly processes: NodeProcesses;
+  readonly health: Health;
+  readonly onFailure: (problem: string) => void;
+}
+
+/** Without a journal, a restored node counts as crashed if it has not served after so many elections. */
+const silentElectionsMax = 5;
+
+export class Recovery {
+  /** The nodes that have not served within their time. Each later wait asks them only once. */
+  readonly away = new Set<Node>();
+  /** The nodes that have not served since the drill ended their processes. */
+  readonly stopped = new Set<Node>();
+  /** For the operator. */
+  readonly notes: string[] = [];
+  /** The restore of this run, and the same until its node serves. */
+  restored: NodeFault | undefined;
+  restoring: NodeFault | undefined;
+  readonly #nodes: Nodes;
+  readonly #observers: Observers;
+
+  constructor(nodes: Nodes, observers: Observers) {
+    this.#nodes = nodes;
+    this.#observers = observers;
+  }
+
+  beginRestore(fault: NodeFault): void {
+    this.restored = fault;
+    this.restoring = fault;
+  }
+
+  /** After an interruption or a failed command, the preset gives the present data back to a node that is still down. */
+  async undoUnstartedRestore(): Promise<void> {
+    const [{ control }, fault] = [this.#nodes, this.restoring];
+    if (fault === undefined || !control.due.includes(fault) || control.stateOf(fault.node.name) !== "down") return;
+    const problems = await control.repair((it) => it === fault);
+    for (const problem of problems) this.#observers.onFailure(problem);
+    if (problems.length === 0) this.restoring = undefined;
+  }
+
+  /** Reports each node that does not serve in time. */
+  async untilServing(): Promise<void> {
+    const [{ file, control }, { health }] = [this.#nodes, this.#observers];
+    if (this.restoring !== undefined && !control.due.some(disturbs)) await this.#bringBack(this.restoring);
+    // The untouched nodes may need the others for their majority, so their time begins afterwards.
+    const untouched = file.nodes.filter((node) => !health.recovering.has(node));
+    for (const group of [[...health.recovering], untouched]) await Promise.all(group.map((node) => this.#expect(node)));
+  }
+
+  async #expect(node: Node): Promise<void> {
+    const [{ control }, { health, processes, onFailure }] = [this.#nodes, this.#observers];
+    // After a failed repair, a long wait would only delay the commands for the operator.
+    const isUnrepaired = control.due.some((it) => disturbs(it) && (it.node === node || it.peer === node));
+    const limitMs = this.away.has(node) ? 0 : isUnrepaired ? probeMs : health.limitMsOf(node);
+    if (await this.#serves(node, limitMs)) {
+      for (const set of [this.away, this.stopped]) set.delete(node);
+      health.served(node);
+      processes.of(node).started();
+    } else if (!this.away.has(node)) {
+      this.away.add(node);
+      const repair = health.recovering.has(node) ? control.lastRepairs.get(node) : undefined;
+      const detail = repair && ` ${limitMs / 1_000} s after ${repair.text}; read its log, or raise command-timeout`;
+      if (!isUnrepaired) onFailure(`${node.name} does not serve${detail ?? ""}`);
+    }
+  }
+
+  async #serves(node: Node, limitMs: number, isInVain = () => false): Promise<boolean> {
+    for (const endMs = performance.now() + limitMs; ; await pause(retryMs)) {
+      if (await this.#nodes.service.serves(node, probeMs)) return true;
+      if (performance.now() >= endMs || isInVain()) return false;
+    }
+  }
+
+  async #bringBack(fault: NodeFault): Promise<void> {
+    const [{ file, control, service }, { processes, onFailure }] = [this.#nodes, this.#observers];
+    const [{ node, copy = "" }, limitMs] = [fault, file.commandSeconds * 1_000];
+    const isOfPreset = node.commands.restore === undefined;
+    const firstMs = isOfPreset ? limitMs : silentElectionsMax * service.failoverMs;
+    const hasCrashed = (): boolean => processes.crashed.has(node);
+    const serves =
+      (await this.#serves(node, firstMs, hasCrashed)) ||
+      ((await this.#startUnderNewLeader(node)) && (await this.#serves(node, limitMs)));
+    for (const problem of await control.repair((it) => it === fault, !serves)) onFailure(problem);
+    this.restoring = undefined;
+    if (!isOfPreset) return;
+    const aside = asidePathOf({ dataDir: node.dataDir ?? "", name: copy });
+    this.notes.push(
+      `${node.name} keeps its data from before the restore in ${aside}${serves ? "; it has caught up, so do not move that data back" : ", unless the preset could safely move it back"}`,
+    );
+  }
+
+  async #startUnderNewLeader(node: Node): Promise<boolean> {
+    const [{ control, service }, { processes, onFailure }] = [this.#nodes, this.#observers];
+    const what = `${node.name} ${processes.crashed.has(node) ? "crashed" : "did not serve"} on its old data`;
+    try {
+      const leader = await service.moveLeadership?.(node);
+      this.notes.push(`${what}, so the drill moved the leadership to ${leader} and started ${node.name} again`);
+    } catch (error) {
+      if (!(error instanceof ClusterError)) throw error;
+      onFailure(`${what}, and the leadership could not be moved: ${error.message}`);
+      return false;
+    }
+    const start: NodeFault = { node, damage: "kill" };
+    control.owe(start);
+    const problems = await control.repair((it) => it === start);
+    for (const problem of problems) onFailure(problem);
+    return problems.length === 0;
+  }
+}
