@@ -118,7 +118,12 @@ async function open(file: DrilledFile, options: ClusterOptions): Promise<OpenTar
         revise: (checks) => revise(withoutOtherWriters(checks, others.problem)),
       };
     };
-    return { cluster, foreign: nodes.foreign, close: () => close().finally(release) };
+    return {
+      cluster,
+      foreign: nodes.foreign,
+      failoverLimitMs: file.failoverLimitMs,
+      close: () => close().finally(release),
+    };
   } catch (error) {
     await release();
     throw error;

@@ -94,7 +94,12 @@ async function open(
       process.stderr.write(`${linesOfCluster({ nodes: [], commands: state.commands, notes }).join("\n")}\n`);
       throw failure;
     };
-    return { cluster, foreign: nodes.foreign, close: () => close().finally(release) };
+    return {
+      cluster,
+      foreign: nodes.foreign,
+      failoverLimitMs: file.failoverLimitMs,
+      close: () => close().finally(release),
+    };
   } catch (error) {
     await release();
     throw error;
