@@ -5,6 +5,7 @@
 import type { PointFault } from "../../plan/folder-plan.ts";
 import { isCrash } from "../point-fault-table.ts";
 import { isLong } from "../run/outages.ts";
+import { isOfApplication } from "./first-losses.ts";
 import { isRequest, isWithCommands, type KnownPoint } from "./step-kinds.ts";
 
 /** One usual bug. A lower grade comes earlier. */
@@ -23,7 +24,7 @@ const isShortKill = ({ by, forMs }: PointFault): boolean => by === "kill" && for
 const isLongPause = (fault: PointFault): boolean => fault.by === "pause" && isLong(fault);
 
 /** The first row that fits counts. */
-const aims: readonly (Aim & { fits(fault: PointFault, point: KnownPoint): boolean | undefined })[] = [
+const aims: readonly (Aim & { fits(fault: PointFault, point: KnownPoint, isSuite: boolean): boolean | undefined })[] = [
   {
     bug: "a retry repeats a change",
     grade: 0,
@@ -42,7 +43,8 @@ const aims: readonly (Aim & { fits(fault: PointFault, point: KnownPoint): boolea
   {
     bug: "a service turns an error into a wrong answer",
     grade: 0,
-    fits: ({ by }, point) => by === "lostReply" && point.exchange !== undefined && !isWithCommands(point),
+    fits: ({ by }, point, isSuite) =>
+      by === "lostReply" && point.exchange !== undefined && isOfApplication(point, isSuite),
   },
   {
     bug: "a client does not survive the absence of its server",
@@ -82,5 +84,5 @@ const aims: readonly (Aim & { fits(fault: PointFault, point: KnownPoint): boolea
 ];
 
 /** No fault is aimed at a handshake. */
-export const aimOf = (fault: PointFault, point: KnownPoint): Aim | undefined =>
-  point.exchange?.role === "handshake" ? undefined : aims.find(({ fits }) => fits(fault, point));
+export const aimOf = (fault: PointFault, point: KnownPoint, isSuite: boolean): Aim | undefined =>
+  point.exchange?.role === "handshake" ? undefined : aims.find(({ fits }) => fits(fault, point, isSuite));

@@ -1,11 +1,12 @@
 /*
  * The order in which the points of services get their faults.
  *
- * Each kind of step gets each fault before any kind gets a plain fault at a second point. Within such a turn, each aim and
- * each other form of a fault is a queue, and the queues share the effort by their grades. So a long outage comes often if
- * waiting is cheap, and rarely if heartbeats make it costly.
+ * The lost replies of first-losses.ts come first. Then each kind of step gets each fault before any kind gets a plain fault
+ * at a second point. Within such a turn, each aim and each other form of a fault is a queue, and the queues share the effort
+ * by their grades. So a long outage comes often if waiting is cheap, and rarely if heartbeats make it costly.
  */
 
+import { groupMap } from "../../grouping.ts";
 import type { PointFault, PointFaultKind } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { TestFolder } from "../folder.ts";
@@ -13,6 +14,7 @@ import { delayMsOf, isLong, shortOutageMs } from "../run/outages.ts";
 import type { Point } from "../run/port.ts";
 import { aimOf, plainGrade } from "./aims.ts";
 import { faultsAt, longOutagesMs } from "./faults-at.ts";
+import { firstLossesOf } from "./first-losses.ts";
 import { defaultTurns, type Place, placesOf } from "./places.ts";
 import { commandsIn, withCommands } from "./plans.ts";
 import type { StepKind } from "./step-kinds.ts";
@@ -31,7 +33,7 @@ export interface Attempt {
   readonly earlier: readonly PointFault[];
   readonly point: Point;
   readonly fault: PointFault;
-  /** 0 for the first point of its kind. */
+  /** 0 for the first point of its kind, or `turnOfFirstLosses`. */
   readonly turn: number;
   /** No limit of turns applies to it, because steps of one kind can still differ in their meaning. */
   readonly isBasic: boolean;
@@ -41,6 +43,17 @@ export interface Attempt {
 
 type Origin = Pick<Attempt, "reference" | "earlier">;
 
+/** A fault at a place, before it has a position in its queue. */
+interface Queued {
+  readonly place: Place;
+  readonly fault: PointFault;
+  readonly queue: string;
+  readonly isAimed: boolean;
+  readonly grade: number;
+  readonly turn: number;
+}
+
+const turnOfFirstLosses = -1;
 /** The first turn has at most this many kinds of steps that need an earlier fault. */
 const firstReactionsMax = 12;
 /** A queue gets so many times the effort of one with the next grade. */
@@ -83,6 +96,11 @@ export class ServiceAgenda {
   /** The number of untried attempts that `take` never holds back. */
   get basicAttempts(): number {
     return [...this.#untried.values()].filter(({ isBasic }) => isBasic).length;
+  }
+
+  /** The number of untried attempts that precede all other faults. */
+  get firstLosses(): number {
+    return [...this.#untried.values()].filter(({ turn }) => turn === turnOfFirstLosses).length;
   }
 
   /** Returns the new attempts. A second call with a longer run of the same plan also reorders the untried ones. */
@@ -167,34 +185,49 @@ export class ServiceAgenda {
 
   *#attemptsAt(places: readonly Place[], origin: Origin): Generator<Attempt> {
     const isReaction = origin.earlier.length > 0;
+    const all = [...this.#queuedAt(places, origin)];
+    const losable = all.flatMap(({ fault, place }) => (fault.by === "lostReply" && !isReaction ? place : []));
+    const firstLosses = firstLossesOf(losable, this.#folder.isSuite === true);
     // The drivers take turns, so that one with many steps does not use up the effort.
     const lengths = isReaction ? this.#lengths : new Map<string, number>();
     const seen = new Set<PointFaultKind>();
+    let plainQueues = 0;
+    for (const [name, queue] of groupMap(all, (it) => it.queue)) {
+      for (const { place, fault, grade, turn } of queue[0].isAimed ? queue : rotated(queue, plainQueues++)) {
+        const position = lengths.get(name) ?? 0;
+        const rankMax = isReaction || seen.has(fault.by) ? Infinity : earlyRank;
+        const loss = fault.by === "lostReply" ? firstLosses.indexOf(place.point) : -1;
+        const order =
+          loss >= 0
+            ? { turn: turnOfFirstLosses, rank: loss }
+            : { turn, rank: Math.min((position + 0.5) * gradeRatio ** grade, rankMax) };
+        lengths.set(name, position + 1);
+        seen.add(fault.by);
+        yield { ...origin, ...order, point: place.point, fault, isBasic: !place.isMinor && !isLong(fault) };
+      }
+    }
+  }
+
+  *#queuedAt(places: readonly Place[], origin: Origin): Generator<Queued> {
+    const isReaction = origin.earlier.length > 0;
     for (const place of places) {
-      const { point, isMinor } = place;
+      const { point } = place;
       const delay = Number(isReaction && place.turn === 0 && this.#reactions++ >= firstReactionsMax);
       const forms = new Set<string>();
       for (const fault of faultsAt(point, this.#folder)) {
         if (isReaction && !isSecondFault(fault, point, origin.reference)) continue;
         const form = [fault.by, fault.forMs, fault.jumpMs, fault.atUs === undefined, point.call === "send"].join();
-        const { bug = form, grade, turn } = this.#queueOf(fault, place, isReaction || forms.has(form));
-        const queue = [bug, grade, turn + delay].join();
-        const position = lengths.get(queue) ?? 0;
-        const rank = Math.min(
-          (position + 0.5) * gradeRatio ** grade,
-          isReaction || seen.has(fault.by) ? Infinity : earlyRank,
-        );
-        lengths.set(queue, position + 1);
+        const { bug, grade, turn } = this.#queueOf(fault, place, isReaction || forms.has(form));
+        const queue = [bug ?? form, grade, turn + delay].join();
         forms.add(form);
-        seen.add(fault.by);
-        yield { ...origin, point, fault, rank, turn: turn + delay, isBasic: !isMinor && !isLong(fault) };
+        yield { place, fault, queue, isAimed: bug !== undefined, grade, turn: turn + delay };
       }
     }
   }
 
   /** @param isSecond it is a second fault, or a second state of a power loss */
   #queueOf(fault: PointFault, { point, turn, isMinor }: Place, isSecond: boolean) {
-    const aim = aimOf(fault, point);
+    const aim = aimOf(fault, point, this.#folder.isSuite === true);
     const { forMs = 0 } = fault;
     // A second payment may fail where the first one has not. So repeated changes get the faults of grade 0 in the first turn.
     const isAhead = aim?.grade === 0 && point.exchange?.role !== "read" && turn > 0 && turn < defaultTurns;
@@ -203,6 +236,13 @@ export class ServiceAgenda {
     const grade = ofAim + ofLength + Number(isAhead) + Number(isMinor);
     return { bug: aim?.bug, grade: Math.max(0, grade), turn: isAhead ? 0 : turn };
   }
+}
+
+/** Moves the first items behind the others with the same role. Otherwise all plain faults would begin at one exchange. */
+function rotated(queue: readonly Queued[], count: number): Queued[] {
+  const roleOf = (it: Queued | undefined) => it?.place.point.exchange?.role;
+  const leading = queue.filter((it) => roleOf(it) === roleOf(queue[0]));
+  return [...new Set([...leading.slice(count % leading.length), ...queue])];
 }
 
 /** Long outages with the same value cost about the same for each second. */

@@ -125,8 +125,7 @@ export class ServiceSearch {
       for (const origin of yield* this.#runs.baselines(seed))
         if (yield* this.#addBaseline(agenda, origin)) hasPoints = true;
       if (!hasPoints) return;
-      if (seed === seeds.from) yield* this.#runs.all(this.#firstSeeds.map((it) => this.#roundsOf(it)));
-      yield* this.#follow(agenda);
+      yield* this.#follow(agenda, seed === seeds.from ? [...this.#firstSeeds] : []);
     }
     if (hasBudget) yield* this.#runs.all(this.#roundsTasks(Infinity));
   }
@@ -169,20 +168,25 @@ export class ServiceSearch {
     this.#expect(agenda, agenda.add({ reference, earlier: [] }, kinds));
   }
 
-  async *#follow(agenda: ServiceAgenda): Runs {
-    const { extent } = this.#runs;
+  /** @param firstSeeds their rounds precede the points, apart from the first lost replies of a suite */
+  async *#follow(agenda: ServiceAgenda, firstSeeds: number[]): Runs {
+    const { extent, folder } = this.#runs;
     const isDefault = Number.isFinite(extent.left);
     for (let made = 0; ; ) {
       const count = Math.min(isDefault ? portions.defaultMax : portions.max, Math.max(portions.first, made));
+      const hasFirstLosses = agenda.firstLosses > 0;
+      if (firstSeeds.length > 0 && !(folder.isSuite && hasFirstLosses))
+        yield* this.#runs.all(firstSeeds.splice(0).map((it) => this.#roundsOf(it)));
       // The opening ends early if the attempts or the effort run out, because the result must count all points.
-      this.#isOpening &&= made < openingAttempts && agenda.basicAttempts > count && extent.left > 0;
+      this.#isOpening &&= (made < openingAttempts || hasFirstLosses) && agenda.basicAttempts > count && extent.left > 0;
       if (!this.#isOpening || (made > 0 && this.#unreached.some(hasLateChange)))
         for (const reference of this.#unreached.splice(0))
           this.#addPoints(agenda, await this.#withLatePoints(reference));
       await this.#learnFromPassed(agenda);
       const attempts = agenda.take({ count, effort: extent.left, turns: isDefault ? defaultTurns : Infinity });
       if (attempts.length === 0) break;
-      if (!this.#isOpening) yield* this.#runs.all(this.#roundsTasks(Math.floor(count / attemptsPerRound)));
+      if (!this.#isOpening && !hasFirstLosses)
+        yield* this.#runs.all(this.#roundsTasks(Math.floor(count / attemptsPerRound)));
       if (!(yield* this.#try(agenda, attempts))) return;
       made += attempts.length;
     }
@@ -254,7 +258,7 @@ export class ServiceSearch {
     for (const attempt of attempts) this.#runs.extent.expect([attempt.fault], () => agenda.effortOf(attempt));
   }
 
-  /** Their rounds have each kind of fault. They precede the points, which could use up a budget. */
+  /** Their rounds have each kind of fault. They come early, because the points could use up a budget. */
   get #firstSeeds(): readonly number[] {
     const { seeds, shard, hasBudget } = this.#runs.options;
     const all = hasBudget ? thoroughSeedsFrom(seeds.from) : [];
