@@ -22,7 +22,7 @@ export const outcomeWords = {
 const faultsShownMax = 8;
 const commandsShownMax = 4;
 
-/** After a violation, all but the faults are details, and the search was not too short to find a bug. */
+/** After a violation, all but the faults and the points are details, and the search was not too short to find a bug. */
 export function linesOfAccount(account: Account, verdict: VerdictWord): Line[] {
   const isViolated = verdict === "violated";
   const short = isViolated ? undefined : account.short;
@@ -39,7 +39,8 @@ export function linesOfAccount(account: Account, verdict: VerdictWord): Line[] {
     ...linesOfSuite(account),
     ...linesOfExcusedFailures(account),
     ...linesOfFaults(account),
-    ...details([...linesOfPoints(account), ...row("states", statesText(account))], isViolated),
+    ...linesOfPoints(account),
+    ...details(row("states", statesText(account)), isViolated),
     ...row("short", short && `${shortText(short)}${short.command === null ? "" : `; run: ${short.command}`}`),
   ];
 }

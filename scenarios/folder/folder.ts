@@ -178,6 +178,13 @@ export function victimsOf(folder: TestFolder): string[] {
   return folder.services.flatMap(({ name, isTask }) => (isTask || spared.includes(name) ? [] : name));
 }
 
+/** The service that gets faults although a suite runs in its container. */
+export function hostOfSuite(folder: TestFolder): string | undefined {
+  if (!folder.isSuite) return undefined;
+  const hosts = [...placesOf(folder)].flatMap(([name, { service }]) => (isDriver(name) ? service : []));
+  return hosts.find((name) => victimsOf(folder).includes(name));
+}
+
 /** The remedy for an executable file that is neither a command nor a helper. */
 export function prefixRemedyOf(name: string): string {
   const prefixes = kinds.map((kind) => `${kind}_`);

@@ -105,6 +105,8 @@ export const plannedCommands = objectOf(
     anytimeAt: listOf(wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER })),
     /** Each final check sees what the earlier ones have left. */
     sharesFiles: trueOrFalse,
+    /** A suite in the container of a service outlasts a pause, a kill and a shutdown of that service. */
+    sparesSuite: trueOrFalse,
     /** The checks have passed on shared files, so a failure on their own copies is only a doubt. */
     passesShared: trueOrFalse,
     /** This command precedes the other commands eventually_ and anytime_ at the end. */

@@ -67,9 +67,9 @@ async function folderTargetOf(target: string, kind?: GuestKind): Promise<GuestTa
       `clients  the commands run in ${clients.join(", ")}, where faults hit only their connections\n`,
     );
   const servers = victimsOf(folder).filter((name) => [...placesOf(folder).values()].some((it) => it.service === name));
-  if (servers.length > 0)
+  if (servers.length > 0 && !folder.isSuite)
     process.stderr.write(
-      `clients  commands run in ${servers.join(", ")}, where faults end them too${folder.isSuite ? "" : "; keep their records in /notes"}\n`,
+      `clients  commands run in ${servers.join(", ")}, where faults end them too; keep their records in /notes\n`,
     );
   const wallMs = timeWithin(folder.certificates ?? [], firstWallUs / 1_000);
   if (wallMs !== undefined && folder.dateMs === undefined) {

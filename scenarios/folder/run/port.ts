@@ -135,8 +135,10 @@ export interface Step {
   readonly connection?: { readonly clientPort: number; readonly isReply: boolean };
   /** For a send: the time at which its machine has last stored data. */
   readonly wroteAtMs?: number | undefined;
-  /** It goes from or to a container that only runs commands. */
+  /** It goes from or to a container that only runs commands, or a suite in the container of a service. */
   readonly isWithClient?: true;
+  /** Such a suite sends it to another machine. */
+  readonly isOfSuite?: true;
   /** Equal for sends that differ only in numbers and generated names. */
   readonly topic?: string;
   /** The byte of a binary send that most likely names its operation. */

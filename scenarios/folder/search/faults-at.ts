@@ -5,8 +5,8 @@
 import { killedLengthsOf } from "../../disk/killed-write.ts";
 import type { PointFault, PointFaultKind } from "../../plan/folder-plan.ts";
 import { lossKinds } from "../../plan/hazards.ts";
-import { isExcepted } from "../except.ts";
-import { clientsOf, comparesFiles, type TestFolder, testMachine, victimsOf } from "../folder.ts";
+import { hasDiskFaults, isExcepted } from "../except.ts";
+import { clientsOf, comparesFiles, hostOfSuite, type TestFolder, testMachine, victimsOf } from "../folder.ts";
 import { pointFaultsWith, pointFaultTable } from "../point-fault-table.ts";
 import { shortOutageMs } from "../run/outages.ts";
 import type { Point } from "../run/port.ts";
@@ -27,14 +27,16 @@ function faultsOfServices(place: Point, folder: TestFolder): PointFault[] {
   const at = { node, during, point };
   const ofConnection = kindsOfConnection(place, folder).map((by) => ({ by, ...at }));
   const clients = clientsOf(folder);
-  if (clients.includes(node)) return ofConnection.flatMap((fault) => withLengths(fault, folder));
+  if (clients.includes(node) || place.isOfSuite) return ofConnection.flatMap((fault) => withLengths(fault, folder));
   // A power loss also empties the memory, and closes no connection. So the last point gets one in any case, and so does a
   // reply for which another service waits.
   const isAwaited = place.connection?.isReply === true && receiver !== undefined && !clients.includes(receiver);
+  // No suite outlasts the power loss of its own machine.
+  const mayLose = place.losses === undefined && (node !== hostOfSuite(folder) || hasDiskFaults(folder, node));
   const needsLoss =
     losses.length === 0 &&
     !isInMemory &&
-    (place.losses === undefined || call === "end" || isAwaited || isExcepted(folder, "kill", node));
+    (mayLose || call === "end" || isAwaited || isExcepted(folder, "kill", node));
   const kinds: PointFaultKind[] = ["shutDown"];
   if (receiver !== undefined) kinds.push("clockJump");
   const peers = folder.services.filter(({ name, isTask }) => name !== node && !isTask);

@@ -7,7 +7,7 @@ import type { Attempts, PlanList, SmallestPlan } from "../../findings/shrink/sma
 import { plainLink } from "../../generate/generate-plan.ts";
 import type { PlannedCommands } from "../../plan/folder-plan.ts";
 import { type Plan, planFormat, planVersion } from "../../plan/plan.ts";
-import { commandsOf, machinesOf, type TestFolder } from "../folder.ts";
+import { commandsOf, hostOfSuite, machinesOf, type TestFolder } from "../folder.ts";
 import { ordersOfDrivers } from "./orders.ts";
 
 /** The scenario of all plans of folders. */
@@ -33,6 +33,7 @@ export function baselinesOf(folder: TestFolder, seed: number): Plan[] {
         starts: [...commandsOf(folder, "anytime"), ...drivers].map((name) => ({ atMs: 0, name })),
         pointFaults: [],
         sharesFiles: folder.checks !== "separate",
+        ...(hostOfSuite(folder) !== undefined && { sparesSuite: true }),
       },
       faults: [],
       clients: [],

@@ -39,13 +39,14 @@ export function stepKindsOf(all: readonly Point[]): StepKind[] {
   const topicOf = topicsIn(all);
   /** The kind of each reply that may go on, by its connection. */
   const unfinished = new Map<string, string | undefined>();
-  const timed = withIdleTimes(all);
+  const timed = withIdleTimes(withRepliesToSuite(all));
   const exchanges = exchangesOf(timed);
   for (const point of timed) {
     const { node, receiver = node, connection, lengthBytes = 0 } = point;
     const topic = topicOf(point);
     const key = `${connection?.isReply ? receiver : node}:${connection?.clientPort}`;
     let name = topic === undefined ? kindOfStep(point) : `${node} sends "${topic}" to ${receiver}`;
+    if (point.isWithClient) name += " for the commands";
     if (connection?.isReply) name = unfinished.get(key) ?? `${name} in reply to "${requests.get(key) ?? ""}"`;
     else if (connection !== undefined) requests.set(key, topic ?? "");
     unfinished.set(key, connection?.isReply && lengthBytes >= partBytesMin ? name : undefined);
@@ -59,6 +60,14 @@ export function stepKindsOf(all: readonly Point[]): StepKind[] {
     const points = group.filter(({ during }) => during === "drivers");
     return { name, points, late, isRoutine: late.length > 1 && seconds.size >= routineSeconds };
   });
+}
+
+/** Only the request shows whether a connection belongs to a service, or to the suite in its container. */
+function withRepliesToSuite(all: readonly Point[]): Point[] {
+  const ofSuite = new Set(all.flatMap((it) => (it.isOfSuite ? `${it.node}:${it.connection?.clientPort}` : [])));
+  return all.map((it) =>
+    it.connection?.isReply && ofSuite.has(`${it.receiver}:${it.connection.clientPort}`) ? { ...it, isWithClient: true } : it,
+  );
 }
 
 /** A service without faults has no points, so its request may have come at any time after the previous reply. */

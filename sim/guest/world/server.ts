@@ -53,6 +53,8 @@ export interface GuestServer extends Server {
   takeSlowCallMs?(): number | undefined;
   /** How a trace reads the connections to that port. Undefined: it leaves them out. */
   decoderOf(port: number): Decoder | undefined;
+  /** The lane of the client that opens a connection on that machine now. Default: that of the machine. */
+  dialerAt?(ip: number): string | undefined;
   /** What the run has found out for the search of a folder. */
   readonly survey?: Survey;
   /** Absent: reports choose the steps among the calls of the history. */

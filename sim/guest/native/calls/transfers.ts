@@ -110,7 +110,7 @@ export function* send(caller: Caller, file: OpenFile, message: Message, flags: n
   const { bytes } = message;
   if (file instanceof SocketFile) kernel.beforeEffect(file.sendingOf(message));
   // A pause that has begun at this send holds its bytes back. Its end wakes all threads.
-  while (kernel.scheduler.isPaused && caller.machine.version >= 4) yield {};
+  while ((kernel.scheduler.isPaused && caller.machine.version >= 4) || kernel.isFrozen?.(process)) yield {};
   const wait = waitFor(caller, file, option.sendTimeout, flags);
   let done = 0;
   const attempt = (): number =>

@@ -123,6 +123,8 @@ export class Kernel {
   current: { readonly thread: Thread; readonly process: Process } | undefined;
   /** The process of `current`, but only during its step. */
   running: Process | undefined;
+  /** Set during a pause of only some processes. Its end must wake their threads. */
+  isFrozen: ((process: Process) => boolean) | undefined;
   readonly observer: ProcessObserver;
   readonly #launch: Launcher;
   readonly #entropy: Random;
@@ -295,6 +297,17 @@ export class Kernel {
     this.#announceEnd(process, status);
     process.returned.notify();
     this.observer.onEnd(process);
+  }
+
+  /** Ends all other processes at once. As in `halt`, neither a parent nor the observer learns of it. */
+  keepOnly(isKept: (process: Process) => boolean): void {
+    const others = [...this.processes.values()].filter((it) => !isKept(it));
+    for (const process of others) if (process.endStatus === undefined) this.#remove(process, signals.kill, false);
+    for (const { id } of others) this.processes.delete(id);
+    for (const process of this.processes.values())
+      if (process.parent !== undefined && !isKept(process.parent)) process.parent = undefined;
+    this.init = undefined;
+    this.isFrozen = undefined;
   }
 
   /**

@@ -14,6 +14,7 @@ import { atOnce, computed, launch, ready, type Work } from "../../../../scenario
 import { hasDiskFaults, isExcepted } from "../../../../scenarios/folder/except.ts";
 import {
   clientsOf,
+  hostOfSuite,
   machinesOf,
   placesOf,
   type TestFolder,
@@ -171,6 +172,7 @@ export class GuestFolder implements GuestServer {
         service,
         initialization,
         isVictim,
+        sparesSuite: stage.plan.commands?.sparesSuite === true && planned.name === hostOfSuite(folder),
         hasDiskFaults: hasDiskFaults(folder, planned.name),
         hasWritableRoot: service !== undefined || folder.project !== undefined,
         hosts,
@@ -180,7 +182,7 @@ export class GuestFolder implements GuestServer {
         mask,
         mountShared: (guest) => this.#shared?.mountIn(guest),
         machineOf: (name) => this.#node(name).machine,
-        processAt: (ip) => this.nodes.find(({ machine }) => machine.ip === ip)?.process,
+        incarnationAt: (ip) => this.nodes.find(({ machine }) => machine.ip === ip)?.incarnation,
       });
     });
     const trees = machineVersionOf(stage.plan) >= 5 ? sharedTreesOf(folder) : [];
@@ -249,6 +251,7 @@ export class GuestFolder implements GuestServer {
   clientsOf = () => [];
   allServe = () => ready(true);
   decoderOf = () => messagesOf;
+  dialerAt = (ip: number) => (this.#nodeAt(ip).isStepOfSuite ? testMachine : undefined);
 
   /** The history begins at once, because a service may end while it waits for another. */
   start(): Work<undefined> {
@@ -296,7 +299,7 @@ export class GuestFolder implements GuestServer {
       ...this.#stepsBeforeFaults,
       ...this.nodes.flatMap((node) => node.stepsAfterErrors),
     ]).map((step) => {
-      const place = step.actor && places.get(step.actor);
+      const place = step.actor && !this.#stage.plan.commands?.sparesSuite && places.get(step.actor);
       return place ? { ...step, container: place.service } : step;
     });
   }
@@ -312,6 +315,7 @@ export class GuestFolder implements GuestServer {
   }
 
   close(): void {
+    for (const node of this.nodes) node.endSurvivors(true);
     this.#notes.copies.close();
     this.#shared?.close();
   }
