@@ -16,6 +16,9 @@ import { refusedWriteOf } from "../../scenarios/findings/refused-writes.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
 import { printable } from "../../scenarios/log/identity.ts";
+import { isRepairName } from "../../scenarios/plan/faults.ts";
+import { testMachine } from "../../scenarios/plan/folder-plan.ts";
+import { firstNames } from "./screen.ts";
 import { amountText } from "../html.ts";
 import { type Divergence, divergenceOf } from "./divergence.ts";
 import { groupBy } from "./groups.ts";
@@ -37,6 +40,7 @@ export function harmOf(violation: Violation, history: readonly HistoryEvent[], c
   const { rule, calls } = violation;
   if (rule === "always" || rule === "unreachable")
     return { name: `broken assertion: ${violation.identity ?? printable(violation.message ?? "")}` };
+  if (rule === "command-failed") return { name: failureUnderFaults(violation, history) ?? harmOfRule(rule) };
   if (violation.suspects !== undefined && violation.suspects.length > 1) return { name: "reads disagree" };
   const lost = violation.losses && lostWritesText(violation.losses.total);
   if (lost !== undefined && violation.revision === undefined) return { name: lost };
@@ -56,6 +60,18 @@ export function harmOf(violation: Violation, history: readonly HistoryEvent[], c
   return {
     name: isRead && (rule === "real-time" || rule === "seen-too-early") ? "stale read" : (lost ?? harmOfRule(rule)),
   };
+}
+
+/** For example "the test order fails after a lost reply at db". Undefined if no fault has hit a service. */
+function failureUnderFaults({ test, command, trigger }: Violation, history: readonly HistoryEvent[]): string | undefined {
+  const faults = history.filter((event) => event.type === "fault").filter((it) => it.result === "done" && !isRepairName(it.fault));
+  // The fault of a connection lists its sender, and then its receiver.
+  const hit = faults.flatMap(({ fault, members }) =>
+    fault === "dropReply" ? members.slice(0, 1) : fault === "delayRequest" ? members.slice(1) : members,
+  );
+  const services = [...new Set(hit)].filter((name) => name !== testMachine);
+  if (services.length === 0 || trigger === undefined || command === undefined) return undefined;
+  return `${test === undefined ? command : `the test ${test}`} fails ${trigger} at ${firstNames(services, 3)}`;
 }
 
 /** An answer that proves the revision of a member: to a put, or to a read that asked a quorum. */

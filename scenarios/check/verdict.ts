@@ -53,6 +53,8 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "argument
   readonly complaint?: string;
   /** The test command that has failed. */
   readonly command?: string;
+  /** Its failed test, if a known test runner names it. */
+  readonly test?: string;
   /** For a test suite: its last requests up to the first unusual answer, with the times at which it has sent them. */
   readonly requests?: readonly { readonly atMs: number; readonly text: string }[];
   /** For a crash or an exception: the parts of its `identity`, by which a recorded cause is recognized. */

@@ -9,11 +9,9 @@ import type { TriedPoints } from "../../scenarios/findings/account.ts";
 import { keptFolder } from "../guest/servers/folder/subject.ts";
 import { CrashSearch, crashEffort } from "./folder/crash-search.ts";
 import { FolderRuns, type PointSearchOptions, type Runs } from "./folder/folder-runs.ts";
+import { Pace } from "./folder/pace.ts";
 import { ServiceSearch, serviceEffort } from "./folder/service-search.ts";
 
-const effortForEstimate = 2_000;
-/** The first runs also pay for controls and reports. */
-const pointsForEstimate = 5;
 const hourMs = 3_600_000;
 
 const roughText = (ms: number): string =>
@@ -25,8 +23,7 @@ export class PointSearch {
   readonly #search: CrashSearch | ServiceSearch;
   /** Rounds follow the points until the caller ends the search. */
   readonly #isEndless: boolean;
-  /** The pace counts from the first list of points, because the start of the threads and the set-up would distort it. */
-  #start: { readonly atMs: number; readonly spent: number } | undefined;
+  readonly #pace = new Pace();
 
   constructor(options: PointSearchOptions) {
     assert(options.guest.folder !== undefined, "only a folder has points");
@@ -48,11 +45,10 @@ export class PointSearch {
     const sumOf = (field: "runs" | "total"): number => this.tried.reduce((sum, row) => sum + row[field], 0);
     if (sumOf("total") === 0) return undefined;
     const all = amountText(sumOf("total"), "point");
-    this.#start ??= { atMs: performance.now(), spent: efforts.spent };
-    const [tookMs, measured] = [performance.now() - this.#start.atMs, efforts.spent - this.#start.spent];
-    const isMeasured = measured >= effortForEstimate && sumOf("runs") >= pointsForEstimate;
-    const msOf = (effort: number): number => (isMeasured ? (effort * tookMs) / measured : Infinity);
-    const isSample = isMeasured && efforts.untried > 2 * left;
+    this.#pace.note({ atMs: performance.now(), spent: efforts.spent });
+    const { msPerEffort } = this.#pace;
+    const msOf = (effort: number): number => (msPerEffort === undefined ? Infinity : effort * msPerEffort);
+    const isSample = msPerEffort !== undefined && efforts.untried > 2 * left;
     const states = this.tried.some((row) => row.states) ? ", with the states that power losses can leave there," : "";
     return {
       done: `${countText(sumOf("runs"))} of ${all}`,

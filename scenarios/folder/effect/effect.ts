@@ -9,6 +9,7 @@ import { reportsError } from "../../log/end-reason.ts";
 import { logLineOf } from "../../log/lines.ts";
 import { faultTable, isFaultName } from "../../plan/faults.ts";
 import type { StoryStep } from "../../run.ts";
+import { isRuled } from "../run/complaints.ts";
 import { type Comparison, compare } from "./comparison.ts";
 import { quoted } from "./message-text.ts";
 import { loadMsOf, type Output, outputsOf, type RecordedRun } from "./outputs.ts";
@@ -44,7 +45,7 @@ export function effectOf(
   // The story of a suite ends with its failed run.
   const endMs = requestsMs.length > 0 ? (run.story.at(-1)?.atMs ?? Infinity) : Infinity;
   const outputs = withoutBanners(outputsOf(run), run).filter(
-    ({ event, atMs }) => atMs <= endMs && !told.has(event.text),
+    ({ event, atMs }) => atMs <= endMs && !told.has(event.text) && !isRuled(event.text),
   );
   const comparison = compare(outputs, baseline, faults[0]?.atMs ?? Infinity);
   const calls = run.story.flatMap(({ call }) => call ?? []);

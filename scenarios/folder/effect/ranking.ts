@@ -9,6 +9,8 @@ import { isOfNetwork, reportsError } from "../../log/end-reason.ts";
 import { logLineOf } from "../../log/lines.ts";
 import { isRepairName } from "../../plan/faults.ts";
 import { testMachine } from "../folder.ts";
+import { roleOfWords } from "../search/request-roles.ts";
+import { isOpaque } from "./message-text.ts";
 import type { Comparison } from "./comparison.ts";
 import { isAmong, type Output } from "./outputs.ts";
 
@@ -81,9 +83,9 @@ export function ranked(
   const named = outputs.filter(({ event, request, sentMs }) => !event.isLog && !request && isAmong(sentMs, requestsMs));
   const kept = [...named, ...outdated, hit?.request ?? hit];
   const routine = new Set([...comparison.routine].filter((it) => !kept.includes(it)));
-  const exchanges = exchangesOf(outputs, { ...comparison, routine }, faults).filter(
-    ({ first, reply = first }) => reply.atMs >= loadMs,
-  );
+  const exchanges = exchangesOf(outputs, { ...comparison, routine }, faults)
+    .filter(({ first, reply = first }) => reply.atMs >= loadMs)
+    .filter((it) => named.length === 0 || kept.includes(it.first) || !isUsualHandshake(it, comparison));
   const isCommon = ({ first, reply = first }: Exchange): boolean =>
     comparison.common.has(first) && !isNew(reply, comparison);
   const messages = exchanges.filter(({ first }) => !first.event.isLog);
@@ -146,11 +148,21 @@ export function ranked(
   for (const output of named) raise(output, 2 * weights.repeated);
   // The later tests of a suite explain nothing.
   const failedMs = exchanges.find(({ first }) => first === named.at(-1))?.reply?.atMs ?? Infinity;
-  return exchanges.filter(({ first }) => first.sentMs <= failedMs).sort((a, b) => scoreOf(b.first) - scoreOf(a.first));
+  // A suite names the requests that matter, so its report needs no others to fill it.
+  const isFiller = ({ first }: Exchange): boolean => named.length > 0 && scoreOf(first) <= weights.other;
+  return exchanges.filter((it) => it.first.sentMs <= failedMs && (kept.includes(it.first) || !isFiller(it))).sort((a, b) => scoreOf(b.first) - scoreOf(a.first));
 }
 
 const isNew = (output: Output, { extras }: Comparison): boolean =>
   extras.has(output) && extras.get(output)?.original === undefined;
+
+const isDisturbed = ({ event, atMs, sentMs }: Output): boolean => event.kind === "send" || atMs - sentMs > delayMs;
+
+const isUsualHandshake = ({ first, reply = first }: Exchange, comparison: Comparison): boolean =>
+  !first.event.isLog &&
+  (roleOfWords({ subject: `"${first.words}"` }) === "handshake" || [first, reply].every(({ words }) => isOpaque(words))) &&
+  ![first, reply].some(isDisturbed) &&
+  !isNew(reply, comparison);
 
 /** Leaves out the routine, and keeps only the first turn of each loop. */
 function exchangesOf(outputs: readonly Output[], { extras, routine }: Comparison, faults: readonly FaultEvent[]) {
@@ -186,7 +198,7 @@ function exchangesOf(outputs: readonly Output[], { extras, routine }: Comparison
 /** Undefined if the run without faults has the same. */
 function weightOf({ first, reply = first, count }: Exchange, { extras }: Comparison): number | undefined {
   if (extras.get(first)?.original !== undefined) return count > 1 ? weights.loop : weights.repeated;
-  if ([first, reply].some(({ event, atMs, sentMs }) => event.kind === "send" || atMs - sentMs > delayMs))
+  if ([first, reply].some(isDisturbed))
     return weights.disturbed;
   if (!extras.has(first) && !extras.has(reply)) return undefined;
   if (!extras.has(first)) return weights.otherAnswer;

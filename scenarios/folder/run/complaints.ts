@@ -59,9 +59,18 @@ export function errorBeforeNotices(lines: readonly string[]): Complaint | undefi
 
 const excerptLinesMax = 6;
 
+/** Whether it is a heading such as "=== FAILURES ===". */
+export const isRuled = (line: string): boolean => /^([-=_⎯])\1{2,} .* \1{3,}$/.test(line);
+
 /** The lines that a report shows: the last ones, or those from the complaint on if a long stack follows it. */
 export function excerptOf(output: readonly string[], complaint = complaintsIn(output)[0]): string[] {
-  const lines = output.filter((line) => /\w/.test(line));
+  const lines = output.filter((line) => /\w/.test(line) && !(complaint?.test && isRuled(line)));
+  // pytest marks the statement and the error of each failed test, and prints its logs and a summary after them.
+  const marked = ofPytest(output).flatMap(({ test }) => {
+    const position = lines.findIndex((line) => line.startsWith("E  ") && line.slice(1).trim() === test?.error);
+    return lines.slice(Math.max(0, position - 1), position + 1).filter((line) => /^[>E] /.test(line));
+  });
+  if (marked.length > 0 && complaintsIn(output).every(({ test }) => test)) return [...new Set(marked)].slice(0, excerptLinesMax);
   const position = lines.findLastIndex(
     (line) =>
       complaint !== undefined && (line.includes(complaint.message) || complaint.message.endsWith(`: ${line.trim()}`)),

@@ -60,8 +60,8 @@ export interface Inquiry {
   /** It is a baseline of services, whose thread keeps its messages for reports. */
   readonly keepsMessages?: true;
   readonly wantsLastState?: true;
-  /** The run ends for that reason when its `work` exceeds the limit. */
-  readonly limit?: { readonly work: number; readonly reason: string };
+  /** The run of a suite ends as unknown when its `work` exceeds this. */
+  readonly workMax?: number;
   /** The state that the faults of the plan leave. The run begins there. */
   readonly shortCut?: MachineState;
 }

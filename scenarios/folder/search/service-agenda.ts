@@ -141,7 +141,7 @@ export class ServiceAgenda {
     for (const { key, attempt, effort, isCostly } of queue) {
       if (taken.length === limits.count || left <= 0) break;
       const outage = longOutageOf(attempt.fault);
-      if ((attempt.turn >= limits.turns && !attempt.isBasic) || probed.has(outage)) continue;
+      if (isBeyond(attempt, limits.turns) || probed.has(outage)) continue;
       if (isCostly && effort > left) continue;
       // One run shows the cost of such an outage, before further ones can exceed the effort.
       if (outage !== undefined && !this.#rates.has(outage) && left < Infinity) probed.add(outage);
@@ -150,6 +150,13 @@ export class ServiceAgenda {
       left -= effort;
     }
     return taken;
+  }
+
+  /** The effort of the untried and the running attempts as the runs so far suggest it, and the part beyond these turns. */
+  forecast(running: readonly Attempt[], turns: number): { readonly untried: number; readonly omitted: number } {
+    const sumOf = (attempts: readonly Attempt[]): number => attempts.reduce((sum, it) => sum + this.effortOf(it), 0);
+    const all = [...running, ...this.#untried.values()];
+    return { untried: sumOf(all), omitted: sumOf(all.filter((it) => isBeyond(it, turns))) };
   }
 
   dropLongOutages(): void {
@@ -237,6 +244,8 @@ export class ServiceAgenda {
     return { bug: aim?.bug, grade: Math.max(0, grade), turn: isAhead ? 0 : turn };
   }
 }
+
+const isBeyond = ({ turn, isBasic }: Attempt, turns: number): boolean => turn >= turns && !isBasic;
 
 /** Moves the first items behind the others with the same role. Otherwise all plain faults would begin at one exchange. */
 function rotated(queue: readonly Queued[], count: number): Queued[] {

@@ -2,15 +2,25 @@
  * Says why faults could show nothing in a test suite that passes.
  */
 
+import { groupMap } from "../../grouping.ts";
+import type { LoggedRequest } from "../requests/requests.ts";
 import { kindOf, type TestFolder } from "../folder.ts";
 import type { Survey } from "../search/points.ts";
 
 /** A default search makes about 15 runs with this much work, which is counted in system calls. */
-export const suiteLimit = {
-  work: 400_000,
-  reason:
-    "the services and the tests do so much work that a default search would try only a few faults; select a few tests, and compile them first, as with go test -c; or choose the length of the search, as with --search-s 3600",
-};
+export const suiteWorkMax = 400_000;
+/** A test that polls with pauses sends fewer equal requests. */
+const pollsMin = 500;
+
+/** The reason and the remedy for a run beyond `suiteWorkMax`. @param requests those of its tests so far */
+export function excessText(requests: readonly Pick<LoggedRequest, "key" | "label" | "peer">[]): string {
+  const [most] = [...groupMap(requests, ({ key }) => key).values()].sort((a, b) => b.length - a.length);
+  const remedy =
+    most !== undefined && most.length >= Math.max(pollsMin, requests.length / 4)
+      ? `the tests have sent ${most[0].label || `one request to ${most[0].peer}`} ${most.length} times, so let that loop pause between its requests, or leave its test out`
+      : "select a few tests, and compile them first, as with go test -c";
+  return `the services and the tests do so much work that a default search would try only a few faults; ${remedy}; or choose the length of the search, as with --search-s 3600`;
+}
 
 /** Takes the run without faults. */
 export function unfitnessOf({ commands }: TestFolder, { suite = [] }: Pick<Survey, "suite"> = {}): string | undefined {

@@ -57,7 +57,7 @@ export async function readComposeFolder(
       ? savedPathsOf(project, folder, saveLineOf(target))
       : (source: string) => resolve(folder, source);
     parts = await servicesOf({ project, pathOf, variableOf, onIgnored, onNote }, target, given);
-    if (target.project) parts = withProjectCommands(parts, target.project);
+    if (target.project) parts = withProjectCommands(parts, target.project, onNote);
   } catch (error) {
     throw error instanceof UsageError ? new UsageError(`${file}: ${error.message}`) : error;
   }

@@ -19,6 +19,7 @@ type Parts = Omit<NamedServices, "given">;
 export function withProjectCommands(
   parts: Parts,
   { container: wanted, replacesCommand, folder }: FolderProject,
+  onNote: (note: string) => void,
 ): Parts {
   if (wanted === undefined) return parts;
   const { services } = parts;
@@ -40,6 +41,10 @@ export function withProjectCommands(
   if (replacesCommand && waiting !== undefined)
     throw new UsageError(
       `${waiting.name} waits for the command of ${wanted}, so the tests cannot replace it; write --in ${wanted}`,
+    );
+  if (replacesCommand && host.container.hasPorts)
+    onNote(
+      `${wanted} has a port, but --as ${wanted} replaces its server with the tests; if they call that server, write --in ${wanted}`,
     );
   const names = readdirSync(folder).filter(kindOf).sort();
   const pathOf = (name: string): string => `${projectCommandsPath}/${name}`;

@@ -49,6 +49,8 @@ export class Extent {
   #spentBeforeSeed = 0;
   /** The estimated effort of the untried faults of this seed. */
   #untried = 0;
+  /** The part of it that this search would leave out even with more effort. */
+  #omitted = 0;
 
   /** @param effortOfSeed infinite if the user has given a limit, or has asked for everything */
   constructor({ effortOfSeed, seeds }: { readonly effortOfSeed: number; readonly seeds: number }) {
@@ -69,7 +71,7 @@ export class Extent {
   /** The effort so far, and estimates of the further effort of this search and of all faults that are known. */
   get efforts(): { readonly spent: number; readonly planned: number; readonly untried: number } {
     const untried = this.#untried + this.#effortOfStates;
-    const planned = Math.min(this.left, untried);
+    const planned = Math.min(this.left, untried - this.#omitted);
     const ofLaterSeeds = this.#seedsLeft * (this.#spent - this.#spentBeforeSeed + planned);
     return { spent: this.#spent, planned: planned + ofLaterSeeds, untried };
   }
@@ -79,11 +81,17 @@ export class Extent {
     this.#seedsLeft -= 1;
     this.#spentBeforeSeed = this.#spent;
     this.#limit = this.#spent + this.#effortOfSeed;
-    this.#untried = 0;
+    this.forecast({ untried: 0, omitted: 0 });
   }
 
   spend(effort: number): void {
     this.#spent += effort;
+  }
+
+  /** Replaces the estimates of `expect`, for a search that learns from its runs what each fault costs. */
+  forecast({ untried, omitted }: { readonly untried: number; readonly omitted: number }): void {
+    this.#untried = untried;
+    this.#omitted = omitted;
   }
 
   /** Raises the extent of this seed. */
@@ -97,7 +105,7 @@ export class Extent {
   }
 
   /** Takes all faults of one point, also those that the search will leave out. */
-  expect(faults: readonly PointFault[], estimate: Estimate): void {
+  expect(faults: readonly PointFault[], estimate: Estimate = () => 0): void {
     this.announce(faults, estimate);
     this.follow(faults, estimate);
   }

@@ -14,7 +14,7 @@ import { Baseline, type BaselineRun, type Preparation, type Tried } from "../../
 import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
 import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { differentFirst, type Foresight, type Inquiry, type Survey } from "../../../scenarios/folder/search/points.ts";
-import { suiteLimit, unfitnessOf } from "../../../scenarios/folder/suite/fitness.ts";
+import { suiteWorkMax, unfitnessOf } from "../../../scenarios/folder/suite/fitness.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { GuestSubject } from "../../guest/servers/subject.ts";
 import { subjectOf } from "../../guest/subject-of.ts";
@@ -190,7 +190,7 @@ export class FolderRuns {
         wantsLastState: true,
         ...(this.folder.services.length > 0 && { keepsMessages: true }),
         ...(this.extent.efforts.spent === 0 && { tellsEnds: true }),
-        ...(this.folder.isSuite && Number.isFinite(this.extent.left) && { limit: suiteLimit }),
+        ...(this.folder.isSuite && Number.isFinite(this.extent.left) && { workMax: suiteWorkMax }),
       };
       const finished = await this.one(step.value, step.value.commands?.destruction ? ofDestruction : usual);
       if (finished === undefined) return undefined;

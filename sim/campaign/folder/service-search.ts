@@ -41,6 +41,8 @@ const portions = { first: 4, defaultMax: 16, max: 128 };
  */
 const openingAttempts = 32;
 const attemptsPerRound = 16;
+/** A forecast visits all untried attempts. */
+const attemptsPerForecast = 4;
 /** A default search repeats at most so many runs to reach the late steps that their faults have caused. */
 const repetitions = { first: 2, perAttempt: 1 / 12 };
 const roundsMin = 4;
@@ -165,7 +167,7 @@ export class ServiceSearch {
     for (const { atMs } of work) load.durationMs = Math.max(load.durationMs, atMs - (work[0]?.atMs ?? 0));
     for (const { node, call } of kinds.flatMap(({ points }) => points))
       if (call !== "send" && call !== "end") load.writers.add(node);
-    this.#expect(agenda, agenda.add({ reference, earlier: [] }, kinds));
+    this.#expect(agenda.add({ reference, earlier: [] }, kinds));
   }
 
   /** @param firstSeeds their rounds precede the points, apart from the first lost replies of a suite */
@@ -183,7 +185,7 @@ export class ServiceSearch {
         for (const reference of this.#unreached.splice(0))
           this.#addPoints(agenda, await this.#withLatePoints(reference));
       await this.#learnFromPassed(agenda);
-      const attempts = agenda.take({ count, effort: extent.left, turns: isDefault ? defaultTurns : Infinity });
+      const attempts = agenda.take({ count, effort: extent.left, turns: this.#turns });
       if (attempts.length === 0) break;
       if (!this.#isOpening && !hasFirstLosses)
         yield* this.#runs.all(this.#roundsTasks(Math.floor(count / attemptsPerRound)));
@@ -197,7 +199,8 @@ export class ServiceSearch {
   /** Returns false after Ctrl-C. */
   async *#try(agenda: ServiceAgenda, attempts: readonly Attempt[]): Runs<boolean> {
     const runs = this.#runs.all(attempts.map((attempt) => this.#runs.taskOf(planOf(attempt))));
-    for (const attempt of attempts) {
+    for (const [at, attempt] of attempts.entries()) {
+      if (at % attemptsPerForecast === 0) this.#runs.extent.forecast(agenda.forecast(attempts.slice(at), this.#turns));
       const { done, value: finished } = await runs.next();
       if (done) return false;
       agenda.noteEffort(attempt, effortOf(finished));
@@ -250,12 +253,16 @@ export class ServiceSearch {
         ? seen
         : newOf(reactionsOf(later, reference.kinds, point.atMs)).filter(({ points }) => points.length > 0);
     for (const { name } of [...seen, ...kinds]) this.#reactions.add(name);
-    this.#expect(agenda, agenda.add({ reference, earlier: [fault] }, kinds));
+    this.#expect(agenda.add({ reference, earlier: [fault] }, kinds));
   }
 
   /** Each attempt counts as a point, because a sample rarely has all lengths of a fault at one point. */
-  #expect(agenda: ServiceAgenda, attempts: readonly Attempt[]): void {
-    for (const attempt of attempts) this.#runs.extent.expect([attempt.fault], () => agenda.effortOf(attempt));
+  #expect(attempts: readonly Attempt[]): void {
+    for (const attempt of attempts) this.#runs.extent.expect([attempt.fault]);
+  }
+
+  get #turns(): number {
+    return Number.isFinite(this.#runs.extent.left) ? defaultTurns : Infinity;
   }
 
   /** Their rounds have each kind of fault. They come early, because the points could use up a budget. */

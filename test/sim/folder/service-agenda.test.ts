@@ -7,7 +7,9 @@ import { expect, test } from "vitest";
 import type { TestFolder } from "../../../scenarios/folder/folder.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
-import { defaultTurns } from "../../../scenarios/folder/search/places.ts";
+import { firstLossesOf } from "../../../scenarios/folder/search/first-losses.ts";
+import { Pace } from "../../../sim/campaign/folder/pace.ts";
+import { defaultTurns, placesOf } from "../../../scenarios/folder/search/places.ts";
 import { baselinesOf, commandsIn } from "../../../scenarios/folder/search/plans.ts";
 import { exchangesOf } from "../../../scenarios/folder/search/request-roles.ts";
 import { roundsPlanOf, roundsScenarioOf, withinLoad } from "../../../scenarios/folder/search/rounds.ts";
@@ -208,11 +210,12 @@ function agendaOf(shard?: { index: number; count: number }) {
 
 const locking = ["HELLO 3", "CLIENT SETINFO", "SET lock NX", "GET seats", "SET seats", "DEL lock"];
 
-test("the holder of a lock is paused at its write within four runs, and its handshakes come last", () => {
+test("the holder of a lock is paused at its write within two runs after the first lost replies, and its handshakes come last", () => {
   const { add, take } = agendaOf();
   add(locking);
+  expect(take(4).map(({ fault }) => fault.by)).toEqual(Array(4).fill("lostReply"));
   const attempts = take().map(({ fault, point }) => `${fault.by} ${fault.forMs} ${point.subject}`);
-  expect(attempts.slice(0, 4)).toContain('pause 75000 "SET seats"');
+  expect(attempts.slice(0, 2)).toContain('pause 75000 "SET seats"');
   const isHandshake = (it: string) => /HELLO|CLIENT/.test(it);
   expect(attempts.findIndex(isHandshake)).toBe(attempts.findLastIndex((it) => !isHandshake(it)) + 1);
 });
@@ -235,4 +238,53 @@ test("when a longer run adds points, the shards together still make each attempt
     return [...first, ...take()];
   });
   expect(faultsOf(made)).toEqual(faultsOf(agendaOf().add(locking)));
+});
+
+const manyWrites = [..."abcdefghijklmnopqrst"].map((key) => `SET ${key}`);
+
+test("each distinct write loses its reply before any gets another fault, and the reads get a share", () => {
+  const { add, take } = agendaOf();
+  add([...manyWrites, "GET a", ...manyWrites]);
+  const first = take(21).map(({ fault, point }) => `${fault.by} ${point.exchange?.topic}`);
+  expect(first[3]).toBe("lostReply GET a");
+  expect(first.sort()).toEqual(["GET a", ...manyWrites].map((it) => `lostReply ${it}`));
+});
+
+test("the plain faults begin at different exchanges", () => {
+  const { add, take } = agendaOf();
+  add(manyWrites);
+  const attempts = take();
+  const firsts = ["partition", "shutDown", "clockJump", "peerPartition"].map(
+    (by) => attempts.find(({ fault }) => fault.by === by)?.point.exchange?.topic,
+  );
+  expect(new Set(firsts).size).toBe(4);
+});
+
+test("the fixtures of a suite follow the writes of the service in whose container it runs", () => {
+  const ofSuite = dialogue(["SET fixture"]).map((it, at): Point => {
+    const connection = { clientPort: 2, isReply: at === 1 };
+    return { ...it, connection, ...(at === 0 && { isOfSuite: true, isWithClient: true }) };
+  });
+  const replies = placesOf(stepKindsOf([...ofSuite, ...dialogue(["SET a", "SET b"])])).filter(({ point }) => point.node === "db");
+  expect(firstLossesOf(replies, true).map(({ exchange }) => exchange?.topic)).toEqual(["SET a", "SET b", "SET fixture"]);
+  const faults = ofSuite.slice(0, 1).flatMap((it) => faultsAt(it, folderOf()));
+  expect(new Set(faults.map(({ by }) => by))).toEqual(new Set(["lateRequest"]));
+});
+
+test("the forecast of a search learns that waiting costs nothing", () => {
+  const kinds = stepKindsOf(dialogue(locking));
+  const [agenda, [plan]] = [new ServiceAgenda(folderOf()), baselinesOf(folderOf(), 1)];
+  assert(plan !== undefined);
+  const { length } = agenda.add({ reference: { plan, kinds, effort: 100 }, earlier: [] }, kinds);
+  for (const it of agenda.take({ count: 16, effort: Infinity, turns: Infinity })) agenda.noteEffort(it, 100);
+  expect(agenda.forecast([], Infinity).untried / (100 * (length - 16))).toBeLessThan(1.2);
+});
+
+test("the pace of a search leaves out its slow first runs", () => {
+  const pace = new Pace();
+  const seen = [0, 9, 18, 19, 20, 21, 22, 23].map((seconds, run) => {
+    pace.note({ atMs: 1_000 * seconds, spent: 500 * run });
+    return pace.msPerEffort;
+  });
+  expect(seen.filter((it) => it !== undefined)).toEqual([2]);
 });

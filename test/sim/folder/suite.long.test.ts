@@ -49,13 +49,15 @@ describe.skipIf(lack)(`faultline test${lack ? ` (${lack})` : ""}`, { timeout: 1_
     [": </dev/tcp/shop.invalid/80", /has no internet/],
     [": </var/run/docker.sock", /has no Docker/],
     ["sleep 999", /does not end.*--command-s/s],
+    ["while ./tests error error error error error; do :; done", /have sent GET \/error \d+ times/],
     ["while ./tests order; do sleep 0.01; done", /so much work.*select a few tests/],
   ])("refuses the suite %s", (line, message) => {
     expect(inShop("--", "bash", "-c", line)).toEqual(ending(2, message));
   });
 
   test.each([
-    ["--in", "web", "localhost", ending(0, /by a fault of its container/)],
+    ["--in", "web", "localhost", ending(0, /by a broken request/)],
+    ["--as", "web", "localhost", ending(2, /replaces its server.*write --in web/)],
     ["--as", "runner", "web", ending(0, /by a broken request/)],
     ["--in", "runner", "web", ending(0, /write --as runner/)],
     ["--in", "wbe", "web", ending(2, /no active service.*web/)],
