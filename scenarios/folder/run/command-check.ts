@@ -88,6 +88,7 @@ export class CommandCheck {
   #evidence = 0;
   readonly #doubts: Untested[] = [];
   readonly #sharesFiles: boolean;
+  readonly #sparesSuite: boolean;
   /** A call has failed with EXDEV. */
   hasRefusedMove = false;
   #compared: Compared | undefined;
@@ -102,6 +103,7 @@ export class CommandCheck {
     this.#hasRounds = folder.services.length > 0 && faults.length > 0;
     this.#folder = folder;
     this.#pointFaults = commands?.pointFaults ?? [];
+    this.#sparesSuite = commands?.sparesSuite === true;
     this.#sharesFiles = commands?.sharesFiles === true;
     this.#isDestroyed = commands?.destruction !== undefined;
     this.#isUnproven = commands?.hasUnprovenChecks === true;
@@ -293,15 +295,14 @@ export class CommandCheck {
     const rule = ending.type === "hangs" ? "command-hangs" : "command-failed";
     const failedTests = failed.map(({ identity, text, ...test }) => ({
       ...test,
-      violation: this.#violationOf({ rule, command: name, identity, text }),
+      violation: this.#violationOf({ rule, command: name, identity, text, ...(test.title !== name && { test: test.title }) }),
     }));
     const failure = this.#lacksService ? undefined : failedTests[0]?.violation;
     const requests = conduct?.requests.log ?? [];
     const output = failure && !this.hasFaults && phase === "drivers" ? ended.lines.join("\n") : "";
     const host = placesOf(this.#folder).get(ended.name)?.service;
-    const wasPaused = faults.some(
-      ({ fault }) => (fault.fault === "pause" || fault.fault === "stall") && fault.target === host,
-    );
+    const ofHost = faults.flatMap(({ fault }) => ("target" in fault && fault.target === host ? fault.fault : []));
+    const wasPaused = ofHost.includes("stall") || (ofHost.includes("pause") && !this.#sparesSuite);
     const faultMs = faults.find(({ fault }) => !isRepair(fault))?.beganMs;
     this.passes.push({
       phase,
@@ -312,6 +313,7 @@ export class CommandCheck {
       requests,
       failedTests,
       failure,
+      hasLostHost: this.#sparesSuite && ofHost.some((it) => it === "pause" || it === "kill" || it === "terminate"),
       isStopped: ending.type === "killed" || (wasPaused && failure !== undefined),
     });
     this.noteEvidence();

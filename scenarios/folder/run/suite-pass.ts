@@ -34,6 +34,8 @@ export interface SuitePass {
   readonly faultMs?: number | undefined;
   /** It has ended with its container, or has failed after a pause of it. */
   readonly isStopped: boolean;
+  /** It has gone on while the service of its container was paused or down. */
+  readonly hasLostHost?: boolean;
   readonly requests: readonly LoggedRequest[];
   /** Empty unless it has failed in the first run without faults. */
   readonly output: string;

@@ -149,7 +149,7 @@ class Trial {
 
   /** For a pass beside the faults. */
   *rulingOn(whole: SuitePass): Controlled<PassRuling> {
-    if (whole.isStopped) return { excuse: interruptions.killed, shown: whole };
+    if (this.#isStopped(whole)) return { excuse: interruptions.killed, shown: whole };
     const pass = this.#withoutRetries(whole);
     const broken = this.brokenIn(pass);
     const excuse = broken[0]?.outcome === "refused" ? interruptions.refused : interruptions.broken;
@@ -172,6 +172,12 @@ class Trial {
       if (!(yield* this.#isLate(rest, sinceMs))) return { excuse: undefined, shown: rest, isDisallowed: isInterrupted };
     }
     return { excuse: open.length > 0 ? interruptions.late : excuse, shown: withFailed(pass, open) };
+  }
+
+  /** Tests can also miss the service of their container at a Unix socket or among the processes, where no request shows it. */
+  #isStopped(pass: SuitePass): boolean {
+    if (pass.isStopped || !pass.hasLostHost || pass.failure === undefined) return pass.isStopped;
+    return this.brokenIn(pass).length === 0 && !deviationIn(pass.requests, this.#usualOf(pass), this.#course.faultMs);
   }
 
   #allows({ error }: FailedTest): boolean {
@@ -303,7 +309,7 @@ class Trial {
   *#meetsLeftovers(pass: SuitePass): Controlled<boolean> {
     const { faultMs } = this.#course;
     for (const first of this.#passes.filter(({ phase }) => phase === "drivers")) {
-      const { requests, failure, isStopped } = first;
+      const [{ requests, failure }, isStopped] = [first, this.#isStopped(first)];
       const waiting = waitsOf(first, faultMs).flatMap(({ toMs }) => requests.findLast((it) => it.fromMs < toMs) ?? []);
       const cut = [...this.brokenIn(first), ...(isStopped ? requests.slice(-1) : []), ...(failure ? waiting : [])];
       for (const afterRequests of this.#placesAround(first, cut).slice(0, 2 * cutsMax))

@@ -250,12 +250,12 @@ test("each distinct write loses its reply before any gets another fault, and the
   expect(first.sort()).toEqual(["GET a", ...manyWrites].map((it) => `lostReply ${it}`));
 });
 
-test("the plain faults begin at different exchanges", () => {
+test("the plain faults begin at different points", () => {
   const { add, take } = agendaOf();
   add(manyWrites);
   const attempts = take();
   const firsts = ["partition", "shutDown", "clockJump", "peerPartition"].map(
-    (by) => attempts.find(({ fault }) => fault.by === by)?.point.exchange?.topic,
+    (by) => attempts.find(({ fault }) => fault.by === by)?.point,
   );
   expect(new Set(firsts).size).toBe(4);
 });

@@ -7,8 +7,7 @@ import { violationOf } from "../../../reports/explain/explanation.ts";
 import { withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { interruptions } from "../../../scenarios/folder/suite/excuses.ts";
 import type { PlannedCommands, PointFaultKind } from "../../../scenarios/plan/folder-plan.ts";
-import { runOnGuests } from "../../../sim/guest/scope.ts";
-import { defaultMode } from "../../../sim/scope.ts";
+import { guestScope, runOnGuests } from "../../../sim/guest/scope.ts";
 import { whyNoImages } from "../../kit/images.ts";
 import { whyNotNative } from "../native/native.ts";
 import { composeFolder, sh, writtenPlanOf } from "./single-runs.ts";
@@ -22,7 +21,7 @@ async function runWith(server: string, tests: string, by: PointFaultKind, when: 
   const folder = composeFolder({ web: { ...sh(server), expose: ["80"] } }, {}, files);
   const fault = { by, node: "web", point: 2, ...(when === "idle" && { atUs: 7_000_000 }) };
   const plan = await writtenPlanOf(`${folder}:driver=suite,disks=none`, [fault]);
-  const { result } = await runOnGuests(withCommands(plan, changes), { ...defaultMode, trace: true });
+  const { result } = await runOnGuests(withCommands(plan, changes));
   const end = result.history.find((it) => it.type === "program" && it.kind === "exited");
   assert(end?.type === "program");
   return { result, end, excuses: Object.keys(result.excused ?? {}) };
@@ -35,7 +34,7 @@ describe.skipIf(lack)(`a suite in the container of a service${lack ? ` (${lack})
     ["shutDown", "idle"],
     ["pause", "reply"],
   ] as const)("goes on during a %s, and reaches the server again", async (by, when) => {
-    const tests = `for _ in $(seq 9); do timeout 1 ${fetchPage} || echo missed; sleep 0.5; done; ${fetchPage}`;
+    const tests = `sleep 1.5; timeout 1 ${fetchPage} || echo missed; sleep 12; ${fetchPage}`;
     const { result, excuses } = await runWith(serve, tests, by, when);
     expect([result.verdict, excuses]).toEqual(["holds", []]);
     expect(result.logLines?.map(({ text }) => text)).toContain("missed");
@@ -44,8 +43,9 @@ describe.skipIf(lack)(`a suite in the container of a service${lack ? ` (${lack})
   test("sees a wrong answer of the restarted server, and has its own lane in the report", async () => {
     const tests = `${fetchPage}; sleep 3; ${fetchPage} || { echo not ok 1 page; exit 1; }`;
     const { result } = await runWith(`rm -f /tmp/page; ${serve}`, tests, "kill", "idle");
-    expect(violationOf(result)?.headline).toBe("the test page fails after a kill at web");
-    expect(result.story?.map(({ text }) => text).join("\n")).toMatch(/test to web: GET \/page.*404/);
+    expect(violationOf(result)?.name).toBe("the test page fails after a kill at web");
+    const { story } = await guestScope.explain(result.plan);
+    expect(story?.map(({ text }) => text).join("\n")).toMatch(/test to web: GET \/page.*404/);
   });
 
   test.each([
