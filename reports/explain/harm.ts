@@ -18,11 +18,11 @@ import { unreported } from "../../scenarios/history/operations.ts";
 import { printable } from "../../scenarios/log/identity.ts";
 import { isRepairName } from "../../scenarios/plan/faults.ts";
 import { testMachine } from "../../scenarios/plan/folder-plan.ts";
-import { firstNames } from "./screen.ts";
 import { amountText } from "../html.ts";
 import { type Divergence, divergenceOf } from "./divergence.ts";
 import { groupBy } from "./groups.ts";
 import { harmOfRule } from "./rule-names.ts";
+import { firstNames } from "./screen.ts";
 
 export interface Harm {
   /** The headline, for example "members disagree". */
@@ -63,8 +63,13 @@ export function harmOf(violation: Violation, history: readonly HistoryEvent[], c
 }
 
 /** For example "the test order fails after a lost reply at db". Undefined if no fault has hit a service. */
-function failureUnderFaults({ test, command, trigger }: Violation, history: readonly HistoryEvent[]): string | undefined {
-  const faults = history.filter((event) => event.type === "fault").filter((it) => it.result === "done" && !isRepairName(it.fault));
+function failureUnderFaults(
+  { test, command, trigger }: Violation,
+  history: readonly HistoryEvent[],
+): string | undefined {
+  const faults = history
+    .filter((event) => event.type === "fault")
+    .filter((it) => it.result === "done" && !isRepairName(it.fault));
   // The fault of a connection lists its sender, and then its receiver.
   const hit = faults.flatMap(({ fault, members }) =>
     fault === "dropReply" ? members.slice(0, 1) : fault === "delayRequest" ? members.slice(1) : members,

@@ -10,8 +10,8 @@ import { logLineOf } from "../../log/lines.ts";
 import { isRepairName } from "../../plan/faults.ts";
 import { testMachine } from "../folder.ts";
 import { roleOfWords } from "../search/request-roles.ts";
-import { isOpaque } from "./message-text.ts";
 import type { Comparison } from "./comparison.ts";
+import { isOpaque } from "./message-text.ts";
 import { isAmong, type Output } from "./outputs.ts";
 
 /** A log line, or a message with its reply. */
@@ -150,7 +150,9 @@ export function ranked(
   const failedMs = exchanges.find(({ first }) => first === named.at(-1))?.reply?.atMs ?? Infinity;
   // A suite names the requests that matter, so its report needs no others to fill it.
   const isFiller = ({ first }: Exchange): boolean => named.length > 0 && scoreOf(first) <= weights.other;
-  return exchanges.filter((it) => it.first.sentMs <= failedMs && (kept.includes(it.first) || !isFiller(it))).sort((a, b) => scoreOf(b.first) - scoreOf(a.first));
+  return exchanges
+    .filter((it) => it.first.sentMs <= failedMs && (kept.includes(it.first) || !isFiller(it)))
+    .sort((a, b) => scoreOf(b.first) - scoreOf(a.first));
 }
 
 const isNew = (output: Output, { extras }: Comparison): boolean =>
@@ -160,7 +162,8 @@ const isDisturbed = ({ event, atMs, sentMs }: Output): boolean => event.kind ===
 
 const isUsualHandshake = ({ first, reply = first }: Exchange, comparison: Comparison): boolean =>
   !first.event.isLog &&
-  (roleOfWords({ subject: `"${first.words}"` }) === "handshake" || [first, reply].every(({ words }) => isOpaque(words))) &&
+  (roleOfWords({ subject: `"${first.words}"` }) === "handshake" ||
+    [first, reply].every(({ words }) => isOpaque(words))) &&
   ![first, reply].some(isDisturbed) &&
   !isNew(reply, comparison);
 
@@ -198,8 +201,7 @@ function exchangesOf(outputs: readonly Output[], { extras, routine }: Comparison
 /** Undefined if the run without faults has the same. */
 function weightOf({ first, reply = first, count }: Exchange, { extras }: Comparison): number | undefined {
   if (extras.get(first)?.original !== undefined) return count > 1 ? weights.loop : weights.repeated;
-  if ([first, reply].some(isDisturbed))
-    return weights.disturbed;
+  if ([first, reply].some(isDisturbed)) return weights.disturbed;
   if (!extras.has(first) && !extras.has(reply)) return undefined;
   if (!extras.has(first)) return weights.otherAnswer;
   if (!first.event.isLog) return weights.extraMessage;

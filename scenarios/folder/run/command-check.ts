@@ -295,7 +295,13 @@ export class CommandCheck {
     const rule = ending.type === "hangs" ? "command-hangs" : "command-failed";
     const failedTests = failed.map(({ identity, text, ...test }) => ({
       ...test,
-      violation: this.#violationOf({ rule, command: name, identity, text, ...(test.title !== name && { test: test.title }) }),
+      violation: this.#violationOf({
+        rule,
+        command: name,
+        identity,
+        text,
+        ...(test.title !== name && { test: test.title }),
+      }),
     }));
     const failure = this.#lacksService ? undefined : failedTests[0]?.violation;
     const requests = conduct?.requests.log ?? [];

@@ -70,7 +70,8 @@ export function excerptOf(output: readonly string[], complaint = complaintsIn(ou
     const position = lines.findIndex((line) => line.startsWith("E  ") && line.slice(1).trim() === test?.error);
     return lines.slice(Math.max(0, position - 1), position + 1).filter((line) => /^[>E] /.test(line));
   });
-  if (marked.length > 0 && complaintsIn(output).every(({ test }) => test)) return [...new Set(marked)].slice(0, excerptLinesMax);
+  if (marked.length > 0 && complaintsIn(output).every(({ test }) => test))
+    return [...new Set(marked)].slice(0, excerptLinesMax);
   const position = lines.findLastIndex(
     (line) =>
       complaint !== undefined && (line.includes(complaint.message) || complaint.message.endsWith(`: ${line.trim()}`)),

@@ -34,9 +34,7 @@ function faultsOfServices(place: Point, folder: TestFolder): PointFault[] {
   // No suite outlasts the power loss of its own machine.
   const mayLose = place.losses === undefined && (node !== hostOfSuite(folder) || hasDiskFaults(folder, node));
   const needsLoss =
-    losses.length === 0 &&
-    !isInMemory &&
-    (mayLose || call === "end" || isAwaited || isExcepted(folder, "kill", node));
+    losses.length === 0 && !isInMemory && (mayLose || call === "end" || isAwaited || isExcepted(folder, "kill", node));
   const kinds: PointFaultKind[] = ["shutDown"];
   if (receiver !== undefined) kinds.push("clockJump");
   const peers = folder.services.filter(({ name, isTask }) => name !== node && !isTask);

@@ -130,7 +130,12 @@ const isStored = ({ request, reply }: Sends): boolean =>
   (reply?.wroteAtMs ?? -Infinity) > (request?.atMs ?? reply?.idleAtMs ?? Infinity);
 
 /** Undefined for unknown words. A subject is in double quotes. */
-export function roleOfWords({ subject, topic = "", frameType, lengthBytes = Infinity }: Pick<Point, "subject" | "topic" | "frameType" | "lengthBytes">): Role | undefined {
+export function roleOfWords({
+  subject,
+  topic = "",
+  frameType,
+  lengthBytes = Infinity,
+}: Pick<Point, "subject" | "topic" | "frameType" | "lengthBytes">): Role | undefined {
   if (/^TLS 2[012] /.test(topic)) return "handshake";
   if (frameType !== undefined && (lengthBytes <= emptyFrameBytesMax || setsSession.test(subject))) return "handshake";
   if (changes.test(subject)) return "change";

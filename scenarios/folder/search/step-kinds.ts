@@ -66,7 +66,9 @@ export function stepKindsOf(all: readonly Point[]): StepKind[] {
 function withRepliesToSuite(all: readonly Point[]): Point[] {
   const ofSuite = new Set(all.flatMap((it) => (it.isOfSuite ? `${it.node}:${it.connection?.clientPort}` : [])));
   return all.map((it) =>
-    it.connection?.isReply && ofSuite.has(`${it.receiver}:${it.connection.clientPort}`) ? { ...it, isWithClient: true } : it,
+    it.connection?.isReply && ofSuite.has(`${it.receiver}:${it.connection.clientPort}`)
+      ? { ...it, isWithClient: true }
+      : it,
   );
 }
 

@@ -3,8 +3,8 @@
  */
 
 import { groupMap } from "../../grouping.ts";
-import type { LoggedRequest } from "../requests/requests.ts";
 import { kindOf, type TestFolder } from "../folder.ts";
+import type { LoggedRequest } from "../requests/requests.ts";
 import type { Survey } from "../search/points.ts";
 
 /** A default search makes about 15 runs with this much work, which is counted in system calls. */

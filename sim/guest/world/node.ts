@@ -134,6 +134,11 @@ export abstract class GuestNode {
     return this.process === undefined ? "down" : this.process.isPaused ? "paused" : "running";
   }
 
+  /** Undefined while it is down. Unlike `process`, it differs after each start. */
+  get incarnation(): number | undefined {
+    return this.process && this.#starts;
+  }
+
   get isRunning(): boolean {
     return this.process?.isPaused === false;
   }
@@ -235,17 +240,17 @@ export abstract class GuestNode {
   /** Sends SIGTERM to a node that is not down. Returns undefined if it had to be killed after that time. */
   shutDown(withinMs: number, missed: OnMissedLimit = () => atOnce()): Work<End | undefined> {
     return waitFor((done) => {
-      const [{ process }, earlier] = [this, this.#afterEnd];
+      const [{ process, incarnation }, earlier] = [this, this.#afterEnd];
       this.#afterEnd = (end) => {
         earlier?.(end);
         done(end.reason === "killed" ? undefined : end);
       };
       this.resume();
       process?.signal(this.stopSignal.number);
-      const attempt = () => ready(this.process !== process);
+      const attempt = () => ready(this.incarnation !== incarnation);
       const limit = { rule: "shutdown-late", sinceMs: this.stage.nowMs(), limitMs: withinMs, attempt };
       this.stage.timeline.later(withinMs, () => {
-        if (this.process === process) launch(missed(limit), () => this.kill({ powerLoss: false }));
+        if (this.incarnation === incarnation) launch(missed(limit), () => this.kill({ powerLoss: false }));
       });
     });
   }

@@ -410,6 +410,9 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     const decode = this.trace && this.server.decoderOf(server.port);
     // A service of a folder may have the name "client" itself.
     const nameOf = ({ ip }: Address) => this.#nameAt(isLoopback(ip) && this.server.ownLoad ? machine : ip);
-    return decode && this.trace?.tapsOf({ client: this.server.dialerAt?.(machine) ?? nameOf(client), server: nameOf(server), decode });
+    return (
+      decode &&
+      this.trace?.tapsOf({ client: this.server.dialerAt?.(machine) ?? nameOf(client), server: nameOf(server), decode })
+    );
   };
 }

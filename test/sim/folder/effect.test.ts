@@ -199,6 +199,9 @@ test("the report of a suite leaves out handshakes and headings", () => {
   const greets = (seconds: number): Line => [seconds, "app", "db", "HELLO 3", "redis"];
   const asks = (seconds: number, reply: string): Line => [seconds, "test", "app", "GET order", reply];
   const failed = recorded([greets(9), greets(11), logs(11.2, "=== FAILURES ==="), asks(12, "none")], 90);
-  const { story } = effectOf({ ...failed, story: [], requestsMs: [12_000] }, recorded([greets(9), asks(12, "paid")], 30));
+  const { story } = effectOf(
+    { ...failed, story: [], requestsMs: [12_000] },
+    recorded([greets(9), asks(12, "paid")], 30),
+  );
   expect(story.map(({ text }) => text)).toEqual(["test to app: GET order → none"]);
 });

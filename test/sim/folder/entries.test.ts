@@ -88,7 +88,18 @@ test("an accepted signature does not hide the same message after another fault",
 
 test("the excerpt of pytest has the statement and its error, but no heading", () => {
   const marked = [">       assert status == 200", "E       assert 404 == 200"];
-  const summary = ["=== short test summary info ===", "FAILED t.py::test_a - assert 404 == 200", "=== 1 failed in 1s ==="];
-  const output = ["=== FAILURES ===", "___ test_a ___", "    def test_a():", ...marked, "t.py:2: AssertionError", ...summary];
+  const summary = [
+    "=== short test summary info ===",
+    "FAILED t.py::test_a - assert 404 == 200",
+    "=== 1 failed in 1s ===",
+  ];
+  const output = [
+    "=== FAILURES ===",
+    "___ test_a ___",
+    "    def test_a():",
+    ...marked,
+    "t.py:2: AssertionError",
+    ...summary,
+  ];
   expect(excerptOf(output)).toEqual(marked);
 });

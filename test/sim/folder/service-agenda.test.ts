@@ -8,7 +8,6 @@ import type { TestFolder } from "../../../scenarios/folder/folder.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
 import { firstLossesOf } from "../../../scenarios/folder/search/first-losses.ts";
-import { Pace } from "../../../sim/campaign/folder/pace.ts";
 import { defaultTurns, placesOf } from "../../../scenarios/folder/search/places.ts";
 import { baselinesOf, commandsIn } from "../../../scenarios/folder/search/plans.ts";
 import { exchangesOf } from "../../../scenarios/folder/search/request-roles.ts";
@@ -18,6 +17,7 @@ import { stepKindsOf } from "../../../scenarios/folder/search/step-kinds.ts";
 import { readSettings } from "../../../scenarios/folder/settings.ts";
 import { countedKindOf } from "../../../scenarios/plan/counted-faults.ts";
 import { faultTable } from "../../../scenarios/plan/faults.ts";
+import { Pace } from "../../../sim/campaign/folder/pace.ts";
 import { Hosts } from "../../../sim/guest/servers/folder/container/hosts.ts";
 import { routeOf, topicOf } from "../../../sim/guest/servers/folder/sends.ts";
 import { profileWith } from "../../../sim/guest/world/profile.ts";
@@ -265,8 +265,14 @@ test("the fixtures of a suite follow the writes of the service in whose containe
     const connection = { clientPort: 2, isReply: at === 1 };
     return { ...it, connection, ...(at === 0 && { isOfSuite: true, isWithClient: true }) };
   });
-  const replies = placesOf(stepKindsOf([...ofSuite, ...dialogue(["SET a", "SET b"])])).filter(({ point }) => point.node === "db");
-  expect(firstLossesOf(replies, true).map(({ exchange }) => exchange?.topic)).toEqual(["SET a", "SET b", "SET fixture"]);
+  const replies = placesOf(stepKindsOf([...ofSuite, ...dialogue(["SET a", "SET b"])])).filter(
+    ({ point }) => point.node === "db",
+  );
+  expect(firstLossesOf(replies, true).map(({ exchange }) => exchange?.topic)).toEqual([
+    "SET a",
+    "SET b",
+    "SET fixture",
+  ]);
   const faults = ofSuite.slice(0, 1).flatMap((it) => faultsAt(it, folderOf()));
   expect(new Set(faults.map(({ by }) => by))).toEqual(new Set(["lateRequest"]));
 });

@@ -16,7 +16,13 @@ const serve = "trap exit TERM; httpd -f -h /tmp & wait";
 const fetchPage = "wget -qO- http://127.0.0.1/page";
 
 /** The fault hits the server at its first reply, or a second after the start of the tests. */
-async function runWith(server: string, tests: string, by: PointFaultKind, when: "reply" | "idle", changes: Partial<PlannedCommands> = {}) {
+async function runWith(
+  server: string,
+  tests: string,
+  by: PointFaultKind,
+  when: "reply" | "idle",
+  changes: Partial<PlannedCommands> = {},
+) {
   const files = { "opt/antithesis/test/v1/main/singleton_driver_a": `#!/bin/sh\necho ok >/tmp/page; ${tests}\n` };
   const folder = composeFolder({ web: { ...sh(server), expose: ["80"] } }, {}, files);
   const fault = { by, node: "web", point: 2, ...(when === "idle" && { atUs: 7_000_000 }) };
@@ -55,6 +61,10 @@ describe.skipIf(lack)(`a suite in the container of a service${lack ? ` (${lack})
     ["its plan is of an earlier release", serve, "kill", { sparesSuite: false }, "killed"],
   ] as const)("is excused if %s", async (_, server, by, changes, ending) => {
     const { result, end, excuses } = await runWith(server, `${fetchPage}; sleep 1.5; pidof httpd`, by, "idle", changes);
-    expect([result.verdict, excuses, end.text]).toEqual(["holds", [interruptions.killed], expect.stringContaining(ending)]);
+    expect([result.verdict, excuses, end.text]).toEqual([
+      "holds",
+      [interruptions.killed],
+      expect.stringContaining(ending),
+    ]);
   });
 });

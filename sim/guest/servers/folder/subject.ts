@@ -8,8 +8,8 @@ import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
 import { commandsIn, misfitOf, withCommands } from "../../../../scenarios/folder/search/plans.ts";
 import type { MachineState } from "../../../../scenarios/folder/search/points.ts";
 import { roundsPlanOf, roundsScenarioOf } from "../../../../scenarios/folder/search/rounds.ts";
-import { machineVersionOf, newestMachine } from "../../../../scenarios/plan/machine-version.ts";
 import { excessText } from "../../../../scenarios/folder/suite/fitness.ts";
+import { machineVersionOf, newestMachine } from "../../../../scenarios/plan/machine-version.ts";
 import type { Plan, PlannedFolder } from "../../../../scenarios/plan/plan.ts";
 import { SimRandom } from "../../../random.ts";
 import { hashOf } from "../../compile/cache.ts";
@@ -112,7 +112,8 @@ function withWorld<Result>(
       !(options.endsAfterSetUp && world.server.isSetUp) && !world.server.surveyor.isDone && world.step();
     const reportProgress = (): void => {
       const work = world.server.nodes.reduce((sum, { machine }) => sum + (machine.meter?.work ?? 0), 0);
-      if (work > (parts.workMax ?? Infinity)) world.obstacle ??= excessText(world.server.nodes.flatMap(({ requests }) => requests));
+      if (work > (parts.workMax ?? Infinity))
+        world.obstacle ??= excessText(world.server.nodes.flatMap(({ requests }) => requests));
       world.reportProgress();
     };
     const obstacle = advance({ step, interrupted: () => world.interrupted(), reportProgress });
