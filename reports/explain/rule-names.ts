@@ -91,6 +91,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "members lose messages without a fault": "peer-frame-rejected connections-break",
   "history was compacted too early": "retention-broken",
   "a fault did not reach its node": "faults-take-effect",
+  "the drill has stopped to protect the cluster": "cluster-health",
   "a step of the runbook failed": "steps",
   "a seed does not repeat its run": "runs-differ",
   "the program lost a key with its lease": "leased-key-lost",

@@ -8,6 +8,7 @@ import { testedOf, testedText } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { faultlineLine } from "../command-line.ts";
+import { linesOfCluster } from "../explain/cluster-text.ts";
 import { drillTrialText } from "../explain/drill-trial.ts";
 import { type ExplainedSummary, firstViolationOf, linesOfSteps } from "../explain/explanation.ts";
 import { groupBy } from "../explain/groups.ts";
@@ -21,16 +22,17 @@ const logLinesMax = 12;
 const logsNote =
   "The last lines of each member up to the last step, without stack traces and the JSON lines of an SDK. `members/` has all lines.";
 
-/** Undefined unless a drill has made a fault. */
+/** Undefined unless a drill has made a fault, or ran on an operator's nodes. */
 export function drillTextOf(summary: ExplainedSummary): string | undefined {
-  const { impacts = [], scenario, checks } = summary;
-  if (impacts.length === 0) return undefined;
+  const { impacts = [], scenario, checks, cluster } = summary;
+  if (impacts.length === 0 && cluster === undefined) return undefined;
   const failed = checks.filter(({ verdict }) => verdict !== "holds");
   return `${[
     `# Drill ${lightMarkdownText(scenario)}`,
     lightMarkdownText(headlineOf(summary)),
     ...failed.map(({ name, verdict, detail }) => `- ${lightMarkdownText(`${name} is ${verdict}: ${detail}`)}`),
-    codeBlock(impactTable(impacts).join("\n")),
+    ...(impacts.length === 0 ? [] : [codeBlock(impactTable(impacts).join("\n"))]),
+    ...(cluster === undefined ? [] : [codeBlock(linesOfCluster(cluster).join("\n"))]),
   ].join("\n\n")}\n`;
 }
 

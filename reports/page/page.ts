@@ -27,7 +27,7 @@ import { documentOf } from "./document.ts";
 import { messageSection } from "./message-section.ts";
 import { commandBox, findingNote, quietNote, testedNote, warning } from "./notes.ts";
 import { modeOfChecks, replayButton, replaySection } from "./replay-section.ts";
-import { faultSection, impactSection, operationSection, timeSection } from "./run-sections.ts";
+import { clusterSection, faultSection, impactSection, operationSection, timeSection } from "./run-sections.ts";
 import { testSection } from "./test-section.ts";
 import { untestedSection } from "./untested-section.ts";
 
@@ -195,6 +195,7 @@ function detailSections(run: PicturedRun, { shrunk, file }: PageExtras): string[
   const sharesMachine = file === undefined && run.world === "real" && !ranOnNodes(run);
   const whole = shrunk === undefined ? "" : " in the whole run";
   return [
+    clusterSection(shown.cluster),
     impactSection(shown.impacts ?? [], label),
     hasEvents ? timeSection(timelineOf(history, shown.checks, trace), `Timeline${label}`) : "",
     hasEvents && file?.hasTimes !== false ? operationSection(pairOperations(history), { label, sharesMachine }) : "",

@@ -6,6 +6,7 @@
 import type { FaultImpact } from "../../scenarios/history/fault-impact.ts";
 import type { FaultEvent } from "../../scenarios/history/history.ts";
 import { faultTable, isFaultName } from "../../scenarios/plan/faults.ts";
+import type { ClusterState } from "../../scenarios/run.ts";
 import type { ShownPair } from "../explain/history/pairs.ts";
 import { figuresOf } from "../explain/history/summary.ts";
 import type { Timeline } from "../explain/history/timeline.ts";
@@ -67,6 +68,19 @@ function legendOf({ members, watches, faults }: Timeline, hasCalls: boolean): st
   };
   const swatches = Object.entries(texts).map(([name, text]) => `<span><i class="${name}"></i>${text}</span>`);
   return `<div class="legend">${swatches.join("")}</div>`;
+}
+
+export function clusterSection(cluster: ClusterState | undefined): string {
+  if (cluster === undefined) return "";
+  const { nodes, problem, notes, commands } = cluster;
+  const rows = nodes.map(({ name, endpoint, state }) => [name, endpoint, state].map(escapeHtml));
+  const remarks = [...(problem === undefined ? [] : [`The drill has stopped: ${problem}`]), ...notes];
+  return [
+    '<h2 id="nodes">Your nodes after the drill</h2>',
+    htmlTable({ node: "mono", endpoint: "mono", state: "mono" }, rows),
+    ...remarks.map((remark) => `<p>${escapeHtml(remark)}.</p>`),
+    ...commands.map((command) => `<p>You must run:</p><pre>${escapeHtml(command)}</pre>`),
+  ].join("\n");
 }
 
 export function impactSection(impacts: readonly FaultImpact[], label: string): string {

@@ -65,7 +65,12 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
   },
   flags: { meaning: "The members had all flags that the user gave.", addedBy: ["etcd simulator", "drill"] },
   "faults-take-effect": {
-    meaning: "The commands of a nodes file really kill, pause or partition their nodes.",
+    meaning: "The commands of a nodes file have their effects on the nodes.",
+    addedBy: ["drill"],
+  },
+  "cluster-health": {
+    meaning:
+      "On your own nodes, each repair brings its node back, and neither an untouched node nor the command steady fails.",
     addedBy: ["drill"],
   },
   situations: {

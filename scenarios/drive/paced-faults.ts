@@ -22,7 +22,7 @@ export interface FaultWorld {
 }
 
 /** The reason for each fault that follows the halt of a cycle. */
-export const halted = "the drill had stopped its faults to protect the cluster";
+export const halted = "the drill had stopped its faults to protect the cluster; the check cluster-health says why";
 /** No run lasts a week, and a timer can still wait that long. */
 const openEndMs = 7 * 24 * 3_600_000;
 

@@ -1,7 +1,6 @@
 /*
  * The load of a run whose length is unknown, because each repair lasts until its node serves. A plan has only so many
- * calls, so each node also gets a client that calls until the end. Their short time limit lets the history show when
- * writes work again.
+ * calls, so each node also gets a client that calls until the end.
  */
 import type { PlannedCall, PlannedClient, PlannedOperation } from "../plan/plan.ts";
 import type { WriterWorld } from "./patient-writer.ts";
@@ -13,16 +12,14 @@ export interface SteadyClient {
 }
 
 const callEveryMs = 200;
-const etcdTimeoutMs = 700;
-/** The client of a store file may need a new connection after each timeout. */
-const storeTimeoutMs = 2_000;
+const timeoutMsMin = 2_000;
 /** Of the clients of etcd, every so many calls is a linearizable read. */
 const readEvery = 4;
 
 /** Returns one client for each of so many nodes. They take turns, and none moves to another node. */
 export function steadyClients(world: WriterWorld, nodes: number): SteadyClient[] {
   const { recorder, progressWrite, finalReads } = world;
-  const timeoutMs = progressWrite === undefined ? etcdTimeoutMs : Math.max(storeTimeoutMs, finalReads?.callMs ?? 0);
+  const timeoutMs = Math.max(timeoutMsMin, finalReads?.callMs ?? 0);
   const operationOf = (id: number, home: number, turn: number): PlannedOperation => {
     const [write, key] = [progressWrite?.(id), "faultline/steady"];
     // With a new key for each write, the final reads would take as long as the run.

@@ -27,7 +27,7 @@ const patterns = {
   worlds: "harness/(worlds|flags/.*)",
   checks: "(budget|harness/checks)/.*",
   drills: "chaos/drill/(drill|drill-command|exercises|faults|search-command)",
-  "drill-targets": "chaos/drill/(folder|nodes|offers|server|store)|chaos/run/.*",
+  "drill-targets": "chaos/drill/(folder|nodes|local-nodes|offers|server|store)|chaos/run/.*",
   member: "chaos/(ctl|member|v2)/.*",
   "file-steps": "chaos/writing/.*",
   runbooks: "chaos/runbook/.*",

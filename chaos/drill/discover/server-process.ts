@@ -37,7 +37,7 @@ export async function findServer(host: Host, wanted: string | undefined): Promis
   const inUnits = servers.filter(({ unit }) => /^\w[\w.:@-]*$/.test(unit));
   if (inUnits.length === 0) {
     throw refuse(
-      "etcd runs there, but not as a service of systemd; for a container, follow the manual's your-nodes.md",
+      "etcd runs there, but not as a service of systemd; for a container, follow the manual's nodes-files.md",
     );
   }
   const units = [...new Set(inUnits.map(({ unit }) => unit))].join(", ");

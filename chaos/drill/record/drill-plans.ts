@@ -148,7 +148,9 @@ export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?:
     return {
       run: withPossibilities(checked, possible),
       directory: path,
-      failure: isHalted ? new ClusterError(`the drill has stopped: ${checked.cluster?.problem}`) : clusterFailure,
+      failure: isHalted
+        ? new ClusterError("the drill has stopped to protect the cluster; see its problem above")
+        : clusterFailure,
       async keep(run) {
         const repeatPlan = repeatCommandOf(join(path, "plan.json"), options);
         const kept = { ...run, repeat: repeatOf(plan, options) ?? repeatPlan, repeatPlan };

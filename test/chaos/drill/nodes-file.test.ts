@@ -4,10 +4,14 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { run as drillCommand } from "../../../chaos/drill/commands/drill-command.ts";
+import { commandLinesOf } from "../../../chaos/drill/targets/nodes/dry-run.ts";
 import { KeyScope } from "../../../chaos/drill/targets/nodes/key-scope.ts";
-import { planOnNodes } from "../../../chaos/drill/targets/nodes/node-plan.ts";
+import { planOnNodes, whyNotOnNodes } from "../../../chaos/drill/targets/nodes/node-plan.ts";
 import { readNodesFile } from "../../../chaos/drill/targets/nodes/nodes-file.ts";
+import { quorumProblemOf } from "../../../chaos/drill/targets/nodes/quorum.ts";
+import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { PlannedOperation } from "../../../scenarios/plan/plan.ts";
+import { at } from "../../../scenarios/plan/timeline.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { drillPlanOf } from "./drill-plan.ts";
@@ -37,7 +41,13 @@ test.each([
   ["nodes: *all", ":1: *all has no anchor"],
   ["nodes:\n  - ssh: a", ":2: nodes[0].endpoint: is missing; add it\n"],
   [oneNode.replace("ssh: a", "ssh: -p 22 a"), ':3: nodes[0].ssh: "-p 22 a" is not valid; write HOST'],
-  [`${oneNode}commands: { stop: x }`, ":4: commands.stop: is an unknown field"],
+  [`${oneNode}commands: { halt: x }`, ":4: commands.halt: is an unknown field"],
+  [`${oneNode}commands: { steady: x }`, ":4: commands.steady: runs on no node; move it"],
+  [`${oneNode}commands: { copy: x }`, "only one of the commands copy and restore"],
+  [`${oneNode}systemd: etcd*`, ':4: systemd: "etcd*" is not valid'],
+  [`${oneNode}systemd: etcd\ncommands: { delay: x }`, "add the command undelay"],
+  [`${oneNode}data-dir: data`, "write an absolute path"],
+  ["nodes: [{ endpoint: a:1, container: b }]\nsystemd: etcd", "systemd and sudo need a login; add ssh"],
   [`${oneNode}commands: { kill: x }`, "its command kill cannot be undone; add the command start"],
   [`${oneNode}commands: { cut: x, heal: y }`, "its command cut has no {peer}"],
   [`${oneNode}commands: { start: a\u00a0b }`, ":4: this line has a no-break space"],
@@ -47,4 +57,58 @@ test.each([
 ])("the file %j is refused before any command", async (text, message) => {
   const { code, stderr } = await printedBy(() => drillCommand(["--target", `nodes:${write("bad.yaml", text)}`]));
   expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining(message) });
+});
+
+function threeNodes(settings: object) {
+  const nodes = ["a", "b", "c"].map((host) => ({ endpoint: `${host}.invalid:2379`, ssh: `admin@${host}.invalid` }));
+  return readNodesFile(write("three.json", JSON.stringify({ nodes, ...settings })));
+}
+
+const now = at(0);
+const preset = { systemd: "etcd", "data-dir": "/data" };
+const commands = { kill: "a", start: "b", pause: "c", resume: "d", cut: "e {peer}", heal: "f" };
+const further = [
+  ...[now.terminate("n1"), now.slowLinks("n1", { delayMs: 50, bytesPerSecond: 0 }), now.powerLoss("n1")],
+  ...[now.copyDisk("n1", "a"), now.restoreDisk("a"), now.clockJump("n1", 5), now.clockJump("n1", -5)],
+  ...[now.wipeDisk("n1"), now.fillDisk("n1"), now.defragment("n1"), now.removeMember("n1")],
+];
+
+test.each([
+  [{ commands }, []],
+  [{ commands, allow: ["lostDisk", "powerLoss"] }, []],
+  [{ commands: { ...commands, copy: { local: "g" }, restore: { local: "h" } } }, ["copyDisk", "restoreDisk"]],
+  [preset, ["terminate", "slowLinks"]],
+  [{ ...preset, allow: ["lostDisk", "clockBack"] }, ["terminate", "slowLinks", "copyDisk", "restoreDisk", "clockJump"]],
+])("the file %j allows only these further faults: %j", (settings, allowed) => {
+  const file = threeNodes(settings);
+  expect(further.flatMap(({ fault }) => (whyNotOnNodes(file, fault) === undefined ? fault.fault : []))).toEqual(
+    allowed,
+  );
+});
+
+test.each<[boolean, PlannedFault[]]>([
+  [false, [now.kill("leader"), now.restart("leader"), now.kill("leader")]],
+  [false, [now.kill("n1"), now.isolate("n1"), now.wipeDisk("n2"), now.healAll(), now.pause("n2")]],
+  [false, [now.copyDisk("n1", "a"), now.kill("n2"), now.restart("all"), now.restoreDisk("a")]],
+  [false, [now.partition(["n1"], ["n2", "n3"]), now.slowLinks("all", { delayMs: 50, bytesPerSecond: 0 })]],
+  [true, [now.kill("leader"), now.kill("leader")]],
+  [true, [now.kill("n1"), now.resume("all"), now.isolate("follower")]],
+  [true, [now.pause("n1"), now.copyDisk("n2", "a")]],
+  [true, [now.partition(["n1"], ["n2"])]],
+  [true, [now.slowLinks("all", { delayMs: 900, bytesPerSecond: 0 })]],
+  [true, [now.killAll()]],
+])("keep-quorum refuses: %s for %j", (isRefused, faults) => {
+  const file = threeNodes({ ...preset, allow: ["lostDisk"], "keep-quorum": true });
+  expect(quorumProblemOf(file, { scenario: "mine", seed: 1, faults }) !== undefined).toBe(isRefused);
+});
+
+test("a dry run names the nodes of each command, and the faults that are skipped", () => {
+  const file = threeNodes({ ...preset, commands: { pause: { local: "freeze" } } });
+  const text = commandLinesOf(file, [
+    drillPlanOf([now.kill("n2"), now.pause("leader"), now.clockJump("n1", 5)], 1),
+  ]).join("\n");
+  expect(text).toContain("kill, on n2 (admin@b.invalid, sudo):\n    systemctl kill --signal=KILL etcd");
+  expect(text).toMatch(/^pause, on n1 \(from this machine\), n2 .*, n3 .*:\n {4}freeze$/m);
+  expect(text).toContain("skipped: add clockAhead to allow");
+  expect(text).not.toContain("nft");
 });

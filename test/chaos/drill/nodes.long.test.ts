@@ -10,7 +10,9 @@ import { Etcd3 } from "etcd3";
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { Supervisor } from "../../../chaos/cluster/process/supervisor.ts";
 import { faultlineCommand, programNamed } from "../../../chaos/cluster/programs.ts";
+import { lockLease } from "../../../chaos/drill/targets/nodes/drill-lock.ts";
 import { NodeControl } from "../../../chaos/drill/targets/nodes/node-control.ts";
+import { repairCommandOf, runCommand } from "../../../chaos/drill/targets/nodes/node-commands.ts";
 import { readNodesFile } from "../../../chaos/drill/targets/nodes/nodes-file.ts";
 import { parseTarget } from "../../../chaos/drill/targets/parse-target.ts";
 import type { Target } from "../../../chaos/drill/targets/target.ts";
@@ -77,6 +79,7 @@ describe("three nodes with the operator's data", () => {
   let cluster: Cluster;
   let client: Etcd3;
   const content = async () => [(await client.getAll().exec()).kvs, (await client.leaseClient.leaseLeases()).leases];
+  const isLocked = async () => (await client.leaseClient.leaseLeases()).leases.some(({ ID }) => ID === `${lockLease}`);
   const endless = planOf([]);
   const operations = endless.clients.flatMap(({ calls }) => calls.slice(0, 20).map(({ operation }) => operation));
 
@@ -133,7 +136,7 @@ describe("three nodes with the operator's data", () => {
       `m3 kill -CONT ${pid}`,
     ]);
     expect(run.history.filter((it) => it.type === "fault" && it.result === "skipped" && !it.withdraws)).toMatchObject([
-      { fault: "wipeDisk", detail: "on your own nodes a drill only kills, pauses and partitions them" },
+      { fault: "wipeDisk", detail: "a drill never makes this fault on your own nodes" },
       { fault: "removeMember" },
       { fault: "killAll", detail: expect.stringContaining("has no commands kill and start for n1, n2, n3") },
     ]);
@@ -182,6 +185,7 @@ describe("three nodes with the operator's data", () => {
     if (signal === "SIGINT") expect(await content()).toEqual(before);
     await waitUntil(() => dueRepairs(out) === "", "the repairs");
     expect(sent().slice(-3)).toEqual(["m3 : pass m1", `m3 kill -CONT ${cluster.member("m3").pid}`, ": 'twice'"]);
+    await waitUntil(async () => !(await isLocked()), "the end of the lock");
   });
 
   const killOf = (target: string) => planOf([{ fault: "kill", target, powerLoss: false }], 240_000);
@@ -192,14 +196,14 @@ describe("three nodes with the operator's data", () => {
     const late = `(until grep -q '^m2 echo' ${directory}/sent; do sleep 0.1; done; echo down >${state}) >/dev/null 2>&1 &`;
     const commands = { kill: `${late} exit 255`, start: `echo start >${state}` };
     const target = targetOf(commands, cluster.members, { "command-timeout": 6 });
-    await expect(drill(killOf("n2"), target)).rejects.toThrow("failed with exit code 255");
+    expect((await drill(killOf("n2"), target)).cluster?.problem).toContain("failed with exit code 255");
     expect(sent().filter((line) => line.startsWith("m2 echo start")).length).toBeGreaterThan(1);
     expect(readFileSync(state, "utf8")).toBe("start\n");
   });
 
   test("a repair waits for a node whose sshd is away", async () => {
     const target = targetOf({ kill: `printf xxx >${directory}/refusals; exit 4`, start: ": start" });
-    await expect(drill(killOf("n2"), target)).rejects.toThrow(/failed with exit code 4$/);
+    expect((await drill(killOf("n2"), target)).cluster?.problem).toMatch(/failed with exit code 4$/);
     expect(sent().at(-1)).toBe("m2 : start");
   });
 
@@ -219,9 +223,10 @@ describe("three nodes with the operator's data", () => {
   test("a failed command is repaired too, and a failed repair is printed as a command", async () => {
     const target = targetOf({ kill: "echo denied >&2; exit 4", start: "exit 5" });
     const out = temporaryFolder();
-    await expect(drill(killOf("n2"), target, { directory: out })).rejects.toThrow(
-      /exit code 4: denied\nthe nodes are not repaired: .*run:\n {2}ssh .* m2 'exit 5'\nor run them all with: sh .*\nthen delete the drill's keys: etcdctl del/,
-    );
+    expect((await drill(killOf("n2"), target, { directory: out })).cluster).toMatchObject({
+      problem: expect.stringMatching(/exit code 4: denied; .* exit code 5$/),
+      commands: ["ssh m2 'exit 5'"],
+    });
     expect(dueRepairs(out)).toContain("exit 5");
   });
 
@@ -269,7 +274,7 @@ describe("a start that leaves its server in the background", () => {
     const start = `[ -e ${folder}/stop ] && exit; (while echo log >&2; do echo >>${folder}/beats; sleep 0.02; done) & echo $! >${folder}/pid${end}`;
     const nodes = [{ endpoint: "127.0.0.1:1", ...place }];
     const text = JSON.stringify({ nodes, commands: { kill: ":", start }, "command-timeout": 240 });
-    const file = readNodesFile(write("background.json", text));
+    const file = { ...readNodesFile(write("background.json", text)), runId: "run" };
     const control = new NodeControl(file, folder);
     await control.make(file.nodes.map((node) => ({ node, damage: "kill" })));
     const beats = () => statSync(join(folder, "beats"), { throwIfNoEntry: false })?.size ?? 0;
@@ -279,7 +284,7 @@ describe("a start that leaves its server in the background", () => {
       process.kill(Number(readFileSync(join(folder, "pid"), "utf8")));
       writeFileSync(join(folder, "stop"), "");
     };
-    return { control, folder, beats, expectServer };
+    return { file, control, folder, beats, expectServer };
   }
 
   test.each([{ container: "db" }, { ssh: "db" }])("has ended when it exits, on %j", async (place) => {
@@ -289,12 +294,14 @@ describe("a start that leaves its server in the background", () => {
   });
 
   test("keeps its server when it exceeds its time limit", async () => {
-    const { control, beats, expectServer } = await killed({ container: "db" }, "; wait");
+    const { file, control, beats, expectServer } = await killed({ container: "db" }, "; wait");
     // A short limit could end before the server starts, so the test ends the limit itself.
     const limit = new AbortController();
     const timeout = vi.spyOn(AbortSignal, "timeout").mockReturnValueOnce(limit.signal);
     onTestFinished(() => timeout.mockRestore());
-    const repaired = control.repair();
+    const repaired = Promise.all(
+      control.due.flatMap((it) => repairCommandOf(file, it) ?? []).map((it) => runCommand(it, file.commandSeconds)),
+    );
     await waitUntil(() => beats() > 0, "the start of the server");
     expect(timeout).toHaveBeenCalledWith(240_000);
     limit.abort();

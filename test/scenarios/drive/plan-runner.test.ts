@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
 import steady from "../../../scenarios/catalog/steady.ts";
 import type { CallResult, MemberClient } from "../../../scenarios/drive/clients/member-client.ts";
+import { withOpenEnd } from "../../../scenarios/drive/paced-faults.ts";
 import { type PlanOutcome, PlanRunner, type PlanWorld } from "../../../scenarios/drive/plan-runner.ts";
-import { launch } from "../../../scenarios/drive/work.ts";
+import { launch, Signal } from "../../../scenarios/drive/work.ts";
 import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -27,6 +28,7 @@ const emptyStore: CallResult = {
 function worldOf(
   parts: Partial<Plan>,
   { lastEvent = 0, faultMs = 0, servesFromMs = 0, isDamaged = false, isHealthy = true, readsFromMs = 0 } = {},
+  adapt = (world: PlanWorld) => world,
 ) {
   const { nowMs, later, run } = virtualClock();
   const plan = {
@@ -68,7 +70,7 @@ function worldOf(
     skipFault: ({ fault }) => faults.push(`${nowMs()} skipped ${fault}`),
     ended: (outcome) => ends.push({ ...outcome, atMs: nowMs() }),
   };
-  const runner = new PlanRunner(world);
+  const runner = new PlanRunner(adapt(world));
   runner.begin();
   return { runner, later, run, faults, faultsEndedAtMs, ends, recorder: world.recorder };
 }
@@ -195,3 +197,30 @@ test.for([
     expect(ends.map(({ missing }) => missing.map(({ rule }) => rule))).toEqual([rules]);
   },
 );
+
+function runWithCycle(haltsAtMs?: number) {
+  const faults = [at(100).kill("n1"), at(300).restart("n1"), at(700).kill("n1")];
+  const halt = new Signal();
+  const withoutWrites = (client: MemberClient): MemberClient => ({
+    ...client,
+    call: (request, ...rest) => (request.type === "put" ? () => undefined : client.call(request, ...rest)),
+  });
+  const seen = worldOf({ faults }, { faultMs: 30_000 }, (world) => ({
+    ...{ ...world, plan: withOpenEnd(world.plan), cycle: { halt } },
+    clientsOf: (user) => world.clientsOf(user).map(withoutWrites),
+  }));
+  if (haltsAtMs !== undefined) seen.later(haltsAtMs, halt.abort);
+  seen.run();
+  return { faults: seen.faults, callsMs: seen.recorder.history.flatMap((it) => (it.type === "call" ? it.atMs : [])) };
+}
+
+test("with a cycle, each gap begins when the previous step has ended, and the load outlasts all steps", () => {
+  const { faults, callsMs } = runWithCycle();
+  expect(faults).toEqual(["100 kill", "30300 restart", "60700 kill", "91000 healAll"]);
+  expect(callsMs.at(-1)).toBeGreaterThan(120_000);
+  expect(Math.max(...callsMs.map((atMs, position) => atMs - (callsMs[position - 1] ?? 0)))).toBeLessThan(2_100);
+});
+
+test("the halt of a cycle skips the remaining faults, and heals at once", () => {
+  expect(runWithCycle(30_110).faults).toEqual(["100 kill", "30120 skipped kill", "30120 healAll"]);
+});

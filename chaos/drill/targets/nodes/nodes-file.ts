@@ -1,5 +1,5 @@
 /*
- * Reads the file in which an operator describes the nodes of a running cluster (entry/manual/your-nodes.md).
+ * Reads the file in which an operator describes the nodes of a running cluster (entry/manual/nodes-files.md).
  */
 import { createRequire } from "node:module";
 import { dirname, resolve } from "node:path";

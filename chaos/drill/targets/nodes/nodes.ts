@@ -115,7 +115,7 @@ async function open(file: DrilledFile, options: ClusterOptions): Promise<OpenTar
         untested,
         cluster: await clean(state, admin, scope),
         otherRevisions: others.revisions,
-        revise: (checks) => revise(withoutOtherWriters(checks, others.problem)),
+        revise: (checks) => revise(withoutOtherWriters(checks, others)),
       };
     };
     return {

@@ -21,6 +21,8 @@ export interface OtherWrites {
   readonly revisions: readonly number[];
   /** Why the list may be incomplete. */
   readonly problem: string | undefined;
+  /** Another client has changed keys of the drill. */
+  readonly hasIntruder: boolean;
 }
 
 /** Begins to watch when it is created. */
@@ -33,7 +35,6 @@ export class OtherWriters {
   /** All events up to this revision have arrived. */
   #revision: number;
   #wasCompacted = false;
-  #lastEnd = "no node has sent the last events";
 
   /** @param clients one for each node, without a scope */
   constructor(clients: readonly EtcdClient[], scope: KeyScope) {
@@ -57,11 +58,12 @@ export class OtherWriters {
     const mixed = [...this.#others].find((revision) => this.#own.has(revision));
     const problems = [
       wasCompacted && "the store was compacted during the drill",
-      isBehind() && `the drill cannot tell whether another client wrote (${this.#lastEnd})`,
+      isBehind() && "the drill cannot tell whether another client wrote, because no node has sent the last events",
       mixed !== undefined && `another client changed keys of the drill at revision ${mixed}`,
     ];
     return {
       revisions: [...this.#others].filter((revision) => !this.#own.has(revision)),
+      hasIntruder: mixed !== undefined,
       problem: problems.find((problem) => problem !== false),
     };
   }
@@ -74,12 +76,11 @@ export class OtherWriters {
   }
 
   async #follow(client: EtcdClient): Promise<void> {
-    do this.#lastEnd = await this.#watch(client);
+    do await this.#watch(client);
     while (await hasWaited(retryMs, this.#closing.signal));
   }
 
-  /** Returns why the stream has ended. */
-  #watch(client: EtcdClient): Promise<string> {
+  #watch(client: EtcdClient): Promise<unknown> {
     return new Promise((ended) => {
       const reply = (it: WatchReply): void => {
         this.#note(it);
@@ -107,14 +108,21 @@ export class OtherWriters {
 
 /** Checks that do not depend on who made a revision. */
 const independentChecks: ReadonlySet<string> = new Set(["progress", "replicas"]);
+/** Neither a compaction nor a write to other keys can break these rules. */
+const independentRules: ReadonlySet<string> = new Set(["lost-write", "revision-claimed-twice"]);
 
 /** Makes the verdicts "unknown" that an unknown write of another client can explain. */
 export function withoutOtherWriters(
   checks: readonly CheckResult[],
-  finding: string | undefined,
+  { problem: finding, hasIntruder }: OtherWrites,
 ): readonly CheckResult[] {
   return checks.map((check) => {
     if (finding === undefined || check.verdict === "holds" || independentChecks.has(check.name)) return check;
+    const proven = hasIntruder ? [] : check.violations.filter(({ rule }) => independentRules.has(rule));
+    if (proven[0] !== undefined)
+      return proven.length === check.violations.length
+        ? check
+        : { ...check, detail: proven[0].text, violations: proven };
     const detail = `${finding}; this check needs to know all writes; ${check.detail}`;
     return { ...check, verdict: "unknown", detail };
   });

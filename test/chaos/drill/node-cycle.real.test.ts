@@ -1,0 +1,161 @@
+/*
+ * The cycle of a fault on an operator's nodes. The commands are real and local. A node is a file: it is down while that exists.
+ */
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { promiseOf } from "../../../chaos/drill/load/promises.ts";
+import { Health } from "../../../chaos/drill/targets/nodes/health.ts";
+import { NodeControl } from "../../../chaos/drill/targets/nodes/node-control.ts";
+import type { NodeService } from "../../../chaos/drill/targets/nodes/node-service.ts";
+import { readNodesFile } from "../../../chaos/drill/targets/nodes/nodes-file.ts";
+import { openNodes } from "../../../chaos/drill/targets/nodes/open-nodes.ts";
+import { seededRandom } from "../../../chaos/member/random.ts";
+import { resultOf } from "../../../scenarios/check/verdict.ts";
+import { FaultLog } from "../../../scenarios/drive/fault-log.ts";
+import { Faults } from "../../../scenarios/drive/faults.ts";
+import { halted } from "../../../scenarios/drive/paced-faults.ts";
+import { launch, ready } from "../../../scenarios/drive/work.ts";
+import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
+import { catchOutput } from "../../kit/printed.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
+import { logsIn, now } from "./scripted-drill.ts";
+
+const names = ["n1", "n2", "n3"];
+
+/** The first node that is up leads. A file `NAME.sick` keeps a running node from serving. */
+async function nodesWith(scripts: { readonly [name: string]: string } = {}, settings = (_folder: string) => ({})) {
+  catchOutput();
+  const folder = temporaryFolder({ sent: "" });
+  const has = (name: string): boolean => existsSync(join(folder, name));
+  const commands = Object.entries({ kill: "touch {container}", start: "rm -f {container}", ...scripts }).map(
+    ([name, script]) => [name, `cd ${folder}; echo ${name} {container} >>sent; ${script}`],
+  );
+  const nodes = names.map((name) => ({ endpoint: "127.0.0.1:1", address: name, container: name }));
+  const text = JSON.stringify({
+    nodes,
+    commands: Object.fromEntries(commands),
+    "election-timeout": 10,
+    ...settings(folder),
+  });
+  writeFileSync(join(folder, "nodes.json"), text);
+  const file = { ...readNodesFile(join(folder, "nodes.json")), runId: "run" };
+  const refused: string[] = [];
+  const service: NodeService = {
+    ...{ readsNeedMajority: true, needsOnlyMajority: true, failoverMs: 10 },
+    cluster: {
+      leader: async () => names.find((name) => !has(name)),
+      candidates: (leader) => ({ names, leader: () => leader, isRunning: (name) => !has(name), choose: () => 0 }),
+    },
+    isAlive: async ({ name }) => !has(name),
+    serves: async ({ name }) => (!has(name) && !has(`${name}.sick`)) || refused.push(name) === 0,
+    async moveLeadership() {
+      writeFileSync(join(folder, "moved"), "");
+      return "n3";
+    },
+  };
+  const options = {
+    planned: [],
+    random: seededRandom("1"),
+    logFileOf: logsIn(folder),
+    signal: new AbortController().signal,
+  };
+  const open = await openNodes({ file, control: new NodeControl(file, folder), service }, options);
+  let closed: ReturnType<typeof open.close> | undefined;
+  const close = () => (closed ??= open.close());
+  onTestFinished(async () => void (await close().finally(() => vi.restoreAllMocks())));
+  const log = new FaultLog({ nowMs: () => 0, record: () => undefined, signs: () => ready(undefined) });
+  log.expect({ faults: [], phases: { safetyMs: 0, progressBoundMs: 0, settleMs: 0 }, isWritten: true });
+  const unused = () => expect.fail("these nodes have no faults at a moment");
+  const table = new Faults(open.foreign.machines, log, { nowMs: () => 0, later: unused, makeFault: unused, launch });
+  return {
+    close,
+    refused,
+    path: (name: string) => join(folder, name),
+    sent: () => readFileSync(join(folder, "sent"), "utf8").match(/.+/g) ?? [],
+    /** Returns the result of the last one. */
+    async make(...faults: readonly PlannedFault[]) {
+      for (const { fault } of faults) await promiseOf(table.make(fault));
+      return log.outcomes.at(-1)?.result;
+    },
+  };
+}
+
+const withoutPatience = () => vi.spyOn(Health.prototype, "limitMsOf").mockReturnValue(0);
+
+test("the repair of a role goes to the node that has the fault, and lasts until that node serves", async () => {
+  const { make, sent, refused, path, close } = await nodesWith({ kill: "touch {container} {container}.sick" });
+  const making = make(now.kill("leader"), now.restart("leader"), now.kill("n2"));
+  await waitUntil(() => refused.length > 2, "several reads at the started node");
+  expect(sent()).toEqual(["kill n1", "start n1"]);
+  rmSync(path("n1.sick"));
+  await making;
+  rmSync(path("n2.sick"));
+  const { cluster } = await close();
+  expect(sent().slice(2)).toEqual(["kill n2", "start n2"]);
+  expect(cluster).toMatchObject({
+    nodes: [{ state: "serves as the leader" }, { serves: true }, { serves: true }],
+    commands: [],
+  });
+  expect(cluster.problem).toBeUndefined();
+});
+
+test.each([
+  [false, ["kill n1", "kill n2"]],
+  [true, ["kill n1"]],
+])("with keep-quorum: %s, overlapping kills run %j", async (keeps, commands) => {
+  const { make, sent } = await nodesWith({}, () => ({ "keep-quorum": keeps }));
+  await make(now.kill("n1"), now.kill("n2"));
+  expect(sent()).toEqual(commands);
+});
+
+test.each([
+  ["n3.sick", "n3 does not serve, although no fault touches it"],
+  ["unsteady", "the command steady fails with exit code 1"],
+])("after %s appears, the drill only repairs", async (name, problem) => {
+  const { make, sent, path, close } = await nodesWith({}, (folder) => ({ steady: `[ ! -e ${folder}/unsteady ]` }));
+  await make(now.kill("n1"));
+  withoutPatience();
+  writeFileSync(path(name), "");
+  expect(await make(now.kill("n2"))).toMatchObject({ skipped: true, detail: halted });
+  const { revise } = await close();
+  expect(sent()).toEqual(["kill n1", "start n1"]);
+  expect(revise([])).toMatchObject([
+    { name: "cluster-health", verdict: "unknown", detail: expect.stringContaining(problem) },
+  ]);
+});
+
+test("a node that stays away excuses a missed time limit, but no lost write", async () => {
+  const { make, close } = await nodesWith({ start: ":" });
+  await make(now.kill("n2"));
+  withoutPatience();
+  await make(now.healAll());
+  const { cluster, revise } = await close();
+  expect(cluster.nodes.map(({ serves }) => serves)).toEqual([true, false, true]);
+  const checks = ["no-progress", "lost-write"].map((rule) =>
+    resultOf(rule, [{ rule, text: "", calls: [], watches: [] }], 1, ""),
+  );
+  expect(revise(checks).map(({ verdict }) => verdict)).toEqual(["unknown", "violated", "unknown"]);
+});
+
+const snapshots = { copy: ":", restore: "touch old", start: "[ -e old ] && [ ! -e moved ] || rm -f {container}" };
+
+test("a node that fails on its old data gets a new leader and a second start, and no other node is restored", async () => {
+  const { make, sent, close } = await nodesWith(snapshots);
+  await make(now.copyDisk("n2", "a"), now.copyDisk("n3", "b"), now.restoreDisk("a"), now.restart("n2"));
+  expect(await make(now.restoreDisk("b"))).toMatchObject({
+    skipped: true,
+    detail: "a run restores only one node, once",
+  });
+  expect(sent()).toEqual(["copy n2", "copy n3", "kill n2", "restore n2", "start n2", "start n2"]);
+  expect((await close()).cluster.notes[0]).toContain("moved the leadership to n3");
+});
+
+test("a node is not restored unless all others serve after its kill", async () => {
+  const { make, sent } = await nodesWith({ ...snapshots, kill: "touch {container} n3.sick" });
+  await make(now.copyDisk("n2", "a"));
+  withoutPatience();
+  await make(now.restoreDisk("a"), now.healAll());
+  expect(sent()).toEqual(["copy n2", "kill n2", "start n2"]);
+});

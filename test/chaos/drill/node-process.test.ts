@@ -1,0 +1,45 @@
+/*
+ * The starts and ends that a unit's journal shows.
+ */
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { NodeProcess } from "../../../chaos/drill/targets/nodes/node-process.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+
+const exited = (how: string) => `etcd.service: Main process exited, code=${how}`;
+const [starting, stopping] = ["Starting etcd.service - etcd...", "Stopping etcd.service - etcd..."];
+const succeeded = "etcd.service: Deactivated successfully.";
+
+/** A line with ">" is the server's own. */
+test.each<[string, "kill" | "stop" | undefined, string[], string[]]>([
+  [
+    "a panic",
+    undefined,
+    [exited("exited, status=2/INVALIDARGUMENT"), ">panic: no", starting],
+    ["crash: panic: no", "started"],
+  ],
+  ["the kernel's kill", undefined, [exited("killed, status=9/KILL")], ["crash: "]],
+  ["the drill's kill", "kill", [exited("killed, status=9/KILL")], []],
+  [
+    "a crash after a restart",
+    "kill",
+    [exited("killed, status=9/KILL"), starting, exited("dumped, status=11/SEGV")],
+    ["crash: "],
+  ],
+  ["the drill's stop", "stop", [stopping, succeeded], ["expected stopped: "]],
+  ["the stop of a JVM", "stop", [stopping, exited("exited, status=143/n/a")], ["expected stopped: "]],
+  ["an operator's stop", undefined, [stopping, succeeded], ["stopped: "]],
+  ["a line that imitates systemd", undefined, [`>${exited("killed, status=9/KILL")}`], []],
+])("the journal tells %s", (_case, expected, lines, events) => {
+  const seen: string[] = [];
+  const server = new NodeProcess({
+    logFile: join(temporaryFolder(), "n1.log"),
+    started: () => seen.push("started"),
+    ended: ({ reason, log }, isExpected) => seen.push(`${isExpected ? "expected " : ""}${reason}: ${log.join()}`),
+  });
+  server.expect(expected);
+  for (const line of lines)
+    server.read({ message: line.replace(/^>/, ""), isOfSystemd: !line.startsWith(">"), bootId: "1" });
+  server.flush();
+  expect(seen).toEqual(events);
+});
