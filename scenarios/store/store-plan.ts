@@ -63,6 +63,7 @@ export function planOnStore(
   return {
     ...{ format, version, scenario, seed, link, syncMs, faults, watches: [] },
     ...(features && { features }),
+    ...(plan.isWritten && { isWritten: true }),
     ...(plan.settings && { settings: plan.settings }),
     ...(plan.audits && { audits: plan.audits }),
     ...(plan.machine && { machine: plan.machine }),
