@@ -3,7 +3,7 @@
  */
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { NodeProcess } from "../../../chaos/drill/targets/nodes/node-process.ts";
+import { NodeProcess } from "../../../chaos/drill/targets/nodes/cycle/node-process.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
 const exited = (how: string) => `etcd.service: Main process exited, code=${how}`;

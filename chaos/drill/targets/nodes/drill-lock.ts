@@ -10,7 +10,7 @@ import { messageOf } from "../../../../core/text.ts";
 import type { EtcdClient } from "../../../client/client.ts";
 import { type AdminClient, CallError, type Retrying } from "../../../cluster/admin-client.ts";
 import { ClusterError } from "../../../cluster/cluster-error.ts";
-import { addressOf, type NodesFile } from "./nodes-file.ts";
+import { addressOf, type NodesFile } from "./file/nodes-file.ts";
 
 /** etcd grants a lease with a given id only once. Unlike a key, it changes no revision, and no watcher sees it. */
 export const lockLease = leaseIdOf(0xfa17_11e0_d211n);

@@ -6,11 +6,11 @@ import { tableLines } from "../../../../core/text.ts";
 import { isRole } from "../../../../scenarios/plan/fault-fields.ts";
 import type { Fault } from "../../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
-import { damages, damagesOf, shapeOf } from "./damages.ts";
-import { commandOn, faultCommandOf, type NodeCommand, repairCommandOf, unitOf } from "./node-commands.ts";
-import type { DrilledFile, NodeFault } from "./node-fault.ts";
-import { type PlannedStep, stepsOf } from "./node-plan.ts";
-import type { Node, NodesFile } from "./nodes-file.ts";
+import { commandOn, faultCommandOf, type NodeCommand, repairCommandOf, unitOf } from "./control/node-commands.ts";
+import { damages, damagesOf, shapeOf } from "./file/damages.ts";
+import type { DrilledFile, NodeFault } from "./file/node-fault.ts";
+import { type PlannedStep, stepsOf } from "./file/node-plan.ts";
+import type { Node, NodesFile } from "./file/nodes-file.ts";
 import { followScript } from "./systemd/journal.ts";
 
 export function commandLinesOf(given: NodesFile, plans: readonly Plan[]): string[] {

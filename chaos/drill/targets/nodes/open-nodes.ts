@@ -8,10 +8,10 @@ import type { ClusterState } from "../../../../scenarios/run.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
 import { isExplainedBySlowness } from "../../observe/busy-machine.ts";
 import type { Aftermath, ForeignNodes } from "../target.ts";
-import { NodeCycle } from "./fault-cycle.ts";
-import { nodeMachines } from "./node-machines.ts";
-import { NodeProcesses } from "./node-processes.ts";
-import type { Nodes } from "./node-service.ts";
+import { NodeCycle } from "./cycle/fault-cycle.ts";
+import { nodeMachines } from "./cycle/node-machines.ts";
+import { NodeProcesses } from "./cycle/node-processes.ts";
+import type { Nodes } from "./cycle/node-service.ts";
 
 export interface OpenNodes {
   readonly foreign: ForeignNodes;

@@ -15,12 +15,12 @@ import { seededRandom } from "../../../member/random.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
 import { type LoadedStore, StoreCluster } from "../store/store-cluster.ts";
 import type { Aftermath, OpenTarget, Target } from "../target.ts";
+import { NodeControl } from "./control/node-control.ts";
+import type { NodeService } from "./cycle/node-service.ts";
 import { lockOnThisMachine } from "./drill-lock.ts";
-import { NodeControl } from "./node-control.ts";
-import type { DrilledFile } from "./node-fault.ts";
-import type { NodeService } from "./node-service.ts";
+import type { DrilledFile } from "./file/node-fault.ts";
+import { addressOf, type NodesFile } from "./file/nodes-file.ts";
 import { nodesTarget, withinQuorum, withRunId } from "./nodes.ts";
-import { addressOf, type NodesFile } from "./nodes-file.ts";
 import { openNodes } from "./open-nodes.ts";
 import { checkNodes } from "./preflight.ts";
 

@@ -14,8 +14,8 @@ import {
 import { ClusterError } from "../../../cluster/cluster-error.ts";
 import type { MemberAddresses } from "../../../cluster/member-flags.ts";
 import { emptyRead } from "../../members/cluster.ts";
-import { KeyScope } from "../nodes/key-scope.ts";
-import { ScopedClient } from "../nodes/scoped-client.ts";
+import { KeyScope } from "../nodes/keys/key-scope.ts";
+import { ScopedClient } from "../nodes/keys/scoped-client.ts";
 import { has, type ServerApi } from "./features.ts";
 
 /**

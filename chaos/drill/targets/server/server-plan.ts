@@ -7,7 +7,7 @@ import { rareCommits } from "../../../../scenarios/catalog/search/search-scenari
 import { isKv } from "../../../../scenarios/history/history.ts";
 import { abilitiesOf, type Fault, isRepair } from "../../../../scenarios/plan/faults.ts";
 import type { Plan, PlannedKvOperation, PlannedOperation, PlannedWatch } from "../../../../scenarios/plan/plan.ts";
-import { impossibleChecks } from "../nodes/node-plan.ts";
+import { impossibleChecks } from "../nodes/file/node-plan.ts";
 import { guardedWrite, has, needsOf, needsOfCheck, type ServerApi } from "./features.ts";
 import { formsCluster } from "./template.ts";
 

@@ -4,8 +4,8 @@
  */
 import { isIP } from "node:net";
 import { shellWord } from "../../../../../core/text.ts";
-import type { LinkShape } from "../damages.ts";
-import type { Node } from "../nodes-file.ts";
+import type { LinkShape } from "../file/damages.ts";
+import type { Node } from "../file/nodes-file.ts";
 import { fail, type Unit } from "./timer.ts";
 
 /** The command runs on `node`. */

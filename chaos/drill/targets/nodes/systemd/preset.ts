@@ -2,9 +2,9 @@
  * The commands that `systemd: UNIT` supplies, and the test of a node that precedes them. All are scripts for `sh` as root.
  */
 import { assert } from "../../../../../core/index.ts";
-import type { CommandName, Damage } from "../damages.ts";
-import type { NodeFault } from "../node-fault.ts";
-import { addressOf, type Node } from "../nodes-file.ts";
+import type { CommandName, Damage } from "../file/damages.ts";
+import type { NodeFault } from "../file/node-fault.ts";
+import { addressOf, type Node } from "../file/nodes-file.ts";
 import { type Copy, checkData, copy, discard, recover, restore, resume, start } from "./data.ts";
 import { cut, delay, findDevice, findPeer, heal, undelay } from "./links.ts";
 import { arm, disarm, fail, lockedText, stateDirOf, type Unit } from "./timer.ts";

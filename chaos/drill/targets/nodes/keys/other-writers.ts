@@ -4,11 +4,11 @@
  * afterwards.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { refusals, revisionOf, type WatchReply, watchIdOf } from "../../../../core/index.ts";
-import type { CheckResult } from "../../../../scenarios/check/verdict.ts";
-import type { EtcdClient } from "../../../client/client.ts";
-import { hasWaited } from "../../load/timers.ts";
-import { emptyRead } from "../../members/cluster.ts";
+import { refusals, revisionOf, type WatchReply, watchIdOf } from "../../../../../core/index.ts";
+import type { CheckResult } from "../../../../../scenarios/check/verdict.ts";
+import type { EtcdClient } from "../../../../client/client.ts";
+import { hasWaited } from "../../../load/timers.ts";
+import { emptyRead } from "../../../members/cluster.ts";
 import type { KeyScope } from "./key-scope.ts";
 
 /** A stream does not notice that its machine has vanished, so each is replaced after this time. */

@@ -4,7 +4,7 @@
 import { createRequire } from "node:module";
 import { dirname, resolve } from "node:path";
 import type * as Yaml from "yaml";
-import { messageOf } from "../../../../core/text.ts";
+import { messageOf } from "../../../../../core/text.ts";
 import {
   isRecord,
   listOf,
@@ -16,13 +16,13 @@ import {
   type ValidationIssue,
   type ValueOf,
   wholeNumber,
-} from "../../../../scenarios/shape.ts";
-import { builtInStores, namesStore } from "../../../../scenarios/store/store-name.ts";
-import { readText } from "../../../client/text-file.ts";
-import { nestingProblem } from "../../../client/yaml-limits.ts";
-import { OptionError } from "../../../cluster/cluster-error.ts";
-import type { Credentials } from "../../../cluster/credentials.ts";
-import { storeBeside } from "../store/load-store.ts";
+} from "../../../../../scenarios/shape.ts";
+import { builtInStores, namesStore } from "../../../../../scenarios/store/store-name.ts";
+import { readText } from "../../../../client/text-file.ts";
+import { nestingProblem } from "../../../../client/yaml-limits.ts";
+import { OptionError } from "../../../../cluster/cluster-error.ts";
+import type { Credentials } from "../../../../cluster/credentials.ts";
+import { storeBeside } from "../../store/load-store.ts";
 import { type CommandName, damageNames, damages, writtenCommands } from "./damages.ts";
 
 /** A shell command for the node, or one for the drill's machine, such as that of a hypervisor. */

@@ -2,16 +2,16 @@
  * Follows the servers on all nodes, and reports their starts and ends to the run.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { assert } from "../../../../core/index.ts";
-import { statusText } from "../../../../scenarios/drive/exit.ts";
-import { type End, stayUpCheck } from "../../../../scenarios/drive/process-ends.ts";
-import type { Untested } from "../../../../scenarios/findings/untested.ts";
-import type { ClusterOptions } from "../../members/cluster-options.ts";
-import { commandOn, unitOf } from "./node-commands.ts";
-import type { DrilledFile } from "./node-fault.ts";
+import { assert } from "../../../../../core/index.ts";
+import { statusText } from "../../../../../scenarios/drive/exit.ts";
+import { type End, stayUpCheck } from "../../../../../scenarios/drive/process-ends.ts";
+import type { Untested } from "../../../../../scenarios/findings/untested.ts";
+import type { ClusterOptions } from "../../../members/cluster-options.ts";
+import { commandOn, unitOf } from "../control/node-commands.ts";
+import type { DrilledFile } from "../file/node-fault.ts";
+import type { Node } from "../file/nodes-file.ts";
+import { Journal } from "../systemd/journal.ts";
 import { lastLinesMs, NodeProcess } from "./node-process.ts";
-import type { Node } from "./nodes-file.ts";
-import { Journal } from "./systemd/journal.ts";
 
 /** Connects to the journals of the nodes with the preset when it is created. */
 export class NodeProcesses {

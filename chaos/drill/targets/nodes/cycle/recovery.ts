@@ -5,13 +5,13 @@
  * node all that it lacks. So the drill moves the leadership, and starts the node again.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { ClusterError } from "../../../cluster/cluster-error.ts";
+import { ClusterError } from "../../../../cluster/cluster-error.ts";
+import type { NodeFault } from "../file/node-fault.ts";
+import type { Node } from "../file/nodes-file.ts";
+import { asidePathOf } from "../systemd/data.ts";
 import { disturbs, type Health, probeMs, retryMs } from "./health.ts";
-import type { NodeFault } from "./node-fault.ts";
 import type { NodeProcesses } from "./node-processes.ts";
 import type { Nodes } from "./node-service.ts";
-import type { Node } from "./nodes-file.ts";
-import { asidePathOf } from "./systemd/data.ts";
 
 interface Observers {
   readonly processes: NodeProcesses;

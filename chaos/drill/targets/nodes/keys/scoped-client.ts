@@ -1,7 +1,7 @@
 /*
  * A client whose calls, watches and keep-alives stay inside a key scope.
  */
-import type { LeaseId, Request } from "../../../../core/index.ts";
+import type { LeaseId, Request } from "../../../../../core/index.ts";
 import type {
   CallResult,
   CallSettings,
@@ -10,9 +10,9 @@ import type {
   Pending,
   WatchHandlers,
   WatchStream,
-} from "../../../client/client.ts";
-import { ClusterError } from "../../../cluster/cluster-error.ts";
-import type { Credentials } from "../../../cluster/credentials.ts";
+} from "../../../../client/client.ts";
+import { ClusterError } from "../../../../cluster/cluster-error.ts";
+import type { Credentials } from "../../../../cluster/credentials.ts";
 import type { KeyScope } from "./key-scope.ts";
 import { LoggedInClient } from "./logged-in-client.ts";
 

@@ -3,10 +3,10 @@
  * adds the log, the status of each exit, and the ends that no fault has caused.
  */
 import { appendFileSync } from "node:fs";
-import { messageOf } from "../../../../core/text.ts";
-import { type ExitStatus, statusOfCommand } from "../../../../scenarios/drive/exit.ts";
-import { type End, endOf, killedBy } from "../../../../scenarios/drive/process-ends.ts";
-import type { JournalEntry } from "./systemd/journal.ts";
+import { messageOf } from "../../../../../core/text.ts";
+import { type ExitStatus, statusOfCommand } from "../../../../../scenarios/drive/exit.ts";
+import { type End, endOf, killedBy } from "../../../../../scenarios/drive/process-ends.ts";
+import type { JournalEntry } from "../systemd/journal.ts";
 
 interface Listener {
   readonly logFile: string;

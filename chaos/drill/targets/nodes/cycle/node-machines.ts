@@ -1,16 +1,16 @@
 /*
  * An operator's nodes as the table of faults sees them. Each method only adds to an order, which the cycle then carries out.
  */
-import { skipped } from "../../../../scenarios/drive/fault-effect.ts";
-import { foreignMachines } from "../../../../scenarios/drive/foreign-machines.ts";
-import { type Link, linksBetween, type Machines } from "../../../../scenarios/drive/machines.ts";
-import { killedBy } from "../../../../scenarios/drive/process-ends.ts";
-import { atOnce, computed, ready } from "../../../../scenarios/drive/work.ts";
-import { workOf } from "../../load/promises.ts";
-import { type CommandName, type Damage, damages, type LinkShape, shapeOf } from "./damages.ts";
+import { skipped } from "../../../../../scenarios/drive/fault-effect.ts";
+import { foreignMachines } from "../../../../../scenarios/drive/foreign-machines.ts";
+import { type Link, linksBetween, type Machines } from "../../../../../scenarios/drive/machines.ts";
+import { killedBy } from "../../../../../scenarios/drive/process-ends.ts";
+import { atOnce, computed, ready } from "../../../../../scenarios/drive/work.ts";
+import { workOf } from "../../../load/promises.ts";
+import { type CommandName, type Damage, damages, type LinkShape, shapeOf } from "../file/damages.ts";
+import type { NodeFault } from "../file/node-fault.ts";
+import { notOnNodes, whyNotOnNodes } from "../file/node-plan.ts";
 import type { NodeCycle } from "./fault-cycle.ts";
-import type { NodeFault } from "./node-fault.ts";
-import { notOnNodes, whyNotOnNodes } from "./node-plan.ts";
 import type { Nodes } from "./node-service.ts";
 
 /** A busy leader can miss a question for its status. */

@@ -3,15 +3,15 @@
  * machine if it is marked as local or its node has no login.
  */
 import { createHash } from "node:crypto";
-import { shellWord } from "../../../../core/text.ts";
-import { ClusterError } from "../../../cluster/cluster-error.ts";
-import { fillShellCommand } from "../../../cluster/process/placeholders.ts";
-import { runProgram } from "../../../cluster/process/run-program.ts";
-import { type CommandName, damageNames, damages } from "./damages.ts";
-import type { DrilledFile, NodeFault } from "./node-fault.ts";
-import { lineOf, type Node, type NodesFile } from "./nodes-file.ts";
-import { presetScript } from "./systemd/preset.ts";
-import { asRepair, type StoredRepair, type Unit, withStoredRepair } from "./systemd/timer.ts";
+import { shellWord } from "../../../../../core/text.ts";
+import { ClusterError } from "../../../../cluster/cluster-error.ts";
+import { fillShellCommand } from "../../../../cluster/process/placeholders.ts";
+import { runProgram } from "../../../../cluster/process/run-program.ts";
+import { type CommandName, damageNames, damages } from "../file/damages.ts";
+import type { DrilledFile, NodeFault } from "../file/node-fault.ts";
+import { lineOf, type Node, type NodesFile } from "../file/nodes-file.ts";
+import { presetScript } from "../systemd/preset.ts";
+import { asRepair, type StoredRepair, type Unit, withStoredRepair } from "../systemd/timer.ts";
 
 export interface NodeCommand {
   readonly node: Node;

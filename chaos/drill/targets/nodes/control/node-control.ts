@@ -7,13 +7,13 @@
  * preset needs no such wait, because its nodes keep their own lists.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { shellWord } from "../../../../core/text.ts";
-import type { ProcessState } from "../../../cluster/process/supervisor.ts";
-import { damageNames, damages } from "./damages.ts";
+import { shellWord } from "../../../../../core/text.ts";
+import type { ProcessState } from "../../../../cluster/process/supervisor.ts";
+import { damageNames, damages } from "../file/damages.ts";
+import type { DrilledFile, NodeFault } from "../file/node-fault.ts";
+import type { Node } from "../file/nodes-file.ts";
 import { DueRepairs, repairPauseSeconds } from "./due-repairs.ts";
 import { CommandError, faultCommandOf, type NodeCommand, repairCommandOf, runCommand } from "./node-commands.ts";
-import type { DrilledFile, NodeFault } from "./node-fault.ts";
-import type { Node } from "./nodes-file.ts";
 
 type Choice = (fault: NodeFault) => boolean;
 

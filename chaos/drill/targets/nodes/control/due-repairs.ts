@@ -6,8 +6,8 @@
 
 import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { messageOf, shellWord } from "../../../../core/text.ts";
-import { ExitGuard } from "../../../cluster/process/exit-guard.ts";
+import { messageOf, shellWord } from "../../../../../core/text.ts";
+import { ExitGuard } from "../../../../cluster/process/exit-guard.ts";
 import type { NodeCommand } from "./node-commands.ts";
 
 /** The repairs of one node, in order. */

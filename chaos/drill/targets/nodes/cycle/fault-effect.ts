@@ -4,14 +4,14 @@
  */
 
 import { setTimeout as pause } from "node:timers/promises";
-import { damages } from "./damages.ts";
-import { commandOn, faultCommandOf, runCommand } from "./node-commands.ts";
-import type { NodeFault } from "./node-fault.ts";
+import { commandOn, faultCommandOf, runCommand } from "../control/node-commands.ts";
+import { damages } from "../file/damages.ts";
+import type { NodeFault } from "../file/node-fault.ts";
+import type { Node } from "../file/nodes-file.ts";
+import { cutOffNodes } from "../file/quorum.ts";
+import { countDelayed } from "../systemd/links.ts";
+import { rebootsAfterMs } from "../systemd/preset.ts";
 import type { Nodes, Probe } from "./node-service.ts";
-import type { Node } from "./nodes-file.ts";
-import { cutOffNodes } from "./quorum.ts";
-import { countDelayed } from "./systemd/links.ts";
-import { rebootsAfterMs } from "./systemd/preset.ts";
 
 /** Some commands return before their effect, such as `kubectl delete --wait=false`. */
 const effectWithinMs = 5_000;

@@ -1,7 +1,7 @@
 /*
  * The changes that a drill can make on an operator's node. Each has a command of its name, and one that repairs it.
  */
-import type { Fault, FaultName } from "../../../../scenarios/plan/faults.ts";
+import type { Fault, FaultName } from "../../../../../scenarios/plan/faults.ts";
 
 /** In the order of their repairs. Starts come late, because a service may wait for its peers. */
 const rows = {

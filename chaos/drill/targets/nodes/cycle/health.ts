@@ -2,14 +2,14 @@
  * Watches the nodes that no fault touches, the nodes that a repair has not yet brought back, and the operator's command
  * `steady`. A failure counts when it has lasted longer than an election can explain.
  */
-import { runProgram } from "../../../cluster/process/run-program.ts";
-import { runsAt } from "../../faults/port-probe.ts";
-import { hasWaited } from "../../load/timers.ts";
-import { damages } from "./damages.ts";
-import type { NodeFault } from "./node-fault.ts";
+import { runProgram } from "../../../../cluster/process/run-program.ts";
+import { runsAt } from "../../../faults/port-probe.ts";
+import { hasWaited } from "../../../load/timers.ts";
+import { damages } from "../file/damages.ts";
+import type { NodeFault } from "../file/node-fault.ts";
+import { addressOf, type Node, type NodesFile } from "../file/nodes-file.ts";
+import { servingOf } from "../file/quorum.ts";
 import type { Nodes } from "./node-service.ts";
-import { addressOf, type Node, type NodesFile } from "./nodes-file.ts";
-import { servingOf } from "./quorum.ts";
 
 export const probeMs = 3_000;
 export const retryMs = 100;

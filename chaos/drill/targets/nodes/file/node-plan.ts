@@ -2,10 +2,10 @@
  * What a drill may do on an operator's nodes: the faults that the file has commands for, and calls that stay inside the
  * drill's own keys.
  */
-import { countedKindOf } from "../../../../scenarios/plan/counted-faults.ts";
-import type { Fault } from "../../../../scenarios/plan/faults.ts";
-import type { Plan } from "../../../../scenarios/plan/plan.ts";
-import { type Ability, type Answer, type Capabilities, capabilitiesFrom } from "../../machine/abilities.ts";
+import { countedKindOf } from "../../../../../scenarios/plan/counted-faults.ts";
+import type { Fault } from "../../../../../scenarios/plan/faults.ts";
+import type { Plan } from "../../../../../scenarios/plan/plan.ts";
+import { type Ability, type Answer, type Capabilities, capabilitiesFrom } from "../../../machine/abilities.ts";
 import { type Damage, damages, damagesOf } from "./damages.ts";
 import type { Node, NodesFile } from "./nodes-file.ts";
 

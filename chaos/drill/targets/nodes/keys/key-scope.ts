@@ -18,8 +18,8 @@ import {
   type TxnResponse,
   unreachable,
   type WatchReply,
-} from "../../../../core/index.ts";
-import { afterPrefix } from "../../../ctl/etcdctl/operands.ts";
+} from "../../../../../core/index.ts";
+import { afterPrefix } from "../../../../ctl/etcdctl/operands.ts";
 
 type KvRequest = Exclude<TxnOperation, { type: "empty" }>;
 type KvAnswer = TxnResponse["answer"];

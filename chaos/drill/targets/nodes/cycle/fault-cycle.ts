@@ -8,25 +8,25 @@
  * Any failure halts the cycle. Only repairs follow then, and the run goes on to its verdict.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { statusText } from "../../../../scenarios/drive/exit.ts";
-import { type FaultResult, skipped } from "../../../../scenarios/drive/fault-effect.ts";
-import { roleNote } from "../../../../scenarios/drive/fault-targets.ts";
-import { shutdownResultOf } from "../../../../scenarios/drive/faults.ts";
-import type { FaultCycle } from "../../../../scenarios/drive/machines.ts";
-import { halted } from "../../../../scenarios/drive/paced-faults.ts";
-import { type End, killedBy } from "../../../../scenarios/drive/process-ends.ts";
-import { Signal, type Work } from "../../../../scenarios/drive/work.ts";
-import { type Fault, isRepair } from "../../../../scenarios/plan/faults.ts";
-import { workOf } from "../../load/promises.ts";
-import { damages } from "./damages.ts";
+import { statusText } from "../../../../../scenarios/drive/exit.ts";
+import { type FaultResult, skipped } from "../../../../../scenarios/drive/fault-effect.ts";
+import { roleNote } from "../../../../../scenarios/drive/fault-targets.ts";
+import { shutdownResultOf } from "../../../../../scenarios/drive/faults.ts";
+import type { FaultCycle } from "../../../../../scenarios/drive/machines.ts";
+import { halted } from "../../../../../scenarios/drive/paced-faults.ts";
+import { type End, killedBy } from "../../../../../scenarios/drive/process-ends.ts";
+import { Signal, type Work } from "../../../../../scenarios/drive/work.ts";
+import { type Fault, isRepair } from "../../../../../scenarios/plan/faults.ts";
+import { workOf } from "../../../load/promises.ts";
+import { CommandError } from "../control/node-commands.ts";
+import { damages } from "../file/damages.ts";
+import type { NodeFault } from "../file/node-fault.ts";
+import type { Node } from "../file/nodes-file.ts";
+import { majorityOf, servingOf } from "../file/quorum.ts";
 import { type Effect, makeWithEffect } from "./fault-effect.ts";
 import { disturbs, Health, retryMs } from "./health.ts";
-import { CommandError } from "./node-commands.ts";
-import type { NodeFault } from "./node-fault.ts";
 import type { NodeProcesses } from "./node-processes.ts";
 import type { Nodes } from "./node-service.ts";
-import type { Node } from "./nodes-file.ts";
-import { majorityOf, servingOf } from "./quorum.ts";
 import { Recovery } from "./recovery.ts";
 
 /** The time in which the journal shows the exit of a stopped server. */

@@ -2,10 +2,10 @@
  * What the faults on an operator's nodes need to know about the server. nodes.ts answers for etcd's API, and store-nodes.ts
  * for a store file.
  */
-import type { Cluster } from "../../members/cluster.ts";
-import type { NodeControl } from "./node-control.ts";
-import type { DrilledFile } from "./node-fault.ts";
-import type { Node } from "./nodes-file.ts";
+import type { Cluster } from "../../../members/cluster.ts";
+import type { NodeControl } from "../control/node-control.ts";
+import type { DrilledFile } from "../file/node-fault.ts";
+import type { Node } from "../file/nodes-file.ts";
 
 /** Whether the node answers a certain request in time. */
 export type Probe = (node: Node, timeoutMs: number) => Promise<boolean>;

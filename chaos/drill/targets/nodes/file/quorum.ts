@@ -2,9 +2,9 @@
  * Decides whether faults leave a cluster its majority: for a whole plan before the drill, and for the real nodes before
  * each fault.
  */
-import { isRole } from "../../../../scenarios/plan/fault-fields.ts";
-import { type Fault, faultTable } from "../../../../scenarios/plan/faults.ts";
-import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import { isRole } from "../../../../../scenarios/plan/fault-fields.ts";
+import { type Fault, faultTable } from "../../../../../scenarios/plan/faults.ts";
+import type { Plan } from "../../../../../scenarios/plan/plan.ts";
 import { damages, type LinkShape, shapeOf } from "./damages.ts";
 import type { NodeFault } from "./node-fault.ts";
 import { stepsOf } from "./node-plan.ts";

@@ -2,7 +2,7 @@
  * A client that logs in with a password, and again whenever its token is no longer valid, for example after a restart of
  * the member. A member refuses such a call before it has any effect, so repeating it leaves one call in the history.
  */
-import type { LeaseId, Request } from "../../../../core/index.ts";
+import type { LeaseId, Request } from "../../../../../core/index.ts";
 import {
   type CallResult,
   type CallSettings,
@@ -12,10 +12,10 @@ import {
   type Pending,
   type WatchHandlers,
   type WatchStream,
-} from "../../../client/client.ts";
-import { plainRange } from "../../../client/plain-range.ts";
-import { needsToken } from "../../../cluster/admin-client.ts";
-import type { Credentials } from "../../../cluster/credentials.ts";
+} from "../../../../client/client.ts";
+import { plainRange } from "../../../../client/plain-range.ts";
+import { needsToken } from "../../../../cluster/admin-client.ts";
+import type { Credentials } from "../../../../cluster/credentials.ts";
 
 const loginMs = 10_000;
 const tokenTest = { ...plainRange, key: Buffer.from("/faultline-drill/"), countOnly: true, serializable: true };
