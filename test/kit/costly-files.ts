@@ -52,6 +52,7 @@ export const costlyFiles: readonly string[] = [
   "test/sim/folder/outages.real.test.ts",
   "test/sim/folder/start.real.test.ts",
   "test/sim/folder/shared-mounts.real.test.ts",
+  "test/sim/folder/spared-suite.real.test.ts",
   "test/sim/folder/suite.real.test.ts",
   "test/sim/folder/verdicts.real.test.ts",
   "test/sim/guest/build-command.real.test.ts",

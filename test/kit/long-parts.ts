@@ -21,7 +21,7 @@ const patterns = {
   "arm64-programs": "sim/platforms/emulated-programs",
   "crash-tests": "sim/folder/(crash|litmus|order|own|search|stores)",
   services: "sim/folder/(examples|outages|restarts)",
-  clients: "sim/folder/(clients|suite)",
+  clients: "sim/folder/(clients|suite|suite-check)",
   commands: "harness/commands",
   "store-commands": "harness/store-commands",
   worlds: "harness/(worlds|flags/.*)",

@@ -29,7 +29,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .passThroughOptions()
     .option("--in <service>", "run the tests in that service's container, as docker compose exec does")
     .addOption(
-      new Option("--as <service>", "run them instead of that service's command, as docker compose run does").conflicts(
+      new Option("--as <service>", "run them instead of the command of a service that only runs tests").conflicts(
         "in",
       ),
     )
