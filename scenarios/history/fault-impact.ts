@@ -10,7 +10,7 @@ export interface FaultImpact {
   readonly atMs: number;
   readonly fault: string;
   readonly nodes: readonly string[];
-  /** From the fault until a new leader. "none": the leader stayed the same. */
+  /** From the fault until a new leader. "none": the leader outlasted the fault. */
   readonly newLeader: Wait;
   /** The longest time without an acknowledged write. */
   readonly writeGap: Wait;

@@ -129,7 +129,11 @@ const waitOf = (ms: number, bound?: "atLeast" | "atMost"): Wait => ({
   ...(bound && { bound }),
 });
 
-function untilNewLeader({ fromMs, toMs }: Window, roles: readonly RoleEvent[], onsetMs: number): Wait {
+function untilNewLeader(
+  { event, fromMs, toMs, repairMs = toMs }: Window,
+  roles: readonly RoleEvent[],
+  onsetMs: number,
+): Wait {
   const claims = roles.filter(({ role }) => role === "leader");
   if (!claims.some(({ atMs }) => atMs < fromMs)) return "unknown";
   const old = leaderAt(fromMs, roles);
@@ -137,6 +141,10 @@ function untilNewLeader({ fromMs, toMs }: Window, roles: readonly RoleEvent[], o
   const isNew = ({ member, term }: RoleEvent): boolean =>
     old === undefined || term > old.term || (term === old.term && member !== old.member);
   const next = claims.find((claim) => claim.atMs >= fromMs && claim.atMs <= toMs && isNew(claim));
+  // An election that begins after the repair of another node is no failover.
+  const isSpared = old !== undefined && event.members.length > 0 && !event.members.includes(old.member);
+  const atRepair = leaderAt(Math.min(repairMs, toMs), roles);
+  if (isSpared && atRepair !== undefined && !isNew(atRepair)) return "none";
   if (next !== undefined) return waitOf(next.atMs - onsetMs);
   return leaderAt(toMs, roles) === undefined ? waitOf(toMs - onsetMs, "atLeast") : "none";
 }

@@ -100,6 +100,14 @@ test("writes that never resume violate any limit, unless the run was interrupted
   expect(checks.map(({ verdict }) => verdict)).toEqual(["violated", "unknown", "violated"]);
 });
 
+test("an election after the repair of a follower is not that fault's failover", () => {
+  const steps: Step[] = [
+    ["kill", "n3", 200, 210],
+    ["restart", "n3", 500, 510],
+  ];
+  expect(measured(steps, [...before, role("n2", 9_000, "leader", 2)]).impacts[0]?.newLeader).toBe("none");
+});
+
 test("a run without faults does not test the limit", () => {
   expect(measured([], before).check(1)).toMatchObject({ judged: 0, violations: [] });
 });
