@@ -36,13 +36,14 @@ import type { Outbox } from "./server/outbox.ts";
 import type { PeerLinks } from "./server/peer-links.ts";
 import type { Proposals, Settled } from "./server/proposals.ts";
 import type { Read, Reads } from "./server/reads.ts";
-import { divergenceText } from "./server/recovery-status.ts";
+import { divergenceText, rollbackText } from "./server/recovery-status.ts";
 import type { AuthRequestHandler } from "./server/requests/auth-request-handler.ts";
 import type { Authenticator } from "./server/requests/authentication.ts";
 import type { LeaseCalls } from "./server/requests/lease-calls.ts";
 import type { Quota } from "./server/requests/quota.ts";
 import type { RequestHandler } from "./server/requests/request-handler.ts";
 import type { StreamRequestHandler } from "./server/requests/stream-request-handler.ts";
+import { RollbackDetector } from "./server/rollback.ts";
 import type { Snapshots } from "./server/snapshots.ts";
 import type { StatusEvents } from "./server/status-events.ts";
 import type { OpenedLog } from "./storage/open-log.ts";
@@ -72,6 +73,7 @@ export class Member extends MemberView {
   readonly #corruption: CorruptionCheck;
   readonly #logWriter: LogWriter;
   readonly #snapshots: Snapshots;
+  readonly #rollback: RollbackDetector;
   readonly #forwardedProposals: ForwardedProposals;
   readonly #statusEvents: StatusEvents;
   readonly #attributePublisher: AttributePublisher;
@@ -106,6 +108,7 @@ export class Member extends MemberView {
     this.#leaderTasks = modules.leaderTasks;
     this.#logWriter = modules.logWriter;
     this.#snapshots = modules.snapshots;
+    this.#rollback = new RollbackDetector(this.#raft, this.#incarnation);
     this.#forwardedProposals = modules.forwardedProposals;
     this.#statusEvents = modules.statusEvents;
     this.#attributePublisher = modules.attributePublisher;
@@ -275,6 +278,11 @@ export class Member extends MemberView {
   }
 
   #receive(message: PeerMessage): void {
+    const sign = this.#rollback.signIn(message);
+    if (sign !== undefined) {
+      this.#end("rolledBack", rollbackText(sign, message, this.members));
+      return;
+    }
     const { type } = message;
     switch (type) {
       case "leaseRenew":
@@ -364,6 +372,8 @@ export class Member extends MemberView {
 
   #carryOut(ready: Ready): void {
     const { messages, readStates, readsAborted, snapshotsWanted, dropped } = ready;
+    this.#rollback.noteSent(messages);
+    this.#rollback.noteSent(ready.messagesAfterPersist);
     for (let position = 0; position < messages.length; position++) this.#outbox.send(messages[position] as PeerMessage);
     this.#logWriter.write(ready);
     if (ready.committed.length > 0) {

@@ -80,6 +80,6 @@ export type Output =
 
 /**
  * `removed`: the member was removed from the cluster. `diverged`: its history differs from its cluster's.
- * `inconsistent`: its data differ from the other members'.
+ * `inconsistent`: its data differ from the other members'. `rolledBack`: a running member was set back in time.
  */
-export type StopCause = "removed" | "diverged" | "inconsistent";
+export type StopCause = "removed" | "diverged" | "inconsistent" | "rolledBack";

@@ -16,6 +16,7 @@ export const exitCodeOf: { readonly [Kind in StopReason["kind"]]: number } = {
   invariant: exitCodes.broken,
   inconsistent: exitCodes.broken,
   diverged: exitCodes.broken,
+  rolledBack: exitCodes.broken,
   removed: exitCodes.asked,
 };
 
@@ -25,5 +26,6 @@ export const stopTexts: { readonly [Kind in StopReason["kind"]]: string } = {
   invariant: "panic",
   inconsistent: "panic",
   diverged: "the history of this member differs from its cluster's",
+  rolledBack: "a running member was rolled back",
   removed: "the member was removed",
 };

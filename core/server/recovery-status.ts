@@ -1,12 +1,14 @@
 /*
  * Texts for operators: about a member that lost state it had acknowledged, or may have (in its status and log), and about a
- * member whose history differs from its cluster's (in its log when it stops).
+ * member whose history differs from its cluster's, or that was rolled back while it ran (in its log when it stops).
  */
+
 import { unreachable } from "../assert.ts";
 import { hexOf, type MemberId } from "../ids.ts";
 import type { RaftView, RecoveryView } from "../raft/ready.ts";
 import type { Divergence, Doubt, StateLoss } from "../raft/recovery/recovery-state.ts";
 import type { MemberRecord } from "../request.ts";
+import type { RollbackSign } from "./rollback.ts";
 
 /** States what was lost and what must happen next; undefined unless the member is recovering. */
 export function recoveryStatusText(raft: RaftView, members: readonly MemberRecord[]): string | undefined {
@@ -59,13 +61,41 @@ export function divergenceText(
   const evidence = evidenceText(divergence, nameOf(divergence.from, members));
   if (divergence.type === "entries" && !divergence.wasAlone) {
     const causes =
-      "this happens when the disk of another member is rolled back unnoticed (--distrust-data-dir prevents that) or loses synced writes, or when --force-new-cluster is used there";
+      "this happens when the machine of another member is restored from a snapshot with memory (no flag prevents that), when its disk alone is rolled back unnoticed (--distrust-data-dir prevents that) or loses synced writes, or when --force-new-cluster is used there";
     return `this member's history is not its cluster's: ${evidence}; the other members have elected a leader that lacks committed entries; ${causes}; this data directory may be the only one with these writes: keep a copy of it. To keep the history of the others, remove this member with "etcdctl member remove ${hexOf(id)}", move its data directory aside and add it again. To keep this one, stop the others, start this member with --force-new-cluster, move their data directories aside and add them again`;
   }
   const causes =
     "this happens when its disk is restored from a time before the others joined, or when --force-new-cluster is used while other members run";
   const remedy = `the cluster continues without this member: move its data directory aside and keep it for entries that it acknowledged alone (in terms up to ${term}), remove it with "etcdctl member remove ${hexOf(id)}" on another member, and add it again`;
   return `this member's history is not its cluster's: ${evidence}; ${causes}; ${remedy}`;
+}
+
+/**
+ * A restart is not enough for a member that led: it may have appended other entries with the index and the term of those
+ * that it has lost, and Raft takes such entries for equal.
+ */
+export function rollbackText(
+  sign: RollbackSign,
+  { from, to }: { readonly from: MemberId; readonly to: MemberId },
+  members: readonly MemberRecord[],
+): string {
+  const other = nameOf(from, members);
+  const cause = "is restored from a snapshot with memory, which --distrust-data-dir does not cover";
+  const end = `compare the members with "etcdctl endpoint hashkv --cluster". "faultline runbook old-machine-image --print" shows the safe way to restore. If no machine was restored, report this as a bug`;
+  if (sign === "secondLeader")
+    return `${other} leads in a term that already has another leader, so a member has forgotten its vote; this happens when its machine ${cause}. Acknowledged writes may be lost: keep a copy of each data directory, start this member again, and ${end}`;
+  const replace = `remove it with "etcdctl member remove ${hexOf(to)}", move its data directory aside and add it again`;
+  const [evidence, remedy] =
+    sign === "lostOwnEntries"
+      ? [
+          `it has lost entries that it had sent to ${other} as the leader`,
+          `A restart can leave it with wrong data, so ${replace}`,
+        ]
+      : [
+          `it has lost entries that it had acknowledged to ${other}`,
+          `If it was the leader in the snapshot, ${replace}; otherwise start it again while all other members run`,
+        ];
+  return `this member was rolled back while it ran: ${evidence}; this happens when its machine ${cause}. ${remedy}. Then ${end}`;
 }
 
 function evidenceText(divergence: Divergence, other: string): string {

@@ -81,6 +81,11 @@ export const oldMachineImage: Runbook = {
         { title: "Reset its disk to the image", on, command: `mv ${image} ${on.dataDir}` },
       ),
       { ...healthy(site, members.slice(1)), note: `${on.name} needs the other members for its recovery.` },
+      {
+        title: `Restore only the disks of ${on.name}, or keep its network disconnected until its old process is killed`,
+        note: "A snapshot with memory continues the old process. That process skips the recovery, even with --distrust-data-dir, so the cluster can lose acknowledged writes. Kill it with SIGKILL from the machine's console, before any client reaches it. If it was the leader and has been reachable, follow replace-member instead.",
+        on,
+      },
       write(site, members.slice(1), "while-away"),
       start(site, on),
       {

@@ -58,6 +58,8 @@ export class TestMember {
   isCutOff = false;
   /** The reason with which the member stopped after its removal; undefined while it belongs to the cluster. */
   removedBecause: string | undefined;
+  /** If set, it receives the reason of any other stop. Otherwise such a stop throws. */
+  onStop: ((reason: string) => void) | undefined;
   readonly events: MemberEvent[] = [];
   /** Number of outputs so far by type. Peer messages are counted by their own type. */
   readonly outputCounts = new Map<Output["type"] | PeerMessage["type"], number>();
@@ -386,8 +388,9 @@ export class TestCluster {
         case "staleIncarnation":
           throw new Error(`${each.name} was replaced by its incarnation ${output.incarnation}`);
         case "stop":
-          if (output.cause !== "removed") throw new Error(`${each.name} stopped: ${output.reason}`);
-          each.removedBecause = output.reason;
+          if (output.cause === "removed") each.removedBecause = output.reason;
+          else if (each.onStop !== undefined) each.onStop(output.reason);
+          else throw new Error(`${each.name} stopped: ${output.reason}`);
           this.stop(each);
           return;
       }

@@ -5,7 +5,7 @@
  */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { indexOf, memberIdOf, type Term, termOf } from "../../core/ids.ts";
+import { memberIdOf, type Term, termOf } from "../../core/ids.ts";
 import type { PeerMessage } from "../../core/peer/message.ts";
 import { TestCluster, type TestMember } from "../kit/cluster.ts";
 import { NarrowLinks } from "../kit/narrow-links.ts";
@@ -115,7 +115,7 @@ test("messages of a past term change nothing, from any sender", () => {
   );
 });
 
-test("a leader ignores an acknowledgement of entries or read rounds that it never sent", () => {
+test("a leader ignores the confirmation of a read round that it never began", () => {
   const made = cluster();
   const [follower] = made.members.filter((each) => each !== made.leader);
   if (follower === undefined) throw new Error("there are three members");
@@ -127,18 +127,11 @@ test("a leader ignores an acknowledgement of entries or read rounds that it neve
     term: raft.term,
     incarnation: 1,
     isRecovering: false,
-    registrations: [],
   };
-  const said: readonly PeerMessage[] = [
-    { ...common, type: "appendAccepted", matchIndex: indexOf(raft.lastIndex + 1000) },
-    { ...common, type: "heartbeatReply", readRound: 1_000_000, promisedMs: 0 },
-  ];
-  for (const message of said) {
-    const outputs = made.leader.running.step({ type: "peerMessage", message, nowMs: made.nowMs });
-    expect(outputs).toEqual([
-      { type: "event", event: { type: "protocolViolation", from: common.from, what: expect.stringMatching(/never/) } },
-    ]);
-  }
+  const message: PeerMessage = { ...common, type: "heartbeatReply", readRound: 1_000_000, promisedMs: 0 };
+  expect(made.leader.running.step({ type: "peerMessage", message, nowMs: made.nowMs })).toEqual([
+    { type: "event", event: { type: "protocolViolation", from: common.from, what: expect.stringMatching(/never/) } },
+  ]);
   expectUnmoved(made, before);
 });
 

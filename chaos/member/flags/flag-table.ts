@@ -318,7 +318,7 @@ export const flagTable = {
   "distrust-data-dir": used(
     "switch",
     "false",
-    "Not in etcd. Treat the data directory as an old copy at every start: count towards a quorum only after enough other voters have answered (of three members: both). Protects against rollbacks of whole disks, which leave no trace in the files.",
+    "Not in etcd. Treat the data directory as an old copy at every start: count towards a quorum only after enough other voters have answered (of three members: both). Protects against rollbacks of whole disks, which leave no trace in the files. Does not cover a snapshot with memory, after which the process continues without a start.",
   ),
   "trust-data-dir": used(
     "switch",
