@@ -24,8 +24,8 @@ export interface LoggedRequest extends Pick<Request, "peer" | "fromMs"> {
   key: Request["key"];
   /** A fault has held back some of its bytes. */
   isHeld?: true;
-  /** It stands for several attempts. See ../suite/retries.ts. */
-  readonly isRetried?: true;
+  /** If it stands for several attempts: the start of the last one. See ../suite/retries.ts. */
+  readonly retryMs?: number;
   /** The peer has closed the connection, and the protocol does not show whether it had said everything. */
   isHungUp?: true;
   /** Absent: the client has not waited for an answer. */

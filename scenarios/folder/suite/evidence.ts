@@ -28,6 +28,10 @@ export const kindOf = ({ peer, label }: LoggedRequest): string =>
 /** Whether it has failed, has got no answer, or has been refused. */
 export const isBroken = ({ outcome, status }: LoggedRequest): boolean =>
   outcome !== undefined && (!hasAnswer({ outcome }) || status === requestTimeout);
+/** Whether it stands for several attempts. */
+export const isRetried = ({ retryMs }: LoggedRequest): boolean => retryMs !== undefined;
+/** Whether it can have waited for a fault. */
+export const isSlow = ({ fromMs, toMs }: LoggedRequest): boolean => toMs - fromMs >= slowMsMin;
 
 /** The start of the same command in another run, or in another phase. */
 export const twinOf = (pass: SuitePass, others: readonly SuitePass[], phase = pass.phase): SuitePass | undefined =>
@@ -53,9 +57,7 @@ export function brokenAmong(requests: Requests, usual: Requests): LoggedRequest[
 
 /** The request that has taken longest, if it has waited or was repeated, and has ended after that time. */
 export const slowestAmong = (requests: Requests, faultMs: number): LoggedRequest | undefined =>
-  longestOf(
-    requests.filter(({ fromMs, toMs, isRetried }) => toMs > faultMs && toMs - fromMs >= (isRetried ? 0 : slowMsMin)),
-  )[0];
+  longestOf(requests.filter((it) => it.toMs > faultMs && (isSlow(it) || isRetried(it))))[0];
 
 /** Returns at most one. */
 export const longestOf = <Period extends Wait>(periods: readonly Period[]): Period[] =>

@@ -8,7 +8,7 @@ import type { Plan } from "../../plan/plan.ts";
 import { isCrash } from "../point-fault-table.ts";
 import type { SuitePass } from "../run/suite-pass.ts";
 import { commandsIn } from "../search/plans.ts";
-import { deviationIn, failsAlike, outcomeText, twinOf } from "./evidence.ts";
+import { deviationIn, failsAlike, isRetried, outcomeText, twinOf } from "./evidence.ts";
 
 interface FailedRun {
   readonly plan: Plan;
@@ -36,7 +36,7 @@ export function described(
   const when =
     phase === "drivers" ? "" : heals ? "once after the recovery" : "after the recovery, and again a minute later";
   const more = new Set(failedTests.map(({ test }) => test)).size - 1;
-  const retried = requests.find(({ isRetried }) => isRetried);
+  const retried = requests.find(isRetried);
   const ofAnswer = isDisallowed
     ? `--allow-error does not match the error: ${exactIdentityOf(failedTests[0]?.error ?? "")}; ${remedies.disallowed}`
     : remedies[retried ? "retried" : "wrong"];
@@ -66,7 +66,7 @@ export function described(
     requests: leading
       .filter(({ key }, position) => key !== leading[position + 1]?.key)
       .slice(-shownRequestsMax)
-      .map((it) => ({ atMs: it.fromMs, text: `${it.label || it.peer}: ${outcomeText(it)}` })),
+      .map((it) => ({ atMs: it.retryMs ?? it.fromMs, text: `${it.label || it.peer}: ${outcomeText(it)}` })),
   };
 }
 

@@ -28,6 +28,8 @@ import {
   deviationIn,
   failsAlike,
   isBroken,
+  isRetried,
+  isSlow,
   longestOf,
   outcomeText,
   slowestAmong,
@@ -193,12 +195,12 @@ class Trial {
   }
 
   #withoutRetries(pass: SuitePass): SuitePass {
+    if (this.hasHiddenAnswer(pass)) return pass;
     const broken = this.brokenIn(pass);
     // No retry brings back what a stock Redis or a broker forgets in a restart.
     const hasRestart =
       commandsIn(this.#plan).pointFaults.some((it) => isCrash(it) || it.by === "shutDown") ||
       this.#plan.faults.some(({ fault }) => fault.fault === "kill" || fault.fault === "terminate");
-    if (pass.phase !== "drivers" || this.hasHiddenAnswer(pass)) return pass;
     if (hasRestart && this.#course.allowError === undefined && broken.some((it) => !this.#speaksHttp(it))) return pass;
     const usual = { first: this.#usualOf(pass), second: twinOf(pass, this.#usual, "recovery")?.requests ?? [] };
     return { ...pass, requests: withoutRetries(pass.requests, broken, usual) };
@@ -247,7 +249,13 @@ class Trial {
     ].map((it) => ({ atMs: it.fromMs }));
     // A long poll has its time limit in the server, so the suite must stand still before that request.
     const slowest = slowestAmong(pass.requests, sinceMs);
-    const afterRequests = slowest && !slowest.isRetried ? pass.requests.indexOf(slowest) : 0;
+    const attempts = twinOf(pass, this.#passes)?.requests ?? [];
+    const afterRequests =
+      slowest && isSlow(slowest)
+        ? attempts.findIndex((it) =>
+            isRetried(slowest) ? it.fromMs === slowest.fromMs && !hasAnswer(it) : it === slowest,
+          )
+        : 0;
     if (afterRequests > 0 && pass.phase === "drivers") holds.push({ afterRequests });
     for (const patienceMs of patiencesMs) {
       for (const hold of holds) {
@@ -298,7 +306,7 @@ class Trial {
   *#expiresIn(pass: SuitePass, sinceMs: number): Controlled<boolean> {
     const slowest = slowestAmong(pass.requests, sinceMs);
     if (slowest === undefined) return false;
-    const stepMs = slowest.isRetried ? waitMsMin : 1_000;
+    const stepMs = isSlow(slowest) ? 1_000 : waitMsMin;
     const forMs = stepMs * Math.ceil((slowest.toMs - slowest.fromMs) / stepMs);
     for (const afterRequests of this.#placesAround(pass, [slowest]))
       if (yield* this.#failsWithout(pass, { hold: { afterRequests, forMs } })) return true;

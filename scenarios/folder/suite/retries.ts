@@ -7,7 +7,7 @@
  */
 
 import { hasAnswer, type LoggedRequest } from "../requests/requests.ts";
-import { kindOf, waitMsMin } from "./evidence.ts";
+import { isRetried, kindOf, waitMsMin } from "./evidence.ts";
 
 type Requests = readonly LoggedRequest[];
 
@@ -47,7 +47,7 @@ export function withoutRetries(requests: Requests, broken: Requests, usual: Usua
     const countIn = (all: Requests): number => all.filter((it) => keyOf(it) === key).length;
     if (countIn(later) < countIn(usual.first.slice(kept.length))) return requests;
     if (!onlyRepeats(later.slice(0, later.indexOf(retry)), request, kept)) return requests;
-    kept.push({ ...retry, fromMs: request.fromMs, isRetried: true });
+    kept.push({ ...retry, fromMs: request.fromMs, retryMs: retry.fromMs });
     next = requests.indexOf(retry) + 1;
   }
   return next > 0 && goesOnAsUsual(kept, usual) ? kept : requests;
@@ -63,7 +63,7 @@ function onlyRepeats(between: Requests, failed: LoggedRequest, earlier: Requests
 }
 
 function goesOnAsUsual(requests: Requests, usual: UsualRequests): boolean {
-  const from = requests.findLastIndex(({ isRetried }) => isRetried);
+  const from = requests.findLastIndex(isRetried);
   for (const [position, expected] of usual.first.entries()) {
     if (position < from) continue;
     const request = requests[position];
@@ -72,7 +72,7 @@ function goesOnAsUsual(requests: Requests, usual: UsualRequests): boolean {
   }
   // With the usual answers, the pause before a retry can be the only reason for the failure.
   return (
-    requests.every(({ isRetried, fromMs, toMs }) => !isRetried || toMs - fromMs < waitMsMin) ||
+    requests.every((it) => !isRetried(it) || it.toMs - it.fromMs < waitMsMin) ||
     requests.some(({ body }, position) => position > from && body !== usual.first[position]?.body)
   );
 }

@@ -23,6 +23,7 @@ const frame = (type: number, body: string) => `\0\0${String.fromCharCode(body.le
 
 test.each([
   ["a 503", http(503), http(200), 1],
+  ["a 408", http(408), http(200), 1],
   ["a 401", http(401), http(200), 0],
   ["a 500 that the test expects", http(500), http(500), 0],
   ["the reset of a WebSocket", [...http(101), "reset"], http(101), 1],

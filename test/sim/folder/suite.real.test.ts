@@ -62,7 +62,7 @@ describe.skipIf(lack)(`a test suite${lack ? ` (${lack})` : ""}`, () => {
   test.each([
     ["order", "lostReply", "has order", "db", [interruptions.refused]],
     ["user", "kill", "has ada", "web", [interruptions.broken, lateExcuses.leftovers]],
-    ["session", "lateRequest", "GET /session", "test", [interruptions.late]],
+    ["session", "lateRequest", "GET /session", "test", [interruptions.broken]],
     ["job_poll", "kill", "move job", "worker", [interruptions.late]],
     ["job", "kill", "move job", "worker", [interruptions.late]],
   ] as const)("of a correct shop may fail its test %s after a %s", async (tests, by, words, node, excuses) => {
@@ -90,6 +90,32 @@ describe.skipIf(lack)(`a test suite${lack ? ` (${lack})` : ""}`, () => {
     expect(checks.flatMap(({ violations }) => violations.map((it) => it.text))).toEqual([expect.stringMatching(text)]);
   });
 
+  test("in the application's process has no excuse after a successful retry", async () => {
+    const { checks } = await (await shopWith("insert lookup", "twice")).under("lostReply", "add row", "db");
+    expect(checks.flatMap(({ violations }) => violations.map((it) => it.text))).toEqual([
+      expect.stringMatching(/test insert fails.*add had failed, and was repeated with success/),
+    ]);
+  });
+
+  test.each([
+    ["hides", [], [], ["insert: assert unavailable == no", "lookup: assert no == ye"]],
+    ["hides", ["unavailable"], ["after a kill, the test lookup fails: assert no == ye"], []],
+    ["", ["503", "unavailable"], [], []],
+  ])("in the application's process, with BUG=%s and the allowed errors %j", async (bug, allowError, found, listed) => {
+    const { under } = await shopWith("insert lookup", bug, { allowError });
+    const { checks, excusedFailures = [] } = await under("kill", "add row", "db");
+    expect(checks.flatMap(({ violations }) => violations.map((it) => it.text.split(";")[0]))).toEqual(found);
+    expect(excusedFailures.map((it) => it.isUnjudged && `${it.test}: ${it.error}`)).toEqual(listed);
+  });
+
+  test("may still meet expired data after a held request, if only some errors are allowed", async () => {
+    const { under } = await shopWith("session", "", { allowError: ["503"] });
+    expect(await under("lateRequest", "GET /session", "test")).toMatchObject({
+      verdict: "holds",
+      excusedFailures: [{ test: "session", by: interruptions.late, isUnjudged: false }],
+    });
+  });
+
   test.each([
     ["none", false],
     ["db", true],
@@ -109,6 +135,8 @@ test.each([
   [{ Procfile: "" }, ["true"], { in: "web" }, /have no containers/],
   [{ Procfile: "" }, ["docker", "compose", "exec"], {}, /--in SERVICE/],
   [{ Procfile: "" }, ["true"], { set: ["A"] }, /--set A has no value/],
+  [{ Procfile: "" }, ["true"], { allowError: ["(503"] }, /--allow-error '\(503' is no regular expression/],
+  [{ Procfile: "" }, ["true"], { allowError: ["503|"] }, /matches even an empty error/],
   [{ Procfile: "" }, [], {}, /give a command after --/],
 ])("faultline test beside %j refuses %j with %j", (files, words, flags, message) => {
   enter(temporaryFolder(files));
