@@ -33,6 +33,8 @@ export interface ShardBlob {
   readonly commit: string;
   /** Scenarios, seeds and flags of the campaign as one text. A merge only compares it. */
   readonly config: string;
+  /** The simulated date of a folder's plans. */
+  readonly dateMs?: number | undefined;
   /** `index` is in 1..`count`, as in `--shard index/count`. */
   readonly shard: { readonly index: number; readonly count: number };
   readonly runs: readonly ExplainedSummary[];
@@ -164,6 +166,7 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
     a.scenario < b.scenario ? -1 : a.scenario > b.scenario ? 1 : a.seed - b.seed,
   );
   const coverage = mergeCoverage(blobs.flatMap(({ blob }) => blob.coverage ?? []));
+  const dates = new Set(blobs.map(({ blob }) => blob.dateMs));
   const unlisted = blobs.flatMap(({ blob }) => blob.unlisted ?? []);
   return {
     runs,
@@ -173,9 +176,18 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
     isSearch: first.blob.isSearch === true,
     neededRuns: first.blob.neededRuns,
     longerSearch: blobs.find(({ blob }) => blob.longerSearch !== undefined)?.blob.longerSearch,
-    untested: sumUntested(blobs.flatMap(({ blob }) => blob.untested ?? [])),
+    untested: sumUntested([...blobs.flatMap(({ blob }) => blob.untested ?? []), ...(dates.size > 1 ? [otherDates] : [])]),
   };
 }
+
+/** Each shard takes its part of the points that it has found itself. */
+const otherDates: Untested = {
+  kind: "setting",
+  name: "date",
+  reason:
+    "the shards had different simulated dates, so they can miss points if your program's steps depend on the date; the setting date gives them the same one",
+  isLasting: true,
+};
 
 /** @throws UsageError if two shards have read different versions of a file of the tested program */
 function requireSameFiles(blobs: readonly { readonly path: string; readonly blob: ShardBlob }[]): void {

@@ -66,6 +66,9 @@ export const destructions = ["overwritten", "removed"] as const;
 /** "undone" takes from the services what they have stored since the set-up. */
 export type Destruction = (typeof destructions)[number] | "undone";
 
+/** No plan begins after 1 January 2100. */
+export const lastWallMs = 4_102_444_800_000;
+
 /** The shape of `PlannedCommands`. */
 export const plannedCommands = objectOf(
   {
@@ -89,7 +92,9 @@ export const plannedCommands = objectOf(
     /** The longest wait for the line `antithesis_setup` of a service. Absent: no service is known to write it. */
     setupMs: milliseconds,
     /** The simulated time at the start, since 1970. Absent: 1 January 2026. */
-    wallMs: wholeNumber({ min: 1_767_225_600_000, max: 4_102_444_800_000 }),
+    wallMs: wholeNumber({ min: 1_767_225_600_000, max: lastWallMs }),
+    /** The login name of the commands on a copy. Absent: guest, or root. */
+    user: name,
     /** The points of the drivers go on at least until this time of the run, and the checks wait for that. */
     pointsUntilMs: milliseconds,
     /** The time limit of each driver ends at this time of the run. */

@@ -15,11 +15,11 @@ import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { machineVersionOf, newestMachine } from "../../scenarios/plan/machine-version.ts";
 import type { Plan, PlannedFolder, PlannedStore } from "../../scenarios/plan/plan.ts";
 import { namesStore } from "../../scenarios/store/store-name.ts";
-import { firstWallUs } from "../guest/machine/clock.ts";
+import { afterNewerFiles, startOf } from "../guest/servers/folder/dates.ts";
 import { whyNoNativeGuests } from "../guest/native/support.ts";
 import { withImageDates } from "../guest/servers/folder/container/image-dates.ts";
-import { targetOfFolder } from "../guest/servers/folder/subject.ts";
-import { findCertificates, timeWithin } from "../guest/servers/store/certificates.ts";
+import { keptFolder, targetOfFolder } from "../guest/servers/folder/subject.ts";
+import { findCertificates } from "../guest/servers/store/certificates.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { afterTrial, type GuestPlan, type GuestTarget, isGuestPlan, nativeOf } from "../guest/world/target.ts";
 import { readComposeFolder } from "./compose/compose-folder.ts";
@@ -71,15 +71,12 @@ async function folderTargetOf(target: string, kind?: GuestKind): Promise<GuestTa
     process.stderr.write(
       `clients  commands run in ${servers.join(", ")}, where faults end them too; keep their records in /notes\n`,
     );
-  const wallMs = timeWithin(folder.certificates ?? [], firstWallUs / 1_000);
-  if (wallMs !== undefined && folder.dateMs === undefined) {
-    const [day, newest] = [new Date(wallMs).toISOString().slice(0, 10), folder.certificates?.[0]];
-    const reason = newest?.image
-      ? `after the build of ${newest.image}`
-      : `for a certificate in ${newest?.file ?? target}`;
+  const { wallMs, reason } = startOf(folder, Date.now());
+  if (wallMs !== undefined && reason !== undefined) {
+    const day = new Date(wallMs).toISOString().slice(0, 10);
     process.stderr.write(`date     new plans begin on ${day}, ${reason}; the setting date chooses another day\n`);
   }
-  return targetOfFolder({ ...folder, buildFiles: ownBuildFiles() });
+  return targetOfFolder({ ...folder, wallMs, buildFiles: ownBuildFiles() });
 }
 
 /**
@@ -87,8 +84,17 @@ async function folderTargetOf(target: string, kind?: GuestKind): Promise<GuestTa
  * additions to Go.
  *
  * @param target replaces the programs of the plan
+ * @param used the files that the recorded run has read
  */
-export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise<AnyPlan> {
+export async function withPresentBuilds(plan: AnyPlan, target?: string, used?: Plan["projectFiles"]): Promise<AnyPlan> {
+  const present = await withPresentPrograms(plan, target);
+  if (!isGuestPlan(present) || present.folder === undefined) return present;
+  const dated = afterNewerFiles(present, keptFolder(present.folder), used);
+  if (dated !== present) process.stderr.write("date     your files are newer than the plan, so its run begins after them\n");
+  return dated;
+}
+
+async function withPresentPrograms(plan: AnyPlan, target: string | undefined): Promise<AnyPlan> {
   const advice = adviceOnArchitecture(plan);
   if (advice !== undefined) process.stderr.write(`${advice}\n`);
   if (target === undefined) {

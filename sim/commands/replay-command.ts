@@ -2,6 +2,7 @@
  * `faultline replay` runs a plan again: completely, up to a given time, or twice side by side.
  */
 
+import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -119,7 +120,7 @@ async function replay(path: string, flags: Flags): Promise<number> {
   }
   const given = readPlan(path);
   const isRecorded = flags.build === "recorded";
-  const plan = isRecorded ? readWithRecordedBuilds(path) : await withPresentBuilds(given, flags.target);
+  const plan = isRecorded ? readWithRecordedBuilds(path) : await withPresentBuilds(given, flags.target, readPlanFile(path).recorded.projectFiles);
   if (isGuestPlan(plan)) warnOfWithoutInvariants(flags);
   const scope = scopeOf(plan);
   const mode = { verify: flags.verify === true, invariants: flags.withoutInvariants !== true };

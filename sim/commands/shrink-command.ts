@@ -3,6 +3,7 @@
  * same rule. It writes the plan next to the run.
  */
 
+import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Option } from "commander";
@@ -78,7 +79,7 @@ export function run(argv: readonly string[]): Promise<number> {
 const sizeOf = (plan: AnyPlan): number => scopeOf(plan).sizeOf(plan);
 
 const planAt = async (path: string, { build, target }: Flags): Promise<AnyPlan> =>
-  build === "recorded" ? readWithRecordedBuilds(path) : withPresentBuilds(readPlan(path), target);
+  build === "recorded" ? readWithRecordedBuilds(path) : withPresentBuilds(readPlan(path), target, readPlanFile(path).recorded.projectFiles);
 
 /** Returns the size of the plan that an earlier shrinking has left. Undefined if the file is absent or damaged. */
 function sizeOfEarlier(file: string): number | undefined {

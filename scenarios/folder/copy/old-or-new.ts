@@ -20,6 +20,8 @@ export interface Comparison {
    */
   readonly other?: Versions | undefined;
   readonly now: Versions;
+  /** The contents that a rename has published after a disk error, if none of their writes has failed. */
+  readonly publishedHashOf?: (path: string) => string | undefined;
   /** The path that a file has in the steps of a report. Default: its path in these lists. */
   readonly absolutePathOf?: (path: string) => string;
 }
@@ -55,6 +57,9 @@ const gapReasons = {
     "its result depends on the time or on random numbers, so only its size and its separators count after a disk error",
 };
 
+const errorPath =
+  "the command has replaced this file safely, but leaves it alone without faults, so its right contents are not known; give --check a command that verifies it, or give it to --ignore";
+
 const optionalWrite =
   "the command exits with 0, but it may not need this file outside the project; give it to --include or to --ignore";
 
@@ -82,17 +87,21 @@ export function comparisonOf(runs: {
 export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Compared {
   const { old, reference, other } = comparison;
   const exact = new Rules(comparison, "exact");
-  const changed = [...new Set([...changedPaths(old, reference.files), ...reference.successors.keys()])];
+  const different = new Set([...changedPaths(old, reference.files), ...reference.successors.keys()]);
+  // An empty file, such as a lock, has nothing to lose.
+  const rewritten = [...(reference.rewritten ?? [])].filter((path) => old.get(path)?.sizeBytes !== 0);
+  const changed = [...new Set([...different, ...rewritten])];
   const changedWith = (...kinds: Version["exemption"][]) =>
     changed.filter((it) => kinds.includes(exact.kindOf(it).exemption));
-  const results = changedWith(undefined);
+  const compared = changedWith(undefined);
+  const results = compared.filter((path) => different.has(path));
   const untested = [
     ...gapOf(changedWith("database"), gapReasons.database),
     ...gapOf(changedWith("likelyCache"), gapReasons.likelyCache),
     ...gapOf([...changedWith("ignored"), ...changedWith("cache")], gapReasons.ignored),
     ...gapOf(other === undefined ? [] : results.filter((path) => exact.varies(path)), gapReasons.varying),
   ];
-  const apply = (rules: Rules) => applyRules(rules, { comparison, results, claimsSuccess });
+  const apply = (rules: Rules) => applyRules(rules, { comparison, compared, results, claimsSuccess });
   const differences = apply(exact);
   // Most runs meet the strictest standard, and so meet the others too.
   const isClean = differences.damages.length + differences.omitted.length === 0 && !differences.needsBackup;
@@ -103,15 +112,15 @@ export function compareFiles(comparison: Comparison, claimsSuccess: boolean): Co
     damages,
     untested,
     ...(needsBackup && { excuse: "only a backup has the contents of a file" }),
-    ...(results.length === 0 && { doubt: gap ? `the command changes only ${gap.name}: ${gap.reason}` : noChange }),
+    ...(compared.length === 0 && { doubt: gap ? `the command changes only ${gap.name}: ${gap.reason}` : noChange }),
   };
   if (damages.length > 0) return proven;
   const suspected = by("possible").damages;
   if (suspected.length > 0) return { ...proven, suspected, doubt: undecided };
   const plausible = [
-    ...differences.damages.map((it) => ({
+    ...differences.damages.map((it, position) => ({
       name: `${it.identity} has other contents after a disk error`,
-      reason: undecided,
+      reason: exact.isOfErrorPath(differences.lost[position]) ? errorPath : undecided,
     })),
     ...omitted
       .slice(0, 1)
@@ -130,11 +139,13 @@ type Standard = "proven" | "possible" | "exact";
 interface Case {
   readonly comparison: Comparison;
   /** The compared files that a run without faults changes. */
+  readonly compared: readonly string[];
+  /** Those of them that end with other contents. */
   readonly results: readonly string[];
   readonly claimsSuccess: boolean;
 }
 
-function applyRules(rules: Rules, { comparison, results, claimsSuccess }: Case) {
+function applyRules(rules: Rules, { comparison, compared, results, claimsSuccess }: Case) {
   const { old, now, absolutePathOf = (path) => path } = comparison;
   const broken = changedPaths(now, old).filter((path) => !rules.kindOf(path).exemption && rules.isBroken(path));
   const lost = broken.filter((path) => !rules.hasBackup(path));
@@ -145,7 +156,7 @@ function applyRules(rules: Rules, { comparison, results, claimsSuccess }: Case) 
   const rankOfWork = [...ranks.values()].reduce((a, b) => Math.min(a, b), 2);
   const wrong = unfinished.filter((path) => ranks.get(path) === rankOfWork);
   const omitted = unfinished.filter((path) => ranks.get(path) !== rankOfWork);
-  const groupOf = groupsAmong(lost.length > 0 ? [...results.filter((path) => old.has(path)), ...lost] : results);
+  const groupOf = groupsAmong(lost.length > 0 ? [...(results.length > 0 ? results : compared).filter((path) => old.has(path)), ...lost] : results);
   const damages = [
     ...lost.map((path) => ({ path, rule: fileRules.damaged, ...rules.lossOf(path, claimsSuccess) })),
     ...wrong.map((path) => ({
@@ -159,9 +170,9 @@ function applyRules(rules: Rules, { comparison, results, claimsSuccess }: Case) 
     const { pattern, count } = groupOf(path);
     if (count <= namedFilesMax) return { ...damage, identity: printable(path) };
     const identity = printable(pattern);
-    return { ...damage, identity, text: `${damage.text}; it is one of ${count} changed files ${identity}` };
+    return { ...damage, identity, text: `${damage.text}; it is one of ${count} changed files ${identity === "*" ? "without an extension" : identity}` };
   });
-  return { damages, omitted, needsBackup: lost.length < broken.length };
+  return { damages, lost, omitted, needsBackup: lost.length < broken.length };
 }
 
 /**
@@ -240,11 +251,18 @@ class Rules {
     return second === undefined && this.#written.some(([name, it]) => !reference.files.has(name) && isComplete(it));
   }
 
+  /** Whether only this run has replaced the file, and has done so safely. An empty file is a loss in any case. */
+  isOfErrorPath(path: string | undefined): boolean {
+    const { old, reference, now, publishedHashOf } = this.#files;
+    if (path === undefined || reference.rewritten?.has(path) || !now.get(path)?.sizeBytes) return false;
+    return old.get(path)?.hash === reference.files.get(path)?.hash && now.get(path)?.hash === publishedHashOf?.(path);
+  }
+
   /** The file must have existed, and must no longer be old. */
   isBroken(path: string): boolean {
     const { old, reference, now } = this.#files;
     const [before, wanted, present] = [old.get(path), reference.files.get(path), now.get(path)];
-    if (before?.sizeBytes === 0) return false;
+    if (before?.sizeBytes === 0 || (this.#standard !== "exact" && this.isOfErrorPath(path))) return false;
     if (this.#incompleteSuccessorOf(path) !== undefined) return true;
     if (wanted === undefined || (present === undefined && reference.successors.get(path)?.length)) return false;
     if (present === undefined) return true;

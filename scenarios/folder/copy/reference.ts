@@ -53,6 +53,8 @@ export interface Reference {
   readonly intermediates?: ReadonlyMap<string, readonly string[]>;
   /** The files that have arrived by a rename. */
   readonly published?: ReadonlySet<string>;
+  /** The old files that the command has written, replaced or removed, whatever their final contents are. */
+  readonly rewritten?: ReadonlySet<string>;
   /** The old files that the command changes without reading them. */
   readonly overwritten?: ReadonlySet<string>;
 }

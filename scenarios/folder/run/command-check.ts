@@ -268,7 +268,7 @@ export class CommandCheck {
       return unknownResult(
         commandsCheck,
         0,
-        `the checks pass although all files were ${destruction}, so they cannot fail; ${remedy}`,
+        `the checks pass although all ${this.#folder.copy ? "written " : ""}files were ${destruction}, so they cannot fail; ${remedy}`,
       );
     }
     const doubt = this.#compared?.doubt;

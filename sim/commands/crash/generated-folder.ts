@@ -21,6 +21,7 @@ export interface FolderFlags {
   readonly include?: readonly string[];
   readonly ignore?: readonly string[];
   readonly readOnly?: readonly string[];
+  readonly date?: string;
   readonly commandS: number;
 }
 
@@ -28,7 +29,7 @@ const driverName = "singleton_driver_command";
 
 /** @param words the command @throws UsageError */
 export function generateFolder(words: readonly string[], flags: FolderFlags): GeneratedFolder {
-  const { check, include = [], ignore = [], readOnly = [], commandS } = flags;
+  const { check, include = [], ignore = [], readOnly = [], commandS, date } = flags;
   const { program, title, script } = commandOfWords(words, "faultline crash -- prettier --write .");
   for (const [name, paths] of [
     ["--include", include],
@@ -42,12 +43,12 @@ export function generateFolder(words: readonly string[], flags: FolderFlags): Ge
   if (readOnly.some((path) => /^(?:\.\.\/?)*$/.test(relative(".", path))))
     throw new UsageError("--read-only must not contain the current folder: give a file or a directory in it");
   const except = (flags.except ?? []).flatMap((list) => list.split(/[+,]/)).join("+");
-  const settings = readSettings({ except }, []);
+  const settings = readSettings({ except, ...(date !== undefined && { date }) }, []);
   if ("problem" in settings) throw new UsageError(`--${settings.problem}`);
   const files = {
     [driverName]: script,
     ...filesOfCheck(check),
-    ".env": `commandMs=${commandS * 1_000}\nexcept=${except}\n`,
+    ".env": `commandMs=${commandS * 1_000}\nexcept=${except}\n${date === undefined ? "" : `date=${date}\n`}`,
   };
   const value: Omit<CopySettings, "from"> = {
     format: 2,

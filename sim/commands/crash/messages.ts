@@ -2,6 +2,8 @@
  * What `faultline crash` says beside the report of its search.
  */
 
+import { relative } from "node:path";
+import { printable } from "../../../scenarios/log/identity.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import type { JudgedCampaign } from "../../../reports/explain/campaign/campaign.ts";
 import { fileRules } from "../../../scenarios/folder/copy/old-or-new.ts";
@@ -45,15 +47,19 @@ export function refuseFailure({ checks, history }: Pick<RunResult, "checks" | "h
 
 const namesMax = 8;
 
+/** The pattern of the files without an extension would name none of them. */
+const nameOf = (identity: string, [file]: readonly string[] = []): string =>
+  identity === "*" && file !== undefined ? printable(relative(".", file)) : identity;
+
 /** Lists the damaged files. Most tools promise nothing about a power loss, so the files that need one stand apart. */
 export function linesOfDamage({ judgement }: JudgedCampaign): string[] {
   const found = judgement.failed
     .flatMap(({ checks }) => checks.find(({ name }) => name === commandsCheck)?.violations ?? [])
-    .map(({ rule, trigger, place, complaint = "" }) => ({
+    .map(({ rule, trigger, place, complaint = "", files }) => ({
       name:
         rule === fileRules.damaged
-          ? complaint
-          : `${place ?? complaint} ${rule === fileRules.falseSuccess ? "(only a false success)" : "fails"}`,
+          ? nameOf(complaint, files)
+          : `${nameOf(place ?? complaint, files)} ${rule === fileRules.falseSuccess ? "(only a false success)" : "fails"}`,
       needsPowerLoss: trigger === "after a power loss",
     }));
   const mild = new Set(found.flatMap(({ name, needsPowerLoss }) => (needsPowerLoss ? [] : name)));

@@ -33,6 +33,7 @@ export interface Root {
   readonly container?: Container;
   /** For a command on the user's own files. Its /tmp and /data have lower files too. */
   readonly user?: {
+    readonly name?: string | undefined;
     readonly home: string | undefined;
     /** The commands run as root, because programs such as Yarn keep the files of root elsewhere. */
     readonly isRoot: boolean;

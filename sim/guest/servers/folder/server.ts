@@ -180,6 +180,7 @@ export class GuestFolder implements GuestServer {
         notes: this.#notes,
         run: this.ownLoad,
         mask,
+        onOutcome: (step, error) => this.copy?.noteOutcome(step, error),
         mountShared: (guest) => this.#shared?.mountIn(guest),
         machineOf: (name) => this.#node(name).machine,
         incarnationAt: (ip) => this.nodes.find(({ machine }) => machine.ip === ip)?.incarnation,

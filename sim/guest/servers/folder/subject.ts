@@ -14,14 +14,14 @@ import type { Plan, PlannedFolder } from "../../../../scenarios/plan/plan.ts";
 import { SimRandom } from "../../../random.ts";
 import { hashOf } from "../../compile/cache.ts";
 import { BuildError } from "../../compile/go/build-error.ts";
-import { firstWallUs } from "../../machine/clock.ts";
 import { usedAs } from "../../native/files/host-files.ts";
 import { profileWith } from "../../world/profile.ts";
 import { resultOfWorld } from "../../world/result.ts";
 import type { GuestTarget } from "../../world/target.ts";
 import { advance } from "../../world/watchdog.ts";
 import { GuestWorld, type WorldOptions } from "../../world/world.ts";
-import { timeWithin } from "../store/certificates.ts";
+import { dateAfterChange } from "./dates.ts";
+import { loginName } from "./copy/shell.ts";
 import { keep, kept } from "../store/kept.ts";
 import { presentProcessor } from "../store/native-programs.ts";
 import { Remembered } from "../store/remembered.ts";
@@ -36,6 +36,8 @@ import { type FolderParts, GuestFolder } from "./server.ts";
 interface KeptFolder extends TestFolder {
   /** The files of Faultline itself, on which a remembered set-up depends too. */
   readonly buildFiles: readonly string[];
+  /** The date of new plans. It is no part of the hash, so shards of different days can be merged. */
+  readonly wallMs?: number | undefined;
 }
 
 const keyOf = ({ target, hash }: Pick<PlannedFolder, "target" | "hash">): string =>
@@ -63,19 +65,21 @@ export function folderSubject(planned: PlannedFolder, fileSystem: Plan["fileSyst
   const folder = keptFolder(planned);
   const profile = profileWith("connections");
   const searched = roundsScenarioOf(folder);
-  const wallMs = folder.dateMs ?? timeWithin(folder.certificates ?? [], firstWallUs / 1_000);
   const adopt = (plan: Plan): Plan => {
     const misfit = misfitOf(plan, folder);
     if (misfit !== undefined)
       throw new BuildError(`${folder.target} does not fit: ${misfit}; give the target on which it ran`);
-    // A plan keeps its date, unless the folder has changed: it may have new certificates then.
+    const wallMs = dateAfterChange(plan, folder);
     const isDated = wallMs !== undefined && machineVersionOf(plan) >= 4 && plan.folder?.hash !== planned.hash;
     return { ...(isDated ? withCommands(plan, { wallMs }) : plan), builds: [], folder: planned };
   };
   const ofServices = folder.services.length > 0 ? (["silentPowerLoss"] as const) : [];
   const hazards = ["tornAppends", "narrowSyncs", "hashedListings", ...ofServices] as const;
-  const complete = (plan: Plan): Plan =>
-    adopt({ ...plan, machine: newestMachine, hazards, ...(fileSystem && { fileSystem }) });
+  const complete = (plan: Plan): Plan => {
+    const [{ wallMs }, user] = [folder, (folder.copy?.format ?? 0) > 1 && loginName()];
+    const adopted = adopt({ ...plan, machine: newestMachine, hazards, ...(fileSystem && { fileSystem }) });
+    return withCommands(adopted, { ...(wallMs !== undefined && { wallMs }), ...(user && { user }) });
+  };
   return {
     name: folder.target,
     profile,
@@ -85,7 +89,7 @@ export function folderSubject(planned: PlannedFolder, fileSystem: Plan["fileSyst
     complete,
     adopt,
     run(plan, options, look) {
-      const source = folder.copy && sourceOf(folder, folder.copy, machineVersionOf(plan));
+      const source = folder.copy && sourceOf(folder, folder.copy, plan);
       const parts = { folder, shell: source?.shell ?? shellOf(folder), ...options.inquiry };
       if (source !== undefined) return withCopy(plan, { ...parts, source }, options, look);
       const initializations = initializationsOf(plan, folder, parts.shell, (busy) =>

@@ -51,16 +51,19 @@ export const findCertificates = (paths: readonly string[], contents: readonly Bu
     .filter(({ fromMs }) => fromMs <= nowMs)
     .sort((a, b) => b.fromMs - a.fromMs);
 
-/** Looks at these files and folders, and at the nearest entries below them. */
-function validitiesBelow(paths: readonly string[]): Validity[] {
+const validitiesBelow = (paths: readonly string[]): Validity[] =>
+  nearestEntriesOf(paths).flatMap((file) => validitiesOfFile(file).map((it) => ({ ...it, file })));
+
+/** These files and folders, and a bounded number of the nearest entries below them. */
+export function nearestEntriesOf(paths: readonly string[]): string[] {
   const found = new Set(paths);
   for (const path of found) {
     if (found.size > entriesMax) break;
-    if (!mayAccess(path, constants.R_OK) || !statSync(path).isDirectory()) continue;
+    if (!mayAccess(path, constants.R_OK) || !statSync(path, { throwIfNoEntry: false })?.isDirectory()) continue;
     for (const name of readdirSync(path).sort())
       if (!/^(?:\.git|\.?venv|node_modules|reports)$/.test(name)) found.add(join(path, name));
   }
-  return [...found].flatMap((file) => validitiesOfFile(file).map((it) => ({ ...it, file })));
+  return [...found];
 }
 
 function validitiesOfFile(path: string): readonly Validity[] {

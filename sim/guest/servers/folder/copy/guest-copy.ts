@@ -2,11 +2,12 @@
  * The copy in one run. Faultline itself compares its files, so that costs no process.
  */
 
+import { Publications } from "./publications.ts";
 import { assert } from "../../../../../core/index.ts";
 import type { FileTree } from "../../../../../scenarios/disk/file-tree.ts";
 import { type Comparison, comparisonOf, decisiveFiles } from "../../../../../scenarios/folder/copy/old-or-new.ts";
 import { type Changes, changedPaths, type Reference } from "../../../../../scenarios/folder/copy/reference.ts";
-import type { Point } from "../../../../../scenarios/folder/run/port.ts";
+import type { Point, Step } from "../../../../../scenarios/folder/run/port.ts";
 import type { Destruction } from "../../../../../scenarios/plan/folder-plan.ts";
 import type { Machine } from "../../../machine/machine.ts";
 import type { NativeCommand } from "../../../native/command.ts";
@@ -45,6 +46,7 @@ export class GuestCopy {
   recorded: (Reference & Changes) | undefined;
   readonly #parts: CopyParts;
   readonly #machine: Machine;
+  readonly #publications = new Publications();
   #reader: VersionReader | undefined;
   #recorder: Recorder | undefined;
 
@@ -67,12 +69,18 @@ export class GuestCopy {
     this.#recorder?.notePoint(point);
   }
 
+  /** Follows each step on the disk. */
+  noteOutcome(step: Step, error: string | undefined): void {
+    this.#publications.note(step, error, this.#machine.disk.tree);
+  }
+
   compare(): Comparison {
     this.recorded = this.#recorder?.finish();
     const [{ source, other, reference = this.recorded }, reader] = [this.#parts, this.#reader];
     assert(reference !== undefined && reader !== undefined, "a run that begins at a crash state has a reference");
     const comparison = {
       ...comparisonOf({ reference, other, now: this.recorded ?? reader.read("old") }),
+      publishedHashOf: (name: string) => this.#publications.hashAt(reader.pathOf(name)),
       absolutePathOf: (name: string) => reader.pathOf(name),
     };
     for (const [name, { exemption }] of comparison.old) {
@@ -88,7 +96,8 @@ export class GuestCopy {
     const [reader, { tree }] = [this.#reader, this.#machine.disk];
     assert(reader !== undefined, "the set-up precedes the commands");
     const { old, files } = reader.read("old");
-    for (const name of changedPaths(old, files).filter((it) => files.get(it)?.exemption !== "cache")) {
+    const changed = new Set([...changedPaths(old, files), ...(this.#recorder?.rewrittenAmong(files.keys()) ?? [])]);
+    for (const name of [...changed].filter((it) => files.get(it)?.exemption !== "cache")) {
       const node = nodeAtPath(tree, reader.pathOf(name));
       if (how === "removed" || node?.type !== "file") tree.remove(placeAt(tree, reader.pathOf(name)));
       else {

@@ -44,6 +44,7 @@ export class RealFiles implements CopySource {
   readonly used: UsedFiles;
   readonly quoted: QuotedFiles;
   readonly #host = new HostFiles(newestMachine);
+  readonly #userName: string | undefined;
   readonly #lower: LowerEntry;
   /** The command owns all files. */
   readonly #ids: { readonly owner: number; readonly group: number };
@@ -53,9 +54,10 @@ export class RealFiles implements CopySource {
   #hardLinks: ReadonlyMap<string, readonly { readonly path: string }[]> | undefined;
 
   /** @param startMs the real time at which the search has begun */
-  constructor(folder: TestFolder, copy: CopySettings, startMs: number) {
+  constructor(folder: TestFolder, copy: CopySettings, startMs: number, userName: string | undefined) {
+ this.#userName = userName;
     this.scope = new Scope(copy);
-    this.shell = shellOfRealFiles(folder, copy, this.scope);
+    this.shell = shellOfRealFiles(folder, copy, this.scope, userName);
     this.quoted = new QuotedFiles(this.scope);
     this.used = new UsedFiles(this.scope, startMs);
     const id = this.scope.home !== undefined && process.getuid?.() === 0 ? 0 : guestUser;
@@ -74,7 +76,7 @@ export class RealFiles implements CopySource {
     const host = new HostFiles(machine.version);
     this.#host.opened.clear();
     this.quoted.hosts = [this.#host, host];
-    const user = { home, isRoot: this.#ids.owner === 0, folders: tops };
+    const user = { name: this.#userName, home, isRoot: this.#ids.owner === 0, folders: tops };
     giveRoot(machine, { lower: this.#lower, host, mountPoints: ownMountPoints, user });
   }
 

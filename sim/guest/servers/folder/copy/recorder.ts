@@ -36,6 +36,7 @@ export class Recorder {
   #point = 0;
   /** The last change of each of these paths was a rename to it. */
   readonly #published = new Set<string>();
+  readonly #rewritten = new Set<string>();
   readonly #interim = new Map<string, readonly string[]>();
 
   constructor(reader: VersionReader, disk: Disk) {
@@ -55,6 +56,8 @@ export class Recorder {
     if (!changingCalls.includes(call)) return;
     const [path, target] = paths ?? [subject];
     this.#point = point;
+    // A new link leaves its source as it is.
+    this.#rewritten.add(target ?? path);
     this.#noteChange(call, path);
     this.#lastChanges.set(path, point);
     this.#published.delete(path);
@@ -62,6 +65,11 @@ export class Recorder {
     this.#lastChanges.set(target, point);
     if (this.#published.has(target)) this.#keepVersion(target, nodeAtPath(this.#disk.tree, target));
     this.#published.add(target);
+  }
+
+  /** Those of these old files that the command has written, replaced or removed. */
+  rewrittenAmong(names: Iterable<string>): Set<string> {
+    return new Set([...names].filter((name) => this.#rewritten.has(this.#reader.pathOf(name))));
   }
 
   finish(): Reference & Changes {
@@ -89,6 +97,7 @@ export class Recorder {
       successors,
       intermediates: new Map([...successors].map(([input, outputs]) => [input, hashesBetween(input, outputs)])),
       published: new Set([...this.#published].map((path) => this.#reader.nameOf(path))),
+      rewritten: this.rewrittenAmong(old.keys()),
       overwritten: new Set(
         [...old.keys()].filter((name) => this.#lastChanges.has(this.#reader.pathOf(name)) && !wasRead(name)),
       ),

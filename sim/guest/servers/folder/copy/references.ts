@@ -18,7 +18,7 @@ import { searchOf } from "./sources.ts";
 /** Undefined: the command has failed, or has left a daemon. */
 type Recording = (Reference & Changes) | undefined;
 
-/** Each field of a date but the year differs after this time, and none gets more digits. */
+/** Each field of a date but the year differs after this time. */
 const otherDelayMs = ((32 * 24 + 1) * 3_600 + 61) * 1_000 + 111;
 
 /** The references of one plan. The cache takes them to the other threads. */

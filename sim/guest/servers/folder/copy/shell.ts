@@ -3,7 +3,7 @@
  */
 
 import { existsSync } from "node:fs";
-import { homedir } from "node:os";
+import { homedir, userInfo } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { isBelow, pathVariablesOf } from "../../../../../reports/paths.ts";
 import type { CopySettings } from "../../../../../scenarios/folder/copy/copy.ts";
@@ -59,11 +59,22 @@ export function topOfFormat1({ from, named, include }: CopySettings): { path: st
   return { path: join(homePath, basename(realPath)), realPath };
 }
 
+/** Undefined for a user without a name, as a container can have. */
+export function loginName(): string | undefined {
+  try {
+    return process.env["USER"] || userInfo().username;
+  } catch (error) {
+    if (Object(error).code !== "ERR_SYSTEM_ERROR") throw error;
+    return undefined;
+  }
+}
+
 /** The commands start in the real working directory. */
 export function shellOfRealFiles(
   folder: TestFolder,
   copy: CopySettings,
   { home }: Scope,
+ user: string | undefined,
 ): Omit<NativeCommand, "words"> {
   const places = placesOfSettings.flatMap((name) => (process.env[name] ? [[name, process.env[name]]] : []));
   const ofHome = home && { HOME: home, ...Object.fromEntries(places) };
@@ -71,7 +82,7 @@ export function shellOfRealFiles(
   const readOnly = withTargets(copy.readOnly.map((path) => resolve(copy.from, path)));
   const { path, realPath } = topOfFormat1(copy);
   return {
-    variables: variablesOfCopy(folder, { ...ofHome, ...ofGit }),
+    variables: variablesOfCopy(folder, { ...ofHome, ...ofGit, ...(user && { USER: user, LOGNAME: user }) }),
     shown: new Map([[commandsPath, folder.path], ...readOnly.map((it) => [it, it] as const)]),
     links: new Map(copy.format === 1 && !isBelow(realPath, path) ? [[path, realPath]] : []),
     directory: copy.from,

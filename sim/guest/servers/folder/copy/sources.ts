@@ -6,7 +6,8 @@ import { randomUUID } from "node:crypto";
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 import type { CopySettings } from "../../../../../scenarios/folder/copy/copy.ts";
 import type { TestFolder } from "../../../../../scenarios/folder/folder.ts";
-import type { MachineVersion } from "../../../../../scenarios/plan/machine-version.ts";
+import type { Plan } from "../../../../../scenarios/plan/plan.ts";
+import { machineVersionOf } from "../../../../../scenarios/plan/machine-version.ts";
 import type { CopySource } from "./guest-copy.ts";
 import { copyOfMachine4 } from "./machine-4.ts";
 import { RealFiles } from "./real-files.ts";
@@ -32,11 +33,13 @@ export const searchOf = (folder: TestFolder): Search =>
   (getEnvironmentData(keyOf(folder)) as Search | undefined) ?? beginSearch(folder);
 
 /** @throws BuildError */
-export function sourceOf(folder: TestFolder, copy: CopySettings, version: MachineVersion): CopySource {
+export function sourceOf(folder: TestFolder, copy: CopySettings, plan: Plan): CopySource {
   const { id, startMs } = searchOf(folder);
-  const key = `${id} ${folder.hash} ${version}`;
+  const [version, { wallMs, user } = {}] = [machineVersionOf(plan), plan.commands];
+  // The runs of one source share their first state, which has the clock.
+  const key = `${id} ${folder.hash} ${version} ${wallMs} ${user}`;
   const source =
-    sources.get(key) ?? (version < 5 ? copyOfMachine4(folder, copy) : new RealFiles(folder, copy, startMs));
+    sources.get(key) ?? (version < 5 ? copyOfMachine4(folder, copy) : new RealFiles(folder, copy, startMs, user));
   sources.set(key, source);
   return source;
 }
