@@ -20,12 +20,16 @@ const statement =
   /[^\S\n]*(?:(?:export[^\S\n]+)?([\w.-]+)[^\S\n]*=[^\S\n]*("[^"]*"|'[^']*'|`[^`]*`|[^#\n]*))?([^\n]*)(?:\n|$)/g;
 
 /** Returns the assignments in the order of the file, and warns of each line that may not mean what its author wants. */
-export function readEnvFile(path: string): readonly Assignment[] {
-  const text = readTextFile(path).replace(/\r\n?/g, "\n");
+export const readEnvFile = (path: string): readonly Assignment[] =>
+  assignmentsIn(readTextFile(path), path, (warning) => process.stderr.write(`faultline: ${warning}\n`));
+
+/** The same for the contents of that file. */
+export function assignmentsIn(contents: string, path: string, warn?: (text: string) => void): readonly Assignment[] {
+  const text = contents.replace(/\r\n?/g, "\n");
   return [...text.matchAll(statement)].flatMap(({ 1: name, 2: written = "", 3: rest = "", index }) => {
     const place = `${path}:${text.slice(0, index).split("\n").length}`;
     const problem = problemOf(name, written, rest);
-    if (problem !== undefined) process.stderr.write(`faultline: ${place}: ${problem}\n`);
+    if (problem !== undefined) warn?.(`${place}: ${problem}`);
     if (name === undefined) return [];
     if (/^(["'`]).*\1$/s.test(written)) {
       const inner = written.slice(1, -1);
@@ -33,8 +37,7 @@ export function readEnvFile(path: string): readonly Assignment[] {
     }
     // A shell would keep the rest of `A=b#c`.
     if (/^#\S/.test(rest) && !/\s$/.test(written))
-      process.stderr.write(
-        `faultline: ${place}: the value of ${name} ends before #; put it in quotes to keep the rest\n`,
+      warn?.(`${place}: the value of ${name} ends before #; put it in quotes to keep the rest`,
       );
     return { name, place, value: written.trim() };
   });

@@ -2,6 +2,7 @@
  * Reads the folder of test commands that `--target` names, and refuses one that cannot run.
  */
 
+import { secretsOfFolder } from "./folder-secrets.ts";
 import { constants, existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { delimiter, dirname, join, relative, resolve } from "node:path";
 import { shellWord } from "../../core/text.ts";
@@ -168,7 +169,7 @@ export function readFolderWith(target: string, named: NamedServices, findCertifi
   if (lack !== undefined)
     throw new UsageError(`${path} ${lack}${compose && folder.commands.length === 0 ? noCommandsInContainers : ""}`);
   tellOfShellVariables(folder, compose ? scripts.filter((it) => !named.scripts.includes(it)) : scripts);
-  return folder;
+  return { ...folder, secrets: secretsOfFolder(folder, parsed.path, scripts) };
 }
 
 /** A set-up for Antithesis keeps its tests in subfolders, as in test/v1/NAME. */

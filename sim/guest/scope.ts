@@ -2,6 +2,9 @@
  * The scope of simulated servers: runs, explains and shrinks their plans.
  */
 
+import { withMask } from "../../scenarios/folder/secrets.ts";
+import { maskOfFolder } from "./servers/folder/masks.ts";
+import { keptFolder } from "./servers/folder/subject.ts";
 import { resultsOf } from "../../scenarios/drive/checks/conclusion.ts";
 import { leaks } from "../../scenarios/drive/checks/table.ts";
 import { focusedOn } from "../../scenarios/findings/causes.ts";
@@ -43,8 +46,8 @@ export const guestScope = {
     smallest.plan.commands
       ? shrinkFolderPlan(smallest)
       : shrinkOnGuests(smallest, failedRun, (store) => keptScript(store).stored.facts),
-  explain,
-  trace: traceOf,
+  explain: async (plan: Plan, mode?: Observed<RunMode>) => masked(plan, await explain(plan, mode)),
+  trace: async (plan: Plan, options: Observed<TraceOptions>) => masked(plan, await traceOf(plan, options)),
   focus: focusedOn,
 } satisfies PlanScope<Plan>;
 
@@ -73,10 +76,17 @@ export async function runOnGuests(
     },
   );
   const reached = { ...seen, survey: seen.survey && { ...seen.survey, work: seen.survey.work * (1 + ownControls) } };
-  if (!verify) return { result, reached };
+  if (!verify) return { result: masked(plan, result), reached };
   await checkedRunOf(plan, { untilMs, onEffect: repetition.addSecond }, () => undefined);
   const checks = [...result.checks, repetition.check()];
-  return { result: { ...result, ...verdictOfRun({ ...result, checks }) }, reached };
+  return { result: masked(plan, { ...result, ...verdictOfRun({ ...result, checks }) }), reached };
+}
+
+/** Each result and trace leaves this file through here, so no terminal, page or file gets the secrets of a folder. */
+function masked<Value>(plan: Plan, value: Value): Value {
+  if (plan.folder === undefined) return value;
+  const folder = keptFolder(plan.folder);
+  return withMask(value, maskOfFolder(folder), [...namesOf(plan), ...folder.commands]);
 }
 
 const surveyOf = ({ server: { survey, nodes } }: GuestWorld) =>

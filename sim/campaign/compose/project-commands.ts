@@ -27,7 +27,7 @@ export function withProjectCommands(
     services.find(({ name }) => name === wanted) ?? services.find((it) => it.container?.aliases.includes(wanted));
   if (host?.container === undefined) {
     const names = services.map(({ name }) => name);
-    const remedy = `name one of ${names.join(", ")}, or choose its profile with --set COMPOSE_PROFILES=NAME`;
+    const remedy = `name one of ${names.join(", ")}; a saved compose.json has only the profiles that were active`;
     throw new UsageError(
       `the tests cannot run in ${wanted}, which is no active service; ${didYouMean(wanted, names, remedy)}`,
     );

@@ -42,17 +42,15 @@ export function resolveCompose(target: ComposeTarget): Resolution {
   const { path, compose } = target;
   const [file, saved] = [join(path, compose.name), join(path, savedComposeName)];
   if (file.endsWith(".json")) return { json: readJsonFile(file), file, isSaved: true };
-  const json = askCompose(
-    target,
-    compose.isNamed ? [compose.name, ...(compose.overrides ?? [])].flatMap((name) => ["-f", name]) : [],
-  );
+  const flags = compose.isNamed ? [compose.name, ...(compose.overrides ?? [])].flatMap((name) => ["-f", name]) : [];
+  const json = askCompose(target, flags);
   if (json !== undefined) {
     const isUsual = !compose.isNamed && !Object.keys(target.typed).some(isVariableName);
     if (isUsual && existsSync(saved) && !hasServicesOf(saved, json))
       process.stderr.write(
         `faultline: ${saved} differs from ${compose.name}; for the machines without Compose, run ${saveLineOf(target)}\n`,
       );
-    return { json, file, isSaved: false };
+    return { json: withProfileOfTests(json, target, flags), file, isSaved: false };
   }
   const remedy = `install Docker Compose 2 or later, which needs no engine for this, or run this on a machine that has it: ${saveLineOf(target)}`;
   if (compose.isNamed || !existsSync(saved))
@@ -65,6 +63,17 @@ export function resolveCompose(target: ComposeTarget): Resolution {
       `${saved} is older than ${newer}; to use it as it is, give --target ${saved}; otherwise ${remedy}`,
     );
   return { json: readJsonFile(saved), file: saved, isSaved: true };
+}
+
+/** A command that names a service activates its profiles. Source: the Compose specification, "Profiles". */
+function withProfileOfTests(json: unknown, target: ComposeTarget, flags: readonly string[]): unknown {
+  const service = target.project?.container;
+  if (service === undefined || Object(json).services?.[service] !== undefined) return json;
+  const own: readonly string[] = Object(askCompose(target, flags, { service })).services?.[service]?.profiles ?? [];
+  if (own.length === 0) return json;
+  // The flag replaces that variable.
+  const chosen = interpolated(target, ["COMPOSE_PROFILES"])["COMPOSE_PROFILES"]?.match(/[^\s,]+/g) ?? [];
+  return askCompose(target, [...flags, ...[...chosen, ...own].flatMap((name) => ["--profile", name])]);
 }
 
 /** Paths and the defaults of mounts depend on the place and the version of the tool, so they do not count. */
@@ -95,17 +104,17 @@ function inputsOf({ path, compose }: ComposeTarget): string[] {
 export function interpolated(target: ComposeTarget, names: readonly string[]): Variables {
   const environment = Object.fromEntries(names.map((name) => [name, `\${${name}-}`]));
   const input = JSON.stringify({ name: "values", services: { values: { image: "none", environment } } });
-  const values: Variables = Object(askCompose(target, ["-f", "-"], input)).services?.values?.environment ?? {};
+  const values: Variables = Object(askCompose(target, ["-f", "-"], { input })).services?.values?.environment ?? {};
   return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, value.split("$$").join("$")]));
 }
 
-/** Returns undefined if no tool is installed. */
-function askCompose({ path, typed, compose }: ComposeTarget, flags: readonly string[], input = ""): unknown {
+/** Returns undefined if no tool is installed, or if it does not know the given service. */
+function askCompose({ path, typed, compose }: ComposeTarget, flags: readonly string[], { input = "", service = "" } = {}): unknown {
   const [cwd, file] = [realpathSync(path), join(path, compose.name)];
   // The setting PATH is for the commands, and the shell's COMPOSE_FILE would replace the target.
   const env = { ...process.env, COMPOSE_FILE: undefined, ...typed, PATH: process.env["PATH"], PWD: cwd };
   for (const [program, ...words] of tools) {
-    const { error, status, stdout, stderr } = spawnSync(program, [...words, ...flags, "config", "--format", "json"], {
+    const { error, status, stdout, stderr } = spawnSync(program, [...words, ...flags, "config", "--format", "json", ...(service ? [service] : [])], {
       cwd,
       env,
       input,
@@ -114,6 +123,7 @@ function askCompose({ path, typed, compose }: ComposeTarget, flags: readonly str
       maxBuffer: 2 ** 26,
     });
     if (["ENOENT", "EACCES"].includes(Object(error).code) || (status !== 0 && lacksJson.test(stderr))) continue;
+    if (service && status !== 0 && stderr.includes(`no such service: ${service}`)) return undefined;
     const lines = (stderr ?? "").split("\n").filter((line) => line !== "" && !/`version` is obsolete/.test(line));
     const messages = [
       ...new Set(lines.map((line) => /^time=.* msg="(.*)"/.exec(line)?.[1]?.replaceAll('\\"', '"') ?? line)),
@@ -123,7 +133,7 @@ function askCompose({ path, typed, compose }: ComposeTarget, flags: readonly str
       throw new UsageError(
         `${file}: ${tool} fails: ${messages.join("\n") || (error?.message ?? "it prints no JSON")}; correct the file until that command accepts it`,
       );
-    if (input === "") for (const message of messages) process.stderr.write(`faultline: ${file}: ${message}\n`);
+    if (input === "" && service === "") for (const message of messages) process.stderr.write(`faultline: ${file}: ${message}\n`);
     return parsed.value;
   }
   return undefined;

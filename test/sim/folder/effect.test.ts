@@ -2,13 +2,14 @@
  * The text of messages and steps, and what a report finds when it compares a run with the run without faults.
  */
 
+import { maskOf } from "../../../scenarios/folder/secrets.ts";
 import { expect, test } from "vitest";
 import { effectOf } from "../../../scenarios/folder/effect/effect.ts";
 import type { RecordedRun } from "../../../scenarios/folder/effect/outputs.ts";
 import type { Step } from "../../../scenarios/folder/run/port.ts";
 import { lossTexts, storyOf } from "../../../scenarios/folder/run/story.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
-import { messagesOf, quotedStartOf } from "../../../sim/guest/servers/folder/messages.ts";
+import { messageDecoderOf, quotedStartOf } from "../../../sim/guest/servers/folder/messages.ts";
 import { Trail } from "../../../sim/guest/servers/folder/trail.ts";
 import { TraceRecorder } from "../../../sim/guest/world/trace-recorder.ts";
 
@@ -27,7 +28,7 @@ test.for<[string, string]>([
   ["\x17\x03\x03\0\x05hello", "(TLS, 10 bytes)"],
   ["\x01\xff\x1b[2J", "(6 bytes)"],
 ])("the message %j reads as %j", ([sent, text]) => {
-  expect(quotedStartOf(bytesOf(sent))).toBe(`"${text}"`);
+  expect(quotedStartOf(bytesOf(sent), maskOf())).toBe(`"${text}"`);
 });
 
 /** A log line has no receiver. The writes of a message are separated by ~. */

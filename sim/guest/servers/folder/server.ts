@@ -27,7 +27,7 @@ import { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
 import type { CommandObserver, Point, RunningCommand } from "../../../../scenarios/folder/run/port.ts";
 import { type MachineStep, storyOf } from "../../../../scenarios/folder/run/story.ts";
 import type { Inquiry, MachineState, Survey } from "../../../../scenarios/folder/search/points.ts";
-import { maskOf } from "../../../../scenarios/folder/secrets.ts";
+import { maskOfFolder } from "./masks.ts";
 import { sharedTreesOf } from "../../../../scenarios/folder/shared-trees.ts";
 import type { HistoryEvent } from "../../../../scenarios/history/history.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
@@ -48,7 +48,7 @@ import { SharedMounts } from "./container/shared-mounts.ts";
 import { type CopyParts, GuestCopy } from "./copy/guest-copy.ts";
 import { commandsPath } from "./copy/shell.ts";
 import type { Initializations } from "./initialization.ts";
-import { messagesOf } from "./messages.ts";
+import { messageDecoderOf } from "./messages.ts";
 import { FolderNode, stepOf } from "./node.ts";
 import { Notes } from "./notes.ts";
 import { saveFiles } from "./saved-files.ts";
@@ -123,7 +123,8 @@ export class GuestFolder implements GuestServer {
       (ip) => this.#nodeAt(ip).guest.runningCommand !== undefined,
     );
     stage.network.halfOpen = halfOpen;
-    const mask = parts.copy?.source.quoted?.mask ?? maskOf(folder);
+    const [ofSecrets, quoted] = [maskOfFolder(folder), parts.copy?.source.quoted];
+ const mask = quoted ? (text: string) => ofSecrets(quoted.mask(text)) : ofSecrets;
     this.ownLoad = new FolderRun(folder, stage.plan, {
       nowMs: stage.nowMs,
       later: stage.timeline.later,
@@ -251,8 +252,8 @@ export class GuestFolder implements GuestServer {
 
   clientsOf = () => [];
   allServe = () => ready(true);
-  decoderOf = () => messagesOf;
   dialerAt = (ip: number) => (this.#nodeAt(ip).isStepOfSuite ? testMachine : undefined);
+  decoderOf = () => messageDecoderOf(maskOfFolder(this.#parts.folder));
 
   /** The history begins at once, because a service may end while it waits for another. */
   start(): Work<undefined> {

@@ -1,0 +1,46 @@
+/*
+ * The dates of plans that run on the user's files.
+ */
+import { utimesSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { readTestFolder } from "../../../reports/files/test-folder.ts";
+import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
+import { afterNewerFiles, dateAfterChange, startOf } from "../../../sim/guest/servers/folder/dates.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { folderWith } from "./scripts.ts";
+
+const at = (time: string): number => Date.parse(`2090-${time}Z`);
+
+function setUp() {
+  const from = temporaryFolder({ read: "", other: "" });
+  const plain = readTestFolder(folderWith({ anytime_a: "" }));
+  const crash = { ...plain, copy: { format: 2, from, named: [], include: [], readOnly: [], titles: [] } };
+  const suite = { ...plain, project: { format: 1, from, folder: from, files: [], titles: [] } };
+  const touch = (name: string, time: string) => utimesSync(join(from, name), 0, at(time) / 1_000);
+  return { plain, crash, suite, touch };
+}
+
+test("crash and test begin at the next midnight, unless a setting, a file or a certificate needs another time", () => {
+  const { plain, crash, suite, touch } = setUp();
+  const startMsOf = (folder: typeof plain) => startOf(folder, at("03-01T12:00")).wallMs;
+  expect([plain, crash, suite].map(startMsOf)).toEqual([undefined, at("03-02T00:00"), at("03-02T00:00")]);
+  expect(startMsOf({ ...crash, dateMs: 5 })).toBe(5);
+  expect(startMsOf({ ...suite, certificates: [{ fromMs: 0, toMs: at("03-01T13:00") }] })).toBe(at("03-01T12:01"));
+  touch("other", "05-05T01:00");
+  expect(startMsOf(crash)).toBe(at("05-06T00:00"));
+});
+
+test("a replay keeps its date until a file that it has read is newer", () => {
+  const { crash, touch } = setUp();
+  const undated = baselinesOf(crash, 1)[0] ?? expect.unreachable();
+  const plan = withCommands(undated, { wallMs: at("03-02T00:00") });
+  const used = [{ name: "read", hash: "0 bytes", modifiedMs: 0 }];
+  touch("other", "04-04T01:00");
+  expect(afterNewerFiles(plan, crash, used)).toBe(plan);
+  expect(dateAfterChange(plan, { ...crash, certificates: [{ fromMs: at("01-01T00:00"), toMs: Infinity }] })).toBeUndefined();
+  expect(afterNewerFiles(plan, crash).commands?.wallMs).toBe(at("04-05T00:00"));
+  touch("read", "05-05T01:00");
+  expect(afterNewerFiles(plan, crash, used).commands?.wallMs).toBe(at("05-06T00:00"));
+  expect(afterNewerFiles(undated, crash, used)).toBe(undated);
+});

@@ -1,0 +1,52 @@
+/*
+ * The mask of a folder's results.
+ */
+import { expect, test } from "vitest";
+import { maskOf, secretsOf, withMask } from "../../../scenarios/folder/secrets.ts";
+import { quotedStartOf } from "../../../sim/guest/servers/folder/messages.ts";
+
+test.for<[text: string, masked?: string]>([
+  ["GET / HTTP/1.1\r\nauthorization: sesame\r\nA: b", "GET / HTTP/1.1\r\nauthorization: ***\r\nA: b"],
+  ["> Authorization: Bearer sesame", "> Authorization: ***"],
+  ["{'Authorization': 'Token sesame', 'A': 'b'}", "{'Authorization': '***', 'A': 'b'}"],
+  ["[(b'cookie', b'a=b; c=d')]", "[(b'cookie', b'***')]"],
+  ["map[Authorization:[Basic YTpi] Cookie:[a=b]]", "map[Authorization:[***] Cookie:[***]]"],
+  ['{"set-cookie":["id=7; Path=/"]}', '{"set-cookie":["***"]}'],
+  [String.raw`b'A: b\r\nCookie: id=7\r\n'`, String.raw`b'A: b\r\nCookie: ***\r\n'`],
+  ["HTTP_AUTHORIZATION=Key ab12cd34ef", "HTTP_AUTHORIZATION=***"],
+  ["invalid cookie: timeout"],
+  ["check authorization: connection refused"],
+  ["check authorization: dial 10.0.0.12:5432"],
+  ["FAILED test_authorization::test_oauth2_flow"],
+])("the headers in %j are hidden, and other words stay", ([text, masked = text]) => {
+  expect(maskOf()(text)).toBe(masked);
+});
+
+test("a file .env gives its passwords and tokens, but no word that is public anyway", () => {
+  const values = {
+    ...{ A_PASSWORD: "swordfish", B_PASSWORD: "password", C_PASSWORD: "postgres", APIKEY: "a-b-c-d" },
+    ...{ HOOK: "https://host/T01ab23cd45ef", URL: "redis://:open-up@cache", DB: "shop_test", TOKEN: "" },
+  };
+  const secrets = secretsOf({ variables: [], ofFiles: Object.entries(values), publicTexts: ["postgres:17"] });
+  expect(secrets.sort()).toEqual(["T01ab23cd45ef", "a-b-c-d", "open-up", "swordfish"]);
+});
+
+test("a secret is hidden in JSON, in a URL and line by line", () => {
+  const mask = maskOf(['a "b"/c!', "first line\nsecond line"]);
+  const texts = ['a \\"b\\"/c!', "a%20%22b%22%2Fc!", "a+%22b%22%2Fc%21", "second line"];
+  expect(texts.map(mask)).toEqual(texts.map(() => "***"));
+});
+
+test("a step shows no part of a secret that its bounds would cut", () => {
+  const secret = "9f".repeat(20);
+  for (let length = 0; length < 420; length += 7)
+    expect(quotedStartOf(Buffer.from(`${"x".repeat(length)} ${secret}`), maskOf([secret]))).not.toContain("9");
+});
+
+test("each field of a result is masked, apart from its plan and the names of machines", () => {
+  const resultWith = (word: string) => ({
+    plan: { target: "./my_db" },
+    unheardOf: [{ member: "my_db", text: `got ${word}`, counts: { [`error ${word}`]: 1 } }],
+  });
+  expect(withMask(resultWith("my_db"), maskOf(["my_db"]), ["my_db"])).toEqual(resultWith("***"));
+});
