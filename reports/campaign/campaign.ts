@@ -46,7 +46,9 @@ export interface CampaignOrder {
   readonly causes?: KnownFailures | undefined;
   readonly known?: KnownFailures | undefined;
   /** `config` is equal for all shards of one campaign. `blob` is the path of the result file. */
-  readonly shard?: (Shard & { readonly config: string; readonly blob: string; readonly dateMs?: number | undefined }) | undefined;
+  readonly shard?:
+    | (Shard & { readonly config: string; readonly blob: string; readonly dateMs?: number | undefined })
+    | undefined;
   /** Whether standard output gets a JSON object for each run. */
   readonly json: boolean;
   /** Whether the text has the full account. */
@@ -268,7 +270,7 @@ class Campaign {
       tool: toolVersion,
       commit: commitOf(),
       config: shard.config,
- dateMs: shard.dateMs,
+      dateMs: shard.dateMs,
       shard: { index: shard.index, count: shard.count },
       runs: runs.map(({ summary, directory }) => ({
         ...summary,

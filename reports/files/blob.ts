@@ -176,7 +176,10 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
     isSearch: first.blob.isSearch === true,
     neededRuns: first.blob.neededRuns,
     longerSearch: blobs.find(({ blob }) => blob.longerSearch !== undefined)?.blob.longerSearch,
-    untested: sumUntested([...blobs.flatMap(({ blob }) => blob.untested ?? []), ...(dates.size > 1 ? [otherDates] : [])]),
+    untested: sumUntested([
+      ...blobs.flatMap(({ blob }) => blob.untested ?? []),
+      ...(dates.size > 1 ? [otherDates] : []),
+    ]),
   };
 }
 

@@ -37,8 +37,7 @@ export function assignmentsIn(contents: string, path: string, warn?: (text: stri
     }
     // A shell would keep the rest of `A=b#c`.
     if (/^#\S/.test(rest) && !/\s$/.test(written))
-      warn?.(`${place}: the value of ${name} ends before #; put it in quotes to keep the rest`,
-      );
+      warn?.(`${place}: the value of ${name} ends before #; put it in quotes to keep the rest`);
     return { name, place, value: written.trim() };
   });
 }

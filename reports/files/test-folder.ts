@@ -2,7 +2,6 @@
  * Reads the folder of test commands that `--target` names, and refuses one that cannot run.
  */
 
-import { secretsOfFolder } from "./folder-secrets.ts";
 import { constants, existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { delimiter, dirname, join, relative, resolve } from "node:path";
 import { shellWord } from "../../core/text.ts";
@@ -22,6 +21,7 @@ import { readSettings } from "../../scenarios/folder/settings.ts";
 import { UsageError } from "../exit-code.ts";
 import { isExecutable, isReadable, mayAccess } from "../paths.ts";
 import { readEnvFile, variablesOfProject } from "./env-file.ts";
+import { secretsOfFolder } from "./folder-secrets.ts";
 import {
   composeFileName,
   composeNameIn,

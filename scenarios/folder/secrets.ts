@@ -65,7 +65,7 @@ const headerName = /authorization|cookie/i;
 /** What programs print between the name and the value, as in `'Cookie': ['` or `Cookie:[`. */
 const gap = String.raw`(?:\\?["'],|\\?["']? ?(?::|=>?)) ?\[? ?(?:b?\\?["'])?`;
 const pair = String.raw`[\w.%-]+=(?:\\?"[^\s"\\]+\\?"|[^\s;,"'\\\]}=][^\s;,"'\\\]}]*)`;
-const credentials = String.raw`(?:bearer|basic) [\w+/.~=|:%-]+|(?:[\w-]+ )?(?:${pair}(?:, ?${pair})*|(?=[\w+/.~=-]{0,200}\d)[\w+/.~=-]{8,})`;
+const credentials = String.raw`(?:bearer|basic) [\w+/.~=|:%-]+|(?:[\w-]+ )?(?:${pair}(?:, ?${pair})*|(?![\d.]+\b)(?=[\w+/.~=-]{0,200}\d)[\w+/.~=-]{8,})`;
 /**
  * The first group of each stays. Outside a message, the value must look like that of a header, so that an error such as
  * "invalid cookie: timeout" keeps its words.

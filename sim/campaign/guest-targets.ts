@@ -15,9 +15,9 @@ import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { machineVersionOf, newestMachine } from "../../scenarios/plan/machine-version.ts";
 import type { Plan, PlannedFolder, PlannedStore } from "../../scenarios/plan/plan.ts";
 import { namesStore } from "../../scenarios/store/store-name.ts";
-import { afterNewerFiles, startOf } from "../guest/servers/folder/dates.ts";
 import { whyNoNativeGuests } from "../guest/native/support.ts";
 import { withImageDates } from "../guest/servers/folder/container/image-dates.ts";
+import { afterNewerFiles, startOf } from "../guest/servers/folder/dates.ts";
 import { keptFolder, targetOfFolder } from "../guest/servers/folder/subject.ts";
 import { findCertificates } from "../guest/servers/store/certificates.ts";
 import { subjectOf } from "../guest/subject-of.ts";
@@ -90,7 +90,8 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string, used?: P
   const present = await withPresentPrograms(plan, target);
   if (!isGuestPlan(present) || present.folder === undefined) return present;
   const dated = afterNewerFiles(present, keptFolder(present.folder), used);
-  if (dated !== present) process.stderr.write("date     your files are newer than the plan, so its run begins after them\n");
+  if (dated !== present)
+    process.stderr.write("date     your files are newer than the plan, so its run begins after them\n");
   return dated;
 }
 

@@ -2,7 +2,6 @@
  * Turns the arguments of `faultline sim` into a campaign, and refuses combinations that make no sense.
  */
 
-import { keptFolder } from "../guest/servers/folder/subject.ts";
 import { join, resolve } from "node:path";
 import { budgetOf, noBudget } from "../../reports/campaign/budget.ts";
 import type { ShrinkLimits } from "../../reports/campaign/shrinking.ts";
@@ -44,6 +43,7 @@ import {
 import type { GuestKind } from "../campaign/store-guests.ts";
 import type { RunTask } from "../campaign/worker.ts";
 import { planOf } from "../cluster/runner.ts";
+import { keptFolder } from "../guest/servers/folder/subject.ts";
 import { nativeHashOf } from "../guest/servers/store/native-programs.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { whyNotOnGuests } from "../guest/world/profile.ts";
@@ -98,7 +98,9 @@ export interface Campaign {
   readonly mode: RunMode;
   readonly jobs: number;
   /** `config` is equal for all shards of one campaign. `blob` is the path of the result file. */
-  readonly shard: (Shard & { readonly config: string; readonly blob: string; readonly dateMs?: number | undefined }) | undefined;
+  readonly shard:
+    | (Shard & { readonly config: string; readonly blob: string; readonly dateMs?: number | undefined })
+    | undefined;
   /** `drills`: the most drills in which each shrunk failure of a Go server is tried. */
   readonly shrinking: ShrinkLimits & { readonly drills: number };
 }
@@ -169,7 +171,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
     jobs,
     shard: shard && {
       ...shard,
- dateMs: guest?.folder && keptFolder(guest.folder).wallMs,
+      dateMs: guest?.folder && keptFolder(guest.folder).wallMs,
       config: configOf(selection, flags),
       blob: flags.blob ?? join(flags.out ?? defaultOut, shardFileOf(shard)),
     },

@@ -2,7 +2,6 @@
  * `faultline replay` runs a plan again: completely, up to a given time, or twice side by side.
  */
 
-import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -17,6 +16,7 @@ import { linesOfRun } from "../../reports/explain/run-text.ts";
 import { row, shown } from "../../reports/explain/screen.ts";
 import { exitCodeOfVerdict, jsonOfRun } from "../../reports/explain/verdict.ts";
 import { isWithin, requireWritableDirectory } from "../../reports/files/output.ts";
+import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import { passes, verdictForCommand } from "../../scenarios/check/expected-violation.ts";
 import type { DirectoryNode } from "../../scenarios/disk/file-tree.ts";
@@ -120,7 +120,9 @@ async function replay(path: string, flags: Flags): Promise<number> {
   }
   const given = readPlan(path);
   const isRecorded = flags.build === "recorded";
-  const plan = isRecorded ? readWithRecordedBuilds(path) : await withPresentBuilds(given, flags.target, readPlanFile(path).recorded.projectFiles);
+  const plan = isRecorded
+    ? readWithRecordedBuilds(path)
+    : await withPresentBuilds(given, flags.target, readPlanFile(path).recorded.projectFiles);
   if (isGuestPlan(plan)) warnOfWithoutInvariants(flags);
   const scope = scopeOf(plan);
   const mode = { verify: flags.verify === true, invariants: flags.withoutInvariants !== true };

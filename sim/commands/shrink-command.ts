@@ -3,7 +3,6 @@
  * same rule. It writes the plan next to the run.
  */
 
-import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Option } from "commander";
@@ -16,6 +15,7 @@ import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { linesOfRun } from "../../reports/explain/run-text.ts";
 import { shown } from "../../reports/explain/screen.ts";
 import { replaceTextFile, requireOutputFile } from "../../reports/files/output.ts";
+import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { rewriteReport } from "../../reports/files/rewrite-report.ts";
 import {
   explainedSummaryOf,
@@ -79,7 +79,9 @@ export function run(argv: readonly string[]): Promise<number> {
 const sizeOf = (plan: AnyPlan): number => scopeOf(plan).sizeOf(plan);
 
 const planAt = async (path: string, { build, target }: Flags): Promise<AnyPlan> =>
-  build === "recorded" ? readWithRecordedBuilds(path) : withPresentBuilds(readPlan(path), target, readPlanFile(path).recorded.projectFiles);
+  build === "recorded"
+    ? readWithRecordedBuilds(path)
+    : withPresentBuilds(readPlan(path), target, readPlanFile(path).recorded.projectFiles);
 
 /** Returns the size of the plan that an earlier shrinking has left. Undefined if the file is absent or damaged. */
 function sizeOfEarlier(file: string): number | undefined {

@@ -2,9 +2,6 @@
  * The scope of simulated servers: runs, explains and shrinks their plans.
  */
 
-import { withMask } from "../../scenarios/folder/secrets.ts";
-import { maskOfFolder } from "./servers/folder/masks.ts";
-import { keptFolder } from "./servers/folder/subject.ts";
 import { resultsOf } from "../../scenarios/drive/checks/conclusion.ts";
 import { leaks } from "../../scenarios/drive/checks/table.ts";
 import { focusedOn } from "../../scenarios/findings/causes.ts";
@@ -13,6 +10,7 @@ import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { sizeOf } from "../../scenarios/findings/shrink/shrink-plan.ts";
 import { shrinkFolderPlan, sizeOfFolderPlan } from "../../scenarios/folder/search/plans.ts";
 import type { Inquiry } from "../../scenarios/folder/search/points.ts";
+import { withMask } from "../../scenarios/folder/secrets.ts";
 import { possibilitiesOf } from "../../scenarios/generate/recipe.ts";
 import { beliefsText, roleText } from "../../scenarios/history/beliefs.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
@@ -27,6 +25,8 @@ import { NativeGuest } from "./native/guest.ts";
 import { baselineBytesMax, keepComparisonRun } from "./servers/folder/comparison-runs.ts";
 import { recordOf, withControls } from "./servers/folder/controls.ts";
 import { effectOfFaults } from "./servers/folder/effect.ts";
+import { maskOfFolder } from "./servers/folder/masks.ts";
+import { keptFolder } from "./servers/folder/subject.ts";
 import { keptScript } from "./servers/store/store-script.ts";
 import { subjectOf } from "./subject-of.ts";
 import { blockedFunctionsOf, blockedText } from "./world/goroutines.ts";

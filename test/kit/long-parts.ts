@@ -19,7 +19,7 @@ const patterns = {
   "native-members": "sim/native/(each-fault|lost-disks)",
   arm64: "sim/platforms/emulated-probes",
   "arm64-programs": "sim/platforms/emulated-programs",
-  "crash-tests": "sim/folder/(crash|litmus|order|own|search|stores)",
+  "crash-tests": "sim/folder/(crash|litmus|order|own|search|stores|surroundings)",
   services: "sim/folder/(examples|outages|restarts)",
   clients: "sim/folder/(clients|suite|suite-check)",
   commands: "harness/commands",

@@ -156,7 +156,9 @@ function applyRules(rules: Rules, { comparison, compared, results, claimsSuccess
   const rankOfWork = [...ranks.values()].reduce((a, b) => Math.min(a, b), 2);
   const wrong = unfinished.filter((path) => ranks.get(path) === rankOfWork);
   const omitted = unfinished.filter((path) => ranks.get(path) !== rankOfWork);
-  const groupOf = groupsAmong(lost.length > 0 ? [...(results.length > 0 ? results : compared).filter((path) => old.has(path)), ...lost] : results);
+  const groupOf = groupsAmong(
+    lost.length > 0 ? [...(results.length > 0 ? results : compared).filter((path) => old.has(path)), ...lost] : results,
+  );
   const damages = [
     ...lost.map((path) => ({ path, rule: fileRules.damaged, ...rules.lossOf(path, claimsSuccess) })),
     ...wrong.map((path) => ({
@@ -170,7 +172,11 @@ function applyRules(rules: Rules, { comparison, compared, results, claimsSuccess
     const { pattern, count } = groupOf(path);
     if (count <= namedFilesMax) return { ...damage, identity: printable(path) };
     const identity = printable(pattern);
-    return { ...damage, identity, text: `${damage.text}; it is one of ${count} changed files ${identity === "*" ? "without an extension" : identity}` };
+    return {
+      ...damage,
+      identity,
+      text: `${damage.text}; it is one of ${count} changed files ${identity === "*" ? "without an extension" : identity}`,
+    };
   });
   return { damages, lost, omitted, needsBackup: lost.length < broken.length };
 }

@@ -109,19 +109,27 @@ export function interpolated(target: ComposeTarget, names: readonly string[]): V
 }
 
 /** Returns undefined if no tool is installed, or if it does not know the given service. */
-function askCompose({ path, typed, compose }: ComposeTarget, flags: readonly string[], { input = "", service = "" } = {}): unknown {
+function askCompose(
+  { path, typed, compose }: ComposeTarget,
+  flags: readonly string[],
+  { input = "", service = "" } = {},
+): unknown {
   const [cwd, file] = [realpathSync(path), join(path, compose.name)];
   // The setting PATH is for the commands, and the shell's COMPOSE_FILE would replace the target.
   const env = { ...process.env, COMPOSE_FILE: undefined, ...typed, PATH: process.env["PATH"], PWD: cwd };
   for (const [program, ...words] of tools) {
-    const { error, status, stdout, stderr } = spawnSync(program, [...words, ...flags, "config", "--format", "json", ...(service ? [service] : [])], {
-      cwd,
-      env,
-      input,
-      encoding: "utf8",
-      timeout: timeoutMs,
-      maxBuffer: 2 ** 26,
-    });
+    const { error, status, stdout, stderr } = spawnSync(
+      program,
+      [...words, ...flags, "config", "--format", "json", ...(service ? [service] : [])],
+      {
+        cwd,
+        env,
+        input,
+        encoding: "utf8",
+        timeout: timeoutMs,
+        maxBuffer: 2 ** 26,
+      },
+    );
     if (["ENOENT", "EACCES"].includes(Object(error).code) || (status !== 0 && lacksJson.test(stderr))) continue;
     if (service && status !== 0 && stderr.includes(`no such service: ${service}`)) return undefined;
     const lines = (stderr ?? "").split("\n").filter((line) => line !== "" && !/`version` is obsolete/.test(line));
@@ -133,7 +141,8 @@ function askCompose({ path, typed, compose }: ComposeTarget, flags: readonly str
       throw new UsageError(
         `${file}: ${tool} fails: ${messages.join("\n") || (error?.message ?? "it prints no JSON")}; correct the file until that command accepts it`,
       );
-    if (input === "" && service === "") for (const message of messages) process.stderr.write(`faultline: ${file}: ${message}\n`);
+    if (input === "" && service === "")
+      for (const message of messages) process.stderr.write(`faultline: ${file}: ${message}\n`);
     return parsed.value;
   }
   return undefined;

@@ -3,11 +3,11 @@
  */
 
 import { relative } from "node:path";
-import { printable } from "../../../scenarios/log/identity.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import type { JudgedCampaign } from "../../../reports/explain/campaign/campaign.ts";
 import { fileRules } from "../../../scenarios/folder/copy/old-or-new.ts";
 import { commandsCheck } from "../../../scenarios/folder/run/command-check.ts";
+import { printable } from "../../../scenarios/log/identity.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { checkCommand } from "../generated/command-words.ts";
 import { foreignProgram } from "../generated/foreign-program.ts";

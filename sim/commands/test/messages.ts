@@ -52,6 +52,7 @@ export function checkBaseline(
   warnOfRunner(folder, history);
   const violations = checks.flatMap((check) => check.violations);
   const [violation] = violations;
+  if (violation !== undefined) warnOfRelease(folder);
   if (obstacle === undefined || violations.some(({ command }) => command === undefined)) return;
   const undecided = checks.find(({ verdict, lacksEvidence }) => verdict === "unknown" && !lacksEvidence);
   if (violation === undefined) throw new UsageError(undecided?.detail ?? obstacle);
@@ -68,6 +69,15 @@ export function checkBaseline(
       (rule === "command-hangs" ? hangRemedy : usualRemedy));
   const shown = [...new Set([...output.filter((line) => !text.includes(line)), ...ends])].map((line) => `  ${line}`);
   throw new UsageError([text, ...shown, `${remedy.replace(/^./, (it) => it.toUpperCase())}.`].join("\n"));
+}
+
+/** Heroku starts its processes after the line `release`. Faultline cannot, because one of them may be its database. */
+function warnOfRelease({ services }: TestFolder): void {
+  const hasRelease = services.some(({ name, container }) => name === "release" && container === undefined);
+  if (!hasRelease || services.some(({ after }) => after?.some(({ name }) => name === "release"))) return;
+  process.stderr.write(
+    'faultline: no service waits for the line release; if one needs its result, begin its line as in "web (after release):"\n',
+  );
 }
 
 /** Warns if the service of `--in` has ended by itself. Its own command usually runs the same tests a second time. */

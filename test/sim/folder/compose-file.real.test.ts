@@ -254,6 +254,23 @@ describe.skipIf(whyNoImages() ?? whyNotNative())("a compose file", () => {
     await expect(read(folder)).rejects.toThrow(/compose.yaml: docker compose config fails: line 3 is wrong/);
   });
 
+  test("activates the profile of the tests' service beside the chosen ones, and hides the project's secrets", async () => {
+    const from = folderOf({ a: {} }, { "compose.yaml": "services: {}", ".env": "API_TOKEN=example4711" });
+    const tests = { profiles: ["test"] };
+    installTools({
+      docker: `case "$*" in
+        *"-f -"*) echo '${jsonOf({ values: { environment: { COMPOSE_PROFILES: "mail" } } })}';;
+        *"json tests") echo '${jsonOf({ tests })}';;
+        *"--profile mail --profile test "*) echo '${jsonOf({ a: {}, mail: {}, tests })}';;
+        compose*) echo '${jsonOf({ a: {}, mail: {} })}';;
+        *) exit 1;;
+      esac`,
+    });
+    const project = JSON.stringify({ format: 1, from, files: [], titles: [], container: "tests" });
+    const { services, secrets } = await read(folderWith({ singleton_driver_a: "", "faultline-project.json": project }));
+    expect([services.map(({ name }) => name), secrets]).toEqual([["a", "mail", "tests"], ["example4711"]]);
+  });
+
   test("mounts the files of a copy of its folder, and hashes them without their place", async () => {
     const [folder, copy] = [folderOf({}, { "conf/a": "1" }), temporaryFolder()];
     const save = (to: string, name: string) =>

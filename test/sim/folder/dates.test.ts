@@ -38,7 +38,9 @@ test("a replay keeps its date until a file that it has read is newer", () => {
   const used = [{ name: "read", hash: "0 bytes", modifiedMs: 0 }];
   touch("other", "04-04T01:00");
   expect(afterNewerFiles(plan, crash, used)).toBe(plan);
-  expect(dateAfterChange(plan, { ...crash, certificates: [{ fromMs: at("01-01T00:00"), toMs: Infinity }] })).toBeUndefined();
+  expect(
+    dateAfterChange(plan, { ...crash, certificates: [{ fromMs: at("01-01T00:00"), toMs: Infinity }] }),
+  ).toBeUndefined();
   expect(afterNewerFiles(plan, crash).commands?.wallMs).toBe(at("04-05T00:00"));
   touch("read", "05-05T01:00");
   expect(afterNewerFiles(plan, crash, used).commands?.wallMs).toBe(at("05-06T00:00"));

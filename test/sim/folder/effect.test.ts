@@ -2,12 +2,12 @@
  * The text of messages and steps, and what a report finds when it compares a run with the run without faults.
  */
 
-import { maskOf } from "../../../scenarios/folder/secrets.ts";
 import { expect, test } from "vitest";
 import { effectOf } from "../../../scenarios/folder/effect/effect.ts";
 import type { RecordedRun } from "../../../scenarios/folder/effect/outputs.ts";
 import type { Step } from "../../../scenarios/folder/run/port.ts";
 import { lossTexts, storyOf } from "../../../scenarios/folder/run/story.ts";
+import { maskOf } from "../../../scenarios/folder/secrets.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { messageDecoderOf, quotedStartOf } from "../../../sim/guest/servers/folder/messages.ts";
 import { Trail } from "../../../sim/guest/servers/folder/trail.ts";
@@ -43,7 +43,7 @@ function recorded(lines: readonly Line[], endS: number): RecordedRun {
     atMs = 1_000 * seconds;
     if (server === undefined) recorder.note({ lane: client, text, isLog: true });
     else {
-      const { request, response } = recorder.tapsOf({ client, server, decode: messagesOf });
+      const { request, response } = recorder.tapsOf({ client, server, decode: messageDecoderOf(maskOf()) });
       for (const [tap, writes] of [
         [request, text],
         [response, reply],

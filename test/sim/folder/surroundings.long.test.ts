@@ -20,10 +20,28 @@ describe.skipIf(lack)(`the user's surroundings${lack ? ` (${lack})` : ""}`, () =
 
   test.for<[name: string, flags: string[], script: string, status: number, text: RegExp]>([
     ["the command has the user's name", onlyKills, `[ $USER = ada ]; ${put}`, 0, /^holds/m],
-    ["--date sets the clock", [...onlyKills, "--date", "2031-05-06"], `[ $(date +%F) = 2031-05-06 ]; ${put}`, 0, /^holds/m],
-    ["a safe write on an error path is a doubt", [], `${put} || { put status failed; exit 1; }`, 0, /^doubt +status.*--ignore/ms],
+    [
+      "--date sets the clock",
+      [...onlyKills, "--date", "2031-05-06"],
+      `[ $(date +%F) = 2031-05-06 ]; ${put}`,
+      0,
+      /^holds/m,
+    ],
+    [
+      "a safe write on an error path is a doubt",
+      [],
+      `${put} || { put status failed; exit 1; }`,
+      0,
+      /^doubt +status.*--ignore/ms,
+    ],
     ["a write in place there is damage", [], `${put} || { echo failed >status; exit 1; }`, 1, /error: status$/m],
-    ["a published file with a failed write is damage", [], `${put} || { seq 3000 >new || mv new status; exit 1; }`, 1, /status has 4096/],
+    [
+      "a published file with a failed write is damage",
+      [],
+      `${put} || { seq 3000 >new || mv new status; exit 1; }`,
+      1,
+      /status has 4096/,
+    ],
     ["a restored file can be lost", onlyKills, 'old=$(cat list); echo b >list; echo "$old" >list', 1, /error: list$/m],
     ["a link may replace a twin", [], "ln list new; mv new twin", 0, /^holds/m],
     ["a check of that twin can fail", ["--check", "cmp list twin"], "ln list new; mv new twin", 0, /^holds/m],
@@ -39,7 +57,17 @@ describe.skipIf(lack)(`the user's surroundings${lack ? ` (${lack})` : ""}`, () =
     const first = crashIn(project, [...onlyKills, "--keep", kept, "--", "sh", "-ec", likeMake]);
     expect(first).toEqual(loss);
     const runShard = (index: number) =>
-      faultlineIn(project, ["sim", "--target", kept, "--jobs", "1", "--shard", `${index}/2`, "--out", `${out}/${index}`]);
+      faultlineIn(project, [
+        "sim",
+        "--target",
+        kept,
+        "--jobs",
+        "1",
+        "--shard",
+        `${index}/2`,
+        "--out",
+        `${out}/${index}`,
+      ]);
     runShard(1);
     utimesSync(join(project, "list"), 0, Date.now() / 1_000 + 365 * 86_400);
     runShard(2);

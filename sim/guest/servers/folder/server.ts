@@ -27,7 +27,6 @@ import { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
 import type { CommandObserver, Point, RunningCommand } from "../../../../scenarios/folder/run/port.ts";
 import { type MachineStep, storyOf } from "../../../../scenarios/folder/run/story.ts";
 import type { Inquiry, MachineState, Survey } from "../../../../scenarios/folder/search/points.ts";
-import { maskOfFolder } from "./masks.ts";
 import { sharedTreesOf } from "../../../../scenarios/folder/shared-trees.ts";
 import type { HistoryEvent } from "../../../../scenarios/history/history.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
@@ -48,6 +47,7 @@ import { SharedMounts } from "./container/shared-mounts.ts";
 import { type CopyParts, GuestCopy } from "./copy/guest-copy.ts";
 import { commandsPath } from "./copy/shell.ts";
 import type { Initializations } from "./initialization.ts";
+import { maskOfFolder } from "./masks.ts";
 import { messageDecoderOf } from "./messages.ts";
 import { FolderNode, stepOf } from "./node.ts";
 import { Notes } from "./notes.ts";
@@ -124,7 +124,7 @@ export class GuestFolder implements GuestServer {
     );
     stage.network.halfOpen = halfOpen;
     const [ofSecrets, quoted] = [maskOfFolder(folder), parts.copy?.source.quoted];
- const mask = quoted ? (text: string) => ofSecrets(quoted.mask(text)) : ofSecrets;
+    const mask = quoted ? (text: string) => ofSecrets(quoted.mask(text)) : ofSecrets;
     this.ownLoad = new FolderRun(folder, stage.plan, {
       nowMs: stage.nowMs,
       later: stage.timeline.later,

@@ -20,8 +20,6 @@ import { resultOfWorld } from "../../world/result.ts";
 import type { GuestTarget } from "../../world/target.ts";
 import { advance } from "../../world/watchdog.ts";
 import { GuestWorld, type WorldOptions } from "../../world/world.ts";
-import { dateAfterChange } from "./dates.ts";
-import { loginName } from "./copy/shell.ts";
 import { keep, kept } from "../store/kept.ts";
 import { presentProcessor } from "../store/native-programs.ts";
 import { Remembered } from "../store/remembered.ts";
@@ -29,7 +27,9 @@ import type { GuestSubject } from "../subject.ts";
 import { shellOf } from "./commands.ts";
 import type { CopySource } from "./copy/guest-copy.ts";
 import { References } from "./copy/references.ts";
+import { loginName } from "./copy/shell.ts";
 import { beginSearch, sourceOf } from "./copy/sources.ts";
+import { dateAfterChange } from "./dates.ts";
 import { initializationsOf } from "./initialization.ts";
 import { type FolderParts, GuestFolder } from "./server.ts";
 

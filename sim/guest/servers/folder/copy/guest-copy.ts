@@ -2,7 +2,6 @@
  * The copy in one run. Faultline itself compares its files, so that costs no process.
  */
 
-import { Publications } from "./publications.ts";
 import { assert } from "../../../../../core/index.ts";
 import type { FileTree } from "../../../../../scenarios/disk/file-tree.ts";
 import { type Comparison, comparisonOf, decisiveFiles } from "../../../../../scenarios/folder/copy/old-or-new.ts";
@@ -11,6 +10,7 @@ import type { Point, Step } from "../../../../../scenarios/folder/run/port.ts";
 import type { Destruction } from "../../../../../scenarios/plan/folder-plan.ts";
 import type { Machine } from "../../../machine/machine.ts";
 import type { NativeCommand } from "../../../native/command.ts";
+import { Publications } from "./publications.ts";
 import type { QuotedFiles } from "./quoted-files.ts";
 import { Recorder } from "./recorder.ts";
 import type { UsedFiles } from "./used-files.ts";

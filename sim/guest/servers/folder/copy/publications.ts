@@ -2,8 +2,8 @@
  * Finds the files that a command replaces safely after a disk error, for example to record its failure.
  */
 
-import { pageBytes } from "../../../../../scenarios/disk/pages.ts";
 import type { FileTree } from "../../../../../scenarios/disk/file-tree.ts";
+import { pageBytes } from "../../../../../scenarios/disk/pages.ts";
 import type { Step } from "../../../../../scenarios/folder/run/port.ts";
 import { nodeAtPath, versionOf } from "./versions.ts";
 

@@ -55,7 +55,7 @@ export class RealFiles implements CopySource {
 
   /** @param startMs the real time at which the search has begun */
   constructor(folder: TestFolder, copy: CopySettings, startMs: number, userName: string | undefined) {
- this.#userName = userName;
+    this.#userName = userName;
     this.scope = new Scope(copy);
     this.shell = shellOfRealFiles(folder, copy, this.scope, userName);
     this.quoted = new QuotedFiles(this.scope);

@@ -74,7 +74,7 @@ export function shellOfRealFiles(
   folder: TestFolder,
   copy: CopySettings,
   { home }: Scope,
- user: string | undefined,
+  user: string | undefined,
 ): Omit<NativeCommand, "words"> {
   const places = placesOfSettings.flatMap((name) => (process.env[name] ? [[name, process.env[name]]] : []));
   const ofHome = home && { HOME: home, ...Object.fromEntries(places) };
