@@ -123,6 +123,8 @@ export class CaseRunner {
     for (const key of keysOf(whole.result)) this.#confirmed.add(key);
     for (const { name } of doubtsIn(result)) this.#confirmed.add(name);
     if (whole.result.verdict !== "holds" || result.verdict === "holds") return [whole];
+    // A state does not show that the command has replaced a file safely after its disk error.
+    if (comparesFiles(this.#runs.folder) && doubtsIn(whole.result).length > 0) return [whole];
     const problem = `the checks pass after this fault, but did not on a copy of its files (${causeOf(result)})`;
     return [
       undecided(whole, `${problem}; they may depend on process ids or times; --verify runs each plan as a whole`),

@@ -144,6 +144,8 @@ export class Disk {
   onRead: ((read: ComingChange, handle: FileHandle) => AfterChange | undefined) | undefined;
   /** Gets each file that a native guest opens. */
   onOpen: ((handle: FileHandle) => void) | undefined;
+  /** Gets each file that it opens with O_TRUNC. For an empty one, that is no change. */
+  onTruncatingOpen: ((file: FileNode) => void) | undefined;
   /** Runs before each rename and each hard link. True: the call fails with EXDEV. */
   refusesMove: ((move: ComingChange & { readonly from: string }) => boolean) | undefined;
   readonly #options: DiskOptions;

@@ -53,6 +53,7 @@ export class GuestCopy {
   constructor(parts: CopyParts, machine: Machine) {
     this.#parts = parts;
     this.#machine = machine;
+    machine.disk.onTruncatingOpen = (file) => this.#publications.noteTruncation(file);
     parts.source.attachTo?.(machine);
   }
 

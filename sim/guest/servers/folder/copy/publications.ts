@@ -2,7 +2,7 @@
  * Finds the files that a command replaces safely after a disk error, for example to record its failure.
  */
 
-import type { FileTree } from "../../../../../scenarios/disk/file-tree.ts";
+import type { FileNode, FileTree } from "../../../../../scenarios/disk/file-tree.ts";
 import { pageBytes } from "../../../../../scenarios/disk/pages.ts";
 import type { Step } from "../../../../../scenarios/folder/run/port.ts";
 import { nodeAtPath, versionOf } from "./versions.ts";
@@ -26,10 +26,13 @@ export class Publications {
     // A full disk can cut a write off at the end of a page, without an error.
     const mayBeShort = call === "write" && tree.freeBytes < pageBytes && node.content.size % pageBytes === 0;
     if ((isRefused || mayBeShort) && storingCalls.includes(call)) this.#incomplete.add(node.inode);
-    // The command begins again in the same temporary file.
-    else if (call === "resize" && node.content.size === 0) this.#incomplete.delete(node.inode);
     if (call === "rename" && error === undefined && !this.#incomplete.has(node.inode))
       this.#hashes.set(path, versionOf(node).hash);
+  }
+
+  /** The command begins again in the same temporary file. */
+  noteTruncation({ inode }: FileNode): void {
+    this.#incomplete.delete(inode);
   }
 
   /** The contents of the last file without a failed write that a rename has put there. */
