@@ -32,11 +32,14 @@ needed=$((2 * $(du -sm member | cut -f1))) free=$(df -Pm . | awk 'NR == 2 { prin
 [ "$free" -ge "$needed" ] ||
   { echo "a copy of its data needs $needed MiB of free space, but $PWD has $free MiB; free some space" >&2; exit 1; }`;
 
-/** The server stands still meanwhile, so the copy is what a crash would leave. */
+/** The server stands still meanwhile, so the copy is what a crash would leave. It must survive a later power loss. */
 export const copy = (unit: Unit, { dataDir, name }: Copy): string => `${checkData(unit, dataDir)}
 trap 'systemctl kill --signal=CONT ${unit.name}' EXIT
 systemctl kill --signal=STOP ${unit.name}
-timeout ${unit.commandSeconds} cp -a member member.${name}`;
+timeout ${unit.commandSeconds} cp -a member member.${name}
+systemctl kill --signal=CONT ${unit.name}
+trap - EXIT
+find member.${name} -exec sync . {} +`;
 
 /** It also resumes a server whose copy was killed. */
 export const discard = (unit: Unit, { dataDir, name }: Copy): string =>
@@ -45,13 +48,16 @@ export const discard = (unit: Unit, { dataDir, name }: Copy): string =>
 export const resume = (unit: Unit): string =>
   `[ "${show(unit, "MainPID")}" = 0 ] || systemctl kill --signal=CONT ${unit.name}`;
 
+/** A plain stop also stops each unit that requires this one, and a start does not bring those back. */
+export const stop = ({ name }: Unit): string => `systemctl stop --job-mode=ignore-dependencies ${name}`;
+
 /** After five quick starts, systemd refuses further ones until `reset-failed`. */
 export const start = ({ name }: Unit): string =>
   `systemctl reset-failed ${name} 2>/dev/null || :; systemctl start --no-block ${name}`;
 
 export const restore = (unit: Unit, old: Copy): string => `cd ${shellWord(old.dataDir)}
 [ "${show(unit, "MainPID")}" = 0 ] || ${fail(`${unit.name} still runs after the command kill`)}
-sync -f member.${old.name}
+[ -d member.${old.name} ] || ${fail("the copy of its data has vanished")}
 echo "${show(unit, "ExecMainPID")}" >${stateDirOf(unit)}/pid-before-restore
 mv -T member ${asideNameOf(old)}
 mv -T member.${old.name} member
@@ -73,8 +79,8 @@ export const recover = (unit: Unit, old: Copy): string => `cd ${shellWord(old.da
 ready=0
 for second in $(seq ${unit.commandSeconds + staysUpSeconds}); do
   last=${show(unit, "ExecMainPID")} invocation=${show(unit, "InvocationID")}
-  if [ "${show(unit, "MainPID")}" = 0 ]; then
-    systemctl stop ${unit.name}
+  if systemctl show --value -p SubState ${unit.name} | grep -Eq '^(dead|failed|auto-restart)'; then
+    ${stop(unit)}
     journalctl --sync
     if [ "${show(unit, "ExecMainPID")}" = "$last" ] && { grep -qsx "$last" ${stateDirOf(unit)}/pid-before-restore ||
       journalctl -o cat "_SYSTEMD_INVOCATION_ID=$invocation" | grep -q 'tocommit(.*) is out of range'; }; then

@@ -5,9 +5,9 @@ import { assert } from "../../../../../core/index.ts";
 import type { CommandName, Damage } from "../file/damages.ts";
 import type { NodeFault } from "../file/node-fault.ts";
 import { addressOf, type Node } from "../file/nodes-file.ts";
-import { type Copy, checkData, copy, discard, recover, restore, resume, start } from "./data.ts";
+import { type Copy, checkData, copy, discard, recover, restore, resume, start, stop } from "./data.ts";
 import { cut, delay, findDevice, findPeer, heal, undelay } from "./links.ts";
-import { arm, disarm, fail, lockedText, stateDirOf, type Unit } from "./timer.ts";
+import { arm, disarm, fail, lockedText, rebootMarkOf, stateDirOf, type Unit } from "./timer.ts";
 
 function given<Value>(value: Value | undefined): Value {
   assert(value !== undefined, "a fault has the values of its command");
@@ -20,13 +20,13 @@ const copyOf = (fault: NodeFault): Copy => ({ dataDir: given(fault.node.dataDir)
 export const rebootsAfterMs = 1_000;
 
 const scripts: { readonly [Name in CommandName]: (unit: Unit, fault: NodeFault) => string } = {
-  ...{ arm, disarm, start, resume, heal, undelay: () => undelay },
+  ...{ arm, disarm, start, stop, resume, heal, undelay: () => undelay },
   // systemctl can report an error for the other processes of a unit whose main process it has just killed.
   kill: ({ name }) => `systemctl kill --signal=KILL ${name} || ! systemctl is-active --quiet ${name}`,
-  stop: ({ name }) => `systemctl stop ${name}`,
   pause: ({ name }) => `systemctl kill --signal=STOP ${name}`,
-  reboot: () =>
-    `systemd-run --quiet --on-active=${rebootsAfterMs}ms --timer-property=AccuracySec=100ms reboot -ff --no-sync`,
+  reboot: (unit) =>
+    `systemd-run --quiet --on-active=${rebootsAfterMs}ms --timer-property=AccuracySec=100ms reboot -ff --no-sync
+touch ${rebootMarkOf(unit)}`,
   cut: (unit, { node, peer }) => cut(unit, { node, peer: given(peer) }),
   delay: (_, { node, peer, shape }) => delay({ node, peer: given(peer) }, given(shape)),
   "jump-clock": (_, { byMs }) => `date -s "${given(byMs) / 1_000} seconds"`,
@@ -80,9 +80,18 @@ export function preflightScript(node: Node, peers: readonly Node[], needed: read
       `the files of ${name} have changed, and a drill would apply that; run systemctl daemon-reload first`,
     ),
     checkListener(node, name),
+    ...(node.commands.start === undefined && needed.some((it) => it === "kill" || it === "stop")
+      ? [checkBound(name)]
+      : []),
     ...needed.flatMap((damage) => (damage in node.commands ? [] : (ofDamages[damage]?.() ?? []))),
   ].join("\n");
 }
+
+/** systemd stops a unit with `BindsTo` when the server exits, and starts it again only if the server's unit asks for it. */
+const checkBound = (unit: string): string => `for bound in $(systemctl show --value -p BoundBy ${unit}); do
+  ! systemctl is-active --quiet -- "$bound" || systemctl show --value -p Wants,Requires ${unit} | tr ' ' '\\n' | grep -qxFe "$bound" ||
+    { echo "$bound is bound to ${unit}, and would stay down; write a command start that starts both" >&2; exit 1; }
+done`;
 
 /** A wrong unit that exists, such as ssh, must not be killed. Without ss, or behind a forwarded port, this finds nothing. */
 function checkListener(node: Node, unit: string): string {

@@ -18,6 +18,8 @@ export const repairsAfterSeconds = 30;
 
 const timerOf = ({ name }: Pick<Unit, "name">): string => `faultline-drill-${name.replace("@", "-")}`;
 export const stateDirOf = (unit: Pick<Unit, "name">): string => `/run/${timerOf(unit)}`;
+/** It exists from the command `reboot` until the machine goes down. */
+export const rebootMarkOf = (unit: Unit): string => `${stateDirOf(unit)}/rebooting`;
 const dropInDirOf = ({ name }: Unit): string => `/run/systemd/system/${name}.service.d`;
 const owns = (unit: Unit): string => `[ -e ${stateDirOf(unit)}/run-${unit.runId} ]`;
 
@@ -83,7 +85,11 @@ export const withStoredRepair = (unit: Unit, script: string, repair: StoredRepai
     `sh -c ${shellWord(script)} 9<&-`,
   ].join("\n");
 
-/** Returns a script that makes the repair, and then takes it from the timer. It first arms a node that has rebooted. */
+/**
+ * Returns a script that makes the repair, and then takes it from the timer. It first arms a node that has rebooted. A node
+ * that is about to reboot answers as a failed ssh does, so the drill tries again.
+ */
 export const asRepair = (unit: Unit, { key, script }: StoredRepair): string =>
-  `${enter(unit)} || sh -ec ${shellWord(arm(unit))} 9<&- || exit
+  `[ ! -e ${rebootMarkOf(unit)} ] || { echo "the node has not rebooted yet" >&2; exit 255; }
+${enter(unit)} || sh -ec ${shellWord(arm(unit))} 9<&- || exit
 sh -c ${shellWord(script)} 9<&- && rm -f ${stateDirOf(unit)}/repair-${key}`;
