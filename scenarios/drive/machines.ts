@@ -112,6 +112,8 @@ export interface FaultCycle {
   settle(): Work;
   /** Aborted: the fault phase must end now. */
   readonly halt: Signal;
+  /** From 1 on. It multiplies the pauses between the drill's own calls, which could otherwise overload a slow cluster. */
+  readonly slowness: number;
   /** Whether the node has not returned. The world reports that, and the final reads leave the node out. */
   isAway(name: string): boolean;
 }

@@ -18,7 +18,7 @@ export interface FaultWorld {
   /** Answers whether every running member serves. Absent: the plan does not wait for restarts. */
   readonly allServe?: ((answer: (serve: boolean) => void) => void) | undefined;
   /** With it, `makeFault` waits for a repaired node itself. */
-  readonly cycle?: Pick<FaultCycle, "halt"> | undefined;
+  readonly cycle?: (Pick<FaultCycle, "halt"> & Partial<Pick<FaultCycle, "slowness">>) | undefined;
 }
 
 /** The reason for each fault that follows the halt of a cycle. */

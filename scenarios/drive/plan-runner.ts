@@ -138,7 +138,7 @@ export class PlanRunner {
     this.#carryOut(this.#schedule.wake(nowMs()));
     this.#sessions.start();
     if (cycle === undefined || plan.faults.length === 0) return;
-    for (const { client, nextCall } of steadyClients(this.#world, members.length))
+    for (const { client, nextCall } of steadyClients(this.#world, members.length, cycle.slowness))
       this.#sessions.startClient(client, nextCall);
   }
 

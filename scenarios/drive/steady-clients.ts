@@ -17,7 +17,7 @@ const timeoutMsMin = 2_000;
 const readEvery = 4;
 
 /** Returns one client for each of so many nodes. They take turns, and none moves to another node. */
-export function steadyClients(world: WriterWorld, nodes: number): SteadyClient[] {
+export function steadyClients(world: WriterWorld, nodes: number, slowness = 1): SteadyClient[] {
   const { recorder, progressWrite, finalReads } = world;
   const timeoutMs = Math.max(timeoutMsMin, finalReads?.callMs ?? 0);
   const operationOf = (id: number, home: number, turn: number): PlannedOperation => {
@@ -32,10 +32,10 @@ export function steadyClients(world: WriterWorld, nodes: number): SteadyClient[]
       const id = recorder.freshCall();
       return { id, atMs, operation: operationOf(id, home, ++turn) };
     };
-    const calls = [callAt((home * callEveryMs) / nodes)];
+    const calls = [callAt((home * slowness * callEveryMs) / nodes)];
     return {
       client: { client: recorder.freshClient(), home, timeoutMs, failover: false, calls },
-      nextCall: (nowMs) => callAt(nowMs + callEveryMs),
+      nextCall: (nowMs) => callAt(nowMs + slowness * callEveryMs),
     };
   });
 }

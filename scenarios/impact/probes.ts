@@ -24,6 +24,8 @@ export interface ProbeWorld {
   call(kind: Attempt["kind"], node: string): Work<boolean>;
   /** False: it writes only while the load is stuck, because a scenario may need its quiet periods. */
   readonly fillsPauses: boolean;
+  /** As in `FaultCycle`. Default: 1. */
+  readonly slowness?: number | undefined;
 }
 
 const tickMs = 100;
@@ -33,6 +35,7 @@ const openProbesMax = { write: 20, read: 3 };
 
 export class Probes {
   readonly #world: ProbeWorld;
+  readonly #slowness: number;
   readonly #ended: Attempt[] = [];
   readonly #open = new Set<Pick<Attempt, "kind" | "node" | "beganMs">>();
   readonly #faults: FaultEvent[] = [];
@@ -53,6 +56,7 @@ export class Probes {
 
   constructor(world: ProbeWorld) {
     this.#world = world;
+    this.#slowness = world.slowness ?? 1;
   }
 
   get attempts(): readonly Attempt[] {
@@ -84,7 +88,7 @@ export class Probes {
       this.#world.launch(this.#probe("write", writer));
     }
     for (const node of this.#awaitedNodes()) this.#world.launch(this.#probe("read", node));
-    later(tickMs, this.#tick);
+    later(this.#slowness * tickMs, this.#tick);
   };
 
   #note(event: HistoryEvent): void {
@@ -105,7 +109,7 @@ export class Probes {
 
   #needsWrite(): boolean {
     const [oldestCallMs = Infinity] = this.#callsMs.values();
-    const sinceMs = this.#tickedMs - stuckAfterMs;
+    const sinceMs = this.#tickedMs - this.#slowness * stuckAfterMs;
     const isStuck = oldestCallMs < sinceMs || this.#failedMs > this.#acknowledgedMs;
     return this.#acknowledgedMs < sinceMs && (isStuck || this.#world.fillsPauses);
   }

@@ -15,7 +15,7 @@ import type { RunResult } from "../../../scenarios/run.ts";
 import { workOf } from "../load/promises.ts";
 import type { Cluster } from "../members/cluster.ts";
 
-interface MeteredDrill extends Pick<ProbeWorld, "nowMs" | "later"> {
+interface MeteredDrill extends Pick<ProbeWorld, "nowMs" | "later" | "slowness"> {
   readonly cluster: Cluster;
   readonly server: Server;
   readonly startsMembers: boolean;
@@ -66,6 +66,7 @@ function probesOf({ recorder }: Run, drill: MeteredDrill): Probes {
   const called = audited === undefined || audited.whyNoWrite !== undefined ? [] : (server.calledNames ?? names);
   return new Probes({
     ...{ nowMs, later, history: recorder.history, fillsPauses: drill.failoverLimitMs !== undefined },
+    slowness: drill.slowness,
     launch: (work) => start(work, () => undefined, broken),
     writers() {
       const voters = called.filter((name) => cluster.servesClients(names.indexOf(name)));

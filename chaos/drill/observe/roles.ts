@@ -24,12 +24,14 @@ export interface Observation {
 
 export class RoleObserver {
   readonly #observed: Observation;
+  readonly #slowness: number;
   readonly #last = new Map<string, Belief>();
   readonly #logs = new Map<string, LoggedRole>();
   readonly #closing = new AbortController();
 
-  /** Begins to ask at once. */
-  constructor(observed: Observation) {
+  /** Begins to ask at once. @param slowness as in `FaultCycle` */
+  constructor(observed: Observation, slowness = 1) {
+    this.#slowness = slowness;
     this.#observed = observed;
     setMaxListeners(0, this.#closing.signal);
     for (const [position, name] of observed.cluster.names.entries()) void this.#follow(position, name);
@@ -48,7 +50,7 @@ export class RoleObserver {
 
   async #follow(position: number, name: string): Promise<void> {
     do await this.#ask(position, name);
-    while (await hasWaited(askEveryMs, this.#closing.signal));
+    while (await hasWaited(this.#slowness * askEveryMs, this.#closing.signal));
   }
 
   async #ask(position: number, name: string): Promise<void> {
@@ -56,7 +58,7 @@ export class RoleObserver {
     const stateNow = (): ProcessState => cluster.stateOf(name);
     const state = stateNow();
     if (state !== "running") return this.note(name, state);
-    const status = await cluster.status(position, askTimeoutMs);
+    const status = await cluster.status(position, this.#slowness * askTimeoutMs);
     if (this.#closing.signal.aborted || stateNow() !== "running") return;
     if (status === undefined) return this.#become(name, { role: "unreachable", term: this.#last.get(name)?.term ?? 0 });
     const logged = this.#logOf(name)?.read(status.memberId);

@@ -189,7 +189,12 @@ class DrillWorld {
     });
     const { startsMembers, lacksSteadyLoad } = options.target;
     const metered = { server, startsMembers, nowMs: this.#nowMs, later: this.#timers.later, broken: this.#broken };
-    if (!lacksSteadyLoad && !options.prologue) this.#impact = new ImpactMeter(this.run, { ...target, ...metered });
+    if (!lacksSteadyLoad && !options.prologue)
+      this.#impact = new ImpactMeter(this.run, {
+        ...target,
+        ...metered,
+        slowness: target.foreign?.machines.cycle?.slowness,
+      });
   }
 
   readonly #nowMs = (): number => Math.round((performance.now() - this.#zeroMs) * 1_000) / 1_000;
@@ -217,7 +222,8 @@ class DrillWorld {
     this.#recordSettings();
     const observed = { cluster, nowMs: this.#nowMs, record: run.record };
     // The machines of a folder have no roles.
-    if (plan.commands === undefined) this.#roles = new RoleObserver(observed);
+    if (plan.commands === undefined)
+      this.#roles = new RoleObserver(observed, this.#target.foreign?.machines.cycle?.slowness);
     // A member may have ended since it was ready.
     for (const name of members.filter((each) => processes?.stateOf(each) === "down")) {
       const end = processes?.lastEndOf(name);

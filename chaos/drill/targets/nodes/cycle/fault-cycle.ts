@@ -31,9 +31,12 @@ import { Recovery } from "./recovery.ts";
 
 /** The time in which the journal shows the exit of a stopped server. */
 const exitLoggedWithinMs = 5_000;
+/** With longer pauses, a measured gap in the writes could be wrong by more than a second. */
+const slownessMax = 3;
 
 export class NodeCycle implements FaultCycle {
   readonly halt = new Signal();
+  readonly slowness: number;
   /** What the table of faults has decided for the current fault. All its faults have the same damage. */
   readonly order: { readonly faults: NodeFault[]; readonly repairs: NodeFault[] } = { faults: [], repairs: [] };
   /** The faults whose commands have succeeded. */
@@ -53,6 +56,8 @@ export class NodeCycle implements FaultCycle {
 
   constructor(nodes: Nodes, processes: NodeProcesses) {
     this.#nodes = nodes;
+    // An operator gives a slow or distant cluster a long election timeout.
+    this.slowness = Math.min(slownessMax, Math.max(1, Math.round(nodes.service.failoverMs / 1_000)));
     this.#processes = processes;
     this.#health = new Health(nodes, this.#fail);
     this.recovery = new Recovery(nodes, { processes, health: this.#health, onFailure: this.#fail });
