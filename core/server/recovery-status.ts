@@ -61,7 +61,7 @@ export function divergenceText(
   const evidence = evidenceText(divergence, nameOf(divergence.from, members));
   if (divergence.type === "entries" && !divergence.wasAlone) {
     const causes =
-      "this happens when the machine of another member is restored from a snapshot with memory (no flag prevents that), when its disk alone is rolled back unnoticed (--distrust-data-dir prevents that) or loses synced writes, or when --force-new-cluster is used there";
+      "this happens when the disk of another member is rolled back unnoticed (--distrust-data-dir prevents that if the member then starts) or loses synced writes, when its machine is restored from a snapshot with memory (no flag prevents that), or when --force-new-cluster is used there";
     return `this member's history is not its cluster's: ${evidence}; the other members have elected a leader that lacks committed entries; ${causes}; this data directory may be the only one with these writes: keep a copy of it. To keep the history of the others, remove this member with "etcdctl member remove ${hexOf(id)}", move its data directory aside and add it again. To keep this one, stop the others, start this member with --force-new-cluster, move their data directories aside and add them again`;
   }
   const causes =

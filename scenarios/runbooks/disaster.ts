@@ -83,7 +83,7 @@ export const oldMachineImage: Runbook = {
       { ...healthy(site, members.slice(1)), note: `${on.name} needs the other members for its recovery.` },
       {
         title: `Restore only the disks of ${on.name}, or keep its network disconnected until its old process is killed`,
-        note: "A snapshot with memory continues the old process. That process skips the recovery, even with --distrust-data-dir, so the cluster can lose acknowledged writes. Kill it with SIGKILL from the machine's console, before any client reaches it. If it was the leader and has been reachable, follow replace-member instead.",
+        note: "After the restore of a snapshot with memory, the old process continues and skips the recovery, even with --distrust-data-dir, so the cluster can lose acknowledged writes. Kill it with SIGKILL from the machine's console, before any client reaches it. If it was the leader and has been reachable, follow replace-member instead.",
         on,
       },
       write(site, members.slice(1), "while-away"),
