@@ -1,5 +1,5 @@
 /*
- * The lost replies with which a search of services begins. A costly application gets only a few dozen runs, so each distinct
+ * The lost replies with which the search of a suite begins. A costly application gets only a few dozen runs, so each distinct
  * write loses its reply before any gets another fault.
  */
 
@@ -25,12 +25,12 @@ export const isOfApplication = (point: KnownPoint, isSuite: boolean): boolean =>
  *
  * @param places those at which a reply can be lost, in the order of `placesOf`
  */
-export function firstLossesOf(places: readonly Place[], isSuite: boolean): KnownPoint[] {
-  const delayOf = (point: KnownPoint): number => (isSuite && isWithCommands(point) ? 1 + Number(isHttp(point)) : 0);
+export function firstLossesOf(places: readonly Place[]): KnownPoint[] {
+  const delayOf = (point: KnownPoint): number => (isWithCommands(point) ? 1 + Number(isHttp(point)) : 0);
   const points = places
     .flatMap(({ point, turn, isMinor }) => (turn === 0 && !isMinor ? point : []))
     .sort((a, b) => delayOf(a) - delayOf(b));
   const writes = points.filter(({ exchange }) => exchange?.role === "change" || exchange?.role === "draft");
-  const reads = points.filter((point) => point.exchange?.role === "read" && isOfApplication(point, isSuite));
+  const reads = points.filter((point) => point.exchange?.role === "read" && isOfApplication(point, true));
   return writes.flatMap((write, at) => [write, ...reads.splice(0, Number((at + 1) % writesPerRead === 0))]);
 }

@@ -1,9 +1,11 @@
 /*
  * The order in which the points of services get their faults.
  *
- * The lost replies of first-losses.ts come first. Then each kind of step gets each fault before any kind gets a plain fault
- * at a second point. Within such a turn, each aim and each other form of a fault is a queue, and the queues share the effort
- * by their grades. So a long outage comes often if waiting is cheap, and rarely if heartbeats make it costly.
+ * Each kind of step gets each fault before any kind gets a plain fault at a second point. Within such a turn, each aim and
+ * each other form of a fault is a queue, and the queues share the effort by their grades. So a long outage comes often if
+ * waiting is cheap, and rarely if heartbeats make it costly.
+ *
+ * A suite has many more kinds of steps than its search has runs, so it begins with the lost replies of first-losses.ts.
  */
 
 import { groupMap } from "../../grouping.ts";
@@ -193,25 +195,23 @@ export class ServiceAgenda {
   *#attemptsAt(places: readonly Place[], origin: Origin): Generator<Attempt> {
     const isReaction = origin.earlier.length > 0;
     const all = [...this.#queuedAt(places, origin)];
-    const losable = all.flatMap(({ fault, place }) => (fault.by === "lostReply" && !isReaction ? place : []));
-    const firstLosses = firstLossesOf(losable, this.#folder.isSuite === true);
+    const { isSuite } = this.#folder;
+    const losable = all.flatMap(({ fault, place }) => (fault.by === "lostReply" ? place : []));
+    const firstLosses = isSuite && !isReaction ? firstLossesOf(losable) : [];
     // The drivers take turns, so that one with many steps does not use up the effort.
     const lengths = isReaction ? this.#lengths : new Map<string, number>();
     const seen = new Set<PointFaultKind>();
-    let plainQueues = 0;
-    for (const [name, queue] of groupMap(all, (it) => it.queue)) {
-      for (const { place, fault, grade, turn } of queue[0].isAimed ? queue : rotated(queue, plainQueues++)) {
-        const position = lengths.get(name) ?? 0;
-        const rankMax = isReaction || seen.has(fault.by) ? Infinity : earlyRank;
-        const loss = fault.by === "lostReply" ? firstLosses.indexOf(place.point) : -1;
-        const order =
-          loss >= 0
-            ? { turn: turnOfFirstLosses, rank: loss }
-            : { turn, rank: Math.min((position + 0.5) * gradeRatio ** grade, rankMax) };
-        lengths.set(name, position + 1);
-        seen.add(fault.by);
-        yield { ...origin, ...order, point: place.point, fault, isBasic: !place.isMinor && !isLong(fault) };
-      }
+    for (const { place, fault, queue, grade, turn } of isSuite ? staggered(all) : all) {
+      const position = lengths.get(queue) ?? 0;
+      const rankMax = isReaction || seen.has(fault.by) ? Infinity : earlyRank;
+      const loss = fault.by === "lostReply" ? firstLosses.indexOf(place.point) : -1;
+      const order =
+        loss >= 0
+          ? { turn: turnOfFirstLosses, rank: loss }
+          : { turn, rank: Math.min((position + 0.5) * gradeRatio ** grade, rankMax) };
+      lengths.set(queue, position + 1);
+      seen.add(fault.by);
+      yield { ...origin, ...order, point: place.point, fault, isBasic: !place.isMinor && !isLong(fault) };
     }
   }
 
@@ -247,11 +247,15 @@ export class ServiceAgenda {
 
 const isBeyond = ({ turn, isBasic }: Attempt, turns: number): boolean => turn >= turns && !isBasic;
 
-/** Moves the first items behind the others with the same role. Otherwise all plain faults would begin at one exchange. */
-function rotated(queue: readonly Queued[], count: number): Queued[] {
-  const roleOf = (it: Queued | undefined) => it?.place.point.exchange?.role;
-  const leading = queue.filter((it) => roleOf(it) === roleOf(queue[0]));
-  return [...new Set([...leading.slice(count % leading.length), ...queue])];
+/** Lets each plain queue begin at another place of its first role. Otherwise their first faults would all hit one exchange. */
+function staggered(all: readonly Queued[]): Queued[] {
+  const roleOf = ({ place }: Queued) => place.point.exchange?.role;
+  let plainQueues = 0;
+  return [...groupMap(all, ({ queue }) => queue).values()].flatMap((queue) => {
+    if (queue[0].isAimed) return queue;
+    const leading = queue.filter((it) => roleOf(it) === roleOf(queue[0]));
+    return [...new Set([...leading.slice(plainQueues++ % leading.length), ...queue])];
+  });
 }
 
 /** Long outages with the same value cost about the same for each second. */

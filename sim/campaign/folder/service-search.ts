@@ -172,12 +172,12 @@ export class ServiceSearch {
 
   /** @param firstSeeds their rounds precede the points, apart from the first lost replies of a suite */
   async *#follow(agenda: ServiceAgenda, firstSeeds: number[]): Runs {
-    const { extent, folder } = this.#runs;
+    const { extent } = this.#runs;
     const isDefault = Number.isFinite(extent.left);
     for (let made = 0; ; ) {
       const count = Math.min(isDefault ? portions.defaultMax : portions.max, Math.max(portions.first, made));
       const hasFirstLosses = agenda.firstLosses > 0;
-      if (firstSeeds.length > 0 && !(folder.isSuite && hasFirstLosses))
+      if (firstSeeds.length > 0 && !hasFirstLosses)
         yield* this.#runs.all(firstSeeds.splice(0).map((it) => this.#roundsOf(it)));
       // The opening ends early if the attempts or the effort run out, because the result must count all points.
       this.#isOpening &&= (made < openingAttempts || hasFirstLosses) && agenda.basicAttempts > count && extent.left > 0;

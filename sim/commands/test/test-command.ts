@@ -29,9 +29,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .passThroughOptions()
     .option("--in <service>", "run the tests in that service's container, as docker compose exec does")
     .addOption(
-      new Option("--as <service>", "run them instead of the command of a service that only runs tests").conflicts(
-        "in",
-      ),
+      new Option("--as <service>", "run them instead of the command of a service that only runs tests").conflicts("in"),
     )
     .option("-f, --file <file>", "take the services from this compose file or Procfile; may be repeated", repeated)
     .option("--allow-error <regex>", "an interrupted test must fail with a matching error; may be repeated", repeated)

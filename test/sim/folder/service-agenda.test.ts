@@ -196,8 +196,8 @@ test.each([
   expect([...exchanges].map(({ role }) => role).join(" ")).toBe(roles);
 });
 
-function agendaOf(shard?: { index: number; count: number }) {
-  const [agenda, [plan]] = [new ServiceAgenda(folderOf(), shard), baselinesOf(folderOf(), 1)];
+function agendaOf(shard?: { index: number; count: number }, folder = folderOf()) {
+  const [agenda, [plan]] = [new ServiceAgenda(folder, shard), baselinesOf(folderOf(), 1)];
   assert(plan !== undefined);
   return {
     add(texts: readonly string[]) {
@@ -210,12 +210,11 @@ function agendaOf(shard?: { index: number; count: number }) {
 
 const locking = ["HELLO 3", "CLIENT SETINFO", "SET lock NX", "GET seats", "SET seats", "DEL lock"];
 
-test("the holder of a lock is paused at its write within two runs after the first lost replies, and its handshakes come last", () => {
+test("the holder of a lock is paused at its write within four runs, and its handshakes come last", () => {
   const { add, take } = agendaOf();
   add(locking);
-  expect(take(4).map(({ fault }) => fault.by)).toEqual(Array(4).fill("lostReply"));
   const attempts = take().map(({ fault, point }) => `${fault.by} ${fault.forMs} ${point.subject}`);
-  expect(attempts.slice(0, 2)).toContain('pause 75000 "SET seats"');
+  expect(attempts.slice(0, 4)).toContain('pause 75000 "SET seats"');
   const isHandshake = (it: string) => /HELLO|CLIENT/.test(it);
   expect(attempts.findIndex(isHandshake)).toBe(attempts.findLastIndex((it) => !isHandshake(it)) + 1);
 });
@@ -240,18 +239,19 @@ test("when a longer run adds points, the shards together still make each attempt
   expect(faultsOf(made)).toEqual(faultsOf(agendaOf().add(locking)));
 });
 
+const suite = folderOf({ driver: "suite" });
 const manyWrites = [..."abcdefghijklmnopqrst"].map((key) => `SET ${key}`);
 
-test("each distinct write loses its reply before any gets another fault, and the reads get a share", () => {
-  const { add, take } = agendaOf();
+test("each write of a suite loses its reply before any gets another fault, and the reads get a share", () => {
+  const { add, take } = agendaOf(undefined, suite);
   add([...manyWrites, "GET a", ...manyWrites]);
   const first = take(21).map(({ fault, point }) => `${fault.by} ${point.exchange?.topic}`);
   expect(first[3]).toBe("lostReply GET a");
   expect(first.sort()).toEqual(["GET a", ...manyWrites].map((it) => `lostReply ${it}`));
 });
 
-test("the plain faults begin at different points", () => {
-  const { add, take } = agendaOf();
+test("the plain faults of a suite begin at different points", () => {
+  const { add, take } = agendaOf(undefined, suite);
   add(manyWrites);
   const attempts = take();
   const firsts = ["partition", "shutDown", "clockJump", "peerPartition"].map(
@@ -268,11 +268,7 @@ test("the fixtures of a suite follow the writes of the service in whose containe
   const replies = placesOf(stepKindsOf([...ofSuite, ...dialogue(["SET a", "SET b"])])).filter(
     ({ point }) => point.node === "db",
   );
-  expect(firstLossesOf(replies, true).map(({ exchange }) => exchange?.topic)).toEqual([
-    "SET a",
-    "SET b",
-    "SET fixture",
-  ]);
+  expect(firstLossesOf(replies).map(({ exchange }) => exchange?.topic)).toEqual(["SET a", "SET b", "SET fixture"]);
   const faults = ofSuite.slice(0, 1).flatMap((it) => faultsAt(it, folderOf()));
   expect(new Set(faults.map(({ by }) => by))).toEqual(new Set(["lateRequest"]));
 });
