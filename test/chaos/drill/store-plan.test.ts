@@ -74,6 +74,11 @@ describe("a plan for a store", () => {
     expect(() => fitted(faults, contractOf({ exceptFaults: ["kill", "pause"] }))).toThrow("excludes it");
   });
 
+  test("stays a user's plan, so that the role in a repair means the node with the fault", () => {
+    const plan = { ...drillPlanOf([at(1).kill("leader"), at(2).restart("leader")], 1_000), isWritten: true };
+    expect(planOnStore(plan, facts, seededRandom)).toMatchObject({ isWritten: true });
+  });
+
   test("is refused in a search if no fault is left", () => {
     const scenario = storeScenario({ ...facts, ...contractOf({ exceptFaults: promisedFaults }) });
     expect(() => generateDrill(scenario, 1)).toThrow("excludes each fault");
