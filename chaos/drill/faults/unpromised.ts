@@ -16,10 +16,18 @@ const isOldDisk = (fault: string): boolean => fault === "restoreDisk" || fault =
 /** Whether etcd promises to survive all faults of the plan. */
 export const isPromised = ({ faults }: Plan): boolean => !faults.some(({ fault }) => isOldDisk(fault.fault));
 
-/** Turns the violations that such a fault can explain into undecided checks. One that was complete before it stays. */
+/** These checks must hold if the other nodes have all acknowledged writes at the restore, and get no fault until its end. */
+const checksOfGuardedRestore = ["linearizable", "durable", "failover-limit"];
+
+/**
+ * Turns the violations that such a fault can explain into undecided checks. One that was complete before it stays.
+ *
+ * @param isGuarded the restore has had the cycle of an operator's nodes
+ */
 export function withoutUnpromised(
   checks: readonly CheckResult[],
   history: readonly HistoryEvent[],
+  isGuarded = false,
 ): readonly CheckResult[] {
   const restore = history
     .filter((event) => event.type === "fault")
@@ -39,7 +47,7 @@ export function withoutUnpromised(
         calls.every((id) => endedBefore.has(id))
       : endedAtMs < restore.atMs;
   return checks.map((check) => {
-    if (check.verdict !== "violated") return check;
+    if (check.verdict !== "violated" || (isGuarded && checksOfGuardedRestore.includes(check.name))) return check;
     const earlier = check.violations.filter(isEarlier);
     if (earlier[0] !== undefined) return { ...check, detail: earlier[0].text, violations: earlier };
     return { ...check, verdict: "unknown", detail: `${reason}: ${check.detail}`, violations: [] };

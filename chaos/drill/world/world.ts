@@ -301,7 +301,9 @@ class DrillWorld {
       untested: processes?.setup.output === undefined ? untested : gapsInRealTime,
       installedSnapshots: logs?.snapshots,
       revise: (all) => {
-        const promised = target.facilities.includes("ownMember") ? all : withoutUnpromised(all, history);
+        const promised = target.facilities.includes("ownMember")
+          ? all
+          : withoutUnpromised(all, history, foreign !== undefined);
         const withSpace = excuseFullDisk(promised, { members: logs?.withoutSpace ?? [], needs: needsOf(options) });
         const { samples } = this.#observed.lostTime;
         const excused = excuseMissedLimits(withSpace, {

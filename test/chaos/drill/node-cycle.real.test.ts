@@ -159,3 +159,10 @@ test("a node is not restored unless all others serve after its kill", async () =
   await make(now.restoreDisk("a"), now.healAll());
   expect(sent()).toEqual(["copy n2", "kill n2", "start n2"]);
 });
+
+test("neither the drill nor its guard starts a node whose restore has not finished", async () => {
+  const { make, sent, close } = await nodesWith({ ...snapshots, restore: "cat repair-*.sh >>sent; exit 1" });
+  await make(now.copyDisk("n2", "a"), now.restoreDisk("a"));
+  expect((await close()).cluster.commands).toEqual([expect.stringContaining("echo start n2")]);
+  expect(sent()).toEqual(["copy n2", "kill n2", "restore n2"]);
+});

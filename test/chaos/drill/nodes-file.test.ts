@@ -46,6 +46,9 @@ test.each([
   [`${oneNode}commands: { copy: x }`, "only one of the commands copy and restore"],
   [`${oneNode}systemd: etcd*`, ':4: systemd: "etcd*" is not valid'],
   [`${oneNode}systemd: etcd\ncommands: { delay: x }`, "add the command undelay"],
+  [`${oneNode}systemd: etcd\ncommands: { heal: x }`, "heal cannot undo the preset's cut"],
+  [`${oneNode}systemd: etcd\ncommands: { pause: { local: x } }`, "add the command resume"],
+  [`${oneNode}  - { endpoint: b:1, ssh: a }\nsystemd: etcd`, "n2 has the same login and unit"],
   [`${oneNode}data-dir: data`, "write an absolute path"],
   ["nodes: [{ endpoint: a:1, container: b }]\nsystemd: etcd", "systemd and sudo need a login; add ssh"],
   [`${oneNode}commands: { kill: x }`, "its command kill cannot be undone; add the command start"],
@@ -103,7 +106,7 @@ test.each<[boolean, PlannedFault[]]>([
 });
 
 test("a dry run names the nodes of each command, and the faults that are skipped", () => {
-  const file = threeNodes({ ...preset, commands: { pause: { local: "freeze" } } });
+  const file = threeNodes({ ...preset, commands: { pause: { local: "freeze" }, resume: { local: "thaw" } } });
   const text = commandLinesOf(file, [
     drillPlanOf([now.kill("n2"), now.pause("leader"), now.clockJump("n1", 5)], 1),
   ]).join("\n");

@@ -28,12 +28,12 @@ export async function refuseLocked(admin: AdminClient, retrying: Retrying): Prom
   if (answer.ttlSeconds > 0) throw locked();
 }
 
-/** Returns the function that ends the renewals. Revoke `lockLease` after it. @throws ClusterError */
+/** Returns the function that frees the lock. @throws ClusterError */
 export async function lockEtcd(
   admin: AdminClient,
   retrying: Retrying,
   clients: readonly EtcdClient[],
-): Promise<() => void> {
+): Promise<() => Promise<void>> {
   await admin.call({ type: "leaseGrant", leaseId: lockLease, ttlSeconds }, retrying).catch((error: unknown) => {
     throw error instanceof CallError && error.reason === refusals.leaseExists.text ? locked() : error;
   });
@@ -41,7 +41,12 @@ export async function lockEtcd(
   const renewals = setInterval(() => {
     for (const client of clients) client.keepAlive(lockLease, { timeoutMs: renewEveryMs });
   }, renewEveryMs);
-  return () => clearInterval(renewals);
+  return async () => {
+    clearInterval(renewals);
+    // Only one attempt may succeed, because the next drill takes the same id. If none does, the lease expires.
+    for (const client of clients)
+      if (await client.ask({ type: "leaseRevoke", leaseId: lockLease }, { timeoutMs: renewEveryMs })) return;
+  };
 }
 
 /** Below the ports that Linux and macOS give to clients. */

@@ -6,6 +6,7 @@
 import { randomBytes } from "node:crypto";
 import { memberIdOf, refusals } from "../../../../core/index.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import { shellWord } from "../../../../core/text.ts";
 import type { ClusterState } from "../../../../scenarios/run.ts";
 import { memberListText } from "../../../client/member-names.ts";
 import { AdminClient, CallError, needsToken, type Retrying, within } from "../../../cluster/admin-client.ts";
@@ -16,7 +17,7 @@ import { dropFlags, testedByStatus } from "../running.ts";
 import type { Aftermath, OpenTarget, Problem, Target } from "../target.ts";
 import { NodeControl } from "./control/node-control.ts";
 import type { NodeService } from "./cycle/node-service.ts";
-import { lockEtcd, lockLease, refuseLocked } from "./drill-lock.ts";
+import { lockEtcd, refuseLocked } from "./drill-lock.ts";
 import { commandLinesOf } from "./dry-run.ts";
 import type { DrilledFile } from "./file/node-fault.ts";
 import { abilitiesOnNodes, capabilitiesOnNodes, planOnNodes } from "./file/node-plan.ts";
@@ -113,7 +114,7 @@ async function open(file: DrilledFile, options: ClusterOptions): Promise<OpenTar
       const others = await writers.close();
       return {
         untested,
-        cluster: await clean(state, admin, scope),
+        cluster: await clean(file, state, admin, scope),
         otherRevisions: others.revisions,
         revise: (checks) => revise(withoutOtherWriters(checks, others)),
       };
@@ -151,18 +152,18 @@ function serviceOf({ nodes, electionTimeoutMs }: NodesFile, cluster: Cluster, ad
 }
 
 /** Deletes the drill's keys and leases at the nodes that serve. If that fails, the state gets a command for the keys. */
-async function clean(state: ClusterState, admin: AdminClient, scope: KeyScope): Promise<ClusterState> {
+async function clean(file: NodesFile, state: ClusterState, admin: AdminClient, scope: KeyScope): Promise<ClusterState> {
   const endpoints = state.nodes.flatMap(({ serves, endpoint }) => (serves ? endpoint : []));
   const left = (reason: string): ClusterState => ({
     ...state,
     notes: [...state.notes, `the drill's keys remain: ${reason}`],
-    commands: [...state.commands, `etcdctl del --prefix ${scope.prefix}`],
+    commands: [...state.commands, deletionOf(file, scope)],
   });
   if (endpoints.length === 0) return left("no node serves");
   try {
     await within({ timeoutMs: cleanWithinMs }, async (signal) => {
       await admin.call({ type: "deleteRange", ...scope.keys, prevKv: false }, { endpoints, signal });
-      for (const leaseId of [...scope.leases, lockLease]) {
+      for (const leaseId of scope.leases) {
         await admin.call({ type: "leaseRevoke", leaseId }, { endpoints, signal }).catch((error: unknown) => {
           if (!(error instanceof CallError && error.reason === refusals.leaseNotFound.text)) throw error;
         });
@@ -173,6 +174,13 @@ async function clean(state: ClusterState, admin: AdminClient, scope: KeyScope): 
     if (!(error instanceof CallError)) throw error;
     return left(error.message);
   }
+}
+
+function deletionOf({ nodes, credentials }: NodesFile, { prefix }: KeyScope): string {
+  const { caFile: cacert, certFile: cert, keyFile: key, user } = credentials;
+  const options = { endpoints: nodes.map(({ endpoint }) => endpoint).join(), cacert, cert, key, user: user?.name };
+  const flags = Object.entries(options).flatMap(([name, value]) => (value ? `--${name}=${shellWord(value)}` : []));
+  return `etcdctl del --prefix ${prefix} ${flags.join(" ")}`;
 }
 
 const readEverywhere = ({ nodes }: NodesFile, admin: AdminClient, signal: AbortSignal) =>

@@ -64,13 +64,14 @@ export function faultCommandOf(file: DrilledFile, fault: NodeFault): NodeCommand
 /**
  * Returns undefined if the fault has no repair.
  *
- * @param isNeeded false: the command only takes the repair from the node's timer
+ * @param isNeeded false: the command only takes the repair from the node's timer, and is undefined without one
  */
 export function repairCommandOf(file: DrilledFile, fault: NodeFault, isNeeded = true): NodeCommand | undefined {
   const { node, damage } = fault;
   const [step, unit] = [stepOf(file, fault, damages[damage].repair), unitOf(file, node)];
   const stored = storedRepairOf(file, fault);
   const sent = unit && stored && asRepair(unit, isNeeded ? stored : { ...stored, script: ":" });
+  if (!isNeeded && sent === undefined) return undefined;
   return step && commandOn(file, node, { ...step, sent, isRepair: true });
 }
 

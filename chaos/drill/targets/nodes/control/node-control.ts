@@ -29,6 +29,8 @@ export class NodeControl {
   readonly #queues = new Map<Node, Promise<unknown>>();
   /** A repair of these nodes was given up, so each further one gets only one attempt. */
   readonly #givenUp = new Set<Node>();
+  /** Only the operator may run these starts, because a restore of theirs has not finished. The data may be incomplete. */
+  #withheld: readonly NodeFault[] = [];
   #isClosing = false;
   /** The last repair that succeeded on each node. */
   readonly lastRepairs = new Map<Node, NodeCommand>();
@@ -59,11 +61,17 @@ export class NodeControl {
       if (this.#isClosing || isCut) return;
       const command = faultCommandOf(this.#file, fault);
       const hasTimer = node.unit !== undefined && command.login !== undefined;
+      const isOwnRestore = damage === "restore" && "restore" in node.commands;
+      if (isOwnRestore) this.#withheld = own.filter((other) => damages[other.damage].state === "down");
       this.owe(fault, hasTimer ? 0 : Date.now() + commandSeconds * 1_000);
-      await runCommand(command, commandSeconds).catch((error: unknown) => {
+      await runCommand(command, commandSeconds).catch(async (error: unknown) => {
         if (!isUnknown(error)) this.owe(fault);
+        // The node's timer has the start too. If the node cannot be reached, the first error says more.
+        const releases = this.#withheld.flatMap((it) => repairCommandOf(this.#file, it, false) ?? []);
+        await Promise.allSettled(releases.map((release) => runCommand(release, commandSeconds)));
         throw error;
       });
+      if (isOwnRestore) this.#withheld = [];
       this.owe(fault);
       if (damages[damage].state !== "down") return;
       for (const other of own) if (other.damage === "pause") this.#active.delete(other);
@@ -85,7 +93,7 @@ export class NodeControl {
   async repair(isChosen: Choice, isNeeded = true): Promise<string[]> {
     const endMs = Math.max(Date.now(), ...this.#active.values()) + this.#file.commandSeconds * 1_000;
     const problems = this.#file.nodes.map(async (node) => {
-      const isOwn: Choice = (fault) => fault.node === node && isChosen(fault);
+      const isOwn: Choice = (fault) => fault.node === node && isChosen(fault) && !this.#withheld.includes(fault);
       const problem = await this.#repairUntil(isOwn, this.#givenUp.has(node) ? 0 : endMs, isNeeded);
       if (problem !== undefined) this.#givenUp.add(node);
       return problem ?? [];
@@ -106,7 +114,10 @@ export class NodeControl {
     this.#stored.leaveToOperator();
     const { path } = this.#stored;
     const commands = this.#repairsOf(this.due).map(({ line }) => line);
-    const notes = path === undefined || commands.length === 0 ? [] : [`sh ${shellWord(path)} repeats all due repairs`];
+    const notes = [
+      ...this.#withheld.map(({ node }) => `the restore of ${node.name} has failed, so check its data before its start`),
+      ...(path === undefined || problems.length === 0 ? [] : [`sh ${shellWord(path)} repeats the failed repairs`]),
+    ];
     return { problems, commands, notes };
   }
 
@@ -174,7 +185,7 @@ export class NodeControl {
   #store(): void {
     this.#stored.set(
       this.#file.nodes.flatMap((node) => {
-        const due = this.due.filter((fault) => fault.node === node);
+        const due = this.due.filter((fault) => fault.node === node && !this.#withheld.includes(fault));
         const unsettledUntilMs = Math.max(...due.map((fault) => this.#active.get(fault) ?? 0));
         const commands = this.#repairsOf(due);
         return due.length === 0 ? [] : [{ name: node.name, commands, unsettledUntilMs }];

@@ -1,6 +1,6 @@
 /*
  * Watches the nodes that no fault touches, the nodes that a repair has not yet brought back, and the operator's command
- * `steady`. A failure counts when it has lasted longer than an election can explain.
+ * `steady`. A node's failure counts when it has lasted longer than an election can explain.
  */
 import { runProgram } from "../../../../cluster/process/run-program.ts";
 import { runsAt } from "../../../faults/port-probe.ts";
@@ -14,8 +14,8 @@ import type { Nodes } from "./node-service.ts";
 export const probeMs = 3_000;
 export const retryMs = 100;
 const watchEveryMs = 1_000;
-const steadyMs = 10_000;
-/** An untouched node, or `steady`, may fail for so many times the length of an election. */
+const steadyMs = 30_000;
+/** An untouched node may fail for so many times the length of an election. */
 const electionsMax = 10;
 const failureMsMin = 5_000;
 
@@ -38,7 +38,8 @@ export class Health {
   readonly recovering = new Set<Node>();
   readonly #nodes: Nodes;
   readonly #onFailure: (problem: string) => void;
-  readonly #failingSinceMs = new Map<Node | "steady", number>();
+  readonly #failingSinceMs = new Map<Node, number>();
+  #steady: Promise<unknown> = Promise.resolve();
 
   constructor(nodes: Nodes, onFailure: (problem: string) => void) {
     this.#nodes = nodes;
@@ -61,9 +62,9 @@ export class Health {
   }
 
   /** The time after which the node counts as failed. */
-  limitMsOf(subject: Node | "steady"): number {
+  limitMsOf(node: Node): number {
     const { file, service } = this.#nodes;
-    const isRecovering = subject !== "steady" && this.recovering.has(subject);
+    const isRecovering = this.recovering.has(node);
     return isRecovering ? file.commandSeconds * 1_000 : Math.max(failureMsMin, electionsMax * service.failoverMs);
   }
 
@@ -74,16 +75,23 @@ export class Health {
   }
 
   async #check(nodes: readonly Node[], signal: AbortSignal): Promise<boolean> {
-    const results = [...nodes, "steady" as const].map(async (subject) => {
+    const report = (problem: string | undefined): boolean => {
+      if (problem !== undefined && !signal.aborted) this.#onFailure(problem);
+      return problem === undefined;
+    };
+    const results = nodes.map(async (node) => {
       const askedMs = performance.now();
-      const problem = await (subject === "steady" ? problemOfSteady(this.#nodes.file) : this.#problemOf(subject));
-      const sinceMs = this.#failingSinceMs.get(subject) ?? askedMs;
-      if (problem === undefined) this.#failingSinceMs.delete(subject);
-      else if (askedMs - sinceMs < this.limitMsOf(subject)) this.#failingSinceMs.set(subject, sinceMs);
-      else if (!signal.aborted) this.#onFailure(`${problem} (for ${Math.round((askedMs - sinceMs) / 1_000)} s)`);
+      const problem = await this.#problemOf(node);
+      const sinceMs = this.#failingSinceMs.get(node) ?? askedMs;
+      if (problem === undefined) this.#failingSinceMs.delete(node);
+      else if (askedMs - sinceMs < this.limitMsOf(node)) this.#failingSinceMs.set(node, sinceMs);
+      else report(`${problem} (for ${Math.round((askedMs - sinceMs) / 1_000)} s)`);
       return problem === undefined;
     });
-    return (await Promise.all(results)).every(Boolean);
+    // The operator's command may not work beside a second copy of itself.
+    const steady = this.#steady.then(() => problemOfSteady(this.#nodes.file)).then(report);
+    this.#steady = steady;
+    return (await Promise.all([steady, ...results])).every(Boolean);
   }
 
   /** A node that has no majority must at least keep its port open. */

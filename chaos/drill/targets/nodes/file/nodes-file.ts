@@ -23,7 +23,7 @@ import { nestingProblem } from "../../../../client/yaml-limits.ts";
 import { OptionError } from "../../../../cluster/cluster-error.ts";
 import type { Credentials } from "../../../../cluster/credentials.ts";
 import { storeBeside } from "../../store/load-store.ts";
-import { type CommandName, damageNames, damages, writtenCommands } from "./damages.ts";
+import { type CommandName, type Damage, damageNames, damages, writtenCommands } from "./damages.ts";
 
 /** A shell command for the node, or one for the drill's machine, such as that of a hypervisor. */
 type Command = string | { readonly local: string };
@@ -260,13 +260,21 @@ function issueOf(own: Node, all: readonly Node[]): ValidationIssue | undefined {
   }
   if (has("copy") !== has("restore"))
     return { place, problem: "it has only one of the commands copy and restore", remedy: "add the other" };
-  // The preset can start or resume any process of its unit, but it knows only its own rules and queues.
-  const hasRepair = (name: CommandName): boolean =>
-    has(name) ||
-    name === "discard" ||
-    name === "recover" ||
-    (own.unit !== undefined && name !== "heal" && name !== "undelay");
-  const lasting = damageNames.find((name) => has(name) && !hasRepair(damages[name].repair));
+  const same = all.find((it) => it !== own && it.unit !== undefined && it.unit === own.unit && it.ssh === own.ssh);
+  if (same !== undefined)
+    return { place, problem: `${same.name} has the same login and unit`, remedy: "correct ssh or systemd" };
+  // The preset and the operator each know only their own rules, queues and copies.
+  const paired: readonly Damage[] = ["cut", "delay", "copy"];
+  const unpaired = paired.find((name) => own.unit !== undefined && !has(name) && has(damages[name].repair));
+  if (unpaired !== undefined) {
+    const problem = `its command ${damages[unpaired].repair} cannot undo the preset's ${unpaired}`;
+    return { place, problem, remedy: `add the command ${unpaired}` };
+  }
+  // A local command may stop the whole machine, which the preset then cannot reach.
+  const presetRepairs = (name: Damage): boolean =>
+    own.unit !== undefined && !paired.includes(name) && (name === "reboot" || typeof own.commands[name] === "string");
+  const needsRepair = (name: Damage): boolean => name !== "copy" && name !== "restore" && !presetRepairs(name);
+  const lasting = damageNames.find((name) => has(name) && needsRepair(name) && !has(damages[name].repair));
   if (lasting !== undefined) {
     return {
       place,

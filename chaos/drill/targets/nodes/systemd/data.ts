@@ -43,7 +43,7 @@ find member.${name} -exec sync . {} +`;
 
 /** It also resumes a server whose copy was killed. */
 export const discard = (unit: Unit, { dataDir, name }: Copy): string =>
-  `rm -rf ${shellWord(`${dataDir}/member.${name}`)}; ${resume(unit)}`;
+  `rm -rf ${shellWord(`${dataDir}/member.${name}`)}\n${resume(unit)}`;
 
 export const resume = (unit: Unit): string =>
   `[ "${show(unit, "MainPID")}" = 0 ] || systemctl kill --signal=CONT ${unit.name}`;

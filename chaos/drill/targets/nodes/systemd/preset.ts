@@ -79,6 +79,8 @@ export function preflightScript(node: Node, peers: readonly Node[], needed: read
       "no",
       `the files of ${name} have changed, and a drill would apply that; run systemctl daemon-reload first`,
     ),
+    expect("FailureAction", "none", `a kill would trigger the FailureAction of ${name}; remove that setting first`),
+    checkAddress(node),
     checkListener(node, name),
     ...(node.commands.start === undefined && needed.some((it) => it === "kill" || it === "stop")
       ? [checkBound(name)]
@@ -86,6 +88,12 @@ export function preflightScript(node: Node, peers: readonly Node[], needed: read
     ...needed.flatMap((damage) => (damage in node.commands ? [] : (ofDamages[damage]?.() ?? []))),
   ].join("\n");
 }
+
+/** A file that was copied from another cluster may still have that cluster's logins. */
+const checkAddress = (node: Node): string => `${needsProgram("ip", "iproute2")}
+${findPeer(node)}
+ip -o route get "$peer" | grep -q '^local ' ||
+  ${fail(`this machine does not have the address ${node.address}; correct ssh, or set address to the one that its peers use`)}`;
 
 /** systemd stops a unit with `BindsTo` when the server exits, and starts it again only if the server's unit asks for it. */
 const checkBound = (unit: string): string => `for bound in $(systemctl show --value -p BoundBy ${unit}); do

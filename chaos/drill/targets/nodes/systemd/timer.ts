@@ -15,6 +15,8 @@ export interface Unit {
 }
 
 export const repairsAfterSeconds = 30;
+/** For each repair. The drill needs only one try, because it repeats and reports a failed repair itself. */
+const timerTriesMax = 12;
 
 const timerOf = ({ name }: Pick<Unit, "name">): string => `faultline-drill-${name.replace("@", "-")}`;
 export const stateDirOf = (unit: Pick<Unit, "name">): string => `/run/${timerOf(unit)}`;
@@ -45,7 +47,7 @@ cat >disarm <<'END'
 ${repairAll(unit)}
 END
 systemd-run --quiet --collect --unit=${timerOf(unit)} --on-active=${repairsAfterSeconds} --timer-property=AccuracySec=1s \\
-  --property=KillMode=process /bin/sh ${stateDirOf(unit)}/disarm
+  --property=KillMode=process /bin/sh ${stateDirOf(unit)}/disarm ${timerTriesMax}
 mkdir -p ${dropInDirOf(unit)}
 printf '[Service]\\nRestartPreventExitStatus=SIGKILL\\n' >${dropInDirOf(unit)}/zz-faultline-drill.conf
 systemctl daemon-reload`;
@@ -54,7 +56,11 @@ systemctl daemon-reload`;
 const repairAll = (unit: Unit): string => `${enter(unit)} || exit 0
 code=0
 for repair in ${stateDirOf(unit)}/repair-*; do
-  [ ! -e "$repair" ] || sh "$repair" 9<&- || { sleep 2; sh "$repair" 9<&-; } || code=1
+  tries=$1
+  until [ ! -e "$repair" ] || sh "$repair" 9<&-; do
+    [ $((tries -= 1)) -gt 0 ] || { code=1; break; }
+    sleep 5
+  done
 done
 rm -f ${dropInDirOf(unit)}/zz-faultline-drill.conf
 rmdir ${dropInDirOf(unit)} 2>/dev/null
@@ -66,7 +72,7 @@ rm -r ${stateDirOf(unit)}
 systemctl stop ${timerOf(unit)}.timer 2>/dev/null
 exit $code`;
 
-export const disarm = (unit: Unit): string => `if ${owns(unit)}; then sh ${stateDirOf(unit)}/disarm; fi`;
+export const disarm = (unit: Unit): string => `if ${owns(unit)}; then sh ${stateDirOf(unit)}/disarm 1; fi`;
 
 export const heartbeat = (unit: Unit): string => `${owns(unit)} && systemctl try-restart ${timerOf(unit)}.timer`;
 
