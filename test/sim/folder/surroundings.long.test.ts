@@ -12,7 +12,7 @@ const files = { list: "b\na\n", twin: "b\na\n", built: "1\n", status: "none\n" }
 const likeMake = "echo 2 >new; sync new; mv new built; [ list -nt built ] || sort -o list list";
 const put = 'put() { echo "$2" >new && sync new && mv new $1; }; s=$(sort list) && put list "$s"';
 const outcome = (status: number, text: RegExp) => ({ status, text: expect.stringMatching(text) });
-const server = "python3 -IS -m http.server -b 0.0.0.0 $PORT";
+const server = "busybox httpd -f -p $PORT";
 
 const lack = whyNotNative();
 describe.skipIf(lack)(`the user's surroundings${lack ? ` (${lack})` : ""}`, () => {
@@ -88,7 +88,7 @@ describe.skipIf(lack)(`the user's surroundings${lack ? ` (${lack})` : ""}`, () =
       tests: `echo "token $API_TOKEN"; curl -vfsS ${headers} "localhost:5000/page?t=$API_TOKEN"`,
     });
     const out = temporaryFolder();
-    const flags = ["--set", "PATH=/usr/bin", "--jobs", "1", "--no-keep-going", "--no-shrink", "--out", out];
+    const flags = ["--except", "partition+pause", "--jobs", "1", "--no-keep-going", "--no-shrink", "--out", out];
     const { status, text } = faultlineIn(project, ["test", ...flags, "--", "sh", "tests"]);
     expect({ status, text }).toEqual(outcome(1, /Authorization: \*\*\*/));
     const written = readdirSync(out, { recursive: true, withFileTypes: true }).filter((it) => it.isFile());
