@@ -82,7 +82,9 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     [`perl -e'open I, $ARGV[0]; print <I>, 1' a >t && mv t a`, noPowerLoss, 1, /file-damaged: a, after a disk error/],
     ["sleep 1000", [], 2, /input or for the network/],
   ])("%s with %j", (script, flags, status, shows) => {
-    const result = crashIn(temporaryFolder({ a: "old\n", b: "other\n" }), [...flags, "--", "sh", "-c", script]);
+    // Some scripts recognize the second run without faults by its month.
+    const words = ["--date", "2026-01-01", ...flags, "--", "sh", "-c", script];
+    const result = crashIn(temporaryFolder({ a: "old\n", b: "other\n" }), words);
     expect(result).toEqual({ status, text: expect.stringMatching(shows) });
   });
 
