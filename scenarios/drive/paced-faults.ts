@@ -6,7 +6,7 @@ import type { Later } from "../later.ts";
 import { type Fault, isRepair } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
 import { phaseEnded } from "./fault-effect.ts";
-import type { FaultCycle } from "./machines.ts";
+import type { Signal } from "./work.ts";
 
 export interface FaultWorld {
   readonly nowMs: () => number;
@@ -17,8 +17,8 @@ export interface FaultWorld {
   readonly skipFault?: ((fault: Fault, reason: string) => void) | undefined;
   /** Answers whether every running member serves. Absent: the plan does not wait for restarts. */
   readonly allServe?: ((answer: (serve: boolean) => void) => void) | undefined;
-  /** With it, `makeFault` waits for a repaired node itself. */
-  readonly cycle?: (Pick<FaultCycle, "halt"> & Partial<Pick<FaultCycle, "slowness">>) | undefined;
+  /** As in `FaultCycle`. With it, `makeFault` waits for a repaired node itself. */
+  readonly cycle?: { readonly halt: Signal; readonly slowness?: number } | undefined;
 }
 
 /** The reason for each fault that follows the halt of a cycle. */

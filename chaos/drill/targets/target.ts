@@ -123,6 +123,12 @@ export interface Aftermath {
   readonly revise?: (checks: readonly CheckResult[]) => readonly CheckResult[];
 }
 
+/** Prints what is left to the operator, after an error has prevented the result that would show it. */
+export function tellRemains({ notes, commands }: ClusterState): void {
+  for (const text of [...notes, ...commands.map((command) => `you must run: ${command}`)])
+    process.stderr.write(`faultline: ${text}\n`);
+}
+
 export const probeMachine = async (target: Target, network: NetworkKind): Promise<Omit<Machine, "needs">> => ({
   network,
   capabilities: await target.abilities(network),

@@ -4,7 +4,6 @@
  */
 
 import { assert, type Random } from "../../../core/index.ts";
-import { linesOfCluster } from "../../../reports/explain/cluster-text.ts";
 import { precedesExcess, resultsOfExcess } from "../../../scenarios/budget/excess.ts";
 import { type CheckResult, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
 import { gapsInRealTime } from "../../../scenarios/drive/checks/crashes.ts";
@@ -46,7 +45,7 @@ import { ImpactMeter } from "../observe/impact-meter.ts";
 import { LostTime } from "../observe/lost-time.ts";
 import { MemberLogs } from "../observe/member-logs.ts";
 import { RoleObserver } from "../observe/roles.ts";
-import type { Aftermath, OpenTarget, Target } from "../targets/target.ts";
+import { type Aftermath, type OpenTarget, type Target, tellRemains } from "../targets/target.ts";
 import { beginBesideLoad } from "./beside-load.ts";
 
 /** A running drill, for code that makes its own calls and faults. */
@@ -125,7 +124,7 @@ export async function runDrill(options: DrillOptions): Promise<RunResult> {
       const areTwo = error instanceof ClusterError && error !== later;
       throw areTwo ? new ClusterError(`${error.message}\n${later.message}`) : later;
     });
-    if (cluster !== undefined) process.stderr.write(`${linesOfCluster(cluster).join("\n")}\n`);
+    if (cluster !== undefined) tellRemains(cluster);
     throw error;
   }
   return {

@@ -3,7 +3,6 @@
  * starts or sets up such nodes.
  */
 import { assert } from "../../../../core/index.ts";
-import { linesOfCluster } from "../../../../reports/explain/cluster-text.ts";
 import { withPlainData } from "../../../../scenarios/store/data-limits.ts";
 import { identityAt, takesCalls } from "../../../../scenarios/store/facts.ts";
 import type { StoreNodes } from "../../../../scenarios/store/store.ts";
@@ -14,7 +13,7 @@ import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
 import { seededRandom } from "../../../member/random.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
 import { type LoadedStore, StoreCluster } from "../store/store-cluster.ts";
-import type { Aftermath, OpenTarget, Target } from "../target.ts";
+import { type Aftermath, type OpenTarget, type Target, tellRemains } from "../target.ts";
 import { NodeControl } from "./control/node-control.ts";
 import type { NodeService } from "./cycle/node-service.ts";
 import { lockOnThisMachine } from "./drill-lock.ts";
@@ -90,8 +89,7 @@ async function open(
       const notes =
         reason === undefined ? state.notes : [...state.notes, `${reason}; delete the keys that begin with ${prefix}`];
       if (failure === undefined) return { ...found, cluster: { ...state, notes } };
-      // Without its client, the drill knows nothing about the nodes.
-      process.stderr.write(`${linesOfCluster({ nodes: [], commands: state.commands, notes }).join("\n")}\n`);
+      tellRemains({ ...state, notes });
       throw failure;
     };
     return {

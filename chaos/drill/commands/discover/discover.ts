@@ -1,7 +1,7 @@
 /*
  * Drafts a nodes file for `faultline init --nodes`. It reads one host of the cluster, and changes nothing there.
  */
-import type { DiscoverNodes } from "../../../reports/init/init-command.ts";
+import type { DiscoverNodes } from "../../../../reports/init/init-command.ts";
 import { readClusterFacts } from "./cluster-facts.ts";
 import { logIn } from "./host.ts";
 import { draftOf } from "./nodes-draft.ts";

@@ -1,9 +1,9 @@
 /*
  * Turns the findings on one host into the text of a nodes file, and into remarks for the operator.
  */
-import { counted } from "../../../core/text.ts";
-import type { NodesDraft } from "../../../reports/init/init-command.ts";
-import { OptionError } from "../../cluster/cluster-error.ts";
+import { counted } from "../../../../core/text.ts";
+import type { NodesDraft } from "../../../../reports/init/init-command.ts";
+import { OptionError } from "../../../cluster/cluster-error.ts";
 import { type Address, type ClusterFacts, type ListedMember, urlOf } from "./cluster-facts.ts";
 import type { Host } from "./host.ts";
 import type { ServerSettings } from "./server-settings.ts";

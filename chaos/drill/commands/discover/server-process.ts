@@ -2,7 +2,7 @@
  * Finds the running etcd or member of Faultline on a host, and the systemd unit to which it belongs.
  */
 import { posix } from "node:path";
-import { OptionError } from "../../cluster/cluster-error.ts";
+import { OptionError } from "../../../cluster/cluster-error.ts";
 import { ask, type Host } from "./host.ts";
 
 export interface ServerProcess {
