@@ -19,7 +19,7 @@ import { faultsAt, longOutagesMs } from "./faults-at.ts";
 import { firstLossesOf } from "./first-losses.ts";
 import { defaultTurns, type Place, placesOf } from "./places.ts";
 import { commandsIn, withCommands } from "./plans.ts";
-import type { StepKind } from "./step-kinds.ts";
+import type { KnownPoint, StepKind } from "./step-kinds.ts";
 
 /** A run without faults. */
 export interface Reference {
@@ -33,7 +33,7 @@ export interface Attempt {
   readonly reference: Reference;
   /** The fault that leads to the point, if the reference lacks it. */
   readonly earlier: readonly PointFault[];
-  readonly point: Point;
+  readonly point: KnownPoint;
   readonly fault: PointFault;
   /** 0 for the first point of its kind, or `turnOfFirstLosses`. */
   readonly turn: number;

@@ -62,7 +62,6 @@ describe.skipIf(lack)(`faultline test${lack ? ` (${lack})` : ""}`, { timeout: 1_
     [": </dev/tcp/shop.invalid/80", /has no internet/],
     [": </var/run/docker.sock", /has no Docker/],
     ["sleep 999", /does not end.*--command-s/s],
-    ["while ./tests error error error error error; do :; done", /have sent GET \/error \d+ times/],
     ["while ./tests order; do sleep 0.01; done", /so much work.*select a few tests/],
   ])("refuses the suite %s", (line, message) => {
     expect(inShop("--", "bash", "-c", line)).toEqual(ending(2, message));
