@@ -47,7 +47,8 @@ export function findingOf({
   // The failure of a user's program says nothing about the members.
   if (checks.every((check) => check.name === programCheck || check.verdict !== "violated")) return undefined;
   if (verdict !== "violated" || world !== "real" || isOwnTarget(target) || namesStore(target)) return undefined;
-  if (ranOnNodes({ world, target })) return "this is how your cluster itself behaves in this run";
+  if (ranOnNodes({ world, target }))
+    return "this is how your cluster itself behaves in this run; to accept a known bug of its release, add --accepted DIR";
   return `this is how ${target} itself behaves in this run; no Faultline member took part`;
 }
 

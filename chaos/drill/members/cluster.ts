@@ -144,8 +144,8 @@ export class Cluster {
   }
 
   /** The current leader according to the member with the highest term; undefined if no member knows a leader. */
-  async leader(): Promise<string | undefined> {
-    const all = await Promise.all(this.names.map((_, member) => this.status(member, 400)));
+  async leader(timeoutMs = 400): Promise<string | undefined> {
+    const all = await Promise.all(this.names.map((_, member) => this.status(member, timeoutMs)));
     // Another server may name no leader. Its only process is the one that accepts writes.
     if (this.#connections.mayLackLeader && this.names.length === 1) return this.names[0];
     const best = all

@@ -77,9 +77,15 @@ export function faultSteps(history: readonly HistoryEvent[], choice: FaultChoice
     members: members.map(titleOf),
     ...(started && { started: started.map(titleOf) }),
   });
+  // A world without power losses makes a kill instead, and records the rest as skipped.
+  const skipsLosses = history.some((it) => it.type === "fault" && it.fault === "powerLoss" && it.result === "skipped");
+  const madeOf = (event: FaultEvent): Fault | undefined => {
+    const fault = sources.get(event);
+    return skipsLosses && fault && "powerLoss" in fault ? { ...fault, powerLoss: event.powerLoss === true } : fault;
+  };
   return events
     .filter((event) => told.has(event))
-    .map((event) => ({ atMs: event.atMs, kind: "fault", text: textOf(titled(event), sources.get(event)) }));
+    .map((event) => ({ atMs: event.atMs, kind: "fault", text: textOf(titled(event), madeOf(event)) }));
 }
 
 /** The other events follow the end of the run, or are about a setting or a needless repair. */

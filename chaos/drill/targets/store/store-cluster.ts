@@ -143,9 +143,9 @@ export class StoreCluster extends Cluster {
       : { memberId, leaderId: leads ? memberId : undefined, term: 0, revision: unreported };
   }
 
-  override async leader(): Promise<string | undefined> {
+  override async leader(timeoutMs = 1_000): Promise<string | undefined> {
     if (this.names.length === 1) return this.names[0];
-    await Promise.all(this.names.map((_, node) => this.status(node, 1_000)));
+    await Promise.all(this.names.map((_, node) => this.status(node, timeoutMs)));
     return this.names[[...this.#claims].at(-1) ?? -1];
   }
 

@@ -11,10 +11,8 @@ import { type CommandName, type Damage, damages, type LinkShape, shapeOf } from 
 import type { NodeFault } from "../file/node-fault.ts";
 import { notOnNodes, whyNotOnNodes } from "../file/node-plan.ts";
 import type { NodeCycle } from "./fault-cycle.ts";
+import { probeMs } from "./health.ts";
 import type { Nodes } from "./node-service.ts";
-
-/** A busy leader can miss a question for its status. */
-const leaderQuestionsMax = 3;
 
 export function nodeMachines({ file, control, service }: Nodes, cycle: NodeCycle): Machines {
   const names = file.nodes.map(({ name }) => name);
@@ -40,8 +38,8 @@ export function nodeMachines({ file, control, service }: Nodes, cycle: NodeCycle
     stateOf: (name) => control.stateOf(name),
     candidates: () =>
       workOf(async () => {
-        let leader: string | undefined;
-        for (let asked = 0; asked < leaderQuestionsMax; asked++) leader ??= await service.cluster.leader();
+        // A busy or distant leader can miss the short time limit of the first question.
+        const leader = (await service.cluster.leader()) ?? (await service.cluster.leader(probeMs));
         return service.cluster.candidates(leader);
       }),
 
