@@ -35,6 +35,7 @@ jobs:
           - checks
           - drills
           - drill-targets
+          - hosts
           - member
           - file-steps
           - runbooks
@@ -53,6 +54,8 @@ jobs:
         run: apt-get install -q -y python3-requests python3-redis postgresql
       - if: startsWith(matrix.part, 'arm64')
         run: apt-get install -q -y --no-install-recommends qemu-system-arm e2fsprogs kmod cpio xz-utils default-jdk-headless
+      - if: matrix.part == 'hosts'
+        run: apt-get install -q -y --no-install-recommends qemu-system-x86 qemu-utils debootstrap e2fsprogs openssh-client socat
       - run: npm run test:long -- ${{ matrix.part }}
 
   pack:

@@ -28,6 +28,7 @@ const patterns = {
   checks: "(budget|harness/checks)/.*",
   drills: "chaos/drill/(drill|drill-command|exercises|faults|search-command)",
   "drill-targets": "chaos/drill/(folder|nodes|local-nodes|offers|server|store)|chaos/run/.*",
+  hosts: "chaos/hosts/.*",
   member: "chaos/(ctl|member|v2)/.*",
   "file-steps": "chaos/writing/.*",
   runbooks: "chaos/runbook/.*",

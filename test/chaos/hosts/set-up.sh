@@ -1,0 +1,119 @@
+# lab.sh runs this on each emulated machine, with the name of a set-up and the machine's number.
+#   nothing      no server
+#   etcd         Debian's etcd under its own unit
+#   tls          the same with a configuration file, and with client certificates on both ports
+#   slow         Debian's etcd, whose further starts take 30 s
+#   member       Faultline's member under faultline.service
+#   zookeeper    ZooKeeper under a unit
+#   containers   etcd1 to etcd3 in Docker on machine 1, with the client ports 12379, 22379 and 32379
+set -eu
+[ -e /etc/ssh/lab.pub ] || { echo "This script deletes data, so it runs only on a machine of lab.sh." >&2; exit 2; }
+n=$2 units=/etc/systemd/system
+
+set_up_nothing() {
+  if [ -e /run/docker.pid ]; then
+    docker ps --all --quiet | xargs -r docker rm --force
+    systemctl stop docker.socket docker containerd
+  fi
+  for unit in etcd faultline zookeeper; do
+    [ ! -e $units/multi-user.target.wants/$unit.service ] || systemctl disable --quiet --no-reload --now $unit
+  done
+  rm -rf /var/lib/etcd/* /var/lib/faultline/* /var/lib/zookeeper/* $units/etcd.service.d
+  systemctl reset-failed
+}
+
+# Prints the environment of member $2, in a cluster whose addresses begin with $1. An emulated processor is slow, and
+# a warning for each slow request would make it slower still.
+environment() {
+  cat <<END
+ETCD_NAME=n$2
+ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379
+ETCD_LISTEN_PEER_URLS=http://$1$2:2380
+ETCD_ADVERTISE_CLIENT_URLS=http://$1$2:2379
+ETCD_INITIAL_ADVERTISE_PEER_URLS=http://$1$2:2380
+ETCD_INITIAL_CLUSTER=n1=http://${1}1:2380,n2=http://${1}2:2380,n3=http://${1}3:2380
+ETCD_ELECTION_TIMEOUT=3000
+ETCD_HEARTBEAT_INTERVAL=500
+ETCD_LOG_LEVEL=error
+END
+}
+
+# The set-up must survive a power loss.
+start() {
+  timeout 280 systemctl enable --quiet --now "$1"
+  sync
+}
+
+set_up_etcd() {
+  environment 10.0.0. "$n" >/etc/default/etcd
+  start etcd
+}
+
+set_up_tls() {
+  tls=/etc/lab-tls
+  security="{ cert-file: $tls/member.pem, key-file: $tls/member-key.pem, trusted-ca-file: $tls/ca.pem, client-cert-auth: true }"
+  cat >/etc/etcd.yaml <<END
+name: n$n
+data-dir: /var/lib/etcd/the operator's data
+listen-client-urls: https://0.0.0.0:2379
+listen-peer-urls: https://10.0.0.$n:2390
+advertise-client-urls: https://10.0.0.$n:2379
+initial-advertise-peer-urls: https://10.0.0.$n:2390
+initial-cluster: n1=https://10.0.0.1:2390,n2=https://10.0.0.2:2390,n3=https://10.0.0.3:2390
+election-timeout: 3000
+heartbeat-interval: 500
+log-level: error
+client-transport-security: $security
+peer-transport-security: $security
+END
+  echo 'DAEMON_ARGS=--config-file /etc/etcd.yaml' >/etc/default/etcd
+  start etcd
+}
+
+set_up_slow() {
+  set_up_etcd
+  mkdir $units/etcd.service.d
+  printf '[Service]\nExecStartPre=sleep 30\n' >$units/etcd.service.d/slow.conf
+  systemctl daemon-reload
+}
+
+set_up_member() {
+  ln -sf /opt/node /usr/local/bin/node
+  ln -sf /opt/entry/bin/faultline-etcd.mjs /usr/local/bin/faultline-etcd
+  cp /opt/chaos/member/faultline.service $units
+  environment 10.0.0. "$n" >/etc/default/faultline
+  start faultline
+}
+
+set_up_zookeeper() {
+  echo "$n" >/var/lib/zookeeper/myid
+  printf '%s\n' dataDir=/var/lib/zookeeper clientPort=2181 tickTime=1000 initLimit=30 syncLimit=5 preAllocSize=256 \
+    maxClientCnxns=0 admin.enableServer=false \
+    server.1=10.0.0.1:2888:3888 server.2=10.0.0.2:2888:3888 server.3=10.0.0.3:2888:3888 >/etc/zoo.cfg
+  cat >$units/zookeeper.service <<END
+[Service]
+User=zookeeper
+ExecStart=java -Xmx128m -XX:+UseSerialGC -Xint -cp /usr/share/java/zookeeper.jar org.apache.zookeeper.server.quorum.QuorumPeerMain /etc/zoo.cfg
+Restart=always
+[Install]
+WantedBy=multi-user.target
+END
+  start zookeeper
+  timeout 280 bash -c 'until (exec 3<>/dev/tcp/127.0.0.1/2181 && echo srvr >&3 && grep -q Mode <&3) 2>/dev/null; do sleep 3; done'
+}
+
+set_up_containers() {
+  [ "$n" = 1 ] || return 0
+  systemctl start docker
+  if [ -z "$(docker images --quiet etcd)" ]; then
+    tar -chP /usr/bin/etcd $(ldd /usr/bin/etcd | grep -o '/[^ ]*') | docker import - etcd
+    docker network create --subnet 172.30.0.0/24 etcd
+  fi
+  for member in 1 2 3; do
+    environment 172.30.0.1 $member | docker run --detach --name etcd$member --env-file /dev/stdin \
+      --network etcd --ip 172.30.0.1$member --publish ${member}2379:2379 etcd /usr/bin/etcd
+  done
+  etcdctl --endpoints 10.0.0.1:12379,10.0.0.1:22379,10.0.0.1:32379 --command-timeout 200s endpoint health
+}
+
+"set_up_$1" </dev/null >/dev/null
