@@ -83,6 +83,7 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
     ...notesOf(run, extras),
     extras.file !== undefined && run.tested === undefined ? "" : testedNote([run]),
     commandBox(["repeat", repeatLine(pictured)]),
+    clusterSection(run.cluster),
     hasPicture ? markupText([cyclePicture(firstViolationOf(pictured) ?? {}), pictureOf(pictured)]) : "",
     goroutineSection(pictured),
     drillNote(run),
@@ -195,7 +196,6 @@ function detailSections(run: PicturedRun, { shrunk, file }: PageExtras): string[
   const sharesMachine = file === undefined && run.world === "real" && !ranOnNodes(run);
   const whole = shrunk === undefined ? "" : " in the whole run";
   return [
-    clusterSection(shown.cluster),
     impactSection(shown.impacts ?? [], label),
     hasEvents ? timeSection(timelineOf(history, shown.checks, trace), `Timeline${label}`) : "",
     hasEvents && file?.hasTimes !== false ? operationSection(pairOperations(history), { label, sharesMachine }) : "",

@@ -4,22 +4,30 @@
 
 import { type CheckResult, resultOf, unknownResult, untestedResult, type Violation } from "../check/verdict.ts";
 import type { FaultImpact } from "../history/fault-impact.ts";
-import { lengthMsOf, type WriteGap } from "./attempts.ts";
+import type { HistoryEvent } from "../history/history.ts";
+import { acknowledgesWrite, lengthMsOf, type WriteGap } from "./attempts.ts";
 import type { MeasuredFault } from "./impacts.ts";
 
 const name = "failover-limit";
 
-/** @param run.isComplete false: an interruption may be the reason why a gap has no end */
+interface LimitedRun {
+  readonly limitMs: number;
+  /** False: an interruption may be the reason why a gap has no end. */
+  readonly isComplete: boolean;
+  /** A violation names its acknowledged writes on both sides of the gap. */
+  readonly history?: readonly HistoryEvent[];
+}
+
 export function checkFailoverLimit(
   faults: readonly MeasuredFault[],
-  { limitMs, isComplete }: { readonly limitMs: number; readonly isComplete: boolean },
+  { limitMs, isComplete, history = [] }: LimitedRun,
 ): CheckResult {
   if (faults.length === 0) return untestedResult(name, "the run made no fault");
   // Of several faults that share a gap, the last one counts.
   const blamed = new Map(faults.flatMap(({ impact, gaps }) => gaps.map((gap) => [gap, impact] as const)));
   const violations = [...blamed]
     .filter(([gap]) => gap.provenMs > limitMs || (gap.end === "never" && isComplete))
-    .map(([gap, impact]) => violationOf(gap, impact, limitMs));
+    .map(([gap, impact]) => ({ ...violationOf(gap, impact, limitMs), calls: writesAround(gap, history) }));
   const longestMsOf = ({ impact: { writeGap } }: MeasuredFault): number =>
     typeof writeGap === "string" || writeGap.bound === "atLeast" ? Infinity : writeGap.ms;
   const open = faults.find((fault) => longestMsOf(fault) > limitMs);
@@ -31,6 +39,13 @@ export function checkFailoverLimit(
 
 const faultText = ({ fault, nodes }: FaultImpact): string =>
   `the fault ${fault}${nodes.length === 0 ? "" : ` at ${nodes.join(", ")}`}`;
+
+function writesAround({ fromMs, toMs }: WriteGap, history: readonly HistoryEvent[]): number[] {
+  const writes = history.filter((event) => event.type === "return").filter(acknowledgesWrite);
+  const [before, after] = [writes.findLast(({ atMs }) => atMs <= fromMs), writes.find(({ atMs }) => atMs >= toMs)];
+  // The story of a violation ends with its last call, so that of an endless gap must have none.
+  return after === undefined ? [] : [before?.id ?? [], after.id].flat();
+}
 
 function violationOf(gap: WriteGap, impact: FaultImpact, limitMs: number): Violation {
   const length = `${gap.end === "never" ? "the last " : ""}${Math.round(lengthMsOf(gap))} ms`;

@@ -53,7 +53,8 @@ export class ImpactMeter {
         impacts: faults.map(({ impact }) => impact),
         ...(longestGap && { unavailableMs: Math.round(lengthMsOf(longestGap)) }),
       },
-      checks: limitMs === undefined ? [] : [checkFailoverLimit(faults, { limitMs, isComplete })],
+      checks:
+        limitMs === undefined ? [] : [checkFailoverLimit(faults, { limitMs, isComplete, history: recorder.history })],
     };
   }
 }

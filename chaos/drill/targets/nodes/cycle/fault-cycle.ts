@@ -79,13 +79,16 @@ export class NodeCycle implements FaultCycle {
       this.#isHealing = fault.fault === "healAll";
       const reason = (await this.#repair((it) => repairs.includes(it))) ?? this.#whyUnsafe(faults);
       if (reason !== undefined) return skipped(reason, decided.members);
+      const madeBefore = this.made.length;
       const { lack, isUnproven } = await this.#make(faults).catch(async (error: unknown): Promise<Effect> => {
         if (!(error instanceof CommandError)) throw error;
         this.#fail(error.message);
         await this.recovery.undoUnstartedRestore();
         return { lack: error.message };
       });
-      if (lack !== undefined) return skipped(lack, decided.members);
+      // A restore begins with a kill.
+      const part = this.made.length > madeBefore ? "killed, but not restored: " : "";
+      if (lack !== undefined) return skipped(part + lack, decided.members);
       return { ...this.#described(fault, faults[0], decided), ...(isUnproven && { isUnproven }) };
     });
   }

@@ -21,6 +21,7 @@ interface Observers {
 
 /** Without a journal, a restored node counts as crashed if it has not served after so many elections. */
 const silentElectionsMax = 5;
+const tellEveryMs = 15_000;
 
 export class Recovery {
   /** The nodes that have not served within their time. Each later wait asks them only once. */
@@ -81,9 +82,15 @@ export class Recovery {
   }
 
   async #serves(node: Node, limitMs: number, isInVain = () => false): Promise<boolean> {
+    let tellsAtMs = performance.now() + tellEveryMs;
     for (const endMs = performance.now() + limitMs; ; await pause(retryMs)) {
       if (await this.#nodes.service.serves(node, probeMs)) return true;
       if (performance.now() >= endMs || isInVain()) return false;
+      if (performance.now() < tellsAtMs) continue;
+      tellsAtMs += tellEveryMs;
+      process.stderr.write(
+        `waiting  until ${node.name} serves, for up to ${Math.ceil((endMs - performance.now()) / 1_000)} s more\n`,
+      );
     }
   }
 
