@@ -1,7 +1,7 @@
 /*
  * Drills of an operator's cluster on three emulated machines, with real systemd, ssh, sudo, nft, tc and Docker.
  */
-import { copyFileSync, readFileSync } from "node:fs";
+import { copyFileSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
@@ -21,6 +21,7 @@ import {
   untilHealthy,
 } from "./operator.ts";
 
+const root = join(import.meta.dirname, "../../..");
 const data = "/var/lib/etcd/default";
 const nodes = machines.map((machine) => ({ endpoint: `10.0.0.${machine}:2379`, ssh: `root@10.0.0.${machine}` }));
 const timing = { "election-timeout": 3_000 };
@@ -65,6 +66,18 @@ async function expectRightClock(machine: number): Promise<void> {
 async function change(machine: number, script: string, undo: string): Promise<void> {
   await on(machine, script);
   onTestFinished(async () => void (await on(machine, undo)));
+}
+
+/** Returns a copy of the built-in store file, with time limits for Java on an emulated processor. */
+function patientZooKeeper(): string {
+  const text = readFileSync(join(root, "chaos/drill/targets/store/examples/zookeeper.ts"), "utf8")
+    .replace("failoverMs: 2_000", "failoverMs: 10_000")
+    .replace("startMs: 20_000", "startMs: 120_000, callMs: 20_000")
+    .replace("sessionTimeout: 6_000", "sessionTimeout: 20_000")
+    .replace("timeout(1_500)", "timeout(15_000)");
+  const folder = temporaryFolder({ "zookeeper.ts": text });
+  symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
+  return join(folder, "zookeeper.ts");
 }
 
 const whyNot = whyNoLab();
@@ -289,9 +302,9 @@ describe.skipIf(whyNot)(whyNot ?? "emulated hosts", { timeout: labMsMax }, () =>
     const writer = begin(["run", process.execPath, join(import.meta.dirname, "writer.mjs")]);
     const output = await faultline(folder, "drill", "leader-killed", target, "--seed=1", "--json").ended;
     writer.child.kill();
+    const [run] = runsIn(output);
     const timesMs = (await writer.ended).stdout.trim().split("\n").map(Number);
     const gapMs = Math.max(...timesMs.map((ms, position) => ms - (timesMs[position - 1] ?? ms)));
-    const [run] = runsIn(output);
     const waitsOf = (column: "served" | "writeGap") =>
       (run?.impacts ?? []).map(({ [column]: wait }) => (typeof wait === "string" ? Number.NaN : wait.ms));
     expect(waitsOf("served").length).toBeGreaterThan(1);
@@ -314,14 +327,14 @@ describe.skipIf(whyNot)(whyNot ?? "emulated hosts", { timeout: labMsMax }, () =>
     const before = await hostStates();
     const servers = nodes.map((node) => ({ ...node, endpoint: node.endpoint.replace("2379", "2181") }));
     const file = {
-      store: "zookeeper",
+      store: patientZooKeeper(),
       nodes: servers,
       systemd: "zookeeper",
       "peer-ports": [2888, 3888],
       "keep-quorum": true,
     };
     const [run] = runsIn(
-      await drill(file, [...killAndPause, at(9_000).isolate("leader"), at(19_000).healNetwork()]).ended,
+      await drill(file, [...killAndPause, at(9_000).isolate("leader"), at(29_000).healNetwork()]).ended,
     );
     expect([faultsOf(run), failedChecksOf(run, false)]).toEqual([["kill", "pause", "isolate"], []]);
     expect(await hostStates()).toEqual(before);
@@ -329,7 +342,7 @@ describe.skipIf(whyNot)(whyNot ?? "emulated hosts", { timeout: labMsMax }, () =>
 
   test("the manual's recipe for containers works on Docker", async () => {
     await lab("set-up", "containers");
-    const page = readFileSync(join(import.meta.dirname, "../../../entry/manual/nodes-files.md"), "utf8");
+    const page = readFileSync(join(root, "entry/manual/nodes-files.md"), "utf8");
     const [, block = ""] = /```yaml\n([^`]*docker kill[^`]*)```/.exec(page) ?? [];
     const recipe: { nodes: object[] } = parse(block.replaceAll("127.0.0.1", "10.0.0.1"));
     const file = { ...recipe, ...timing, nodes: recipe.nodes.map((node) => ({ ...node, ssh: "root@10.0.0.1" })) };

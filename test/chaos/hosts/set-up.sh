@@ -87,7 +87,7 @@ set_up_member() {
 
 set_up_zookeeper() {
   echo "$n" >/var/lib/zookeeper/myid
-  printf '%s\n' dataDir=/var/lib/zookeeper clientPort=2181 tickTime=1000 initLimit=30 syncLimit=5 preAllocSize=256 \
+  printf '%s\n' dataDir=/var/lib/zookeeper clientPort=2181 tickTime=1000 initLimit=60 syncLimit=15 preAllocSize=256 \
     maxClientCnxns=0 admin.enableServer=false \
     server.1=10.0.0.1:2888:3888 server.2=10.0.0.2:2888:3888 server.3=10.0.0.3:2888:3888 >/etc/zoo.cfg
   cat >$units/zookeeper.service <<END
