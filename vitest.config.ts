@@ -53,8 +53,8 @@ export default defineConfig(({ mode }) => ({
   test: {
     globalSetup: "./test/kit/build.ts",
     setupFiles: ["./test/kit/setup.ts"],
-    // No test may reach a container engine of this computer.
-    env: { DOCKER_HOST: noEngine, CONTAINER_HOST: noEngine },
+    // No test may reach a container engine of this computer, or depend on the day on which it runs.
+    env: { FAULTLINE_DATE: "2026-01-01", DOCKER_HOST: noEngine, CONTAINER_HOST: noEngine },
     testTimeout: 300_000,
     hookTimeout: 300_000,
     expect: { poll: { timeout: waitMsMax } },

@@ -188,7 +188,7 @@ const otherDates: Untested = {
   kind: "setting",
   name: "date",
   reason:
-    "the shards had different simulated dates, so they can miss points if your program's steps depend on the date; the setting date gives them the same one",
+    "the shards had different simulated dates, so they can miss points if your program's steps depend on the date; FAULTLINE_DATE gives them the same one",
   isLasting: true,
 };
 

@@ -21,6 +21,13 @@ const declaredIn = ([name, value]: NamedValue): string[] => [
   ...(value.match(passwordInUrl) ?? []),
 ];
 
+/** As in DB_PASSWORD_TEST. A variable such as TOKEN_URL or TLS_KEY_FILE only says where a secret is. */
+const qualifiedIn = ([name, value]: NamedValue): string[] =>
+  [...name.matchAll(/_/g)].some(({ index }) => isSecretName(name.slice(0, index))) &&
+  !/^(?:\w+:\/|\.{0,2})\//.test(value)
+    ? [value]
+    : [];
+
 /** The words that look generated, such as the key in the URL of a webhook. */
 const tokensIn = ([, value]: NamedValue): string[] =>
   (value.match(/[\w+-]+/g) ?? []).filter((word) =>
@@ -47,6 +54,7 @@ export function secretsOf({ variables, ofFiles, publicTexts }: SecretSources): s
     ...new Set([
       ...all.flatMap(declaredIn).filter(isDistinct),
       ...ofFiles.flatMap(declaredIn).filter(isPrivate),
+      ...ofFiles.flatMap(qualifiedIn).filter(isDistinct),
       ...ofFiles.flatMap(tokensIn),
     ]),
   ];

@@ -3,7 +3,7 @@
  */
 
 import { budgetNames } from "../budget/limits.ts";
-import { listOf, name, objectOf, oneOfTexts, trueOrFalse, type ValueOf, wholeNumber } from "../shape.ts";
+import { listOf, name, objectOf, oneOfTexts, text, trueOrFalse, type ValueOf, wholeNumber } from "../shape.ts";
 import { crashState } from "./crash-state.ts";
 import { milliseconds, signedMs } from "./fault-fields.ts";
 import { lossKinds } from "./hazards.ts";
@@ -93,6 +93,10 @@ export const plannedCommands = objectOf(
     setupMs: milliseconds,
     /** The simulated time at the start, since 1970. Absent: 1 January 2026. */
     wallMs: wholeNumber({ min: 1_767_225_600_000, max: lastWallMs }),
+    /** The newest paths of a suite's project, in groups of equal times, the oldest first. All others are older. */
+    fileOrder: listOf(listOf(text)),
+    /** The directories of a copy are one day old. Absent: they are of 31 December 2025. */
+    hasRecentDirectories: trueOrFalse,
     /** The login name of the commands on a copy. Absent: guest, or root. */
     user: name,
     /** The points of the drivers go on at least until this time of the run, and the checks wait for that. */

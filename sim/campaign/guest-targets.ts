@@ -17,7 +17,10 @@ import type { Plan, PlannedFolder, PlannedStore } from "../../scenarios/plan/pla
 import { namesStore } from "../../scenarios/store/store-name.ts";
 import { whyNoNativeGuests } from "../guest/native/support.ts";
 import { withImageDates } from "../guest/servers/folder/container/image-dates.ts";
-import { afterNewerFiles, startOf } from "../guest/servers/folder/dates.ts";
+import { afterNewerFiles, followsRealDate, startOf } from "../guest/servers/folder/dates.ts";
+import { fileOrderAround } from "../guest/servers/folder/file-order.ts";
+import type { TestFolder } from "../../scenarios/folder/folder.ts";
+import { readSettings } from "../../scenarios/folder/settings.ts";
 import { keptFolder, targetOfFolder } from "../guest/servers/folder/subject.ts";
 import { findCertificates } from "../guest/servers/store/certificates.ts";
 import { subjectOf } from "../guest/subject-of.ts";
@@ -58,9 +61,10 @@ async function folderTargetOf(target: string, kind?: GuestKind): Promise<GuestTa
   const lack = kind === "wasm" ? "--guest wasm is given; leave it out" : whyNoNativeGuests();
   if (lack !== undefined) throw new UsageError(`the commands of ${target} must run as native guests, but ${lack}`);
   const find: FindCertificates = (paths, contents) => findCertificates(paths, contents, Date.now());
-  const folder = compose
+  const read = compose
     ? withImageDates(await readComposeFolder(target, { ...parsed, compose }, find), Date.now())
     : readTestFolder(target, find);
+  const folder = withDateOfEnvironment(read);
   const clients = clientsOf(folder).filter((name) => name !== testMachine);
   if (clients.length > 0)
     process.stderr.write(
@@ -76,7 +80,22 @@ async function folderTargetOf(target: string, kind?: GuestKind): Promise<GuestTa
     const day = new Date(wallMs).toISOString().slice(0, 10);
     process.stderr.write(`date     new plans begin on ${day}, ${reason}; the setting date chooses another day\n`);
   }
-  return targetOfFolder({ ...folder, wallMs, buildFiles: ownBuildFiles() });
+  const fileOrder = folder.project && fileOrderAround(folder.path);
+  if (folder.project !== undefined && fileOrder === undefined)
+    process.stderr.write(
+      "warning  the project has too many files to compare their times, so make rebuilds nothing; build before the test\n",
+    );
+  return targetOfFolder({ ...folder, wallMs, fileOrder, buildFiles: ownBuildFiles() });
+}
+
+/** FAULTLINE_DATE applies to the folders that would follow the real date. @throws UsageError */
+function withDateOfEnvironment(folder: TestFolder): TestFolder {
+  const date = process.env["FAULTLINE_DATE"];
+  if (!date || !followsRealDate(folder)) return folder;
+  const read = readSettings({ date }, []);
+  if ("problem" in read) throw new UsageError(`FAULTLINE_DATE: ${read.problem}`);
+  const { dateMs } = read;
+  return { ...folder, ...(dateMs !== undefined && { dateMs }) };
 }
 
 /**

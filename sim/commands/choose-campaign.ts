@@ -43,6 +43,7 @@ import {
 import type { GuestKind } from "../campaign/store-guests.ts";
 import type { RunTask } from "../campaign/worker.ts";
 import { planOf } from "../cluster/runner.ts";
+import { followsRealDate } from "../guest/servers/folder/dates.ts";
 import { keptFolder } from "../guest/servers/folder/subject.ts";
 import { nativeHashOf } from "../guest/servers/store/native-programs.ts";
 import { subjectOf } from "../guest/subject-of.ts";
@@ -159,6 +160,13 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   if (search === undefined) requireRunsInShard(seeds.count, flags);
   const threads = flags.jobs ?? defaultJobs();
   const jobs = search === undefined ? Math.min(threads, Math.max(1, seeds.count)) : threads;
+  const folder = guest?.folder && keptFolder(guest.folder);
+  if (folder?.wallMs !== undefined && followsRealDate(folder)) {
+    const date = new Date(folder.wallMs).toISOString().slice(0, 16);
+    process.stderr.write(
+      `date     the runs begin at ${date} in UTC; to repeat this search, set FAULTLINE_DATE=${date}\n`,
+    );
+  }
   return {
     flags,
     scenarios,
@@ -171,7 +179,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
     jobs,
     shard: shard && {
       ...shard,
-      dateMs: guest?.folder && keptFolder(guest.folder).wallMs,
+      dateMs: folder?.wallMs,
       config: configOf(selection, flags),
       blob: flags.blob ?? join(flags.out ?? defaultOut, shardFileOf(shard)),
     },

@@ -3,6 +3,7 @@
  * changes no digest.
  */
 
+import type { Mask } from "../secrets.ts";
 import { type Answer, labelOf, type Protocol, plain, protocolOf, type Received } from "./protocols.ts";
 
 /** A request whose outcome is known. */
@@ -74,6 +75,12 @@ export class Requests {
   onOutcome: ((position: number) => void) | undefined;
   #lastAnswered: Request | undefined;
   #connections = 0;
+  readonly #mask: Mask;
+
+  /** @param mask applies before a label is cut, because it would miss a part of a secret */
+  constructor(mask: Mask = (text) => text) {
+    this.#mask = mask;
+  }
 
   /** The command dials that address. */
   follow(peer: string, nowMs: () => number): ConnectionObserver {
@@ -84,7 +91,15 @@ export class Requests {
     let [hasWorked, isOver] = [false, false];
     let logged: LoggedRequest | undefined;
     const begin = (): LoggedRequest => {
-      logged = { peer, connection, label: labelOf(request), key: request, body: "", fromMs: activeMs, toMs: activeMs };
+      logged = {
+        peer,
+        connection,
+        label: labelOf(this.#mask(request)),
+        key: request,
+        body: "",
+        fromMs: activeMs,
+        toMs: activeMs,
+      };
       this.log.push(logged);
       return logged;
     };

@@ -50,7 +50,7 @@ export function run(argv: readonly string[]): Promise<number> {
       wholeNumber({ min: 1, max: 86_400 }),
       30,
     )
-    .option("--date <day>", "the simulated date, as 2027-03-31 or 2027-03-31T14:30 (default: the next midnight in UTC)")
+    .option("--date <day>", "the simulated date, as 2027-03-31 or 2027-03-31T14:30 (default: the next minute)")
     .addOption(new Option("--file-system <kind>", `${fileSystemHelp} (default: ext4)`).choices(fileSystemKinds));
   addSearchFlags(program).addHelpText("after", help);
   return runVerb(program, argv, async (words: readonly string[], flags: SearchFlags & FolderFlags) =>

@@ -55,10 +55,11 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
       "-s ../node_modules/p/big",
       "! -e reports",
       "! -e o",
+      "$(date -r . +%F) = 2031-05-05",
       '-z "$VITEST"',
     ];
     const script = facts.map((fact) => `[ ${fact} ]`).join(";");
-    expect(crashIn(folder, ["--out", "o", "--", "sh", "-exc", script])).toEqual({
+    expect(crashIn(folder, ["--date", "2031-05-06", "--out", "o", "--", "sh", "-exc", script])).toEqual({
       status: 1,
       text: expect.stringContaining("unknown  commands: the command changes no file"),
     });

@@ -5,8 +5,11 @@ import { utimesSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { readTestFolder } from "../../../reports/files/test-folder.ts";
+import type { Container } from "../../../scenarios/folder/container.ts";
+import { containerRootOf } from "../../../sim/guest/native/files/container-root.ts";
 import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { afterNewerFiles, dateAfterChange, startOf } from "../../../sim/guest/servers/folder/dates.ts";
+import { fileOrderAround, timesOf } from "../../../sim/guest/servers/folder/file-order.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { folderWith } from "./scripts.ts";
 
@@ -21,14 +24,14 @@ function setUp() {
   return { plain, crash, suite, touch };
 }
 
-test("crash and test begin at the next midnight, unless a setting, a file or a certificate needs another time", () => {
+test("crash begins at the next minute and test at the next hour, unless a setting, a file or a certificate needs another time", () => {
   const { plain, crash, suite, touch } = setUp();
   const startMsOf = (folder: typeof plain) => startOf(folder, at("03-01T12:00")).wallMs;
-  expect([plain, crash, suite].map(startMsOf)).toEqual([undefined, at("03-02T00:00"), at("03-02T00:00")]);
+  expect([plain, crash, suite].map(startMsOf)).toEqual([undefined, at("03-01T12:01"), at("03-01T13:00")]);
   expect(startMsOf({ ...crash, dateMs: 5 })).toBe(5);
   expect(startMsOf({ ...suite, certificates: [{ fromMs: 0, toMs: at("03-01T13:00") }] })).toBe(at("03-01T12:01"));
   touch("other", "05-05T01:00");
-  expect(startMsOf(crash)).toBe(at("05-06T00:00"));
+  expect(startMsOf(crash)).toBe(at("05-05T01:01"));
 });
 
 test("a replay keeps its date until a file that it has read is newer", () => {
@@ -41,8 +44,47 @@ test("a replay keeps its date until a file that it has read is newer", () => {
   expect(
     dateAfterChange(plan, { ...crash, certificates: [{ fromMs: at("01-01T00:00"), toMs: Infinity }] }),
   ).toBeUndefined();
-  expect(afterNewerFiles(plan, crash).commands?.wallMs).toBe(at("04-05T00:00"));
+  expect(afterNewerFiles(plan, crash).commands?.wallMs).toBe(at("04-04T01:01"));
   touch("read", "05-05T01:00");
-  expect(afterNewerFiles(plan, crash, used).commands?.wallMs).toBe(at("05-06T00:00"));
+  expect(afterNewerFiles(plan, crash, used).commands?.wallMs).toBe(at("05-05T01:01"));
   expect(afterNewerFiles(undated, crash, used)).toBe(undated);
+});
+
+test("the order of a project has its newest files and directories, and never splits equal times", () => {
+  const folder = temporaryFolder({
+    a: "",
+    b: "",
+    c: "",
+    d: "",
+    "node_modules/p": "",
+    ".git/x": "",
+    "reports/out/x": "",
+  });
+  for (const [name, time] of Object.entries({ a: 4, b: 2, c: 2, d: 1, node_modules: 3 }))
+    utimesSync(join(folder, name), 0, time);
+  expect(fileOrderAround(folder)).toEqual([["b", "c"], ["node_modules"], ["a"]]);
+  expect(fileOrderAround(folder, { visitedMax: 5, recordedMax: 3 })).toEqual([["node_modules"], ["a"]]);
+  expect(fileOrderAround(folder, { visitedMax: 4, recordedMax: 3 })).toBeUndefined();
+});
+
+test("a container sees that order in its mounts, and an older plan sees one time", () => {
+  const folder = temporaryFolder({ old: "", new: "" });
+  const container = {
+    mounts: [{ type: "bind", path: "/app", realPath: folder }],
+    directory: "/",
+    user: {},
+  } as unknown as Container;
+  const image = {
+    type: "directory",
+    permissions: 0o755,
+    owner: 0,
+    group: 0,
+    modifiedMs: 0,
+    entries: new Map(),
+  } as const;
+  const gapsMs = [timesOf([["new"]], folder), undefined].map((times) => {
+    const app = containerRootOf(container, image, 5, times).lower.child("app");
+    return Number(app?.child("new")?.modifiedMs) - Number(app?.child("old")?.modifiedMs);
+  });
+  expect(gapsMs).toEqual([1_000, 0]);
 });

@@ -2,6 +2,7 @@
  * The mask of a folder's results.
  */
 import { expect, test } from "vitest";
+import { Requests } from "../../../scenarios/folder/requests/requests.ts";
 import { maskOf, secretsOf, withMask } from "../../../scenarios/folder/secrets.ts";
 import { quotedStartOf } from "../../../sim/guest/servers/folder/messages.ts";
 
@@ -29,6 +30,20 @@ test("a file .env gives its passwords and tokens, but no word that is public any
   };
   const secrets = secretsOf({ variables: [], ofFiles: Object.entries(values), publicTexts: ["postgres:17"] });
   expect(secrets.sort()).toEqual(["T01ab23cd45ef", "a-b-c-d", "open-up", "swordfish"]);
+});
+
+test("in a file .env, the word may stand anywhere in the name", () => {
+  const hidden = { DB_PASSWORD_TEST: "Tr0ub4dor-x", API_KEY_STAGING: "ab12-cd34", TOKEN_ADMIN: "open-up" };
+  const shown = { TOKEN_URL: "http://web/t", TLS_KEY_FILE: "./a.pem", TOKEN_STORE: "database", TOKENIZER_ID: "bert-2" };
+  const ofFiles = Object.entries({ ...hidden, ...shown });
+  expect(secretsOf({ variables: [], ofFiles, publicTexts: [] })).toEqual(Object.values(hidden));
+});
+
+test("the label of a request has no part of a long secret", () => {
+  const secret = "9f".repeat(60);
+  const requests = new Requests(maskOf([secret]));
+  requests.follow("web", () => 0).sent(`GET /verify/${secret} HTTP/1.1\r\n\r\n`);
+  expect(requests.log.map(({ label }) => label)).toEqual(["GET /verify/***"]);
 });
 
 test("a secret is hidden in JSON, in a URL and line by line", () => {

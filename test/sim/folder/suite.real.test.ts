@@ -2,7 +2,7 @@
  * The verdicts on an ordinary test suite, in single runs, and the messages of `faultline test`.
  */
 import assert from "node:assert";
-import { appendFileSync, cpSync, readdirSync } from "node:fs";
+import { appendFileSync, cpSync, readdirSync, utimesSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
@@ -59,6 +59,25 @@ async function shopWith(tests: string, bug: string, flags: Partial<SuiteFlags> =
 
 const lack = whyNotNative();
 describe.skipIf(lack)(`a test suite${lack ? ` (${lack})` : ""}`, () => {
+  test("sees which file is newer, and its plan keeps that order in another checkout", async () => {
+    const checkoutWith = async (older: string) => {
+      enter(temporaryFolder({ Procfile: "web: sleep 9999\n", source: "", built: "" }));
+      utimesSync(older, 0, 0);
+      const kept = temporaryFolder();
+      writeFolder(kept, generateSuiteFolder(["sh", "-c", "[ built -nt source ]"], { commandS: 120 }));
+      const guest = await guestOfTarget(kept);
+      assert(guest?.folder);
+      const subject = subjectOf(guest);
+      const plan = subject.complete(baselinesOf(keptFolder(guest.folder), 1)[0] ?? expect.unreachable());
+      return { subject, plan, ...(await runOnGuests(plan)) };
+    };
+    const [fresh, stale] = [await checkoutWith("source"), await checkoutWith("built")];
+    expect([fresh, stale].map(({ result }) => result.verdict === "violated")).toEqual([false, true]);
+    expect(stale.plan.folder?.hash).toBe(fresh.plan.folder?.hash);
+    const { result } = await runOnGuests(stale.subject.adopt(fresh.plan));
+    expect([result.digest, result.verdict]).toEqual([fresh.result.digest, fresh.result.verdict]);
+  });
+
   test.each([
     ["order", "lostReply", "has order", "db", [interruptions.refused]],
     ["user", "kill", "has ada", "web", [interruptions.broken, lateExcuses.leftovers]],

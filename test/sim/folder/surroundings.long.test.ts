@@ -51,11 +51,15 @@ describe.skipIf(lack)(`the user's surroundings${lack ? ` (${lack})` : ""}`, () =
     expect(crashIn(temporaryFolder(files), [...flags, "--", "sh", "-ec", script])).toEqual(outcome(status, text));
   });
 
-  test("a step that depends on times runs today and a year later, and shards of both days merge", () => {
+  test("a step that depends on times runs after the files, also a year later, and shards of both days merge", () => {
     const [project, kept, out] = [temporaryFolder(files), temporaryFolder(), temporaryFolder()];
+    // Files of the future decide the date, so the real one does not matter.
+    vi.stubEnv("FAULTLINE_DATE", undefined);
+    utimesSync(join(project, "list"), 0, new Date("2090-01-01"));
     const loss = outcome(1, /list has 0 bytes/);
     const first = crashIn(project, [...onlyKills, "--keep", kept, "--", "sh", "-ec", likeMake]);
     expect(first).toEqual(loss);
+    expect(first.text).toContain("FAULTLINE_DATE=2090-01-01T00:01");
     const runShard = (index: number) =>
       faultlineIn(project, [
         "sim",
@@ -69,7 +73,7 @@ describe.skipIf(lack)(`the user's surroundings${lack ? ` (${lack})` : ""}`, () =
         `${out}/${index}`,
       ]);
     runShard(1);
-    utimesSync(join(project, "list"), 0, Date.now() / 1_000 + 365 * 86_400);
+    utimesSync(join(project, "list"), 0, new Date("2091-01-01"));
     runShard(2);
     const merged = faultlineIn(project, ["merge", out, "--out", temporaryFolder()]);
     expect(merged).toEqual(loss);

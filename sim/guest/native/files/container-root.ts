@@ -13,7 +13,7 @@ import type { MachineVersion } from "../../../../scenarios/plan/machine-version.
 import { nodeAt, openImage } from "../../images/image.ts";
 import { linksMax } from "../../machine/lookup.ts";
 import { sdkDirectory } from "./file-system.ts";
-import { checkoutSeconds, type HostEntry, HostFiles, inodeOfPath, unlessRefused } from "./host-files.ts";
+import { type CheckoutTimes, type HostEntry, HostFiles, inodeOfPath, unlessRefused } from "./host-files.ts";
 import { emptyDirectory, lowerOfHost, textFile } from "./host-root.ts";
 import { RealBytes } from "./real-bytes.ts";
 import { diskDevice, type MountPoint, mountAround, type Root, remembering } from "./root.ts";
@@ -21,8 +21,13 @@ import { diskDevice, type MountPoint, mountAround, type Root, remembering } from
 const firstDevice = 32;
 
 /** It reads no file before a guest asks for it. */
-export function containerRootOf(container: Container, image: LowerDirectory, version: MachineVersion): Root {
-  const host = new HostFiles(version);
+export function containerRootOf(
+  container: Container,
+  image: LowerDirectory,
+  version: MachineVersion,
+  times?: CheckoutTimes,
+): Root {
+  const host = new HostFiles(version, times);
   const mountPoints: MountPoint[] = [{ path: "/", device: diskDevice, isReadOnly: container.isRootReadOnly }];
   const layout = new Layout(imageEntriesOf(image, mountPoints));
   const inMemory = (path: string): Mount => ({ type: "tmpfs", path, isReadOnly: false });
@@ -208,7 +213,7 @@ function boundEntry(source: HostEntry, path: string, binding: Binding): LowerEnt
     group,
     permissions,
     inode: inodeOfPath(path),
-    modifiedMs: keepsCaches ? lower.modifiedMs : checkoutSeconds * 1_000,
+    modifiedMs: keepsCaches ? lower.modifiedMs : binding.host.checkoutTimes(source.path) * 1_000,
   };
 }
 

@@ -13,7 +13,7 @@ import type { MachineVersion } from "../../../../scenarios/plan/machine-version.
 import { get64 } from "../bytes.ts";
 import { guestCredentials } from "../linux/credentials.ts";
 import { rights } from "./entry.ts";
-import { checkoutSeconds, type HostEntry, HostFiles, inodeOfPath } from "./host-files.ts";
+import { type CheckoutTimes, checkoutSeconds, type HostEntry, HostFiles, inodeOfPath } from "./host-files.ts";
 import { fileType } from "./open-file.ts";
 import type { Project } from "./project.ts";
 import { diskDevice, type Root, remembering } from "./root.ts";
@@ -24,8 +24,8 @@ const stateFolder = /^\/var\/(?:lib|cache|spool|log)\//;
 export const ownMountPoints = ["/data", "/tmp"].map((path) => ({ path, device: diskDevice, isReadOnly: false }));
 
 /** The disk's own /data and /tmp stay as they are. */
-export function hostRootOf(version: MachineVersion, project: Project | undefined): Root {
-  const host = new HostFiles(version);
+export function hostRootOf(version: MachineVersion, project: Project | undefined, times?: CheckoutTimes): Root {
+  const host = new HostFiles(version, times);
   if (project !== undefined) host.showProject(project);
   // An account such as that of Jenkins has its home in /var/lib.
   const ownPaths = [homedir(), project?.root ?? "/"].filter((path) => path !== "/");

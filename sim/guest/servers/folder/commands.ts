@@ -13,17 +13,19 @@ import { stopFaultsPath, variablesOf } from "../../../../scenarios/folder/variab
 import type { Variables } from "../../../../scenarios/history/tested.ts";
 import type { NativeCommand } from "../../native/command.ts";
 import { sdkDirectory } from "../../native/files/file-system.ts";
+import type { CheckoutTimes } from "../../native/files/host-files.ts";
 import { Project } from "../../native/files/project.ts";
 import { homePath } from "../../native/kernel/system-files.ts";
+import { type FileOrder, timesOf } from "./file-order.ts";
 
 /** A compose file may send the output of the SDKs elsewhere for its local runs, where no assertion would count. */
 const reportVariables = { ...sdkVariablesOf(sdkDirectory), ANTITHESIS_STOP_FAULTS: stopFaultsPath };
 
 /** A command without its words. */
-export type Shell = Omit<NativeCommand, "words">;
+export type Shell = Omit<NativeCommand, "words"> & { readonly times?: CheckoutTimes | undefined };
 
 /** Reads the user's PATH, because a test may start any program from anywhere in its code. */
-export function shellOf(folder: TestFolder): Shell {
+export function shellOf(folder: TestFolder, fileOrder?: FileOrder): Shell {
   const { path, variables, project } = folder;
   const ofShell = { ...(project && { HOME: homedir() }), ...pathVariablesOf(variables["PATH"]) };
   return {
@@ -33,6 +35,7 @@ export function shellOf(folder: TestFolder): Shell {
     ]),
     directory: project ? path : homePath,
     project: Project.around(path),
+    times: fileOrder && timesOf(fileOrder, path),
   };
 }
 

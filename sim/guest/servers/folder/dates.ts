@@ -23,10 +23,17 @@ export interface Start {
   readonly reason?: string;
 }
 
-const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000];
+const [minuteMs, hourMs] = [60_000, 3_600_000];
 const nextAfter = (timeMs: number, unitMs: number): number => (Math.floor(timeMs / unitMs) + 1) * unitMs;
 
-/** A command on the user's files begins at the next midnight in UTC, so the searches of one day make equal runs. */
+/** Whether two searches of this folder can have different dates. */
+export const followsRealDate = ({ dateMs, copy, project }: TestFolder): boolean =>
+  dateMs === undefined && (copy ?? project) !== undefined;
+
+/**
+ * `crash` begins at the next minute, because its command sees the ages of files. `test` begins at the next hour: it sees no
+ * ages, and each new date changes the runs of its seeds and initializes its databases again.
+ */
 export function startOf({ dateMs, certificates = [], copy, project, target }: TestFolder, nowMs: number): Start {
   if (dateMs !== undefined) return { wallMs: dateMs };
   if (copy === undefined && project === undefined) {
@@ -36,13 +43,13 @@ export function startOf({ dateMs, certificates = [], copy, project, target }: Te
       : `for a certificate in ${newest?.file ?? target}`;
     return { wallMs, ...(wallMs !== undefined && { reason }) };
   }
-  const midnightMs = Math.max(nextAfter(nowMs, dayMs), firstWallUs / 1_000);
+  const soonMs = Math.max(nextAfter(nowMs, copy ? minuteMs : hourMs), firstWallUs / 1_000);
   const newest = copy && newestOf(nearestFilesOf(copy));
-  if (newest !== undefined && newest.modifiedMs >= midnightMs)
-    return { wallMs: nextAfter(newest.modifiedMs, dayMs), reason: `after the time of ${newest.path}` };
-  const expiring = certificates.find(({ toMs }) => toMs > nowMs && toMs < midnightMs + hourMs);
+  if (newest !== undefined && newest.modifiedMs >= soonMs)
+    return { wallMs: nextAfter(newest.modifiedMs, minuteMs), reason: `after the time of ${newest.path}` };
+  const expiring = certificates.find(({ toMs }) => toMs > nowMs && toMs < soonMs + hourMs);
   return expiring === undefined
-    ? { wallMs: midnightMs }
+    ? { wallMs: soonMs }
     : { wallMs: nextAfter(nowMs, minuteMs), reason: `before a certificate in ${expiring.file ?? target} expires` };
 }
 
@@ -64,7 +71,7 @@ export function afterNewerFiles<Kind extends Plan>(plan: Kind, folder: TestFolde
   const scope = new Scope(copy);
   const older = used?.filter(({ modifiedMs = wallMs }) => modifiedMs < wallMs).map(({ name }) => scope.pathOf(name));
   const newestMs = newestOf(older ?? nearestFilesOf(copy))?.modifiedMs ?? 0;
-  return newestMs < wallMs ? plan : withCommands(plan, { wallMs: nextAfter(Math.max(newestMs, Date.now()), dayMs) });
+  return newestMs < wallMs ? plan : withCommands(plan, { wallMs: nextAfter(Math.max(newestMs, Date.now()), minuteMs) });
 }
 
 const nearestFilesOf = ({ from, named }: CopySettings): string[] => [

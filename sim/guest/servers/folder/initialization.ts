@@ -50,7 +50,7 @@ export function initializationsOf(
   onStart?: (service: string) => void,
 ): Initializations {
   const { budgets, startMs, buildFiles } = folder;
-  const { wallMs, setupMs = startMs } = commandsIn(plan);
+  const { wallMs, fileOrder, setupMs = startMs } = commandsIn(plan);
   const common = [
     [...(shell.variables ?? [])],
     shell.project?.root,
@@ -70,7 +70,9 @@ export function initializationsOf(
   return new Map(
     services.map((service) => {
       const sharedPaths = sharedUses.flatMap((it) => (it.service === service.name ? it.mount.path : []));
-      const inputs = [service, sharedPaths, common, wallMs, plan.machine, plan.hazards, plan.fileSystem, buildFiles];
+      const seesProject = service.container?.mounts.some(({ type }) => type === "bind") ?? true;
+      const times = [wallMs, seesProject && fileOrder];
+      const inputs = [service, sharedPaths, common, times, plan.machine, plan.hazards, plan.fileSystem, buildFiles];
       const derived = new Remembered<Initialization | undefined>("initialization", inputs).recallOr(() => {
         onStart?.(service.name);
         const sources = [...usedAs("read", buildFiles)];

@@ -11,9 +11,9 @@ import { giveRoot } from "../../native/files/root.ts";
 import type { Shell } from "./commands.ts";
 
 /** Call it after `setUpMachine`. @param container undefined: the service sees the files of this computer */
-export function setUpRoot(machine: Machine, container: Container | undefined, { project }: Shell): void {
+export function setUpRoot(machine: Machine, container: Container | undefined, { project, times }: Shell): void {
   const { version } = machine;
   if (container !== undefined)
-    giveRoot(machine, containerRootOf(container, openImage(container.image.digest).root, version));
-  else if (version >= 4) giveRoot(machine, hostRootOf(version, project));
+    giveRoot(machine, containerRootOf(container, openImage(container.image.digest).root, version, times));
+  else if (version >= 4) giveRoot(machine, hostRootOf(version, project, times));
 }

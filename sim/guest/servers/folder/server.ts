@@ -190,6 +190,7 @@ export class GuestFolder implements GuestServer {
     const trees = machineVersionOf(stage.plan) >= 5 ? sharedTreesOf(folder) : [];
     if (trees.length > 0)
       this.#shared = new SharedMounts(stage, {
+        times: this.#parts.shell.times,
         trees,
         shell,
         machineOf: (name) => this.#node(name).machine,

@@ -30,6 +30,7 @@ import { References } from "./copy/references.ts";
 import { loginName } from "./copy/shell.ts";
 import { beginSearch, sourceOf } from "./copy/sources.ts";
 import { dateAfterChange } from "./dates.ts";
+import type { FileOrder } from "./file-order.ts";
 import { initializationsOf } from "./initialization.ts";
 import { type FolderParts, GuestFolder } from "./server.ts";
 
@@ -38,6 +39,8 @@ interface KeptFolder extends TestFolder {
   readonly buildFiles: readonly string[];
   /** The date of new plans. It is no part of the hash, so shards of different days can be merged. */
   readonly wallMs?: number | undefined;
+  /** That of new plans. It is no part of the hash either. */
+  readonly fileOrder?: FileOrder | undefined;
 }
 
 const keyOf = ({ target, hash }: Pick<PlannedFolder, "target" | "hash">): string =>
@@ -76,9 +79,14 @@ export function folderSubject(planned: PlannedFolder, fileSystem: Plan["fileSyst
   const ofServices = folder.services.length > 0 ? (["silentPowerLoss"] as const) : [];
   const hazards = ["tornAppends", "narrowSyncs", "hashedListings", ...ofServices] as const;
   const complete = (plan: Plan): Plan => {
-    const [{ wallMs }, user] = [folder, (folder.copy?.format ?? 0) > 1 && loginName()];
+    const [{ wallMs, fileOrder }, user] = [folder, (folder.copy?.format ?? 0) > 1 && loginName()];
     const adopted = adopt({ ...plan, machine: newestMachine, hazards, ...(fileSystem && { fileSystem }) });
-    return withCommands(adopted, { ...(wallMs !== undefined && { wallMs }), ...(user && { user }) });
+    return withCommands(adopted, {
+      ...(wallMs !== undefined && { wallMs }),
+      ...(user && { user }),
+      ...(fileOrder && { fileOrder }),
+      ...(folder.copy && { hasRecentDirectories: true }),
+    });
   };
   return {
     name: folder.target,
@@ -90,7 +98,7 @@ export function folderSubject(planned: PlannedFolder, fileSystem: Plan["fileSyst
     adopt,
     run(plan, options, look) {
       const source = folder.copy && sourceOf(folder, folder.copy, plan);
-      const parts = { folder, shell: source?.shell ?? shellOf(folder), ...options.inquiry };
+      const parts = { folder, shell: source?.shell ?? shellOf(folder, plan.commands?.fileOrder), ...options.inquiry };
       if (source !== undefined) return withCopy(plan, { ...parts, source }, options, look);
       const initializations = initializationsOf(plan, folder, parts.shell, (busy) =>
         options.onProgress?.({ phase: "start", atMs: 0, lines: [], busy }),

@@ -17,7 +17,7 @@ import type { Machine } from "../../../machine/machine.ts";
 import { sharedLowerOf } from "../../../native/files/container-root.ts";
 import { DiskEntry, Volume } from "../../../native/files/disk-files.ts";
 import { addDirectory, type FileSystem, shareDiskOf } from "../../../native/files/file-system.ts";
-import { HostFiles } from "../../../native/files/host-files.ts";
+import { type CheckoutTimes, HostFiles } from "../../../native/files/host-files.ts";
 import { type MountPoint, mountAround, pointOfMount, rootOf } from "../../../native/files/root.ts";
 import type { NativeGuest } from "../../../native/guest.ts";
 import type { Kernel } from "../../../native/kernel/kernel.ts";
@@ -30,6 +30,7 @@ import { faultlessDisk } from "../notes.ts";
 const device = 10;
 
 interface SharingParts {
+  readonly times: CheckoutTimes | undefined;
   readonly trees: readonly SharedTree[];
   readonly shell: Shell;
   machineOf(name: string): Machine;
@@ -61,7 +62,7 @@ export class SharedMounts {
     this.#parts = parts;
     const version = machineVersionOf(stage.plan);
     const tops = new Map(parts.trees.map((it, at) => [`/${at + 1}-${posix.basename(it.whole.mount.path)}`, it]));
-    this.host = new HostFiles(version);
+    this.host = new HostFiles(version, parts.times);
     this.disk = faultlessDisk(stage, "shared");
     this.disk.tree.clear();
     this.disk.tree.layOver(sharedLowerOf(tops, this.host, version));

@@ -12,6 +12,7 @@ import type { LowerEntry } from "../../../../../scenarios/disk/lower-node.ts";
 import type { CopySettings } from "../../../../../scenarios/folder/copy/copy.ts";
 import type { TestFolder } from "../../../../../scenarios/folder/folder.ts";
 import { groupMap } from "../../../../../scenarios/grouping.ts";
+import type { PlannedCommands } from "../../../../../scenarios/plan/folder-plan.ts";
 import { newestMachine } from "../../../../../scenarios/plan/machine-version.ts";
 import type { Machine } from "../../../machine/machine.ts";
 import {
@@ -36,6 +37,7 @@ const ofSystem = /^\/(?:usr|lib\w*|s?bin|etc|opt)(?:\/|$)/;
 const scriptBytesMax = 2 ** 16;
 const identityOf = ({ dev, ino }: Pick<Stats, "dev" | "ino">): string => `${dev} ${ino}`;
 
+const dayMs = 86_400_000;
 /** All runs of a thread share it, so it asks for each real name once. */
 export class RealFiles implements CopySource {
   readonly scope: Scope;
@@ -45,6 +47,7 @@ export class RealFiles implements CopySource {
   readonly quoted: QuotedFiles;
   readonly #host = new HostFiles(newestMachine);
   readonly #userName: string | undefined;
+  readonly #directoryMs: number;
   readonly #lower: LowerEntry;
   /** The command owns all files. */
   readonly #ids: { readonly owner: number; readonly group: number };
@@ -54,7 +57,9 @@ export class RealFiles implements CopySource {
   #hardLinks: ReadonlyMap<string, readonly { readonly path: string }[]> | undefined;
 
   /** @param startMs the real time at which the search has begun */
-  constructor(folder: TestFolder, copy: CopySettings, startMs: number, userName: string | undefined) {
+  constructor(folder: TestFolder, copy: CopySettings, startMs: number, planned: Partial<PlannedCommands> = {}) {
+    const { user: userName, wallMs, hasRecentDirectories } = planned;
+    this.#directoryMs = hasRecentDirectories && wallMs !== undefined ? wallMs - dayMs : checkoutSeconds * 1_000;
     this.#userName = userName;
     this.scope = new Scope(copy);
     this.shell = shellOfRealFiles(folder, copy, this.scope, userName);
@@ -106,7 +111,7 @@ export class RealFiles implements CopySource {
       return known;
     };
     // A new report changes the time of its directory, which must not change a replay.
-    return { ...lower, names, modifiedMs: checkoutSeconds * 1_000 };
+    return { ...lower, names, modifiedMs: this.#directoryMs };
   }
 
   #fileOf(given: LowerEntry, real: NonNullable<HostEntry["real"]>): LowerEntry | undefined {

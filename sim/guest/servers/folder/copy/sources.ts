@@ -35,11 +35,12 @@ export const searchOf = (folder: TestFolder): Search =>
 /** @throws BuildError */
 export function sourceOf(folder: TestFolder, copy: CopySettings, plan: Plan): CopySource {
   const { id, startMs } = searchOf(folder);
-  const [version, { wallMs, user } = {}] = [machineVersionOf(plan), plan.commands];
+  const [version, { wallMs, user, hasRecentDirectories } = {}] = [machineVersionOf(plan), plan.commands];
   // The runs of one source share their first state, which has the clock.
-  const key = `${id} ${folder.hash} ${version} ${wallMs} ${user}`;
+  const key = `${id} ${folder.hash} ${version} ${wallMs} ${user} ${hasRecentDirectories}`;
   const source =
-    sources.get(key) ?? (version < 5 ? copyOfMachine4(folder, copy) : new RealFiles(folder, copy, startMs, user));
+    sources.get(key) ??
+    (version < 5 ? copyOfMachine4(folder, copy) : new RealFiles(folder, copy, startMs, plan.commands));
   sources.set(key, source);
   return source;
 }
