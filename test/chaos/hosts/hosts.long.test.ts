@@ -256,6 +256,8 @@ describe.skipIf(whyNot)(whyNot ?? "emulated hosts", { timeout: labMsMax }, () =>
         expectHealing(async () => {
           const running = drill(staging, [at(500).powerLoss("n3"), never]);
           await running.untilWritten("history.jsonl", "rebooted without a sync");
+          // A slow machine can miss an answer before it goes down, which the drill takes for the effect.
+          await waitUntil(async () => (await begin(["ssh", "3", "true"]).ended).code !== 0, "n3 is down");
           return running;
         }));
     });
