@@ -12,7 +12,7 @@ export interface ExcusedFailure {
   readonly isAssertion: boolean;
   /** Its excuse, as in the field `excused`. */
   readonly by: string;
-  /** The broken request went to a database or a broker, so no status shows whether the application was honest. */
+  /** A broken request excuses it, but nothing shows whether the application has reported that honestly. */
   readonly isUnjudged: boolean;
   readonly runs: number;
   /** The command line that repeats one of those runs. */

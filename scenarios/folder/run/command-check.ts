@@ -36,6 +36,7 @@ import { isLong } from "./outages.ts";
 import { restartRemedyOf } from "./restart-policy.ts";
 import { type ServiceEnd, startRemedyOf, type Unhealthy } from "./service-ends.ts";
 import { failedTestsOf, type SuitePass } from "./suite-pass.ts";
+import { goMessagesIn } from "./test-errors.ts";
 
 /** The name of the check. */
 export const commandsCheck = commandsRow.name;
@@ -317,6 +318,7 @@ export class CommandCheck {
       name,
       toMs,
       requests,
+      logSources: failure || this.hasFaults ? [] : goMessagesIn(ended.lines).map(({ source }) => source),
       failedTests,
       failure,
       hasLostHost: this.#sparesSuite && ofHost.some((it) => it === "pause" || it === "kill" || it === "terminate"),

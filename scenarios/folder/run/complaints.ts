@@ -107,7 +107,7 @@ const afterMessage =
 const messageLinesMax = 12;
 
 /** The lines that continue the message at that position. Many assertions have their values there. */
-function linesAfter(body: readonly string[], position: number): string[] {
+export function linesAfter(body: readonly string[], position: number): string[] {
   const rest = position < 0 ? [] : body.slice(position + 1, position + messageLinesMax);
   const end = rest.findIndex((line) => afterMessage.test(line));
   return end < 0 ? rest : rest.slice(0, end);
@@ -141,17 +141,19 @@ const ofPytestSummary: Reader = (lines) =>
   });
 
 /** With -v, the messages of a test precede its result. */
-const ofGoTest: Reader = (lines) => {
+export function failedGoTestsIn(lines: readonly string[]): { name: string; body: string[] }[] {
   const sections = sectionsOf(lines, /^\s*(?:--- FAIL:|=== (?:RUN|CONT|NAME))\s+(\S+)/);
-  return matchesIn(lines, /^\s*--- FAIL: (\S+)/).flatMap((name) => {
-    const body = sections.flatMap((it) => (it.name === name ? it.body : []));
+  return matchesIn(lines, /^\s*--- FAIL: (\S+)/).map((name) => ({
+    name,
+    body: sections.flatMap((it) => (it.name === name ? it.body : [])),
+  }));
+}
+
+const ofGoTest: Reader = (lines) =>
+  failedGoTestsIn(lines).flatMap(({ name, body }) => {
     const error = matchesIn(body, /^\s+(?:\S+\.go:\d+|Error|Messages):\s+(\S.*)/).at(-1);
-    const start = /^\s+(?:\S+\.go:\d+|Error):\s+(?=\S)/;
-    const position = body.findLastIndex((line) => start.test(line));
-    const rest = linesAfter(body, position).filter((line) => /^\s/.test(line));
-    return error === undefined ? [] : ofTest(name, error, [body[position]?.replace(start, "") ?? error, ...rest]);
+    return error === undefined ? [] : ofTest(name, error);
   });
-};
 
 /** The Test Anything Protocol, as `node --test` and Bats print it. */
 const ofTap: Reader = (lines) =>
@@ -164,8 +166,23 @@ const ofTap: Reader = (lines) =>
     const kind = matchesIn(body, /^\s+name: '(\w+)'$/)
       .slice(0, 1)
       .map((it) => `${it}:`);
-    return ofTest(name, ofNode ?? ofBats, [...kind, ...(block.length > 0 ? block : [ofNode ?? ofBats])]);
+    const message = ofNode === undefined ? diagnosticsIn(body) : block;
+    return ofTest(name, ofNode ?? ofBats, [...kind, ...(message.length > 0 ? message : [ofNode ?? ofBats])]);
   });
+
+/** Bats and Test::More begin their comments with the place, the code or the name of the test. */
+const tapSource = /^#\s+(?:\(?(?:in test file|from function) |`.*' failed|Failed test\b|at \S+ line \d)/;
+
+/** The YAML block or the comments that follow a result. A comment after a block is the title of the next test. */
+function diagnosticsIn(body: readonly string[]): string[] {
+  const lines = body.map((line) => line.trim()).filter((line) => line !== "");
+  const isBlock = lines[0] === "---";
+  const end = lines.findIndex((line) => (isBlock ? /^(?:\.\.\.$|at:|stack:)/.test(line) : !line.startsWith("#")));
+  return lines
+    .slice(Number(isBlock), end < 0 ? undefined : end)
+    .flatMap((line) => (tapSource.test(line) ? [] : line.replace(/^#/, "")))
+    .slice(-messageLinesMax);
+}
 
 /** The summary tells which runner has printed the output. Each heading has the name of one failed test. */
 const runners = [
@@ -186,18 +203,15 @@ const ofOtherRunners: Reader = (lines) => {
   if (runner === undefined) return [];
   // A runner may list a test once without its error.
   const sections = sectionsOf(lines, runner.heading).map(({ name, body }) => {
-    const entry = entriesIn(body).findLast(({ exception }) => exception !== undefined);
-    const error = entry?.message ?? body.find((line) => /Error\b|Exception\b|expect\(/.test(line))?.trim();
     // Mocha gives each level of a title its own line.
-    const levels = /^((?: {7,}.*\n)* {7,}.*):\n/.exec(body.join("\n"))?.[1]?.replace(/\s+/g, " ") ?? "";
-    const position = body.findLastIndex((line) => /\w/.test(line) && error?.endsWith(line.trim()));
-    const rest = error === undefined ? linesAfter(["", ...body], 0) : linesAfter(body, position);
-    return { name, levels, error, rest, place: entry === undefined ? "" : placeOf(entry) };
+    const levels = /^((?: {7,}.*\n)* {7,}.*):\n/.exec(body.join("\n"))?.[1];
+    const whole = errorIn(body);
+    const own = levels === undefined ? whole : errorIn(body.slice(levels.split("\n").length));
+    return { ...whole, name, levels: levels?.replace(/\s+/g, " ") ?? "", own };
   });
   return sections
     .filter(({ name, error }) => error !== undefined || sections.every((it) => it.name !== name || !it.error))
-    .map(({ name, levels, error = "failed", rest, place }) => {
-      const own = levels ? error.replace(/^.*?:: /, "") : error;
+    .map(({ name, levels, error = "failed", own: { error: own = "failed", rest }, place }) => {
       const { message, identity } = ofTest(name, error);
       return {
         message,
@@ -206,6 +220,14 @@ const ofOtherRunners: Reader = (lines) => {
       };
     });
 };
+
+function errorIn(body: readonly string[]) {
+  const entry = entriesIn(body).findLast(({ exception }) => exception !== undefined);
+  const error = entry?.message ?? body.find((line) => /Error\b|Exception\b|expect\(/.test(line))?.trim();
+  const position = body.findLastIndex((line) => /\w/.test(line) && error?.endsWith(line.trim()));
+  const rest = error === undefined ? linesAfter(["", ...body], 0) : linesAfter(body, position);
+  return { error, rest, place: entry === undefined ? "" : placeOf(entry) };
+}
 
 /** A script may print an exception that it has handled, and then its own complaint. Both count in that case. */
 const ofExceptions: Reader = (lines) => {

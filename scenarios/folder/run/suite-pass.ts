@@ -9,17 +9,15 @@ import { printable } from "../../log/identity.ts";
 import type { PlannedCommands } from "../../plan/folder-plan.ts";
 import type { LoggedRequest } from "../requests/requests.ts";
 import type { EndedCommand } from "./command.ts";
-import { complaintsIn } from "./complaints.ts";
 import type { FolderWorld } from "./port.ts";
+import { type TestError, testErrorsIn } from "./test-errors.ts";
 
 /** One failure in the output of a suite. */
-export interface FailedTest {
+export interface FailedTest extends Pick<TestError, "error" | "messages"> {
   /** Equal in all runs in which this test fails. */
   readonly test: string;
   /** Its name in reports. */
   readonly title: string;
-  /** All lines of its message, as one line. */
-  readonly error: string;
   /** It applies unless a fault explains the failure. */
   readonly violation: Violation;
 }
@@ -39,6 +37,8 @@ export interface SuitePass {
   readonly requests: readonly LoggedRequest[];
   /** Empty unless it has failed in the first run without faults. */
   readonly output: string;
+  /** The sources of the messages of Go, if it has passed without faults. */
+  readonly logSources?: readonly string[];
   /** Without a known test runner, its last line stands for one. */
   readonly failedTests: readonly FailedTest[];
   /** The violation of its first failed test, unless a fault explains that. */
@@ -56,20 +56,16 @@ export function failedTestsOf({ ending, lines }: EndedCommand, title: string, li
   if (ending.type === "hangs") return ofCommand("no end", title, `does not end within ${limitMs} ms`);
   if (ending.type !== "failed" || ending.isReported) return [];
   const how = statusText(ending.status);
-  const complaints = complaintsIn(lines);
-  if (complaints.length === 0) return ofCommand(how, `${title}: ${how}`, `fails with ${how}, and prints nothing`);
-  const ofTests = complaints.filter(({ test }) => test !== undefined && !ofGroup.test(test.error));
-  return (ofTests.length > 0 ? ofTests : complaints).map(({ test, identity, message }) => ({
-    test: test?.name ?? identity,
-    title: printable(test?.name ?? title),
-    error: printable((test ? (test.lines ?? [test.error]).join(" ") : message).replace(/\s+/g, " ").trim()),
-    identity: `${title}: ${test?.name ?? identity}`,
-    text: printable(test ? `the test ${test.name} fails: ${test.error}` : `${title} fails with ${how}: ${message}`),
+  const errors = testErrorsIn(lines);
+  if (errors.length === 0) return ofCommand(how, `${title}: ${how}`, `fails with ${how}, and prints nothing`);
+  return errors.map(({ name, identity, summary, ...error }) => ({
+    ...error,
+    test: identity,
+    title: printable(name ?? title),
+    identity: `${title}: ${identity}`,
+    text: printable(`${name === undefined ? `${title} fails with ${how}` : `the test ${name} fails`}: ${summary}`),
   }));
 }
-
-/** `node --test` also reports the group of a failed test. */
-const ofGroup = /^'\d+ subtests? failed'$/;
 
 /** Returns a world in which a started command stands still or ends, as the plan's field `hold` says. */
 export function holding(world: FolderWorld, hold: NonNullable<PlannedCommands["hold"]>): FolderWorld {

@@ -6,9 +6,11 @@ import type { Violation } from "../../check/verdict.ts";
 import { exactIdentityOf } from "../../log/identity.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { isCrash } from "../point-fault-table.ts";
-import type { SuitePass } from "../run/suite-pass.ts";
+import type { FailedTest, SuitePass } from "../run/suite-pass.ts";
 import { commandsIn } from "../search/plans.ts";
+import { firstErrorOf } from "./errors.ts";
 import { deviationIn, failsAlike, isRetried, outcomeText, twinOf } from "./evidence.ts";
+import { hasRestart } from "./retries.ts";
 
 interface FailedRun {
   readonly plan: Plan;
@@ -37,9 +39,8 @@ export function described(
     phase === "drivers" ? "" : heals ? "once after the recovery" : "after the recovery, and again a minute later";
   const more = new Set(failedTests.map(({ test }) => test)).size - 1;
   const retried = requests.find(isRetried);
-  const ofAnswer = isDisallowed
-    ? `--allow-error does not match the error: ${exactIdentityOf(failedTests[0]?.error ?? "")}; ${remedies.disallowed}`
-    : remedies[retried ? "retried" : "wrong"];
+  const ofRetry = hasRestart(plan) ? remedies.restarted : remedies.retried;
+  const ofAnswer = isDisallowed && failedTests[0] ? remedyOfError(failedTests[0]) : retried ? ofRetry : remedies.wrong;
   const parts = [
     failure.text + (more > 0 ? ` (and ${more} more)` : ""),
     hasOtherOutcome && `${request?.label || "a request"} got ${got}, and ${expected} without faults`,
@@ -74,11 +75,20 @@ const remedies = {
   wrong:
     "no request had failed, so a service gave a wrong answer or lost work; if it cannot do its work, it must answer with a status of 500 or more",
   retried: "the first attempt may have taken effect too; make that request idempotent, or do not repeat it",
+  restarted:
+    "the restart may have lost data, so let the service store each write, as Redis does with --appendonly yes; if it does, look for a write that the retry has repeated",
+  logged: "if that is the text of a t.Log, run the tests with -v, so that Faultline learns their logs",
   disallowed: "look for code that hides a failed request, or add this error to the pattern if it is honest",
   heals: "a service may have used a connection from before the fault; let it check such a connection, or try again",
   lasts: "a service does not connect again, or the fault has left wrong data",
   flaky: "with this seed, the test also fails without faults; look for a random value or a race in it",
 };
+
+function remedyOfError(test: FailedTest): string {
+  const error = firstErrorOf(test);
+  const ofLog = error === test.error ? "" : `${remedies.logged}; otherwise `;
+  return `--allow-error does not match the error: ${exactIdentityOf(error)}; ${ofLog}${remedies.disallowed}`;
+}
 
 /** A stock Redis and most mocks forget their data when they end. */
 function remedyOfMemory(plan: Plan): string {

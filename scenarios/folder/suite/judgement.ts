@@ -15,13 +15,12 @@ import { type ExcusedFailure, sumExcusedFailures } from "../../findings/excused-
 import { doubtOf, type Untested } from "../../findings/untested.ts";
 import type { PlannedCommands } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { isCrash } from "../point-fault-table.ts";
 import { hasAnswer, type LoggedRequest } from "../requests/requests.ts";
-import { brokenAssertion } from "../run/contract.ts";
 import type { Course } from "../run/long-outages.ts";
 import { type FailedTest, repetitionDelayMs, type SuitePass } from "../run/suite-pass.ts";
 import { withoutFaults } from "../search/controls.ts";
 import { commandsIn, withCommands } from "../search/plans.ts";
+import { excusedFailureOf, firstErrorOf, withoutLogs } from "./errors.ts";
 import {
   brokenAmong,
   counterpartsOf,
@@ -39,7 +38,7 @@ import {
 } from "./evidence.ts";
 import { interruptions, lateExcuses } from "./excuses.ts";
 import { described } from "./finding.ts";
-import { withoutRetries } from "./retries.ts";
+import { hasRestart, withoutRetries } from "./retries.ts";
 
 /** Yields the plans of control runs, and takes their passes. */
 type Controlled<Result> = Generator<Plan, Result, readonly SuitePass[]>;
@@ -61,7 +60,8 @@ interface PassRuling {
   readonly excuse: string | undefined;
   /** The pass with only the failed tests that the result must show. */
   readonly shown: SuitePass;
-  readonly isUnjudged?: boolean;
+  /** The requests that excuse those tests, whatever their errors are. */
+  readonly broken?: readonly LoggedRequest[];
   readonly isDisallowed?: boolean;
 }
 
@@ -71,7 +71,6 @@ const patiencesMs = [15_000, 330_000];
 const cutsMax = 8;
 /** A message more or less moves a step by less than this time. */
 const sameMsMax = 5;
-const errorLengthMax = 300;
 
 /** @param passes those of a complete run with faults */
 export function* judgeSuite(plan: Plan, course: Course, passes: readonly SuitePass[]): Controlled<SuiteRuling> {
@@ -100,14 +99,15 @@ export function* judgeSuite(plan: Plan, course: Course, passes: readonly SuitePa
     const {
       excuse,
       shown,
-      isUnjudged = false,
+      broken = [],
       isDisallowed = false,
     }: PassRuling = phase === "drivers"
       ? yield* trial.rulingOn(pass)
       : { excuse: yield* trial.lateExcuseOf(pass), shown: pass };
     if (excuse !== undefined) {
       excuses.set(phase, excuse);
-      excused.push(...shown.failedTests.map((it) => excusedFailureOf(it, excuse, isUnjudged)));
+      for (const test of withoutLogs(shown.failedTests, twinOf(pass, usual)))
+        excused.push(excusedFailureOf(test, excuse, broken, usual));
     }
     const { failure } = shown;
     if (excuse !== undefined || failure === undefined) continue;
@@ -120,13 +120,6 @@ export function* judgeSuite(plan: Plan, course: Course, passes: readonly SuitePa
     doubts.push(doubtOf(course, failure.complaint ?? pass.name, reason));
   }
   return ruling();
-}
-
-function excusedFailureOf({ title, error }: FailedTest, by: string, isUnjudged: boolean): ExcusedFailure {
-  // Jest names the call instead of the class of its error.
-  const isAssertion = brokenAssertion.test(error) || /^expect/i.test(error);
-  const shown = error.length > errorLengthMax ? `${error.slice(0, errorLengthMax)}…` : error;
-  return { test: title, error: shown, isAssertion, by, isUnjudged, runs: 1 };
 }
 
 const withFailed = (pass: SuitePass, failedTests: readonly FailedTest[]): SuitePass => ({
@@ -156,14 +149,14 @@ class Trial {
     const broken = this.brokenIn(pass);
     const excuse = broken[0]?.outcome === "refused" ? interruptions.refused : interruptions.broken;
     if (this.#course.allowError === undefined) {
-      if (broken.length > 0) return { excuse, shown: pass, isUnjudged: broken.some((it) => !this.#speaksHttp(it)) };
+      if (broken.length > 0) return { excuse, shown: pass, broken };
       return {
         excuse: (yield* this.#isLate(pass, this.#course.faultMs)) ? interruptions.late : undefined,
         shown: pass,
       };
     }
     const isInterrupted = broken.length > 0 || this.hasHiddenAnswer(pass);
-    const open = pass.failedTests.filter((it) => !isInterrupted || !this.#allows(it));
+    const open = isInterrupted ? this.#disallowedIn(pass) : pass.failedTests;
     // A control that waits out the outage would also hide what the application makes of an error.
     const errors = broken.filter(
       ({ key, fromMs }) => !pass.requests.some((it) => it.fromMs >= fromMs && hasAnswer(it) && it.key.startsWith(key)),
@@ -182,28 +175,22 @@ class Trial {
     return this.brokenIn(pass).length === 0 && !deviationIn(pass.requests, this.#usualOf(pass), this.#course.faultMs);
   }
 
-  #allows({ error }: FailedTest): boolean {
-    return new RegExp(this.#course.allowError ?? "").test(error);
+  /** Empty without the setting `allowError`. */
+  #disallowedIn(pass: SuitePass): FailedTest[] {
+    const allowed = new RegExp(this.#course.allowError ?? "");
+    return withoutLogs(pass.failedTests, twinOf(pass, this.#usual)).filter((it) => !allowed.test(firstErrorOf(it)));
   }
 
   hasHiddenAnswer({ requests }: SuitePass): boolean {
     return requests.some(({ outcome, toMs }) => outcome === "hidden" && toMs >= this.#course.faultMs);
   }
 
-  #speaksHttp({ peer }: LoggedRequest): boolean {
-    return this.#usual.some(({ requests }) => requests.some((it) => it.peer === peer && it.status !== undefined));
-  }
-
   #withoutRetries(pass: SuitePass): SuitePass {
     if (this.hasHiddenAnswer(pass)) return pass;
-    const broken = this.brokenIn(pass);
-    // No retry brings back what a stock Redis or a broker forgets in a restart.
-    const hasRestart =
-      commandsIn(this.#plan).pointFaults.some((it) => isCrash(it) || it.by === "shutDown") ||
-      this.#plan.faults.some(({ fault }) => fault.fault === "kill" || fault.fault === "terminate");
-    if (hasRestart && this.#course.allowError === undefined && broken.some((it) => !this.#speaksHttp(it))) return pass;
+    // No retry brings back what a stock Redis or a broker forgets in a restart, even behind a service of HTTP.
+    if (hasRestart(this.#plan) && this.#course.allowError === undefined) return pass;
     const usual = { first: this.#usualOf(pass), second: twinOf(pass, this.#usual, "recovery")?.requests ?? [] };
-    return { ...pass, requests: withoutRetries(pass.requests, broken, usual) };
+    return { ...pass, requests: withoutRetries(pass.requests, this.brokenIn(pass), usual) };
   }
 
   /** Whether a delay after that time explains its first failed test. */
@@ -268,7 +255,7 @@ class Trial {
         const isRefused =
           pass.phase === "drivers" &&
           this.brokenIn(this.#withoutRetries(patient)).some(({ fromMs }) => fromMs <= atMs) &&
-          patient.failedTests.every((it) => it.test !== pass.failedTests[0]?.test || this.#allows(it));
+          this.#disallowedIn(patient).every((it) => it.test !== pass.failedTests[0]?.test);
         if (isRefused || !failsAlike(pass, patient)) return true;
       }
     }

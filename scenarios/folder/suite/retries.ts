@@ -6,7 +6,10 @@
  * - The usual requests follow it, up to an unusual answer or to the end. A test that has got the error skips some.
  */
 
+import type { Plan } from "../../plan/plan.ts";
+import { isCrash } from "../point-fault-table.ts";
 import { hasAnswer, type LoggedRequest } from "../requests/requests.ts";
+import { commandsIn } from "../search/plans.ts";
 import { isRetried, kindOf, waitMsMin } from "./evidence.ts";
 
 type Requests = readonly LoggedRequest[];
@@ -22,6 +25,11 @@ const plainBodyBytesMax = 16;
 
 /** A retry can have a new time or port. */
 const keyOf = (request: LoggedRequest | undefined): string | undefined => request?.key.replace(/\d{5,}/g, "");
+
+/** Whether a service loses its memory, which can explain a failure after a retry too. */
+export const hasRestart = (plan: Plan): boolean =>
+  commandsIn(plan).pointFaults.some((it) => isCrash(it) || it.by === "shutDown") ||
+  plan.faults.some(({ fault }) => fault.fault === "kill" || fault.fault === "terminate");
 
 /**
  * Replaces all attempts of each such request with the successful one, which then begins with the first. A timeout stays,

@@ -1,27 +1,32 @@
 /*
  * The ruling on a suite that calls its database itself, from recorded requests and outputs.
  */
+import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { linesOfExcusedFailures, unjudgedText } from "../../../reports/explain/excused-text.ts";
 import { shown } from "../../../reports/explain/screen.ts";
 import { sumExcusedFailures } from "../../../scenarios/findings/excused-failures.ts";
 import { type ConnectionObserver, Requests } from "../../../scenarios/folder/requests/requests.ts";
-import { failedTestsOf } from "../../../scenarios/folder/run/suite-pass.ts";
+import { failedTestsOf, type SuitePass } from "../../../scenarios/folder/run/suite-pass.ts";
+import { goMessagesIn } from "../../../scenarios/folder/run/test-errors.ts";
+import { commandsIn, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { brokenAmong } from "../../../scenarios/folder/suite/evidence.ts";
+import { judgeSuite } from "../../../scenarios/folder/suite/judgement.ts";
 import { withoutRetries } from "../../../scenarios/folder/suite/retries.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
 
-/** Each word is REQUEST=ANSWER. The answers "reset" and "timeout" end the connection. */
+/** Each word is REQUEST=ANSWER. The answers "reset" and "timeout" end the connection. A path is a request of HTTP. */
 function logOf(words: string) {
   const requests = new Requests();
   let nowMs = 0;
   let connection: ConnectionObserver | undefined;
   for (const [request = "", answer = ""] of words.split(" ").map((it) => it.split("="))) {
     connection ??= requests.follow("db:1", () => nowMs);
-    if (request !== "") connection.sent(request);
+    if (request !== "") connection.sent(request.replace(/^\/.*/, "GET $& HTTP/1.1"));
     nowMs += answer === "timeout" ? 3_000 : 1;
     if (answer === "reset") connection.ended(true);
     else if (answer === "timeout") connection.closed(false);
-    else connection.received(answer);
+    else connection.received(request.startsWith("/") ? `HTTP/1.1 ${answer}\r\n\r\n` : answer);
     if (["reset", "timeout"].includes(answer)) connection = undefined;
   }
   return requests.log;
@@ -89,10 +94,90 @@ test.each([
     'ERROR: test_a (t.T.test_a)\n------\nTraceback (most recent call last):\n  File "t.py", line 1, in test_a\n    get()\nConnectionError: refused\n\n------\nRan 1 test\nFAILED (errors=1)',
     "ConnectionError: refused",
   ],
+  [
+    "Mocha",
+    "  1 failing\n\n  1) pool\n       after a ConnectionError\n         counts:\n\n      Uncaught AssertionError: expected 2 to be 3\n      at x (a.js:1:1)",
+    "AssertionError: expected 2 to be 3",
+  ],
+  ["a Makefile", "./tests\ngot 0, want 5\nmake: *** [Makefile:2: test] Error 1", "got 0, want 5"],
+  [
+    "Bats",
+    "not ok 1 adds\n# (in test file a.bats, line 2)\n#   `add 5' failed\n# Connection refused\nok 2 other\n# note",
+    "Connection refused",
+  ],
+  ["TAP", "not ok 1 adds\n  ---\n  message: refused\n  ...\n# next title\n1..1", "message: refused"],
 ])("the error of a test of %s is its whole message, without code and logs", (_, output, error) => {
+  expect(failedIn(output).map((it) => it.error)).toEqual([error]);
+});
+
+function failedIn(output: string) {
   const ending = { type: "failed", status: { type: "code", code: 1 }, isReported: false } as const;
-  const command = { name: "tests", ending, startedMs: 0, atMs: 1, lines: output.split("\n") };
-  expect(failedTestsOf(command, "tests", 1).map((it) => it.error)).toEqual([error]);
+  return failedTestsOf({ name: "tests", ending, startedMs: 0, atMs: 1, lines: output.split("\n") }, "tests", 1);
+}
+
+const lostReply: Plan = JSON.parse(
+  readFileSync(new URL("../native/released/plans/5/suite-lost-reply.json", import.meta.url), "utf8"),
+);
+const kill = withCommands(lostReply, { pointFaults: [{ by: "kill", node: "db", during: "drivers", point: 1 }] });
+
+/** The suite passes in each control run without faults, and fails in the others. */
+function rulingOf(output: string, { usual = "get=5", got = "get=reset", plan = lostReply, allowError = "", log = "" }) {
+  const failedTests = failedIn(output).map((it) => ({
+    ...it,
+    violation: { rule: "command-failed", text: it.text, calls: [], watches: [] },
+  }));
+  const pass = { phase: "drivers", name: "tests", toMs: 5, isStopped: false, output: "" } as const;
+  const logSources = goMessagesIn([log]).map(({ source }) => source);
+  const passed: SuitePass = { ...pass, requests: logOf(usual), failedTests: [], logSources };
+  const failed: SuitePass = { ...pass, requests: logOf(got), failedTests, failure: failedTests[0]?.violation };
+  const course = { fromMs: 0, toMs: 5, faultMs: 0, clients: [], isStrict: false, ...(allowError && { allowError }) };
+  const judge = judgeSuite(plan, course, [failed]);
+  let step = judge.next();
+  while (!step.done) step = judge.next([commandsIn(step.value).pointFaults.length > 0 ? failed : passed]);
+  return step.value;
+}
+
+test.each([
+  ["/a=reset", "got 0, want 5", { isUnjudged: true, isAssertion: true }],
+  ["/a=503", "KeyError: 'name'", { isUnjudged: true, isAssertion: false }],
+  ["/a=503", "assert 503 == 200", { isUnjudged: false, isAssertion: true }],
+  ["/a=reset", "read: connection reset by peer", { isUnjudged: false, isAssertion: false }],
+])("after the request %s, the failure %j is listed with %j", (got, error, listed) => {
+  expect(rulingOf(error, { usual: "/a=200", got }).excusedFailures).toMatchObject([listed]);
+});
+
+test.each([
+  ["a lost reply", {}, expect.stringMatching(/idempotent/)],
+  ["a restart", { plan: kill }, undefined],
+  [
+    "a restart with allowed errors",
+    { plan: kill, allowError: "503" },
+    expect.stringMatching(/^the restart.*lost data/),
+  ],
+])("a wrong answer to a retry after %s gets its own ruling", (_, run, remedy) => {
+  const requests = { usual: "/put=201 /get=200", got: "/put=201 /get=503 /get=404" };
+  expect(rulingOf("assert 404 == 200", { ...requests, ...run }).violation?.remedy).toEqual(remedy);
+});
+
+describe("a test of Go", () => {
+  const [log, honest, wrong] = ["  a.go:1: starting", "  a.go:2: dial tcp", "  a.go:3: got 0, want 5"] as const;
+  const remedyOf = (lines: readonly string[]) =>
+    rulingOf(["--- FAIL: TestA (0s)", ...lines, "FAIL"].join("\n"), { allowError: "dial", log }).violation?.remedy;
+
+  test.each([
+    [[honest, "  a.go:4: cleaning up"]],
+    [[log, honest]],
+    [[log, "  --- FAIL: TestA/one (0s)", honest]],
+    [[honest, "panic: nil map [recovered]"]],
+  ])("is allowed by its first error in %j", (lines) => expect(remedyOf(lines)).toBeUndefined());
+
+  test.each([
+    [[wrong, honest], "got 0, want 5"],
+    [["  a.go:4: unknown log", honest], "with -v"],
+    [[honest, "--- FAIL: TestB (0s)"], "no message"],
+    [[honest, "--- FAIL: TestB (0s)", "panic: nil map [recovered]"], "panic: nil map"],
+    [[honest, "panic: nil map"], "panic: nil map"],
+  ])("is a finding in %j", (lines, words) => expect(remedyOf(lines)).toContain(words));
 });
 
 test("a result shows five distinct excused failures, with assertions first, and says that they were not judged", () => {

@@ -1,0 +1,56 @@
+/*
+ * What the error of a failed test says. Only the setting `allowError` lets it change a verdict.
+ */
+
+import { claimOf } from "../../drive/excuses/words.ts";
+import type { ExcusedFailure } from "../../findings/excused-failures.ts";
+import type { LoggedRequest } from "../requests/requests.ts";
+import { brokenAssertion } from "../run/contract.ts";
+import type { FailedTest, SuitePass } from "../run/suite-pass.ts";
+import { noMessage } from "../run/test-errors.ts";
+
+const errorLengthMax = 300;
+
+/** Leaves out the messages of Go that the passing suite prints too, and a group of subtests that has no others. */
+export function withoutLogs(failed: readonly FailedTest[], usual: SuitePass | undefined): FailedTest[] {
+  return failed.flatMap((it) => {
+    const messages = it.messages?.filter(({ source }) => !usual?.logSources?.includes(source));
+    if (messages === undefined) return it;
+    if (messages.length === 0 && failed.some(({ title }) => title.startsWith(`${it.title}/`))) return [];
+    return { ...it, messages, error: messages.map(({ text }) => text).join("; ") || noMessage };
+  });
+}
+
+/** The text that `allowError` must match. A test of Go goes on after an error, so its later messages can be mere results. */
+export const firstErrorOf = ({ messages, error }: FailedTest): string => messages?.[0]?.text ?? error;
+
+/**
+ * A database can speak HTTP too. So a failure counts as judged only if its error is that of a broken HTTP request.
+ *
+ * @param broken the requests that excuse it, whatever its error is
+ * @param usual the passes of the run without faults
+ */
+export function excusedFailureOf(
+  failed: FailedTest,
+  by: string,
+  broken: readonly LoggedRequest[],
+  usual: readonly SuitePass[],
+): ExcusedFailure {
+  const [{ title, error }, first] = [failed, firstErrorOf(failed)];
+  const numbers: readonly string[] = first.match(/\d+/g) ?? [];
+  const isOfNetwork = claimOf([first]) !== undefined;
+  const hasStatus = broken.some(({ outcome, status }) => outcome === "refused" && numbers.includes(`${status}`));
+  const speaksHttp = ({ peer }: LoggedRequest): boolean =>
+    usual.some(({ requests }) => requests.some((it) => it.peer === peer && it.status !== undefined));
+  // In Go and in scripts, an assertion is a sentence of the test's author, which names no exception.
+  const isOwnSentence = !isOfNetwork && !/error\b|exception\b/i.test(first);
+  return {
+    test: title,
+    error: error.length > errorLengthMax ? `${error.slice(0, errorLengthMax)}…` : error,
+    // Jest names the call instead of the class of its error.
+    isAssertion: brokenAssertion.test(first) || /^expect/i.test(first) || isOwnSentence,
+    by,
+    isUnjudged: broken.length > 0 && !((isOfNetwork || hasStatus) && broken.every(speaksHttp)),
+    runs: 1,
+  };
+}
