@@ -47,8 +47,9 @@ export function findingOf({
   // The failure of a user's program says nothing about the members.
   if (checks.every((check) => check.name === programCheck || check.verdict !== "violated")) return undefined;
   if (verdict !== "violated" || world !== "real" || isOwnTarget(target) || namesStore(target)) return undefined;
-  if (ranOnNodes({ world, target }))
-    return "this is how your cluster itself behaves in this run; to accept a known bug of its release, add --accepted DIR";
+  const isOfWatches = checks.every((check) => check.name === "watch" || check.verdict !== "violated");
+  const hint = isOfWatches ? "; if your release is known for this bug, accept it with --accepted DIR" : "";
+  if (ranOnNodes({ world, target })) return `this is how your cluster itself behaves in this run${hint}`;
   return `this is how ${target} itself behaves in this run; no Faultline member took part`;
 }
 

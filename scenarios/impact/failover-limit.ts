@@ -27,6 +27,7 @@ export function checkFailoverLimit(
   const blamed = new Map(faults.flatMap(({ impact, gaps }) => gaps.map((gap) => [gap, impact] as const)));
   const violations = [...blamed]
     .filter(([gap]) => gap.provenMs > limitMs || (gap.end === "never" && isComplete))
+    .sort(([a], [b]) => lengthMsOf(b) - lengthMsOf(a))
     .map(([gap, impact]) => ({ ...violationOf(gap, impact, limitMs), calls: writesAround(gap, history) }));
   const longestMsOf = ({ impact: { writeGap } }: MeasuredFault): number =>
     typeof writeGap === "string" || writeGap.bound === "atLeast" ? Infinity : writeGap.ms;

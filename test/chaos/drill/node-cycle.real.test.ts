@@ -160,9 +160,17 @@ test("a node is not restored unless all others serve after its kill", async () =
   expect(sent()).toEqual(["copy n2", "kill n2", "start n2"]);
 });
 
-test("neither the drill nor its guard starts a node whose restore has not finished", async () => {
-  const { make, sent, close } = await nodesWith({ ...snapshots, restore: "cat repair-*.sh >>sent; exit 1" });
+test("neither the drill nor its guard starts a node, or discards its copy, while its restore has not finished", async () => {
+  const { make, sent, path, close } = await nodesWith({
+    ...snapshots,
+    discard: ":",
+    restore: "sh repair-*.sh >said; exit 1",
+  });
   await make(now.copyDisk("n2", "a"), now.restoreDisk("a"));
-  expect((await close()).cluster.commands).toEqual([expect.stringContaining("echo start n2")]);
+  expect((await close()).cluster.commands).toEqual([
+    expect.stringContaining("echo start n2"),
+    expect.stringContaining("echo discard n2"),
+  ]);
+  expect(readFileSync(path("said"), "utf8")).toMatch(/^n2 stays down.*\n.*echo start n2/);
   expect(sent()).toEqual(["copy n2", "kill n2", "restore n2"]);
 });

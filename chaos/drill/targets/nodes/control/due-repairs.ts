@@ -14,6 +14,8 @@ import type { NodeCommand } from "./node-commands.ts";
 export interface NodeRepairs {
   readonly name: string;
   readonly commands: readonly NodeCommand[];
+  /** The script only prints these, because a restore has not finished. */
+  readonly withheld: readonly NodeCommand[];
   /** A command that makes a fault may run until then, and undo an earlier repair. Milliseconds since 1970. */
   readonly unsettledUntilMs: number;
 }
@@ -59,12 +61,12 @@ export class DueRepairs {
   /** The nodes are repaired at the same time, because a start may wait for a quorum. */
   #scriptOf(nodes: readonly NodeRepairs[]): string {
     const limit = this.#commandSeconds;
-    const starts = nodes.map(({ name, commands, unsettledUntilMs }) =>
+    const starts = nodes.map(({ name, commands, withheld, unsettledUntilMs }) =>
       [
         `${name}() {`,
         "  code=0",
         ...commands.map(scriptLineOf),
-        "  return $code",
+        withheld.length === 0 ? "  return $code" : refusalOf(name, withheld),
         "}",
         `repair ${name} ${Math.ceil(unsettledUntilMs / 1_000)} & pids="$pids $!"`,
       ].join("\n"),
@@ -96,6 +98,14 @@ for pid in $pids; do wait "$pid" || code=1; done
 ${this.path === undefined ? "" : `[ $code = 0 ] && rm -f ${shellWord(this.path)}\n`}exit $code
 `;
   }
+}
+
+function refusalOf(name: string, withheld: readonly NodeCommand[]): string {
+  const lines = [
+    `${name} stays down, because its restore was in progress; check its data, then run:`,
+    ...withheld.map(({ line }) => line),
+  ];
+  return `  printf '%s\\n' ${lines.map(shellWord).join(" ")}; exit 1`;
 }
 
 /** `timeout` ends all children of its command. */

@@ -29,7 +29,7 @@ export class NodeControl {
   readonly #queues = new Map<Node, Promise<unknown>>();
   /** A repair of these nodes was given up, so each further one gets only one attempt. */
   readonly #givenUp = new Set<Node>();
-  /** Only the operator may run these starts, because a restore of theirs has not finished. The data may be incomplete. */
+  /** The start and the discards of a node whose own `restore` has not finished. A copy may be its only complete data. */
   #withheld: readonly NodeFault[] = [];
   #isClosing = false;
   /** The last repair that succeeded on each node. */
@@ -62,7 +62,7 @@ export class NodeControl {
       const command = faultCommandOf(this.#file, fault);
       const hasTimer = node.unit !== undefined && command.login !== undefined;
       const isOwnRestore = damage === "restore" && "restore" in node.commands;
-      if (isOwnRestore) this.#withheld = own.filter((other) => damages[other.damage].state === "down");
+      if (isOwnRestore) this.#withheld = own.filter((other) => other.damage !== "arm" && other.damage !== "jump-clock");
       this.owe(fault, hasTimer ? 0 : Date.now() + commandSeconds * 1_000);
       await runCommand(command, commandSeconds).catch(async (error: unknown) => {
         if (!isUnknown(error)) this.owe(fault);
@@ -115,7 +115,9 @@ export class NodeControl {
     const { path } = this.#stored;
     const commands = this.#repairsOf(this.due).map(({ line }) => line);
     const notes = [
-      ...this.#withheld.map(({ node }) => `the restore of ${node.name} has failed, so check its data before its start`),
+      ...this.#withheld
+        .slice(0, 1)
+        .map(({ node }) => `the restore of ${node.name} has failed, so check its data before its start`),
       ...(path === undefined || problems.length === 0 ? [] : [`sh ${shellWord(path)} repeats the failed repairs`]),
     ];
     return { problems, commands, notes };
@@ -188,7 +190,8 @@ export class NodeControl {
         const due = this.due.filter((fault) => fault.node === node && !this.#withheld.includes(fault));
         const unsettledUntilMs = Math.max(...due.map((fault) => this.#active.get(fault) ?? 0));
         const commands = this.#repairsOf(due);
-        return due.length === 0 ? [] : [{ name: node.name, commands, unsettledUntilMs }];
+        const withheld = this.#repairsOf(this.#withheld.filter((fault) => fault.node === node));
+        return due.length + withheld.length === 0 ? [] : [{ name: node.name, commands, withheld, unsettledUntilMs }];
       }),
     );
   }

@@ -127,7 +127,10 @@ async function keepsAnswering(probe: Probe, node: Node, { making, graceMs }: Eff
     },
   );
   while (performance.now() < endMs) {
-    if (!(await probe(node, answerWithinMs))) return false;
+    const askedMs = performance.now();
+    const answers = await probe(node, answerWithinMs);
+    // A login can keep a small machine busy, so only a quick refusal counts while the commands run.
+    if (!answers && (Number.isFinite(endMs) || performance.now() - askedMs < answerWithinMs / 2)) return false;
     await pause(probePauseMs);
   }
   return true;
