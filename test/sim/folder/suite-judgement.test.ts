@@ -130,7 +130,7 @@ function rulingOf(output: string, { usual = "get=5", got = "get=reset", plan = l
   const logSources = goMessagesIn([log]).map(({ source }) => source);
   const passed: SuitePass = { ...pass, requests: logOf(usual), failedTests: [], logSources };
   const failed: SuitePass = { ...pass, requests: logOf(got), failedTests, failure: failedTests[0]?.violation };
-  const course = { fromMs: 0, toMs: 5, faultMs: 0, clients: [], isStrict: false, ...(allowError && { allowError }) };
+  const course = { fromMs: 0, toMs: 5, faultMs: 0, clients: [], ...(allowError && { allowError }) };
   const judge = judgeSuite(plan, course, [failed]);
   let step = judge.next();
   while (!step.done) step = judge.next([commandsIn(step.value).pointFaults.length > 0 ? failed : passed]);
