@@ -190,6 +190,7 @@ const otherDates: Untested = {
   reason:
     "the shards had different simulated dates, so they can miss points if your program's steps depend on the date; FAULTLINE_DATE gives them the same one",
   isLasting: true,
+  isWarning: true,
 };
 
 /** @throws UsageError if two shards have read different versions of a file of the tested program */
