@@ -43,7 +43,7 @@ export function excusedFailureOf(
   const speaksHttp = ({ peer }: LoggedRequest): boolean =>
     usual.some(({ requests }) => requests.some((it) => it.peer === peer && it.status !== undefined));
   // In Go and in scripts, an assertion is a sentence of the test's author, which names no exception.
-  const isOwnSentence = !isOfNetwork && !/error\b|exception\b/i.test(first);
+  const isOwnSentence = !isOfNetwork && !/(?:Error|Exception)\b/.test(first);
   return {
     test: title,
     error: error.length > errorLengthMax ? `${error.slice(0, errorLengthMax)}…` : error,

@@ -139,6 +139,7 @@ function rulingOf(output: string, { usual = "get=5", got = "get=reset", plan = l
 
 test.each([
   ["/a=reset", "got 0, want 5", { isUnjudged: true, isAssertion: true }],
+  ["/a=503", "curl: (22) returned error: 404", { isUnjudged: true, isAssertion: true }],
   ["/a=503", "KeyError: 'name'", { isUnjudged: true, isAssertion: false }],
   ["/a=503", "assert 503 == 200", { isUnjudged: false, isAssertion: true }],
   ["/a=reset", "read: connection reset by peer", { isUnjudged: false, isAssertion: false }],
