@@ -127,6 +127,11 @@ describe.skipIf(whyNot)(whyNot ?? "emulated hosts", { timeout: labMsMax }, () =>
         expect(await refusalOf()).toMatch(/n1 .*app.service is bound to etcd.*write a command start/);
       });
 
+      test("a wrong peer port, and a login at another machine", async () => {
+        const refusal = await refusalOf([{ "peer-ports": [2390] }, { ssh: "admin@10.0.0.3" }]);
+        expect(refusal).toMatch(/n1 .*correct peer-ports\n.*n2 .*does not have the address 10.0.0.2/);
+      });
+
       test("an unhealthy cluster", async () => {
         onTestFinished(untilHealthy);
         await change(2, "systemctl kill --signal=STOP etcd", "systemctl kill --signal=CONT etcd");

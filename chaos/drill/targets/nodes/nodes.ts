@@ -5,8 +5,8 @@
 
 import { randomBytes } from "node:crypto";
 import { memberIdOf, refusals } from "../../../../core/index.ts";
-import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { shellWord } from "../../../../core/text.ts";
+import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { ClusterState } from "../../../../scenarios/run.ts";
 import { memberListText } from "../../../client/member-names.ts";
 import { AdminClient, CallError, needsToken, type Retrying, within } from "../../../cluster/admin-client.ts";

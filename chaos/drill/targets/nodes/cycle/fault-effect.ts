@@ -51,7 +51,10 @@ async function effectOfCuts(nodes: Nodes): Promise<Effect> {
   const cuts = control.due.filter(({ damage }) => damage === "cut");
   const faults = cutOffNodes(file.nodes, cuts).flatMap((node) => cuts.find((fault) => fault.node === node) ?? []);
   const test = { making: Promise.resolve(), graceMs: effectWithinMs + 2 * file.electionTimeoutMs };
-  const answering = await firstAnswering(faults, service.serves, test);
+  // A slow cluster can miss one read without any cut.
+  const serves: Probe = async (node, timeoutMs) =>
+    (await service.serves(node, timeoutMs)) || service.serves(node, Math.max(timeoutMs, file.electionTimeoutMs));
+  const answering = await firstAnswering(faults, serves, test);
   return { ...lackOf(nodes, answering, "still reaches a majority"), isUnproven: faults.length === 0 };
 }
 

@@ -54,8 +54,13 @@ export function preflightScript(node: Node, peers: readonly Node[], needed: read
   const expect = (property: string, value: string, otherwise: string): string =>
     `[ "$(systemctl show --value -p ${property} ${name})" = ${value} ] || ${fail(otherwise)}`;
   const ofDamages: { readonly [Name in Damage]?: () => readonly string[] } = {
-    cut: () => [needsProgram("nft", "nftables"), "nft list tables >/dev/null", ...peers.map(findPeer)],
-    delay: () => [needsProgram("tc", "iproute2"), ...peers.map(findDevice)],
+    cut: () => [
+      needsProgram("nft", "nftables"),
+      "nft list tables >/dev/null",
+      ...peers.map(findPeer),
+      checkPeerPorts(node),
+    ],
+    delay: () => [needsProgram("tc", "iproute2"), ...peers.map(findDevice), checkPeerPorts(node)],
     copy: () => [checkData({ name }, given(node.dataDir))],
     reboot: () => [
       expect(
@@ -95,6 +100,12 @@ ${findPeer(node)}
 ip -o route get "$peer" | grep -q '^local ' ||
   ${fail(`this machine does not have the address ${node.address}; correct ssh, or set address to the one that its peers use`)}`;
 
+const filterOf = (ports: readonly number[]): string => `'${ports.map((port) => `sport = :${port}`).join(" or ")}'`;
+
+/** One port suffices, because a server may open another one only while it leads. */
+const checkPeerPorts = ({ peerPorts }: Node): string =>
+  `ss -Hltn ${filterOf(peerPorts)} | grep -q . || ${fail(`nothing listens on port ${peerPorts.join(" or ")}; correct peer-ports`)}`;
+
 /** systemd stops a unit with `BindsTo` when the server exits, and starts it again only if the server's unit asks for it. */
 const checkBound = (unit: string): string => `for bound in $(systemctl show --value -p BoundBy ${unit}); do
   ! systemctl is-active --quiet -- "$bound" || systemctl show --value -p Wants,Requires ${unit} | tr ' ' '\\n' | grep -qxFe "$bound" ||
@@ -105,7 +116,7 @@ done`;
 function checkListener(node: Node, unit: string): string {
   if (node.commands.kill !== undefined) return "";
   const ports = [addressOf(node).port, ...node.peerPorts];
-  return `files=$(ss -Hltnp '${ports.map((port) => `sport = :${port}`).join(" or ")}' 2>/dev/null | grep -o 'pid=[0-9]*' | sed 's|pid=\\(.*\\)|/proc/\\1/cgroup|')
+  return `files=$(ss -Hltnp ${filterOf(ports)} 2>/dev/null | grep -o 'pid=[0-9]*' | sed 's|pid=\\(.*\\)|/proc/\\1/cgroup|')
 [ -z "$files" ] || grep -qF /${unit}.service $files ||
   ${fail(`the server on port ${ports.join(" or ")} is no process of the unit ${unit}; correct systemd in the nodes file`)}`;
 }
