@@ -188,7 +188,7 @@ export class NodeControl {
     this.#stored.set(
       this.#file.nodes.flatMap((node) => {
         const due = this.due.filter((fault) => fault.node === node && !this.#withheld.includes(fault));
-        const unsettledUntilMs = Math.max(...due.map((fault) => this.#active.get(fault) ?? 0));
+        const unsettledUntilMs = Math.max(0, ...due.map((fault) => this.#active.get(fault) ?? 0));
         const commands = this.#repairsOf(due);
         const withheld = this.#repairsOf(this.#withheld.filter((fault) => fault.node === node));
         return due.length + withheld.length === 0 ? [] : [{ name: node.name, commands, withheld, unsettledUntilMs }];
