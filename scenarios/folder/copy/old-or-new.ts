@@ -205,9 +205,11 @@ function gapOf([first, ...others]: readonly string[], reason: string): Untested[
   return [{ kind: "file", name: `${printable(first)}${more}`, reason, isLasting: true }];
 }
 
+/** The identity that a file shares with many others of its kind, such as *.js. */
+export const patternOf = (path: string): string =>
+  /^(?:.*\/)?\.git\/\w+\/?/.exec(path)?.[0].concat("*") ?? `*${/(?<=[^/])\.[a-z]\w*$/i.exec(path)?.[0] ?? ""}`;
+
 function groupsAmong(paths: readonly string[]): (path: string) => { pattern: string; count: number } {
-  const patternOf = (path: string): string =>
-    /^(?:.*\/)?\.git\/\w+\/?/.exec(path)?.[0].concat("*") ?? `*${/(?<=[^/])\.[a-z]\w*$/i.exec(path)?.[0] ?? ""}`;
   const counts = new Map<string, number>();
   for (const path of new Set(paths)) counts.set(patternOf(path), (counts.get(patternOf(path)) ?? 0) + 1);
   return (path) => ({ pattern: patternOf(path), count: counts.get(patternOf(path)) ?? 0 });

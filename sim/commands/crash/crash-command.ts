@@ -7,6 +7,7 @@ import { Option } from "commander";
 import { newCommand, repeated, runVerb, wholeNumber } from "../../../reports/cli/command.ts";
 import { fileSystemHelp } from "../../../reports/cli/flags.ts";
 import { fileSystemKinds } from "../../../scenarios/plan/hazards.ts";
+import { Scope } from "../../guest/servers/folder/copy/scope.ts";
 import { addSearchFlags, type SearchFlags, searchFolder } from "../generated/folder-search.ts";
 import { type FolderFlags, generateFolder } from "./generated-folder.ts";
 import { linesOfDamage, refuseFailure } from "./messages.ts";
@@ -53,12 +54,19 @@ export function run(argv: readonly string[]): Promise<number> {
     .option("--date <day>", "the simulated date, as 2027-03-31 or 2027-03-31T14:30 (default: the next minute)")
     .addOption(new Option("--file-system <kind>", `${fileSystemHelp} (default: ext4)`).choices(fileSystemKinds));
   addSearchFlags(program).addHelpText("after", help);
-  return runVerb(program, argv, async (words: readonly string[], flags: SearchFlags & FolderFlags) =>
-    searchFolder(
+  return runVerb(program, argv, async (words: readonly string[], flags: SearchFlags & FolderFlags) => {
+    let scope: Scope | undefined;
+    return searchFolder(
       () => generateFolder(words, flags),
       // A plan has one command, and its search has tried the milder faults already.
       { ...flags, shrink: false },
-      { onBaseline: ({ result }) => refuseFailure(result), view: linesOfDamage },
-    ),
-  );
+      {
+        onBaseline({ result }, _obstacle, { copy }) {
+          refuseFailure(result);
+          scope ??= copy && new Scope(copy);
+        },
+        view: ({ judgement }) => linesOfDamage(judgement, (path) => scope?.nameOf(path) ?? path),
+      },
+    );
+  });
 }

@@ -2,10 +2,9 @@
  * What `faultline crash` says beside the report of its search.
  */
 
-import { relative } from "node:path";
 import { UsageError } from "../../../reports/exit-code.ts";
-import type { JudgedCampaign } from "../../../reports/explain/campaign/campaign.ts";
-import { fileRules } from "../../../scenarios/folder/copy/old-or-new.ts";
+import type { Judgement } from "../../../scenarios/findings/judgement.ts";
+import { fileRules, patternOf } from "../../../scenarios/folder/copy/old-or-new.ts";
 import { commandsCheck } from "../../../scenarios/folder/run/command-check.ts";
 import { printable } from "../../../scenarios/log/identity.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
@@ -47,34 +46,71 @@ export function refuseFailure({ checks, history }: Pick<RunResult, "checks" | "h
 
 const namesMax = 8;
 
-/** The pattern of the files without an extension would name none of them. */
-const nameOf = (identity: string, [file]: readonly string[] = []): string =>
-  identity === "*" && file !== undefined ? printable(relative(".", file)) : identity;
+interface Entry {
+  /** A file, a pattern such as *.js, or words such as "the check fails". */
+  readonly name: string;
+  readonly isFalseSuccess: boolean;
+  readonly needsPowerLoss: boolean;
+  readonly isAccepted: boolean;
+}
 
-/** Lists the damaged files. Most tools promise nothing about a power loss, so the files that need one stand apart. */
-export function linesOfDamage({ judgement }: JudgedCampaign): string[] {
-  const found = judgement.failed
-    .flatMap(({ checks }) => checks.find(({ name }) => name === commandsCheck)?.violations ?? [])
-    .map(({ rule, trigger, place, complaint = "", files }) => ({
-      name:
-        rule === fileRules.damaged
-          ? nameOf(complaint, files)
-          : `${nameOf(place ?? complaint, files)} ${rule === fileRules.falseSuccess ? "(only a false success)" : "fails"}`,
-      needsPowerLoss: trigger === "after a power loss",
-    }));
-  const mild = new Set(found.flatMap(({ name, needsPowerLoss }) => (needsPowerLoss ? [] : name)));
-  const severe = new Set(found.flatMap(({ name }) => (mild.has(name) ? [] : name)));
-  const listOf = (names: ReadonlySet<string>): string =>
-    `${[...names].sort().slice(0, namesMax).join(", ")}${names.size > namesMax ? ` and ${names.size - namesMax} more` : ""}`;
-  if (found.length === 0)
-    return judgement.verdict === "holds" && judgement.excuses.size === 0 ? ["damage   none found"] : [];
+type Run = Pick<RunResult, "checks" | "causes">;
+type FileNames = (path: string) => string;
+
+/**
+ * Lists the damaged files. Most tools promise nothing about a power loss, so the files that need one stand apart.
+ *
+ * @param nameOf gives the name that an absolute path has in reports
+ */
+export function linesOfDamage(
+  { verdict, failed, excuses }: Pick<Judgement, "verdict" | "failed" | "excuses">,
+  nameOf: FileNames,
+): string[] {
+  const all = [...failed, ...excuses.keys()].flatMap((run) => entriesOf(run, nameOf));
+  const distinct = [...new Map(all.map((it) => [JSON.stringify(it), it])).values()];
+  const entries = distinct.filter((it) => !distinct.some((other) => other !== it && covers(other, it)));
+  if (entries.length === 0) return [`damage   ${verdict === "unknown" ? "undecided" : "none found"}`];
+  const [mild, severe] = [entries.filter((it) => !it.needsPowerLoss), entries.filter((it) => it.needsPowerLoss)];
   return [
     `damage   after a kill or a disk error: ${listOf(mild) || "none found"}`,
-    ...(severe.size === 0
+    ...(severe.length === 0
       ? []
       : [
           `damage   only after a power loss: ${listOf(severe)}`,
           "         Most tools promise nothing about a power loss. --except powerLoss leaves it out.",
         ]),
   ];
+}
+
+function entriesOf({ checks, causes = [] }: Run, nameOf: FileNames): Entry[] {
+  const violations = checks.find(({ name }) => name === commandsCheck)?.violations ?? [];
+  // Violations with one signature share a cause, which has the position of the first.
+  const accepted = causes.flatMap(({ check, position, known }) =>
+    check === commandsCheck && known !== undefined ? (violations[position] ?? []) : [],
+  );
+  return violations.map(({ rule, identity, trigger, place, complaint = "", files: [file] = [] }) => ({
+    // The pattern of the files without an extension would name none of them.
+    name: file === undefined ? `${place ?? complaint} fails` : complaint === "*" ? printable(nameOf(file)) : complaint,
+    isFalseSuccess: rule === fileRules.falseSuccess,
+    needsPowerLoss: trigger === "after a power loss",
+    isAccepted: accepted.some((it) => it.rule === rule && it.identity === identity),
+  }));
+}
+
+/** Whether the first entry includes the file of the other, and says at least as much about it. */
+const covers = (one: Entry, other: Entry): boolean =>
+  [other.name, patternOf(other.name)].includes(one.name) &&
+  (other.needsPowerLoss || !one.needsPowerLoss) &&
+  harmOf(one) >= harmOf(other);
+
+/** A new finding outranks an accepted one, and a loss outranks a false success. */
+const harmOf = ({ isAccepted, isFalseSuccess }: Entry): number => 2 * Number(!isAccepted) + Number(!isFalseSuccess);
+
+function listOf(entries: readonly Entry[]): string {
+  const texts = entries.map(({ name, isFalseSuccess, isAccepted }) => {
+    const notes = [...(isFalseSuccess ? ["only a false success"] : []), ...(isAccepted ? ["accepted"] : [])];
+    return notes.length === 0 ? name : `${name} (${notes.join(", ")})`;
+  });
+  const more = texts.length > namesMax ? ` and ${texts.length - namesMax} more` : "";
+  return `${texts.sort().slice(0, namesMax).join(", ")}${more}`;
 }

@@ -3,9 +3,13 @@
  */
 import { expect, test } from "vitest";
 import { withCommandNames, withEvidenceOfFiles } from "../../../reports/explain/crash-steps.ts";
+import type { Trigger } from "../../../scenarios/check/triggers.ts";
+import { resultOf, type VerdictWord } from "../../../scenarios/check/verdict.ts";
+import type { JudgedRun } from "../../../scenarios/findings/judgement.ts";
 import { errorBeforeNotices } from "../../../scenarios/folder/run/complaints.ts";
 import type { StoryStep } from "../../../scenarios/run.ts";
 import { Extent } from "../../../sim/campaign/folder/extent.ts";
+import { linesOfDamage } from "../../../sim/commands/crash/messages.ts";
 
 test("the evidence has the changes of the damaged file and of its temporary file", () => {
   const steps = [["/t"], [], ["/a bak"], ["/t", "/a"]].map(
@@ -48,4 +52,46 @@ test("the estimate divides the states among all listed points, also before they 
   extent.noteTried(faults[0]);
   extent.addStates(faults[0], { tried: 1, runs: 1 });
   expect(extent.efforts.untried).toBe(39);
+});
+
+/** A run with one violation, or one that has tested too little. */
+function runWith(rule?: string, complaint = "a", trigger: Trigger = "after a kill", known?: string): JudgedRun {
+  const found = { text: "", identity: `${complaint}, ${trigger}`, complaint, trigger, calls: [], watches: [] };
+  const files = rule?.startsWith("command") ? [] : ["/home/ada/.rc"];
+  const violations = rule === undefined ? [] : [{ ...found, rule, files }];
+  return {
+    ...{ scenario: "folder-faults", seed: 1, world: "sim", verdict: rule === undefined ? "unknown" : "violated" },
+    checks: [resultOf("commands", violations, 1, "")],
+    causes: violations.map(() => ({ cause: "", check: "commands", position: 0, known })),
+  };
+}
+
+function damageOf(verdict: VerdictWord, failed: JudgedRun[], excused: JudgedRun[] = []): string[] {
+  const excuses = new Map(excused.map((run) => [run, ""]));
+  const lines = linesOfDamage({ verdict, failed, excuses }, (path) => path.replace("/home/ada", "~"));
+  return lines.filter((line) => line.startsWith("damage")).map((line) => line.replace(/.*(?:: |   )/, ""));
+}
+
+test("a line of damage names each file once, with its worst harm", () => {
+  const linesOf = (...failed: JudgedRun[]) => damageOf("violated", failed);
+  expect(linesOf(runWith("false-success"), runWith("file-damaged"), runWith("file-damaged"))).toEqual(["a"]);
+  expect(linesOf(runWith("file-damaged", "*"), runWith("file-damaged", "~/.rc"))).toEqual(["~/.rc"]);
+  expect(linesOf(runWith("file-damaged", "a.js"), runWith("file-damaged", "*.js"))).toEqual(["*.js"]);
+  expect(linesOf(runWith("command-hangs", "the check"), runWith("command-failed", "the check"))).toEqual([
+    "the check fails",
+  ]);
+  const ofPowerLoss = runWith("file-damaged", "a", "after a power loss");
+  expect(linesOf(runWith("file-damaged"), ofPowerLoss)).toEqual(["a"]);
+  expect(linesOf(runWith("false-success"), ofPowerLoss)).toEqual(["a (only a false success)", "a"]);
+});
+
+test("each result has a line of damage, which includes accepted damage", () => {
+  const accepted = runWith("file-damaged", "a", "after a kill", "known");
+  expect(damageOf("holds", [], [runWith()])).toEqual(["none found"]);
+  expect(damageOf("unknown", [runWith()])).toEqual(["undecided"]);
+  expect(damageOf("holds", [], [accepted])).toEqual(["a (accepted)"]);
+  expect(damageOf("violated", [runWith("file-damaged", "b", "after a power loss")], [accepted])).toEqual([
+    "a (accepted)",
+    "b",
+  ]);
 });
