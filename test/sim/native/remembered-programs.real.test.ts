@@ -5,6 +5,7 @@ import { copyFileSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { proportionalMbOf } from "../../../scenarios/budget/process-memory.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
 import { RememberedRuns, rememberingOn } from "../../../sim/campaign/remembered-runs.ts";
 import { machineWithData, runAlone } from "../../../sim/guest/native/alone.ts";
 import { NativeGuest } from "../../../sim/guest/native/guest.ts";
@@ -131,22 +132,31 @@ test("a killed copy makes the run start again", async () => {
 });
 
 /** Makes runs of a folder whose driver has a script. */
-function folderRuns() {
+function folderRuns(driver = "exec $TEST_DIR/helper_scripted $TEST_DIR/script") {
   const folder = folderWith({
-    singleton_driver_act: "exec $TEST_DIR/helper_scripted $TEST_DIR/script",
+    singleton_driver_act: driver,
     eventually_pass: "true",
   });
   copyFileSync(scripted(), join(folder, "helper_scripted"));
   const [runs, told]: [RememberedRuns, string[]] = [new RememberedRuns(), []];
   onTestFinished(() => runs.close());
-  const make = async (letters: string, { settings = "", isSample = false } = {}) => {
+  const make = async (letters: string, { settings = "", isSample = false, onLaunch = (_name: string) => {} } = {}) => {
     writeFileSync(join(folder, "script"), letters);
     const plan = await writtenPlanOf(folder + settings);
-    const run = (launch?: Launcher) => runOnGuests(plan, { ...defaultMode, launch });
+    const watched =
+      (launch: Launcher): Launcher =>
+      (addresses, name) => {
+        onLaunch(name);
+        return launch(addresses, name);
+      };
+    const run = (launch?: Launcher) => runOnGuests(plan, { ...defaultMode, launch: launch && watched(launch) });
     return (await runs.make({ use: "remembered", isSample, run, tell: (line) => told.push(line) })).result;
   };
-  return { make, told };
+  return { folder, make, told };
 }
+
+const warningsOf = (run: RunResult | undefined): string[] =>
+  run?.untested?.flatMap(({ isWarning, reason }) => (isWarning ? reason : [])) ?? [];
 
 const isStackFixed = (): boolean => readFileSync("/proc/sys/kernel/randomize_va_space", "utf8").startsWith("0");
 
@@ -165,6 +175,29 @@ test.for([
     true,
     true,
   ]);
+  expect(runs.map(({ verdict }) => verdict)).toEqual(runs.map(() => runs[0]?.verdict));
+  expect(warningsOf(runs[3])).toEqual([expect.stringContaining("search again with FAULTLINE_REMEMBER=0")]);
+});
+
+test.for([
+  { by: "a sample", letters: "m1", isSample: true },
+  { by: "a new input", letters: "m2", isSample: false },
+])("$by after the change of a mapped file during a run blames that file, and not the program", async (last) => {
+  const { folder, make, told } = folderRuns(
+    "for n in 1 2; do $TEST_DIR/helper_scripted $TEST_DIR/script$n $TEST_DIR/mapped; done",
+  );
+  const mapped = join(folder, "mapped");
+  for (const name of ["mapped", "script1", "script2"]) writeFileSync(join(folder, name), "m1");
+  await make("");
+  writeFileSync(join(folder, "script2"), last.letters);
+  // The second program of the last pass meets the new file. A sample has two passes.
+  let launches = last.isSample ? 4 : 2;
+  const onLaunch = (name: string): void => {
+    if (name.startsWith("helper_scripted") && --launches === 0) writeFileSync(mapped, "x1");
+  };
+  const changed = await make("", { ...last, onLaunch });
+  expect(told).toEqual([expect.stringContaining(`${mapped} has changed during a run`)]);
+  expect([changed.digest, warningsOf(changed)]).toEqual([(await make("")).digest, []]);
 });
 
 test.for([

@@ -30,6 +30,8 @@ export interface RunContext {
   failure: RecallFailure | undefined;
   /** Returns a text that changes with that real file. */
   versionOf(path: string): string;
+  /** Returns one of those files that no longer has the version which this run has seen. */
+  changedFile(): string | undefined;
 }
 
 /** Most new branches are never taken again. One that a run has followed to its end gets a long continuation. */
@@ -179,7 +181,10 @@ export class Program {
     return hasVaryingAnswer(input) || areEqual(answer, this.context.tree.answerOf(step));
   }
 
+  /** A replay maps the present file. For example, each installation of a package replaces /etc/ld.so.cache. */
   #failByDifference(): never {
+    const path = this.context.changedFile();
+    if (path !== undefined) this.fail(new RecallFailure(`${path} has changed during a run`));
     this.fail(new Difference(`${this.#name} gives different answers to the same inputs`));
   }
 

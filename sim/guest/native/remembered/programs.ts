@@ -68,6 +68,7 @@ export class RememberedPrograms {
         versions.set(path, version);
         return version;
       },
+      changedFile: () => [...versions].find(([path, version]) => versionOf(path) !== version)?.[0],
     };
   }
 }
