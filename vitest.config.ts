@@ -1,10 +1,12 @@
 import { join } from "node:path";
-import { defineConfig } from "vitest/config";
+import { defineConfig, type ViteUserConfig } from "vitest/config";
+import { parseCLI } from "vitest/node";
 import { defaultJobs } from "./sim/campaign/default-jobs.ts";
 import { compiledSources } from "./test/kit/compiled-sources.ts";
 import { costlyFiles } from "./test/kit/costly-files.ts";
 import { filesOfPart, testFiles } from "./test/kit/long-parts.ts";
 import { LongestFirst } from "./test/kit/longest-first.ts";
+import { filesMatching, whyBuilt } from "./test/kit/single-files.ts";
 import { waitMsMax } from "./test/kit/wait-until.ts";
 import { workersMax } from "./test/kit/workers.ts";
 
@@ -38,6 +40,7 @@ const shared = { isolate: false, setupFiles: ["./test/kit/shared-worker.ts"] };
 
 /** `.ci/run` runs two long parts together with the costly files, which keep the other cores busy. */
 function longFilesIn(mode: string): string[] {
+  if (mode === "file") return [];
   if (mode === "costly") return [...filesOfPart("example"), ...filesOfPart("replay")];
   return mode === "long" ? [long, ...filesOfPart("repetitions")] : [long];
 }
@@ -48,24 +51,28 @@ function leftOutIn(mode: string): readonly string[] {
   return mode === "costly" ? testFiles.filter((path) => !costlyFiles.includes(path)) : [];
 }
 
-export default defineConfig(({ mode }) => ({
+const common = {
+  setupFiles: ["./test/kit/setup.ts"],
+  // No test may reach a container engine of this computer, or depend on the day on which it runs.
+  env: { FAULTLINE_DATE: "2026-01-01", DOCKER_HOST: noEngine, CONTAINER_HOST: noEngine },
+  testTimeout: 300_000,
+  hookTimeout: 300_000,
+  expect: { poll: { timeout: waitMsMax } },
+  // Node loads the compiled product itself.
+  server: { deps: { external: [/\/dist\/.*\.js$/] } },
+  // A test ends before inlining has paid for its compile time. A larger young generation saves a tenth of the time.
+  execArgv: ["--no-turbo-inlining", "--min-semi-space-size=32", "--max-semi-space-size=32"],
+  // Each file has a core to itself and its processes, so that the suite does not slow down its own members.
+  maxWorkers: Math.min(defaultJobs(), workersMax),
+  sequence: { sequencer: LongestFirst },
+  reporters: ["default", "./test/kit/plain-reporter.ts"],
+} satisfies ViteUserConfig["test"];
+
+const withBuild = (mode: string): ViteUserConfig => ({
   plugins: [compiledSources],
   test: {
     globalSetup: "./test/kit/build.ts",
-    setupFiles: ["./test/kit/setup.ts"],
-    // No test may reach a container engine of this computer, or depend on the day on which it runs.
-    env: { FAULTLINE_DATE: "2026-01-01", DOCKER_HOST: noEngine, CONTAINER_HOST: noEngine },
-    testTimeout: 300_000,
-    hookTimeout: 300_000,
-    expect: { poll: { timeout: waitMsMax } },
-    // Node loads the compiled product itself.
-    server: { deps: { external: [/\/dist\/.*\.js$/] } },
-    // A test ends before inlining has paid for its compile time. A larger young generation saves a tenth of the time.
-    execArgv: ["--no-turbo-inlining", "--min-semi-space-size=32", "--max-semi-space-size=32"],
-    // Each file has a core to itself and its processes, so that the suite does not slow down its own members.
-    maxWorkers: Math.min(defaultJobs(), workersMax),
-    sequence: { sequencer: LongestFirst },
-    reporters: ["default", "./test/kit/plain-reporter.ts"],
+    ...common,
     projects: [
       { extends: true, test: { name: "real", include: [real], exclude: [...isolated, ...leftOutIn(mode)], ...shared } },
       { extends: true, test: { name: "isolated", include: isolated, exclude: [long, ...leftOutIn(mode)] } },
@@ -97,4 +104,16 @@ export default defineConfig(({ mode }) => ({
       },
     ],
   },
-}));
+});
+
+/** The mode "file" builds the product only if a file on the command line needs it. */
+function forSingleFiles(): ViteUserConfig {
+  const { filter } = parseCLI(["vitest", ...process.argv.slice(2)], { allowUnknownOptions: true });
+  const files = filesMatching(filter);
+  const [reason] = files.flatMap((path) => whyBuilt(path) ?? []);
+  if (reason === undefined) return { test: { ...common, include: files } };
+  process.stderr.write(`Building first, because ${reason}.\n`);
+  return withBuild("file");
+}
+
+export default defineConfig(({ mode }) => (mode === "file" ? forSingleFiles() : withBuild(mode)));

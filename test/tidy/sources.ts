@@ -31,6 +31,9 @@ export function sourceFiles(folders: readonly string[]): readonly SourceFile[] {
   return folders.flatMap((folder) => filesBelow(join(root, folder))).map(readOnce);
 }
 
+/** @param path from the root */
+export const sourceFile = (path: string): SourceFile => readOnce(join(root, path));
+
 /** Returns the path of an imported file from the root, or the name of an imported package. */
 export function resolveImport(from: SourceFile, specifier: string): string {
   if (!specifier.startsWith(".")) return specifier;
