@@ -445,6 +445,20 @@ describe("members", () => {
       expect(cluster.openStream(learner, kind).stream.ended).toBe("notSupportedForLearner");
   });
 
+  test("a learner serves the linearizable read of its own probes, but only with the leader's confirmation", () => {
+    const cluster = new TestCluster({ size: 1, learners: 1 });
+    cluster.elect();
+    accepted(cluster.call(cluster.member(1), putOf("k", "v")));
+    cluster.pass(500);
+    const [learner, own] = [cluster.member(2), { type: "member" } as const];
+    expect(pairs(cluster.call(learner, rangeOf("k"), own))).toEqual(["k=v"]);
+    expect(cluster.call(learner, putOf("k", "w"), own)).toEqual({ ok: false, refusal: "notSupportedForLearner" });
+    learner.isCutOff = true;
+    const unconfirmed = cluster.submit(learner, rangeOf("k"), false, own);
+    cluster.pass(20_000);
+    expect(cluster.reply(learner, unconfirmed)).toMatchObject({ ok: false });
+  });
+
   test("a follower too far behind for the log receives a snapshot, and its watches miss no event", () => {
     const cluster = electedCluster(3, { snapshotEntries: 20, snapshotCatchUpEntries: 5, snapshotChunkBytes: 200 });
     const [behind] = cluster.followers;

@@ -1,6 +1,6 @@
 /*
  * Health checks for probes: /health, /livez, /readyz and a path for each check. The checks use the member's normal
- * calls, so that they see what a client sees.
+ * calls, so that they see what a client sees. Only a learner differs: it refuses linearizable reads to clients alone.
  */
 import type { Request } from "../../../core/index.ts";
 import { unaryCalls } from "../../../core/wire/calls.ts";
@@ -66,25 +66,28 @@ export interface ProbeCheck {
   readonly name: string;
 }
 
-/** Returns the checks behind /livez, /readyz or the path of a single check; undefined for other paths. */
-export function checksAt(pathname: string): readonly ProbeCheck[] | undefined {
+/**
+ * Returns the checks behind /livez, /readyz or the path of a single check; undefined for other paths. As in etcd, the
+ * query cannot exclude a check from its own path.
+ */
+export function checksAt({ pathname, searchParams }: URL): readonly ProbeCheck[] | undefined {
   const [, name, only, ...rest] = pathname.split("/");
   if ((name !== "livez" && name !== "readyz") || rest.length > 0) return undefined;
-  const wanted = Object.keys(checks[name]).filter((check) => only === undefined || check === only);
-  return wanted.length === 0 ? undefined : wanted.map((check) => ({ probe: name, name: check }));
+  const all = Object.keys(checks[name]);
+  if (only !== undefined) return all.includes(only) ? [{ probe: name, name: only }] : undefined;
+  const excluded = searchParams.getAll("exclude");
+  return all.filter((check) => !excluded.includes(check)).map((check) => ({ probe: name, name: check }));
 }
 
-/** Runs the checks that the query does not exclude. Lists the results if the query asks for them or a check failed. */
+/** Runs the checks. Lists the results if the query asks for them or a check failed. */
 export async function runChecks(
   options: HealthOptions,
   wanted: readonly ProbeCheck[],
   query: URLSearchParams,
 ): Promise<HealthAnswer> {
-  const excluded = query.getAll("exclude");
   const lines: string[] = [];
   let failed = false;
   for (const { probe, name } of wanted) {
-    if (excluded.includes(name)) continue;
     const problem = await checks[probe][name]?.(options.target);
     options.noteCheck({ probe, name, passed: problem === undefined });
     failed ||= problem !== undefined;

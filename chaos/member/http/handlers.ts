@@ -176,7 +176,7 @@ async function answerProbe(
     return true;
   }
   const isHealth = url.pathname === "/health";
-  const checks = isHealth ? [] : checksAt(url.pathname);
+  const checks = isHealth ? [] : checksAt(url);
   if (checks === undefined) return false;
   if (!allowsMethod(request, response, ["GET"])) return true;
   const found = isHealth
@@ -243,10 +243,12 @@ export interface PeerHttpOptions extends VersionSource {
 export function peerHttp(options: PeerHttpOptions): Server {
   return createHttpServer((request, response) => {
     response.setHeader("x-etcd-cluster-id", options.clusterIdHex);
-    switch (request.url) {
+    switch (urlOf(request)?.pathname) {
       case "/version":
-        return sendJson(response, versionsOf(options));
+        if (allowsMethod(request, response, ["GET"])) sendJson(response, versionsOf(options));
+        return;
       case "/members":
+        if (!allowsMethod(request, response, ["GET"])) return;
         response.setHeader("content-type", "application/json");
         response.end(membersText(options.members()));
         return;

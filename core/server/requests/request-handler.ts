@@ -1,7 +1,7 @@
 /*
  * Handles a client request: answers it from this member's state, lets it wait as a read, or proposes it. Order of the
  * checks:
- * 1. learners serve only status and serializable reads
+ * 1. learners serve clients only status and serializable reads
  * 2. a leader is known, if the client requires one
  * 3. the request itself is valid (validate.ts)
  * 4. for a write: this member has applied nearly all committed entries
@@ -120,7 +120,7 @@ export class RequestHandler {
   }
 
   submit(requestId: RequestId, request: Request, call: Call): void {
-    const refusal = this.#refusalBefore(request, call.requireLeader);
+    const refusal = this.#refusalBefore(request, call);
     if (refusal !== undefined) {
       this.#options.outbox.refuse(requestId, refusal);
       return;
@@ -349,10 +349,12 @@ export class RequestHandler {
     }
   }
 
-  #refusalBefore(request: Request, requireLeader: boolean): RefusalName | undefined {
+  #refusalBefore(request: Request, { requireLeader, credential }: Call): RefusalName | undefined {
     const { raft, machine, config } = this.#options;
     if (raft.configuration.learners.includes(raft.id)) {
-      const served = request.type === "status" || (request.type === "range" && request.serializable);
+      // A learner can get a read index. Its own health probes use one, as in etcd, but clients may not.
+      const isOwn = credential?.type === "member";
+      const served = request.type === "status" || (request.type === "range" && (request.serializable || isOwn));
       reached("membership/learner-refused-request", !served);
       if (!served) return "notSupportedForLearner";
     }

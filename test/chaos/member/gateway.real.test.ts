@@ -161,6 +161,7 @@ describe("the HTTP side of a client port", () => {
     ]);
     expect(await get("/readyz/linearizable_read?verbose")).toEqual([200, "[+]linearizable_read ok\nok\n"]);
     expect((await get("/readyz?verbose&exclude=non_learner"))[1]).not.toContain("non_learner");
+    expect(await get("/readyz/non_learner?verbose&exclude=non_learner")).toEqual([200, "[+]non_learner ok\nok\n"]);
     expect(await get("/readyz/nothing")).toEqual([404, "404 page not found\n"]);
     expect(await get("/health", { method: "POST" })).toEqual([405, "Method Not Allowed\n"]);
     expect((await get("/readyz/linearizable_read", { method: "POST" }))[0]).toBe(405);

@@ -258,6 +258,13 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
     expect(refused.stderr).toContain("etcdserver: rpc not supported for learner");
     const learnerOnly = [9, "etcdserver: rpc not supported for learner"];
     expect(await healthOf(place)).toEqual(learnerOnly);
+    const statusOf = async (path: string, init?: RequestInit): Promise<number> =>
+      (await fetch(`http://127.0.0.1:${place.clientPort}${path}`, init)).status;
+    for (const path of ["/health", "/livez", "/readyz?exclude=non_learner", "/readyz/linearizable_read"])
+      expect(await statusOf(path), path).toBe(200);
+    for (const path of ["/readyz", "/readyz/non_learner", "/readyz/non_learner?exclude=non_learner"])
+      expect(await statusOf(path), path).toBe(503);
+    expect(await statusOf("/v3/kv/range", { method: "POST", body: JSON.stringify({ key: btoa("k") }) })).toBe(400);
     expect(done(await etcdctl(cluster.endpoints, ["member", "promote", id]))).toMatch(
       /^Member .* promoted in cluster /m,
     );

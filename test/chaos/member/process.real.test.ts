@@ -366,6 +366,10 @@ describe("ends", () => {
     expect(metrics).toContain("etcd_server_is_leader 1");
     expect(metrics).toMatch(/etcd_disk_wal_fsync_duration_seconds_count [1-9]/);
     expect(metrics).toContain("process_resident_memory_bytes");
+    for (const path of ["/version", "/members"]) {
+      const url = `http://127.0.0.1:${cluster.peerPorts[0]}${path}`;
+      expect([(await fetch(`${url}?a=1`)).status, (await fetch(url, { method: "POST" })).status]).toEqual([200, 405]);
+    }
     const members = await fetch(`http://127.0.0.1:${cluster.peerPorts[0]}/members`);
     expect(await members.text()).toMatch(/^\[\{"id":\d+,"peerURLs":\["http:\/\/127/);
   });
