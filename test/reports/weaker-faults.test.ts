@@ -12,3 +12,23 @@ test("the steps call a power loss a kill if the world could only kill", () => {
   const choice = { planned: [at(5).powerLoss("n1")], isShrunk: false, member: undefined, fromMs: 0, toMs: 9 };
   expect(faultSteps(history, choice).map(({ text }) => text)).toEqual(["n1 is killed"]);
 });
+
+test.each([
+  ["at once has no step", ["n2"], 5, ["the clock of n2 runs 60 % slower"]],
+  [
+    "at once keeps its other members",
+    ["n1", "n2"],
+    5,
+    ["the clock of n1 runs 50 % faster", "the clock of n2 runs 60 % slower"],
+  ],
+  ["later is a step", ["n2"], 6, ["the clock of n2 runs 50 % faster", "the clock of n2 runs 60 % slower"]],
+])("a clock rate that is replaced %s", (_when, members, replacedMs, texts) => {
+  const drift = { type: "fault", fault: "clockDrift", result: "done", detail: "" } as const;
+  const history: FaultEvent[] = [
+    { ...drift, atMs: 5, members },
+    { ...drift, atMs: replacedMs, members: ["n2"] },
+  ];
+  const planned = [at(5).clockDrift("all", 500_000), at(replacedMs).clockDrift("leader", -600_000)];
+  const choice = { planned, isShrunk: false, member: undefined, fromMs: 0, toMs: 9 };
+  expect(faultSteps(history, choice).map(({ text }) => text)).toEqual(texts);
+});

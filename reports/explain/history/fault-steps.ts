@@ -18,7 +18,7 @@ import {
 } from "../../../scenarios/plan/faults.ts";
 import type { StoryStep } from "../../../scenarios/run.ts";
 import { groupBy } from "../groups.ts";
-import { idleFaultsOf } from "./idle-faults.ts";
+import { idleFaultsOf, replacedAtOnce } from "./idle-faults.ts";
 import { titlesIn } from "./node-titles.ts";
 
 /** A history has a time for each step. */
@@ -72,10 +72,11 @@ export function faultSteps(history: readonly HistoryEvent[], choice: FaultChoice
   const restarts = [...told].flatMap((event) => restartsAfter(event, events));
   for (const restart of restarts.filter(({ atMs }) => atMs <= harms.toMs)) told.add(restart);
   const titleOf = titlesIn(history);
-  const titled = ({ members = [], started, ...event }: FaultEvent): FaultEvent => ({
+  const replaced = replacedAtOnce(history);
+  const titled = (event: FaultEvent): FaultEvent => ({
     ...event,
-    members: members.map(titleOf),
-    ...(started && { started: started.map(titleOf) }),
+    members: (event.members ?? []).filter((name) => !replaced.get(event)?.includes(name)).map(titleOf),
+    ...(event.started && { started: event.started.map(titleOf) }),
   });
   // A world without power losses makes a kill instead, and records the rest as skipped.
   const skipsLosses = history.some((it) => it.type === "fault" && it.fault === "powerLoss" && it.result === "skipped");
