@@ -33,7 +33,7 @@ export function writeCampaign(out: string, campaign: JudgedCampaign, page = "ove
   }));
   const simulator = campaign.runs.some(({ summary }) => isReplayable(summary)) ? simulatorScript() : undefined;
   const path = join(out, page);
-  replaceTextFile(path, overviewOf(campaign, { linkOf, causes, simulator }));
+  replaceTextFile(path, overviewOf(campaign, { linkOf, causes, simulator, writtenAt: new Date() }));
   replaceTextFile(join(out, "junit.xml"), junitOfCampaign(campaign));
   return path;
 }

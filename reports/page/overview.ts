@@ -2,6 +2,7 @@
  * Many runs as one HTML page: the causes of failure, what was tested, and all runs with the failed ones first.
  */
 
+import { failsAsExpected } from "../../scenarios/check/expected-violation.ts";
 import type { VerdictWord } from "../../scenarios/check/verdict.ts";
 import { verdictBadge } from "../diagram/picture.ts";
 import { failureNamesOf, type JudgedCampaign, tallyText } from "../explain/campaign/campaign.ts";
@@ -13,7 +14,7 @@ import { amountText, countText, durationText, escapeHtml, htmlTable, numberColum
 import { markupText } from "../markup.ts";
 import { shortNote } from "./account-section.ts";
 import { documentOf } from "./document.ts";
-import { testedNote, warning } from "./notes.ts";
+import { quietNote, testedNote, warning } from "./notes.ts";
 import { causeSection, type PicturedCause } from "./overview-causes.ts";
 import { buttonOf, isReplayable, type OverviewRow, openerOf } from "./overview-rows.ts";
 import { evidenceSection, testedSection } from "./overview-tested.ts";
@@ -27,6 +28,8 @@ export interface OverviewExtras {
   readonly causes?: readonly PicturedCause[];
   /** The result of `simulatorScript()`. Absent: the page replays no run. */
   readonly simulator?: string | undefined;
+  /** Absent: the page has no date. */
+  readonly writtenAt?: Date;
 }
 
 /** Runs that the second table lists. The page says how many it leaves out. */
@@ -34,7 +37,8 @@ const rowsShownMax = 2_000;
 const order = { violated: 0, unknown: 1, holds: 2 } as const;
 
 /** @returns a complete HTML document */
-export function overviewOf(campaign: JudgedCampaign, { linkOf, causes = [], simulator }: OverviewExtras = {}): string {
+export function overviewOf(campaign: JudgedCampaign, extras: OverviewExtras = {}): string {
+  const { linkOf, causes = [], simulator, writtenAt } = extras;
   const { unlisted = [], coverage, judgement } = campaign;
   const rows = campaign.runs.map((run): OverviewRow => ({ summary: run.summary, link: linkOf?.(run) }));
   const sorted = rows.sort(
@@ -48,6 +52,7 @@ export function overviewOf(campaign: JudgedCampaign, { linkOf, causes = [], simu
   const body = [
     `<div class="head"><h1>${escapeHtml(heading)}</h1>${markupText(verdictBadge(judgement.verdict))}</div>`,
     ...judgement.problems.map(({ text }) => warning("Not passed", `${text}.`)),
+    quietNote(writtenAt && `Date: ${writtenAt.toISOString().slice(0, 16).replace("T", " ")} UTC`),
     testedNote(rows.map(({ summary }) => summary)),
     judgement.verdict === "violated" ? "" : shortNote(judgement.account),
     causeSection(causes),
@@ -134,7 +139,7 @@ function coverageSection(coverage: Coverage): string {
 function runTable(sorted: readonly OverviewRow[], done: number, replays: boolean): string {
   if (sorted.length === 0) return "";
   const columns = {
-    verdict: "text",
+    verdict: "name",
     scenario: "name",
     seed: "number",
     target: "name",
@@ -145,7 +150,7 @@ function runTable(sorted: readonly OverviewRow[], done: number, replays: boolean
     const { summary } = row;
     const failed = summary.checks.filter(({ verdict }) => verdict !== "holds" && verdict === summary.verdict);
     return [
-      `<span class="word ${summary.verdict}">${summary.verdict}</span>`,
+      `<span class="word ${summary.verdict}">${summary.verdict}</span>${failsAsExpected(summary) ? " as expected" : ""}`,
       openerOf(row, replays),
       String(summary.seed),
       escapeHtml(summary.target),
@@ -155,8 +160,17 @@ function runTable(sorted: readonly OverviewRow[], done: number, replays: boolean
   });
   const left = done - cells.length;
   return [
-    "<h2>Runs</h2>",
+    '<section id="runs"><h2>Runs</h2>',
+    failureFilter(sorted),
     htmlTable(columns, cells),
     left > 0 ? `<p class="quiet">${amountText(left, "more run")} ${left === 1 ? "is" : "are"} not listed.</p>` : "",
+    "</section>",
   ].join("\n");
+}
+
+/** The style sheet hides the rows that hold while this box is checked. */
+function failureFilter(rows: readonly OverviewRow[]): string {
+  const count = rows.filter(({ summary }) => summary.verdict !== "holds").length;
+  const label = `only violated and unknown runs (${countText(count)})`;
+  return `<div class="tools"><label><input type="checkbox" id="only-failed">${label}</label></div>`;
 }

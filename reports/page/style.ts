@@ -64,6 +64,7 @@ nav { display: flex; flex-wrap: wrap; gap: 0 14px; }
 .stack { max-height: 240px; margin: 6px 0; }
 .repeat code { user-select: all; }
 .scroll { overflow-x: auto; }
+#runs:has(#only-failed:checked) tr:has(.word.holds) { display: none; }
 table { border-collapse: collapse; width: 100%; }
 th { text-align: left; font-weight: 600; color: var(--quiet); font-size: 12.5px; padding: 4px 12px 4px 0; border-bottom: 1px solid var(--line); white-space: nowrap; }
 td { padding: 5px 12px 5px 0; border-bottom: 1px solid var(--line); vertical-align: top; overflow-wrap: break-word; }

@@ -198,6 +198,15 @@ describe("the overview of many runs", () => {
     expect(page).toContain("1 of 2");
   });
 
+  test("the page has its date, and a filter that counts the runs that do not hold", () => {
+    const bad = summaryOf(syntheticRun());
+    const good = { ...bad, seed: 7, verdict: "holds" as const, checks: [] };
+    const runs = [good, bad, good].map((summary) => ({ summary, directory: undefined }));
+    const page = overviewOf(judgeCampaign({ runs }), { writtenAt: new Date("2026-03-04T05:06:07Z") });
+    expect(page).toContain("Date: 2026-03-04 05:06 UTC");
+    expect(page).toContain('id="only-failed">only violated and unknown runs (1)');
+  });
+
   test("a campaign that ended early does not hold, even if all of its runs do", () => {
     const good = { ...summaryOf(syntheticRun()), verdict: "holds" as const, checks: [] };
     const page = overviewOf(judgeCampaign({ runs: [{ summary: good, directory: undefined }], planned: 154 }));

@@ -55,6 +55,16 @@ describe.skipIf(process.env["CI"] !== "true" && executablePath === undefined)("i
     await page.locator("#cards .card").first().waitFor();
   });
 
+  test("the filter of an overview hides the runs that hold", async () => {
+    const out = temporaryFolder({});
+    await faultline("sim", "leader-killed", "lease-reads-clocks-apart", "--seeds", "2", "--jobs", "1", "--out", out);
+    const page = await open(join(out, "overview.html"));
+    const verdicts = () => page.locator("#runs tbody td:first-child:visible").allTextContents();
+    expect(await verdicts()).toEqual(["violated as expected", "holds"]);
+    await page.getByLabel("only violated and unknown runs (1)").check();
+    expect(await verdicts()).toEqual(["violated as expected"]);
+  });
+
   test("an overview replays a run without a directory; a fault added by keyboard gives the same digest in Node", async () => {
     const out = temporaryFolder({});
     await faultline("sim", "leader-killed", "--seeds", "2", "--jobs", "1", "--out", out);
