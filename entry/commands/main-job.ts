@@ -47,6 +47,9 @@ interface Flags {
 const seedsDefault: SeedRange = { from: 1, to: 154 };
 const seedsMax = 1_000_000;
 
+/** A cluster with its clients and proxies needs two cores. With fewer, its latencies would show the wait for a core. */
+const drillsAtOnce = (): number => Math.max(1, Math.floor(defaultJobs() / 2));
+
 /** @param argv after the command @returns the exit code of the process */
 export function run(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline all")
@@ -84,7 +87,7 @@ async function mainJob(given: Flags): Promise<number> {
       `world    Faultline's etcd-compatible store: ${amountText(countOf(seeds), "simulated run")}, then ${amountText(plans.length, "drill")} on real processes\n`,
     );
     return await runCampaign({
-      stages: [simulatedSeeds(flags, counter, signal), plannedDrills(plans, options, plans.length)],
+      stages: [simulatedSeeds(flags, counter, signal), plannedDrills(plans, options, drillsAtOnce())],
       ...{ shrinking: shrinkLimitsOf(flags), out, page: "index.html", json: false, text: "stdout", signal },
       verbose: flags.verbose,
       viewsDrills: true,

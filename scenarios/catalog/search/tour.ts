@@ -1,5 +1,6 @@
 /*
- * The three drills of `faultline all`: scenarios of the catalog, shortened, with more load and a fault every two seconds.
+ * The three drills of `faultline all`: scenarios of the catalog, shortened to ten seconds. Their load leaves the members
+ * idle processor time on two cores, and the cluster serves for some seconds before each fault.
  */
 import { type FaultClass, inSuccession } from "../../generate/sequence.ts";
 import { closeCompactions, largePuts } from "../../generate/workload/costly.ts";
@@ -12,14 +13,14 @@ import leaderKilled from "../crash/leader-killed.ts";
 import staleSnapshotRestored from "../disk/stale-snapshot-restored.ts";
 import leaderCutOff from "../network/leader-cut-off.ts";
 
-const dense = {
+const short = {
   workload: grouped({
     keys: 10,
     groups: [
-      { clients: 9, callsPerSecond: 400, sources: standardSources },
+      { clients: 6, callsPerSecond: 120, sources: standardSources },
       {
         clients: 1,
-        callsPerSecond: 6,
+        callsPerSecond: 3,
         sources: [largePuts(2, { min: 2_048, max: 20_000 }), closeCompactions(1, { backMax: 20 })],
       },
     ],
@@ -27,6 +28,9 @@ const dense = {
   }),
   durationMs: { sim: 10_000, real: 10_000 },
   settleMs: 500,
+  // The next fault waits until a restarted member serves, because the cluster would otherwise lose its quorum.
+  awaitsRestarts: true,
+  variant: () => ({ awaitsFaults: true }),
 } satisfies Partial<Scenario>;
 
 const cluster: Scenario["cluster"] = {
@@ -35,26 +39,26 @@ const cluster: Scenario["cluster"] = {
   config: { tickMs: 50, snapshotEntries: 100, snapshotCatchUpEntries: 20 },
 };
 
-/** Each fault lasts longer than the other members need for an election. */
+/** Two faults. Each lasts longer than the other members need for an election, and a third would begin after the end. */
 const repeating = (generate: FaultClass["generate"]): Partial<Scenario> => ({
   cluster,
   faults: inSuccession([{ name: "leader", generate }], {
-    quietMs: { min: 700, max: 1_000 },
-    lengthMs: { min: 1_100, max: 1_400 },
+    quietMs: { min: 2_300, max: 2_500 },
+    lengthMs: { min: 1_600, max: 1_900 },
   }),
 });
 
 export const tourScenarios: readonly Scenario[] = [
   {
     ...leaderKilled,
-    ...dense,
+    ...short,
     ...repeating(({ fromMs, untilMs }) => [at(fromMs).kill("leader"), at(untilMs).restart("all")]),
   },
   {
     ...leaderCutOff,
-    ...dense,
+    ...short,
     ...repeating(({ fromMs, untilMs }) => [at(fromMs).isolate("leader"), at(untilMs).healNetwork()]),
   },
   // A real member has no flags for the limits of appends that the simulated scenario sets.
-  { ...staleSnapshotRestored, ...dense, cluster },
+  { ...staleSnapshotRestored, ...short, cluster },
 ];
