@@ -42,7 +42,7 @@ export function whyBuilt(path: string): string | undefined {
 /** Says how this module alone can reach compiled code, if it can. */
 export function useOfBuild({ path, code }: Pick<SourceFile, "path" | "code">): string | undefined {
   if (/\bdist\b/.test(code)) return "names the folder dist";
-  if (/["']faultline(?:\/\w+)?["'];?$|\(["']faultline(?:\/\w+)?["']\)/m.test(code)) return "imports the package";
+  if (/\b(?:from |import[ (]|require\()["']faultline(?:\/\w+)?["']/.test(code)) return "imports the package";
   if (/"(?:piscina|zx|node:child_process|node:worker_threads)"/.test(code)) return "can start a process or a thread";
   if (/\bimport\(\s*[^\s"]/.test(code)) return "imports a file by a computed path";
   if (!path.startsWith("test/") && code.includes("import.meta.dirname")) return "reads files of the package";

@@ -26,6 +26,10 @@ test.each([
   expect(useOfBuild({ path: "reports/a.ts", code })).toBeDefined();
 });
 
+test("the name of the product in a string is no import", () => {
+  expect(useOfBuild({ path: "reports/a.ts", code: 'const name = "faultline";' })).toBeUndefined();
+});
+
 test("a filter is a part of a path, with or without a line number", () => {
   for (const filter of ["./test/raft/quorum.test.ts", "test/raft/quorum.test.ts:12", "raft/quorum.test"]) {
     expect(filesMatching([filter])).toEqual(["test/raft/quorum.test.ts"]);
