@@ -115,7 +115,8 @@ export class CaseRunner {
    */
   async #confirm(plan: Plan, { result }: FinishedTask): Promise<FinishedTask[] | undefined> {
     const faults = commandsIn(plan).pointFaults.map(({ by, state }) => [by, state?.class]);
-    const keysOf = (run: typeof result) => findingsOf(run).map(({ cause }) => JSON.stringify([cause, faults]));
+    const keysOf = (run: typeof result) =>
+      [...findingsOf(run).map(({ cause }) => cause), ...unnamedFilesIn(run)].map((it) => JSON.stringify([it, faults]));
     const keys = result.verdict === "violated" ? keysOf(result) : [];
     if (keys.length > 0 && keys.every((key) => this.#confirmed.has(key))) return [];
     const whole = await this.#runs.one(plan);
@@ -131,3 +132,7 @@ export class CaseRunner {
     ];
   }
 }
+
+/** Damaged files without an extension can share a signature, but the result lists them by their names. */
+const unnamedFilesIn = ({ checks }: FinishedTask["result"]): string[] =>
+  checks.flatMap(({ violations }) => violations.flatMap((it) => (it.complaint === "*" && it.files?.[0]) || []));

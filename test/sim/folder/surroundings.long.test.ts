@@ -38,9 +38,9 @@ describe.skipIf(lack)(`the user's surroundings${lack ? ` (${lack})` : ""}`, () =
     [
       "a published file with a failed write is damage",
       [],
-      `${put} || { seq 3000 >new || mv new status; exit 1; }`,
+      "echo failed >t; echo more >>t || { mv t status; exit 1; }",
       1,
-      /status has 4096/,
+      /file-damaged\): after a disk error, status has 7 bytes/,
     ],
     ["a restored file can be lost", onlyKills, 'old=$(cat list); echo b >list; echo "$old" >list', 1, /error: list$/m],
     ["a link may replace a twin", [], "ln list new; mv new twin", 0, /^holds/m],
