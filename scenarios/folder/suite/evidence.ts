@@ -31,7 +31,7 @@ export const isBroken = ({ outcome, status }: LoggedRequest): boolean =>
 /** Whether it stands for several attempts. */
 export const isRetried = ({ retryMs }: LoggedRequest): boolean => retryMs !== undefined;
 /** Whether it can have waited for a fault. */
-export const isSlow = ({ fromMs, toMs }: LoggedRequest): boolean => toMs - fromMs >= slowMsMin;
+export const isSlow = ({ fromMs, toMs }: Wait): boolean => toMs - fromMs >= slowMsMin;
 
 /** The start of the same command in another run, or in another phase. */
 export const twinOf = (pass: SuitePass, others: readonly SuitePass[], phase = pass.phase): SuitePass | undefined =>

@@ -13,6 +13,7 @@
 import type { Violation } from "../../check/verdict.ts";
 import { type ExcusedFailure, sumExcusedFailures } from "../../findings/excused-failures.ts";
 import { doubtOf, type Untested } from "../../findings/untested.ts";
+import { identityOf } from "../../log/identity.ts";
 import type { PlannedCommands } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { hasAnswer, type LoggedRequest } from "../requests/requests.ts";
@@ -38,7 +39,7 @@ import {
 } from "./evidence.ts";
 import { interruptions, lateExcuses } from "./excuses.ts";
 import { described } from "./finding.ts";
-import { hasRestart, withoutRetries } from "./retries.ts";
+import { delaysAmong, hasRestart, withoutRetries } from "./retries.ts";
 
 /** Yields the plans of control runs, and takes their passes. */
 type Controlled<Result> = Generator<Plan, Result, readonly SuitePass[]>;
@@ -69,6 +70,8 @@ interface PassRuling {
 const patiencesMs = [15_000, 330_000];
 /** The most interrupted requests of one run at which controls end the suite. */
 const cutsMax = 8;
+/** The most delays of one interrupted run that controls imitate. */
+const delaysMax = 4;
 /** A message more or less moves a step by less than this time. */
 const sameMsMax = 5;
 
@@ -193,10 +196,10 @@ class Trial {
     return { ...pass, requests: withoutRetries(pass.requests, this.brokenIn(pass), usual) };
   }
 
-  /** Whether a delay after that time explains its first failed test. */
+  /** Whether a delay explains its first failed test. @param sinceMs a patient suite stands still only after this time */
   *#isLate(pass: SuitePass, sinceMs: number): Controlled<boolean> {
     if ((yield* this.#isImpatient(pass, sinceMs)) && !(yield* this.#needsNoLateWork(pass))) return true;
-    return yield* this.#expiresIn(pass, sinceMs);
+    return yield* this.#expiresIn(pass);
   }
 
   /** For a pass after the recovery. */
@@ -289,14 +292,23 @@ class Trial {
     return recurs && !(yield* this.#failsWithout(pass, { hold }));
   }
 
-  /** The delay of its slowest request comes before or after that request. */
-  *#expiresIn(pass: SuitePass, sinceMs: number): Controlled<boolean> {
-    const slowest = slowestAmong(pass.requests, sinceMs);
-    if (slowest === undefined) return false;
-    const stepMs = isSlow(slowest) ? 1_000 : waitMsMin;
-    const forMs = stepMs * Math.ceil((slowest.toMs - slowest.fromMs) / stepMs);
-    for (const afterRequests of this.#placesAround(pass, [slowest]))
-      if (yield* this.#failsWithout(pass, { hold: { afterRequests, forMs } })) return true;
+  /**
+   * The delay of a slow request comes before or after that request. The control has none of the failed attempts that have
+   * caused such a delay, so it must then fail with the same error.
+   */
+  *#expiresIn(pass: SuitePass): Controlled<boolean> {
+    const broken = this.brokenIn(pass);
+    const delays = delaysAmong(pass.requests, broken, this.#usualOf(pass)).filter(
+      ({ toMs }) => toMs > this.#course.faultMs,
+    );
+    for (const { request, toMs } of delays.slice(0, broken.length > 0 ? delaysMax : 1)) {
+      const stepMs = isSlow({ ...request, toMs }) ? 1_000 : waitMsMin;
+      const forMs = stepMs * Math.ceil((toMs - request.fromMs) / stepMs);
+      for (const afterRequests of this.#placesAround(pass, [request])) {
+        const control = yield* this.#withoutFaults(pass, { hold: { afterRequests, forMs } });
+        if (this.#explains(control, pass) || this.#hasSameError(control, pass)) return true;
+      }
+    }
     return false;
   }
 
@@ -307,23 +319,44 @@ class Trial {
       const [{ requests, failure }, isStopped] = [first, this.#isStopped(first)];
       const waiting = waitsOf(first, faultMs).flatMap(({ toMs }) => requests.findLast((it) => it.fromMs < toMs) ?? []);
       const cut = [...this.brokenIn(first), ...(isStopped ? requests.slice(-1) : []), ...(failure ? waiting : [])];
-      for (const afterRequests of this.#placesAround(first, cut).slice(0, 2 * cutsMax))
+      // A request that arrives after its retry can do the work of the next one, as EVALSHA does once EVAL has loaded its script.
+      const late = cut.filter(({ isHeld, outcome }) => isHeld && outcome === "unanswered");
+      const places = [...this.#placesAround(first, cut).slice(0, 2 * cutsMax), ...this.#placesAround(first, late, 1)];
+      for (const afterRequests of [...new Set(places)].slice(0, 3 * cutsMax))
         if (yield* this.#failsWithout(pass, { hold: { afterRequests } })) return true;
     }
     return false;
   }
 
-  /** As numbers of requests in the run without faults. */
-  #placesAround(pass: SuitePass, requests: readonly LoggedRequest[]): number[] {
+  /** As numbers of requests in the run without faults. @param offset 1 for the places around the requests that follow */
+  #placesAround(pass: SuitePass, requests: readonly LoggedRequest[], offset = 0): number[] {
     const usual = this.#usualOf(pass);
     const positions = counterpartsOf(pass.requests, usual);
-    const places = requests.flatMap((it) => positions.get(it) ?? []).flatMap((position) => [position + 1, position]);
+    const places = requests.flatMap((it) => positions.get(it) ?? []).flatMap((at) => [at + offset + 1, at + offset]);
     return [...new Set(places)].filter((count) => count > 0 && count <= usual.length);
   }
 
-  /** Whether the test also fails without the faults. A wrong answer does not explain a service that cannot answer. */
+  /** Whether the test also fails without the faults. */
   *#failsWithout(pass: SuitePass, changes: Partial<PlannedCommands>): Controlled<boolean> {
-    const control = twinOf(pass, yield withCommands(withoutFaults(this.#plan), changes));
+    return this.#explains(yield* this.#withoutFaults(pass, changes), pass);
+  }
+
+  *#withoutFaults(pass: SuitePass, changes: Partial<PlannedCommands>): Controlled<SuitePass | undefined> {
+    return twinOf(pass, yield withCommands(withoutFaults(this.#plan), changes));
+  }
+
+  /** Apart from its numbers, in the first failed test. */
+  #hasSameError(control: SuitePass | undefined, pass: SuitePass): boolean {
+    const errorsOf = (it: SuitePass | undefined): string[] =>
+      withoutLogs(it?.failedTests ?? [], twinOf(pass, this.#usual)).map(
+        (failed) => `${failed.test}: ${identityOf(firstErrorOf(failed))}`,
+      );
+    const [first] = errorsOf(pass);
+    return first !== undefined && errorsOf(control).includes(first);
+  }
+
+  /** A wrong answer does not explain a service that cannot answer. */
+  #explains(control: SuitePass | undefined, pass: SuitePass): boolean {
     if (control === undefined || !failsAlike(pass, control)) return false;
     const errorsOf = (it: SuitePass) =>
       brokenAmong(it.requests, this.#usualOf(pass))

@@ -10,7 +10,7 @@ import type { Plan } from "../../plan/plan.ts";
 import { isCrash } from "../point-fault-table.ts";
 import { hasAnswer, type LoggedRequest } from "../requests/requests.ts";
 import { commandsIn } from "../search/plans.ts";
-import { isRetried, kindOf, waitMsMin } from "./evidence.ts";
+import { counterpartsOf, isBroken, isRetried, isSlow, kindOf, waitMsMin } from "./evidence.ts";
 
 type Requests = readonly LoggedRequest[];
 
@@ -59,6 +59,42 @@ export function withoutRetries(requests: Requests, broken: Requests, usual: Usua
     next = requests.indexOf(retry) + 1;
   }
   return next > 0 && goesOnAsUsual(kept, usual) ? kept : requests;
+}
+
+/** A request has got its answer late, at its first attempt or at a later one. */
+export interface Delay {
+  /** Its first attempt. */
+  readonly request: LoggedRequest;
+  readonly toMs: number;
+}
+
+/**
+ * Returns the longest first. The attempts of a request that has never succeeded are no delay, and neither is the wait for
+ * the next answer. Otherwise the length of an outage would explain what the application makes of that error.
+ *
+ * @param usual the requests of the run without faults
+ */
+export function delaysAmong(requests: Requests, broken: Requests, usual: Requests): Delay[] {
+  const failed = new Set(broken.filter((it) => !it.isHeld || isBroken(it)));
+  const positions = counterpartsOf(requests, usual);
+  const delays: Delay[] = [];
+  let next = 0;
+  for (const [position, request] of requests.entries()) {
+    if (position < next) continue;
+    if (!failed.has(request)) {
+      if (isSlow(request) || isRetried(request)) delays.push({ request, toMs: request.toMs });
+      continue;
+    }
+    // A refused connection does not show which request was due.
+    const key = keyOf(request) || keyOf(usual[positions.get(request) ?? -1]);
+    const answered = requests.slice(position).filter((it) => hasAnswer(it) && !failed.has(it));
+    const retry = answered.find((it) => key !== undefined && keyOf(it)?.startsWith(key));
+    if (retry !== undefined) delays.push({ request, toMs: retry.toMs });
+    const last = retry ?? answered[0];
+    if (last === undefined) break;
+    next = requests.indexOf(last) + 1;
+  }
+  return delays.sort((a, b) => a.toMs - a.request.fromMs - (b.toMs - b.request.fromMs)).reverse();
 }
 
 /** Before its retry, a client may repeat the handshake of the failed connection, and the start of its transaction. */

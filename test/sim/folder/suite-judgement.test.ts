@@ -11,11 +11,16 @@ import { failedTestsOf, type SuitePass } from "../../../scenarios/folder/run/sui
 import { goMessagesIn } from "../../../scenarios/folder/run/test-errors.ts";
 import { commandsIn, withCommands } from "../../../scenarios/folder/search/plans.ts";
 import { brokenAmong } from "../../../scenarios/folder/suite/evidence.ts";
+import { interruptions, lateExcuses } from "../../../scenarios/folder/suite/excuses.ts";
 import { judgeSuite } from "../../../scenarios/folder/suite/judgement.ts";
 import { withoutRetries } from "../../../scenarios/folder/suite/retries.ts";
+import type { PlannedCommands } from "../../../scenarios/plan/folder-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 
-/** Each word is REQUEST=ANSWER. The answers "reset" and "timeout" end the connection. A path is a request of HTTP. */
+/**
+ * Each word is REQUEST=ANSWER. The answers "reset" and "timeout" end the connection. A path is a request of HTTP.
+ * A fault holds back each request that times out.
+ */
 function logOf(words: string) {
   const requests = new Requests();
   let nowMs = 0;
@@ -23,6 +28,7 @@ function logOf(words: string) {
   for (const [request = "", answer = ""] of words.split(" ").map((it) => it.split("="))) {
     connection ??= requests.follow("db:1", () => nowMs);
     if (request !== "") connection.sent(request.replace(/^\/.*/, "GET $& HTTP/1.1"));
+    if (answer === "timeout") connection.held();
     nowMs += answer === "timeout" ? 3_000 : 1;
     if (answer === "reset") connection.ended(true);
     else if (answer === "timeout") connection.closed(false);
@@ -34,8 +40,8 @@ function logOf(words: string) {
 
 /** "#" is an id, which differs in each pass. */
 function keepsExcuse(usual: string, got: string): boolean {
-  const passOf = (words: string, id: string) => logOf(words.replaceAll("#", id));
-  const [first, second, requests] = [passOf(usual, "7"), passOf(usual, "8"), passOf(got, "9")];
+  const withId = (words: string, id: string) => logOf(words.replaceAll("#", id));
+  const [first, second, requests] = [withId(usual, "7"), withId(usual, "8"), withId(got, "9")];
   return brokenAmong(withoutRetries(requests, brokenAmong(requests, first), { first, second }), first).length > 0;
 }
 
@@ -120,22 +126,75 @@ const lostReply: Plan = JSON.parse(
 );
 const kill = withCommands(lostReply, { pointFaults: [{ by: "kill", node: "db", during: "drivers", point: 1 }] });
 
-/** The suite passes in each control run without faults, and fails in the others. */
-function rulingOf(output: string, { usual = "get=5", got = "get=reset", plan = lostReply, allowError = "", log = "" }) {
-  const failedTests = failedIn(output).map((it) => ({
+/** It has passed if its output is empty. */
+function passOf(requests: string, output = "", phase: SuitePass["phase"] = "drivers"): SuitePass {
+  const failedTests = (output ? failedIn(output) : []).map((it) => ({
     ...it,
     violation: { rule: "command-failed", text: it.text, calls: [], watches: [] },
   }));
-  const pass = { phase: "drivers", name: "tests", toMs: 5, isStopped: false, output: "" } as const;
-  const logSources = goMessagesIn([log]).map(({ source }) => source);
-  const passed: SuitePass = { ...pass, requests: logOf(usual), failedTests: [], logSources };
-  const failed: SuitePass = { ...pass, requests: logOf(got), failedTests, failure: failedTests[0]?.violation };
+  const pass = { phase, name: "tests", toMs: 5, isStopped: false, output: "" };
+  return { ...pass, requests: logOf(requests), failedTests, failure: failedTests[0]?.violation };
+}
+
+/** Each control run with the faults has the same passes. */
+function judged(
+  passes: readonly SuitePass[],
+  withoutFaults: (hold: PlannedCommands["hold"]) => readonly SuitePass[],
+  { plan = lostReply, allowError = "" },
+) {
   const course = { fromMs: 0, toMs: 5, faultMs: 0, clients: [], ...(allowError && { allowError }) };
-  const judge = judgeSuite(plan, course, [failed]);
+  const judge = judgeSuite(plan, course, passes);
   let step = judge.next();
-  while (!step.done) step = judge.next([commandsIn(step.value).pointFaults.length > 0 ? failed : passed]);
+  while (!step.done) {
+    const { pointFaults, hold } = commandsIn(step.value);
+    step = judge.next(pointFaults.length > 0 ? passes : withoutFaults(hold));
+  }
   return step.value;
 }
+
+/** The suite passes in each control run without faults. */
+function rulingOf(output: string, { usual = "get=5", got = "get=reset", plan = lostReply, allowError = "", log = "" }) {
+  const logSources = goMessagesIn([log]).map(({ source }) => source);
+  return judged([passOf(got, output)], () => [{ ...passOf(usual), logSources }], { plan, allowError });
+}
+
+describe("a test that fails if five seconds pass between its write and its read", () => {
+  const usual = "hello=ok set=ok ttl=60 del=1";
+  const outputOf = (error: string) => `not ok 1 expires\n  ---\n  error: ${error}\n  ...\n1..1`;
+  const excusesOf = (got: string, error = "want 60, got 54") => {
+    const control = ({ afterRequests, forMs = 0 }: PlannedCommands["hold"] = {}) => [
+      passOf(usual, afterRequests === 2 && forMs >= 5_000 ? outputOf("want 60, got 53") : ""),
+    ];
+    const { violation, excuses } = judged([passOf(got, outputOf(error))], control, { allowError: "timeout" });
+    return violation ? [] : excuses;
+  };
+  const retried = "hello=ok set=ok ttl=timeout hello=timeout hello=ok ttl=54";
+
+  test.each([
+    ["all attempts of the read together", `${retried} del=1`],
+    ["a read after failed connections", "hello=ok set=ok =timeout =timeout =timeout hello=ok ttl=54 del=1"],
+    ["a read before an error", `${retried} del=reset`],
+    ["a read before a longer delay", `${retried} del=timeout del=timeout del=timeout del=1`],
+  ])("is excused by the delay of %s", (_, got) => expect(excusesOf(got)).toEqual([interruptions.late]));
+
+  test.each([
+    ["the delay is too short", "hello=ok set=ok ttl=timeout hello=ok ttl=57 del=1"],
+    ["the read has never succeeded", "hello=ok set=ok ttl=timeout hello=timeout hello=timeout hello=ok del=1"],
+    ["the read has never had a connection", "hello=ok set=ok =timeout =timeout =timeout hello=ok del=1"],
+    ["the delay gives another error", `${retried} del=1`, "the key is missing"],
+  ])("is a finding if %s", (_, got, error?: string) => expect(excusesOf(got, error)).toEqual([]));
+});
+
+test.each([
+  ["timeout", [lateExcuses.leftovers]],
+  ["reset", []],
+])("after the recovery, a request with a %s explains the leftovers of the next request: %j", (end, excuses) => {
+  const usual = "evalsha=unknown eval=ok del=1";
+  const second = (isLocked: boolean) => passOf("evalsha=no", isLocked ? "not obtained" : "", "recovery");
+  const passes = [passOf(`evalsha=${end} ${usual}`), second(true)];
+  const control = ({ afterRequests }: PlannedCommands["hold"] = {}) => [passOf(usual), second(afterRequests === 2)];
+  expect(judged(passes, control, {}).excuses).toEqual(excuses);
+});
 
 test.each([
   ["/a=reset", "got 0, want 5", { isUnjudged: true, isAssertion: true }],
