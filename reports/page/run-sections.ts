@@ -86,9 +86,11 @@ export function clusterSection(cluster: ClusterState | undefined): string {
 export function impactSection(impacts: readonly FaultImpact[], label: string): string {
   if (impacts.length === 0) return "";
   const rows = impacts.map((impact) => cellsOfImpact(impact).map(escapeHtml));
+  const hasOver = rows.flat().some((cell) => cell.startsWith("over "));
+  const overNote = hasOver ? ' "over": the wait had not ended when it was last observed.' : "";
   return [
     `<h2 id="impact">Impact of each fault${label}</h2>`,
-    '<p class="quiet">A row covers the time from its fault until the first fault after its repair. "over": the wait had not ended when it was last observed.</p>',
+    `<p class="quiet">A row covers the time from its fault until the first fault after its repair.${overNote}</p>`,
     htmlTable(impactColumns, rows),
   ].join("\n");
 }
