@@ -11,6 +11,7 @@ import { nestingProblem } from "../../../core/text.ts";
 import * as authoring from "../../../scenarios/authoring/index.ts";
 import { UsageError } from "../../exit-code.ts";
 import { readTextFile } from "../text-file.ts";
+import { withLoadingMarks } from "./forbidden-globals.ts";
 import { placeDefinitions, placeFunction, withPlace } from "./module-places.ts";
 
 /** Plain data, so that it can be sent to a thread. */
@@ -34,6 +35,17 @@ const runningProgram: Plugin = {
     }));
   },
 };
+
+const markedPackages = (entry: string): Plugin => ({
+  name: "marked-packages",
+  setup({ onLoad }) {
+    onLoad({ filter: /[\\/]node_modules[\\/].*\.[cm]?js$/, namespace: "file" }, ({ path }) => {
+      if (path === entry) return undefined;
+      const source = withLoadingMarks(readFileSync(path, "utf8"));
+      return { contents: withPlace(source, relative(dirname(entry), path)), loader: "default" };
+    });
+  },
+});
 
 /** The file runs again for each seed. */
 const sourceBytesMax = 16 * 2 ** 20;
@@ -65,7 +77,7 @@ export async function compileScenario(path: string): Promise<CompiledScenario> {
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
     throw new UsageError(`--from ${path} is not a file; give a .ts or .js file whose default export is a scenario`);
   }
-  return compileUsersFile(path, { format: "cjs", plugins: [runningProgram] });
+  return compileUsersFile(path, { format: "cjs", plugins: [runningProgram, markedPackages(realpathSync(path))] });
 }
 
 /**

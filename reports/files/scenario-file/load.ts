@@ -68,7 +68,7 @@ function evaluate({ path, code }: CompiledScenario): Scenario {
   // A campaign goes on if its file is removed.
   const entry = existsSync(path) ? realpathSync(path) : resolve(path);
   const require = (name: string): unknown => (name === "faultline" ? authoring : createRequire(entry)(name));
-  const scope = { ...forbiddenGlobals, module, exports: module.exports, require, [entryName]: entry };
+  const scope = { ...forbiddenGlobals(), module, exports: module.exports, require, [entryName]: entry };
   compileFunction(code, Object.keys(scope), { filename: scriptName })(...Object.values(scope));
   // As under Node, the default export of a CommonJS file is the value of `module.exports`.
   const isCommonJs = isRecord(module.exports) && !("__esModule" in module.exports) && "name" in module.exports;
