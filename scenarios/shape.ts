@@ -196,3 +196,11 @@ export const later =
 export function isRecord(value: unknown): value is { readonly [field: string]: unknown } {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
+
+/** Shows a valid value in the remedy if the whole value has the wrong form. The issues of its parts keep their remedies. */
+export const withExample =
+  <Value>(shape: Shape<Value>, example: string): Shape<Value> =>
+  (value, place) => {
+    const issue = shape(value, place);
+    return issue?.place === place ? { ...issue, remedy: `write, for example, ${example}` } : issue;
+  };

@@ -21,6 +21,7 @@ import {
   type Shape,
   trueOrFalse,
   wholeNumber,
+  withExample,
 } from "../shape.ts";
 import { didYouMean } from "../similar-names.ts";
 import type { FaultGenerator } from "./fault-kinds.ts";
@@ -95,26 +96,41 @@ const coveragePoint: Shape = (value, place) => {
   return { place, problem: `${describeValue(value)} is not a coverage point`, remedy };
 };
 
+const timedFault = withExample(
+  objectOf({ atMs: timeMs, fault: validatedInPlan }),
+  'at(2_000).kill("leader") for one fault, or faults(["partitions"]) for random ones',
+);
+const plannedFault: Shape = (value, place) => {
+  if (isRecord(value) && typeof value["healAll"] === "function")
+    return { place, problem: "at() has only a time", remedy: 'add its fault, as in at(2_000).kill("leader")' };
+  if (!isRecord(value) || !("forMs" in value)) return timedFault(value, place);
+  const remedy = 'plan the repair as a further entry, such as at(4_000).restart("leader")';
+  return { place: `${place}.forMs`, problem: "only the faults of runScenario and simulate have it", remedy };
+};
+
 const optionsShape = objectOf({ name }, {
   why: name,
   reaches: listOf(coveragePoint),
-  worlds: listOf(oneOfTexts(["sim", "real"])),
+  worlds: withExample(listOf(oneOfTexts(["sim", "real"])), 'worlds: ["sim"]'),
   worldsWhy: name,
   ownMembersWhy: name,
-  cluster: objectOf(
-    { voters: oneOrMore(wholeNumber({ min: 1, max: 15 })) },
-    {
-      spares: oneOrMore(wholeNumber({ min: 0, max: 15 })),
-      config: validatedInPlan,
-      memberConfig: aFunction,
-      flags: functionOr(listOf(memberFlag)),
-      swarm: trueOrFalse,
-      clockOffsetMsMax: validatedInPlan,
-    },
+  cluster: withExample(
+    objectOf(
+      { voters: oneOrMore(wholeNumber({ min: 1, max: 15 })) },
+      {
+        spares: oneOrMore(wholeNumber({ min: 0, max: 15 })),
+        config: validatedInPlan,
+        memberConfig: withExample(aFunction, "memberConfig: () => ({ tickMs: 50 })"),
+        flags: functionOr(listOf(memberFlag)),
+        swarm: trueOrFalse,
+        clockOffsetMsMax: validatedInPlan,
+      },
+    ),
+    "cluster: { voters: 3 }",
   ),
   link: validatedInPlan,
-  workload: aFunction,
-  faults: functionOr(listOf(functionOr(objectOf({ atMs: timeMs, fault: validatedInPlan })))),
+  workload: withExample(aFunction, 'workload: workload({ clients: 3 }), and import workload from "faultline"'),
+  faults: functionOr(withExample(listOf(functionOr(plannedFault)), 'faults: [at(2_000).kill("leader")]')),
   healAllAtOnce: functionOr(trueOrFalse),
   durationMs: either({ yes: objectOf({ sim: oneOrMore(timeMs), real: timeMs }), no: timeMs }, isRecord),
   shortRun: aFunction,
@@ -122,10 +138,10 @@ const optionsShape = objectOf({ name }, {
   settleMs: timeMs,
   awaitsRestarts: trueOrFalse,
   meets: listOf(oneOfTexts(Object.keys(situations))),
-  checks: listOf(oneOfTexts(checkNames)),
+  checks: withExample(listOf(oneOfTexts(checkNames)), 'checks: ["linearizable"]'),
   meant: validatedInPlan,
 } satisfies { readonly [Field in Exclude<keyof Scenario, "name" | "asked">]: Shape });
 
 function assertOptions(value: unknown): asserts value is ScenarioOptions {
-  requireShape(optionsShape, value, "scenario");
+  requireShape(withExample(optionsShape, 'scenario({ name: "my-scenario" })'), value, "scenario");
 }

@@ -10,7 +10,7 @@ import { deletes, gets, oldGets, puts, serializableGets } from "../generate/work
 import type { OperationSource } from "../generate/workload/source.ts";
 import { compareAndSets, wideTxns } from "../generate/workload/txn.ts";
 import type { Workload } from "../plan/scenario.ts";
-import { aFunction, listOf, name, objectOf, requireShape, wholeNumber } from "../shape.ts";
+import { aFunction, listOf, name, objectOf, requireShape, wholeNumber, withExample } from "../shape.ts";
 
 const sourceOfKind = {
   put: puts,
@@ -51,7 +51,10 @@ const optionsShape = objectOf(
     operationsPerSecond: wholeNumber({ min: 1, max: 100_000 }),
     keys: wholeNumber({ min: 1, max: 100 }),
     watchers: wholeNumber({ min: 0, max: 1_000 }),
-    operations: objectOf({}, Object.fromEntries(Object.keys(sourceOfKind).map((kind) => [kind, weight]))),
+    operations: withExample(
+      objectOf({}, Object.fromEntries(Object.keys(sourceOfKind).map((kind) => [kind, weight]))),
+      "operations: { put: 3, get: 1 }",
+    ),
     sources: listOf(objectOf({ name, weight, begin: aFunction })),
   },
 );
@@ -61,7 +64,7 @@ const callsMax = 2_000_000;
 
 /** Clients and watchers. Without `operations` and `sources`, each seed selects its own mix of the common operations. */
 export function workload(options: WorkloadOptions = {}): Workload {
-  requireShape(optionsShape, options, "workload");
+  requireShape(withExample(optionsShape, "workload({ clients: 3 })"), options, "workload");
   const { operations = {}, sources = [], ...sizes } = options;
   const weights = new Map(Object.entries(operations));
   const named = Object.entries(sourceOfKind).flatMap(([kind, sourceOf]) => {

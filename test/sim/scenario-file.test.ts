@@ -1,10 +1,13 @@
 import { spawnSync } from "node:child_process";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { run as runDrill } from "../../chaos/drill/commands/drill-command.ts";
 import { compileScenario } from "../../reports/files/scenario-file/compile.ts";
-import { planOfFile } from "../../reports/files/scenario-file/load.ts";
+import { loadScenarioFiles, planOfFile } from "../../reports/files/scenario-file/load.ts";
+import { scenarioOfValue } from "../../scenarios/authoring/define-scenario.ts";
+import { at, workload } from "../../scenarios/authoring/index.ts";
 import cloggedLinks from "../../scenarios/catalog/network/clogged-links.ts";
 import type { PlannedKvOperation } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
@@ -139,6 +142,60 @@ test.each([
   const refused = { code: 2, stderr: expect.stringMatching(message) };
   expect(await sim()).toMatchObject(refused);
   expect(await printedBy(() => runDrill(["--from", file, "--seed", "1", "--out", folder]))).toMatchObject(refused);
+});
+
+test.each([
+  ['at(5).cutOneWay("n2", "n3")', 'at(5).cutOneWay({ from: "n2", to: "n3" })'],
+  ['at(5).delayLink("n2", "n3", 9)', 'at(5).delayLink({ from: "n2", to: "n3", delayMs: 200 })'],
+  ['at(5).partition("n1", "n2")', 'at(5).partition(["n1"], ["n2", "n3"])'],
+  ['at(5).partition([["n1"], ["n2"]])', 'at(5).partition(["n1"], ["n2", "n3"])'],
+  ['at(5).slowDisk("n1", { byMs: 9 })', 'at(5).slowDisk("n1", 200)'],
+  ['at(5).failFile("n1", "ENOSPC")', 'at(5).failFile("n1", { error: "ENOSPC" })'],
+  ['at(5).kill(["n1", "n2"])', 'at(5).kill("n1")'],
+  ['at(5).kill("n1", { powerLoss: true })', "a power loss is powerLoss(target)"],
+  ['at(5).healNetwork("n1")', "at(5).healNetwork()"],
+  ["({ workload: { clients: 3 } })", "workload: workload({ clients: 3 })"],
+  ["({ cluster: 3 })", "cluster: { voters: 3 }"],
+  ['({ faults: at(5).kill("n1") })', 'faults: [at(2_000).kill("leader")]'],
+  ['({ faults: ["crashes"] })', 'faults(["partitions"])'],
+  ["({ faults: [at(5)] })", "at() has only a time"],
+  ['({ faults: [{ ...at(5).kill("n1"), forMs: 9 }] })', "plan the repair as a further entry"],
+  ['workload({ operations: ["put"] })', "operations: { put: 3, get: 1 }"],
+])("the error of %s shows %s", (source, form) => {
+  const options = () => runInNewContext(source, { at, workload });
+  expect(() => scenarioOfValue({ name: "mine", ...options() })).toThrow(form);
+});
+
+test.each([
+  ["seedrandom", 'import seedrandom from "seedrandom";', 'seedrandom("a")()'],
+  [
+    "faultline/check",
+    'import { faultPlan } from "faultline/check"; import fc from "fast-check";',
+    "fc.sample(faultPlan(), { seed: 1 }).length",
+  ],
+])("a scenario may import %s, but still may not call Math.random", async (_, imports, value) => {
+  const { folder, file } = projectWith("");
+  symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
+  writeFileSync(
+    join(folder, "tsconfig.json"),
+    JSON.stringify({ compilerOptions: { paths: { "faultline/check": [join(root, "entry/check.js")] } } }),
+  );
+  writeFileSync(file, imports + scenarioText(`why: String(${value}), faults: () => [at(Math.random()).killAll()]`));
+  const compiled = await compileScenario(file);
+  expect(() => planOfFile(compiled, 1, planOf)).toThrow(/mine\.ts:\d+:\d+: seed 1: the scenario calls Math\.random/);
+  writeFileSync(file, imports + scenarioText(`why: String(${value})`));
+  expect(planOfFile(await compileScenario(file), 1, planOf).scenario).toBe("mine");
+});
+
+test("a function of a package may not call Math.random for a scenario", async () => {
+  const folder = temporaryFolder({
+    "node_modules/dice/index.js":
+      "const loaded = Math.random() + Date.now(); exports.roll = () => loaded + Math.random();",
+    "mine.ts": `import { roll } from "dice";${scenarioText("why: String(roll())")}`,
+    "unused.ts": `import { roll } from "dice";${scenarioText("why: roll.name || 'dice'")}`,
+  });
+  await expect(loadScenarioFiles([join(folder, "mine.ts")], [])).rejects.toThrow("calls Math.random");
+  expect(await loadScenarioFiles([join(folder, "unused.ts")], [])).toHaveLength(1);
 });
 
 test("a file may be saved as UTF-16, as PowerShell does", async () => {
