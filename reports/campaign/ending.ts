@@ -19,7 +19,7 @@ import {
 } from "../explain/campaign/campaign.ts";
 import { type Cause, type ListedRun, runsText } from "../explain/campaign/causes.ts";
 import { linesOfCoverage } from "../explain/campaign/coverage.ts";
-import { linesOfCause } from "../explain/campaign/entry-text.ts";
+import { linesOfCause, linesOfFailingCause } from "../explain/campaign/entry-text.ts";
 import { countOfDoubts, linesOfDoubts } from "../explain/doubt-text.ts";
 import { unjudgedText } from "../explain/excused-text.ts";
 import { explanationOf, shortened } from "../explain/explanation.ts";
@@ -74,7 +74,7 @@ export function linesOfEnding(campaign: JudgedCampaign, ending: Ending): Line[] 
   const untested = untoldOf({ ...judgement, checks: failing.flatMap(({ example }) => example.summary.checks) });
   return linesOfScreen({
     failures: failing.map((entry) => [
-      ...linesOfCause(entry),
+      ...linesOfFailingCause(entry, failing),
       ...indented([...row("accept", acceptOf?.(entry.causes)), ...row("page", pageOf(entry))]),
     ]),
     summary: [

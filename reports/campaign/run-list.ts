@@ -258,13 +258,24 @@ export class RunList {
     if (!world.repeatsExactly && (typeof extent === "number" || followsTrial)) return;
     // Shrinking keeps the cause, and with it a fault that the trial has not needed.
     if (followsTrial && !ofTrial.some((it) => it.cause === cause.cause)) return;
-    const size = isTrial(run) ? Infinity : world.sizeOf(run.plan);
+    const size = isTrial(run) ? Infinity : (complexityOf(run) ?? world.sizeOf(run.plan));
     const earlier = this.#examples.get(keyOf(run));
     const harsher = severityOf(cause) - severityOf(earlier?.run.causes?.[0]);
     if (earlier !== undefined && (harsher === 0 ? earlier.size <= size : harsher > 0)) return;
     // The directory of a real run has its history, which can be large.
     this.#examples.set(keyOf(run), { ...example, size, run: world.repeatsExactly ? run : { ...run, history: [] } });
   }
+}
+
+/**
+ * Ranks the failed runs of a cluster of the core. Shrinking removes calls far more easily than members and faults, so twice
+ * the calls count as one of those. A broken invariant ends a run, so only its faults and calls until then count.
+ */
+export function complexityOf(run: RunResult<AnyPlan>): number | undefined {
+  const { plan, tally, operations } = run;
+  if (!simulatesOwnCore(run) || !("members" in plan) || tally === undefined) return undefined;
+  const faults = Object.values(tally.faults).reduce((sum, count) => sum + count, 0);
+  return plan.members.length + faults + Math.log2(operations + 1);
 }
 
 /** Whether the run fails the command by itself. Other runs can stand in for one that has only tested too little. */

@@ -146,7 +146,8 @@ function lastAct(events: readonly RunEvent[], { member }: Violation): ReadonlySe
 /** The calls of the violation. Of its watches, the replies with the revision of the violation, or else the last. */
 function evidenceOf(events: readonly RunEvent[], violation: Violation | undefined): Set<number> {
   if (violation === undefined) return new Set();
-  const evidence = new Set(eventsOfCalls(events, violation.calls.slice(-12)));
+  const calls = violation.handledCall === undefined ? violation.calls.slice(-12) : [violation.handledCall];
+  const evidence = new Set(eventsOfCalls(events, calls));
   for (const watch of violation.watches.slice(0, 3)) {
     const own = [...events.keys()].filter((index) => events[index]?.watch === watch && !events[index]?.isRoutine);
     const replies = own.filter((index) =>

@@ -29,11 +29,12 @@ export function linesOfFinding(
   run: ExplainableRun,
   directory: string | undefined,
   others: readonly Line[] = [],
+  { hidesSteps = false } = {},
 ): Line[] {
   const explanation = explanationOf(run);
   const { failed, of = 0 } = run.reduced ?? {};
   return [
-    ...linesOfChecks(run, explanation),
+    ...linesOfChecks(run, explanation, hidesSteps),
     ...indented([
       ...row("finding", findingOf(run)),
       ...row("known", run.known),
@@ -50,6 +51,7 @@ export function linesOfFinding(
 export function linesOfChecks(
   run: Pick<ExplainableRun, "verdict" | "checks" | "shrinking">,
   told: Told | undefined,
+  hidesSteps = false,
 ): Line[] {
   const { checks, shrinking } = run;
   const [, ...also] = checks.filter(({ verdict }) => verdict === "violated");
@@ -59,7 +61,10 @@ export function linesOfChecks(
   return [
     ...(told === undefined
       ? row("problem", testedTooLittle(run) ? "too little was tested for a verdict" : "a check could not be decided")
-      : [...row(failsAsExpected(run) ? "caught" : "failure", told.name), ...linesOfExplanation(told)]),
+      : [
+          ...row(failsAsExpected(run) ? "caught" : "failure", told.name),
+          ...(hidesSteps ? withHiddenSteps(told) : linesOfExplanation(told)),
+        ]),
     ...indented([
       ...also.flatMap(({ name, detail }) =>
         row("violated", `${name}: ${shortened(detail)}${shrinking ? " (before shrinking)" : ""}`),
@@ -81,6 +86,12 @@ export const linesOfExplanation = ({ check, rule, sentence, origin, advice, step
   ...linesOfSteps(steps),
   ...row("advice", advice).map((line) => `  ${line}`),
 ];
+
+function withHiddenSteps(told: Told): Line[] {
+  const lines = linesOfExplanation(told);
+  const hint = `${countText(told.steps.length)}, which --verbose lists; fix the first failure, which may be the same bug`;
+  return [...lines.slice(0, 1), ...indented(row("steps", hint)), ...details(lines.slice(1))];
+}
 
 const reasonLinesMax = 12;
 

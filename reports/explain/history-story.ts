@@ -52,11 +52,13 @@ export function storyOfHistory(
   const effects = effectsOfUnknownCalls(history, pairs);
   const refused = refusedWriteOf(history, violation);
   if (refused !== undefined) effects.set(refused.write, `but it took effect: call ${refused.read} saw its value`);
+  if (violation.handledCall !== undefined) effects.set(violation.handledCall, "because this call broke the rule");
   const titleOf = titlesIn(history);
   const stepOf = (pair: OperationPair): TimedStep => callStep(pair, titleOf, effects.get(pair.call.id));
   const finalRead = finalReadOf(history, pairs, violation);
   const calls = [...violation.calls, violation.losses?.lastCall, finalRead?.call.id, refused?.write];
-  const evidence = pairs.filter(({ call }) => calls.includes(call.id)).slice(-evidenceMax);
+  const handled = pairs.find(({ call }) => call.id === violation.handledCall);
+  const evidence = pairs.filter((pair) => pair === handled || calls.includes(pair.call.id)).slice(-evidenceMax);
   const watches = violation.watches.slice(0, 2).flatMap((watch) => watchSteps(history, watch, violation));
   const origin = divergence === undefined ? [] : originSteps(divergence, stepOf);
   const ofMember = [
@@ -68,7 +70,8 @@ export function storyOfHistory(
     ...evidence.map(({ call, returned }) => (returned ?? call).atMs),
     ...[...watches, ...ofMember].map(({ atMs }) => atMs),
   ];
-  const endMs = timesMs.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...timesMs);
+  // A rule inside a member ends the run, so the whole history leads to it.
+  const endMs = timesMs.length === 0 || handled !== undefined ? Number.POSITIVE_INFINITY : Math.max(...timesMs);
   const othersEndMs = Math.min(endMs, phaseMsOf(history, "final") - 1);
   const isTold = ({ call }: OperationPair): boolean => origin.some((step) => step.call === call.id);
   const isProbe = unrelatedProbes(history, violation.calls.length > 0 ? evidence : []);

@@ -21,6 +21,8 @@ export interface BrokenRule {
   readonly member?: string;
   /** The member's own words: its error, or its last log message. */
   readonly message?: string;
+  /** For a rule inside a member: the call whose request has broken it. Only reports use it, and no signature does. */
+  readonly handledCall?: number;
 }
 
 /** A broken rule with its evidence, small enough to verify by hand. */

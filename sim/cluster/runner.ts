@@ -11,6 +11,7 @@ import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { tallyOfHistory } from "../../scenarios/findings/run-tally.ts";
 import { verdictOfRun, withoutChecks } from "../../scenarios/findings/run-verdict.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
+import { operationText } from "../../scenarios/history/operation-text.ts";
 import { possibilitiesOfEtcd } from "../../scenarios/plan/counted-faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { profiles } from "../../scenarios/plan/profile.ts";
@@ -105,14 +106,20 @@ export function resultOfBoth(verification: Verification, how: { readonly started
 }
 
 function invariantsOf(world: World): CheckResult {
-  const { broken, invariants } = world;
+  const { broken, invariants, handledCall: call } = world;
   const name = world.checksInvariants ? "invariants" : "crashes";
   const judged = world.checksInvariants ? invariants.checked : world.hosts.length;
   const holdsDetail = world.checksInvariants
     ? `${judged} states and entries of the members satisfy Raft's invariants`
     : "no member crashed; internal state was not checked";
   const at = `${(world.timeUs / 1_000).toFixed(3)} ms, event ${world.events}`;
-  return resultOfRule(name, broken && { ...broken, text: `${broken.text} (at ${at})` }, judged, holdsDetail);
+  const ofCall = call === undefined ? "" : `call ${call.id}: ${operationText(call.operation)}, `;
+  const told = broken && {
+    ...broken,
+    text: `${broken.text} (${ofCall}at ${at})`,
+    ...(call && { handledCall: call.id }),
+  };
+  return resultOfRule(name, told, judged, holdsDetail);
 }
 
 /** After healing and a quiet time, every member must answer a read. */

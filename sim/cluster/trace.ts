@@ -67,7 +67,7 @@ export function stateLines(world: World): readonly string[] {
 export function lastStepOf(world: World): StoryStep {
   const event = world.lastEvent;
   const actor = event && memberOf(world, event);
-  const what = event && (actor === undefined ? eventLabels[event.kind] : `${actor} handles ${eventText(event)}`);
+  const what = event && (actor === undefined ? eventLabels[event.kind] : `${actor} handles ${eventText(world, event)}`);
   const beliefs = beliefsText(
     world.hosts.map(({ name, member }) => [name, member === undefined ? "down" : raftBeliefOf(member.raft)]),
   );
@@ -82,10 +82,20 @@ export function lastStepOf(world: World): StoryStep {
   };
 }
 
-function eventText(event: ScheduledEvent): string {
+const inputsShownMax = 3;
+
+function eventText({ handledCall, hosts }: World, event: ScheduledEvent): string {
+  if (handledCall !== undefined) return `call ${handledCall.id}`;
   if (event.kind === kinds.peerMessage) return `the message${detailOf(event)}`;
-  return `the event "${(kindNames[event.kind] ?? "").replace(/[A-Z]/g, " $&").toLowerCase()}"`;
+  const inputs = event.kind === kinds.gathered ? (hosts[event.slot]?.lastInputs ?? []) : [];
+  if (inputs.length === 0) return namedEventText(kindNames[event.kind] ?? "");
+  const texts = inputs
+    .slice(0, inputsShownMax)
+    .map((it) => (it.type === "peerMessage" ? `the message ${describeMessage(it.message)}` : namedEventText(it.type)));
+  return [...texts, ...(inputs.length > texts.length ? [`${inputs.length - texts.length} more`] : [])].join(", and ");
 }
+
+const namedEventText = (name: string): string => `the event "${name.replace(/[A-Z]/g, " $&").toLowerCase()}"`;
 
 /** The member that handles the event. Undefined for the events of sessions and phases. */
 export const memberOf = ({ hosts }: World, { kind, slot }: ScheduledEvent): string | undefined =>

@@ -25,7 +25,7 @@ import {
 import type { BrokenRule, Violation } from "../../scenarios/check/verdict.ts";
 import { PlannedSessions, type SessionsWorld } from "../../scenarios/drive/clients/sessions.ts";
 import type { FaultSources } from "../../scenarios/findings/run-tally.ts";
-import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import type { CallEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan, PlannedClient } from "../../scenarios/plan/plan.ts";
 import { needsOperator } from "../../scenarios/session/operator.ts";
@@ -102,6 +102,7 @@ export class World implements HostWorld<MemberHost> {
   readonly #recoded: MessageSample;
   readonly #endUs: number;
   #broken: BrokenRule | undefined;
+  #handledCall: number | undefined;
   #over = false;
   #checkedTimeUs = -1;
   #lastEvent: ScheduledEvent | undefined;
@@ -135,6 +136,12 @@ export class World implements HostWorld<MemberHost> {
   /** The first broken invariant, which ended the run. */
   get broken(): BrokenRule | undefined {
     return this.#broken ?? this.invariants.broken ?? this.#rules.broken;
+  }
+  /** The call whose request has broken that invariant. Undefined if something else has. */
+  get handledCall(): CallEvent | undefined {
+    const id = this.#handledCall;
+    if (id === undefined) return undefined;
+    return this.recorder.history.findLast((event): event is CallEvent => event.type === "call" && event.id === id);
   }
   /** Whether the internal state of members is checked. */
   get checksInvariants(): boolean {
@@ -273,8 +280,10 @@ export class World implements HostWorld<MemberHost> {
   }
 
   stepped(host: MemberHost, inputs: readonly Input[], outputs: readonly Output[], sole?: Input): void {
+    const wasBroken = this.broken !== undefined;
     if (host.member !== undefined && this.checksInvariants) this.invariants.afterStep(host.slot, host.member);
     this.#rules.afterStep(host.slot, inputs, outputs, sole);
+    if (!wasBroken && this.broken !== undefined) this.#noteHandledCall(host);
     this.#faults.beforeOutputs(host, outputs);
   }
 
@@ -292,7 +301,18 @@ export class World implements HostWorld<MemberHost> {
   }
 
   memberFailed(host: MemberHost, rule: string, reason: string, message?: string): void {
+    // A member can also fail outside a step, for example while its log is synced.
+    const isInStep = this.#lastEvent?.kind === kinds.arrival || this.#lastEvent?.kind === kinds.gathered;
+    if (this.broken === undefined && isInStep) this.#noteHandledCall(host);
     this.#broken ??= { rule, member: host.name, text: `${host.name}: ${reason}`, ...(message && { message }) };
+  }
+
+  /** The request that the broken rule names, or else the only input of the step. Its reply would remove it from the links. */
+  #noteHandledCall(host: MemberHost): void {
+    const [input, other] = host.lastInputs;
+    const only = input?.type === "clientRequest" && other === undefined ? input.requestId : undefined;
+    const requestId = this.#rules.brokenBy ?? only;
+    if (requestId !== undefined) this.#handledCall = this.links.callIdOf(host, requestId);
   }
 
   /** The member says that it was removed. It is, if an operator requested that. */

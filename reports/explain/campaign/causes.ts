@@ -12,7 +12,7 @@ import {
 } from "../../../scenarios/findings/causes.ts";
 import { countsAsFault } from "../../../scenarios/findings/fault-tally.ts";
 import { commandsCheck } from "../../../scenarios/folder/run/command-check.ts";
-import { ranCommands } from "../../../scenarios/history/tested.ts";
+import { ranCommands, simulatesOwnCore } from "../../../scenarios/history/tested.ts";
 import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
 import { amountText, countText } from "../../html.ts";
 import { type ExplainedSummary, firstViolationOf } from "../explanation.ts";
@@ -67,7 +67,7 @@ export const groupOf = (run: Pick<RunSummary, "checks" | "scope">): string => `$
 
 /**
  * Violations come first, and excused causes last. Among them, those that need no fault come first, and then those with the
- * most runs.
+ * most runs. For the failures of the core, the shortest story comes first.
  *
  * @param how.isSeparate each cause stands alone, and as its run had it before shrinking
  */
@@ -95,10 +95,22 @@ export function causesOf(
     : entriesOf(groups, runsByGroup(runs, groupOfTold));
   const rank = ({ example, excuse }: Cause): number =>
     (excuse ? 2 : 0) + (example.summary.verdict === "violated" ? 0 : 1);
+  const stepsOf = causes.every(isOfCore) ? stepCountOf : () => 0;
   return causes.sort(
-    (a, b) => rank(a) - rank(b) || Number(b.needsNoFault) - Number(a.needsNoFault) || b.runs.length - a.runs.length,
+    (a, b) =>
+      rank(a) - rank(b) ||
+      stepsOf(a) - stepsOf(b) ||
+      Number(b.needsNoFault) - Number(a.needsNoFault) ||
+      b.runs.length - a.runs.length,
   );
 }
+
+/** Whether the entry is a failure of Faultline's own core, and not of a program that has used it. */
+export const isOfCore = ({ example: { summary } }: Cause): boolean =>
+  simulatesOwnCore(summary) && summary.tested?.command === undefined;
+
+const stepCountOf = ({ example }: Cause): number =>
+  example.summary.explanation?.steps.length ?? Number.MAX_SAFE_INTEGER;
 
 /**
  * Returns the positions of the runs that show each group. A cause counts even if it follows from another, because such a run

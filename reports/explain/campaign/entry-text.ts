@@ -5,10 +5,16 @@ import type { RunCause } from "../../../scenarios/run.ts";
 import { amountText } from "../../html.ts";
 import { linesOfFinding, linesOfHarms } from "../failure-text.ts";
 import { details, type Line, row } from "../screen.ts";
-import { areAtPoints, type Cause, runsText, seedsText } from "./causes.ts";
+import { areAtPoints, type Cause, isOfCore, runsText, seedsText } from "./causes.ts";
+
+/** One bug of the core often breaks a rule in each scope, so only the first of these entries shows its steps. */
+export const linesOfFailingCause = (entry: Cause, all: readonly Cause[]): Line[] =>
+  linesOfEntry(entry, { hidesSteps: isOfCore(entry) && entry !== all.find(isOfCore) });
 
 /** An excused entry has one line. */
-export function linesOfCause(entry: Cause): Line[] {
+export const linesOfCause = (entry: Cause): Line[] => linesOfEntry(entry, { hidesSteps: false });
+
+function linesOfEntry(entry: Cause, how: { readonly hidesSteps: boolean }): Line[] {
   const { example, runs, excuse, harms, sideEffects } = entry;
   if (excuse !== undefined)
     return row("excused", `${excuse}: ${areAtPoints(runs) ? amountText(runs.length, "run") : seedsText(runs)}`);
@@ -17,12 +23,17 @@ export function linesOfCause(entry: Cause): Line[] {
   const seeds = areAtPoints(runs) ? "" : `: ${seedsText([example, ...runs.filter((run) => run !== example)])}`;
   const others = harms.filter((harm) => !sideEffects.includes(harm));
   const isTwin = (harm: string): boolean => twins.some(({ cause }) => harm.startsWith(cause));
-  return linesOfFinding(example.summary, example.directory, [
-    ...sideEffects.flatMap((text) => row("with", text)),
-    ...linesOfHarms(others.filter((harm) => !isTwin(harm))),
-    ...details(others.filter(isTwin).flatMap((harm) => row("with", harm))),
-    ...row("seen", `in ${runsText(entry)}${seeds}${triggers && `; also ${triggers}`}`),
-  ]);
+  return linesOfFinding(
+    example.summary,
+    example.directory,
+    [
+      ...sideEffects.flatMap((text) => row("with", text)),
+      ...linesOfHarms(others.filter((harm) => !isTwin(harm))),
+      ...details(others.filter(isTwin).flatMap((harm) => row("with", harm))),
+      ...row("seen", `in ${runsText(entry)}${seeds}${triggers && `; also ${triggers}`}`),
+    ],
+    how,
+  );
 }
 
 /** The causes that have the message of the example, after other faults. */

@@ -213,6 +213,11 @@ export class ClientLinks implements SessionLinks {
 
   // ---- from members --------------------------------------------------------------------------------------------
 
+  /** The id of the call behind a request that has no reply yet. The requests of the operator have none. */
+  callIdOf(host: MemberHost, requestId: number): number | undefined {
+    return this.#requests[host.slot]?.get(requestId)?.callId;
+  }
+
   replied(host: MemberHost, requestId: number, reply: Reply): void {
     const call = this.#requests[host.slot]?.get(requestId);
     if (call === undefined) return;

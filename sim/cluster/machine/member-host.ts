@@ -72,6 +72,8 @@ export class MemberHost {
   /** Last ids of the current process's requests and streams. */
   lastRequestId = 0;
   lastStreamId = 0;
+  /** The inputs of its last step, for the report of a broken rule. */
+  lastInputs: readonly Input[] = [];
   readonly #options: HostOptions<MemberHost>;
   readonly #world: HostWorld<MemberHost>;
   #crash: ArmedCrash | undefined;
@@ -148,6 +150,7 @@ export class MemberHost {
     this.processNumber += 1;
     this.lastRequestId = 0;
     this.lastStreamId = 0;
+    this.lastInputs = [];
     this.clock.beginProcess(this.#world.timeUs);
     this.disk.incarnation = nextIncarnation({
       previous: this.disk.incarnation,
@@ -289,6 +292,7 @@ export class MemberHost {
 
   #advance(member: SimMember, inputs: readonly Input[]): void {
     const sole = soleWorkOf(member, inputs);
+    this.lastInputs = inputs;
     let outputs: readonly Output[];
     try {
       outputs = member.stepAll(inputs);

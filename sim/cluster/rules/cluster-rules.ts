@@ -29,6 +29,8 @@ interface ProcessRules {
 export class ClusterRules {
   /** The first broken rule. */
   broken: BrokenRule | undefined;
+  /** The request that this rule has named. */
+  brokenBy: number | undefined;
   /** By slot: the rules of the newest process. */
   readonly #rules: ProcessRules[] = [];
   readonly #states: StatesByIndex = new Map();
@@ -37,8 +39,10 @@ export class ClusterRules {
 
   processStarted({ name, member, config, disk, slot }: MemberHost): void {
     if (member === undefined) return;
-    const fail = (rule: string, text: string): void => {
-      this.broken ??= { rule, member: name, text: `${name}: ${text}` };
+    const fail = (rule: string, text: string, requestId?: number): void => {
+      if (this.broken !== undefined) return;
+      this.broken = { rule, member: name, text: `${name}: ${text}` };
+      this.brokenBy = requestId;
     };
     const watched: WatchedProcess = { name, member, config, backend: disk.backend, fail };
     const links = new LostLinks(watched);

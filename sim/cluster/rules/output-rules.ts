@@ -61,7 +61,11 @@ export class OutputRules {
     if (!this.#hadOtherVoters || !this.#hasOtherVoters()) return;
     if (!readsLinearizably(request) || this.#watched.config.leaseReads) return;
     if (!outputs.some((output) => output.type === "reply" && output.requestId === requestId && output.reply.ok)) return;
-    this.#watched.fail("answer-without-quorum", `it answered a ${request.type} request without asking another voter`);
+    this.#watched.fail(
+      "answer-without-quorum",
+      `it answered a ${request.type} request without asking another voter`,
+      requestId,
+    );
   }
 
   #hasOtherVoters(): boolean {

@@ -10,8 +10,12 @@ export interface WatchedProcess {
   readonly member: SimMember;
   readonly config: MemberConfig;
   readonly backend: BackendReader & Pick<SimBackend, "summaryOf">;
-  /** Reports a broken rule. The text continues the member's name. */
-  fail(rule: string, text: string): void;
+  /**
+   * Reports a broken rule. The text continues the member's name.
+   *
+   * @param requestId the request that has broken it, if the step may have had other inputs too
+   */
+  fail(rule: string, text: string, requestId?: number): void;
 }
 
 /** The keys and values of a small bucket, in key order. */
