@@ -25,6 +25,8 @@ export interface FaultResult extends Pick<FaultEvent, "losses" | "started" | "is
   readonly members: readonly string[];
   readonly detail: string;
   readonly skipped?: boolean;
+  /** The groups of a partition, with names in place of its roles. */
+  readonly groups?: readonly (readonly string[])[];
   /** The fault was tried, and the member went on as before. */
   readonly wasIgnored?: boolean;
   /** The world cannot see whether it has an effect. It counts only if a client or a probe notices it. */

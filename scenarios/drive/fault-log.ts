@@ -9,7 +9,8 @@ import { type Fault, isRepair, type PlannedFault } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
 import { concludeFaults, type FaultResult, faultEventOf, type Outcome, phaseEnded, skipped } from "./fault-effect.ts";
 import { type ObservedRun, type Signs, signsAreTaken } from "./observed-effect.ts";
-import { aimedRepair, whyNoRepair } from "./role-repairs.ts";
+import { aimedRepair } from "./role-repairs.ts";
+import { whyNoRepair } from "./withheld-repairs.ts";
 import type { Work } from "./work.ts";
 
 export interface LogWorld {
@@ -72,15 +73,16 @@ export class FaultLog {
 
   /** In a user's scenario, replaces the role in a repair with the node that needs the repair. */
   aimed(fault: Fault): Fault {
-    return this.#written ? aimedRepair(fault, this.sources, this.#pairOf) : fault;
+    return this.#written ? aimedRepair(fault, this.sources, (made) => this.#plannedOf(made)?.pair) : fault;
   }
 
   /** In a user's scenario, returns why this repair is left out. */
   whyNoRepair(fault: Fault): string | undefined {
-    return whyNoRepair(fault, this.sources, this.#pairOf);
+    const faults = this.#written;
+    return faults && whyNoRepair(fault, { faults, plannedOf: this.#plannedOf, earlier: this.sources });
   }
 
-  readonly #pairOf = (fault: Fault): number | undefined => this.#written?.[this.#positions.get(fault) ?? -1]?.pair;
+  readonly #plannedOf = (fault: Fault): PlannedFault | undefined => this.#written?.[this.#positions.get(fault) ?? -1];
 
   /** Returns `weaker`, whose result then counts as that of `planned`. */
   inPlaceOf<Weaker extends Fault>(planned: Fault, weaker: Weaker): Weaker {

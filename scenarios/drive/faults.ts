@@ -27,6 +27,7 @@ import {
 import { Interrupts, type InterruptWorld, type Occasion } from "./interrupts.ts";
 import { crashReasonIn } from "./logs/crash-log.ts";
 import { type Link, linksBetween, type Machines, type Operator } from "./machines.ts";
+import { type Groups, hasRoles, inOneGroup, resolveGroups } from "./partition-groups.ts";
 import type { End } from "./process-ends.ts";
 import { type ExitReason, isCrash } from "./process-exit.ts";
 import type { OnMissedLimit } from "./run-on.ts";
@@ -482,14 +483,21 @@ function makeCut(fault: Cut, machines: Cutter): Work<FaultResult> {
       ),
     );
   }
+  return partition(fault.groups, machines);
+}
+
+function* partition(planned: Groups, machines: Cutter): Work<FaultResult> {
+  const found = hasRoles(planned) ? resolveGroups(planned, yield* machines.candidates()) : { sides: planned };
+  if (!("sides" in found)) return found;
+  const [{ names }, groups] = [machines, found.sides];
   // A member that is in no group is cut off from all others.
-  const { groups } = fault;
   const links = linksBetween(names, (a, b) => !groups.some((group) => group.includes(a) && group.includes(b)));
-  if (links.length === 0) return skip("all members are in one group", names);
+  if (links.length === 0) return skipped(inOneGroup, names);
+  yield* machines.cut(links);
   const [service, bridge] = groups[0] ?? [];
   if (service !== undefined && bridge === testMachine && groups[1]?.includes(bridge))
-    return made(links, { members: [service], detail: peerPartitionText });
-  return made(links, { members: groups.flat(), detail: groups.map((group) => `{${group.join(", ")}}`).join(" | ") });
+    return { members: [service], detail: peerPartitionText, groups };
+  return { members: groups.flat(), detail: groups.map((group) => `{${group.join(", ")}}`).join(" | "), groups };
 }
 
 function withLink(ends: Link, machines: Cutter, make: (link: Link) => Work<FaultResult>): Work<FaultResult> {

@@ -10,14 +10,6 @@ import { type Fault, faultTable, isFaultName } from "../plan/faults.ts";
 /** Returns the field `pair` of a planned fault. */
 type PairOf = (fault: Fault) => number | undefined;
 
-/** Returns why a repair is left out. If its own fault was skipped, it could only end another one. */
-export function whyNoRepair(repair: Fault, earlier: FaultSources, pairOf: PairOf): string | undefined {
-  const pair = pairOf(repair);
-  if (pair === undefined) return undefined;
-  const results = [...earlier].flatMap(([{ result }, fault]) => (pairOf(fault) === pair ? result : []));
-  return results.length > 0 && !results.includes("done") ? "the fault that it repairs was skipped" : undefined;
-}
-
 /**
  * Aims the repair at the node that got a fault in that role, and has waited longest for this repair. Any other fault stays
  * as it is. If no node waits for a restart, it goes to the last one that a fault may have ended, such as a failed sync.

@@ -115,15 +115,17 @@ function reasonsOf(events: readonly FaultEvent[]): ReadonlyMap<FaultEvent, strin
 /** A reason with a semicolon has its own remedy. */
 function withRemedy(why: string, fault: Fault): string {
   if (why.includes("; ")) return why;
-  if (isRepair(fault))
-    return `${why}; plan it after the fault that it repairs${"target" in fault ? ", with the same target" : ""}`;
   const remedy = remedies.find(([pattern]) => pattern.test(why))?.[1];
+  if (isRepair(fault) && !why.endsWith("was skipped"))
+    return `${why}; plan it after the fault that it repairs${"target" in fault ? ", with the same target" : ""}`;
   return `${why}; ${remedy ?? "change its time, its target or the workload, or remove it"}`;
 }
 
 const remedies: readonly (readonly [RegExp, string])[] = [
   [/waited in vain/, "plan it earlier, lower its count, or choose a moment that this scenario reaches"],
-  [/knows a leader|no follower/, 'plan it later, or name a node such as "n1"'],
+  [/repairs was skipped/, "correct that fault, or remove both"],
+  [/in one group/, 'leave some nodes out of the group, as in partition(["leader", "follower"])'],
+  [/knows a leader|no follower|few followers/, 'plan it later, or name a node such as "n1"'],
   [/(?:is|are) (?:already )?(?:down|stopped)/, "restart or resume the node first, or choose another one"],
   [/no copy/, "plan copyDisk with that label before it"],
   [/sole (?:member|voter)/, "raise cluster.voters"],

@@ -160,7 +160,7 @@ const rows = {
   }),
   partition: row({
     meaning: "The nodes are split into groups that cannot reach each other.",
-    fields: { groups: several(several(member)) },
+    fields: { groups: several(several(target)) },
     phrase: ({ members, detail }) =>
       detail === peerPartitionText
         ? `${members} ${detail}`

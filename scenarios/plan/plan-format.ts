@@ -209,7 +209,7 @@ function targetIssue(plan: Plan, fault: Fault, place: string): ValidationIssue |
     const issue = accepts && fieldIssue(plan, values[field], `${place}.${field}`, accepts);
     if (issue !== undefined) return issue;
   }
-  return fault.fault === "partition" ? groupsIssue(fault.groups, `${place}.groups`) : undefined;
+  return fault.fault === "partition" ? groupsIssue(plan, fault.groups, `${place}.groups`) : undefined;
 }
 
 /** @param value a name, or a list of such values */
@@ -224,18 +224,25 @@ function fieldIssue(plan: Plan, value: unknown, place: string, accepts: Accepted
   return memberIssue(plan, name, place, others);
 }
 
-function groupsIssue(groups: readonly (readonly string[])[], place: string): ValidationIssue | undefined {
+function groupsIssue(
+  { members }: Plan,
+  groups: readonly (readonly string[])[],
+  place: string,
+): ValidationIssue | undefined {
   const seen = new Set<string>();
   for (const [position, group] of groups.entries()) {
     for (const [turn, name] of group.entries()) {
-      if (seen.has(name)) {
+      if (seen.has(name) && name !== "follower") {
         const problem = `${describeValue(name)} is already in a group`;
         return { place: `${place}[${position}][${turn}]`, problem, remedy: "name each member once" };
       }
       seen.add(name);
     }
   }
-  return undefined;
+  const entries = groups.flat().length;
+  if (entries <= members.length) return undefined;
+  const problem = `the groups have ${entries} names and roles, but the cluster has ${members.length} members`;
+  return { place, problem, remedy: 'remove some, or raise cluster.voters; each "follower" is another member' };
 }
 
 function memberIssue(plan: Plan, name: string, place: string, others: readonly string[]): ValidationIssue | undefined {

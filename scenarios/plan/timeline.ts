@@ -27,7 +27,11 @@ function methodsAt(atMs: number) {
     isolate: (target: FaultTarget) => planned({ fault: "isolate", target }),
     cutOneWay: (ends: { readonly from: FaultTarget; readonly to: FaultTarget }) =>
       planned({ fault: "cutOneWay", ...ends }),
-    partition: (...groups: (readonly string[])[]) => planned({ fault: "partition", groups }),
+    /**
+     * Each group lists names or roles, and each "follower" is another node. With a role, the remaining nodes form one further
+     * group, as in `partition(["leader", "follower"])`. With only names, each remaining node is cut off from all others.
+     */
+    partition: (...groups: (readonly FaultTarget[])[]) => planned({ fault: "partition", groups }),
     healNetwork: () => planned({ fault: "healNetwork" }),
     links: (law: LinkParameters) => planned({ fault: "linkLaw", law }),
     copyDisk: (target: FaultTarget, label: string) => planned({ fault: "copyDisk", target, label }),

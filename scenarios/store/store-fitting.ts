@@ -32,6 +32,6 @@ function remedyFor(fault: Fault, made: Fault | undefined, { has, nodes }: StoreF
   if (made?.fault === "terminate" && fault.fault === "shutDown")
     return "add limits.stopMs to check its time and its exit code";
   if (made?.fault === "shutDown" && "withinMs" in fault && made.withinMs > fault.withinMs) return "lower limits.stopMs";
-  const namesRole = "target" in fault && isRole(fault.target);
+  const namesRole = "groups" in fault ? fault.groups.flat().some(isRole) : "target" in fault && isRole(fault.target);
   return made !== undefined && namesRole && nodes > 1 && !has.includes("isLeader") ? "add isLeader" : undefined;
 }

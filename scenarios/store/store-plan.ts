@@ -5,8 +5,10 @@
  */
 
 import type { Random } from "../../core/index.ts";
+import { hasRoles, resolveGroups } from "../drive/partition-groups.ts";
 import { fileSteps } from "../generate/fault-classes.ts";
 import { memberNames } from "../generate/generate-plan.ts";
+import { isRole } from "../plan/fault-fields.ts";
 import { type Fault, isRepair } from "../plan/faults.ts";
 import type { CriticalMoment } from "../plan/moments.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -90,10 +92,10 @@ export function planOnStore(
 function faultOn(fault: Fault, store: StoreFacts, plan: Pick<Plan, "scenario" | "seed">): Fault[] {
   if (!isPromised(fault, store) || (fault.fault === "interrupt" && !moments.includes(fault.after))) return [];
   const names = memberNames(store.nodes);
+  const knowsRoles = store.nodes > 1 && store.has.includes("isLeader");
   const nodeOf = (target: string): string => {
     const role = ["leader", "follower"].indexOf(target);
-    const isKnownRole = role >= 0 && store.nodes > 1 && store.has.includes("isLeader");
-    if (target === "all" || target === "self" || isKnownRole) return target;
+    if (target === "all" || target === "self" || (role >= 0 && knowsRoles)) return target;
     return names[(role >= 0 ? plan.seed + role : Number(target.slice(1)) - 1) % names.length] ?? target;
   };
   if ("from" in fault) return [{ ...fault, from: nodeOf(fault.from), to: nodeOf(fault.to) }];
@@ -102,8 +104,21 @@ function faultOn(fault: Fault, store: StoreFacts, plan: Pick<Plan, "scenario" | 
     return [{ ...fault, target: nodeOf(fault.target), by: isBeyondPromise ? "kill" : fault.by }];
   }
   if (fault.fault === "partition") {
-    const groups = fault.groups.map((group) => group.filter((name) => names.includes(name)));
-    return [{ ...fault, groups: groups.filter(({ length }) => length > 0) }];
+    const groups = fault.groups
+      .map((group) => group.filter((name) => isRole(name) || names.includes(name)))
+      .filter(({ length }) => length > 0);
+    if (!hasRoles(groups)) return [{ ...fault, groups }];
+    if (knowsRoles) return groups.flat().length <= names.length ? [{ ...fault, groups }] : [];
+    // As for other faults, the seed gives the roles to neighbouring nodes.
+    const first = plan.seed % names.length;
+    const inTurn = [...names.slice(first), ...names.slice(0, first)];
+    const found = resolveGroups(groups, {
+      names: inTurn,
+      leader: () => inTurn[0],
+      isRunning: () => true,
+      choose: () => 0,
+    });
+    return "sides" in found ? [{ ...fault, groups: found.sides }] : [];
   }
   // Many servers report their closed listener as an error, so only a file with `stopMs` promises an orderly end.
   if (fault.fault === "shutDown" && store.limits?.stopMs === undefined)

@@ -6,10 +6,12 @@
 import type { Output } from "../../core/index.ts";
 import { unreachable } from "../../core/index.ts";
 import { type FaultResult, faultEventOf, skipped } from "../../scenarios/drive/fault-effect.ts";
-import { leaderAmong, memberOfTarget, withoutMember } from "../../scenarios/drive/fault-targets.ts";
+import { type Candidates, leaderAmong, memberOfTarget, withoutMember } from "../../scenarios/drive/fault-targets.ts";
 import { Interrupts } from "../../scenarios/drive/interrupts.ts";
 import { losesPower } from "../../scenarios/drive/observed-effect.ts";
-import { aimedRepair, whyNoRepair } from "../../scenarios/drive/role-repairs.ts";
+import { hasRoles, resolveGroups } from "../../scenarios/drive/partition-groups.ts";
+import { aimedRepair } from "../../scenarios/drive/role-repairs.ts";
+import { whyNoRepair } from "../../scenarios/drive/withheld-repairs.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Fault, FaultTarget } from "../../scenarios/plan/faults.ts";
 import { criticalMoments } from "../../scenarios/plan/moments.ts";
@@ -130,10 +132,12 @@ export class Faults {
   make(fault: Fault, salt = this.#salt + 1): void {
     this.#salt = salt;
     for (const host of this.#world.hosts) host.settleCrash();
-    const { isWritten, faults } = this.#world.plan;
-    const pairOf = (given: Fault) => faults.find((it) => it.fault === given)?.pair;
-    const aimed = isWritten ? aimedRepair(fault, this.#given, pairOf) : fault;
-    const reason = isWritten ? whyNoRepair(fault, this.#given, pairOf) : undefined;
+    const { isWritten, faults, members } = this.#world.plan;
+    const plannedOf = (given: Fault) => faults.find((it) => it.fault === given);
+    const aimed = isWritten ? aimedRepair(fault, this.#given, (given) => plannedOf(given)?.pair) : fault;
+    const reason = isWritten
+      ? whyNoRepair(fault, { faults, plannedOf, earlier: this.#given, nodes: members.map(({ name }) => name) })
+      : undefined;
     this.#record(fault, reason === undefined ? withPowerLoss(this.#make(aimed), fault) : skipped(reason));
   }
 
@@ -199,9 +203,14 @@ export class Faults {
         network.cutOneWay(from.slot, to.slot);
         return made([from, to]);
       }
-      case "partition":
-        network.partition(fault.groups.map((group) => this.#slotsOf(group)));
-        return made(hosts, fault.groups.map((group) => group.join(" ")).join(" | "));
+      case "partition": {
+        const found = hasRoles(fault.groups)
+          ? resolveGroups(fault.groups, this.#candidates())
+          : { sides: fault.groups };
+        if (!("sides" in found)) return found;
+        network.partition(found.sides.map((group) => this.#slotsOf(group)));
+        return made(hosts, found.sides.map((group) => group.join(" ")).join(" | "));
+      }
       case "healNetwork":
         network.heal();
         return made(hosts);
@@ -350,15 +359,18 @@ export class Faults {
   }
 
   #resolve(target: FaultTarget): MemberHost | undefined {
+    const found = memberOfTarget(target, this.#candidates());
+    return this.#world.hosts.find(({ name }) => name === found);
+  }
+
+  #candidates(): Candidates {
     const { hosts } = this.#world;
-    const hostOf = (wanted: string | undefined) => hosts.find(({ name }) => name === wanted);
-    const found = memberOfTarget(target, {
+    return {
       names: hosts.map(({ name }) => name),
       leader: () => leaderAmong(hosts, ({ member }) => member?.raft),
-      isRunning: (name) => hostOf(name)?.isUp === true,
+      isRunning: (name) => hosts.some((host) => host.name === name && host.isUp),
       choose: (count) => combine32(this.#world.plan.seed ^ 0xf0110, this.#salt) % count,
-    });
-    return hostOf(found);
+    };
   }
 
   #slotsOf(names: readonly string[]): readonly number[] {

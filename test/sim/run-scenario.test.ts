@@ -92,6 +92,58 @@ test.each([
   expect(madeFaults(history).filter(({ fault }) => fault === repair)).toMatchObject([{ atMs: made.atMs + 4_000 }]);
 });
 
+const wholeCluster = ["n1", "n2", "n3"];
+const ownHeal = [at(3_000).isolate("n1"), at(3_700).healNetwork(), at(7_000).healNetwork()];
+const timesOf = (repair: string, planned: Faults) =>
+  madeFaults(runPlan(planWith(planned)).history).flatMap(({ fault, atMs }) => (fault === repair ? atMs : []));
+
+test.each<[string, string, Faults, number[]]>([
+  ["a partition with one side", "healNetwork", [...ownHeal, at(3_500).partition(wholeCluster)], [7_000]],
+  ["a skipped cut", "healNetwork", [...ownHeal, at(3_500).cutOneWay({ from: "n2", to: "n2" })], [7_000]],
+  ["a partition with two sides", "healNetwork", [...ownHeal, at(3_500).partition(["n2"])], [3_700, 7_000]],
+  [
+    "a skipped fault that shares it",
+    "healNetwork",
+    [at(3_000).isolate("n1"), at(3_500).partition(wholeCluster), at(3_700).healNetwork()],
+    [3_700],
+  ],
+  [
+    "a second kill",
+    "restart",
+    [at(3_000).kill("n1"), at(3_500).kill("n1"), at(3_700).restart("n1"), at(7_000).restart("n1")],
+    [7_000],
+  ],
+  [
+    "a skipped random fault",
+    "restart",
+    [at(0).kill("n1"), () => [at(1).kill("leader"), at(2).restart("all")].map((it) => ({ ...it, isRandom: true }))],
+    [],
+  ],
+])("the repair of %s ends another fault only if that is meant", (_, repair, planned, times) => {
+  expect(timesOf(repair, planned)).toEqual(times);
+});
+
+test("forMs of a partition with one side does not end an isolation", async () => {
+  const nested = [
+    { ...at(3_000).isolate("n1"), forMs: 4_000 },
+    { ...at(3_100).partition(wholeCluster), forMs: 100 },
+  ];
+  const generated = markGenerated(nested);
+  const history = (await runScenario(scenario(light), { faults: generated })).flatMap((run) => run.history);
+  expect(madeFaults(history).filter(({ fault }) => fault === "healNetwork")).toMatchObject([{ atMs: 7_000 }]);
+});
+
+test("the leader and one follower of five are a minority, so the others elect a leader", () => {
+  const faults = [at(3_000).partition(["leader", "follower"])];
+  const five = scenario({ ...light, cluster: { voters: 5, swarm: false }, faults });
+  const { history, verdict } = runPlan(writtenPlanOf(five, 1, planOf));
+  const [minority = [], majority = []] = (madeFaults(history)[0]?.detail ?? "").split(" | ").map((it) => it.split(" "));
+  const leaders = history.filter((it) => it.type === "role").filter(({ role }) => role === "leader");
+  expect([verdict, minority.length, majority.length]).toEqual(["holds", 2, 3]);
+  expect(minority[0]).toBe(leaders.findLast(({ atMs }) => atMs < 3_000)?.member);
+  expect(majority).toContain(leaders.find(({ atMs }) => atMs > 3_000 && atMs < 9_000)?.member);
+});
+
 test("a drift of 0 is no reset of another node's drift", () => {
   expect(warningsOf([at(1).clockDrift("n1", 9), at(2).clockDrift("n2", 0)])).toEqual([
     expect.stringContaining("at 2 ms: its amount is 0"),
@@ -100,6 +152,7 @@ test("a drift of 0 is no reset of another node's drift", () => {
 
 test.each([
   ["one group; give", [at(3_000).partition(["n1", "n2", "n3"])]],
+  ["one group; leave", [at(3_000).partition(["leader", "follower", "follower"])]],
   ["is 0; give", [at(3_000).clockJump("n1", 0)]],
   ["is 0; give", [at(3_000).clockDrift("n1", 0)]],
   ["begins; plan", [at(3_000).isolate("n1"), at(3_000).healNetwork()]],
@@ -212,4 +265,7 @@ test.each<[string, RunScenarioOptions, string]>([
   ["steady", { faults: [{ atMs: 1, fault: { fault: "compact" } }] }, "clients: false"],
   ["steady", { faults: [at(999_000).kill("n1")] }, "not before the end"],
   ["steady", { faults: [at(1).kill("n9")] }, "n9"],
+  ["steady", { faults: [at(1).partition(["leader"], ["leader"])] }, '"leader" is already in a group'],
+  ["steady", { faults: [at(1).partition(["leaders"])] }, "leader, follower"],
+  ["steady", { faults: [at(1).partition(Array(9).fill("follower"))] }, "9 names and roles"],
 ])("runScenario refuses %s with %j", (name, options, text) => expect(runScenario(name, options)).rejects.toThrow(text));

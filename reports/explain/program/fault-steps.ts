@@ -86,8 +86,6 @@ function programFaultText(fault: MadeFault["fault"], event: FaultEvent): string 
       return `${member} is cut off from the other members`;
     case "cutOneWay":
       return `messages from ${members.join(" to ")} are lost`;
-    case "partition":
-      return `the members are partitioned into ${fault.groups.map((group) => group.join(" ")).join(" | ")}`;
     default:
       // All other faults are those of members, which have their phrases in the table of faults.
       return faultText(event, fault);

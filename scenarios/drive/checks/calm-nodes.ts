@@ -3,6 +3,7 @@
  * must be down, paused or isolated, because a slow or half-connected node may legally hold a cluster back.
  */
 
+import { isRole } from "../../plan/fault-fields.ts";
 import { type Fault, isRepair, repairOf } from "../../plan/faults.ts";
 import { diskErrors } from "../excuses/evidence.ts";
 import type { Outcome } from "../fault-effect.ts";
@@ -22,7 +23,9 @@ export function calmNodesOf(outcomes: readonly Outcome[], world: AuditWorld): re
     paused = pausedAfter(outcome, paused);
     if (fault.fault === "isolate" || fault.fault === "partition") {
       const sides =
-        fault.fault === "partition" ? fault.groups : [machines.names.filter((it) => !result.members.includes(it))];
+        fault.fault === "partition"
+          ? (result.groups ?? fault.groups)
+          : [machines.names.filter((it) => !result.members.includes(it))];
       groups = groups.flatMap((group) => sides.map((side) => group.filter((name) => side.includes(name))));
     } else if (fault.fault === "healNetwork" || fault.fault === "healAll") groups = [machines.names];
     // Some servers need a restart after a disk error. The repair of the disk does not restart a paused node.
@@ -64,7 +67,7 @@ function lasts(fault: Fault, { failoverMs, hasLastingOperations }: AuditedServer
       return hasLastingOperations === true;
     case "partition":
       // A node in two groups connects them.
-      return new Set(fault.groups.flat()).size < fault.groups.flat().length;
+      return fault.groups.flat().some((name, at, all) => !isRole(name) && all.indexOf(name) < at);
     case "slowDisk":
     case "slowFile":
       return !isSlight(fault.byMs);

@@ -98,11 +98,22 @@ test.each<[boolean, PlannedFault[]]>([
   [true, [now.kill("n1"), now.resume("all"), now.isolate("follower")]],
   [true, [now.pause("n1"), now.copyDisk("n2", "a")]],
   [true, [now.partition(["n1"], ["n2"])]],
+  [false, [now.partition(["leader", "follower"])]],
+  [false, [now.partition(["leader"]), now.healNetwork(), now.partition(["follower", "follower"])]],
+  [true, [now.partition(["leader"], ["follower"])]],
+  [true, [now.partition(["leader", "n1"], ["follower"])]],
+  [true, [now.kill("n1"), now.partition(["leader", "follower"])]],
   [true, [now.slowLinks("all", { delayMs: 900, bytesPerSecond: 0 })]],
   [true, [now.killAll()]],
 ])("keep-quorum refuses: %s for %j", (isRefused, faults) => {
   const file = threeNodes({ ...preset, allow: ["lostDisk"], "keep-quorum": true });
   expect(quorumProblemOf(file, { scenario: "mine", seed: 1, faults }) !== undefined).toBe(isRefused);
+});
+
+test("a dry run lists the cuts of a partition with roles for each node", () => {
+  const text = commandLinesOf(threeNodes(preset), [drillPlanOf([now.partition(["leader", "follower"])], 1)]).join("\n");
+  for (const node of ["n1", "n2", "n3"]) expect(text).toMatch(new RegExp(`^cut, on .*${node} `, "m"));
+  expect(text).toMatch(/partition.*"leader","follower".* runs cut/);
 });
 
 test("a dry run names the nodes of each command, and the faults that are skipped", () => {

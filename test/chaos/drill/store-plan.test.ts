@@ -47,6 +47,15 @@ describe("a plan for a store", () => {
     }
   });
 
+  test("keeps the roles of a partition, or gives them to fixed nodes if the store names no leader", () => {
+    const planned = [at(5).partition(["leader", "follower"])];
+    expect(fitted(planned).faults).toEqual(planned);
+    expect(fitted(planned, { nodes: 5, has: ["read", "write"] }).faults).toMatchObject([
+      { fault: { groups: [{ length: 2 }, { length: 3 }] } },
+    ]);
+    expect(() => fitted(planned, { nodes: 1 })).toThrow("several nodes");
+  });
+
   test("holds reads only to what the store promises", () => {
     const [weak, strong] = [fitted([]), fitted([], { promises: ["linearizable-writes", "linearizable-reads"] })];
     const staleness = (plan: Plan) =>

@@ -105,6 +105,38 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
     return { make, calls, faults, log, moments, become };
   }
 
+  test.each([
+    [[["leader", "follower"]], "done: {n1, n2} | {n3, n4, n5}"],
+    [[["follower", "follower"], ["leader"]], "done: {n2, n3} | {n1} | {n4, n5}"],
+    [[["follower"], ["n2"]], "done: {n3} | {n2} | {n1, n4, n5}"],
+    [[["leader", "n1"]], "done: {n1} | {n2, n3, n4, n5}"],
+    [[["n1", "n2"]], "done: {n1, n2}"],
+    [[["leader"], ["n1"]], "skipped: n1 is the leader, but another group names it; use only roles or only names"],
+  ])("the partition %j is %s", (groups, result) => {
+    expect(
+      worldOf(5)
+        .make(now.partition(...groups))[0]
+        ?.replace(/^\S+ \S+ /, ""),
+    ).toBe(result);
+  });
+
+  test("a partition is skipped if too few members have its roles", () => {
+    const { make, calls } = worldOf();
+    expect(make(now.kill("n3"), now.partition(["follower", "follower"]))[1]).toContain("too few followers");
+    expect(make(now.kill("n1"), now.partition(["leader"]))[1]).toContain("no member knows a leader");
+    expect(calls.filter((call) => call.startsWith("cut"))).toEqual([]);
+  });
+
+  test("in a user's scenario, the heal of a skipped partition leaves an isolation", () => {
+    const { make, log } = worldOf();
+    const faults = [at(1).isolate("n1"), at(2).partition(["n1", "n2", "n3"]), at(3).healNetwork(), at(9).healNetwork()];
+    const phases = { safetyMs: 10, progressBoundMs: 1, settleMs: 1 };
+    expect(make(...log.expect({ faults, phases, isWritten: true })).slice(2)).toEqual([
+      "healNetwork  skipped: the fault that it repairs was skipped",
+      "healNetwork  done: every link works",
+    ]);
+  });
+
   test("a role names the member that has it now, and only a role makes the world ask", () => {
     const unused = (): never => expect.fail("no fault of this test needs the operator");
     const methods = { change: unused, disarm: unused, defragment: unused, enableDowngrade: unused, repeatJoin: unused };

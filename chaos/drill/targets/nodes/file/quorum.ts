@@ -2,6 +2,7 @@
  * Decides whether faults leave a cluster its majority: for a whole plan before the drill, and for the real nodes before
  * each fault.
  */
+import { type Groups, hasRoles, resolveGroups } from "../../../../../scenarios/drive/partition-groups.ts";
 import { isRole } from "../../../../../scenarios/plan/fault-fields.ts";
 import { type Fault, faultTable } from "../../../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../../../scenarios/plan/plan.ts";
@@ -93,12 +94,24 @@ function takenBy(file: NodesFile, fault: Fault, owners: ReadonlyMap<string, stri
   const names = file.nodes.map(({ name }) => name);
   const isMild = (fault.fault === "slowLinks" || fault.fault === "linkLaw") && !isSevere(file, shapeOf(fault));
   if (faultTable[fault.fault].isRepair || fault.fault === "clockJump" || isMild) return [];
-  if (fault.fault === "partition") {
-    const outsides = fault.groups.map((group) => names.filter((name) => !group.includes(name)));
-    return outsides.sort((a, b) => a.length - b.length)[0] ?? names;
-  }
+  if (fault.fault === "partition")
+    return hasRoles(fault.groups) ? takenByRoles(fault.groups, names) : outsideLargest(fault.groups, names);
   const target =
     "target" in fault ? fault.target : "to" in fault ? fault.to : "label" in fault ? owners.get(fault.label) : "all";
   if (target !== undefined && isRole(target)) return [target];
   return names.filter((name) => target === "all" || target === name);
+}
+
+const outsideLargest = (groups: Groups, names: readonly string[]): readonly string[] =>
+  groups.map((group) => names.filter((name) => !group.includes(name))).sort((a, b) => a.length - b.length)[0] ?? names;
+
+/** Tries each node as the leader, and returns the worst case. A node that the groups do not name appears as its role. */
+function takenByRoles(groups: Groups, names: readonly string[]): readonly string[] {
+  const cases = names.map((leader) => {
+    const found = resolveGroups(groups, { names, leader: () => leader, isRunning: () => true, choose: () => 0 });
+    const taken = "sides" in found ? outsideLargest(found.sides, names) : [];
+    return taken.map((name) => (groups.flat().includes(name) ? name : name === leader ? "leader" : "follower"));
+  });
+  const rolesIn = (taken: readonly string[]): number => taken.filter(isRole).length;
+  return cases.sort((a, b) => b.length - a.length || rolesIn(b) - rolesIn(a))[0] ?? [];
 }
