@@ -4,12 +4,14 @@
 
 import type { VerdictWord } from "../../scenarios/check/verdict.ts";
 import { type Account, type Shortfall, sumOfStates, type TriedPoints } from "../../scenarios/findings/account.ts";
-import { type Counts, type OutcomesByKind, sumCounts, totalOf } from "../../scenarios/findings/tally.ts";
+import { tallyOfRun } from "../../scenarios/findings/run-tally.ts";
+import { type Counts, type OutcomesByKind, sumCounts, sumTallies, totalOf } from "../../scenarios/findings/tally.ts";
 import { interruptions, lateExcuses } from "../../scenarios/folder/suite/excuses.ts";
+import { shownNameOf } from "../../scenarios/plan/fault-names.ts";
+import type { RunSummary } from "../../scenarios/run.ts";
 import { amountText, countText, durationText } from "../html.ts";
 import { linesOfExcusedFailures } from "./excused-text.ts";
 import { shortened } from "./explanation.ts";
-import { madeFaultsOf } from "./fault-names.ts";
 import { groupBy } from "./groups.ts";
 import { details, firstNames, type Line, row } from "./screen.ts";
 
@@ -112,6 +114,19 @@ export function statesText({ points = [] }: Account): string {
   ].join("; ");
 }
 
+/** The kinds of faults that had an effect, the most frequent first. */
+export const madeFaultsOf = ({ faults }: Pick<Account, "faults">): [kind: string, count: number][] =>
+  Object.entries(faults)
+    .map(([name, count]): [string, number] => [shownNameOf(name), count])
+    .sort(([, a], [, b]) => b - a);
+
+/** For example "4 kill, 1 pause and 3 more". */
+export function madeFaultsText(runs: readonly RunSummary[]): string {
+  const made = madeFaultsOf(sumTallies(runs.flatMap((run) => tallyOfRun(run) ?? [])));
+  const texts = made.map(([kind, count]) => `${countText(count)} ${kind}`);
+  return firstNames(texts, 3) || "no fault";
+}
+
 function linesOfFaults(account: Account): Line[] {
   const { skipped, longestOutageMs, never, runs, uncountedRuns } = account;
   const made = madeFaultsOf(account).map(([name, count]) => `${countText(count)} ${name}`);
@@ -133,7 +148,7 @@ function linesOfFaults(account: Account): Line[] {
 }
 
 /** A value of 0 ends these faults. */
-const resettable = ["clockDrift", "slowDisk", "slowFile", "slowLinks", "links"];
+const resettable = ["clockDrift", "slowDisk", "slowLinks"];
 
 /** For the account of a history without its plan, which can count more faults than its run did. */
 export function linesOfResets(account: Account): Line[] {

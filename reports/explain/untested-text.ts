@@ -4,10 +4,12 @@
 
 import type { Judgement } from "../../scenarios/findings/judgement.ts";
 import { isCutOff, type Untested } from "../../scenarios/findings/untested.ts";
+import { kindsOfFault } from "../../scenarios/plan/counted-faults.ts";
+import { shownNameOf } from "../../scenarios/plan/fault-names.ts";
+import { isFaultName } from "../../scenarios/plan/faults.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { amountText } from "../html.ts";
 import { shortened } from "./explanation.ts";
-import { isAmongNever, nameOfKind } from "./fault-names.ts";
 import { groupBy } from "./groups.ts";
 import { details, firstNames, firstRows, type Line, row } from "./screen.ts";
 
@@ -57,13 +59,16 @@ export function linesOfGaps(
 ): Line[] {
   const isProblem = ({ reason }: Untested): boolean =>
     problems.some((problem) => (problem.reason ?? problem.check?.detail) === reason);
-  const entries = untested.filter((it) => it.kind !== "doubt" && !it.isWarning && !isProblem(it));
+  // A generated fault gets the name with which the user can exclude it.
+  const byKind = (it: Untested): Untested =>
+    isSearch && it.kind === "fault" && !it.isLasting ? { ...it, name: shownNameOf(it.name) } : it;
+  const entries = untested.filter((it) => it.kind !== "doubt" && !it.isWarning && !isProblem(it)).map(byKind);
   const entriesOf = (...weights: Weight[]): Untested[] =>
     entries.filter((it) => !isCutOff(it) && weights.includes(weightOf(it, isSearch)));
-  const never = wantsEachFault ? (account.never ?? []).map((kind) => nameOfKind(kind, account)) : [];
-  const named = entriesOf("name").filter(
-    ({ kind, name }) => !(wantsEachFault && kind === "fault" && isAmongNever(name, account)),
-  );
+  const never = wantsEachFault ? (account.never ?? []).map(shownNameOf) : [];
+  const isAmongNever = (name: string): boolean =>
+    [shownNameOf(name), ...(isFaultName(name) ? kindsOfFault(name) : [])].some((kind) => never.includes(kind));
+  const named = entriesOf("name").filter(({ kind, name }) => !(kind === "fault" && isAmongNever(name)));
   const urgent = entriesOf("reason").sort((a, b) => Number(b.isRequired === true) - Number(a.isRequired === true));
   const lines = [
     ...firstRows("untested", urgent.map(untestedText), reasonsShownMax),

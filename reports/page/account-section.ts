@@ -3,10 +3,17 @@
  */
 import type { Account } from "../../scenarios/findings/account.ts";
 import { totalOf } from "../../scenarios/findings/tally.ts";
+import { shownNameOf } from "../../scenarios/plan/fault-names.ts";
 import { kindMeanings } from "../../scenarios/plan/fault-traits.ts";
-import { faultTable, isFaultName } from "../../scenarios/plan/faults.ts";
-import { excusedText, outcomeWords, sharesRuns, shortText, skippedText, statesText } from "../explain/account-text.ts";
-import { madeFaultsOf, nameOfKind } from "../explain/fault-names.ts";
+import {
+  excusedText,
+  madeFaultsOf,
+  outcomeWords,
+  sharesRuns,
+  shortText,
+  skippedText,
+  statesText,
+} from "../explain/account-text.ts";
 import { amountText, countText, durationText, escapeHtml, htmlTable, numberColumns } from "../html.ts";
 import { quietNote } from "./notes.ts";
 
@@ -61,9 +68,7 @@ const uncountedText = ({ uncountedRuns }: Account): string | undefined =>
     ? undefined
     : `The faults and calls of ${amountText(uncountedRuns, "run")} are not counted. Small scopes, runs without a history and the shards of earlier releases do not record them.`;
 
-const meanings = new Map<string, string>(
-  Object.entries({ ...kindMeanings, longOutage: "a node is away for over a minute" }),
-);
+const meanings = new Map<string, string>(Object.entries(kindMeanings));
 
 function faultsOf(account: Account): string {
   const { never, skipped, triggers } = account;
@@ -71,11 +76,11 @@ function faultsOf(account: Account): string {
   const most = counts[0]?.[1] ?? 1;
   const bars = counts.map(
     ([kind, count]) =>
-      `<div title="${escapeHtml(isFaultName(kind) ? faultTable[kind].meaning : (meanings.get(kind) ?? kind))}"><span>${escapeHtml(kind)}</span><i style="width: ${Math.round((100 * count) / most)}%"></i><span>${countText(count)}</span></div>`,
+      `<div title="${escapeHtml(meanings.get(kind) ?? kind)}"><span>${escapeHtml(kind)}</span><i style="width: ${Math.round((100 * count) / most)}%"></i><span>${countText(count)}</span></div>`,
   );
-  const absent = (never ?? []).map(
-    (kind) => `<b>${escapeHtml(nameOfKind(kind, account))}</b>${meanings.has(kind) ? ` (${meanings.get(kind)})` : ""}`,
-  );
+  const absent = (never ?? [])
+    .map(shownNameOf)
+    .map((kind) => `<b>${escapeHtml(kind)}</b>${meanings.has(kind) ? ` (${meanings.get(kind)})` : ""}`);
   if (bars.length + absent.length + skipped.length === 0) return "";
   const reasons = skipped.map(({ text, count }) => [countText(count), escapeHtml(text)]);
   return [

@@ -136,8 +136,8 @@ export function accountOf(attempts: Attempts): Accounted {
   return { account, untested: [...ofCalls, ...realGapsOf(untested, tally), ...points.flatMap(gapOfPoints)] };
 }
 
-const kinds = [...Object.keys(kindMeanings), "longOutage"];
-/** The order of the table. The faults of programs have no row, and come first. */
+const kinds = Object.keys(kindMeanings);
+/** The order of the table. A name without a row comes first. */
 const byKind = (a: string, b: string): number => kinds.indexOf(a) - kinds.indexOf(b) || compareText(a, b);
 
 const sorted = <Value>(values: { readonly [name: string]: Value }, compare: typeof compareText) =>

@@ -15,8 +15,11 @@ import { asOutage, faultPeriodsOf } from "./fault-periods.ts";
 import { countsAsFault } from "./fault-tally.ts";
 import { countsOf, emptyTally, OutcomeCounter, skipText, type Tally } from "./tally.ts";
 
+/** `isFollowUp`: it is a step of an earlier fault, which counts for both. */
+type Source = Fault & { readonly isFollowUp?: boolean };
+
 /** The fault behind each event, as far as the world knows it. */
-export type FaultSources = ReadonlyMap<FaultEvent, Fault>;
+export type FaultSources = ReadonlyMap<FaultEvent, Source>;
 
 /** A run, or its summary. */
 export type TalliedRun = Pick<RunResult, "tally" | "scope" | "excused" | "excusedFailures" | "repeat"> &
@@ -75,9 +78,9 @@ export function tallyOfHistory(history: readonly HistoryEvent[], sources: FaultS
 const isOfFolder = (history: readonly HistoryEvent[]): boolean =>
   history.find((event) => event.type === "meta")?.tested?.commands !== undefined;
 
-function kindOfEvent({ fault: name, powerLoss, detail }: FaultEvent, source: Fault | undefined): string | undefined {
+function kindOfEvent({ fault: name, powerLoss, detail }: FaultEvent, source: Source | undefined): string | undefined {
   if (detail === peerPartitionText) return "peerPartition";
-  if (source !== undefined) return countedKindOf(source);
+  if (source !== undefined) return source.isFollowUp ? undefined : countedKindOf(source);
   if (!countsAsFault(name, false)) return undefined;
   if (!isFaultName(name)) return name;
   const { traits, variant } = faultTable[name];

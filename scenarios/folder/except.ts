@@ -4,24 +4,47 @@
  */
 
 import type { Untested } from "../findings/untested.ts";
-import type { PointFaultKind } from "../plan/folder-plan.ts";
-import { pointFaultTable } from "./point-fault-table.ts";
+import { allKinds, type FaultMenu, faultNameShape, kindsNamed } from "../plan/fault-names.ts";
+import type { CountedKind } from "../plan/fault-traits.ts";
+import { type PointFaultKind, pointFaultKinds } from "../plan/folder-plan.ts";
+import type { ValidationIssue } from "../shape.ts";
+import { pointFaultsWith } from "./point-fault-table.ts";
 
-/** The faults during a recovery, the default outages of more than ten seconds, EXDEV for /tmp, and `checks=separate`. */
-const others = { recovery: {}, longOutage: {}, separateTmp: { partOf: "failedWrite" }, separateChecks: {} } as const;
+/** The faults during a recovery, EXDEV for /tmp, and `checks=separate`. */
+const parts = ["recovery", "separateTmp", "separateChecks"] as const;
 
 /** A kind of fault, or another part of a search. */
-export type Exclusion = PointFaultKind | keyof typeof others;
+export type Exclusion = CountedKind | PointFaultKind | (typeof parts)[number];
 
-const rows: { readonly [Kind in Exclusion]: Partial<typeof pointFaultTable.kill> } = { ...pointFaultTable, ...others };
+const ofPoints = pointFaultKinds.flatMap((name) => kindsNamed(name, "folder"));
+const ofRounds: readonly CountedKind[] = ["clogLinks", "slowLinks", "lagConnections", "slowDisk", "longOutage"];
 
-/** All that `except` can name for one service, or for all. */
-export const exclusions: readonly string[] = [
-  ...Object.keys(rows),
-  ...Object.values(rows).flatMap(({ plainName = [], forms = [] }) => [plainName, forms].flat()),
-];
+/** The faults that `except` can name for one service, or for all. */
+export const folderMenu: FaultMenu = {
+  place: "folder",
+  kinds: allKinds.filter((kind) => ofPoints.includes(kind) || ofRounds.includes(kind)),
+  whyNot: () => "the search of a test folder never makes it",
+};
 
-type Settings = { readonly except: readonly string[]; readonly disks?: readonly string[] };
+/** Returns undefined for a valid entry of `except`. */
+export function issueOfEntry(entry: string, services: readonly string[]): ValidationIssue | undefined {
+  const service = services.find((name) => entry.startsWith(`${name}.`) && !services.includes(entry));
+  if (service !== undefined)
+    return faultNameShape(folderMenu, parts)(entry.slice(service.length + 1), `except: ${entry}`);
+  const issue = faultNameShape(folderMenu, [...parts, ...services])(entry, "except");
+  if (issue === undefined || !entry.includes(".")) return issue;
+  const remedy =
+    services.length === 0
+      ? "a folder without services takes only faults"
+      : `write one of ${services.join(", ")} before the dot`;
+  return { place: "except", problem: `"${entry}" does not begin with a service`, remedy };
+}
+
+interface Settings {
+  readonly except: readonly string[];
+  readonly disks?: readonly string[];
+  readonly services?: readonly { readonly name: string }[];
+}
 
 /** Otherwise the files of that service have no points, and a power loss keeps all their changes. */
 export const hasDiskFaults = ({ disks }: Settings, node: string): boolean => disks?.includes(node) ?? true;
@@ -35,18 +58,29 @@ export function untestedDisksOf(settings: Settings, victims: readonly string[]):
     : [{ kind: "fault", name: `disk faults (${spared.join(", ")})`, reason, isLasting: true }];
 }
 
+const diskErrors: readonly Exclusion[] = pointFaultsWith(({ effect }) => effect === "diskError");
+
 /** @param node absent: whether it is left out at all machines */
 export function isExcepted(settings: Settings, kind: Exclusion, node?: string): boolean {
-  const [{ except }, { partOf = kind, plainName = kind, forms = [], effect }] = [settings, rows[kind]];
-  if (effect === "diskError" && node !== undefined && !hasDiskFaults(settings, node)) return true;
-  const names = [kind, partOf, plainName, ...forms];
-  return names.some((name) => except.includes(name) || (node !== undefined && except.includes(`${node}.${name}`)));
+  if (diskErrors.includes(kind) && node !== undefined && !hasDiskFaults(settings, node)) return true;
+  // The two directions of a clock's jump are left out together, and EXDEV is a failed write.
+  const counted = kind === "clockJump" ? "clockAhead" : kind === "separateTmp" ? "failedWrite" : kind;
+  return settings.except.some((entry) => {
+    const isOfNode = node !== undefined && entry.startsWith(`${node}.`);
+    const name = isOfNode ? entry.slice(node.length + 1) : entry;
+    // A service can have the name of an alias, such as "partitions".
+    if (name !== kind && settings.services?.some((service) => service.name === entry)) return false;
+    return name === kind || kindsNamed(name, "folder").some((it) => it === counted);
+  });
 }
 
+const plainNames = { kill: "plainKill", pause: "plainPause", partition: "plainPartition" };
+
 /** The faults of services that the list leaves out without naming them. */
-export const impliedGapsOf = ({ except }: { readonly except: readonly string[] }): Untested[] =>
-  Object.entries(rows).flatMap(([name, { partOf }]) => {
-    const plain = partOf && except.includes(partOf) && rows[partOf].plainName;
-    if (!plain || except.includes(name)) return [];
-    return { kind: "fault", name, reason: `except=${partOf} includes it; except=${plain} does not`, isLasting: true };
+export const impliedGapsOf = ({ except }: Settings): Untested[] =>
+  Object.entries(plainNames).flatMap(([name, plain]) => {
+    const named = except.flatMap((entry) => kindsNamed(entry === name ? plain : entry, "folder"));
+    const implied = except.includes(name) ? kindsNamed(name, "folder").filter((kind) => !named.includes(kind)) : [];
+    const reason = `except=${name} includes it; except=${plain} does not`;
+    return implied.map((kind): Untested => ({ kind: "fault", name: kind, reason, isLasting: true }));
   });

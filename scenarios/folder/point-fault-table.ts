@@ -1,8 +1,7 @@
 /*
- * The faults that can come at a point. Their names are those of plans, of results and of the setting `except`.
+ * The faults that can come at a point. Plans record them under these names.
  */
 
-import type { CountedKind } from "../plan/fault-traits.ts";
 import { type PointFault, type PointFaultKind, pointFaultKinds } from "../plan/folder-plan.ts";
 
 interface Row {
@@ -12,49 +11,25 @@ interface Row {
   readonly calls?: readonly string[];
   /** At a send, it also comes as a long outage. */
   readonly mayBeLong?: true;
-  /** `except` leaves it out together with that fault. */
-  readonly partOf?: PointFaultKind;
-  /** The name with which `except` leaves it out without its parts. */
-  readonly plainName?: string;
-  /** Results count some of its forms under these names, which `except` takes for the whole fault. */
-  readonly forms?: readonly CountedKind[];
-  /** Its names in the `except` of a store file. Absent: neither rounds nor drills make it. */
-  readonly inRounds?: readonly string[];
+  /** Neither rounds nor drills make it. */
+  readonly isOnlyAtPoints?: true;
 }
 
 /** `run/outages.ts` makes them. */
 export const pointFaultTable: { readonly [Kind in PointFaultKind]: Row } = {
-  kill: { effect: "crash", mayBeLong: true, plainName: "plainKill", inRounds: ["kill"] },
-  powerLoss: { effect: "crash", inRounds: ["powerLoss"] },
-  failedWrite: {
-    effect: "diskError",
-    calls: ["write", "resize", "create", "rename", "remove"],
-    inRounds: ["failFile"],
-  },
-  failedSync: { effect: "diskError", calls: ["sync", "directorySync"], inRounds: ["failSync", "failFile"] },
-  fullDisk: { effect: "diskError", calls: ["write", "resize", "create", "mmap"], inRounds: ["fillDisk"] },
-  failedRead: { effect: "diskError", calls: ["read"], partOf: "failedWrite" },
-  partition: {
-    effect: "outage",
-    calls: ["send"],
-    mayBeLong: true,
-    plainName: "plainPartition",
-    forms: ["cutOneWay"],
-    inRounds: ["partition"],
-  },
-  pause: {
-    effect: "outage",
-    calls: ["send"],
-    mayBeLong: true,
-    plainName: "plainPause",
-    forms: ["stall"],
-    inRounds: ["pause", "stall"],
-  },
-  lostReply: { effect: "outage", partOf: "partition" },
-  lateRequest: { effect: "outage", mayBeLong: true, partOf: "partition" },
-  peerPartition: { effect: "outage", mayBeLong: true, partOf: "partition" },
-  shutDown: { effect: "outage", partOf: "kill", inRounds: ["shutDown", "terminate"] },
-  clockJump: { effect: "outage", partOf: "pause", forms: ["clockAhead", "clockBack"] },
+  kill: { effect: "crash", mayBeLong: true },
+  powerLoss: { effect: "crash" },
+  failedWrite: { effect: "diskError", calls: ["write", "resize", "create", "rename", "remove"] },
+  failedSync: { effect: "diskError", calls: ["sync", "directorySync"] },
+  fullDisk: { effect: "diskError", calls: ["write", "resize", "create", "mmap"] },
+  failedRead: { effect: "diskError", calls: ["read"], isOnlyAtPoints: true },
+  partition: { effect: "outage", calls: ["send"], mayBeLong: true },
+  pause: { effect: "outage", calls: ["send"], mayBeLong: true },
+  lostReply: { effect: "outage", isOnlyAtPoints: true },
+  lateRequest: { effect: "outage", mayBeLong: true, isOnlyAtPoints: true },
+  peerPartition: { effect: "outage", mayBeLong: true, isOnlyAtPoints: true },
+  shutDown: { effect: "outage" },
+  clockJump: { effect: "outage", isOnlyAtPoints: true },
 };
 
 /** In the order of the table. */

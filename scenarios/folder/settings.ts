@@ -3,8 +3,9 @@
  */
 
 import { budgetRanges, type StatedBudgets } from "../budget/limits.ts";
+import { issueText } from "../shape.ts";
 import { didYouMean } from "../similar-names.ts";
-import { exclusions } from "./except.ts";
+import { issueOfEntry } from "./except.ts";
 import { type HistorySettings, historySettingNames, readHistorySettings } from "./history-settings.ts";
 
 /** What `--target FOLDER:name=value` and the folder's file .env say. */
@@ -118,30 +119,25 @@ export function readSettings(
     return { problem: `disks: "${stranger}" is no service; ${remedy}` };
   }
   const except = list ? list.split("+") : [];
-  const names = [...exclusions, ...services];
-  const all = [...names, ...services.flatMap((service) => exclusions.map((kind) => `${service}.${kind}`))];
-  const wrong = except.find((name) => !all.includes(name));
-  if (wrong === undefined)
-    return {
-      variables,
-      except,
-      ...stated,
-      ...(driver && { isSuite: true }),
-      ...(allowError && { allowError }),
-      ...(disks && { disks }),
-      ...(given["strict"] === "true" && { isStrict: true }),
-      ...(given["checks"] && { checks: given["checks"] }),
-      ...(given["localhost"] === "shared" && { sharesLocalhost: true }),
-      ...(lengths && { outageMs: lengths.map(Number) }),
-      ...(dateMs !== undefined && { dateMs }),
-      ...(stopMs && { stopMs: Number(stopMs) }),
-      ...ofHistory,
-      commandMs: Number(commandMs),
-      startMs: Number(startMs),
-    };
-  const ofOne = services.length > 0 ? `, or name one fault of one service, as in ${services[0]}.kill` : "";
-  const remedy = didYouMean(wrong, all, `join some of ${names.join(", ")} with +${ofOne}`);
-  return { problem: `except: "${wrong}" is no fault and no service; ${remedy}` };
+  const [issue] = except.flatMap((entry) => issueOfEntry(entry, services) ?? []);
+  if (issue !== undefined) return { problem: issueText(issue) };
+  return {
+    variables,
+    except,
+    ...stated,
+    ...(driver && { isSuite: true }),
+    ...(allowError && { allowError }),
+    ...(disks && { disks }),
+    ...(given["strict"] === "true" && { isStrict: true }),
+    ...(given["checks"] && { checks: given["checks"] }),
+    ...(given["localhost"] === "shared" && { sharesLocalhost: true }),
+    ...(lengths && { outageMs: lengths.map(Number) }),
+    ...(dateMs !== undefined && { dateMs }),
+    ...(stopMs && { stopMs: Number(stopMs) }),
+    ...ofHistory,
+    commandMs: Number(commandMs),
+    startMs: Number(startMs),
+  };
 }
 
 /** Says why a value of `allowError` cannot be used, with the remedy. */

@@ -19,6 +19,14 @@ export function countedKindOf(fault: Fault): CountedKind | undefined {
   return variant?.when(fault) ? variant.kind : traits.kind;
 }
 
+/** The kinds that this fault can have, whether or not its values break anything. A failure of any call can hit a sync. */
+export function kindsMadeBy(fault: Fault): CountedKind[] {
+  const { variant } = faultTable[fault.fault];
+  const kinds = kindsOfFault(fault.fault);
+  if (fault.fault === "failFile" && fault.call === "any") return kinds;
+  return variant?.when(fault) ? [variant.kind] : kinds.slice(0, 1);
+}
+
 /** The kinds that faults of this name can have. */
 export function kindsOfFault(name: FaultName): CountedKind[] {
   const { traits, variant } = faultTable[name];
@@ -41,7 +49,7 @@ export function possibilitiesOfEtcd(profile: WorldProfile): Possibilities {
   const isOwn = profile.abilities.has("ownMember");
   const hasOperator = isOwn || profile.abilities.has("flags");
   const allows = (name: FaultName, kind: CountedKind): boolean =>
-    kind === "lostDisk" ? isOwn : hasOperator || faultTable[name].traits.stores !== "never";
+    kind === "lostDisk" ? isOwn : hasOperator || faultTable[name].traits.stores;
   return { faults: possibleKinds(profile, allows).filter((kind) => kind !== "lagConnections") };
 }
 

@@ -2,9 +2,11 @@
  * The properties that each row of the table of faults must state, and the kinds by which results count faults. Code that
  * treats faults differently reads these properties, so that it cannot miss a new fault.
  */
-import type { PromisedFault } from "./fault-fields.ts";
 
-/** What each kind means, in the order of reports. Faults that a node cannot distinguish have the same kind. */
+/**
+ * What each kind means, in the order of reports. Faults that a node cannot distinguish have the same kind. These are the
+ * names with which users select and exclude faults; see fault-names.ts.
+ */
 export const kindMeanings = {
   kill: "a node is killed",
   powerLoss: "a node is killed and can lose unsynced data",
@@ -37,6 +39,14 @@ export const kindMeanings = {
   changeRelease: "an operator upgrades or downgrades members",
   failpoint: "a member panics or sleeps at a failpoint",
   operation: "an operator runs an operation of the store file",
+  longOutage: "a node is away for over a minute",
+  cutOff: "the messages of a client are held back",
+  disconnect: "the connections of a client break, and new ones are refused",
+  slowClient: "the messages of a client take longer",
+  killProcess: "a process of a client program is killed",
+  pauseProcess: "a process of a client program is paused",
+  stallProcess: "goroutines of a client program sleep at some places",
+  compact: "an operator compacts at the current revision",
 } as const;
 
 /** A history records a `peerPartition` as a partition with this detail. */
@@ -49,11 +59,8 @@ export type CountedKind = keyof typeof kindMeanings;
 export interface FaultTraits {
   /** "none": it repairs or prepares other faults, or only triggers one. */
   readonly kind: CountedKind | "none";
-  /**
-   * The promise under which a store gets the fault. "byName": only the fault's own name in `except` excludes it.
-   * "always": it is a repair. "never": it needs etcd's API, its files or its log.
-   */
-  readonly stores: PromisedFault | "byName" | "always" | "never";
+  /** Whether the nodes of a store file can get it. False if it needs etcd's API, its files or its log. */
+  readonly stores: boolean;
   /**
    * The evidence that the fault had an effect; see ../drive/observed-effect.ts.
    * - "made": the world sees the effect when it makes the fault.

@@ -103,7 +103,7 @@ const rows = {
     alsoNeeds: ({ powerLoss }) => (powerLoss ? ["powerLoss"] : []),
     repair: "restart",
     mayStop: true,
-    traits: { kind: "kill", stores: "kill", effect: "stop", blame: "period", isDelay: false, starts: false },
+    traits: { kind: "kill", stores: true, effect: "stop", blame: "period", isDelay: false, starts: false },
     variant: { kind: "powerLoss", when: ({ powerLoss }) => powerLoss === true },
   }),
   killAll: row({
@@ -114,7 +114,7 @@ const rows = {
     alsoNeeds: ({ powerLoss }) => (powerLoss ? ["powerLoss"] : []),
     repair: "restart",
     mayStop: true,
-    traits: { kind: "kill", stores: "kill", effect: "stop", blame: "period", isDelay: false, starts: false },
+    traits: { kind: "kill", stores: true, effect: "stop", blame: "period", isDelay: false, starts: false },
     variant: { kind: "powerLoss", when: ({ powerLoss }) => powerLoss === true },
   }),
   restart: row({
@@ -123,7 +123,7 @@ const rows = {
     phrase: ({ members, are }) => `${members} ${are} started again`,
     needs: "processes",
     isRepair: true,
-    traits: { kind: "none", stores: "always", effect: "made", blame: "none", isDelay: false, starts: true },
+    traits: { kind: "none", stores: true, effect: "made", blame: "none", isDelay: false, starts: true },
   }),
   pause: row({
     meaning: "A node stops running until it is resumed (SIGSTOP).",
@@ -131,7 +131,7 @@ const rows = {
     phrase: ({ members }) => `${members} is paused`,
     needs: "processes",
     repair: "resume",
-    traits: { kind: "pause", stores: "pause", effect: "stop", blame: "period", isDelay: false, starts: false },
+    traits: { kind: "pause", stores: true, effect: "stop", blame: "period", isDelay: false, starts: false },
   }),
   resume: row({
     meaning: "A paused node continues (SIGCONT).",
@@ -139,7 +139,7 @@ const rows = {
     phrase: ({ members }) => `the pause of ${members} ends`,
     needs: "processes",
     isRepair: true,
-    traits: { kind: "none", stores: "always", effect: "made", blame: "none", isDelay: false, starts: true },
+    traits: { kind: "none", stores: true, effect: "made", blame: "none", isDelay: false, starts: true },
   }),
   /** Clients still reach the member. */
   isolate: row({
@@ -148,7 +148,7 @@ const rows = {
     phrase: ({ members }) => `${members} is cut off from the other members`,
     needs: "cut",
     repair: "healNetwork",
-    traits: { kind: "partition", stores: "partition", effect: "cut", blame: "cut", isDelay: false, starts: false },
+    traits: { kind: "partition", stores: true, effect: "cut", blame: "cut", isDelay: false, starts: false },
   }),
   cutOneWay: row({
     meaning: "Messages from one node to another are lost. The opposite direction still works.",
@@ -156,7 +156,7 @@ const rows = {
     phrase: ({ names }) => `messages from ${names.join(" to ")} are lost`,
     needs: "cut",
     repair: "healNetwork",
-    traits: { kind: "cutOneWay", stores: "partition", effect: "cut", blame: "cut", isDelay: false, starts: false },
+    traits: { kind: "cutOneWay", stores: true, effect: "cut", blame: "cut", isDelay: false, starts: false },
   }),
   partition: row({
     meaning: "The nodes are split into groups that cannot reach each other.",
@@ -167,7 +167,7 @@ const rows = {
         : `the members are partitioned${detail && ` into ${detail}`}`,
     needs: "cut",
     repair: "healNetwork",
-    traits: { kind: "partition", stores: "partition", effect: "cut", blame: "cut", isDelay: false, starts: false },
+    traits: { kind: "partition", stores: true, effect: "cut", blame: "cut", isDelay: false, starts: false },
   }),
   healNetwork: row({
     meaning: "All links work again.",
@@ -175,7 +175,7 @@ const rows = {
     phrase: () => "all links work again",
     needs: "processes",
     isRepair: true,
-    traits: { kind: "none", stores: "always", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "none", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   linkLaw: row({
     meaning: "Links delay, lose, repeat and reorder messages.",
@@ -187,14 +187,14 @@ const rows = {
     needs: "processes",
     alsoNeeds: ({ law }) => (law.lossPpm > 0 ? ["loss"] : law.maxDelayMs > 0 ? ["delay"] : []),
     repair: "healNetwork",
-    traits: { kind: "slowLinks", stores: "slowLinks", effect: "made", blame: "period", isDelay: false, starts: false },
+    traits: { kind: "slowLinks", stores: true, effect: "made", blame: "period", isDelay: false, starts: false },
   }),
   copyDisk: row({
     meaning: "A member's disk is copied, so that a later fault can restore it.",
     fields: { target, label: name },
     phrase: ({ members }) => `the disk of ${members} is copied`,
     needs: "oldDisk",
-    traits: { kind: "none", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "none", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** Kills the member and restores the labelled copy of its own disk. The member stays down. */
   restoreDisk: row({
@@ -202,7 +202,7 @@ const rows = {
     fields: { label: name },
     phrase: ({ members }) => `${members} is killed and gets the old copy of its disk`,
     needs: "oldDisk",
-    traits: { kind: "lostDisk", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "lostDisk", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** As `restoreDisk`, but the files keep their identities, as after the rollback of a virtual machine. */
   rollBackDisk: row({
@@ -210,7 +210,7 @@ const rows = {
     fields: { label: name },
     phrase: ({ members }) => `${members} is killed and its whole disk is rolled back`,
     needs: "oldDisk",
-    traits: { kind: "lostDisk", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "lostDisk", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** Kills the member and empties its disk. The member stays down. */
   wipeDisk: row({
@@ -218,7 +218,7 @@ const rows = {
     fields: { target },
     phrase: ({ members }) => `${members} is killed and its disk is emptied`,
     needs: "oldDisk",
-    traits: { kind: "lostDisk", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "lostDisk", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   clockJump: row({
     meaning: "A node's clock jumps ahead or back.",
@@ -226,7 +226,7 @@ const rows = {
     phrase: ({ members, byMs }) =>
       `the clock of ${members} jumps${byMs ? ` ${byMs < 0 ? "back" : "ahead"} by ${Math.abs(byMs)} ms` : ""}`,
     needs: "clockJump",
-    traits: { kind: "clockAhead", stores: "clockJump", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "clockAhead", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
     variant: { kind: "clockBack", when: ({ byMs = 0 }) => byMs < 0 },
   }),
   /** From now on the member's clock runs at (1 + ppm/10^6) times its normal speed. */
@@ -236,7 +236,7 @@ const rows = {
     phrase: ({ members, ppm }) =>
       `the clock of ${members} ${ppm ? `runs ${percent(Math.abs(ppm))} ${ppm < 0 ? "slower" : "faster"}` : "changes its speed"}`,
     needs: "clockDrift",
-    traits: { kind: "clockDrift", stores: "clockJump", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "clockDrift", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** Each sync takes that much longer. */
   slowDisk: row({
@@ -248,7 +248,7 @@ const rows = {
         : `each sync of ${members} ${byMs === 0 ? "is fast again" : `takes ${byMs} ms longer`}`,
     needs: "slowSync",
     repair: "mendDisk",
-    traits: { kind: "slowDisk", stores: "slowDisk", effect: "slowCall", blame: "none", isDelay: true, starts: false },
+    traits: { kind: "slowDisk", stores: true, effect: "slowCall", blame: "none", isDelay: true, starts: false },
   }),
   /** Only the space reserved for the log is left, so the backend cannot commit. */
   fillDisk: row({
@@ -258,14 +258,7 @@ const rows = {
     needs: "fullDisk",
     repair: "mendDisk",
     mayStop: true,
-    traits: {
-      kind: "fullDisk",
-      stores: "failingDisk",
-      effect: "write",
-      blame: "period",
-      isDelay: false,
-      starts: false,
-    },
+    traits: { kind: "fullDisk", stores: true, effect: "write", blame: "period", isDelay: false, starts: false },
   }),
   /** The file shrinks to its contents. */
   defragment: row({
@@ -276,7 +269,7 @@ const rows = {
         ? `a defragmentation of ${members}, which began earlier, does not finish`
         : `${members} is defragmented`,
     needs: "processes",
-    traits: { kind: "defragment", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "defragment", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** Disarms all NOSPACE alarms, and those raised within the next seconds. Members with an alarm get free space. */
   disarmAlarms: row({
@@ -285,7 +278,7 @@ const rows = {
     phrase: () => "an operator disarms the alarms",
     needs: "processes",
     isRepair: true,
-    traits: { kind: "none", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "none", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** The next sync fails. With persistent, every sync does until the disk is repaired. */
   failSync: row({
@@ -298,14 +291,7 @@ const rows = {
     needs: "failingSync",
     repair: "mendDisk",
     mayStop: true,
-    traits: {
-      kind: "failedSync",
-      stores: "failingDisk",
-      effect: "failedCall",
-      blame: "period",
-      isDelay: false,
-      starts: false,
-    },
+    traits: { kind: "failedSync", stores: true, effect: "failedCall", blame: "period", isDelay: false, starts: false },
   }),
   /** Kills the member and flips one bit anywhere in its log. The member stays down. */
   damageLog: row({
@@ -313,7 +299,7 @@ const rows = {
     fields: { target },
     phrase: ({ members }) => `${members} is killed and a bit of its log flips`,
     needs: "logDamage",
-    traits: { kind: "damageDisk", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "damageDisk", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** The member keeps running. */
   flipValue: row({
@@ -321,7 +307,7 @@ const rows = {
     fields: { target },
     phrase: ({ members }) => `a bit of a stored value of ${members} flips`,
     needs: "valueFlip",
-    traits: { kind: "damageDisk", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "damageDisk", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** There is free space again, and syncs succeed at full speed. The process is not restarted. */
   mendDisk: row({
@@ -330,7 +316,7 @@ const rows = {
     phrase: ({ members }) => `the disk of ${members} is repaired`,
     needs: "processes",
     isRepair: true,
-    traits: { kind: "none", stores: "always", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "none", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** Links from and to the member hold all messages, up to a bound, until they are healed. */
   clogLinks: row({
@@ -339,7 +325,7 @@ const rows = {
     phrase: ({ members }) => `the links of ${members} hold all messages`,
     needs: "clog",
     repair: "healNetwork",
-    traits: { kind: "clogLinks", stores: "slowLinks", effect: "made", blame: "period", isDelay: false, starts: false },
+    traits: { kind: "clogLinks", stores: true, effect: "made", blame: "period", isDelay: false, starts: false },
   }),
   /** The member's process starts once it is added. */
   addMember: row({
@@ -347,7 +333,7 @@ const rows = {
     fields: { target: joiner, learner: trueOrFalse },
     phrase: ({ members, learner }) => `an operator adds ${members}${learner ? " as a learner" : ""}`,
     needs: "processes",
-    traits: { kind: "membership", stores: "never", effect: "made", blame: "none", isDelay: false, starts: true },
+    traits: { kind: "membership", stores: false, effect: "made", blame: "none", isDelay: false, starts: true },
   }),
   /** The member's process ends by itself. */
   removeMember: row({
@@ -356,7 +342,7 @@ const rows = {
     phrase: ({ members }) => `an operator removes ${members}`,
     needs: "processes",
     mayStop: true,
-    traits: { kind: "membership", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "membership", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** The operator waits until the learner has caught up. */
   promoteMember: row({
@@ -364,7 +350,7 @@ const rows = {
     fields: { target: member },
     phrase: ({ members }) => `an operator promotes ${members}`,
     needs: "processes",
-    traits: { kind: "membership", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "membership", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   changeMembers: row({
     meaning: "An operator adds, removes, promotes and demotes several members in one step.",
@@ -378,14 +364,14 @@ const rows = {
     phrase: ({ members }) => `an operator changes the membership of ${members}`,
     needs: "manyChanges",
     mayStop: true,
-    traits: { kind: "membership", stores: "never", effect: "made", blame: "none", isDelay: false, starts: true },
+    traits: { kind: "membership", stores: false, effect: "made", blame: "none", isDelay: false, starts: true },
   }),
   transferLeader: row({
     meaning: "An operator asks the leader to transfer leadership to another member.",
     fields: { target },
     phrase: ({ members }) => `an operator transfers leadership to ${members}`,
     needs: "processes",
-    traits: { kind: "transferLeader", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "transferLeader", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** It waits at all members and repairs itself. `healAll` and `healCore` cancel it. */
   interrupt: row({
@@ -410,7 +396,7 @@ const rows = {
       members === "" ? `a fault ${detail}` : `${members} triggers a fault as ${detail}`,
     needs: "processes",
     alsoNeeds: ({ after }) => abilitiesAt(after),
-    traits: { kind: "none", stores: "byName", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "none", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /**
    * Restarts a running member with another release, such as 3.6.0. A lower release is skipped unless the member's log
@@ -423,7 +409,7 @@ const rows = {
       `${members} restarts with ${version === undefined ? "another release" : `release ${version}`}`,
     needs: "otherRelease",
     mayStop: true,
-    traits: { kind: "changeRelease", stores: "never", effect: "made", blame: "none", isDelay: false, starts: true },
+    traits: { kind: "changeRelease", stores: false, effect: "made", blame: "none", isDelay: false, starts: true },
   }),
   /** The operator asks the leader once. */
   enableDowngrade: row({
@@ -431,7 +417,7 @@ const rows = {
     fields: { version },
     phrase: ({ version }) => `an operator enables a downgrade${version === undefined ? "" : ` to ${version}`}`,
     needs: "otherRelease",
-    traits: { kind: "changeRelease", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "changeRelease", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** A drill kills a member that takes longer than two seconds. The simulator kills it at once. */
   terminate: row({
@@ -442,7 +428,7 @@ const rows = {
     needs: "processes",
     repair: "restart",
     mayStop: true,
-    traits: { kind: "shutDown", stores: "kill", effect: "stop", blame: "period", isDelay: false, starts: true },
+    traits: { kind: "shutDown", stores: true, effect: "stop", blame: "period", isDelay: false, starts: true },
   }),
   /** A drill fails if the member reports an error, or is late; etcd gets more time. The simulator kills it at once. */
   shutDown: row({
@@ -452,7 +438,7 @@ const rows = {
     needs: "processes",
     repair: "restart",
     mayStop: true,
-    traits: { kind: "shutDown", stores: "kill", effect: "stop", blame: "period", isDelay: false, starts: true },
+    traits: { kind: "shutDown", stores: true, effect: "stop", blame: "period", isDelay: false, starts: true },
   }),
   /** A delayed call has no effect before its delay ends. The simulator delays syncs instead. */
   slowFile: row({
@@ -464,7 +450,7 @@ const rows = {
         : `each ${fileCallText(members, call, file)} takes ${byMs} ms longer`,
     needs: "fileCalls",
     repair: "mendDisk",
-    traits: { kind: "slowDisk", stores: "slowDisk", effect: "slowCall", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "slowDisk", stores: true, effect: "slowCall", blame: "none", isDelay: false, starts: false },
   }),
   /** The next such call fails, or with persistent each one. The simulator makes a sync fail instead. */
   failFile: row({
@@ -477,14 +463,7 @@ const rows = {
     needs: "fileCalls",
     repair: "mendDisk",
     mayStop: true,
-    traits: {
-      kind: "failedWrite",
-      stores: "failingDisk",
-      effect: "failedCall",
-      blame: "period",
-      isDelay: false,
-      starts: false,
-    },
+    traits: { kind: "failedWrite", stores: true, effect: "failedCall", blame: "period", isDelay: false, starts: false },
     variant: { kind: "failedSync", when: ({ call }) => call === "sync" },
   }),
   failRead: row({
@@ -494,14 +473,7 @@ const rows = {
     needs: "reads",
     repair: "mendDisk",
     mayStop: true,
-    traits: {
-      kind: "failedRead",
-      stores: "never",
-      effect: "failedCall",
-      blame: "period",
-      isDelay: false,
-      starts: false,
-    },
+    traits: { kind: "failedRead", stores: false, effect: "failedCall", blame: "period", isDelay: false, starts: false },
   }),
   /** The delay and the limit apply to each link from and to the member. The simulator skips it. */
   slowLinks: row({
@@ -510,7 +482,7 @@ const rows = {
     phrase: ({ members }) => `the links of ${members} become slow`,
     needs: "slowLinks",
     repair: "healNetwork",
-    traits: { kind: "slowLinks", stores: "slowLinks", effect: "made", blame: "none", isDelay: true, starts: false },
+    traits: { kind: "slowLinks", stores: true, effect: "made", blame: "none", isDelay: true, starts: false },
   }),
   /** A firewall that loses its state does this. No repair ends it, so the members must reconnect. Only drills have it. */
   silenceConnections: row({
@@ -518,14 +490,7 @@ const rows = {
     fields: { target },
     phrase: ({ members }) => `the open connections of ${members} fall silent`,
     needs: "silence",
-    traits: {
-      kind: "silenceConnections",
-      stores: "never",
-      effect: "made",
-      blame: "none",
-      isDelay: false,
-      starts: false,
-    },
+    traits: { kind: "silenceConnections", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** Only simulated etcd members have it. */
   delayLink: row({
@@ -535,7 +500,7 @@ const rows = {
       `messages from ${names.join(" to ")} are delayed${delayMs === undefined ? "" : ` by ${delayMs} ms`}`,
     needs: "oneWayDelay",
     repair: "healNetwork",
-    traits: { kind: "slowLinks", stores: "slowLinks", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "slowLinks", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** Only simulated stores and stock etcd have it. Each direction of a connection lags with the probability `percent`. */
   lagConnections: row({
@@ -546,14 +511,7 @@ const rows = {
       `${percent < 100 ? "some" : "all"} open connections of ${members} hold their data back, while new ones work`,
     needs: "oneWayDelay",
     repair: "healNetwork",
-    traits: {
-      kind: "lagConnections",
-      stores: "slowLinks",
-      effect: "lag",
-      blame: "period",
-      isDelay: true,
-      starts: false,
-    },
+    traits: { kind: "lagConnections", stores: true, effect: "lag", blame: "period", isDelay: true, starts: false },
   }),
   /** Only the points of a folder have this fault and the next, because they know the port. */
   dropReply: row({
@@ -562,7 +520,7 @@ const rows = {
     phrase: ({ names }) => `the reply from ${names.join(" to ")} is lost, and its connection is reset`,
     needs: "connections",
     repair: "healNetwork",
-    traits: { kind: "lostReply", stores: "never", effect: "cut", blame: "cut", isDelay: false, starts: false },
+    traits: { kind: "lostReply", stores: false, effect: "cut", blame: "cut", isDelay: false, starts: false },
   }),
   delayRequest: row({
     meaning: "One connection holds its requests back until the network heals, so a retry can overtake them.",
@@ -570,7 +528,7 @@ const rows = {
     phrase: ({ names }) => `the request from ${names.join(" to ")} is held back, while other connections work`,
     needs: "connections",
     repair: "healNetwork",
-    traits: { kind: "lateRequest", stores: "never", effect: "lag", blame: "period", isDelay: true, starts: false },
+    traits: { kind: "lateRequest", stores: false, effect: "lag", blame: "period", isDelay: true, starts: false },
   }),
   /** Only simulated stores and stock etcd have it. A history has one event for each site at which a goroutine has stalled. */
   stall: row({
@@ -600,7 +558,7 @@ const rows = {
     phrase: ({ members, detail, isOfThread }) =>
       `a ${isOfThread ? "thread" : "goroutine"} of ${members} stalls for ${detail}`,
     needs: "goroutines",
-    traits: { kind: "stall", stores: "pause", effect: "made", blame: "none", isDelay: true, starts: false },
+    traits: { kind: "stall", stores: true, effect: "made", blame: "none", isDelay: true, starts: false },
   }),
   /** It acts once, and a member that panics restarts after `forMs`. The simulator skips it. */
   failpoint: row({
@@ -610,7 +568,7 @@ const rows = {
     phrase: ({ members, detail }) => `${members} gets a failpoint (${detail})`,
     needs: "failpoints",
     mayStop: true,
-    traits: { kind: "failpoint", stores: "never", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "failpoint", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /**
    * Kills the member, which stays down. It is skipped if the damaged members of the run would be no minority. `seed`
@@ -621,7 +579,7 @@ const rows = {
     fields: { target, how: damageKind, seed },
     phrase: ({ members, detail }) => `${members} is killed, and ${detail || "its files are damaged"}`,
     needs: "diskDamage",
-    traits: { kind: "damageDisk", stores: "byName", effect: "made", blame: "damage", isDelay: false, starts: false },
+    traits: { kind: "damageDisk", stores: true, effect: "made", blame: "damage", isDelay: false, starts: false },
   }),
   /** It waits up to `forMs` for the send with the number `count` to the target. The next fault waits meanwhile. */
   dropClient: row({
@@ -629,7 +587,7 @@ const rows = {
     fields: { target: naming("target or all"), count: wholeNumber({ min: 1, max: 1_000 }), forMs: milliseconds },
     phrase: ({ members }) => `a client of ${members} leaves during its call`,
     needs: "clients",
-    traits: { kind: "dropClient", stores: "byName", effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "dropClient", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** Operations wait for each other. Other faults do not wait for them. */
   operation: row({
@@ -637,7 +595,7 @@ const rows = {
     fields: { target, name },
     phrase: ({ members, name }) => `an operator runs ${name ?? "an operation"} at ${members}`,
     needs: "operations",
-    traits: { kind: "operation", stores: "byName", effect: "made", blame: "operation", isDelay: false, starts: false },
+    traits: { kind: "operation", stores: true, effect: "made", blame: "operation", isDelay: false, starts: false },
   }),
   /**
    * The named members run and work again, and so do the links among them. All other members stay down, paused, isolated
@@ -650,7 +608,7 @@ const rows = {
     phrase: ({ members }) => `the faults of ${members} end`,
     needs: "processes",
     isRepair: true,
-    traits: { kind: "none", stores: "never", effect: "made", blame: "none", isDelay: false, starts: true },
+    traits: { kind: "none", stores: false, effect: "made", blame: "none", isDelay: false, starts: true },
   }),
   healAll: row({
     meaning: "All nodes, links and disks are repaired.",
@@ -659,7 +617,7 @@ const rows = {
       started === undefined ? "all faults end" : `all faults end, which starts ${started.join(", ")} again`,
     needs: "processes",
     isRepair: true,
-    traits: { kind: "none", stores: "always", effect: "made", blame: "none", isDelay: false, starts: true },
+    traits: { kind: "none", stores: true, effect: "made", blame: "none", isDelay: false, starts: true },
   }),
 };
 

@@ -5,6 +5,7 @@
 import { assertionsCheck } from "../drive/assertions.ts";
 import type { Work } from "../findings/judgement.ts";
 import type { Untested } from "../findings/untested.ts";
+import { kindsNamed } from "../plan/fault-names.ts";
 import type { RunResult } from "../run.ts";
 import type { Lessons } from "./aim/lessons.ts";
 import { isPairName } from "./aim/pairs.ts";
@@ -14,7 +15,6 @@ import { type AimedRunName, allSituations, calmRun, type ProgramChecks, storeChe
 import { isProgramRule, type ProgramRule, programRuleNames } from "./rules/concern.ts";
 import { lackOf } from "./rules/judged-rules.ts";
 import type { Observation } from "./run-observer.ts";
-import { countedKindsOfPrograms } from "./seeds/program-faults.ts";
 import type { PlanSettings } from "./seeds/seed-plans.ts";
 
 interface Demands extends Pick<Work, "possibleFaults"> {
@@ -37,7 +37,10 @@ export function demandsOf({
   return {
     needsFaults: needsRules && kinds.length > 0 && aimed === undefined,
     needsRules,
-    possibleFaults: kinds.flatMap((kind) => countedKindsOfPrograms[kind]),
+    // The JSON of a program counts a lost reply under the name of its fault.
+    possibleFaults: kinds
+      .flatMap((name) => kindsNamed(name, "program"))
+      .map((it) => (it === "lostReply" ? "loseReply" : it)),
     needsPair: isPairName(aimed ?? ""),
   };
 }

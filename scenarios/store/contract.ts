@@ -6,20 +6,21 @@ import { budgetsCheck } from "../budget/excess.ts";
 import { budgetRanges } from "../budget/limits.ts";
 import { checkTable, commandsRow } from "../drive/checks/table.ts";
 import type { Untested } from "../findings/untested.ts";
-import { promisedFaults } from "../plan/fault-fields.ts";
+import { kindsOfFault } from "../plan/counted-faults.ts";
+import { allKinds, type FaultMenu, faultNameShape, kindsNamed } from "../plan/fault-names.ts";
+import type { CountedKind } from "../plan/fault-traits.ts";
+import { faultsWith, isRepairName } from "../plan/faults.ts";
 import {
   describeValue,
   type Fields,
   isRecord,
   listOf,
   objectOf,
-  oneOfTexts,
   type Shape,
   trueOrFalse,
+  type ValidationIssue,
   wholeNumber,
 } from "../shape.ts";
-import { didYouMean } from "../similar-names.ts";
-import { faultNamesOfStores } from "./fault-kinds.ts";
 import type { ReleasedSwitches, Store, StoreFault, StoreLimits } from "./store.ts";
 
 /** The exceptions and limits of a store, whichever names its file uses. */
@@ -29,6 +30,22 @@ export type Contract = Pick<Store, "except" | "limits">;
 const dataNames = ["deletes", "large-items"];
 const storeChecks = checkTable.filter((row) => row !== commandsRow);
 const checkNames = [...storeChecks.flatMap(({ name, parts = {} }) => [name, ...Object.keys(parts)]), ...dataNames];
+
+const faultsOfStores = faultsWith(({ stores }) => stores).filter((name) => !isRepairName(name));
+const kindsOfStores = [...faultsOfStores.flatMap(kindsOfFault), "longOutage"];
+
+/** The faults that `except` can name. */
+export const storeMenu: FaultMenu = {
+  place: "store",
+  kinds: allKinds.filter((kind) => kindsOfStores.includes(kind)),
+  whyNot: () => "it needs etcd's API or its files, so the nodes of a store file never get it",
+};
+
+/** An entry can also name a check, or a single fault of plans. */
+function issueOfName(name: string, place: string): ValidationIssue | undefined {
+  if (faultsOfStores.some((fault) => fault === name)) return undefined;
+  return faultNameShape(storeMenu, ["interrupt", ...checkNames])(name, place);
+}
 
 const exceptShape: Shape = (value, place) => {
   if (!isRecord(value)) {
@@ -43,11 +60,8 @@ const exceptShape: Shape = (value, place) => {
       const remedy = `raise one of ${Object.keys(budgetRanges).join(", ")} in limits`;
       return { place: `${place}.${name}`, problem: "cannot be excluded, because a run could then be endless", remedy };
     }
-    if (!checkNames.includes(name) && !faultNamesOfStores.includes(name)) {
-      const choices = `use one of the checks ${checkNames.join(", ")}, or one of the faults ${faultNamesOfStores.join(", ")}`;
-      const remedy = didYouMean(name, [...checkNames, ...faultNamesOfStores], choices);
-      return { place: `${place}.${name}`, problem: "is no check and no fault of a store", remedy };
-    }
+    const issue = issueOfName(name, `${place}.${name}`);
+    if (issue !== undefined) return issue;
     if (reason !== undefined && (typeof reason !== "string" || reason.trim() === "")) {
       const remedy = "say in a few words why it does not apply; reports show that text";
       return { place: `${place}.${name}`, problem: `${describeValue(reason)} is no reason`, remedy };
@@ -85,7 +99,7 @@ export const contractFields: Fields = {
   needsAllNodes: trueOrFalse,
   worksWhenIdle: trueOrFalse,
   needsRestartAfterDiskError: trueOrFalse,
-  exceptFaults: listOf(oneOfTexts(promisedFaults)),
+  exceptFaults: listOf(faultNameShape(storeMenu)),
 } satisfies { readonly [Name in keyof Required<Contract & ReleasedSwitches>]: Shape };
 
 /** The file must have the shape of `contractFields`. */
@@ -128,20 +142,50 @@ export function contractProblemOf(file: Contract & ReleasedSwitches): string | u
 /** @param name of a check, of a part of one, or of a fault */
 export const excepts = ({ except }: Contract, name: string): boolean => except?.[name] !== undefined;
 
-/** A power loss is a kill too. */
-export const survives = (contract: Contract, kind: StoreFault): boolean =>
-  !excepts(contract, kind) && (kind !== "powerLoss" || !excepts(contract, "kill"));
+/** Whether an entry excludes all faults of this kind. */
+export const exceptsKind = ({ except = {} }: Contract, kind: CountedKind): boolean =>
+  Object.entries(except).some(([name, reason]) => reason !== undefined && kindsNamed(name, "store").includes(kind));
+
+/** Whether the store gets some of the faults that this name stands for. */
+export const survives = (contract: Contract, name: StoreFault): boolean =>
+  kindsNamed(name, "store").some((kind) => !exceptsKind(contract, kind));
+
+/** These names exclude less than they suggest, because another fault has the same kind. */
+const leftovers = [
+  {
+    name: "shutDown",
+    kind: "shutDown",
+    other: "terminate",
+    effect: "nodes still get SIGTERM",
+    remedy: "add terminate",
+  },
+  { name: "failSync", kind: "failedSync", other: "failFile", effect: "syncs still fail", remedy: "write failedSync" },
+] as const;
 
 /** The entries with which each run lists the exceptions as not tested. */
-export const exceptionsOf = ({ except = {} }: Contract): Untested[] =>
-  Object.entries(except).map(([name, reason]) => ({
-    kind: checkNames.includes(name) ? "check" : "fault",
-    name,
-    reason: `the store file excludes ${subjectOf(name)}: ${reason}`,
-    isLasting: true,
-  }));
+export function exceptionsOf(contract: Contract): Untested[] {
+  const entries = Object.entries(contract.except ?? {}).map(
+    ([name, reason]): Untested => ({
+      kind: checkNames.includes(name) ? "check" : "fault",
+      name,
+      reason: `the store file excludes ${subjectOf(name)}: ${reason}`,
+      isLasting: true,
+    }),
+  );
+  const warnings = leftovers
+    .filter(
+      ({ name, kind, other }) => excepts(contract, name) && !excepts(contract, other) && !exceptsKind(contract, kind),
+    )
+    .map(({ name, other, effect, remedy }): Untested => {
+      const reason = `${name} in except leaves the fault ${other}, so ${effect}; ${remedy} to exclude that too`;
+      return { kind: "setting", name, reason, isLasting: true, isWarning: true };
+    });
+  return [...entries, ...warnings];
+}
 
 function subjectOf(name: string): string {
   const whole = checkTable.find(({ parts = {} }) => name in parts);
-  return whole === undefined ? "it" : `this part of ${whole.name}`;
+  if (whole !== undefined) return `this part of ${whole.name}`;
+  const kinds = kindsNamed(name, "store");
+  return kinds.length > 1 ? `the kinds ${kinds.join(", ")}` : "it";
 }

@@ -15,13 +15,17 @@ import { allChecks } from "../../scenarios/check/all.ts";
 import { type Checker, furtherChecks, otherCheckers } from "../../scenarios/check/further-checks.ts";
 import type { CheckFacts } from "../../scenarios/drive/checks/row.ts";
 import { commandsRow, isInspection, nodeChecks } from "../../scenarios/drive/checks/table.ts";
+import { folderMenu } from "../../scenarios/folder/except.ts";
+import { classMenu } from "../../scenarios/generate/kind-classes.ts";
+import { allKinds, kindsNamed, nodesMenu } from "../../scenarios/plan/fault-names.ts";
+import { type CountedKind, kindMeanings } from "../../scenarios/plan/fault-traits.ts";
 import { drilledOn, type FaultName, faultNames, faultTable } from "../../scenarios/plan/faults.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { situations } from "../../scenarios/program/aim/situations.ts";
 import { programFaultMeanings } from "../../scenarios/program/faults.ts";
 import { programRules } from "../../scenarios/program/rules/concern.ts";
-import { faultKindMeanings } from "../../scenarios/program/seeds/program-faults.ts";
-import { appliesToStores } from "../../scenarios/store/fault-kinds.ts";
+import { programMenu } from "../../scenarios/program/seeds/program-faults.ts";
+import { storeMenu } from "../../scenarios/store/contract.ts";
 import { storeFaults } from "../../scenarios/store/search/store-scenario.ts";
 import { unsimulatedFaults } from "../cluster/faults.ts";
 import { etcdProfile } from "../guest/world/profile.ts";
@@ -32,6 +36,8 @@ export interface Row {
   readonly meaning: string;
   /** The text shows it in brackets. */
   readonly note?: string;
+  /** If some rows of a list have it, the text shows only those, unless the user gives `--verbose`. */
+  readonly isMain?: true;
   /** Further fields of the JSON object. */
   readonly more?: { readonly [field: string]: unknown };
 }
@@ -56,8 +62,9 @@ const kinds: { readonly [kind: string]: () => readonly Row[] } = {
   faults: () => [
     ...faultNames.map(rowOfFault),
     ...rowsOf(programFaultMeanings, "programs", "programs"),
-    ...rowsOf(faultKindMeanings, "kinds", "programs: a kind of faults"),
+    ...aliasesOfPrograms.map(rowOfAlias),
     ...rowsOf(situations, "situations", "programs: a situation"),
+    ...allKinds.map(rowOfKind),
   ],
   checks: () => [
     ...allChecks().map(({ name, meaning }) => ({ name, meaning, more: { of: "plans" } })),
@@ -95,11 +102,34 @@ function rowOfScenario(
   };
 }
 
+const menus = [classMenu, programMenu, storeMenu, folderMenu, nodesMenu];
+
+/** The places that take this name. */
+export const placesOf = (kind: CountedKind): string[] =>
+  menus.filter((menu) => menu.kinds.includes(kind)).map(({ place }) => place);
+
+function rowOfKind(name: CountedKind): Row {
+  const places = placesOf(name);
+  const note = places.join(", ") || "only plans";
+  return { name, meaning: sentenceOf(kindMeanings[name]), note, isMain: true, more: { of: "names", places } };
+}
+
+/** Released versions list these names, so their rows stay in JSON. */
+const aliasesOfPrograms = [
+  ...["partitions", "crashes", "pauses", "lostReplies", "compactions", "criticalMoments", "processCrashes"],
+  ...["processPauses", "clockJumps", "slowClients", "slowDisks", "stalls"],
+];
+
+function rowOfAlias(name: string): Row {
+  const meaning = `An alias that selects ${kindsNamed(name, "program").join(", ")}.`;
+  return { name, meaning, note: "programs", more: { of: "kinds" } };
+}
+
 /** The servers on which the simulator and drills make the fault. */
 export function serversOf(name: FaultName): { readonly simulated: string[]; readonly drilled: string[] } {
   if (faultTable[name].needs === "reads") return { simulated: ["folders"], drilled: [] };
   if (faultTable[name].needs === "connections") return { simulated: ["services"], drilled: [] };
-  const [drilled, ofStores] = [drilledOn(name), appliesToStores(name)];
+  const [drilled, ofStores] = [drilledOn(name), faultTable[name].traits.stores];
   const onGuests = etcdProfile.abilities.has(faultTable[name].needs);
   const listOf = (faultline: boolean, etcd: boolean, stores: boolean): string[] =>
     Object.entries({ faultline, etcd, stores }).flatMap(([server, has]) => (has ? server : []));
@@ -141,8 +171,10 @@ function rowsOf(
 }
 
 const help = `
-The brackets of a fault name the servers on which the simulator and drills make it: faultline (its own member),
-etcd (a stock etcd), and stores (the servers of store files).
+The brackets of a fault say where you can write its name: scenario (faults()), program (simulate, faultPlan()
+and run --faults), store and folder (except), and nodes (allow). --verbose adds the single faults of plans, with
+the servers on which the simulator and drills make them: faultline (its own member), etcd (a stock etcd), and
+stores (the servers of store files).
 The brackets of a check say where it applies: "simulator" is the simulation of Faultline's core, "server simulator"
 is that of a stock etcd or a store, and "programs" are the clients that simulate() and faultline run test.
 
@@ -156,15 +188,24 @@ export function run(argv: readonly string[]): Promise<number> {
     .description("Lists scenarios, faults, checks or planted bugs.")
     .argument("[KIND]", `${Object.keys(kinds).join(", ")} (default: all)`)
     .addOption(flag("--json", "one object on each line"))
+    .addOption(flag("--verbose", "also the single faults of plans, and the situations of programs"))
     .addHelpText("after", help);
-  return runVerb(program, argv, (kind: string | undefined, flags: { readonly json?: boolean }) => {
-    if (kind !== undefined && !Object.hasOwn(kinds, kind)) {
-      throw new UsageError(`there is no list of ${kind}; give one of ${Object.keys(kinds).join(", ")}`);
-    }
-    const chosen = kind === undefined ? Object.keys(kinds) : [kind];
-    for (const name of chosen) print(name, kinds[name]?.() ?? [], flags.json === true, chosen.length > 1);
-    return exitCodes.passed;
-  });
+  return runVerb(
+    program,
+    argv,
+    (kind: string | undefined, flags: { readonly json?: boolean; readonly verbose?: boolean }) => {
+      if (kind !== undefined && !Object.hasOwn(kinds, kind)) {
+        throw new UsageError(`there is no list of ${kind}; give one of ${Object.keys(kinds).join(", ")}`);
+      }
+      const chosen = kind === undefined ? Object.keys(kinds) : [kind];
+      for (const name of chosen) {
+        const rows = kinds[name]?.() ?? [];
+        const main = flags.json || flags.verbose ? [] : rows.filter(({ isMain }) => isMain);
+        print(name, main.length > 0 ? main : rows, flags.json === true, chosen.length > 1);
+      }
+      return exitCodes.passed;
+    },
+  );
 }
 
 function print(kind: string, rows: readonly Row[], json: boolean, titled: boolean): void {

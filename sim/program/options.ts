@@ -2,12 +2,19 @@
  * The options of `simulate`: their validation and their defaults.
  */
 
+import { staleSnapshotsProblem } from "../../scenarios/generate/kind-classes.ts";
+import { faultNameShape } from "../../scenarios/plan/fault-names.ts";
 import type { CampaignSettings } from "../../scenarios/program/campaign.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { ignorableNames } from "../../scenarios/program/program-checks.ts";
 import { type ProgramRule, programRuleNames } from "../../scenarios/program/rules/concern.ts";
-import { type ProgramFaultKind, programFaultKinds } from "../../scenarios/program/seeds/program-faults.ts";
+import {
+  type ProgramFaultKind,
+  programFaultKinds,
+  programMenu,
+  selectorsOf,
+} from "../../scenarios/program/seeds/program-faults.ts";
 import { type PlanSettings, planOf } from "../../scenarios/program/seeds/seed-plans.ts";
 import type { Users } from "../../scenarios/program/users.ts";
 import {
@@ -108,7 +115,7 @@ export interface Settings
 }
 
 const isRelease = (target: unknown): target is `etcd@${string}` => typeof target === "string" && /^etcd@./.test(target);
-const faultList = listOf(either({ yes: oneOfTexts(programFaultKinds), no: plannedFaultShape }, isText));
+const faultList = listOf(either({ yes: faultNameShape(programMenu), no: plannedFaultShape }, isText));
 const signal: Shape = (value, place) =>
   isRecord(value) && "aborted" in value ? undefined : { place, problem: "is no AbortSignal", remedy: "give one" };
 const anyObject: Shape = (value, place) => (isRecord(value) ? undefined : objectOf({})(value, place));
@@ -189,6 +196,13 @@ export function settingsOf(options: SimulateOptions): Settings {
   }
   if ((!isSimulated || etcdSource !== undefined) && simulated !== undefined) {
     throw new MisuseError(`options.memberSettings.${simulated}: only simulated members take it; remove it or target`);
+  }
+  if (selectorsOf(settings.kinds).includes("lostDisk")) {
+    if (members < 3) throw new MisuseError(`options.faults: ${staleSnapshotsProblem}`);
+    if (target.target.startsWith("etcd"))
+      throw new MisuseError(
+        "options.faults: stock etcd does not promise to survive lostDisk; remove it, or the target",
+      );
   }
   assertPlan(planOf(settings, 1, []), settings.planned, "options.faults");
   return settings;

@@ -25,7 +25,10 @@ test.each(["checks", "faults"])("the manual has each line of faultline list %s",
     .split("\n")
     .map((line) => JSON.parse(line));
   const text = generatedPages.map(({ page }) => read(page)).join("\n");
-  expect(rows.filter(({ name, meaning }) => !text.includes(`| \`${name}\` | ${meaning} |`))).toEqual([]);
+  // The manual has the aliases in a shorter form.
+  const textOf = ({ name, meaning, of }: (typeof rows)[number]) =>
+    of === "kinds" ? `\`${name}\`` : `| \`${name}\` | ${meaning} |`;
+  expect(rows.filter((row) => !text.includes(textOf(row)))).toEqual([]);
 });
 
 test("an old table is replaced, and a table without a place is an error", () => {

@@ -6,7 +6,10 @@ import assert from "node:assert";
 import { allChecks } from "../../scenarios/check/all.ts";
 import { type Checker, furtherChecks } from "../../scenarios/check/further-checks.ts";
 import { checkTable, commandsRow, nodeChecks } from "../../scenarios/drive/checks/table.ts";
+import { kindsOfFault } from "../../scenarios/plan/counted-faults.ts";
 import { exercises, procedures } from "../../scenarios/plan/exercises.ts";
+import { aliases, allKinds } from "../../scenarios/plan/fault-names.ts";
+import { kindMeanings } from "../../scenarios/plan/fault-traits.ts";
 import { type FaultName, faultNames, faultTable, isRepairName } from "../../scenarios/plan/faults.ts";
 import {
   abilitiesAt,
@@ -19,8 +22,7 @@ import {
 import { situations } from "../../scenarios/program/aim/situations.ts";
 import { programFaultMeanings } from "../../scenarios/program/faults.ts";
 import { programRules } from "../../scenarios/program/rules/concern.ts";
-import { faultKindMeanings } from "../../scenarios/program/seeds/program-faults.ts";
-import { checkersOf, sentenceOf, serversOf } from "../../sim/commands/list-command.ts";
+import { checkersOf, placesOf, sentenceOf, serversOf } from "../../sim/commands/list-command.ts";
 
 /** Markdown tables, by the names of their places. */
 type Tables = { readonly [place: string]: string };
@@ -93,6 +95,29 @@ function sightOf(moment: CriticalMoment): string {
 
 const faultColumns = ["effect", "fields", "in the simulator", "in drills"];
 const faults: Tables = {
+  kinds: table(
+    ["name", "effect", "places", "faults in plans"],
+    allKinds.map((kind) => [
+      kind,
+      sentenceOf(kindMeanings[kind]),
+      placesOf(kind).join(", ") || "none",
+      faultNames
+        .filter((name) => kindsOfFault(name).includes(kind))
+        .map(code)
+        .join(", "),
+    ]),
+  ),
+  local: table(
+    ["name", "place", "stands for"],
+    Object.entries(aliases).flatMap(([place, names]) =>
+      Object.entries(place === "anywhere" ? {} : names).map(
+        ([name, kinds]): Row => [name, place, kinds.map(code).join(", ") || `only the fault ${code(name)} of plans`],
+      ),
+    ),
+  ),
+  spellings: `${Object.entries(aliases.anywhere)
+    .map(([name, kinds]) => `${code(name)} (${kinds.join(", ")})`)
+    .join(", ")}.\n`,
   servers: table(["fault", ...faultColumns], faultNames.filter((name) => !isRepairName(name)).map(rowOfFault)),
   repairs: table(["repair", ...faultColumns], faultNames.filter(isRepairName).map(rowOfFault)),
   moments: table(
@@ -100,7 +125,6 @@ const faults: Tables = {
     momentNames.map((name) => [name, criticalMoments[name], sightOf(name)]),
   ),
   programs: table(["fault", "effect"], Object.entries(programFaultMeanings)),
-  kinds: table(["kind", "effect"], Object.entries(faultKindMeanings)),
   situations: table(["situation", "what happens"], meaningsOf(situations)),
 };
 

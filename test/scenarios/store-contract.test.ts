@@ -34,7 +34,7 @@ test.each([
     "disk-recovery",
     "this part of progress: needsRestartAfterDiskError is true",
   ],
-  [{ exceptFaults: ["pause"] }, "fault", "pause", "it: exceptFaults names it"],
+  [{ exceptFaults: ["pause"] }, "fault", "pause", "the kinds pause, stall: exceptFaults names it"],
   [{ except: { idle: "it compacts", leaks: undefined }, worksWhenIdle: true }, "check", "idle", "it: it compacts"],
 ])("%j is listed as not tested", (parts, kind, name, reason) => {
   expect(exceptionsOf(read(parts))).toMatchObject([{ kind, name, reason: `the store file excludes ${reason}` }]);

@@ -337,7 +337,7 @@ test.each([2, 6, 12])("%i shards with twelve runs in all have each fault and lon
 });
 
 test("one run has each kind of fault that the table allows a store", () => {
-  const rows = Object.values(faultTable).filter(({ traits }) => traits.stores !== "never" && traits.kind !== "none");
+  const rows = Object.values(faultTable).filter(({ traits }) => traits.stores && traits.kind !== "none");
   const made = faultsOf(plansOf(9, { operations: ["snapshot"], survivesDamage: ["cutFile"] }).slice(8)).map((fault) => {
     const { traits, variant } = faultTable[fault.fault];
     return variant?.when(fault) ? variant.kind : traits.kind;

@@ -10,10 +10,10 @@ import { type Capabilities, whyNotPossible } from "../machine/abilities.ts";
 
 const nameOf = (fault: Fault): string => ("powerLoss" in fault && fault.powerLoss ? "powerLoss" : fault.fault);
 
-/** One line for each kind of fault that the drill will skip, with the reason. */
+/** One line for each kind of fault that the drill will skip, with the reason. A skipped repair has nothing to repair. */
 export function linesOfImpossibleFaults({ faults }: Pick<Plan, "faults">, capabilities: Capabilities): string[] {
   const lines = faults.flatMap(({ fault }) => {
-    const why = whyNotPossible(fault, capabilities);
+    const why = isRepair(fault) ? undefined : whyNotPossible(fault, capabilities);
     return why === undefined ? [] : `skipping the fault ${nameOf(fault)} of the plan: ${why}`;
   });
   return [...new Set(lines)];

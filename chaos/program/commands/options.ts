@@ -8,11 +8,17 @@ import { newCommand, repeated, wholeNumber } from "../../../reports/cli/command.
 import { defaultOut, flag, localTargets, targetFlag } from "../../../reports/cli/flags.ts";
 import type { SeedRange } from "../../../reports/cli/seeds.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
+import { faultNameShape, kindsNamed } from "../../../scenarios/plan/fault-names.ts";
 import { memberFlag } from "../../../scenarios/plan/plan-shape.ts";
 import { situations } from "../../../scenarios/program/aim/situations.ts";
 import { ignorableNames } from "../../../scenarios/program/program-checks.ts";
 import { type ProgramRule, programRuleNames, programRules } from "../../../scenarios/program/rules/concern.ts";
-import { type ProgramFaultKind, programFaultKinds } from "../../../scenarios/program/seeds/program-faults.ts";
+import {
+  type ProgramFaultKind,
+  programFaultKinds,
+  programMenu,
+  selectorsOf,
+} from "../../../scenarios/program/seeds/program-faults.ts";
 import type { Job } from "../processes/job.ts";
 
 export interface RunFlags {
@@ -55,7 +61,8 @@ export const waitSOfTests = 120;
 export const pairsDefault = 49;
 
 /** Faultline controls neither the clock nor the threads of a real process. */
-const virtualKinds: readonly ProgramFaultKind[] = ["clockJumps", "stalls"];
+const virtualKinds: readonly ProgramFaultKind[] = ["clockJumps", "stallProcess"];
+const isVirtual = (name: ProgramFaultKind): boolean => selectorsOf([name]).some((it) => virtualKinds.includes(it));
 
 /** Where a value of `--target` can run. */
 interface RunTarget {
@@ -83,9 +90,9 @@ export interface WorldOptions {
 /** For a command in real time. @throws UsageError if an option needs virtual time */
 export function realOptionsOf({ faults, target }: RunFlags): WorldOptions {
   const needsGo = "works only in virtual time, for which the command must be the folder of a Go package";
-  const virtual = faults === programFaultKinds ? undefined : faults.find((kind) => virtualKinds.includes(kind));
+  const virtual = faults === programFaultKinds ? undefined : faults.find(isVirtual);
   if (virtual !== undefined) throw new UsageError(`--faults: "${virtual}" ${needsGo}; leave it out`);
-  return { target: runTargetOf(target).real, faults: faults.filter((kind) => !virtualKinds.includes(kind)) };
+  return { target: runTargetOf(target).real, faults: faults.filter((kind) => !isVirtual(kind)) };
 }
 
 const meanings = (table: { readonly [name: string]: { readonly meaning: string } }): string =>
@@ -147,7 +154,7 @@ export function runCommand(): Command {
     .addOption(
       new Option(
         "--faults <KINDS>",
-        `all, none, or a list of: ${programFaultKinds.join(", ")}; ${virtualKinds.join(" and ")} need a Go package`,
+        "all, none, or a list of kinds such as kill,partition,lostReply; faultline list faults has them",
       )
         .argParser(kindsOf)
         .default(programFaultKinds, "all"),
@@ -223,7 +230,10 @@ function listOf<Name extends string>(text: string, known: readonly Name[], remed
 
 function kindsOf(text: string): readonly ProgramFaultKind[] {
   if (text === "all" || text === "none") return text === "all" ? programFaultKinds : [];
-  return listOf(text, programFaultKinds, "give all, none, or a list of");
+  const names = text.split(",").map((name) => name.trim());
+  const [issue] = names.flatMap((name) => faultNameShape(programMenu)(name, "--faults") ?? []);
+  if (issue !== undefined) throw new InvalidArgumentError(`${issue.problem}; ${issue.remedy}`);
+  return names.filter((name): name is ProgramFaultKind => kindsNamed(name, "program").length > 0);
 }
 
 const rulesOf = (text: string): readonly ProgramRule[] =>

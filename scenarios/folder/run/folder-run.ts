@@ -68,6 +68,9 @@ const endings = {
 };
 
 /** One for each run. */
+/** This kill belongs to a failed sync, so a result does not count it. */
+const followUpKill = { powerLoss: false, isFollowUp: true };
+
 export class FolderRun implements OwnLoad {
   startedCommands = 0;
   hasServiceFailed = false;
@@ -387,7 +390,7 @@ export class FolderRun implements OwnLoad {
     }
     // A kill that finds no process is no reason to leave out the commands finally_.
     const staysPassed = this.#haveAllPassed && points.processNames?.().length === 0;
-    yield* this.#whileDown(fault.node, fault.keepsCache ? atOnce() : points.dropCache(fault.node));
+    yield* this.#whileDown(fault.node, fault.keepsCache ? atOnce() : points.dropCache(fault.node), followUpKill);
     this.#haveAllPassed ||= staysPassed;
   }
 
@@ -398,7 +401,7 @@ export class FolderRun implements OwnLoad {
     yield* all(names.map((name) => this.#whileDown(name, this.#world.destroyData(name, how))));
   }
 
-  *#whileDown(target: string, work: Work, how = { powerLoss: false }): Work {
+  *#whileDown(target: string, work: Work, how: { readonly powerLoss: boolean } = { powerLoss: false }): Work {
     yield* this.#makeFault({ fault: "kill", target, ...how });
     yield* work;
     yield* sleep(this.#world.later, restartMs);

@@ -4,9 +4,9 @@
 
 import { assert, type Random } from "../../../core/index.ts";
 import { generatePlan } from "../../generate/generate-plan.ts";
-import { countedKindOf, type Possibilities } from "../../plan/counted-faults.ts";
-import { type Fault, faultTable, isRepair } from "../../plan/faults.ts";
-import { pointFaultKinds } from "../../plan/folder-plan.ts";
+import { countedKindOf, kindsOfFault, type Possibilities } from "../../plan/counted-faults.ts";
+import { isKind } from "../../plan/fault-names.ts";
+import { type Fault, faultNames, faultTable, isRepair } from "../../plan/faults.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
 import { oneOf, someOf } from "../../random-values.ts";
@@ -17,7 +17,7 @@ import { storeScenario } from "../../store/search/store-scenario.ts";
 import { planOnStore } from "../../store/store-plan.ts";
 import { type Exclusion, hasDiskFaults, isExcepted } from "../except.ts";
 import { clientsOf, kindOf, machinesOf, type TestFolder, victimsOf } from "../folder.ts";
-import { pointFaultsWith, pointFaultTable } from "../point-fault-table.ts";
+import { pointFaultsWith } from "../point-fault-table.ts";
 import { withOwnGrace } from "../run/outages.ts";
 import { baselinesOf, commandsIn, folderScenario, withCommands } from "./plans.ts";
 
@@ -40,7 +40,7 @@ export const roundsScenarioOf = (folder: TestFolder) => ({
 });
 
 /** Without services, a folder gets no rounds, and only these faults at its points. */
-const kindsWithoutServices: readonly string[] = pointFaultsWith((it) => it.effect !== "outage" && it.inRounds);
+const kindsWithoutServices: readonly string[] = pointFaultsWith((it) => it.effect !== "outage" && !it.isOnlyAtPoints);
 
 function possibilitiesOfFolder(folder: TestFolder, profile: WorldProfile): Possibilities {
   const kindsOf = (of: TestFolder) => possibilitiesOfStore(factsOf(of), profile).faults;
@@ -48,19 +48,22 @@ function possibilitiesOfFolder(folder: TestFolder, profile: WorldProfile): Possi
   const all: string[] = [...atPoints, ...(folder.services.length === 0 ? [] : kindsOf(folder))];
   if (folder.services.length > 0 && profile.abilities.has("connections")) {
     all.push("shutDown", "lostReply", "lateRequest", ...(folder.services.length > 1 ? ["peerPartition"] : []));
-    if (!isExceptedAtAll(folder, "clockJump")) all.push("clockAhead", "clockBack");
+    all.push("clockAhead", "clockBack");
   }
-  const excepted: readonly string[] = exceptedKindsOf(folder);
-  return { faults: [...new Set(all)].filter((kind) => !excepted.includes(kind)) };
+  return { faults: [...new Set(all)].filter((kind) => !(isKind(kind) && isExceptedAtAll(folder, kind))) };
 }
 
 const isExceptedAtAll = (folder: TestFolder, kind: Exclusion): boolean =>
   victimsOf(folder).every((node) => isExcepted(folder, kind, node));
 
-const exceptedKindsOf = (folder: TestFolder) => pointFaultKinds.filter((kind) => isExceptedAtAll(folder, kind));
+/** The names in the `except` of a store file that exclude all faults of this kind. */
+const storeNamesOf = (kind: string): string[] =>
+  kind === "powerLoss" ? [kind] : faultNames.filter((name) => kindsOfFault(name).some((it) => it === kind));
 
 function factsOf(folder: TestFolder): StoreFacts {
-  const excluded = exceptedKindsOf(folder).flatMap((kind) => pointFaultTable[kind].inRounds ?? []);
+  const excluded = pointFaultsWith((it, kind) => !it.isOnlyAtPoints && isExceptedAtAll(folder, kind)).flatMap(
+    storeNamesOf,
+  );
   if (isExceptedAtAll(folder, "longOutage") || folder.commandMs < patientCommandMs) excluded.push("longOutage");
   // An interrupt waits at all machines, so it could hit the commands. The faults at points take its place.
   const except = Object.fromEntries([...excluded, "interrupt", "clockJump"].map((name) => [name, "a folder lacks it"]));
@@ -135,11 +138,10 @@ export function withinLoad(plan: Plan, { durationMs, writers }: Load): Plan {
 
 /** Whether `except` names this fault for a service that it would hit. @param isLong its round has a long outage */
 function isSpared(fault: Fault, folder: TestFolder, isLong: boolean): boolean {
-  const counted = countedKindOf(fault);
-  const [kind] = pointFaultsWith(({ forms = [] }, name) => [name, ...forms].some((it) => it === counted));
+  const kind = countedKindOf(fault);
   if (kind === undefined) return false;
   // A failure of any call can hit a sync.
-  const kinds: Exclusion[] = fault.fault === "failFile" ? ["failedWrite", "failedSync"] : [kind];
+  const kinds: Exclusion[] = fault.fault === "failFile" ? kindsOfFault(fault.fault) : [kind];
   if (fault.fault === "partition") kinds.push("peerPartition");
   if (isLong) kinds.push("longOutage");
   return hitBy(fault, victimsOf(folder)).some((node) => kinds.some((each) => isExcepted(folder, each, node)));

@@ -1,6 +1,7 @@
 /*
  * Learns from a run without faults which situations apply to a program, and when it has finished its start.
  */
+import { kindsNamed } from "../../plan/fault-names.ts";
 import type { ProgramFaultKind } from "../seeds/program-faults.ts";
 import type { Scene } from "./scene.ts";
 import { type SituationName, situationNames, situationOf, situations } from "./situations.ts";
@@ -63,7 +64,9 @@ export class Learner {
     }
   }
 
-  lessons(kinds: readonly ProgramFaultKind[]): Lessons {
+  lessons(names: readonly ProgramFaultKind[]): Lessons {
+    // The faults at critical moments have times of their own, and allow no situation.
+    const kinds = names.flatMap((name) => (name === "criticalMoments" ? [] : kindsNamed(name, "program")));
     const afterMs = Math.ceil(this.newHabitMs) + settleMs;
     const habits = [...this.#scene.activity.habits.keys()];
     const aims: Aim[] = [];

@@ -3,9 +3,9 @@
  * same question to learn which situations apply. A situation has at most three faults, and lasts until it is reached.
  */
 
+import type { CountedKind } from "../../plan/fault-traits.ts";
 import { accessesOf } from "../rules/key-ranges.ts";
 import type { LeasedKey } from "../rules/leases.ts";
-import type { ProgramFaultKind } from "../seeds/program-faults.ts";
 import { beforeNextWrite, leasedKeys, untilExpired } from "./lease-outages.ts";
 import { awaitFault, type Opening, patienceMs, type Scene, successionMs } from "./scene.ts";
 import { adviceOnQuietWatches, warningOfSilence, whileOtherKeyChanges, whileRangeChanges } from "./watch-outages.ts";
@@ -13,7 +13,7 @@ import { adviceOnQuietWatches, warningOfSilence, whileOtherKeyChanges, whileRang
 export interface Situation {
   readonly meaning: string;
   /** The kinds of faults that the user must have allowed. */
-  readonly kinds: readonly ProgramFaultKind[];
+  readonly kinds: readonly CountedKind[];
   /** Why it does not apply if the calm run offers no target. */
   readonly lack: string;
   /** It needs something that goes on, and not only happens during the start of the program. */
@@ -34,7 +34,7 @@ export const situations = {
   "waiter-cut-off": {
     meaning:
       "an instance that waits for a lock or an election is partitioned from all members until its lease has expired",
-    kinds: ["partitions"],
+    kinds: ["cutOff"],
     lack: "no instance waits in the queue of a lock or an election",
     findOpening(scene) {
       const [held] = leasedKeys(scene).waiting;
@@ -43,7 +43,7 @@ export const situations = {
   },
   "holder-cut-off": {
     meaning: "the holder of a lock or a leased key is partitioned from all members until its lease has expired",
-    kinds: ["partitions"],
+    kinds: ["cutOff"],
     lack: "no instance holds a leased key",
     findOpening(scene) {
       const [held] = leasedKeys(scene).holding;
@@ -52,7 +52,7 @@ export const situations = {
   },
   "members-down": {
     meaning: "all members are down",
-    kinds: ["crashes"],
+    kinds: ["kill"],
     lack: "the program makes no call",
     findOpening(scene) {
       if (scene.instances().length === 0) return undefined;
@@ -62,7 +62,7 @@ export const situations = {
   },
   "watcher-away": {
     meaning: "a watcher is disconnected while the store is written and compacted",
-    kinds: ["partitions", "compactions"],
+    kinds: ["disconnect", "compact"],
     lack: "no instance keeps a watch while a key can be written",
     needsRoutine: true,
     findOpening: whileRangeChanges,
@@ -71,14 +71,14 @@ export const situations = {
   },
   "reply-lost": {
     meaning: "a write takes effect, but its reply is lost",
-    kinds: ["lostReplies"],
+    kinds: ["lostReply"],
     lack: "no instance writes",
     isVariant: true,
     findOpening: loseReplies,
   },
   "holder-paused": {
     meaning: "the holder of a lock or a leased key is paused until its lease has expired",
-    kinds: ["processPauses"],
+    kinds: ["pauseProcess"],
     lack: "no process holds a leased key",
     isVariant: true,
     findOpening(scene) {
@@ -89,7 +89,7 @@ export const situations = {
   "cut-off-with-member": {
     meaning:
       "an instance and its member are partitioned from the other members, until its lease has expired if it has one",
-    kinds: ["partitions"],
+    kinds: ["disconnect", "partition"],
     lack: "the cluster has fewer than three members",
     isVariant: true,
     findOpening(scene) {

@@ -9,65 +9,64 @@
 
 import type { Random } from "../../../core/index.ts";
 import { sitesOf } from "../../generate/host-faults.ts";
-import { sequence } from "../../generate/sequence.ts";
+import { classesOfKind, classMenu } from "../../generate/kind-classes.ts";
+import { type FaultClass, sequence } from "../../generate/sequence.ts";
+import { allKinds, type FaultMenu, kindsNamed, type NameIn } from "../../plan/fault-names.ts";
 import type { Fault } from "../../plan/faults.ts";
 import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
 import { isMemberFault, mayHaveDuration, type ProgramFault } from "../faults.ts";
+import { faultsOfClass } from "./class-faults.ts";
 import { generateMomentFaults, type MomentAction } from "./moment-faults.ts";
 
-/** The kinds whose faults are numbered first. `FAULTLINE_SEED=25:4` keeps its meaning when further kinds are added. */
-export const basicFaultKinds = ["partitions", "crashes", "pauses", "lostReplies", "compactions"] as const;
-/** All kinds, the basic ones first. */
-export const faultKindMeanings = {
-  partitions: "Members are partitioned from each other, or a client from all members.",
-  crashes: "One member or all crash or lose power, and restart.",
-  pauses: "A member stops running for a while.",
-  lostReplies: "Calls take effect, but their replies are lost.",
-  compactions: "An operator compacts again and again.",
-  criticalMoments: "A client is disconnected or partitioned just before or after a request, a reply or an event.",
-  processCrashes: "A process of the program is killed and restarted.",
-  processPauses: "A process of the program is paused for a while.",
-  clockJumps:
-    "The wall clock of a process of the program is ahead or behind for a while; in faultline run only for a Go package.",
-  slowClients: "The messages of a client take longer for a while.",
-  slowDisks: "The syncs of a member take longer for a while.",
-  stalls: "Goroutines of a Go package in virtual time sleep at locks, sends and selects.",
-};
-/** A class of faults that `simulate` and `faultline run` generate from the seed. */
-export type ProgramFaultKind = keyof typeof faultKindMeanings;
-export const programFaultKinds = Object.keys(faultKindMeanings) as readonly ProgramFaultKind[];
+/** A kind of fault that `simulate` and `faultline run` generate from the seed. */
+export type ProgramFaultKind = NameIn<"program">;
 
-/** The kinds under which a result counts the faults of each class. */
-export const countedKindsOfPrograms: { readonly [Kind in ProgramFaultKind]: readonly string[] } = {
-  partitions: ["partition", "cutOff", "disconnect"],
-  crashes: ["kill", "powerLoss"],
-  pauses: ["pause"],
-  lostReplies: ["loseReply"],
-  compactions: ["compact"],
-  criticalMoments: ["cutOff", "disconnect"],
-  processCrashes: ["killProcess"],
-  processPauses: ["pauseProcess"],
-  clockJumps: ["clockAhead", "clockBack"],
-  slowClients: ["slowClient"],
-  slowDisks: ["slowDisk"],
-  stalls: ["stallProcess"],
-};
+/** The kinds whose faults are numbered first. `FAULTLINE_SEED=25:4` keeps its meaning when further kinds are added. */
+export const basicFaultKinds = ["partitions", "crashes", "pause", "lostReply", "compact"] as const;
+/** The meaning of "all". A further kind would change the seeds of users, and could fail their correct programs. */
+export const programFaultKinds: readonly ProgramFaultKind[] = [
+  ...basicFaultKinds,
+  ...([
+    "criticalMoments",
+    "killProcess",
+    "pauseProcess",
+    "clockJumps",
+    "slowClient",
+    "slowDisk",
+    "stallProcess",
+  ] as const),
+];
+
+/** The names that select a mixture of kinds with random streams of its own. */
+const mixtures: readonly string[] = ["partitions", "crashes", "clockJumps", "criticalMoments"];
+
+/** Replaces each alias that is no mixture by its kinds, which select the tracks. */
+export const selectorsOf = (names: readonly ProgramFaultKind[]): ProgramFaultKind[] =>
+  names.flatMap((name) => (mixtures.includes(name) ? name : kindsNamed(name, "program")));
 
 /** A sequence of faults that do not overlap. Faults of different tracks do. */
-interface Track {
+export type Track = {
   readonly name: string;
   readonly kind: ProgramFaultKind;
   /** The share of the seeds that use it. The cluster hides most faults of members, and none of the others. */
   readonly percent: number;
-  readonly next: (random: Random, members: readonly string[]) => ProgramFault["fault"];
-}
+} & (
+  | { readonly next: (random: Random, members: readonly string[]) => ProgramFault["fault"] }
+  | { readonly faultClass: FaultClass }
+);
 
 /** A position among the clients or processes. 840 is a multiple of 1 to 8, so each of that many is equally likely. */
 const anyPosition = (random: Random): number => random.below(840);
 const anyMember = (random: Random, members: readonly string[]): string =>
   withProbability(random, 50) ? "leader" : oneOf(random, ["leader", ...members]);
 
-export const tracks: readonly Track[] = [
+const movedClock = (random: Random, sign: number): ProgramFault["fault"] => ({
+  fault: "moveClock",
+  process: anyPosition(random),
+  byMs: sign * upTo(random, [2_000, 20_000, 120_000]),
+});
+
+const ownTracks: readonly Track[] = [
   { name: "members", kind: "partitions", percent: 50, next: partitionOf },
   {
     name: "clients",
@@ -87,26 +86,26 @@ export const tracks: readonly Track[] = [
   },
   {
     name: "pauses",
-    kind: "pauses",
+    kind: "pause",
     percent: 50,
     next: (random, members) => ({ fault: "pause", target: anyMember(random, members) }),
   },
   {
     name: "replies",
-    kind: "lostReplies",
+    kind: "lostReply",
     percent: 60,
     next: (random) => ({ fault: "loseReply", client: anyPosition(random) }),
   },
-  { name: "compactions", kind: "compactions", percent: 75, next: () => ({ fault: "compact" }) },
+  { name: "compactions", kind: "compact", percent: 75, next: () => ({ fault: "compact" }) },
   {
     name: "process crashes",
-    kind: "processCrashes",
+    kind: "killProcess",
     percent: 50,
     next: (random) => ({ fault: "killProcess", process: anyPosition(random) }),
   },
   {
     name: "process pauses",
-    kind: "processPauses",
+    kind: "pauseProcess",
     percent: 50,
     next: (random) => ({ fault: "pauseProcess", process: anyPosition(random) }),
   },
@@ -122,13 +121,13 @@ export const tracks: readonly Track[] = [
   },
   {
     name: "slow clients",
-    kind: "slowClients",
+    kind: "slowClient",
     percent: 25,
     next: (random) => ({ fault: "slowClient", client: anyPosition(random), byMs: upTo(random, [50, 400, 2_000]) }),
   },
   {
     name: "slow disks",
-    kind: "slowDisks",
+    kind: "slowDisk",
     percent: 15,
     next: (random, members) => ({
       fault: "slowDisk",
@@ -136,12 +135,32 @@ export const tracks: readonly Track[] = [
       byMs: upTo(random, [50, 400, 2_000]),
     }),
   },
+  ...(["cutOff", "disconnect"] as const).map(
+    (kind): Track => ({
+      name: kind,
+      kind,
+      percent: 85,
+      next: (random) => ({ fault: kind, client: anyPosition(random) }),
+    }),
+  ),
+  { name: "clocks ahead", kind: "clockAhead", percent: 50, next: (random) => movedClock(random, 1) },
+  { name: "clocks back", kind: "clockBack", percent: 50, next: (random) => movedClock(random, -1) },
 ];
+
+/** The members get their other kinds as in a scenario. Only the client of a store file can be dropped. */
+const classTracks: readonly Track[] = classMenu.kinds
+  .filter((kind) => kind !== "pause" && kind !== "slowDisk" && kind !== "dropClient")
+  .flatMap((kind) =>
+    classesOfKind(kind).map((faultClass) => ({ name: `class/${faultClass.name}`, kind, percent: 50, faultClass })),
+  );
+
+/** The tracks whose faults come at random times. Add new ones at the end, because their order numbers the faults. */
+export const tracks: readonly Track[] = [...ownTracks, ...classTracks];
 
 /** Its faults are numbered last, so that the positions of all others are the same with and without this kind. */
 const stallTrack: Track = {
   name: "stalls",
-  kind: "stalls",
+  kind: "stallProcess",
   percent: 50,
   next(random) {
     const byMs = upTo(random, [10, 100, 1_000]);
@@ -156,11 +175,18 @@ const stallTrack: Track = {
   },
 };
 
+/** The faults that `simulate` and `--faults` can name. */
+export const programMenu: FaultMenu = {
+  ...classMenu,
+  place: "program",
+  kinds: allKinds.filter((kind) => [...tracks, stallTrack].some((track) => track.kind === kind)),
+};
+
 /** The faults that a kind also makes at messages. */
 const momentActions: { readonly [Kind in ProgramFaultKind]?: readonly MomentAction[] } = {
   criticalMoments: ["disconnect", "cutOff"],
-  processCrashes: ["killProcess"],
-  processPauses: ["pauseProcess"],
+  killProcess: ["killProcess"],
+  pauseProcess: ["pauseProcess"],
 };
 
 /** Returns a number near one of these bounds. */
@@ -196,7 +222,8 @@ interface Generation {
 
 /** Returns the plan of a seed: the user's faults and those of the basic kinds in the order of time, then the others. */
 export function generateProgramFaults(random: Random, generation: Generation): ProgramFault[] {
-  const { seed, kinds, untilMs, planned = [] } = generation;
+  const { seed, untilMs, planned = [] } = generation;
+  const kinds = selectorsOf(generation.kinds);
   const isBasic = ({ kind }: Track): boolean => basicFaultKinds.some((basic) => basic === kind);
   const isUsed = ({ name, percent }: Track): boolean => withProbability(random.fork(`uses/${name}`), percent);
   const faultsOf = (some: readonly Track[]): ProgramFault[] =>
@@ -207,7 +234,7 @@ export function generateProgramFaults(random: Random, generation: Generation): P
   const actions = kinds.flatMap((kind) => momentActions[kind] ?? []);
   const atMoments = generateMomentFaults(random.fork("moments"), { seed, actions, untilMs });
   const isCalm = actions.length > 0 && seed % calmEvery === 0 && generation.isComplete !== true;
-  const hasStalls = kinds.includes("stalls") && (kinds.length === 1 || isUsed(stallTrack));
+  const hasStalls = kinds.includes("stallProcess") && (kinds.length === 1 || isUsed(stallTrack));
   const last = [...atMoments, ...faultsOf(hasStalls ? [stallTrack] : [])];
   if (isCalm) return [...planned, ...last];
   // A seed must have some faults. If its subset is empty, it uses all tracks.
@@ -219,6 +246,9 @@ export function generateProgramFaults(random: Random, generation: Generation): P
   ];
 }
 
+/** It gives the episode of a class the length and the distance of the other faults of members. */
+const anyMemberFault: Fault = { fault: "killAll", powerLoss: false };
+
 function faultsOfTrack(track: Track, random: Random, { members, untilMs }: Generation): ProgramFault[] {
   const firstMs = between(random, { min: 1, max: Math.min(oneOf(random, [40, 400, 4_000]), untilMs - 1) });
   const sparseness = oneOf(random, [1, 4, 10]);
@@ -227,13 +257,17 @@ function faultsOfTrack(track: Track, random: Random, { members, untilMs }: Gener
     firstMs,
     endMs: untilMs,
     fill: ({ fromMs: atMs }) => {
-      const fault = track.next(random, members);
+      const fault = "next" in track ? track.next(random, members) : anyMemberFault;
       const forMs = mayHaveDuration(fault) ? Math.min(durationMs(random, fault, quietMs), untilMs - atMs) : 0;
       // The program must recover and make progress. Faults of members stop all clients, so they are further apart.
       const spreadMs = isMemberFault(fault) ? 4_000 * sparseness : Math.min(100 + 2 * atMs, 3_000);
       const gapMs = forMs + between(random, { min: 1, max: spreadMs + (atMs >> 3) });
       quietMs += gapMs;
-      return { items: [forMs === 0 ? { atMs, fault } : { atMs, fault, forMs }], nextMs: atMs + forMs + gapMs };
+      const items =
+        "faultClass" in track
+          ? faultsOfClass(track.faultClass, { fromMs: atMs, untilMs: atMs + forMs }, { random, members })
+          : [forMs === 0 ? { atMs, fault } : { atMs, fault, forMs }];
+      return { items, nextMs: atMs + forMs + gapMs };
     },
   });
 }

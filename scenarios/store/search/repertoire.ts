@@ -12,14 +12,14 @@ import {
 } from "../../generate/fault-classes.ts";
 import { bridges, type Outage, powerLossesAfterErrors } from "../../generate/outages.ts";
 import type { FaultClass } from "../../generate/sequence.ts";
-import { type Possibilities, possibleKinds } from "../../plan/counted-faults.ts";
+import { kindsMadeBy, type Possibilities, possibleKinds } from "../../plan/counted-faults.ts";
 import type { DamageKind } from "../../plan/fault-fields.ts";
 import { type Fault, type FaultName, faultTable } from "../../plan/faults.ts";
 import { allAbilitiesOf, faultsOfInterrupt } from "../../plan/interrupt-faults.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
 import { at } from "../../plan/timeline.ts";
 import { upTo } from "../../random-values.ts";
-import { excepts, survives } from "../contract.ts";
+import { excepts, exceptsKind, survives } from "../contract.ts";
 import type { StoreFacts } from "../facts.ts";
 import type { StoreFault } from "../store.ts";
 
@@ -85,16 +85,18 @@ export function isPromised(fault: Fault, store: StoreFacts): boolean {
   if (fault.fault === "interrupt") return isPromised(faultsOfInterrupt(fault, fault.target).fault, store);
   if (fault.fault === "damageDisk") return store.survivesDamage?.includes(fault.how) === true;
   if (fault.fault === "operation") return store.operations?.includes(fault.name) === true;
-  return isKindPromised(fault.fault, store);
+  // A power loss that is excluded becomes a kill.
+  const kinds = kindsMadeBy(fault).map((kind) => (kind === "powerLoss" ? "kill" : kind));
+  return fitsNodes(fault.fault, store) && !kinds.some((kind) => exceptsKind(store, kind));
 }
 
 /** The faults that the file allows and the world can make, and the file's operations. */
 export function possibilitiesOfStore(store: StoreFacts, profile: WorldProfile): Possibilities {
   const { survivesDamage = [], operations = [] } = store;
   const faults = possibleKinds(profile, (name, kind) => {
-    if (excepts(store, name) || !isKindPromised(name, store)) return false;
+    if (excepts(store, name) || exceptsKind(store, kind) || !fitsNodes(name, store)) return false;
     if (kind === "damageDisk") return survivesDamage.length > 0;
-    return kind === "operation" ? operations.length > 0 : kind !== "powerLoss" || survives(store, kind);
+    return kind !== "operation" || operations.length > 0;
   });
   const canBeAway = faults.some((kind) => ["kill", "pause", "partition"].includes(kind));
   return {
@@ -103,9 +105,9 @@ export function possibilitiesOfStore(store: StoreFacts, profile: WorldProfile): 
   };
 }
 
-function isKindPromised(name: FaultName, store: StoreFacts): boolean {
-  const { stores } = faultTable[name].traits;
-  return stores === "always" || stores === "byName" || (stores !== "never" && canHave(store, stores));
+function fitsNodes(name: FaultName, { nodes }: StoreFacts): boolean {
+  const { traits, repair } = faultTable[name];
+  return traits.stores && (nodes > 1 || repair !== "healNetwork");
 }
 
 const damages = (how: DamageKind, victim: string): FaultClass => ({

@@ -7,19 +7,44 @@ import fc from "fast-check";
 import seedrandom from "seedrandom";
 import type { Random } from "../../../core/index.ts";
 import { memberNames } from "../../../scenarios/generate/generate-plan.ts";
+import { staleSnapshotsProblem } from "../../../scenarios/generate/kind-classes.ts";
+import { type FaultMenu, faultNameShape } from "../../../scenarios/plan/fault-names.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
 import { isMemberFault, mayHaveDuration, type ProgramFault } from "../../../scenarios/program/faults.ts";
-import { basicFaultKinds, type ProgramFaultKind, tracks } from "../../../scenarios/program/seeds/program-faults.ts";
-import { listOf, objectOf, oneOfTexts, requireShape, trueOrFalse, wholeNumber } from "../../../scenarios/shape.ts";
+import { faultsOfClass } from "../../../scenarios/program/seeds/class-faults.ts";
+import {
+  basicFaultKinds,
+  type ProgramFaultKind,
+  programMenu,
+  selectorsOf,
+  type Track,
+  tracks,
+} from "../../../scenarios/program/seeds/program-faults.ts";
+import { listOf, objectOf, requireShape, type Shape, trueOrFalse, wholeNumber } from "../../../scenarios/shape.ts";
 import { markGenerated } from "./generated.ts";
 
 /** Only `simulate` generates faults that wait for a message. */
-type TimedKind = Exclude<ProgramFaultKind, "criticalMoments"> | "staleSnapshots";
+type TimedKind = Exclude<ProgramFaultKind, "criticalMoments">;
+
+/** The faults that `kinds` can name. */
+export const planMenu: FaultMenu = {
+  ...programMenu,
+  kinds: programMenu.kinds.filter((kind) => tracks.some((track) => track.kind === kind)),
+};
+
+const kindShape: Shape = (value, place) =>
+  value === "criticalMoments"
+    ? {
+        place,
+        problem: '"criticalMoments" has no times to shrink',
+        remedy: "give it to simulate, or write cutOff and disconnect",
+      }
+    : faultNameShape(planMenu)(value, place);
 
 export interface FaultPlanOptions {
   /** Must equal the size of the simulated cluster. Default: 3. */
   readonly members?: number;
-  /** Default: partitions, crashes, pauses, lostReplies and compactions. */
+  /** Default: kill, powerLoss, pause, partition, cutOneWay, cutOff, disconnect, lostReply and compact. */
   readonly kinds?: readonly [TimedKind, ...TimedKind[]];
   /** False: only faults of members, as `runScenario` needs them. Default: true. */
   readonly clients?: boolean;
@@ -33,7 +58,7 @@ const optionsShape = objectOf(
   {},
   {
     members: wholeNumber({ min: 1, max: 15 }),
-    kinds: listOf(oneOfTexts([...new Set(tracks.map(({ kind }) => kind)), "staleSnapshots"])),
+    kinds: listOf(kindShape),
     clients: trueOrFalse,
     durationMs: wholeNumber({ min: 10, max: 86_400_000 }),
     faultsMax: wholeNumber({ min: 0, max: 10_000 }),
@@ -60,11 +85,11 @@ export function faultPlan(options: FaultPlanOptions = {}): fc.Arbitrary<ProgramF
     return markGenerated(faults.sort((a, b) => a.atMs - b.atMs));
   };
   // One more random value would change the plans that users repeat by their seeds and paths.
-  if (!sources.includes("staleSnapshots")) return choices.map((all) => planOf(all));
+  if (!sources.includes("lostDisk")) return choices.map((all) => planOf(all));
   return fc.tuple(choices, fc.constantFrom(...names)).map(([all, stale]) => planOf(all, stale));
 }
 
-type Source = (typeof tracks)[number] | "staleSnapshots";
+type Source = Track | "lostDisk";
 
 /** The random values of one fault. */
 interface Choice {
@@ -86,18 +111,21 @@ function sourcesOf(
   kinds: readonly TimedKind[],
   { names, clients }: { readonly names: readonly string[]; readonly clients: boolean },
 ): Source[] {
-  const sources: Source[] = tracks.filter(
-    ({ kind, next }) =>
-      kinds.some((wanted) => wanted === kind) && (clients || isMemberFault(next(streamOf(""), names))),
-  );
-  if (kinds.includes("staleSnapshots")) {
-    if (names.length < 3)
-      throw new TypeError("faultPlan.members: staleSnapshots needs a majority that keeps its data; give 3 or more");
-    sources.push("staleSnapshots");
+  const isPossible = (track: Track): boolean =>
+    clients || "faultClass" in track || isMemberFault(track.next(streamOf(""), names));
+  const wanted = selectorsOf(kinds);
+  // fast-check chooses the member of the old disks, so that shrinking can simplify it.
+  const sources: Source[] = tracks.filter((it) => it.kind !== "lostDisk" && wanted.includes(it.kind) && isPossible(it));
+  if (wanted.includes("lostDisk")) {
+    if (names.length < 3) throw new TypeError(`faultPlan.members: ${staleSnapshotsProblem}`);
+    sources.push("lostDisk");
   }
-  const lacking = kinds.find((kind) => !sources.some((it) => (typeof it === "string" ? it : it.kind) === kind));
-  if (lacking !== undefined && kinds !== basicFaultKinds)
-    throw new TypeError(`faultPlan.kinds: ${lacking} has no fault of members; remove it, or remove clients: false`);
+  const made = sources.map((it) => (typeof it === "string" ? it : it.kind));
+  const lacking = kinds.find((kind) => !selectorsOf([kind]).some((it) => made.includes(it)));
+  if (lacking !== undefined && kinds !== basicFaultKinds) {
+    const remedy = lacking === "clockJumps" ? "write clockAhead and clockBack" : "remove it";
+    throw new TypeError(`faultPlan.kinds: ${lacking} has no fault of members; ${remedy}, or remove clients: false`);
+  }
   return sources;
 }
 
@@ -109,13 +137,19 @@ function faultsOf(
   { source, atMs, forMs, stream }: Choice,
   { names, durationMs, stale, label }: Setting,
 ): ProgramFault[] {
-  if (source === "staleSnapshots") {
+  if (source === "lostDisk") {
     const after = (ms: number) => at(Math.min(atMs + ms, durationMs - 1));
     return [
       at(atMs).copyDisk(stale, label),
       after(forMs).restoreDisk(label),
       after(forMs + (stream % restoreMsMax)).restart(stale),
     ];
+  }
+  if ("faultClass" in source) {
+    // A repair at the end of the plan would come too late for `runScenario`.
+    const fromMs = Math.min(atMs, durationMs - 2);
+    const episode = { fromMs, untilMs: Math.min(fromMs + forMs, durationMs - 1) };
+    return faultsOfClass(source.faultClass, episode, { random: streamOf(String(stream)), members: names });
   }
   const fault = source.next(streamOf(String(stream)), names);
   return [mayHaveDuration(fault) ? { atMs, fault, forMs: Math.min(forMs, durationMs - atMs) } : { atMs, fault }];

@@ -21,6 +21,11 @@ test("a skipped power loss is not called a kill", () => {
   ]);
 });
 
+test("a target that can only cut links gets no warning of their repair", () => {
+  const onlyCuts = capabilitiesFrom((it) => (it === "cut" ? { how: "ssh" } : { whyNot: "no command" }));
+  expect(linesOfImpossibleFaults({ faults: [{ atMs: 1, fault: { fault: "healNetwork" } }] }, onlyCuts)).toEqual([]);
+});
+
 test("a target that can only kill does not claim pauses", () => {
   expect(capabilitySummary({ ...withoutFuse, processes: { how: "ssh", part: "kill" } }, ["processes"])).toBe("kill");
 });

@@ -31,7 +31,7 @@ test.each<[{ [name: string]: string }, RegExp]>([
   [{ Procfile: "test: x\n" }, /Procfile:1: the name test is reserved/],
   [{ Procfile: "a: x &\n" }, /Procfile:1: a must stay in the foreground/],
   [{ "docker-compose.yaml": "" }, /docker-compose.yaml: only faultline sim .*nodes:FILE/],
-  [{ ".env": "except=powerloss" }, /"powerloss" is no fault and no service; .*powerLoss/],
+  [{ ".env": "except=powerloss" }, /"powerloss" is no kind of fault; .*powerLoss/],
   [{ ".env": "commandMs=5s" }, /\.env:1: commandMs=5s is no time/],
   [{ ".env": "strict=yes" }, /\.env:1: strict=yes is not known; write strict=true or strict=false/],
 ])("a folder with %j is refused", (files, message) => {

@@ -46,7 +46,7 @@ export interface FolderParts {
 }
 
 /** The faults that need the drill's file system. */
-export const diskFaults = ["powerLoss", "failedWrite", "failedSync", "fullDisk"];
+export const diskFaults = ["powerLoss", "failedWrite", "failedSync", "fullDisk"] as const;
 /** The remedy that switches this file system off. */
 export const withoutDiskFaults = `set except=${diskFaults.join("+")}`;
 

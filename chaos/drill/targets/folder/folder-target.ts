@@ -7,6 +7,7 @@ import { assert } from "../../../../core/index.ts";
 import { isBelow } from "../../../../reports/paths.ts";
 import { termsOfFolder } from "../../../../scenarios/budget/limits.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
+import { isExcepted } from "../../../../scenarios/folder/except.ts";
 import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
 import { testMachine } from "../../../../scenarios/folder/folder.ts";
 import { pointFaultsWith } from "../../../../scenarios/folder/point-fault-table.ts";
@@ -83,7 +84,7 @@ async function abilitiesOf(folder: TestFolder, network: NetworkKind): Promise<Ca
       `${folder.target} needs namespaces, which give each machine its own /data; give --network netns, or use faultline sim, which needs none`,
     );
   const all = await localAbilities(undefined, network);
-  const sparesDisks = diskFaults.every((name) => folder.except.includes(name));
+  const sparesDisks = diskFaults.every((name) => isExcepted(folder, name));
   return capabilitiesFrom((ability) => {
     if (!possibleAbilitiesOf(folder).includes(ability)) return { whyNot: "a drill cannot do that to this folder" };
     if (ability !== "slowSync" && !diskAbilities.includes(ability)) return all[ability];
@@ -112,7 +113,9 @@ function untestedOf({ services, except }: TestFolder, capabilities: Capabilities
       "recovery",
       "in /tmp",
       "eviction after failedSync",
-      ...pointFaultsWith(({ inRounds, effect }) => !inRounds && (effect !== "outage" || services.length > 0)),
+      ...pointFaultsWith(
+        ({ isOnlyAtPoints, effect }) => isOnlyAtPoints && (effect !== "outage" || services.length > 0),
+      ),
       "kill inside a write",
       ...ofServices,
     ]),

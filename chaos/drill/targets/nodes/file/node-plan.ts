@@ -3,6 +3,7 @@
  * drill's own keys.
  */
 import { countedKindOf } from "../../../../../scenarios/plan/counted-faults.ts";
+import type { CountedKind } from "../../../../../scenarios/plan/fault-traits.ts";
 import type { Fault } from "../../../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../../../scenarios/plan/plan.ts";
 import { type Ability, type Answer, type Capabilities, capabilitiesFrom } from "../../../machine/abilities.ts";
@@ -12,7 +13,7 @@ import type { Node, NodesFile } from "./nodes-file.ts";
 export const notOnNodes = "a drill never makes this fault on your own nodes";
 
 /** The entries of `allow`, of which the preset needs one. */
-const kindsOfDamages: { readonly [Name in Damage]?: readonly string[] } = {
+const kindsOfDamages: { readonly [Name in Damage]?: readonly CountedKind[] } = {
   ...{ copy: ["lostDisk"], restore: ["lostDisk"], reboot: ["powerLoss"] },
   "jump-clock": ["clockAhead", "clockBack"],
 };

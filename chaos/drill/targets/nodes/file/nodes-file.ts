@@ -1,16 +1,18 @@
 /*
  * Reads the file in which an operator describes the nodes of a running cluster (entry/manual/nodes-files.md).
  */
+
 import { createRequire } from "node:module";
 import { dirname, resolve } from "node:path";
 import type * as Yaml from "yaml";
 import { messageOf } from "../../../../../core/text.ts";
+import { faultNameShape, kindsNamed, nodesMenu } from "../../../../../scenarios/plan/fault-names.ts";
+import type { CountedKind } from "../../../../../scenarios/plan/fault-traits.ts";
 import {
   isRecord,
   listOf,
   matching,
   objectOf,
-  oneOfTexts,
   type Shape,
   trueOrFalse,
   type ValidationIssue,
@@ -28,9 +30,6 @@ import { type CommandName, type Damage, damageNames, damages, writtenCommands } 
 /** A shell command for the node, or one for the drill's machine, such as that of a hypervisor. */
 type Command = string | { readonly local: string };
 type Commands = { readonly [Name in CommandName]?: Command };
-
-/** The kinds of fault that the preset makes only with an entry in `allow`. */
-const riskyKinds = ["lostDisk", "powerLoss", "clockAhead", "clockBack"] as const;
 
 export interface Node {
   /** n1, n2, … in the order of the file, as plans name members. */
@@ -64,7 +63,7 @@ export interface NodesFile {
   readonly electionTimeoutMs: number;
   /** Time limit of each command. */
   readonly commandSeconds: number;
-  readonly allowed: readonly string[];
+  readonly allowed: readonly CountedKind[];
   readonly keepsQuorum: boolean;
   readonly failoverLimitMs: number | undefined;
   /** A command for the drill's machine that succeeds as long as the operator's application works. */
@@ -114,7 +113,7 @@ const file = objectOf(
   {
     store: text,
     ...ofEachNode,
-    allow: listOf(oneOfTexts(riskyKinds)),
+    allow: listOf(faultNameShape(nodesMenu)),
     "keep-quorum": trueOrFalse,
     "failover-limit": wholeNumber({ min: 100, max: 3_600_000 }),
     steady: text,
@@ -190,7 +189,7 @@ export function readNodesFile(path: string): NodesFile {
     credentials: { caFile: beside(written.cacert), certFile: beside(written.cert), keyFile: beside(written.key), user },
     commandSeconds: written["command-timeout"] ?? standardCommandSeconds,
     electionTimeoutMs: written["election-timeout"] ?? 1_000,
-    allowed: written.allow ?? [],
+    allowed: (written.allow ?? []).flatMap((name) => kindsNamed(name, "nodes")),
     keepsQuorum: written["keep-quorum"] ?? false,
     failoverLimitMs: written["failover-limit"],
     steady: written.steady,

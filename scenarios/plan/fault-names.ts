@@ -1,0 +1,164 @@
+/*
+ * Resolves the names with which users select or exclude faults. The name of a fault is its kind, which results count too.
+ * Released versions had further names, and some of them mean different kinds in different places.
+ */
+import { describeValue, type Shape } from "../shape.ts";
+import { didYouMean } from "../similar-names.ts";
+import { type CountedKind, kindMeanings } from "./fault-traits.ts";
+import { faultTable, isFaultName } from "./faults.ts";
+
+type Meanings = { readonly [name: string]: readonly CountedKind[] };
+
+/** Other spellings of kinds. They work in each place. */
+const spellings = {
+  partitions: ["partition"],
+  pauses: ["pause"],
+  stalls: ["stall"],
+  powerLosses: ["powerLoss"],
+  terminate: ["shutDown"],
+  oneWayCuts: ["cutOneWay"],
+  badLinks: ["slowLinks"],
+  cloggedLinks: ["clogLinks"],
+  lostReplies: ["lostReply"],
+  loseReply: ["lostReply"],
+  slowDisks: ["slowDisk"],
+  fullDisks: ["fullDisk"],
+  fillDisk: ["fullDisk"],
+  failedSyncs: ["failedSync"],
+  failSync: ["failedSync"],
+  failFile: ["failedWrite", "failedSync"],
+  failingDisk: ["failedWrite", "failedSync", "fullDisk"],
+  staleSnapshots: ["lostDisk"],
+  clockJump: ["clockAhead", "clockBack"],
+  clockJumps: ["clockAhead", "clockBack"],
+  leaderTransfers: ["transferLeader"],
+  compactions: ["compact"],
+  processCrashes: ["killProcess"],
+  processPauses: ["pauseProcess"],
+  slowClients: ["slowClient"],
+} as const satisfies Meanings;
+
+const plainPause = ["pause", "stall"] as const;
+const plainPartition = ["partition", "cutOneWay"] as const;
+const bothJumps = spellings.clockJump;
+
+/** The released names that have a meaning of their own in one place. Never change a row. */
+const localNames = {
+  /** `faults()` in a scenario. */
+  scenario: { crashes: ["kill"] },
+  /** `simulate`, `faultPlan()` and `--faults`. */
+  program: {
+    crashes: ["kill", "powerLoss"],
+    partitions: [...plainPartition, "cutOff", "disconnect"],
+    criticalMoments: ["cutOff", "disconnect"],
+    stalls: ["stallProcess"],
+  },
+  /** `except` in a store file. A name without kinds stands only for the fault that has this name in plans. */
+  store: {
+    kill: ["kill", "powerLoss", "shutDown"],
+    pause: plainPause,
+    partition: plainPartition,
+    slowLinks: ["slowLinks", "clogLinks", "lagConnections"],
+    clockJump: [...bothJumps, "clockDrift"],
+    ...{ shutDown: [], terminate: [], failSync: [], failFile: [] },
+  },
+  /** The setting `except` of a test folder. */
+  folder: {
+    kill: ["kill", "shutDown"],
+    pause: [...plainPause, ...bothJumps],
+    partition: [...plainPartition, "peerPartition", "lostReply", "lateRequest"],
+    failedWrite: ["failedWrite", "failedRead"],
+    ...{ plainKill: ["kill"], plainPause, stall: plainPause, plainPartition, cutOneWay: plainPartition },
+    ...{ clockAhead: bothJumps, clockBack: bothJumps },
+  },
+  /** `allow` in a nodes file. */
+  nodes: {},
+} as const satisfies { readonly [place: string]: Meanings };
+
+/** Where a user writes the name of a fault. */
+export type Place = keyof typeof localNames;
+/** A kind of fault, or an alias. */
+export type NameIn<Where extends Place> = CountedKind | keyof typeof spellings | keyof (typeof localNames)[Where];
+
+/** For `faultline list faults` and the manual. */
+export const aliases: { readonly [Where in Place | "anywhere"]: Meanings } = { anywhere: spellings, ...localNames };
+
+export const isKind = (name: string): name is CountedKind => Object.hasOwn(kindMeanings, name);
+export const allKinds: readonly CountedKind[] = Object.keys(kindMeanings).filter(isKind);
+
+const meaningIn = (names: Meanings, name: string) => (Object.hasOwn(names, name) ? names[name] : undefined);
+
+/** Returns no kind for an unknown name. */
+export function kindsNamed(name: string, place: Place): readonly CountedKind[] {
+  const local = localNames[place];
+  const spelled = meaningIn(spellings, name) ?? (isKind(name) ? [name] : []);
+  return meaningIn(local, name) ?? spelled.flatMap((kind) => meaningIn(local, kind) ?? kind);
+}
+
+/** The name that results show for a fault of a plan. A fault whose kind depends on its values keeps its name. */
+export function shownNameOf(fault: string): string {
+  if (fault === "loseReply") return "lostReply";
+  if (!isFaultName(fault)) return fault;
+  const { traits, variant } = faultTable[fault];
+  return traits.kind === "none" || (variant !== undefined && variant.kind !== "powerLoss") ? fault : traits.kind;
+}
+
+/** The faults among which a user can choose in one place. */
+export interface FaultMenu {
+  readonly place: Place;
+  readonly kinds: readonly CountedKind[];
+  /** Why another kind cannot be chosen, unless only other targets have it. */
+  readonly whyNot: (kind: CountedKind) => string;
+}
+
+/** The kinds of fault that the preset of a nodes file makes only with an entry in `allow`. */
+export const riskyKinds: readonly CountedKind[] = ["lostDisk", "powerLoss", "clockAhead", "clockBack"];
+
+/** The faults that `allow` can name. */
+export const nodesMenu: FaultMenu = {
+  place: "nodes",
+  kinds: [...riskyKinds, "kill", "shutDown", "pause", "partition", "cutOneWay", "slowLinks"],
+  whyNot: () => "a drill never makes it on your own nodes",
+};
+
+const ofServices = "only the services of a test folder get it";
+const ofPrograms = "only the clients of etcd get it, in simulate and faultline run";
+
+/** The kinds that only some targets have. */
+const homes: { readonly [Kind in CountedKind]?: string } = {
+  peerPartition: ofServices,
+  lateRequest: ofServices,
+  lostReply: "only the services of a test folder and the clients of etcd get it",
+  failedRead: "only the commands of a crash test get it",
+  dropClient: "only the client of a store file gets it",
+  longOutage: "only the searches of store files and of test folders have it",
+  ...{ cutOff: ofPrograms, disconnect: ofPrograms, slowClient: ofPrograms, compact: ofPrograms },
+  ...{ killProcess: ofPrograms, pauseProcess: ofPrograms, stallProcess: ofPrograms },
+};
+
+/**
+ * Accepts each name of a kind on the menu.
+ *
+ * @param others the further names that the place takes, such as those of checks or services
+ */
+export const faultNameShape =
+  ({ place: where, kinds, whyNot }: FaultMenu, others: readonly string[] = []): Shape<string> =>
+  (value, place) => {
+    const [name, shown] = [typeof value === "string" ? value : "", describeValue(value)];
+    const named = kindsNamed(name, where);
+    if (others.includes(name) || named.some((kind) => kinds.includes(kind))) return undefined;
+    const choices = `write one of ${[...new Set([...kinds, ...others])].join(", ")}`;
+    const [kind] = named;
+    if (kind !== undefined)
+      return { place, problem: `${shown} does not apply here: ${homes[kind] ?? whyNot(kind)}`, remedy: choices };
+    const meant = kindsMeantBy(name).filter((it) => kinds.includes(it));
+    const remedy =
+      meant.length > 0 ? `write ${meant.join(" or ")}` : didYouMean(name, [...new Set([...kinds, ...others])], choices);
+    return { place, problem: `${shown} is no kind of fault`, remedy };
+  };
+
+/** For a name that belongs to another place, or to a single fault of plans. */
+function kindsMeantBy(name: string): CountedKind[] {
+  const elsewhere = Object.values(localNames).flatMap((names) => meaningIn(names, name) ?? []);
+  return [...new Set([...elsewhere, ...[shownNameOf(name)].filter(isKind)])];
+}

@@ -1,0 +1,171 @@
+/*
+ * The names with which users select and exclude faults.
+ */
+import fc from "fast-check";
+import { describe, expect, test } from "vitest";
+import { readTestFolder } from "../../reports/files/test-folder.ts";
+import { type FaultKind, faults, scenario } from "../../scenarios/authoring/index.ts";
+import { folderMenu, isExcepted } from "../../scenarios/folder/except.ts";
+import { roundsPlanOf, roundsScenarioOf } from "../../scenarios/folder/search/rounds.ts";
+import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
+import { classMenu } from "../../scenarios/generate/kind-classes.ts";
+import { countedKindOf } from "../../scenarios/plan/counted-faults.ts";
+import { faultNameShape, nodesMenu } from "../../scenarios/plan/fault-names.ts";
+import { withMadeFault } from "../../scenarios/plan/interrupt-faults.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import { checkPlan } from "../../scenarios/plan/plan-format.ts";
+import { profiles } from "../../scenarios/plan/profile.ts";
+import { isMemberFault, type ProgramFault } from "../../scenarios/program/faults.ts";
+import { programMenu } from "../../scenarios/program/seeds/program-faults.ts";
+import { faultsOf, planOf } from "../../scenarios/program/seeds/seed-plans.ts";
+import { contractFields, exceptionsOf, storeMenu } from "../../scenarios/store/contract.ts";
+import type { StoreFacts } from "../../scenarios/store/facts.ts";
+import { possibilitiesOfStore } from "../../scenarios/store/search/repertoire.ts";
+import { storeScenario } from "../../scenarios/store/search/store-scenario.ts";
+import { planOnStore } from "../../scenarios/store/store-plan.ts";
+import { profileWith } from "../../sim/guest/world/profile.ts";
+import { assertPlan } from "../../sim/program/fault-shapes.ts";
+import { settingsOf } from "../../sim/program/options.ts";
+import { faultPlan, planMenu } from "../../sim/program/properties/fault-plan.ts";
+import { SimRandom } from "../../sim/random.ts";
+import { folderWith } from "../sim/folder/scripts.ts";
+import { releasedDigests } from "./released-names.ts";
+
+const seeds = (count: number): number[] => Array.from({ length: count }, (_, seed) => seed + 1);
+
+const kindsIn = (plans: readonly Pick<Plan, "faults">[]): string[] => [
+  ...new Set(
+    plans.flatMap((plan) =>
+      plan.faults.flatMap(({ fault }) => withMadeFault(fault).flatMap((it) => countedKindOf(it) ?? [])),
+    ),
+  ),
+];
+
+function kindsOfProgram(planned: readonly ProgramFault[]): string[] {
+  const kinds = planned.flatMap(({ fault }) => {
+    if (isMemberFault(fault)) return countedKindOf(fault) ?? [];
+    if (fault.fault === "moveClock") return fault.byMs < 0 ? "clockBack" : "clockAhead";
+    return fault.fault === "loseReply" ? "lostReply" : fault.fault;
+  });
+  return [...new Set(kinds)];
+}
+
+test("released names generate the plans of version 0.3.0", () => {
+  expect(releasedDigests()).toEqual({
+    faults: "d76913e84a095dc2",
+    faultPlan: "7e2bca00982bce5b",
+    simulate: "8afae6af86a82b6f",
+  });
+});
+
+describe("a kind selects valid faults of only that kind", () => {
+  test.each(classMenu.kinds)("faults() with %s", (kind) => {
+    const light = {
+      ...scenario({ name: "a", faults: [faults([kind])] }),
+      workload: () => ({ clients: [], watches: [] }),
+    };
+    const plans = seeds(4).map((seed) =>
+      generatePlan(light, { seed, random: new SimRandom(seed), world: profiles.sim }),
+    );
+    expect(kindsIn(plans)).toEqual([kind]);
+    for (const plan of plans) expect(checkPlan(plan)).toMatchObject({ ok: true });
+  });
+
+  test.each(programMenu.kinds)("simulate with %s", (kind) => {
+    const settings = settingsOf({ faults: [kind], faultsForMs: 20_000 });
+    const plans = seeds(4).map((seed) => faultsOf(settings, seed));
+    expect(kindsOfProgram(plans.flat())).toEqual([kind]);
+    for (const planned of plans) assertPlan(planOf(settings, 1, []), planned, kind);
+  });
+
+  test.each(planMenu.kinds)("faultPlan with %s", (kind) => {
+    const plans = fc.sample(faultPlan({ kinds: [kind], durationMs: 10 }), { seed: 1, numRuns: 10 });
+    expect(kindsOfProgram(plans.flat())).toEqual([kind]);
+    expect(plans.flat().filter(({ atMs, forMs = 0 }) => atMs >= 10 || atMs + forMs > 10)).toEqual([]);
+    for (const planned of plans) assertPlan(planOf(settingsOf({}), 1, []), planned, kind);
+  });
+});
+
+describe("each name in the result of a store works in its except", () => {
+  const world = profileWith("diskDamage", "operations", "clients");
+  const facts: StoreFacts = {
+    ...{ nodes: 3, ports: ["client"], promises: ["durable"], has: ["read", "write", "isLeader"] },
+    ...{ operations: ["snapshot"], survivesDamage: ["cutFile"], limits: { stopMs: 1_000 } },
+  };
+  /** Seed 8 has each kind of fault. */
+  function kindsOfSearch(store: StoreFacts): string[] {
+    const plans = [1, 2, 3, 8].map((seed) => {
+      const random = new SimRandom(seed);
+      const plan = planOnStore(generatePlan(storeScenario(store), { seed, random, world }), store, (it) =>
+        random.fork(it),
+      );
+      return "problem" in plan ? expect.unreachable(plan.problem) : plan;
+    });
+    return kindsIn(plans);
+  }
+
+  test("the menu has exactly the kinds of a search", () => {
+    expect(new Set(storeMenu.kinds)).toEqual(new Set([...kindsOfSearch(facts), "longOutage"]));
+  });
+
+  test.each(storeMenu.kinds)("%s", (kind) => {
+    // The warning of the next test asks for the second name.
+    const except = { [kind]: "a reason", ...(kind === "shutDown" && { terminate: "a reason" }) };
+    expect(contractFields["except"]?.(except, "except")).toBeUndefined();
+    expect(kindsOfSearch({ ...facts, except })).not.toContain(kind);
+    expect(possibilitiesOfStore({ ...facts, except }, world).faults).not.toContain(kind);
+    expect(exceptionsOf({ except }).filter(({ isWarning }) => isWarning)).toEqual([]);
+  });
+
+  test.each([
+    ["shutDown", /still get SIGTERM; add terminate/],
+    ["failSync", /syncs still fail; write failedSync/],
+  ])("the released name %s says what it leaves", (name, reason) => {
+    expect(exceptionsOf({ except: { [name]: "a reason" } }).find(({ isWarning }) => isWarning)?.reason).toMatch(reason);
+  });
+});
+
+describe("each name in the result of a folder works in its except", () => {
+  const world = profileWith("connections");
+  const files = { singleton_driver_a: "true", eventually_b: "true", Procfile: "a: x\nb: x\npauses: x" };
+  function kindsOfSearch(except: string): string[] {
+    const folder = readTestFolder(`${folderWith(files)}:except=${except}`);
+    const plans = [1, 2, 8].map((seed) => roundsPlanOf(folder, { seed, random: new SimRandom(seed), world }));
+    return [...kindsIn(plans), ...roundsScenarioOf(folder).possibilitiesIn(world).faults];
+  }
+
+  test("the menu has the kinds of a search, and the failed reads of a crash test", () => {
+    expect(new Set(folderMenu.kinds)).toEqual(new Set([...kindsOfSearch(""), "failedRead"]));
+  });
+
+  test.each(folderMenu.kinds)("%s", (kind) => {
+    expect(kindsOfSearch(kind)).not.toContain(kind);
+    const folder = readTestFolder(`${folderWith(files)}:except=a.${kind}`);
+    expect(["a", "b"].map((node) => isExcepted(folder, kind, node))).toEqual([true, false]);
+  });
+
+  test("the spelling of a store file works too, but a service keeps its name", () => {
+    expect(kindsOfSearch("failSync")).not.toContain("failedSync");
+    expect(kindsOfSearch("pauses")).toContain("pause");
+  });
+});
+
+test.each([
+  [classMenu, "membership", /each change depends on the earlier ones, so plan it at a fixed time/],
+  [classMenu, "lostReply", /only the services of a test folder and the clients of etcd/],
+  [classMenu, "isolate", /is no kind of fault; write partition$/],
+  [programMenu, "failedsync", /did you mean failedSync/],
+  [storeMenu, "staleSnapshots", /needs etcd's API/],
+  [folderMenu, "crashes", /write kill or powerLoss$/],
+  [nodesMenu, "fullDisk", /never makes it on your own nodes; write one of lostDisk, powerLoss/],
+])("a name that does not apply gets a reason (%#)", (menu, name, message) => {
+  const issue = faultNameShape(menu)(name, "place");
+  expect(`${issue?.problem}; ${issue?.remedy}`).toMatch(message);
+});
+
+test("stale snapshots are refused where they could lose data by design", () => {
+  const two = scenario({ name: "a", cluster: { voters: 2 }, faults: [faults(["lostDisk" satisfies FaultKind])] });
+  expect(() => generatePlan(two, { seed: 1, random: new SimRandom(1), world: profiles.sim })).toThrow(/3 or more/);
+  expect(() => settingsOf({ faults: ["lostDisk"], members: 2 })).toThrow(/3 or more/);
+  expect(() => settingsOf({ faults: ["staleSnapshots"], target: "etcd" })).toThrow(/does not promise/);
+});
