@@ -20,5 +20,5 @@ for (const { typed, commands } of shells.filter((shell) => takesLong(shell.typed
 test("the command of npm start simulates and drills", () =>
   expectToWork([
     { text: "set -o pipefail; npx faultline all --seeds 2 2>&1 | tee result.txt", output: ["held     linearizable"] },
-    { text: "grep -E '^drill +stale-snapshot-restored +holds +1 restoreDisk' result.txt", output: [] },
+    { text: "grep -E '^drill +stale-snapshot-restored +holds +1 lostDisk' result.txt", output: [] },
   ]));

@@ -181,7 +181,8 @@ export class CommandRun {
 
   /** Resolves to false if the members do not serve in time. */
   #untilServing(): Promise<boolean> {
-    const serves = (done: () => void): void => this.#operator.untilServing(this.#cluster.servesClients, done);
+    const serves = (done: () => void): void =>
+      this.#operator.untilServing(this.#cluster.servesClients, this.#faults.made, done);
     return this.#waits.untilCalled(serves, this.#job.waitMs);
   }
 
@@ -230,7 +231,7 @@ export class CommandRun {
         this.#phase.hold(name, () => {
           onCall();
           this.#waits.wake();
-          this.#operator.untilServing(this.#cluster.servesClients, done);
+          this.#operator.untilServing(this.#cluster.servesClients, this.#faults.made, done);
         }),
       onFaults: () => {
         this.#phase.release(name);

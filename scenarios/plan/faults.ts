@@ -89,7 +89,7 @@ const clientPort = wholeNumber({ min: 1, max: 65_535 });
 const member = naming("member");
 const joiner = naming("joiner");
 
-const percent = (ppm: number): string => `${ppm / 10_000} %`;
+const percent = (ppm: number): string => `${Number((ppm / 10_000).toPrecision(3))} %`;
 const fileCallText = (member: string, call = "any", file = "any"): string =>
   `${call === "any" ? "change" : call} of the ${file === "any" ? "files" : file} of ${member}`;
 
@@ -234,7 +234,7 @@ const rows = {
     meaning: "A node's clock runs fast or slow.",
     fields: { target, ppm: driftPpm },
     phrase: ({ members, ppm }) =>
-      `the clock of ${members} ${ppm ? `runs ${percent(Math.abs(ppm))} ${ppm < 0 ? "slower" : "faster"}` : "changes its speed"}`,
+      `the clock of ${members} ${ppm ? `runs ${percent(Math.abs(ppm))} ${ppm < 0 ? "slower" : "faster"}` : ppm === 0 ? "runs at its normal speed" : "changes its speed"}`,
     needs: "clockDrift",
     traits: { kind: "clockDrift", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
   }),

@@ -5,16 +5,22 @@
 import { leaseIdOf, type Request, refusals } from "../../core/index.ts";
 import { unaryCalls } from "../../core/wire/calls.ts";
 import type { Later } from "../later.ts";
+import { listAlarms } from "../session/alarm-disarmer.ts";
 import { requestOf } from "../session/convert.ts";
 import type { Transport } from "./calls/transport.ts";
+import type { MadeFault } from "./fault-driver.ts";
 
 /** The revision in the reply, or the reason why there is none. */
-type Result = { readonly revision: number } | { readonly error: string };
+type Result = { readonly revision: number; readonly hasAlarm: boolean } | { readonly error: string };
 
 const callTimeoutMs = 2_000;
 /** Real members hash passwords slowly. */
 const setupTimeoutMs = 30_000;
 const retryMs = 100;
+/** A member notices free space late, and raises its alarm again until then. */
+const quietLooksMin = 15;
+/** An alarm that outlasts the disarming has another cause, such as the program's own data. */
+const looksMax = 120;
 /** The only key that Faultline reads or writes. */
 export const operatorKey = "faultline/revision";
 const read = requestOf({ op: "range", key: operatorKey, countOnly: true });
@@ -69,27 +75,44 @@ export class Operator {
     for (const member of this.#members) this.#call(member, request);
   }
 
-  /** Calls `done` when the members answer linearizable reads. */
-  untilServing(isExpected: (member: number) => boolean, done: () => void): void {
+  /**
+   * Calls `done` when the members answer linearizable reads. After a full disk they do so while an alarm still refuses all
+   * writes, so it then also waits for the end of the alarms.
+   *
+   * @param made the faults so far
+   */
+  untilServing(isExpected: (member: number) => boolean, made: readonly MadeFault[], done: () => void): void {
+    const mayHaveAlarm = made.some(({ fault }) => fault.fault === "fillDisk" || fault.fault === "failFile");
+    const asked = mayHaveAlarm ? this.#members.find((each) => isExpected(each)) : undefined;
     const askFrom = (first: number): void => {
       const member = this.#members.slice(first).find((each) => isExpected(each));
       const next = (asked: number, result: Result): void =>
         "error" in result && !servingErrors.includes(result.error)
           ? this.#later(retryMs, () => askFrom(asked))
           : askFrom(asked + 1);
-      if (member === undefined) done();
-      else this.#call(member, read, (result) => next(member, result));
+      if (member !== undefined) this.#call(member, read, (result) => next(member, result));
+      else if (asked !== undefined) this.#untilDisarmed(asked, done);
+      else done();
     };
     askFrom(0);
   }
 
+  #untilDisarmed(member: number, done: () => void, { looks = 0, quietLooks = 0 } = {}): void {
+    if (quietLooks === quietLooksMin || looks === looksMax) done();
+    else
+      this.#call(member, listAlarms, (result) => {
+        const next = { looks: looks + 1, quietLooks: "error" in result || !result.hasAlarm ? quietLooks + 1 : 0 };
+        this.#later(retryMs, () => this.#untilDisarmed(member, done, next));
+      });
+  }
+
   #call(member: number, request: Request, done?: (result: Result) => void, timeoutMs = callTimeoutMs): void {
     const method = unaryCalls[request.type];
-    let revision: number | undefined;
+    let result: Result | undefined;
     let isOver = false;
     const end = (error: string): void => {
       isOver = true;
-      done?.(revision === undefined ? { error } : { revision });
+      done?.(result ?? { error });
     };
     this.#later(timeoutMs, () => {
       if (isOver) return;
@@ -102,7 +125,8 @@ export class Operator {
       {
         message(bytes, taken) {
           taken();
-          revision = method.decodeAnswer(bytes).header.revision;
+          const { header, answer } = method.decodeAnswer(bytes);
+          result = { revision: header.revision, hasAlarm: answer.type === "alarm" && answer.alarms.length > 0 };
         },
         end: ({ text }) => end(text),
       },

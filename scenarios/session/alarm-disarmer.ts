@@ -76,4 +76,4 @@ export class AlarmDisarmer {
   }
 }
 
-const listAlarms: Request = { type: "alarm", action: "get", memberId: memberIdOf(0n), alarm: "noSpace" };
+export const listAlarms: Request = { type: "alarm", action: "get", memberId: memberIdOf(0n), alarm: "noSpace" };

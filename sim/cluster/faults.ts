@@ -306,6 +306,7 @@ export class Faults {
       this.#resume(host);
       host.disk.repair();
       host.clock.setDrift(timeUs, plan.members[host.slot]?.clockDriftPpm ?? 0);
+      host.clock.resume(timeUs);
       host.start();
     }
     return made(healed);

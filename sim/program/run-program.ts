@@ -183,7 +183,7 @@ export class ProgramRun<Result> {
         this.#faults.heal();
       }
       const recover = this.#trial.awaitsRecovery ? () => observer.untilRecovered(done) : done;
-      this.#operator.untilServing(this.#cluster.servesClients, recover);
+      this.#operator.untilServing(this.#cluster.servesClients, this.#faults.made, recover);
     });
   }
 

@@ -24,7 +24,7 @@ export interface Simulation {
   sleep(ms: number): Promise<void>;
   /**
    * Repairs all faults, and makes no further ones of the plan. Killed processes start again. Resolves when every member
-   * serves; clients may still be in a backoff. With the option `checks`, it first lets the situation of the run happen,
+   * serves, and the alarms of a full disk have ended; clients may still be in a backoff. With the option `checks`, it first lets the situation of the run happen,
    * and afterwards waits for the recovery of the program.
    */
   heal(): Promise<void>;

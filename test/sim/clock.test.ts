@@ -54,6 +54,14 @@ test("a jump forwards has an immediate effect; after a jump back the clock stand
   expect(clock.nowMs(4_500_000)).toBe(6_500);
 });
 
+test("a clock that stands still can run on, and its wall clock stays behind", () => {
+  const clock = new SimClock({ timeUs: 0, offsetMs: 100_000, driftPpm: 0 });
+  expect(clock.nowMs(1_000_000)).toBe(101_000);
+  clock.jump(1_000_000, -60_000);
+  clock.resume(2_000_000);
+  expect([clock.nowMs(2_500_000), clock.wallMs(2_500_000)]).toEqual([101_500, 42_500]);
+});
+
 test("a process that starts after a jump back reads the changed clock", () => {
   const clock = new SimClock({ timeUs: 0, offsetMs: 0, driftPpm: 0 });
   expect(clock.nowMs(5_000_000)).toBe(5_000);

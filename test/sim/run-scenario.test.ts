@@ -269,3 +269,10 @@ test.each<[string, RunScenarioOptions, string]>([
   ["steady", { faults: [at(1).partition(["leaders"])] }, "leader, follower"],
   ["steady", { faults: [at(1).partition(Array(9).fill("follower"))] }, "9 names and roles"],
 ])("runScenario refuses %s with %j", (name, options, text) => expect(runScenario(name, options)).rejects.toThrow(text));
+
+test("a clock that was set back by minutes runs again after the faults, so its member catches up", async () => {
+  const planned = [at(2_000).clockJump("leader", -300_000), at(2_000).clockJump("follower", -300_000)];
+  const watched = workload({ clients: 2, watchers: 3, operationsPerSecond: 10 });
+  const chosen = scenario({ ...light, workload: watched, faults: [...planned, at(3_000).isolate("leader")] });
+  expect(await runScenario(chosen, { seeds: 3 })).toHold();
+});

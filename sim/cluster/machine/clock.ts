@@ -1,7 +1,7 @@
 /*
  * The clock of a simulated machine, with offset, drift and jumps. The time that a process reads never decreases: after
- * a jump back, the clock stands still until simulated time has caught up, or until the next process starts. Ticks
- * follow the drift but not the jumps, as timers do. All times are whole microseconds.
+ * a jump back, the clock stands still until simulated time has caught up, the faults end, or the next process starts.
+ * Ticks follow the drift but not the jumps, as timers do. All times are whole microseconds.
  */
 
 const million = 1_000_000;
@@ -45,6 +45,14 @@ export class SimClock {
   jump(timeUs: number, byMs: number): void {
     this.#rebase(timeUs);
     this.#originLocalUs += byMs * 1_000;
+  }
+
+  /** Lets a clock that stands still after a jump back run on from its present time. The wall clock stays behind. */
+  resume(timeUs: number): void {
+    const behindUs = this.#shownUs - this.#localUs(timeUs);
+    if (behindUs <= 0) return;
+    this.#originLocalUs += behindUs;
+    this.#wallBehindUs += behindUs;
   }
 
   /** Sets the clock's speed to (1 + ppm / 10^6) of simulated time; ppm > −10^6. */

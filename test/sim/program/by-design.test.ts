@@ -116,3 +116,19 @@ test("the run for the comparison does not make the faults that the program injec
   expect((await failureOf(options, injecting(follower("stops")))).message).toMatch(/^watch-lost: p1 /);
   expect(await simulate(options, injecting(waits(1)))).toMatchObject([{ verdict: "holds" }]);
 });
+
+test("a write succeeds at once after heal(), although a full disk has raised an alarm", async () => {
+  const faults = [{ ...at(1_000).fillDisk("n3"), forMs: 2_000 }];
+  await simulate({ faults, shrink: false, progress: false }, async ({ connect, sleep, heal }) => {
+    const client = new Etcd3(connect());
+    const put = () => client.put("k").value("x".repeat(50_000)).exec();
+    const errors: string[] = [];
+    for (let count = 0; count < 10; count++) {
+      await put().catch((error: unknown) => errors.push(String(error)));
+      await sleep(400);
+    }
+    expect(errors.at(-1)).toContain("database space exceeded");
+    await heal();
+    await put();
+  });
+});
