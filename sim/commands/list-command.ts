@@ -19,7 +19,7 @@ import { folderMenu } from "../../scenarios/folder/except.ts";
 import { classMenu } from "../../scenarios/generate/kind-classes.ts";
 import { allKinds, kindsNamed, nodesMenu } from "../../scenarios/plan/fault-names.ts";
 import { type CountedKind, kindMeanings } from "../../scenarios/plan/fault-traits.ts";
-import { drilledOn, type FaultName, faultNames, faultTable } from "../../scenarios/plan/faults.ts";
+import { drilledOn, type FaultName, faultNames, faultTable, isFaultName } from "../../scenarios/plan/faults.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { situations } from "../../scenarios/program/aim/situations.ts";
 import { programFaultMeanings } from "../../scenarios/program/faults.ts";
@@ -36,8 +36,6 @@ export interface Row {
   readonly meaning: string;
   /** The text shows it in brackets. */
   readonly note?: string;
-  /** If some rows of a list have it, the text shows only those, unless the user gives `--verbose`. */
-  readonly isMain?: true;
   /** Further fields of the JSON object. */
   readonly more?: { readonly [field: string]: unknown };
 }
@@ -64,7 +62,7 @@ const kinds: { readonly [kind: string]: () => readonly Row[] } = {
     ...rowsOf(programFaultMeanings, "programs", "programs"),
     ...aliasesOfPrograms.map(rowOfAlias),
     ...rowsOf(situations, "situations", "programs: a situation"),
-    ...allKinds.map(rowOfKind),
+    ...allKinds.filter((kind) => !isFaultName(kind) && !(kind in programFaultMeanings)).map(rowOfKind),
   ],
   checks: () => [
     ...allChecks().map(({ name, meaning }) => ({ name, meaning, more: { of: "plans" } })),
@@ -111,7 +109,7 @@ export const placesOf = (kind: CountedKind): string[] =>
 function rowOfKind(name: CountedKind): Row {
   const places = placesOf(name);
   const note = places.join(", ") || "only plans";
-  return { name, meaning: sentenceOf(kindMeanings[name]), note, isMain: true, more: { of: "names", places } };
+  return { name, meaning: sentenceOf(kindMeanings[name]), note, more: { of: "names" } };
 }
 
 /** Released versions list these names, so their rows stay in JSON. */
@@ -172,7 +170,7 @@ function rowsOf(
 
 const help = `
 The brackets of a fault say where you can write its name: scenario (faults()), program (simulate, faultPlan()
-and run --faults), store and folder (except), and nodes (allow). --verbose adds the single faults of plans, with
+and faultline run), store and folder (except), and nodes (allow). --verbose lists the single faults of plans, with
 the servers on which the simulator and drills make them: faultline (its own member), etcd (a stock etcd), and
 stores (the servers of store files).
 The brackets of a check say where it applies: "simulator" is the simulation of Faultline's core, "server simulator"
@@ -188,7 +186,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .description("Lists scenarios, faults, checks or planted bugs.")
     .argument("[KIND]", `${Object.keys(kinds).join(", ")} (default: all)`)
     .addOption(flag("--json", "one object on each line"))
-    .addOption(flag("--verbose", "also the single faults of plans, and the situations of programs"))
+    .addOption(flag("--verbose", "list the single faults of plans, and the situations of programs"))
     .addHelpText("after", help);
   return runVerb(
     program,
@@ -199,9 +197,13 @@ export function run(argv: readonly string[]): Promise<number> {
       }
       const chosen = kind === undefined ? Object.keys(kinds) : [kind];
       for (const name of chosen) {
-        const rows = kinds[name]?.() ?? [];
-        const main = flags.json || flags.verbose ? [] : rows.filter(({ isMain }) => isMain);
-        print(name, main.length > 0 ? main : rows, flags.json === true, chosen.length > 1);
+        const isShort = name === "faults" && !flags.json && !flags.verbose;
+        print(
+          name,
+          isShort ? allKinds.map(rowOfKind) : (kinds[name]?.() ?? []),
+          flags.json === true,
+          chosen.length > 1,
+        );
       }
       return exitCodes.passed;
     },

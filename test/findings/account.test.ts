@@ -22,6 +22,7 @@ import { kindsOfFault } from "../../scenarios/plan/counted-faults.ts";
 import { kindMeanings } from "../../scenarios/plan/fault-traits.ts";
 import { faultNames } from "../../scenarios/plan/faults.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
+import { programFaultMeanings } from "../../scenarios/program/faults.ts";
 import type { StoreFacts } from "../../scenarios/store/facts.ts";
 import { possibilitiesOfStore } from "../../scenarios/store/search/repertoire.ts";
 import { planOf, runPlan } from "../../sim/cluster/runner.ts";
@@ -44,7 +45,10 @@ const event = (fault: string, more: Partial<FaultEvent> = {}): FaultEvent => ({
 const accountOfHistory = (history: readonly HistoryEvent[]) => accountOfRun({ history, untested: untestedIn(history) });
 
 test("each kind belongs to a row of the table", () => {
-  expect(new Set([...faultNames.flatMap(kindsOfFault), "peerPartition"])).toEqual(new Set(Object.keys(kindMeanings)));
+  const ofPrograms = Object.keys(programFaultMeanings).filter((name) => name in kindMeanings);
+  expect(new Set([...faultNames.flatMap(kindsOfFault), ...ofPrograms, "peerPartition", "longOutage"])).toEqual(
+    new Set(Object.keys(kindMeanings)),
+  );
 });
 
 test("a run counts its effective faults by their values, and names the kinds that it lacks", () => {
@@ -180,7 +184,7 @@ test("only a search names the faults that never occurred, each once and as a use
   const possible = { faults: ["lostDisk", "fullDisk", "operation"], calls: ["operation compact"] };
   const judgement = judge({ runs: [{ ...run, untested: [], tally: { ...emptyTally, runs: 1, possible } }] });
   expect(shown(linesOfGaps(judgement, { isSearch: true }))).toEqual([
-    "untested faults fillDisk, restoreDisk, operation compact (see --verbose)",
+    "untested faults fullDisk, lostDisk, operation compact (see --verbose)",
   ]);
   expect(linesOfGaps(judgement)).toEqual([]);
 });
@@ -214,11 +218,11 @@ async function merged(second: object) {
 test("a merge adds up the accounts of its shards in each output", async () => {
   const { text, json, page } = await merged({});
   expect(text).toMatch(
-    /^faults +2 kill, 2 powerLoss, 2 clockJump; longest injected outage 1.20 s; 4 skipped[\s\S]*^never .*clockJump back/m,
+    /^faults +2 kill, 2 powerLoss, 2 clockAhead; longest injected outage 1.20 s; 4 skipped[\s\S]*^never .*clockBack/m,
   );
   expect(text).toMatch(/^short .* 2 runs .*; run: faultline sim --search-runs 150$/m);
   expect(json.account).toMatchObject({ runs: 2, faults: { kill: 2 } });
-  expect(page).toMatch(/Short search.*Faults by kind.*Never occurred.*clockJump back.*Calls by kind/s);
+  expect(page).toMatch(/Short search.*Faults by kind.*Never occurred.*clockBack.*Calls by kind/s);
 });
 
 test("a shard of an earlier release leaves open which kinds have never occurred", async () => {

@@ -211,7 +211,7 @@ const malformed: readonly (readonly [what: string, text: string, place: string, 
     "an unknown member in a group",
     edited(["faults", 3, "fault", "groups", 1, 0], "x"),
     "plan.faults[3].fault.groups[1][0]",
-    /n1, n2, n3$/,
+    /n1, n2, n3, leader, follower$/,
   ],
   [
     "a member in two groups",

@@ -69,7 +69,10 @@ test("list says on which members the simulator and drills make a fault", async (
       ].map((row) => expect.objectContaining(row)),
     ),
   );
-  expect((await printedBy(() => list([]))).stdout).toMatch(/^ {2}stall .*\[sim: etcd, stores; drills: none\]$/m);
+  expect((await printedBy(() => list(["--verbose"]))).stdout).toMatch(
+    /^ {2}stall .*\[sim: etcd, stores; drills: none\]$/m,
+  );
+  expect((await printedBy(() => list(["faults"]))).stdout).toMatch(/^lostDisk .*\[scenario, program, nodes\]$/m);
   expect(await listed("faults")).toContainEqual(
     expect.objectContaining({ name: "addMember", simulated: ["faultline", "etcd"] }),
   );

@@ -55,7 +55,7 @@ test("outageMs adds lengths, and except=longOutage removes the usual long ones",
 
 test.each([
   [{ outageMs: "5+2m" }, "outageMs=2m is no time"],
-  [{ except: "db.kil" }, "db.kill"],
+  [{ except: "db.kil" }, 'db.kil: "kil" is no kind of fault; did you mean kill?'],
 ])("the setting %j is refused", (given, text) => {
   expect(readSettings(given, ["app", "db"])).toEqual({ problem: expect.stringContaining(text) });
 });

@@ -120,8 +120,8 @@ test("the run for the comparison does not make the faults that the program injec
 test("a write succeeds at once after heal(), although a full disk has raised an alarm", async () => {
   const faults = [{ ...at(1_000).fillDisk("n3"), forMs: 2_000 }];
   await simulate({ faults, shrink: false, progress: false }, async ({ connect, sleep, heal }) => {
-    const client = new Etcd3(connect());
-    const put = () => client.put("k").value("x".repeat(50_000)).exec();
+    // A new client has no open circuit breaker.
+    const put = () => new Etcd3(connect()).put("k").value("x".repeat(50_000)).exec();
     const errors: string[] = [];
     for (let count = 0; count < 10; count++) {
       await put().catch((error: unknown) => errors.push(String(error)));
