@@ -4,7 +4,7 @@
  */
 
 import type { Untested } from "../findings/untested.ts";
-import { allKinds, type FaultMenu, faultNameShape, kindsNamed } from "../plan/fault-names.ts";
+import { allKinds, type FaultMenu, faultNameShape, kindsNamed, kindsSpelledBy } from "../plan/fault-names.ts";
 import type { CountedKind } from "../plan/fault-traits.ts";
 import { type PointFaultKind, pointFaultKinds } from "../plan/folder-plan.ts";
 import type { ValidationIssue } from "../shape.ts";
@@ -76,11 +76,38 @@ export function isExcepted(settings: Settings, kind: Exclusion, node?: string): 
 
 const plainNames = { kill: "plainKill", pause: "plainPause", partition: "plainPartition" };
 
-/** The faults of services that the list leaves out without naming them. */
-export const impliedGapsOf = ({ except }: Settings): Untested[] =>
-  Object.entries(plainNames).flatMap(([name, plain]) => {
-    const named = except.flatMap((entry) => kindsNamed(entry === name ? plain : entry, "folder"));
-    const implied = except.includes(name) ? kindsNamed(name, "folder").filter((kind) => !named.includes(kind)) : [];
-    const reason = `except=${name} includes it; except=${plain} does not`;
-    return implied.map((kind): Untested => ({ kind: "fault", name: kind, reason, isLasting: true }));
+/** @param entry a fault, or one fault of one service */
+function partsOf(entry: string): { readonly prefix: string; readonly name: string } {
+  const end = entry.lastIndexOf(".") + 1;
+  return { prefix: entry.slice(0, end), name: entry.slice(end) };
+}
+
+/**
+ * Lists the entries of `except` under the names of their kinds.
+ *
+ * @param wantsImplied also list the faults of services that an entry leaves out without naming them
+ */
+export function exceptedGapsOf({ except, services = [] }: Settings, wantsImplied: boolean): Untested[] {
+  const gapOf = (name: string, reason: string): Untested => ({ kind: "fault", name, reason, isLasting: true });
+  const isService = (entry: string): boolean => services.some(({ name }) => name === entry);
+  const named = except.flatMap((entry) => {
+    if (isService(entry)) return `of the service ${entry}`;
+    const { prefix, name } = partsOf(entry);
+    const kinds = kindsSpelledBy(Object.entries(plainNames).find(([, plain]) => plain === name)?.[0] ?? name);
+    return kinds.length === 0 ? entry : kinds.map((kind) => prefix + kind);
   });
+  const implied = except.flatMap((entry) => {
+    const { prefix, name } = partsOf(entry);
+    const kinds = wantsImplied && !isService(entry) ? kindsNamed(name, "folder") : [];
+    const [, plain] = Object.entries(plainNames).find(([kind]) => kind === kinds[0]) ?? [];
+    // Services get no failed reads.
+    return kinds
+      .filter((kind) => kind !== "failedRead" && !named.includes(kind) && !named.includes(prefix + kind))
+      .map((kind) => {
+        const remedy =
+          plain && !kindsNamed(plain, "folder").includes(kind) ? `; except=${prefix}${plain} does not` : "";
+        return gapOf(prefix + kind, `except=${entry} includes it${remedy}`);
+      });
+  });
+  return [...named.map((name) => gapOf(name, "the setting except names it")), ...implied];
+}

@@ -3,7 +3,7 @@
  * Released versions had further names, and some of them mean different kinds in different places.
  */
 import { describeValue, type Shape } from "../shape.ts";
-import { didYouMean } from "../similar-names.ts";
+import { didYouMean, similarNames } from "../similar-names.ts";
 import { type CountedKind, kindMeanings } from "./fault-traits.ts";
 import { faultTable, isFaultName } from "./faults.ts";
 
@@ -88,11 +88,14 @@ export const allKinds: readonly CountedKind[] = Object.keys(kindMeanings).filter
 
 const meaningIn = (names: Meanings, name: string) => (Object.hasOwn(names, name) ? names[name] : undefined);
 
+/** The kinds that a name spells, without those that it includes in one place. */
+export const kindsSpelledBy = (name: string): readonly CountedKind[] =>
+  meaningIn(spellings, name) ?? (isKind(name) ? [name] : []);
+
 /** Returns no kind for an unknown name. */
 export function kindsNamed(name: string, place: Place): readonly CountedKind[] {
   const local = localNames[place];
-  const spelled = meaningIn(spellings, name) ?? (isKind(name) ? [name] : []);
-  return meaningIn(local, name) ?? spelled.flatMap((kind) => meaningIn(local, kind) ?? kind);
+  return meaningIn(local, name) ?? kindsSpelledBy(name).flatMap((kind) => meaningIn(local, kind) ?? kind);
 }
 
 /** The name that results show for a fault of a plan. A fault whose kind depends on its values keeps its name. */
@@ -111,14 +114,17 @@ export interface FaultMenu {
   readonly whyNot: (kind: CountedKind) => string;
 }
 
-/** The kinds of fault that the preset of a nodes file makes only with an entry in `allow`. */
-export const riskyKinds: readonly CountedKind[] = ["lostDisk", "powerLoss", "clockAhead", "clockBack"];
+const ofEachDrill: readonly CountedKind[] = ["kill", "shutDown", "pause", "partition", "cutOneWay", "slowLinks"];
 
-/** The faults that `allow` can name. */
+/** The faults that the preset of a nodes file makes only with an entry in `allow`. */
 export const nodesMenu: FaultMenu = {
   place: "nodes",
-  kinds: [...riskyKinds, "kill", "shutDown", "pause", "partition", "cutOneWay", "slowLinks"],
-  whyNot: () => "a drill never makes it on your own nodes",
+  kinds: ["lostDisk", "powerLoss", "clockAhead", "clockBack"],
+  // An operator would take `allow: [kill]` for a list that forbids partitions.
+  whyNot: (kind) =>
+    ofEachDrill.includes(kind)
+      ? "the preset always has it, and allow only adds risky faults; choose the faults with the scenario"
+      : "a drill never makes it on your own nodes",
 };
 
 const ofServices = "only the services of a test folder get it";
@@ -157,8 +163,12 @@ export const faultNameShape =
     return { place, problem: `${shown} is no kind of fault`, remedy };
   };
 
-/** For a name that belongs to another place, or to a single fault of plans. */
+/** For a name that belongs to another place or to a single fault of plans, and for a misspelt alias. */
 function kindsMeantBy(name: string): CountedKind[] {
-  const elsewhere = Object.values(localNames).flatMap((names) => meaningIn(names, name) ?? []);
+  const all = Object.values(aliases);
+  const isKnown = all.some((names) => Object.hasOwn(names, name));
+  const [alias = name] =
+    isKnown || similarNames(name, allKinds).length > 0 ? [] : similarNames(name, all.flatMap(Object.keys));
+  const elsewhere = all.flatMap((names) => meaningIn(names, alias) ?? []);
   return [...new Set([...elsewhere, ...[shownNameOf(name)].filter(isKind)])];
 }

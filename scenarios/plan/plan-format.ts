@@ -240,6 +240,13 @@ function groupsIssue(
     }
   }
   const entries = groups.flat().length;
+  const followers = groups.flat().filter((name) => name === "follower").length;
+  if (followers > 0 && followers === members.length)
+    return {
+      place,
+      problem: `the groups have ${followers} followers, but one member is the leader`,
+      remedy: "remove one",
+    };
   if (entries <= members.length) return undefined;
   const problem = `the groups have ${entries} names and roles, but the cluster has ${members.length} members`;
   return { place, problem, remedy: 'remove some, or raise cluster.voters; each "follower" is another member' };

@@ -5,7 +5,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { readTestFolder } from "../../reports/files/test-folder.ts";
 import { type FaultKind, faults, scenario } from "../../scenarios/authoring/index.ts";
-import { folderMenu, isExcepted } from "../../scenarios/folder/except.ts";
+import { exceptedGapsOf, folderMenu, isExcepted } from "../../scenarios/folder/except.ts";
 import { roundsPlanOf, roundsScenarioOf } from "../../scenarios/folder/search/rounds.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import { classMenu } from "../../scenarios/generate/kind-classes.ts";
@@ -86,6 +86,18 @@ describe("a kind selects valid faults of only that kind", () => {
   });
 });
 
+test("the clock of a member jumps only in a plan without clients, because that would end a correct program's leases", () => {
+  const namesIn = (plans: readonly (readonly ProgramFault[])[]) => [
+    ...new Set(plans.flat().map(({ fault }) => fault.fault)),
+  ];
+  const sampled = (clients: boolean) =>
+    fc.sample(faultPlan({ kinds: ["clockAhead"], clients }), { seed: 1, numRuns: 5 });
+  expect(namesIn([faultsOf(settingsOf({ faults: ["clockAhead", "clockBack"] }), 1), ...sampled(true)])).toEqual([
+    "moveClock",
+  ]);
+  expect(namesIn(sampled(false))).toEqual(["clockJump"]);
+});
+
 describe("each name in the result of a store works in its except", () => {
   const world = profileWith("diskDamage", "operations", "clients");
   const facts: StoreFacts = {
@@ -144,6 +156,16 @@ describe("each name in the result of a folder works in its except", () => {
     expect(["a", "b"].map((node) => isExcepted(folder, kind, node))).toEqual([true, false]);
   });
 
+  test.each([
+    ["partitions", "partition cutOneWay peerPartition lostReply lateRequest"],
+    ["a.kill+failSync", "a.kill failedSync a.shutDown"],
+    ["stall", "stall pause"],
+    ["plainKill+recovery", "kill recovery"],
+  ])("the result lists the kinds that %s leaves out", (except, names) => {
+    const gaps = exceptedGapsOf(readTestFolder(`${folderWith(files)}:except=${except}`), true);
+    expect(gaps.map(({ name }) => name)).toEqual(names.split(" "));
+  });
+
   test("the spelling of a store file works too, but a service keeps its name", () => {
     expect(kindsOfSearch("failSync")).not.toContain("failedSync");
     expect(kindsOfSearch("pauses")).toContain("pause");
@@ -157,6 +179,9 @@ test.each([
   [programMenu, "failedsync", /did you mean failedSync/],
   [storeMenu, "staleSnapshots", /needs etcd's API/],
   [folderMenu, "crashes", /write kill or powerLoss$/],
+  [nodesMenu, "kill", /allow only adds risky faults/],
+  [planMenu, "stall", /simulated core lacks it/],
+  [folderMenu, "failsync", /write failedSync$/],
   [nodesMenu, "fullDisk", /never makes it on your own nodes; write one of lostDisk, powerLoss/],
 ])("a name that does not apply gets a reason (%#)", (menu, name, message) => {
   const issue = faultNameShape(menu)(name, "place");

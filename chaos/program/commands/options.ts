@@ -61,7 +61,7 @@ export const waitSOfTests = 120;
 export const pairsDefault = 49;
 
 /** Faultline controls neither the clock nor the threads of a real process. */
-const virtualKinds: readonly ProgramFaultKind[] = ["clockJumps", "stallProcess"];
+const virtualKinds: readonly ProgramFaultKind[] = ["clockJumps", "clockAhead", "clockBack", "stallProcess"];
 const isVirtual = (name: ProgramFaultKind): boolean => selectorsOf([name]).some((it) => virtualKinds.includes(it));
 
 /** Where a value of `--target` can run. */

@@ -22,7 +22,7 @@ import type { Plan } from "../../plan/plan.ts";
 import { comparedBesideDaemons, waitForBackground, workOfDaemons } from "../copy/background.ts";
 import { titleOf } from "../copy/copy.ts";
 import { compareFiles } from "../copy/old-or-new.ts";
-import { impliedGapsOf, isExcepted, untestedDisksOf } from "../except.ts";
+import { exceptedGapsOf, isExcepted, untestedDisksOf } from "../except.ts";
 import {
   clientsOf,
   commandsOf,
@@ -67,10 +67,10 @@ const endings = {
   floods: "killed at the limit of its output",
 };
 
-/** One for each run. */
 /** This kill belongs to a failed sync, so a result does not count it. */
 const followUpKill = { powerLoss: false, isFollowUp: true };
 
+/** One for each run. */
 export class FolderRun implements OwnLoad {
   startedCommands = 0;
   hasServiceFailed = false;
@@ -112,20 +112,13 @@ export class FolderRun implements OwnLoad {
   }
 
   get untested(): readonly Untested[] {
-    const reason = "the setting except names it";
-    const nameOf = (entry: string) =>
-      this.#folder.services.some(({ name }) => name === entry) ? `of the service ${entry}` : entry;
-    const excluded = this.#folder.except.map(
-      (name): Untested => ({ kind: "fault", name: nameOf(name), reason, isLasting: true }),
-    );
     return [
       ...[...this.#services.calmFailures.values()].map(untestedOfEnd),
-      ...excluded,
+      ...exceptedGapsOf(this.#folder, this.#hasLatePoints),
       ...untestedDisksOf(this.#folder, victimsOf(this.#folder)),
       ...this.#services.untested,
       ...(this.#folder.untested ?? []),
       ...[...this.#busyClients].map(untestedOfBusyClient),
-      ...(this.#hasLatePoints ? impliedGapsOf(this.#folder) : []),
       ...(this.#hasLatePoints && this.#world.hasFilesOfSetUp?.() !== false ? [firstStartGap] : []),
       ...untestedOfChecks(this.#commands),
       ...(this.#onlookers?.untested ?? []),

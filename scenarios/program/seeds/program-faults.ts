@@ -12,6 +12,7 @@ import { sitesOf } from "../../generate/host-faults.ts";
 import { classesOfKind, classMenu } from "../../generate/kind-classes.ts";
 import { type FaultClass, sequence } from "../../generate/sequence.ts";
 import { allKinds, type FaultMenu, kindsNamed, type NameIn } from "../../plan/fault-names.ts";
+import type { CountedKind } from "../../plan/fault-traits.ts";
 import type { Fault } from "../../plan/faults.ts";
 import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
 import { isMemberFault, mayHaveDuration, type ProgramFault } from "../faults.ts";
@@ -147,12 +148,28 @@ const ownTracks: readonly Track[] = [
   { name: "clocks back", kind: "clockBack", percent: 50, next: (random) => movedClock(random, -1) },
 ];
 
-/** The members get their other kinds as in a scenario. Only the client of a store file can be dropped. */
+/** A test with only these kinds would make no fault on Faultline's simulated core. */
+const unsimulated: readonly CountedKind[] = [
+  "stall",
+  "lagConnections",
+  "silenceConnections",
+  "failpoint",
+  "dropClient",
+];
+
+const tracksOfClasses = (kind: CountedKind): Track[] =>
+  classesOfKind(kind).map((faultClass) => ({ name: `class/${faultClass.name}`, kind, percent: 50, faultClass }));
+
+/**
+ * In the simulated core, a jump also moves the timers of leases, which a real member's clock never does. The checks of the
+ * store allow for that, but a correct program would fail. So only a plan without clients has these tracks.
+ */
+export const memberClockTracks: readonly Track[] = (["clockAhead", "clockBack"] as const).flatMap(tracksOfClasses);
+
+/** The members get their other kinds as in a scenario. */
 const classTracks: readonly Track[] = classMenu.kinds
-  .filter((kind) => kind !== "pause" && kind !== "slowDisk" && kind !== "dropClient")
-  .flatMap((kind) =>
-    classesOfKind(kind).map((faultClass) => ({ name: `class/${faultClass.name}`, kind, percent: 50, faultClass })),
-  );
+  .filter((kind) => !unsimulated.includes(kind) && !ownTracks.some((track) => track.kind === kind))
+  .flatMap(tracksOfClasses);
 
 /** The tracks whose faults come at random times. Add new ones at the end, because their order numbers the faults. */
 export const tracks: readonly Track[] = [...ownTracks, ...classTracks];
@@ -177,8 +194,11 @@ const stallTrack: Track = {
 
 /** The faults that `simulate` and `--faults` can name. */
 export const programMenu: FaultMenu = {
-  ...classMenu,
   place: "program",
+  whyNot: (kind) =>
+    unsimulated.includes(kind)
+      ? "Faultline's simulated core lacks it, so plan it at a fixed time, on a target that has it"
+      : classMenu.whyNot(kind),
   kinds: allKinds.filter((kind) => [...tracks, stallTrack].some((track) => track.kind === kind)),
 };
 

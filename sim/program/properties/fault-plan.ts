@@ -14,6 +14,7 @@ import { isMemberFault, mayHaveDuration, type ProgramFault } from "../../../scen
 import { faultsOfClass } from "../../../scenarios/program/seeds/class-faults.ts";
 import {
   basicFaultKinds,
+  memberClockTracks,
   type ProgramFaultKind,
   programMenu,
   selectorsOf,
@@ -115,7 +116,9 @@ function sourcesOf(
     clients || "faultClass" in track || isMemberFault(track.next(streamOf(""), names));
   const wanted = selectorsOf(kinds);
   // fast-check chooses the member of the old disks, so that shrinking can simplify it.
-  const sources: Source[] = tracks.filter((it) => it.kind !== "lostDisk" && wanted.includes(it.kind) && isPossible(it));
+  const sources: Source[] = [...tracks, ...(clients ? [] : memberClockTracks)].filter(
+    (it) => it.kind !== "lostDisk" && wanted.includes(it.kind) && isPossible(it),
+  );
   if (wanted.includes("lostDisk")) {
     if (names.length < 3) throw new TypeError(`faultPlan.members: ${staleSnapshotsProblem}`);
     sources.push("lostDisk");

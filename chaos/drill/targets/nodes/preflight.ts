@@ -2,7 +2,6 @@
  * Finds the mistakes in a nodes file and on its nodes before the first fault. It only reads.
  */
 
-import { riskyKinds } from "../../../../scenarios/plan/fault-names.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { ClusterError } from "../../../cluster/cluster-error.ts";
 import { programNamed } from "../../../cluster/programs.ts";
@@ -19,11 +18,6 @@ export async function checkNodes(file: NodesFile, plans: readonly Plan[]): Promi
   const skips = steps.flatMap(({ fault, whyNot }) =>
     whyNot ? `warning  ${fault.fault} will be skipped: ${whyNot}\n` : [],
   );
-  const needless = file.allowed.filter((kind) => !riskyKinds.includes(kind));
-  if (plans.length > 0 && needless.length > 0)
-    skips.push(
-      `warning  ${needless.join(", ")} in allow has no effect: that list adds risky faults, and forbids no other one\n`,
-    );
   process.stderr.write([...new Set(skips)].join(""));
   const needed = [...new Set(steps.flatMap(({ fault, whyNot }) => (whyNot ? [] : (damagesOf(fault) ?? []))))];
   const remote = file.nodes.filter(({ ssh }) => ssh !== undefined);
