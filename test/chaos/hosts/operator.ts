@@ -36,7 +36,7 @@ export function drill(nodesFile: object, faults: readonly PlannedFault[]) {
   const folder = temporaryFolder({
     "staging.yaml": JSON.stringify(nodesFile),
     "light.mjs": `import { scenario, workload } from "faultline";
-      const load = workload({ clients: 3, watchers: 0, operationsPerSecond: 4, operations: { put: 3, get: 2 } });
+      const load = workload({ clients: 3, watchers: 0, operationsPerSecond: 4, operations: { put: 2, get: 2, compareAndSet: 1 } });
       export default scenario({ ...${JSON.stringify({ name: "light", faults, durationMs })}, workload: load });`,
   });
   const { child, ended } = faultline(folder, "drill", "--from=./light.mjs", target, "--seed=1", "--out=out", "--json");
