@@ -1,9 +1,9 @@
 /*
- * The whole command on a cluster of stock etcd that scripts of this machine kill, start and restore.
+ * The whole command on clusters of stock etcd and of ZooKeeper that scripts of this machine kill, start and restore.
  */
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
@@ -120,4 +120,59 @@ describe("three nodes of stock etcd", () => {
     expect(run.checks, stderr).toContainEqual(check("linearizable", "holds"));
     expect({ code, run }).toMatchObject({ code: 130, run: { cluster: allServe } });
   });
+});
+
+const zookeeperJar = "/usr/share/java/zookeeper.jar";
+
+test("ZooKeeper gets the same cycle through its store file", async ({ skip }) => {
+  skip(!existsSync(zookeeperJar), "Debian's package zookeeper is not installed");
+  const ports = await freePorts(9);
+  const servers = names.map((_, node) => `server.${node + 1}=127.0.0.1:${ports[3 + node]}:${ports[6 + node]}`);
+  const settings = ["tickTime=300", "initLimit=20", "syncLimit=5", "admin.enableServer=false", ...servers];
+  const main = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
+  const files = names.flatMap((name, node) => [
+    [`${name}/myid`, `${node + 1}`],
+    [
+      `${name}.cfg`,
+      [`dataDir=./${name}`, "clientPortAddress=127.0.0.1", `clientPort=${ports[node]}`, ...settings].join("\n"),
+    ],
+    [
+      `${name}.sh`,
+      `java -Xmx128m -cp ${zookeeperJar} ${main} ./${name}.cfg >>${name}.log 2>&1 &\necho $! >${name}.pid`,
+    ],
+  ]);
+  const signal = (name: string): string => `kill -${name} $(cat {container}.pid)`;
+  const nodesFile = {
+    store: "zookeeper",
+    nodes: names.map((container, node) => ({ endpoint: `127.0.0.1:${ports[node]}`, container })),
+    commands: { kill: signal("KILL"), start: `(sleep 5; ${start}) &`, pause: signal("STOP"), resume: signal("CONT") },
+    "keep-quorum": true,
+  };
+  const faults = [
+    ...[at(1_000).kill("leader"), at(2_000).restart("leader")],
+    ...[at(3_000).pause("leader"), at(8_000).resume("leader")],
+  ];
+  const cwd = temporaryFolder({
+    ...Object.fromEntries(files),
+    "nodes.json": JSON.stringify(nodesFile),
+    "cycle.mjs": `import { scenario } from "faultline";
+      export default scenario(${JSON.stringify({ name: "cycle", durationMs: 10_000, faults })});`,
+  });
+  for (const name of names) spawnSync("sh", [`${name}.sh`], { cwd });
+  onTestFinished(() => void spawnSync("sh", ["-c", "kill -KILL $(cat *.pid)"], { cwd }));
+
+  const { command, args } = faultlineCommand(
+    "drill",
+    "--from=./cycle.mjs",
+    "--target=nodes:nodes.json",
+    "--seed=1",
+    "--json",
+  );
+  const { status, stdout, stderr } = spawnSync(command, args, { cwd, encoding: "utf8" });
+  expect(status, stderr).toBe(0);
+  const run = JSON.parse(stdout);
+  expect(run.checks).toContainEqual(check("linearizable", "holds"));
+  expect(run).toMatchObject({ cluster: allServe, impacts: [{ fault: "kill" }, { fault: "pause" }] });
+  // The pause has waited for the slow start of the killed node.
+  expect(run.impacts[1].atMs - run.impacts[0].atMs).toBeGreaterThan(7_000);
 });

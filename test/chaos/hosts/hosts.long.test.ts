@@ -1,7 +1,7 @@
 /*
  * Drills of an operator's cluster on three emulated machines, with real systemd, ssh, sudo, nft, tc and Docker.
  */
-import { copyFileSync, readFileSync, symlinkSync } from "node:fs";
+import { copyFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
@@ -66,18 +66,6 @@ async function expectRightClock(machine: number): Promise<void> {
 async function change(machine: number, script: string, undo: string): Promise<void> {
   await on(machine, script);
   onTestFinished(async () => void (await on(machine, undo)));
-}
-
-/** Returns a copy of the built-in store file, with time limits for Java on an emulated processor. */
-function patientZooKeeper(): string {
-  const text = readFileSync(join(root, "chaos/drill/targets/store/examples/zookeeper.ts"), "utf8")
-    .replace("failoverMs: 2_000", "failoverMs: 10_000")
-    .replace("startMs: 20_000", "startMs: 120_000, callMs: 20_000")
-    .replace("sessionTimeout: 6_000", "sessionTimeout: 20_000")
-    .replace("timeout(1_500)", "timeout(15_000)");
-  const folder = temporaryFolder({ "zookeeper.ts": text });
-  symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
-  return join(folder, "zookeeper.ts");
 }
 
 const whyNot = whyNoLab();
@@ -328,24 +316,6 @@ describe.skipIf(whyNot)(whyNot ?? "emulated hosts", { timeout: labMsMax }, () =>
     at(5_000).pause("follower"),
     at(7_000).resume("all"),
   ];
-
-  test("ZooKeeper gets the same cycle", async () => {
-    await lab("set-up", "zookeeper");
-    const before = await hostStates();
-    const servers = nodes.map((node) => ({ ...node, endpoint: node.endpoint.replace("2379", "2181") }));
-    const file = {
-      store: patientZooKeeper(),
-      nodes: servers,
-      systemd: "zookeeper",
-      "peer-ports": [2888, 3888],
-      "keep-quorum": true,
-    };
-    const [run] = runsIn(
-      await drill(file, [...killAndPause, at(9_000).isolate("leader"), at(29_000).healNetwork()]).ended,
-    );
-    expect([faultsOf(run), failedChecksOf(run, false)]).toEqual([["kill", "pause", "isolate"], []]);
-    expect(await hostStates()).toEqual(before);
-  });
 
   test("the manual's recipe for containers works on Docker", async () => {
     await lab("set-up", "containers");

@@ -4,7 +4,6 @@
 #   tls          the same with a configuration file, and with client certificates on both ports
 #   slow         Debian's etcd, whose further starts take 30 s
 #   member       Faultline's member under faultline.service
-#   zookeeper    ZooKeeper under a unit
 #   containers   etcd1 to etcd3 in Docker on machine 1, with the client ports 12379, 22379 and 32379
 set -eu
 [ -e /etc/ssh/lab.pub ] || { echo "This script deletes data, so it runs only on a machine of lab.sh." >&2; exit 2; }
@@ -15,10 +14,10 @@ set_up_nothing() {
     docker ps --all --quiet | xargs -r docker rm --force
     systemctl stop docker.socket docker containerd
   fi
-  for unit in etcd faultline zookeeper; do
+  for unit in etcd faultline; do
     [ ! -e $units/multi-user.target.wants/$unit.service ] || systemctl disable --quiet --no-reload --now $unit
   done
-  rm -rf /var/lib/etcd/* /var/lib/faultline/* /var/lib/zookeeper/* $units/etcd.service.d
+  rm -rf /var/lib/etcd/* /var/lib/faultline/* $units/etcd.service.d
   systemctl reset-failed
 }
 
@@ -83,23 +82,6 @@ set_up_member() {
   cp /opt/chaos/member/faultline.service $units
   environment 10.0.0. "$n" >/etc/default/faultline
   start faultline
-}
-
-set_up_zookeeper() {
-  echo "$n" >/var/lib/zookeeper/myid
-  printf '%s\n' dataDir=/var/lib/zookeeper clientPort=2181 tickTime=1000 initLimit=60 syncLimit=15 preAllocSize=256 \
-    maxClientCnxns=0 admin.enableServer=false \
-    server.1=10.0.0.1:2888:3888 server.2=10.0.0.2:2888:3888 server.3=10.0.0.3:2888:3888 >/etc/zoo.cfg
-  cat >$units/zookeeper.service <<END
-[Service]
-User=zookeeper
-ExecStart=java -Xmx128m -XX:+UseSerialGC -Xint -cp /usr/share/java/zookeeper.jar org.apache.zookeeper.server.quorum.QuorumPeerMain /etc/zoo.cfg
-Restart=always
-[Install]
-WantedBy=multi-user.target
-END
-  start zookeeper
-  timeout 280 bash -c 'until (exec 3<>/dev/tcp/127.0.0.1/2181 && echo srvr >&3 && grep -q Mode <&3) 2>/dev/null; do sleep 3; done'
 }
 
 set_up_containers() {
