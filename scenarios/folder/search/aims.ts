@@ -20,7 +20,8 @@ export const plainGrade = 2;
 const isChange = ({ exchange }: KnownPoint): boolean => exchange?.role === "change";
 const asksForChange = (point: KnownPoint): boolean =>
   isRequest(point) && (isChange(point) || point.exchange?.role === "draft");
-const isShortKill = ({ by, forMs }: PointFault): boolean => by === "kill" && forMs === undefined;
+/** Whether it is a kill at the point itself, with the usual outage. */
+export const isShortKill = ({ by, forMs }: PointFault): boolean => by === "kill" && forMs === undefined;
 const isLongPause = (fault: PointFault): boolean => fault.by === "pause" && isLong(fault);
 
 /** The first row that fits counts. */

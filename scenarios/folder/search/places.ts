@@ -9,6 +9,8 @@ import { isWithCommands, type KnownPoint, type StepKind } from "./step-kinds.ts"
 /** A point in the order of a search. */
 export interface Place {
   readonly point: KnownPoint;
+  /** All points of its kind, in the order of the run. */
+  readonly alike: readonly KnownPoint[];
   /** 0 for the first point of its kind, but 1 for that of a handshake and of most routines. */
   readonly turn: number;
   /** It is a routine, or a send within one machine. */
@@ -42,7 +44,7 @@ export function placesOf(stepKinds: readonly StepKind[]): Place[] {
       const order = [Number(isMinor), roleOrder.indexOf(role), Number(twins.has(kind)), position];
       return spread(points).map((point, sample) => {
         const turn = delay + sample * (isMinor ? defaultTurns : 1);
-        return { point, turn, isMinor, order: [turn, ...order] };
+        return { point, alike: points, turn, isMinor, order: [turn, ...order] };
       });
     }),
   );

@@ -5,7 +5,7 @@
  * each other form of a fault is a queue, and the queues share the effort by their grades. So a long outage comes often if
  * waiting is cheap, and rarely if heartbeats make it costly.
  *
- * A suite has many more kinds of steps than its search has runs, so it begins with the lost replies of first-losses.ts.
+ * A suite has many more kinds of steps than its search has runs, so it begins with the faults of first-losses.ts.
  */
 
 import { groupMap } from "../../grouping.ts";
@@ -14,9 +14,9 @@ import type { Plan } from "../../plan/plan.ts";
 import type { TestFolder } from "../folder.ts";
 import { delayMsOf, isLong, shortOutageMs } from "../run/outages.ts";
 import type { Point } from "../run/port.ts";
-import { aimOf, plainGrade } from "./aims.ts";
+import { aimOf, isShortKill, plainGrade } from "./aims.ts";
 import { faultsAt, longOutagesMs } from "./faults-at.ts";
-import { firstLossesOf } from "./first-losses.ts";
+import { firstKillsOf, firstLossesOf } from "./first-losses.ts";
 import { defaultTurns, type Place, placesOf } from "./places.ts";
 import { commandsIn, withCommands } from "./plans.ts";
 import type { KnownPoint, StepKind } from "./step-kinds.ts";
@@ -35,7 +35,7 @@ export interface Attempt {
   readonly earlier: readonly PointFault[];
   readonly point: KnownPoint;
   readonly fault: PointFault;
-  /** 0 for the first point of its kind, or `turnOfFirstLosses`. */
+  /** 0 for the first point of its kind, or one of `firstTurns`. */
   readonly turn: number;
   /** No limit of turns applies to it, because steps of one kind can still differ in their meaning. */
   readonly isBasic: boolean;
@@ -55,7 +55,8 @@ interface Queued {
   readonly turn: number;
 }
 
-const turnOfFirstLosses = -1;
+/** These turns of a suite precede all others. */
+const firstTurns = { lostReply: -2, kill: -1 };
 /** The first turn has at most this many kinds of steps that need an earlier fault. */
 const firstReactionsMax = 12;
 /** A queue gets so many times the effort of one with the next grade. */
@@ -102,7 +103,7 @@ export class ServiceAgenda {
 
   /** The number of untried attempts that precede all other faults. */
   get firstLosses(): number {
-    return [...this.#untried.values()].filter(({ turn }) => turn === turnOfFirstLosses).length;
+    return [...this.#untried.values()].filter(({ turn }) => turn < 0).length;
   }
 
   /** Returns the new attempts. A second call with a longer run of the same plan also reorders the untried ones. */
@@ -197,18 +198,18 @@ export class ServiceAgenda {
     const all = [...this.#queuedAt(places, origin)];
     const { isSuite } = this.#folder;
     const losable = all.flatMap(({ fault, place }) => (fault.by === "lostReply" ? place : []));
-    const firstLosses = isSuite && !isReaction ? firstLossesOf(losable) : [];
+    const [firstLosses, firstKills] =
+      isSuite && !isReaction ? [firstLossesOf(losable), firstKillsOf(places)] : [[], []];
     // The drivers take turns, so that one with many steps does not use up the effort.
     const lengths = isReaction ? this.#lengths : new Map<string, number>();
     const seen = new Set<PointFaultKind>();
     for (const { place, fault, queue, grade, turn } of isSuite ? staggered(all) : all) {
       const position = lengths.get(queue) ?? 0;
       const rankMax = isReaction || seen.has(fault.by) ? Infinity : earlyRank;
-      const loss = fault.by === "lostReply" ? firstLosses.indexOf(place.point) : -1;
-      const order =
-        loss >= 0
-          ? { turn: turnOfFirstLosses, rank: loss }
-          : { turn, rank: Math.min((position + 0.5) * gradeRatio ** grade, rankMax) };
+      const order = [
+        { turn: firstTurns.lostReply, rank: fault.by === "lostReply" ? firstLosses.indexOf(place.point) : -1 },
+        { turn: firstTurns.kill, rank: isShortKill(fault) ? firstKills.indexOf(place.point) : -1 },
+      ].find(({ rank }) => rank >= 0) ?? { turn, rank: Math.min((position + 0.5) * gradeRatio ** grade, rankMax) };
       lengths.set(queue, position + 1);
       seen.add(fault.by);
       yield { ...origin, ...order, point: place.point, fault, isBasic: !place.isMinor && !isLong(fault) };

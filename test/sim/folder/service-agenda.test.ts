@@ -250,6 +250,29 @@ test("each write of a suite loses its reply before any gets another fault, and t
   expect(first.sort()).toEqual(["GET a", ...manyWrites].map((it) => `lostReply ${it}`));
 });
 
+test("then the server is killed before it answers each write, at the second one of a kind, and at no other request", () => {
+  const { add, take } = agendaOf(undefined, suite);
+  add([...Array(10).fill("INFO"), "GET a", "INCR a", "INCR a", "INCR a", "DEL a"]);
+  expect(take(4).map(({ fault }) => fault)).toEqual(
+    [
+      ["lostReply", 12],
+      ["lostReply", 15],
+      ["kill", 15],
+      ["kill", 13],
+    ].map(([by, point]) => ({ by, node: "db", during: "drivers", point })),
+  );
+});
+
+test("only a suite has faults that precede all turns", () => {
+  const countIn = (folder: TestFolder) =>
+    agendaOf(undefined, folder)
+      .add(locking)
+      .filter(({ turn }) => turn < 0).length;
+  expect([countIn(folderOf()), countIn(suite), countIn(folderOf({ driver: "suite", except: "kill" }))]).toEqual([
+    0, 7, 4,
+  ]);
+});
+
 test("the plain faults of a suite begin at different points", () => {
   const { add, take } = agendaOf(undefined, suite);
   add(manyWrites);
