@@ -17,6 +17,8 @@ export interface FaultWorld {
   readonly skipFault?: ((fault: Fault, reason: string) => void) | undefined;
   /** Answers whether every running member serves. Absent: the plan does not wait for restarts. */
   readonly allServe?: ((answer: (serve: boolean) => void) => void) | undefined;
+  /** Whether the fault phase has ended early. Only a plan with a cycle asks, because its phase has no time limit. */
+  readonly isOver?: () => boolean;
   /** As in `FaultCycle`. With it, `makeFault` waits for a repaired node itself. */
   readonly cycle?: { readonly halt: Signal; readonly slowness?: number } | undefined;
 }
@@ -51,7 +53,8 @@ export function makePacedFaults(plan: Plan, world: FaultWorld, done: () => void)
   const { nowMs, later, makeFault, skipFault, allServe, cycle } = world;
   const faults = plan.faults.toSorted((a, b) => a.atMs - b.atMs);
   const isHalted = (): boolean => cycle?.halt.isAborted === true;
-  const leftMs = (untilMs: number): number => (isHalted() ? 0 : Math.min(untilMs, plan.phases.safetyMs) - nowMs());
+  const isOver = (): boolean => isHalted() || (cycle !== undefined && world.isOver?.() === true);
+  const leftMs = (untilMs: number): number => (isOver() ? 0 : Math.min(untilMs, plan.phases.safetyMs) - nowMs());
   const sleepMsMax = cycle === undefined ? Number.POSITIVE_INFINITY : stepMs;
   // A real timer may fire early.
   const at = (dueMs: number, next: () => void): void =>

@@ -88,6 +88,7 @@ export class PlanRunner {
   #untested: readonly Untested[] = [];
   #onFinalReads: ((end: EndOfReads) => void) | undefined;
   #isOpen = true;
+  #hasEndedFaults = false;
   /** Infinite once that client has begun. */
   #patientWriterAfterMs: number;
 
@@ -125,8 +126,9 @@ export class PlanRunner {
   begin(): void {
     const { plan, nowMs, cycle, members } = this.#world;
     if (plan.phases.awaitsRestarts === true) {
+      const own = { later: this.#later, makeFault: this.#makePacedFault, isOver: () => this.#hasEndedFaults };
       this.#inTurn((done) =>
-        makePacedFaults(plan, { ...this.#world, later: this.#later, makeFault: this.#makePacedFault }, () => {
+        makePacedFaults(plan, { ...this.#world, ...own }, () => {
           done();
           if (plan.phases.faultsMs === undefined) return;
           this.endFaults();
@@ -183,6 +185,7 @@ export class PlanRunner {
 
   /** Ends the fault phase now instead of at its planned time. */
   endFaults(): void {
+    this.#hasEndedFaults = true;
     this.#handle(() => this.#carryOut(this.#schedule.endFaults(this.#world.nowMs())));
   }
 
