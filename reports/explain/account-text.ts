@@ -7,7 +7,7 @@ import { type Account, type Shortfall, sumOfStates, type TriedPoints } from "../
 import { tallyOfRun } from "../../scenarios/findings/run-tally.ts";
 import { type Counts, type OutcomesByKind, sumCounts, sumTallies, totalOf } from "../../scenarios/findings/tally.ts";
 import { interruptions, lateExcuses } from "../../scenarios/folder/suite/excuses.ts";
-import { shownNameOf } from "../../scenarios/plan/fault-names.ts";
+import { kindsTextOf, shownNameOf } from "../../scenarios/plan/fault-names.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import { amountText, countText, durationText } from "../html.ts";
 import { linesOfExcusedFailures } from "./excused-text.ts";
@@ -143,7 +143,9 @@ function linesOfFaults(account: Account): Line[] {
     ...(skipped.length > 0 ? [skippedText(account)] : []),
     ...(uncountedRuns > 0 ? [`counted in ${countText(runs)} of ${amountText(runs + uncountedRuns, "run")}`] : []),
   ];
-  const reasons = skipped.flatMap(({ text, count }) => row("skipped", `${countText(count)} ${shortened(text)}`));
+  const reasons = skipped.flatMap(({ text, count }) =>
+    row("skipped", `${countText(count)} ${shortened(text.replace(/^\w+(?=:)/, kindsTextOf))}`),
+  );
   return [...row("faults", texts.join("; ")), ...details([...row("", rest.join(", ")), ...reasons])];
 }
 

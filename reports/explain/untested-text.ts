@@ -4,9 +4,7 @@
 
 import type { Judgement } from "../../scenarios/findings/judgement.ts";
 import { isCutOff, type Untested } from "../../scenarios/findings/untested.ts";
-import { kindsOfFault } from "../../scenarios/plan/counted-faults.ts";
-import { kindsSpelledBy, shownNameOf } from "../../scenarios/plan/fault-names.ts";
-import { isFaultName } from "../../scenarios/plan/faults.ts";
+import { kindsTextOf, shownNameOf } from "../../scenarios/plan/fault-names.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { amountText } from "../html.ts";
 import { shortened } from "./explanation.ts";
@@ -60,17 +58,16 @@ export function linesOfGaps(
   const isProblem = ({ reason }: Untested): boolean =>
     problems.some((problem) => (problem.reason ?? problem.check?.detail) === reason);
   // A generated fault gets the name with which the user can exclude it.
-  const byKind = (it: Untested): Untested[] => {
-    if (!isSearch || it.kind !== "fault" || it.isLasting) return [it];
-    const kinds = kindsSpelledBy(shownNameOf(it.name));
-    return kinds.length === 0 ? [it] : kinds.map((name) => ({ ...it, name }));
-  };
-  const entries = untested.filter((it) => it.kind !== "doubt" && !it.isWarning && !isProblem(it)).flatMap(byKind);
+  const byKind = (it: Untested): Untested =>
+    isSearch && it.kind === "fault" && !it.isLasting ? { ...it, name: kindsTextOf(it.name) } : it;
+  const entries = untested.filter((it) => it.kind !== "doubt" && !it.isWarning && !isProblem(it)).map(byKind);
   const entriesOf = (...weights: Weight[]): Untested[] =>
     entries.filter((it) => !isCutOff(it) && weights.includes(weightOf(it, isSearch)));
   const never = wantsEachFault ? (account.never ?? []).map(shownNameOf) : [];
   const isAmongNever = (name: string): boolean =>
-    [shownNameOf(name), ...(isFaultName(name) ? kindsOfFault(name) : [])].some((kind) => never.includes(kind));
+    kindsTextOf(name)
+      .split(" or ")
+      .some((kind) => never.includes(kind));
   const named = entriesOf("name").filter(({ kind, name }) => !(kind === "fault" && isAmongNever(name)));
   const urgent = entriesOf("reason").sort((a, b) => Number(b.isRequired === true) - Number(a.isRequired === true));
   const lines = [

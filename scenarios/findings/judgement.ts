@@ -210,7 +210,8 @@ const unseenOf = ({ runs, missedPoints = [] }: Work): Problem[] =>
   [...missingViolations(runs), ...missedPoints].map((text) => ({ name: "unseen", verdict: "violated", text }));
 
 /** What the command was asked to do and did not, as a problem and as an entry of the list. */
-function gapsOf({ planned = 0, wasInterrupted, missingShards, faultsMade, untested = [] }: Work, total: number) {
+function gapsOf(work: Work, total: number) {
+  const { planned = 0, wasInterrupted, missingShards, faultsMade, untested = [] } = work;
   const gapOf = (name: Problem["name"], entry: Untested, text = entry.reason) => ({
     problem: { name, verdict: "unknown", text, reason: entry.reason } satisfies Problem,
     entry: { ...entry, isRequired: true } satisfies Untested,
@@ -230,7 +231,11 @@ function gapsOf({ planned = 0, wasInterrupted, missingShards, faultsMade, untest
   if (missingShards !== undefined && missingShards.numbers.length > 0)
     gaps.push(gapOf("all shards", { kind: "interruption", name: "shards", reason: shardsText(missingShards) }));
   if (faultsMade === 0) {
-    const reason = "faults were requested, but no seed made one; the program must run longer";
+    const needsProcess = work.possibleFaults?.every((kind) => /Process$|^clock(Ahead|Back)$/.test(kind)) === true;
+    const remedy = needsProcess
+      ? "these faults need a process that runs long enough; in simulate, start it with spawn()"
+      : "the program must run longer";
+    const reason = `faults were requested, but no seed made one; ${remedy}`;
     gaps.push(gapOf("faults", { kind: "fault", name: "all faults", reason }));
   }
   return gaps;

@@ -83,13 +83,15 @@ function partsOf(entry: string): { readonly prefix: string; readonly name: strin
 }
 
 /**
- * Lists the entries of `except` under the names of their kinds.
+ * Lists the entries of `except` under the names of their kinds, and the kinds that they leave out without naming them.
  *
- * @param wantsImplied also list the faults of services that an entry leaves out without naming them
+ * @param hasOutages the run's services can get each fault at a point
  */
-export function exceptedGapsOf({ except, services = [] }: Settings, wantsImplied: boolean): Untested[] {
+export function exceptedGapsOf({ except, services = [] }: Settings, hasOutages: boolean): Untested[] {
   const gapOf = (name: string, reason: string): Untested => ({ kind: "fault", name, reason, isLasting: true });
   const isService = (entry: string): boolean => services.some(({ name }) => name === entry);
+  // Among the implied kinds, a crash test has only failed reads, and services have only the others.
+  const isPossible = (kind: CountedKind): boolean => (kind === "failedRead" ? services.length === 0 : hasOutages);
   const named = except.flatMap((entry) => {
     if (isService(entry)) return `of the service ${entry}`;
     const { prefix, name } = partsOf(entry);
@@ -98,11 +100,10 @@ export function exceptedGapsOf({ except, services = [] }: Settings, wantsImplied
   });
   const implied = except.flatMap((entry) => {
     const { prefix, name } = partsOf(entry);
-    const kinds = wantsImplied && !isService(entry) ? kindsNamed(name, "folder") : [];
+    const kinds = isService(entry) ? [] : kindsNamed(name, "folder");
     const [, plain] = Object.entries(plainNames).find(([kind]) => kind === kinds[0]) ?? [];
-    // Services get no failed reads.
     return kinds
-      .filter((kind) => kind !== "failedRead" && !named.includes(kind) && !named.includes(prefix + kind))
+      .filter((kind) => isPossible(kind) && !named.includes(kind) && !named.includes(prefix + kind))
       .map((kind) => {
         const remedy =
           plain && !kindsNamed(plain, "folder").includes(kind) ? `; except=${prefix}${plain} does not` : "";

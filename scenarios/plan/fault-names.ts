@@ -106,6 +106,9 @@ export function shownNameOf(fault: string): string {
   return traits.kind === "none" || (variant !== undefined && variant.kind !== "powerLoss") ? fault : traits.kind;
 }
 
+/** For a fault that was not made, whose values are unknown: for example "failedWrite or failedSync". */
+export const kindsTextOf = (fault: string): string => kindsSpelledBy(shownNameOf(fault)).join(" or ") || fault;
+
 /** The faults among which a user can choose in one place. */
 export interface FaultMenu {
   readonly place: Place;

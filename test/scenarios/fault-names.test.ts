@@ -166,6 +166,11 @@ describe("each name in the result of a folder works in its except", () => {
     expect(gaps.map(({ name }) => name)).toEqual(names.split(" "));
   });
 
+  test("the result of a crash test says that failedWrite includes failed reads", () => {
+    const names = exceptedGapsOf({ except: ["failedWrite", "kill"] }, false).map(({ name }) => name);
+    expect(names).toEqual(["failedWrite", "kill", "failedRead"]);
+  });
+
   test("the spelling of a store file works too, but a service keeps its name", () => {
     expect(kindsOfSearch("failSync")).not.toContain("failedSync");
     expect(kindsOfSearch("pauses")).toContain("pause");

@@ -39,6 +39,7 @@ test("a report that cannot be written does not hide the failure", async () => {
 test("a simulation whose program ends before its first fault has no verdict", async () => {
   const faults = ["criticalMoments"] as const;
   await expect(simulate({ seeds: 2, faults }, ({ sleep }) => sleep(10))).rejects.toThrow("the program must run longer");
+  await expect(simulate({ faults: ["clockAhead"] }, ({ sleep }) => sleep(9_000))).rejects.toThrow("with spawn()");
 });
 
 test("a program that outlasts faults which find nothing to hit passes with a warning", async () => {
