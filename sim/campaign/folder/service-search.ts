@@ -170,7 +170,7 @@ export class ServiceSearch {
     this.#expect(agenda.add({ reference, earlier: [] }, kinds));
   }
 
-  /** @param firstSeeds their rounds precede the points, apart from the first lost replies of a suite */
+  /** @param firstSeeds their rounds precede the points, apart from the first lost replies and kills of a suite */
   async *#follow(agenda: ServiceAgenda, firstSeeds: number[]): Runs {
     const { extent } = this.#runs;
     const isDefault = Number.isFinite(extent.left);
