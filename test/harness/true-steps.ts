@@ -158,7 +158,7 @@ export function faultMistakesOf(
     if (event?.fault === "resume" && !event.members.every((node) => hasPauseBefore(event, node, history)))
       mistakes.push(`names a node that was not paused: ${text}`);
   }
-  const missing = isComplete ? [...untold].filter(needsStep) : [];
+  const missing = isComplete ? [...untold].filter((it) => needsStep(it) && !isReplacedRate(it, history)) : [];
   return [...mistakes, ...missing.map(({ atMs, fault, members }) => `has no step at ${atMs} ms: ${fault} ${members}`)];
 }
 
@@ -166,6 +166,19 @@ const hasPauseBefore = (resume: FaultEvent, node: string, history: readonly Hist
   history
     .slice(0, history.indexOf(resume))
     .some((it) => it.type === "fault" && it.fault === "pause" && it.members.includes(node));
+
+/** A clock rate that lasts no time has no effect. */
+const isReplacedRate = (event: FaultEvent, history: readonly HistoryEvent[]): boolean =>
+  event.fault === "clockDrift" &&
+  history
+    .slice(history.indexOf(event) + 1)
+    .some(
+      (it) =>
+        it.type === "fault" &&
+        it.fault === "clockDrift" &&
+        it.atMs === event.atMs &&
+        `${it.members}` === `${event.members}`,
+    );
 
 const needsStep = ({ fault, result, members, site }: FaultEvent): boolean =>
   (result === "done" || fault === "operation") && !isRepairName(fault) && members.length > 0 && site === undefined;

@@ -8,7 +8,7 @@ import type { ShownEvent } from "./shown-history.ts";
 
 /**
  * The events that tell a reader nothing: repairs that changed nothing, faults that only begin to wait for a moment, and
- * values that were replaced at once.
+ * clock rates that were replaced at once.
  */
 export function idleFaultsOf(history: readonly (HistoryEvent | ShownEvent)[]): ReadonlySet<FaultEvent> {
   const idle = new Set<FaultEvent>();
@@ -34,22 +34,19 @@ export function idleFaultsOf(history: readonly (HistoryEvent | ShownEvent)[]): R
   return idle;
 }
 
-/** Each of these faults sets a value of a member, and replaces the value of the previous one. */
-const settingFaults = ["clockDrift", "slowDisk"];
-
 /**
- * Returns the members of each event whose value another event has replaced in the same millisecond. For example, a plan
+ * Returns the members of each event whose clock rate another event has replaced at the same time. For example, a plan
  * speeds up each clock and then slows down the leader's, because it cannot know the leader. That clock never ran fast.
  */
 export function replacedAtOnce(history: readonly (HistoryEvent | ShownEvent)[]): ReadonlyMap<FaultEvent, string[]> {
   const replaced = new Map<FaultEvent, string[]>();
   const latest = new Map<string, FaultEvent>();
   for (const event of history) {
-    if (event.type !== "fault" || event.result !== "done" || !settingFaults.includes(event.fault)) continue;
+    if (event.type !== "fault" || event.result !== "done" || event.fault !== "clockDrift") continue;
     for (const member of event.members ?? []) {
-      const previous = latest.get(`${event.fault} ${member}`);
+      const previous = latest.get(member);
       if (previous?.atMs === event.atMs) replaced.set(previous, [...(replaced.get(previous) ?? []), member]);
-      latest.set(`${event.fault} ${member}`, event);
+      latest.set(member, event);
     }
   }
   return replaced;

@@ -83,13 +83,7 @@ test.each([
   ["has two of --then", ["--then", "false", "--then", "true"], ["true"], 2, /given twice; join its commands with &&/],
   ["names an unknown port", ["--free-ports", "http"], ["true", "{sql-port}"], 2, /add sql to --free-ports/],
   ["has one port in --then", ["--free-ports", "a", "--then", "true {a-port}"], ["true"], 2, /\{a-ports\} lists/],
-  [
-    "has an unknown fault",
-    ["--faults", "crash"],
-    ["true"],
-    2,
-    /"crash" is no kind of fault; write one of kill, powerLoss/,
-  ],
+  ["has an unknown fault", ["--faults", "crash"], ["true"], 2, /"crash" is no kind of fault; write kill or powerLoss/],
 ])("a command that %s is refused with the remedy", async (_name, options, command, code, text) => {
   expect(await start([...oneMember, ...options], command).ended).toMatchObject({
     code,

@@ -112,7 +112,7 @@ test.each<[object, string]>([
   [{ seed: 3 }, "options.seed: is an unknown field"],
   [{ seeds: 0 }, "options.seeds: 0 is not an integer in 1.."],
   [{ seeds: [] }, "the list is empty"],
-  [{ faults: ["crash"] }, 'options.faults[0]: "crash" is no kind of fault; write one of kill, powerLoss'],
+  [{ faults: ["crash"] }, 'options.faults[0]: "crash" is no kind of fault; write kill or powerLoss'],
   [{ faults: [at(1).kill("n7")] }, 'options.faults: "n7"'],
   [{ faults: [{ ...at(1).wipeDisk("n1"), forMs: 5 }] }, "wipeDisk has no automatic repair"],
   [{ faults: [{ atMs: 0, fault: { fault: "cutOff", client: "b" } }] }, 'the client "b", which does not exist'],
