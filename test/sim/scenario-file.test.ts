@@ -129,7 +129,7 @@ test.each([
   [/calls new Date/, scenarioText("why: String(new Date())")],
   [/two different plans/, scenarioText('faults: [at(1).copyDisk("n1", require("node:crypto").randomUUID())]')],
   [/scenario\.fault: is an unknown field/, scenarioText("fault: []")],
-  [/"crash" is not one of partitions, crashes/, scenarioText('faults: faults(["crash"])')],
+  [/"crash" is no kind of fault; write kill/, scenarioText('faults: faults(["crash"])')],
   [/workload\.clients: 0 is not an integer/, scenarioText("workload: workload({ clients: 0 })")],
   [/5000 ms is not before the end.*raise durationMs/, scenarioText("faults: [at(5_000).killAll()]")],
   [/withinMs: is missing/, scenarioText('faults: [at(5).shutDown("n1")]')],
