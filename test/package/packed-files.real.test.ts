@@ -98,7 +98,7 @@ test("the shipped types import only dependencies", () => {
   expect(imported).toContain("fast-check");
 });
 
-test("each package inside a bundle is a dependency in exactly that version, or is needed by one", () => {
+test("each package inside a bundle is the lowest version that its dependency allows, or is needed by one", () => {
   const licences = readFileSync(join(installed, "dist/bundles/LICENSES.txt"), "utf8");
   const copies = [...licences.matchAll(/^(\S+) (\d+\.\d+\.\d+): /gm)].map(([, name = "", version]) => ({
     name,
@@ -108,7 +108,7 @@ test("each package inside a bundle is a dependency in exactly that version, or i
   expect(copies.filter(({ name }) => packages[`node_modules/${name}`].dev)).toEqual([]);
   const direct = ["@bufbuild/protobuf", "commander", "gecko-profiler-demangle", "jose", "pino", "prom-client"];
   expect(copies.filter(({ name }) => name in manifest.dependencies)).toEqual(
-    direct.map((name) => ({ name, version: manifest.dependencies[name] })),
+    direct.map((name) => ({ name, version: manifest.dependencies[name].replace("^", "") })),
   );
 });
 
