@@ -101,7 +101,8 @@ export class Operator {
     if (quietLooks === quietLooksMin || looks === looksMax) done();
     else
       this.#call(member, listAlarms, (result) => {
-        const next = { looks: looks + 1, quietLooks: "error" in result || !result.hasAlarm ? quietLooks + 1 : 0 };
+        const isQuiet = "error" in result ? servingErrors.includes(result.error) : !result.hasAlarm;
+        const next = { looks: looks + 1, quietLooks: isQuiet ? quietLooks + 1 : 0 };
         this.#later(retryMs, () => this.#untilDisarmed(member, done, next));
       });
   }

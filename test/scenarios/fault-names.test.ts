@@ -23,6 +23,7 @@ import type { StoreFacts } from "../../scenarios/store/facts.ts";
 import { possibilitiesOfStore } from "../../scenarios/store/search/repertoire.ts";
 import { storeScenario } from "../../scenarios/store/search/store-scenario.ts";
 import { planOnStore } from "../../scenarios/store/store-plan.ts";
+import { unsimulatedFaults } from "../../sim/cluster/faults.ts";
 import { profileWith } from "../../sim/guest/world/profile.ts";
 import { assertPlan } from "../../sim/program/fault-shapes.ts";
 import { settingsOf } from "../../sim/program/options.ts";
@@ -75,6 +76,7 @@ describe("a kind selects valid faults of only that kind", () => {
     const settings = settingsOf({ faults: [kind], faultsForMs: 20_000 });
     const plans = seeds(4).map((seed) => faultsOf(settings, seed));
     expect(kindsOfProgram(plans.flat())).toEqual([kind]);
+    expect(plans.flat().filter(({ fault }) => !Object.hasOwn(unsimulatedFaults, fault.fault))).not.toEqual([]);
     for (const planned of plans) assertPlan(planOf(settings, 1, []), planned, kind);
   });
 
