@@ -41,9 +41,12 @@ function commandsOf(block: string): readonly Command[] {
 
 const readme = readFileSync(join(root, "README.md"), "utf8");
 
+/** These commands need an operator's cluster. test/chaos/hosts/hosts.long.test.ts runs them on emulated machines. */
+const needsNodes = ({ text }: Command): boolean => text.includes("staging.yaml");
+
 /** The blocks of the README. The commands of each share a shell. */
 export const shells = [...readme.matchAll(/^```console\n([\s\S]*?)^```/gm)]
-  .map(([, block = ""]) => commandsOf(block))
+  .map(([, block = ""]) => commandsOf(block).filter((command) => !needsNodes(command)))
   .map((commands) => ({ commands, typed: commands.map(({ text }) => text).join("; ") }));
 
 /** Returns the text of a page in entry/manual. */
