@@ -4,14 +4,15 @@
  * load of the machine. A benchmark that fails keeps its old section, and is listed at the end.
  *
  *     npm run bench                          all; README.md has the set-up
- *     npm run bench -- --quick               the main rows, in about three minutes
+ *     npm run bench -- --quick               the main rows
  *     npm run bench -- --only NAME[,NAME…]
  */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { etcdVersion } from "../../chaos/member/version.ts";
-import { formatNumber, mainSection, type Row, writeSection } from "./results.ts";
+import { requireNeedsOf } from "./needs.ts";
+import { formatNumber, formatRatio, mainSection, mediansOf, type Row, writeSection } from "./results.ts";
 import { stockRelease } from "./servers.ts";
 
 type Fields = { readonly [field: string]: unknown };
@@ -107,10 +108,13 @@ const only = (pattern: RegExp, benchmark: Benchmark): Benchmark => ({
   rowsOf: (lines) => benchmark.rowsOf(lines).filter(({ what, unit }) => pattern.test(`${what}, ${unit}`)),
 });
 
+/** Ratios differ more between two clusters than between two turns of one, so each main benchmark runs this often. */
+const mainRuns = 5;
+
 /** Short runs of the situations that users meet most. */
 const mainRows: readonly Benchmark[] = [
   versusEtcd("one-client.ts"),
-  only(/calls\/s/, load(3, "64")),
+  only(/calls\/s/, load(3, "64,256")),
   only(/^(memory|SIGKILL).* keys/, versusEtcd("large.ts", "--restarts", "5")),
   only(/caught up, ms/, versusEtcd("catch-up.ts", "--rounds", "1")),
 ];
@@ -118,7 +122,7 @@ const mainRows: readonly Benchmark[] = [
 // Each leaves out what the main rows measure, so that a figure stands once.
 const benchmarks: { readonly [name: string]: Benchmark } = {
   "load on one member": load(1),
-  "load on three members": only(/^(?!put.* one client|.* 64 clients, calls\/s)/, load(3)),
+  "load on three members": only(/^(?!put.* one client|.* clients, calls\/s)/, load(3)),
   watchers: versusEtcd("watchers.ts"),
   "million keys": versusEtcd("large.ts", "--keys", "1000000", "--restarts", "1"),
   "cluster start": versusEtcd("start.ts"),
@@ -150,14 +154,16 @@ function measure(benchmark: Benchmark): readonly Row[] {
   const { file, args, rowsOf } = benchmark;
   process.stderr.write(`${commandOf(benchmark)} …\n`);
   const path = join(import.meta.dirname, file);
-  const { status, signal, stdout, stderr } = spawnSync(process.execPath, ["--import", "tsx", path, ...args], {
+  // A benchmark reports its progress on its standard error, so a slow one does not look like one that hangs.
+  const { status, signal, stdout } = spawnSync(process.execPath, ["--import", "tsx", path, ...args], {
     encoding: "utf8",
+    stdio: ["ignore", "pipe", "inherit"],
   });
-  if (status !== 0) throw new Error(`${file} ended with ${status ?? signal}:\n${stderr}`);
+  if (status !== 0) throw new Error(`${file} ended with ${status ?? signal}`);
   const lines = stdout.trim().split("\n");
   const rows = rowsOf(lines.map((line): Fields => JSON.parse(line)));
-  for (const { what, unit, ours, reference, ratio } of rows) {
-    printLine(`${what}, ${unit}`, [formatNumber(ours), formatNumber(reference), ratio?.toFixed(2) ?? ""]);
+  for (const row of rows) {
+    printLine(`${row.what}, ${row.unit}`, [formatNumber(row.ours), formatNumber(row.reference), formatRatio(row)]);
   }
   return rows;
 }
@@ -179,6 +185,11 @@ function referenceOf(name: string): string | undefined {
   return release;
 }
 
+function partsOf(name: string): readonly Benchmark[] {
+  const benchmark = benchmarks[name];
+  return benchmark === undefined ? mainRows : [benchmark];
+}
+
 function run(name: string): void {
   const referenceName = referenceOf(name);
   if (name === "API v2" && minorOf(stockRelease()) >= 6) {
@@ -188,8 +199,8 @@ function run(name: string): void {
   printLine(name, referenceName === undefined ? ["Faultline"] : ["Faultline", referenceName, "ratio"]);
   const benchmark = benchmarks[name];
   const command = benchmark === undefined ? "npm run bench -- --quick" : commandOf(benchmark);
-  const rows = (benchmark === undefined ? mainRows : [benchmark]).flatMap(measure);
-  writeSection({ name, command, referenceName, rows });
+  const runs = Array.from({ length: benchmark === undefined ? mainRuns : 1 }, () => partsOf(name).flatMap(measure));
+  writeSection({ name, command, referenceName, rows: mediansOf(runs) });
 }
 
 const { values } = parseArgs({ options: { only: { type: "string" }, quick: { type: "boolean", default: false } } });
@@ -198,6 +209,7 @@ const names = [mainSection, ...Object.keys(benchmarks)];
 const chosen = values.quick ? [mainSection] : (values.only?.split(",") ?? names);
 const unknown = chosen.find((name) => !names.includes(name));
 if (unknown !== undefined) throw new Error(`no benchmark is named "${unknown}"; there are: ${names.join(", ")}`);
+requireNeedsOf(...chosen.flatMap(partsOf).map(({ file }) => file));
 const failed: string[] = [];
 for (const name of chosen) {
   const beganMs = performance.now();

@@ -5,8 +5,11 @@
  *     node --import tsx test/bench/api-v2.ts
  */
 import { Agent, request } from "node:http";
+import { requireNeedsOf } from "./needs.ts";
 import { type Cluster, median, print } from "./servers.ts";
 import { onlyServer, type Pair, sideBySide } from "./side-by-side.ts";
+
+requireNeedsOf(import.meta.filename);
 
 const clients = 16;
 const warmUpCalls = 20_000;

@@ -6,6 +6,7 @@
  *     npm run build && node --import tsx test/bench/catch-up.ts [--megabytes 100] [--rounds 3]
  */
 import { parseArgs } from "node:util";
+import { requireNeedsOf } from "./needs.ts";
 import { catchUp, missWrites, outrunLog, shortLogFlags } from "./returning-follower.ts";
 import {
   BenchClient,
@@ -19,6 +20,8 @@ import {
   stock,
   type Target,
 } from "./servers.ts";
+
+requireNeedsOf(import.meta.filename);
 
 const { values } = parseArgs({
   options: { megabytes: { type: "string", default: "100" }, rounds: { type: "string", default: "3" } },

@@ -7,7 +7,10 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { startCluster } from "../../index.ts";
 import { builtProgram } from "../kit/build.ts";
+import { requireNeedsOf } from "./needs.ts";
 import { median, print, stockTool } from "./servers.ts";
+
+requireNeedsOf(import.meta.filename);
 
 const rounds = 21;
 const cluster = await startCluster();

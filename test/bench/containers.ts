@@ -13,7 +13,10 @@ import { writePaymentExample } from "../kit/host-images.ts";
 import { waitUntil } from "../kit/wait-until.ts";
 import { printFigure } from "./cost/figure.ts";
 import { costsInTurns } from "./folder-costs.ts";
+import { requireNeedsOf } from "./needs.ts";
 import { cpuMs } from "./servers.ts";
+
+requireNeedsOf(import.meta.filename);
 
 const build = join(import.meta.dirname, "../..");
 const cwd = mkdtempSync(join(tmpdir(), "faultline-bench-containers-"));

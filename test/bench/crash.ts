@@ -12,6 +12,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { cpuS } from "./cost/cpu-time.ts";
 import { printFigure } from "./cost/figure.ts";
+import { requireNeedsOf } from "./needs.ts";
+
+requireNeedsOf(import.meta.filename);
 
 const program = join(import.meta.dirname, "../../dist/faultline.js");
 const subjects = {

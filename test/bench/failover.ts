@@ -9,8 +9,11 @@
  * not the clients' timeouts.
  */
 import { parseArgs } from "node:util";
+import { requireNeedsOf } from "./needs.ts";
 import { BenchClient, type Cluster, healthy, leaderOf, median, pause, print, putOf } from "./servers.ts";
 import { sideBySide } from "./side-by-side.ts";
+
+requireNeedsOf(import.meta.filename);
 
 const { values } = parseArgs({
   options: {

@@ -60,6 +60,7 @@ export async function simulatedFaultsPerMinute(target: string, runs: number): Pr
       const result = isGuestPlan(plan) ? await pool.runOnGuests(plan, { keep: true }) : undefined;
       if (result === undefined) throw new Error(`seed ${plan.seed} did not run on ${target}`);
       faults += faultsOf(result.history);
+      process.stderr.write(`${target}: run ${done + 1} of ${runs}, ${Math.round(cpuS() - beganS)} CPU s\n`);
     }
     return (faults * 60) / (cpuS() - beganS);
   } finally {

@@ -2,11 +2,11 @@
  * Measures the CPU time until a default search shows the bug of a broken service, in turns with an earlier commit.
  * README.md describes the subjects and the method.
  *
- *     npm run build && node --import tsx test/bench/first-findings.ts [--release CHECKOUT] [--out FOLDER] [SUBJECT...]
+ *     npm run build && node --import tsx test/bench/first-findings.ts [--out FOLDER] [SUBJECT...]
  *
- * --release  a built checkout of the earlier commit (default: FAULTLINE_RELEASE)
- * --out      gets the output and the outcome of each search (default: a new folder in reports/out). The command skips
- *            the searches whose outcomes are there, so give each pair of builds its own folder, outside /tmp
+ * FAULTLINE_RELEASE names a built checkout of the earlier commit.
+ * --out gets the output and the outcome of each search (default: a new folder in reports/out). The command skips
+ * the searches whose outcomes are there, so give each pair of builds its own folder, outside /tmp
  */
 import assert from "node:assert";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -15,20 +15,19 @@ import { parseArgs } from "node:util";
 import { type Measured, rowsOf } from "./first-findings/rows.ts";
 import { type Outcome, searchUntilBug } from "./first-findings/search.ts";
 import { installSubjects, type Subject, subjects } from "./first-findings/subjects.ts";
+import { earlierCheckout, requireNeedsOf } from "./needs.ts";
 import { root } from "./servers.ts";
+
+requireNeedsOf(import.meta.filename);
 
 const seeds = [1, 2, 3];
 const capS = 240;
 
 const { values, positionals } = parseArgs({
-  options: { release: { type: "string" }, out: { type: "string" } },
+  options: { out: { type: "string" } },
   allowPositionals: true,
 });
-const release = values.release ?? process.env["FAULTLINE_RELEASE"];
-assert(release, "set FAULTLINE_RELEASE to a built checkout of the earlier commit; see test/bench/README.md");
-const checkouts = { ours: root, reference: resolve(release) };
-for (const checkout of Object.values(checkouts))
-  assert(existsSync(join(checkout, "dist/bundles")), `${checkout} is not built: run npm install there`);
+const checkouts = { ours: root, reference: earlierCheckout() };
 const chosen = positionals.length === 0 ? subjects : positionals.map(subjectNamed);
 const folder = resolve(values.out ?? join(root, `reports/out/first-findings-${Date.now()}`));
 const PATH = installSubjects(join(folder, "subjects"));

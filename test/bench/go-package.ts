@@ -8,6 +8,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { run } from "../../entry/commands/run-job.ts";
 import { printFigure } from "./cost/figure.ts";
+import { requireNeedsOf } from "./needs.ts";
+
+requireNeedsOf(import.meta.filename);
 
 const options = "--server --instances 2 --seeds 100 --faults-s 120 --ignore situations --json".split(" ");
 const { write } = process.stdout;

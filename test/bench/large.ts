@@ -10,8 +10,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { parseArgs } from "node:util";
+import { requireNeedsOf } from "./needs.ts";
 import { fillFast, firstAnswer, historyFlags, median, pause, print, putOf, residentMb } from "./servers.ts";
 import { type Found, onlyServer, type Pair, printMedians, sideBySide } from "./side-by-side.ts";
+
+requireNeedsOf(import.meta.filename);
 
 const { values } = parseArgs({
   options: { keys: historyFlags.keys, value: historyFlags.value, restarts: historyFlags.restarts },

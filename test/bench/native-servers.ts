@@ -11,6 +11,9 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { printFigure } from "./cost/figure.ts";
 import { drilledFaultsPerMinute, simulatedFaultsPerMinute } from "./fault-rates.ts";
+import { requireNeedsOf } from "./needs.ts";
+
+requireNeedsOf(import.meta.filename);
 
 const { values } = parseArgs({ options: { "search-s": { type: "string", default: "90" } } });
 const searchS = Number(values["search-s"]);

@@ -7,8 +7,11 @@
  */
 import { parseArgs } from "node:util";
 import { type LoadOptions, type LoadResult, runLoad } from "./load.ts";
+import { requireNeedsOf } from "./needs.ts";
 import { type Cluster, cpuOfCluster, leaderOf, type Server } from "./servers.ts";
 import { type Pair, printMedians, sideBySide } from "./side-by-side.ts";
+
+requireNeedsOf(import.meta.filename);
 
 const { values } = parseArgs({
   options: {

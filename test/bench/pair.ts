@@ -14,6 +14,7 @@ import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import type { LoadResult } from "./load.ts";
+import { requireNeedsOf } from "./needs.ts";
 import { type Cluster, cpuOfCluster, leaderOf, median, ours, root, startCluster, stock } from "./servers.ts";
 
 const { values } = parseArgs({
@@ -27,6 +28,8 @@ const { values } = parseArgs({
     stock: { type: "boolean", default: false },
   },
 });
+const hasStock = values.dist === undefined || values.stock;
+if (hasStock) requireNeedsOf(import.meta.filename);
 
 interface Round {
   readonly callsPerSecond: number;
@@ -69,7 +72,7 @@ async function main(): Promise<void> {
   const clusters: Cluster[] = [];
   try {
     clusters.push(await startCluster(ours, members));
-    if (values.dist === undefined || values.stock) clusters.push(await startCluster(stock, members));
+    if (hasStock) clusters.push(await startCluster(stock, members));
     if (values.dist !== undefined) {
       clusters.push(await startCluster({ name: "other", command: [process.execPath, values.dist, "etcd"] }, members));
     }

@@ -11,6 +11,9 @@ import { join } from "node:path";
 import { buildStoreTest, type StoreName } from "../sim/folder/stores/build.ts";
 import { cpuS } from "./cost/cpu-time.ts";
 import { printFigure } from "./cost/figure.ts";
+import { requireNeedsOf } from "./needs.ts";
+
+requireNeedsOf(import.meta.filename);
 
 /** The folder is new, so the cost includes the set-up. */
 function costOfCommand(name: StoreName, settings: string, ...flags: string[]) {

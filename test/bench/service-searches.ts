@@ -9,10 +9,13 @@
 import assert from "node:assert";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { printFigure } from "./cost/figure.ts";
 import { type Outcome, searchUntilBug } from "./first-findings/search.ts";
+import { earlierCheckout, requireNeedsOf } from "./needs.ts";
 import { root } from "./servers.ts";
+
+requireNeedsOf(import.meta.filename);
 
 const subjects = [
   { name: "payment", target: "sim/examples/payment:CHARGE=once", hasLength: true, hasRatios: true },
@@ -22,8 +25,6 @@ const subjects = [
 ];
 const comparedS = 60;
 
-const release = process.env["FAULTLINE_RELEASE"];
-assert(release, "set FAULTLINE_RELEASE to a built checkout of the earlier commit; see test/bench/README.md");
 const chosen = process.argv.slice(2);
 
 for (const { name, target, hasLength, hasRatios } of subjects) {
@@ -35,7 +36,7 @@ for (const { name, target, hasLength, hasRatios } of subjects) {
   const rate = rateOf(whole && whole.cpuS < comparedS ? whole : await search(target));
   const withoutTree = rateOf(await search(target, { remembers: false }));
   printFigure({ what, unit: "runs per CPU s, ratio to FAULTLINE_REMEMBER=0", value: rate / withoutTree });
-  const earlier = rateOf(await search(target, { checkout: resolve(release) }));
+  const earlier = rateOf(await search(target, { checkout: earlierCheckout() }));
   printFigure({ what, unit: "runs per CPU s, ratio to a4bc929c", value: rate / earlier });
 }
 

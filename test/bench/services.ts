@@ -7,6 +7,9 @@ import assert from "node:assert";
 import { join } from "node:path";
 import { printFigure } from "./cost/figure.ts";
 import { costsInTurns } from "./folder-costs.ts";
+import { requireNeedsOf } from "./needs.ts";
+
+requireNeedsOf(import.meta.filename);
 
 const subjects = [
   { name: "a web service on PostgreSQL", path: "test/bench/web-shop", runs: 3 },

@@ -12,6 +12,7 @@ import { etcdPlanOf } from "../../sim/guest/servers/etcd/builds.ts";
 import { etcd } from "../../sim/guest/servers/etcd/server.ts";
 import { GuestWorld } from "../../sim/guest/world/world.ts";
 import { printFigure } from "./cost/figure.ts";
+import { requireNeedsOf } from "./needs.ts";
 import {
   BenchClient,
   cpuOfCluster,
@@ -23,6 +24,8 @@ import {
   stock,
   stockRelease,
 } from "./servers.ts";
+
+requireNeedsOf(import.meta.filename);
 
 const durationMs = 10_000;
 const gapMs = 10;

@@ -9,8 +9,11 @@ import { spawn } from "node:child_process";
 import { rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { requireNeedsOf } from "./needs.ts";
 import { type Cluster, fillByTransactions, median, ours, print, root, stockRelease, stockTool } from "./servers.ts";
 import { onlyServer, sideBySide } from "./side-by-side.ts";
+
+requireNeedsOf(import.meta.filename);
 
 const { values } = parseArgs({
   options: {

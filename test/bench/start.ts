@@ -5,7 +5,10 @@
  *     npm run build && node --import tsx test/bench/start.ts
  */
 import { startCluster } from "../../index.ts";
+import { requireNeedsOf } from "./needs.ts";
 import { median, print } from "./servers.ts";
+
+requireNeedsOf(import.meta.filename);
 
 const rounds = 3;
 

@@ -11,6 +11,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { writeImage } from "../kit/images.ts";
 import { printFigure } from "./cost/figure.ts";
+import { requireNeedsOf } from "./needs.ts";
+
+requireNeedsOf(import.meta.filename);
 
 const work = mkdtempSync(join(tmpdir(), "faultline-bench-"));
 const modules = new URL("../../dist/sim/guest/images", import.meta.url);

@@ -8,8 +8,11 @@ import type { ClientHttp2Stream } from "node:http2";
 import { parseArgs } from "node:util";
 import { bytesOfText } from "../../core/index.ts";
 import { streamCalls } from "../../core/wire/calls.ts";
+import { requireNeedsOf } from "./needs.ts";
 import { BenchClient, framed, pause, print, putOf, quantile, type Server } from "./servers.ts";
 import { onlyServer, sideBySide } from "./side-by-side.ts";
+
+requireNeedsOf(import.meta.filename);
 
 const { values } = parseArgs({
   options: {
