@@ -89,6 +89,8 @@ export class ServiceAgenda {
   readonly #waiting = { effort: 0, ms: 0 };
   /** The effort for each millisecond of a long outage. It is high if a client polls the missing service. */
   readonly #rates = new Map<string, number>();
+  /** For each delay by faults: the summed efforts of its runs, and those of their references. */
+  readonly #measured = new Map<number, { readonly effort: number; readonly ofReferences: number }>();
 
   /** @param shard its `index` counts from 1 */
   constructor(folder: TestFolder, shard = { index: 1, count: 1 }) {
@@ -155,9 +157,17 @@ export class ServiceAgenda {
     return taken;
   }
 
-  /** The effort of the untried and the running attempts as the runs so far suggest it, and the part beyond these turns. */
+  /**
+   * The likely effort of the untried and the running attempts, and the part beyond these turns. An attempt costs as much
+   * as its reference, until runs with the same delay have shown more. `effortOf` would be several times too high for most
+   * systems, because it guards against the worst long outage.
+   */
   forecast(running: readonly Attempt[], turns: number): { readonly untried: number; readonly omitted: number } {
-    const sumOf = (attempts: readonly Attempt[]): number => attempts.reduce((sum, it) => sum + this.effortOf(it), 0);
+    const likelyOf = (attempt: Attempt): number => {
+      const { effort = 1, ofReferences = 1 } = this.#measured.get(delayOf(attempt)) ?? {};
+      return (attempt.reference.effort * effort) / ofReferences;
+    };
+    const sumOf = (attempts: readonly Attempt[]): number => attempts.reduce((sum, it) => sum + likelyOf(it), 0);
     const all = [...running, ...this.#untried.values()];
     return { untried: sumOf(all), omitted: sumOf(all.filter((it) => isBeyond(it, turns))) };
   }
@@ -167,7 +177,7 @@ export class ServiceAgenda {
       if ([...earlier, fault].some(isLong)) this.#untried.delete(key);
   }
 
-  /** An estimate. Until runs show the cost of waiting, a short outage adds a fifth. */
+  /** A cautious estimate. Until runs show the cost of waiting, a short outage adds a fifth. */
   effortOf({ reference, earlier, fault }: Attempt): number {
     const effortPerMs = (this.#waiting.effort + reference.effort / 5) / (this.#waiting.ms + shortOutageMs);
     const rateOf = (it: PointFault): number => this.#rates.get(longOutageOf(it) ?? "") ?? effortPerMs;
@@ -175,7 +185,13 @@ export class ServiceAgenda {
   }
 
   /** Takes the real effort of an attempt. A restart has a cost of its own, so only other faults show that of waiting. */
-  noteEffort({ reference, earlier, fault }: Attempt, effort: number): void {
+  noteEffort(attempt: Attempt, effort: number): void {
+    const { reference, earlier, fault } = attempt;
+    const sums = this.#measured.get(delayOf(attempt)) ?? { effort: 0, ofReferences: 0 };
+    this.#measured.set(delayOf(attempt), {
+      effort: sums.effort + effort,
+      ofReferences: sums.ofReferences + reference.effort,
+    });
     const outage = longOutageOf(fault);
     const rate = (effort - reference.effort) / delayMsOf(fault);
     if (outage !== undefined) this.#rates.set(outage, Math.max(this.#rates.get(outage) ?? 0, rate));
@@ -245,6 +261,9 @@ export class ServiceAgenda {
     return { bug: aim?.bug, grade: Math.max(0, grade), turn: isAhead ? 0 : turn };
   }
 }
+
+const delayOf = ({ earlier, fault }: Attempt): number =>
+  earlier.reduce((sum, it) => sum + delayMsOf(it), delayMsOf(fault));
 
 const isBeyond = ({ turn, isBasic }: Attempt, turns: number): boolean => turn >= turns && !isBasic;
 

@@ -5,6 +5,7 @@
 import assert from "node:assert";
 import { expect, test } from "vitest";
 import type { TestFolder } from "../../../scenarios/folder/folder.ts";
+import { isLong } from "../../../scenarios/folder/run/outages.ts";
 import type { Point } from "../../../scenarios/folder/run/port.ts";
 import { faultsAt } from "../../../scenarios/folder/search/faults-at.ts";
 import { firstLossesOf } from "../../../scenarios/folder/search/first-losses.ts";
@@ -296,13 +297,19 @@ test("the fixtures of a suite follow the writes of the service in whose containe
   expect(new Set(faults.map(({ by }) => by))).toEqual(new Set(["lateRequest"]));
 });
 
-test("the forecast of a search learns that waiting costs nothing", () => {
+test("the forecast of a search takes the cost of long outages only from their runs", () => {
   const kinds = stepKindsOf(dialogue(locking));
   const [agenda, [plan]] = [new ServiceAgenda(folderOf()), baselinesOf(folderOf(), 1)];
   assert(plan !== undefined);
   const { length } = agenda.add({ reference: { plan, kinds, effort: 100 }, earlier: [] }, kinds);
-  for (const it of agenda.take({ count: 16, effort: Infinity, turns: Infinity })) agenda.noteEffort(it, 100);
-  expect(agenda.forecast([], Infinity).untried / (100 * (length - 16))).toBeLessThan(1.2);
+  expect(agenda.forecast([], Infinity).untried).toBe(100 * length);
+  const all = agenda.take({ count: length, effort: Infinity, turns: Infinity });
+  const [long, short] = [all.filter(({ fault }) => isLong(fault)), all.filter(({ fault }) => !isLong(fault))];
+  for (const it of short) agenda.noteEffort(it, 110);
+  expect(agenda.forecast(all, Infinity).untried).toBe(110 * short.length + 100 * long.length);
+  for (const effort of [200, 800]) for (const it of long) agenda.noteEffort(it, effort);
+  expect(long.length).toBeGreaterThan(0);
+  expect(agenda.forecast(long, Infinity).untried).toBe(500 * long.length);
 });
 
 test("the pace of a search leaves out its slow first runs", () => {
