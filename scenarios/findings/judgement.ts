@@ -70,6 +70,8 @@ export interface Work<Run extends JudgedRun = JudgedRun> extends Extent {
   readonly isSearch?: boolean;
   /** For a program that was to run under faults: the faults that all its seeds made. */
   readonly faultsMade?: number;
+  /** What its user can do if that number is 0. */
+  readonly noFaultRemedy?: string;
   /** What the command has left out, besides what its runs list. */
   readonly untested?: readonly Untested[];
 }
@@ -211,7 +213,7 @@ const unseenOf = ({ runs, missedPoints = [] }: Work): Problem[] =>
 
 /** What the command was asked to do and did not, as a problem and as an entry of the list. */
 function gapsOf(work: Work, total: number) {
-  const { planned = 0, wasInterrupted, missingShards, faultsMade, untested = [] } = work;
+  const { planned = 0, wasInterrupted, missingShards, faultsMade, noFaultRemedy, untested = [] } = work;
   const gapOf = (name: Problem["name"], entry: Untested, text = entry.reason) => ({
     problem: { name, verdict: "unknown", text, reason: entry.reason } satisfies Problem,
     entry: { ...entry, isRequired: true } satisfies Untested,
@@ -231,11 +233,7 @@ function gapsOf(work: Work, total: number) {
   if (missingShards !== undefined && missingShards.numbers.length > 0)
     gaps.push(gapOf("all shards", { kind: "interruption", name: "shards", reason: shardsText(missingShards) }));
   if (faultsMade === 0) {
-    const needsProcess = work.possibleFaults?.every((kind) => /Process$|^clock(Ahead|Back)$/.test(kind)) === true;
-    const remedy = needsProcess
-      ? "these faults need a process that runs long enough; in simulate, start it with spawn()"
-      : "the program must run longer";
-    const reason = `faults were requested, but no seed made one; ${remedy}`;
+    const reason = `faults were requested, but no seed made one${noFaultRemedy === undefined ? "" : `; ${noFaultRemedy}`}`;
     gaps.push(gapOf("faults", { kind: "fault", name: "all faults", reason }));
   }
   return gaps;

@@ -126,7 +126,7 @@ export class Campaign<Result> {
   }
 
   /** What `judge` needs besides the runs. */
-  get work(): Pick<Work, "faultsMade" | "untested"> {
+  get work(): Pick<Work, "faultsMade" | "noFaultRemedy" | "untested"> {
     return this.#options.tally.workOf(this.failure === undefined ? demandsOf(this.#settings) : noDemands);
   }
 

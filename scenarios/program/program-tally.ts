@@ -6,6 +6,7 @@ import { assertionsCheck } from "../drive/assertions.ts";
 import type { Work } from "../findings/judgement.ts";
 import type { Untested } from "../findings/untested.ts";
 import { kindsNamed } from "../plan/fault-names.ts";
+import type { CountedKind } from "../plan/fault-traits.ts";
 import type { RunResult } from "../run.ts";
 import type { Lessons } from "./aim/lessons.ts";
 import { isPairName } from "./aim/pairs.ts";
@@ -17,7 +18,7 @@ import { lackOf } from "./rules/judged-rules.ts";
 import type { Observation } from "./run-observer.ts";
 import type { PlanSettings } from "./seeds/seed-plans.ts";
 
-interface Demands extends Pick<Work, "possibleFaults"> {
+interface Demands extends Pick<Work, "possibleFaults" | "noFaultRemedy"> {
   readonly needsFaults: boolean;
   readonly needsRules: boolean;
   /** The user has named a pair, so it must be reached. */
@@ -27,6 +28,9 @@ interface Demands extends Pick<Work, "possibleFaults"> {
 /** For a command that a failure or a signal has ended. */
 export const noDemands: Demands = { needsFaults: false, needsRules: false };
 
+/** These faults hit only a process of the program. */
+const processKinds: readonly CountedKind[] = ["killProcess", "pauseProcess", "stallProcess", "clockAhead", "clockBack"];
+
 /** A user's own fault may wait in vain by design, and the repeat of a run without faults can test no rule. */
 export function demandsOf({
   kinds,
@@ -34,13 +38,15 @@ export function demandsOf({
   aimed,
 }: PlanSettings & { readonly aimed?: AimedRunName | undefined }): Demands {
   const needsRules = selected?.length !== 0 && aimed !== calmRun;
+  const possible = kinds.flatMap((name) => kindsNamed(name, "program"));
   return {
     needsFaults: needsRules && kinds.length > 0 && aimed === undefined,
     needsRules,
     // The JSON of a program counts a lost reply under the name of its fault.
-    possibleFaults: kinds
-      .flatMap((name) => kindsNamed(name, "program"))
-      .map((it) => (it === "lostReply" ? "loseReply" : it)),
+    possibleFaults: possible.map((it) => (it === "lostReply" ? "loseReply" : it)),
+    noFaultRemedy: possible.every((kind) => processKinds.includes(kind))
+      ? "these faults need a process that runs long enough; in simulate, start it with spawn()"
+      : "the program must run longer",
     needsPair: isPairName(aimed ?? ""),
   };
 }
@@ -93,15 +99,15 @@ export class ProgramTally {
     needsFaults,
     needsRules,
     needsPair = false,
-    possibleFaults,
-  }: Demands): Pick<Work, "faultsMade" | "untested" | "possibleFaults"> {
+    ...ofFaults
+  }: Demands): Pick<Work, "faultsMade" | "noFaultRemedy" | "untested" | "possibleFaults"> {
     const untested = [
       ...this.#ofRules(needsRules),
       ...this.#ofSituations(),
       ...this.#ofPairs(needsPair),
       ...this.#ofIgnoredChecks(),
     ];
-    return { untested, ...(needsFaults && { faultsMade: this.faultsMet, possibleFaults }) };
+    return { untested, ...(needsFaults && { faultsMade: this.faultsMet, ...ofFaults }) };
   }
 
   #ofRules(needsRules: boolean): Untested[] {

@@ -38,7 +38,7 @@ import type { RunResult } from "../../../scenarios/run.ts";
 import { discardLogs } from "../real-world.ts";
 import type { RunFlags } from "./options.ts";
 
-export interface Ending extends Pick<Work, "faultsMade" | "untested" | "wasInterrupted"> {
+export interface Ending extends Pick<Work, "faultsMade" | "noFaultRemedy" | "untested" | "wasInterrupted"> {
   readonly failure?: ProgramFailure | undefined;
   /** The names of the situations. */
   readonly reached: readonly string[];
