@@ -235,7 +235,7 @@ export class RunbookRun {
     const checks = [
       resultOf("steps", wrong, passed, `${passed} steps gave the expected answer${skipped}`),
       ...(await checkHistory(this.history, plan, this.#options.signal)),
-      resultOf("members-stay-up", this.crashes, plan.members.length, "no member's process ended by itself"),
+      resultOf("members-stay-up", this.crashes, plan.members.length, "no process ended by itself"),
     ];
     if (runbook.failsNoRequest === true && target.keepsProposalsInTransfer)
       checks.push(checkNoFailedRequest(this.history, plan));

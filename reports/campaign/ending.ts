@@ -135,7 +135,7 @@ function linesOfAgreement({ runs, judgement }: JudgedCampaign): string[] {
   const agrees = ({ summary }: ListedRun): boolean =>
     summary.checks.some(({ name, verdict }) => name === "repeatable" && verdict === "holds");
   if (judgement.verdict !== "holds" || runs.length === 0 || !runs.every(agrees)) return [];
-  return [`verified the two runs of ${judgement.total === 1 ? "the" : "each"} plan were equal`];
+  return row("verified", `the two runs of ${judgement.total === 1 ? "the" : "each"} plan were equal`);
 }
 
 const namedFailuresMax = 3;

@@ -8,6 +8,7 @@ import { accountOfRun } from "../../scenarios/findings/account.ts";
 import { ranCommands } from "../../scenarios/history/tested.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
+import { shownCheckName, shownChecksOf } from "../explain/check-names.ts";
 import {
   type ExplainableRun,
   type Explanation,
@@ -59,7 +60,8 @@ export function verdictHeading(run: PicturedRun, heading: "h1" | "h3"): Child {
   // The picture has a legend of its own.
   const origin = explanation?.origin?.replace(extraLegend, "").trim() ?? "";
   const stack = firstViolationOf(run)?.stack;
-  const rule = explanation && element("span", { class: "quiet" }, ` ${explanation.cause}`);
+  const broken = explanation?.cause.split(": ").map((part) => shownCheckName(part, run));
+  const rule = broken && element("span", { class: "quiet" }, ` ${[...new Set(broken)].join(": ")}`);
   return [
     element("div", { class: "head" }, verdictBadge(run.verdict), element(heading, { class: "promise" }, name), rule),
     element("p", { class: "sentence" }, sentence),
@@ -71,7 +73,7 @@ export function verdictHeading(run: PicturedRun, heading: "h1" | "h3"): Child {
 
 /** For a run without a violation. */
 function outcomeOf(run: PicturedRun): Pick<Explanation, "name" | "sentence"> {
-  const { checks, operations, scope, limit } = run;
+  const [checks, { operations, scope, limit }] = [shownChecksOf(run), run];
   const undecided = checks.filter(({ verdict }) => verdict !== "holds");
   if (checks.length === 0) return { name: "nothing was checked", sentence: "This run proves nothing." };
   if (undecided.length > 0) {
@@ -83,7 +85,7 @@ function outcomeOf(run: PicturedRun): Pick<Explanation, "name" | "sentence"> {
     const name = end.length > 0 ? "the run ended early" : "undecided";
     return { name, sentence: `${reasons.join(" ")} An undecided check counts as failed.` };
   }
-  const work = amountText(operations, scope === undefined ? "call" : "step");
+  const work = ranCommands(run) ? "The run" : amountText(operations, scope === undefined ? "call" : "step");
   const end = limit === undefined ? "" : ` The run ended early, at a limit: ${limit}.`;
   const unanswered = accountOfRun(run).untested.flatMap(({ kind, name }) => (kind === "call" ? name : []));
   const gap = unanswered.length === 0 ? "" : ` These calls never succeeded: ${unanswered.join(", ")}.`;

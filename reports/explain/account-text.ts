@@ -65,10 +65,10 @@ function linesOfSuite({ excused }: Account): Line[] {
 
 const inRecovery = " in the recovery";
 
-/** One line for the drivers, and one for the recoveries. */
+/** One line for the test itself, and one for the recoveries. */
 function linesOfPoints(account: Account): Line[] {
   const { points = [] } = account;
-  const parts = groupBy(points, ({ name }) => (name.endsWith(inRecovery) ? "recoveries" : "drivers"));
+  const parts = groupBy(points, ({ name }) => (name.endsWith(inRecovery) ? "recoveries" : "test"));
   const each = points.map(({ name, runs, total }) => `${countText(runs)} of ${countText(total)} with ${name}`);
   return [
     ...parts.flatMap(([part, rows]) =>

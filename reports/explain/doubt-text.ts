@@ -5,6 +5,7 @@
 import { doubtsIn, type Untested } from "../../scenarios/findings/untested.ts";
 import { amountText } from "../html.ts";
 import { shortened } from "./explanation.ts";
+import { row } from "./screen.ts";
 
 type Result = { readonly untested?: readonly Untested[] };
 
@@ -15,7 +16,6 @@ export const countOfDoubts = (result: Result): string[] =>
 /** Each doubt with its reason, its remedy and its replay. */
 export const linesOfDoubts = (result: Result): string[] =>
   doubtsIn(result).flatMap(({ name, reason, replay }) => [
-    `doubt    ${shortened(name)}`,
-    `  why      ${reason}`,
-    ...(replay === undefined ? [] : [`  repeat   ${replay}`]),
+    ...row("doubt", shortened(name)),
+    ...[...row("why", reason), ...row("repeat", replay)].map((line) => `  ${line}`),
   ]);

@@ -7,6 +7,7 @@ import { harmsOf, shrunkCauseOf, toldCausesOf } from "../../scenarios/findings/c
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { faultlineLine } from "../command-line.ts";
 import { amountText, countText } from "../html.ts";
+import { type OfScenario, shownCheckName, shownChecksOf } from "./check-names.ts";
 import { drillTrialText } from "./drill-trial.ts";
 import {
   type ExplainableRun,
@@ -49,11 +50,11 @@ export function linesOfFinding(
 
 /** The heading, the explanation of the first violation, and a line for each other check that does not hold. */
 export function linesOfChecks(
-  run: Pick<ExplainableRun, "verdict" | "checks" | "shrinking">,
+  run: Pick<ExplainableRun, "verdict" | "checks" | "shrinking"> & OfScenario,
   told: Told | undefined,
   hidesSteps = false,
 ): Line[] {
-  const { checks, shrinking } = run;
+  const [checks, { shrinking }] = [shownChecksOf(run), run];
   const [, ...also] = checks.filter(({ verdict }) => verdict === "violated");
   const undecided = checks.filter(({ verdict }) => verdict === "unknown");
   // A violation leaves other checks without the order of writes that they need.
@@ -63,7 +64,7 @@ export function linesOfChecks(
       ? row("problem", testedTooLittle(run) ? "too little was tested for a verdict" : "a check could not be decided")
       : [
           ...row(failsAsExpected(run) ? "caught" : "failure", told.name),
-          ...(hidesSteps ? withHiddenSteps(told) : linesOfExplanation(told)),
+          ...(hidesSteps ? withHiddenSteps(told) : linesOfExplanation(told, run)),
         ]),
     ...indented([
       ...also.flatMap(({ name, detail }) =>
@@ -80,8 +81,11 @@ export function linesOfChecks(
 }
 
 /** The message and the steps, indented. */
-export const linesOfExplanation = ({ check, rule, sentence, origin, advice, steps }: Told): string[] => [
-  `  violated ${check} (${rule}): ${sentence}`,
+export const linesOfExplanation = (
+  { check, rule, sentence, origin, advice, steps }: Told,
+  run: OfScenario = {},
+): string[] => [
+  `  violated ${shownCheckName(check, run)}${rule === check ? "" : ` (${rule})`}: ${sentence}`,
   ...row(origin === extraLegend ? "" : "origin", origin).map((line) => `  ${line}`),
   ...linesOfSteps(steps),
   ...row("advice", advice).map((line) => `  ${line}`),

@@ -38,7 +38,7 @@ export function linesOfHeldInRun(checks: readonly CheckResult[], operations = 0)
   const [first, ...others] = heldChecksOf(checks);
   const evidenceOf = ({ name, detail }: CheckResult): string => `${name}: ${shortened(detail)}`;
   const isPart = first?.name === "linearizable" && first.method === "witness" && first.judged < operations;
-  const rest = isPart ? "; the others need no place in it" : "";
+  const rest = isPart ? "; the other calls were refused, got no answer, or need not be linearizable" : "";
   return [
     ...row("held", first && evidenceOf(first) + rest),
     ...row("", others.length > 0 && `also ${others.map(({ name }) => name).join(", ")}`),

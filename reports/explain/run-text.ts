@@ -7,6 +7,7 @@ import { accountOfRun } from "../../scenarios/findings/account.ts";
 import { hasOnlyDoubts } from "../../scenarios/findings/run-verdict.ts";
 import { testedByAll, testedText } from "../../scenarios/history/tested.ts";
 import { linesOfAccount } from "./account-text.ts";
+import { shownChecksOf } from "./check-names.ts";
 import { linesOfDoubts } from "./doubt-text.ts";
 import type { ExplainableRun } from "./explanation.ts";
 import { linesOfFinding } from "./failure-text.ts";
@@ -39,7 +40,7 @@ export function linesOfRun(
         : [[...linesOfFinding(run, directory), ...indented(row("accept", accept))]],
     summary: [
       ...linesOfTested([run]),
-      ...details(linesOfHeldInRun(run.checks, run.operations), verdict === "violated"),
+      ...details(linesOfHeldInRun(shownChecksOf(run), run.operations), verdict === "violated"),
       ...(account.runs === 0 ? [] : linesOfAccount(account, verdict)),
       ...linesOfImpacts(run.impacts),
       ...linesOfGaps({ verdict, account, untested: untoldOf({ ...run, untested }) }),

@@ -1,13 +1,75 @@
 /*
  * The lines of a result in a terminal. Each has a label of eight columns. `--verbose` adds the details, and changes no other
- * line. entry/manual/verdicts.md explains the labels.
+ * line.
  */
 
 /** A text that is always shown, or one that only `--verbose` shows. */
 export type Line = string | { readonly detail: string };
 
+/** The table in entry/manual/verdicts.md explains each one. It is generated from test/manual/labels.ts. */
+export type Label =
+  | "accept"
+  | "advice"
+  | "also"
+  | "calls"
+  | "caught"
+  | "cause"
+  | "commands"
+  | "confirm"
+  | "damage"
+  | "digest"
+  | "doubt"
+  | "drill"
+  | "excused"
+  | "expected"
+  | "failure"
+  | "faults"
+  | "finding"
+  | "format"
+  | "found"
+  | "held"
+  | "impact"
+  | "known"
+  | "limit"
+  | "limits"
+  | "met"
+  | "missing"
+  | "must run"
+  | "never"
+  | "node"
+  | "note"
+  | "origin"
+  | "original"
+  | "page"
+  | "points"
+  | "problem"
+  | "reached"
+  | "repeat"
+  | "repeats"
+  | "report"
+  | "scopes"
+  | "seen"
+  | "short"
+  | "shrunk"
+  | "skipped"
+  | "states"
+  | "steps"
+  | "suite"
+  | "tested"
+  | "tried"
+  | "undone"
+  | "unknown"
+  | "untested"
+  | "verified"
+  | "violated"
+  | "warning"
+  | "was"
+  | "why"
+  | "with"
+  | "world";
+
 /** Returns no line for a missing or empty text. An empty label continues the previous line. */
-export const row = (label: string, text: string | false | undefined): string[] =>
+export const row = (label: Label | "", text: string | false | undefined): string[] =>
   text ? [`${label.padEnd(8)} ${text}`] : [];
 
 const textOf = (line: Line): string => (typeof line === "string" ? line : line.detail);
@@ -25,7 +87,7 @@ export const shown = (lines: readonly Line[], isVerbose = false): string[] =>
   lines.filter((line) => isVerbose || typeof line === "string").map(textOf);
 
 /** Shows about `max` rows, and counts the others, which become details. */
-export function firstRows(label: string, texts: readonly string[], max: number): readonly Line[] {
+export function firstRows(label: Label, texts: readonly string[], max: number): readonly Line[] {
   const rows = texts.flatMap((text) => row(label, text));
   if (rows.length <= max + 1) return rows;
   const rest = rows.slice(max);

@@ -20,7 +20,7 @@ import { codeBlock, lightMarkdownText } from "../markdown.ts";
 
 const logLinesMax = 12;
 const logsNote =
-  "The last lines of each member up to the last step, without stack traces and the JSON lines of an SDK. `members/` has all lines.";
+  "The last lines of each node up to the last step, without stack traces and the JSON lines of an SDK. `members/` has all lines.";
 
 /** Undefined unless a drill has made a fault, or ran on an operator's nodes. */
 export function drillTextOf(summary: ExplainedSummary): string | undefined {
@@ -65,7 +65,7 @@ export function issueTextOf(summary: ExplainedSummary, shrunk: RunResult<AnyPlan
       .map(([label, text]) => `- **${label}:** ${lightMarkdownText(text)}`)
       .join("\n"),
     "## Steps",
-    "`>` marks the evidence. Parentheses show the state of the members.",
+    `\`>\` marks the evidence.${steps.some(({ beliefs }) => beliefs) ? " Parentheses show the state of the nodes." : ""}`,
     codeBlock(linesOfSteps(steps).join("\n")),
     ...(stacks.length === 0 ? [] : ["## Stacks", ...stacks.map(codeBlock)]),
     ...(logs.length === 0 ? [] : ["## Logs", logsNote, ...logs]),

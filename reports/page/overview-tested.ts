@@ -10,6 +10,7 @@ import type { RunSummary } from "../../scenarios/run.ts";
 import { madeFaultsText } from "../explain/account-text.ts";
 import { caughtRunsOf, caughtText, heldRunsOf, type JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { runsIn } from "../explain/campaign/totals.ts";
+import { checksOfFolders } from "../explain/check-names.ts";
 import { groupBy } from "../explain/groups.ts";
 import { rankedChecks } from "../explain/held-text.ts";
 import { amountText, countText, escapeHtml, htmlTable, latencyText, numberColumns } from "../html.ts";
@@ -35,7 +36,9 @@ export function evidenceSection(rows: readonly OverviewRow[], campaign: JudgedCa
 function checkList(campaign: JudgedCampaign): string {
   const meanings = new Map<string, string>([
     ...Object.entries(furtherChecks).map(([name, { meaning }]) => [name, meaning] as const),
-    ...[...allChecks(), ...nodeChecks, commandsRow].map(({ name, meaning }) => [name, meaning] as const),
+    ...[...allChecks(), ...nodeChecks, commandsRow, ...checksOfFolders.values()].map(
+      ({ name, meaning }) => [name, meaning] as const,
+    ),
   ]);
   const items = rankedChecks(heldRunsOf(campaign)).map(
     ([name, runs]) =>

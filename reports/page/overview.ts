@@ -9,6 +9,7 @@ import { failureNamesOf, type JudgedCampaign, tallyText } from "../explain/campa
 import type { ListedRun } from "../explain/campaign/causes.ts";
 import { type Coverage, limitsText, lossUndoneText, mixText, rarestFirst } from "../explain/campaign/coverage.ts";
 import { type RunTotals, runsIn } from "../explain/campaign/totals.ts";
+import { shownChecksOf } from "../explain/check-names.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { amountText, countText, durationText, escapeHtml, htmlTable, numberColumns } from "../html.ts";
 import { markupText } from "../markup.ts";
@@ -148,7 +149,7 @@ function runTable(sorted: readonly OverviewRow[], done: number, replays: boolean
   } as const;
   const cells = sorted.slice(0, rowsShownMax).map((row) => {
     const { summary } = row;
-    const failed = summary.checks.filter(({ verdict }) => verdict !== "holds" && verdict === summary.verdict);
+    const failed = shownChecksOf(summary).filter(({ verdict }) => verdict !== "holds" && verdict === summary.verdict);
     return [
       `<span class="word ${summary.verdict}">${summary.verdict}</span>${failsAsExpected(summary) ? " as expected" : ""}`,
       openerOf(row, replays),

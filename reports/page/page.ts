@@ -11,6 +11,7 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
 import { cyclePicture } from "../diagram/cycle.ts";
 import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.ts";
+import { shownChecksOf } from "../explain/check-names.ts";
 import { drillTrialText } from "../explain/drill-trial.ts";
 import { explanationOf, firstViolationOf } from "../explain/explanation.ts";
 import { pairOperations } from "../explain/history/pairs.ts";
@@ -199,7 +200,7 @@ function detailSections(run: PicturedRun, { shrunk, file }: PageExtras): string[
     impactSection(shown.impacts ?? [], label),
     hasEvents ? timeSection(timelineOf(history, shown.checks, trace), `Timeline${label}`) : "",
     hasEvents && file?.hasTimes !== false ? operationSection(pairOperations(history), { label, sharesMachine }) : "",
-    checkSection(shown.checks, history, { told, label }),
+    checkSection(shownChecksOf(shown), history, { told, label }),
     faultSection(faultEventsOf(history), label),
     accountSection(account, [], whole),
     untestedSection(untested, whole),

@@ -98,7 +98,7 @@ export function impactSection(impacts: readonly FaultImpact[], label: string): s
 /** @param label says which run the heading is about, if the page has two */
 export function faultSection(faults: readonly FaultEvent[], label: string): string {
   if (faults.length === 0) return "";
-  const columns = { at: "number", fault: "name", members: "name", result: "name", detail: "text" } as const;
+  const columns = { at: "number", fault: "name", nodes: "name", result: "name", detail: "text" } as const;
   /** Faults explained so far: only the first of each kind has its meaning beside it. */
   const explained = new Set<string>();
   const rows = faults.slice(0, faultsShownMax).map((event) => {

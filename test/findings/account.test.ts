@@ -168,14 +168,14 @@ test("a search is short below 150 runs in all its shards, and a folder's until i
   );
 });
 
-test("the points of the drivers and of the recoveries have one line each", () => {
+test("the points of the test and of the recoveries have one line each", () => {
   const points = ["kill", "powerLoss", "fullDisk"].flatMap((name, at) => [
     { name, runs: at < 2 ? 9 : 0, total: 9 },
     { name: `${name} in the recovery`, runs: 2, total: 50 },
   ]);
   const lines = shown(linesOfAccount(judge({ runs: [run], points }).account, "holds"));
   expect(lines.filter((line) => line.startsWith("tried"))).toEqual([
-    "tried    in the drivers: kill, powerLoss at each possible point (18); fullDisk at 0 of 9 points",
+    "tried    in the test: kill, powerLoss at each possible point (18); fullDisk at 0 of 9 points",
     "tried    in the recoveries: kill, powerLoss, fullDisk at 6 of 150 points",
   ]);
 });

@@ -1,5 +1,5 @@
 /*
- * The pages of checks and faults agree with the program. FAULTLINE_REWRITE=1 writes their tables again.
+ * The pages of checks, faults and verdicts agree with the program. FAULTLINE_REWRITE=1 writes their tables again.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /*
- * Generates the tables of checks, rules and faults in entry/manual from the tables that the program uses. A page marks the
- * place of each with the lines `<!-- generated: NAME -->` and `<!-- end -->`.
+ * Generates the tables of checks, rules, faults and labels in entry/manual from those that the program uses. A page marks
+ * the place of each with the lines `<!-- generated: NAME -->` and `<!-- end -->`.
  */
 import assert from "node:assert";
 import { allChecks } from "../../scenarios/check/all.ts";
@@ -23,6 +23,7 @@ import { situations } from "../../scenarios/program/aim/situations.ts";
 import { programFaultMeanings } from "../../scenarios/program/faults.ts";
 import { programRules } from "../../scenarios/program/rules/concern.ts";
 import { checkersOf, placesOf, sentenceOf, serversOf } from "../../sim/commands/list-command.ts";
+import { labelMeanings } from "./labels.ts";
 
 /** Markdown tables, by the names of their places. */
 type Tables = { readonly [place: string]: string };
@@ -133,6 +134,7 @@ export const generatedPages = [
   { page: "checks.md", tables: checks },
   { page: "client-rules.md", tables: clientRules },
   { page: "faults.md", tables: faults },
+  { page: "verdicts.md", tables: { labels: table(["line", "meaning"], Object.entries(labelMeanings)) } },
 ] as const;
 
 /** Returns the text with each table in its place. Throws unless it has exactly the places of these tables. */

@@ -96,7 +96,7 @@ describe("the page of a run", () => {
     const story = [{ atMs: 1, kind: "event", text: "all points of the drivers are over", isExtra: true }] as const;
     const page = pageOf({ ...run, history, story });
     expect(page).toMatch(/>power loss<.*power lost: m1\. <span/);
-    expect(page).toContain("the fault comes after the last step of the drivers");
+    expect(page).toContain("the fault comes after the last step of the test");
     expect(page).not.toMatch(/class="finding">[^<]*In the steps/);
   });
 

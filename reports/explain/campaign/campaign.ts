@@ -6,6 +6,7 @@ import { failsAsExpected } from "../../../scenarios/check/expected-violation.ts"
 import { type Judgement, judge, type Work } from "../../../scenarios/findings/judgement.ts";
 import { type Counts, sumCounts } from "../../../scenarios/findings/tally.ts";
 import { amountText, countText } from "../../html.ts";
+import { type OfScenario, shownCheckName, shownChecksOf } from "../check-names.ts";
 import { countOfDoubts } from "../doubt-text.ts";
 import { unjudgedText } from "../excused-text.ts";
 import { type ExplainedSummary, explanationOf } from "../explanation.ts";
@@ -55,15 +56,17 @@ export function caughtText(run: ExplainedSummary): string {
 }
 
 /**
- * For each check: the runs in which it held with evidence. A check that fails the command is left out. The shards of earlier
- * releases count only their listed runs.
+ * For each check, by its shown name: the runs in which it held with evidence. A check that fails the command is left out.
+ * The shards of earlier releases count only their listed runs.
  */
 export function heldRunsOf({ runs, unlisted = [], judgement }: JudgedCampaign): Counts {
-  const failing = judgement.failed.flatMap(({ checks }) => checks.filter(({ verdict }) => verdict !== "holds"));
+  const failing = judgement.failed.flatMap(shownChecksOf).filter(({ verdict }) => verdict !== "holds");
+  const renamed = (held: Counts, of: OfScenario): Counts =>
+    Object.fromEntries(Object.entries(held).map(([name, count]) => [shownCheckName(name, of), count]));
   const names = new Set(failing.map(({ name }) => name));
   const all = sumCounts([
-    ...runs.map(({ summary }) => heldCountsOf(summary)),
-    ...unlisted.map(({ held = {} }) => held),
+    ...runs.map(({ summary }) => renamed(heldCountsOf(summary), summary)),
+    ...unlisted.map((totals) => renamed(totals.held ?? {}, totals)),
   ]);
   return Object.fromEntries(Object.entries(all).filter(([name]) => !names.has(name)));
 }

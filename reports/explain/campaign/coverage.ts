@@ -94,9 +94,9 @@ export function linesOfCoverage(coverage: Coverage): readonly Line[] {
   const names = never.length > namesShownMax ? "faultline sim --points lists all" : `never: ${never.join(", ")}`;
   const reached = `${points.length - never.length} of ${points.length} reached${never.length > 0 ? `; ${names}` : ""}`;
   return [
-    ...(scopes.length > 1 ? [`scopes   ${mixText(coverage)}`] : []),
-    ...(coverage.limits.length > 0 ? [`limits   ${limitsText(coverage)}`] : []),
-    ...(lossUndoneRuns > 0 ? [`undone   ${lossUndoneText(lossUndoneRuns)}`] : []),
+    ...row("scopes", scopes.length > 1 && mixText(coverage)),
+    ...row("limits", coverage.limits.length > 0 && limitsText(coverage)),
+    ...row("undone", lossUndoneRuns > 0 && lossUndoneText(lossUndoneRuns)),
     ...(points.length === 0
       ? []
       : areAssertions

@@ -65,9 +65,14 @@ export function watchReplyText({ canceled, created, compactRevision, revision, e
   return `${shown.join(", ")}${more > 0 ? `, … ${more} more` : ""}`;
 }
 
-/** Puts a remark of the simulator into plain words. The recorded text cannot change, because it enters digests. */
+/**
+ * Puts a remark of the simulator into plain words. The user of `faultline test` knows no drivers. The recorded text cannot
+ * change, because it enters digests.
+ */
 export const rewordedLog = (text: string): string =>
-  text.replace(/all points of the (drivers|recovery) are over$/, "the fault comes after the last step of the $1");
+  text
+    .replace(/(?<=all points|point \d+) of the drivers(?= are over$|: about to )/, " of the test")
+    .replace(/all points of the (test|recovery) are over$/, "the fault comes after the last step of the $1");
 
 /** An event of a program's process: its own words, or the change of its state. */
 export const programText = ({ kind, text }: ProgramEvent): string =>

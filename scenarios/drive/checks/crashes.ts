@@ -31,7 +31,7 @@ export const crashes: NodeCheck<"machines"> = {
   alwaysFindsBugs: true,
   begin({ names, outcomes, excepts, boundMs, later }) {
     const crashed = new CrashedProcesses({ outcomes, boundMs }, (end) => isAllowedExit(end, excepts));
-    const evidence = "no member's process ended by itself";
+    const evidence = "no process ended by itself";
     return {
       note(event) {
         if (event.type === "ended" && !event.end.wasAsked) crashed.note(event);

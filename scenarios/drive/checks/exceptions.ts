@@ -71,7 +71,7 @@ export const exceptions: NodeCheck<"logs"> = {
           ...conclusionOf({
             violations: firstOfEachKind(violations),
             judged: names.length,
-            evidence: "no member logged a panic or another error that clients cannot see",
+            evidence: "no process logged a panic or another error that clients cannot see",
             lack: "the run has no node",
           }),
           gaps: [...gaps, ...[...unread].map(gapOfUnread)],

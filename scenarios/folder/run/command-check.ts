@@ -55,10 +55,10 @@ const triggersOfServices: readonly (readonly [Fault["fault"], Trigger])[] = [
 const failingPart = {
   name: "never seen to fail",
   reason:
-    "no check was seen to fail, not even after the services had lost all that the drivers gave them; let a check demand that a request has succeeded and left its effect, or let the history have a successful write of a driver and a last read",
+    "no check was seen to fail, not even after the services had lost all that the test gave them; let a check demand that a request has succeeded and left its effect, or let the history have a successful write after the set-up, and a last read",
 };
-const cannotRunTwice =
-  "the suite passes once, but not a second time on the same data; let it reset its data first, or name other tests for the time after the recovery, with --check or as a command eventually_";
+const cannotRunTwice = ({ project }: TestFolder): string =>
+  `the suite passes once, but not a second time on the same data; let it reset its data first, or name other tests for the time after the recovery, ${project ? "with --check" : "as a command eventually_"}`;
 const byRefusedMove: Ruling = {
   type: "doubt",
   reason: "it fails if /tmp is another file system; if that is intended, set except=separateTmp",
@@ -326,7 +326,8 @@ export class CommandCheck {
     });
     this.noteEvidence();
     if (failure === undefined || (this.hasFaults && !this.#isDestroyed) || this.isViolated) return;
-    const remedy = phase === "drivers" || !isDriver(ended.name) ? conduct?.refusals?.join("; ") : cannotRunTwice;
+    const remedy =
+      phase === "drivers" || !isDriver(ended.name) ? conduct?.refusals?.join("; ") : cannotRunTwice(this.#folder);
     this.#violations.push({ ...failure, ...(remedy && { remedy }) });
   }
 

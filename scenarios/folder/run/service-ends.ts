@@ -100,7 +100,7 @@ export const firstStartGap: Untested = {
   kind: "fault",
   name: "in the first start",
   reason:
-    "the files that the services have written before the drivers count as synced; to test that work, let the driver of a crash test do it",
+    "the files that the services have written before the test count as synced; to test that work, give its command to faultline crash",
   isLasting: true,
 };
 

@@ -44,7 +44,10 @@ export class LateSteps {
     for (const { name, late } of kinds) {
       const listed = this.#runs.untested.filter(({ kind }) => kind === "point");
       if (late.length > 0 && !reached.has(name) && listed.length < listedStepsMax)
-        this.#note(name, "it occurs only while a check runs, so it gets no faults; let a driver cause it");
+        this.#note(
+          name,
+          "it occurs only while a check runs, so it gets no faults; let the test cause it before its checks",
+        );
     }
     return found;
   }

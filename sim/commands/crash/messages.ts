@@ -3,6 +3,7 @@
  */
 
 import { UsageError } from "../../../reports/exit-code.ts";
+import { row } from "../../../reports/explain/screen.ts";
 import type { Judgement } from "../../../scenarios/findings/judgement.ts";
 import { fileRules, patternOf } from "../../../scenarios/folder/copy/old-or-new.ts";
 import { commandsCheck } from "../../../scenarios/folder/run/command-check.ts";
@@ -69,15 +70,15 @@ export function linesOfDamage(
   const all = [...failed, ...excuses.keys()].flatMap((run) => entriesOf(run, nameOf));
   const distinct = [...new Map(all.map((it) => [JSON.stringify(it), it])).values()];
   const entries = distinct.filter((it) => !distinct.some((other) => other !== it && covers(other, it)));
-  if (entries.length === 0) return [`damage   ${verdict === "unknown" ? "undecided" : "none found"}`];
+  if (entries.length === 0) return row("damage", verdict === "unknown" ? "undecided" : "none found");
   const [mild, severe] = [entries.filter((it) => !it.needsPowerLoss), entries.filter((it) => it.needsPowerLoss)];
   return [
-    `damage   after a kill or a disk error: ${listOf(mild) || "none found"}`,
+    ...row("damage", `after a kill or a disk error: ${listOf(mild) || "none found"}`),
     ...(severe.length === 0
       ? []
       : [
-          `damage   only after a power loss: ${listOf(severe)}`,
-          "         Most tools promise nothing about a power loss. --except powerLoss leaves it out.",
+          ...row("damage", `only after a power loss: ${listOf(severe)}`),
+          ...row("", "Most tools promise nothing about a power loss. --except powerLoss leaves it out."),
         ]),
   ];
 }

@@ -2,7 +2,9 @@
  * The steps, the messages and the estimate that `faultline crash` reports.
  */
 import { expect, test } from "vitest";
+import { shownChecksOf } from "../../../reports/explain/check-names.ts";
 import { withCommandNames, withEvidenceOfFiles } from "../../../reports/explain/crash-steps.ts";
+import { rewordedLog } from "../../../reports/explain/history/shown-history.ts";
 import type { Trigger } from "../../../scenarios/check/triggers.ts";
 import { resultOf, type VerdictWord } from "../../../scenarios/check/verdict.ts";
 import type { JudgedRun } from "../../../scenarios/findings/judgement.ts";
@@ -31,6 +33,17 @@ test("the steps name the running command in place of the machine and the phase",
     "sed is killed",
     "the machine is started again",
   ]);
+});
+
+test("the point of a service names the test, and no drivers", () => {
+  expect(rewordedLog("db: point 2 of the drivers: about to send")).toBe("db: point 2 of the test: about to send");
+});
+
+test("only the checks of a test folder have names without members", () => {
+  const checks = ["commands", "members-stay-up", "member-logs"].map((name) => resultOf(name, [], 1, ""));
+  const namesIn = (scenario: string) => shownChecksOf({ scenario, checks }).map(({ name }) => name);
+  expect(namesIn("folder-faults")).toEqual(["commands", "no-process-crash", "no-runtime-error"]);
+  expect(namesIn("leader-killed")).toEqual(["commands", "members-stay-up", "member-logs"]);
 });
 
 test.each([

@@ -32,7 +32,9 @@ describe.skipIf(lack)(`faultline crash${lack ? ` (${lack})` : ""}`, () => {
     const script = "echo new >b || kill -SEGV $$; mv b a";
     const flags = ["--except", "kill+powerLoss+fullDisk"];
     const { text } = crashIn(temporaryFolder({ a: "old\n" }), [...flags, "--", "sh", "-c", script]);
-    expect(text).toMatch(/^failure +a process crashed\n.*: sh crashed at \d+ ms \(SIGSEGV\)/m);
+    expect(text).toMatch(/^failure +a process crashed\n +violated no-process-crash: sh crashed at \d+ ms \(SIGSEGV\)/m);
+    // A failure signature keeps the released name of its check.
+    expect(text.replace(/^ +cause .*/gm, "")).not.toMatch(/member|driver/);
   });
 
   test("the copy has the links, times and packages of its project, and neither reports nor variables", () => {
