@@ -59,7 +59,8 @@ const load = (members: number, clients = "1,64,256"): Benchmark => ({
     lines.flatMap((line) => {
       const { ours, other, call } = line as { ours: Fields; other: Fields; call: string };
       const callers = line["clients"] === 1 ? "one client" : `${line["clients"]} clients`;
-      const what = `${call}, ${members === 1 ? "one member" : "three members"}, ${callers}`;
+      const state = line["isWarm"] ? "" : ", just started";
+      const what = `${call}, ${members === 1 ? "one member" : "three members"}, ${callers}${state}`;
       const row = (unit: string, field: string, better: "more" | "less"): Row => {
         const own = numberOf(ours, field);
         const reference = numberOf(other, field);
@@ -109,7 +110,7 @@ const only = (pattern: RegExp, benchmark: Benchmark): Benchmark => ({
 });
 
 /** Ratios differ more between two clusters than between two turns of one, so each main benchmark runs this often. */
-const mainRuns = 5;
+const mainRuns = 3;
 
 /** Short runs of the situations that users meet most. */
 const mainRows: readonly Benchmark[] = [

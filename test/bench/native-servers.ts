@@ -2,6 +2,7 @@
  * Measures native guests: the faults of a CPU minute in the simulator beside those of a minute of drills, and the memory
  * of the simulating thread. It needs Debian's redis-server and zookeeper. One simulated run can cost ten times as much as
  * another, so the simulator always runs the same plans. `--search-s` is the time of the drills on each server.
+ * It takes about 16 CPU minutes, most of them for ZooKeeper. Guests have no command line, so `ps` shows them as `?`.
  *
  *     npm run build && node --import tsx test/bench/native-servers.ts [--search-s 90]
  */

@@ -13,7 +13,7 @@ interface Need {
   readonly remedy: string;
 }
 
-/** The folder of the commit with which two benchmarks compare, or "" if none is named. */
+/** The folder of the commit with which the first findings are compared, or "" if none is named. */
 export function earlierCheckout(): string {
   const given = process.env["FAULTLINE_RELEASE"];
   return given ? resolve(given) : "";
@@ -62,7 +62,7 @@ const needs: { readonly [file: string]: readonly Need[] } = {
     file("/usr/include/lmdb.h", "liblmdb-dev"),
   ],
   "scopes.ts": [],
-  "service-searches.ts": [...services, release],
+  "service-searches.ts": services,
   "services.ts": services,
   "simulate.ts": [],
   "simulated-etcd.ts": [etcd, go],

@@ -3,6 +3,9 @@
  * load in turns, so that other load on the machine affects both. Prints one line for each call and number of clients,
  * with medians over the rounds. CPU time is the sum of all members, divided by the calls.
  *
+ * V8 needs tens of thousands of calls to compile a member's code, which take longer on a slower machine. So the warm-up
+ * counts calls instead of seconds. The first line has the turn before it, with `isWarm: false`.
+ *
  *     npx tsc -b && node --import tsx test/bench/pair.ts [--members 1|3] [--rounds 3] [--seconds 3] [--clients 1,64,256]
  *         [--calls put,range] [--dist <other checkout>/dist/faultline.js [--stock]]
  *
@@ -13,7 +16,7 @@
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import type { LoadResult } from "./load.ts";
+import { type LoadResult, runLoad } from "./load.ts";
 import { requireNeedsOf } from "./needs.ts";
 import { type Cluster, cpuOfCluster, leaderOf, median, ours, root, startCluster, stock } from "./servers.ts";
 
@@ -28,8 +31,11 @@ const { values } = parseArgs({
     stock: { type: "boolean", default: false },
   },
 });
+const members = Number(values.members);
 const hasStock = values.dist === undefined || values.stock;
 if (hasStock) requireNeedsOf(import.meta.filename);
+
+const warmUpCalls = 100_000;
 
 interface Round {
   readonly callsPerSecond: number;
@@ -67,8 +73,40 @@ async function load(cluster: Cluster, call: string, clients: number): Promise<Ro
   return { ...result, cpuMicroseconds: (1_000 * (cpuAfter - cpuBefore)) / calls };
 }
 
+async function warmUp({ servers }: Cluster, call: string): Promise<void> {
+  const ports = servers.map(({ clientPort }) => clientPort);
+  const size = { clients: 128, connections: 6, keys: 10_000, valueBytes: 256, warmupMs: 0, durationMs: 0 };
+  await runLoad({ ...size, ports, call: call === "put" ? "put" : "range", callsMax: warmUpCalls });
+}
+
+interface Setting {
+  readonly call: string;
+  readonly clients: number;
+  readonly isWarm: boolean;
+}
+
+/** @param clusters ours is the first */
+async function compare(clusters: readonly Cluster[], setting: Setting): Promise<void> {
+  const rounds = new Map<Cluster, Round[]>(clusters.map((cluster) => [cluster, []]));
+  for (let round = 0; round < (setting.isWarm ? Number(values.rounds) : 1); round++) {
+    for (const cluster of clusters) rounds.get(cluster)?.push(await load(cluster, setting.call, setting.clients));
+  }
+  const [own, ...references] = [...rounds].map(([cluster, of]) => ({
+    name: cluster.target.name,
+    callsPerSecond: Math.round(median(of.map((round) => round.callsPerSecond))),
+    cpuMicroseconds: Math.round(median(of.map((round) => round.cpuMicroseconds))),
+    p50Ms: median(of.map((round) => round.p50Ms)),
+    p99Ms: median(of.map((round) => round.p99Ms)),
+    failed: of.reduce((sum, round) => sum + round.failed, 0),
+  }));
+  if (own === undefined) throw new Error("expected our cluster first");
+  for (const other of references) {
+    const ratio = Number((own.callsPerSecond / other.callsPerSecond).toFixed(2));
+    process.stdout.write(`${JSON.stringify({ members, ...setting, ours: own, other, ratio })}\n`);
+  }
+}
+
 async function main(): Promise<void> {
-  const members = Number(values.members);
   const clusters: Cluster[] = [];
   try {
     clusters.push(await startCluster(ours, members));
@@ -76,29 +114,11 @@ async function main(): Promise<void> {
     if (values.dist !== undefined) {
       clusters.push(await startCluster({ name: "other", command: [process.execPath, values.dist, "etcd"] }, members));
     }
-    for (const call of values.calls.split(",")) {
-      for (const clients of values.clients.split(",").map(Number)) {
-        const rounds = new Map<Cluster, Round[]>(clusters.map((cluster) => [cluster, []]));
-        for (let round = 0; round < Number(values.rounds); round++) {
-          for (const cluster of clusters) rounds.get(cluster)?.push(await load(cluster, call, clients));
-        }
-        const [own, ...references] = clusters.map((cluster) => {
-          const of = rounds.get(cluster) ?? [];
-          return {
-            name: cluster.target.name,
-            callsPerSecond: Math.round(median(of.map((round) => round.callsPerSecond))),
-            cpuMicroseconds: Math.round(median(of.map((round) => round.cpuMicroseconds))),
-            p50Ms: median(of.map((round) => round.p50Ms)),
-            p99Ms: median(of.map((round) => round.p99Ms)),
-            failed: of.reduce((sum, round) => sum + round.failed, 0),
-          };
-        });
-        if (own === undefined) throw new Error("expected our cluster first");
-        for (const other of references) {
-          const ratio = Number((own.callsPerSecond / other.callsPerSecond).toFixed(2));
-          process.stdout.write(`${JSON.stringify({ members, call, clients, ours: own, other, ratio })}\n`);
-        }
-      }
+    const [calls, counts] = [values.calls.split(","), values.clients.split(",").map(Number)];
+    await compare(clusters, { call: calls[0] ?? "put", clients: counts[0] ?? 1, isWarm: false });
+    for (const call of calls) {
+      for (const cluster of clusters) await warmUp(cluster, call);
+      for (const clients of counts) await compare(clusters, { call, clients, isWarm: true });
     }
   } finally {
     for (const cluster of clusters) await cluster.close();

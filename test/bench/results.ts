@@ -32,7 +32,7 @@ const page = join(import.meta.dirname, "results.md");
 const intro = `# Figures
 
 Written by \`npm run bench\`; [README.md](README.md) describes the method. A ratio of 1 or more means that Faultline is not
-worse than etcd, or than its earlier commit. A ratio with a range is the median of several runs, each on new clusters.
+worse than etcd, or than its earlier commit. In a row with a range, each figure is the median of several runs on new clusters.
 All sections are from one version. Each names its machine; figures of different machines do not compare.
 [Where members are behind](README.md#where-members-are-behind) says what is known about the ratios below 1 beside etcd.
 `;

@@ -3,8 +3,7 @@
  *
  *     npm run build && node --import tsx test/bench/service-searches.ts [SUBJECT...]
  *
- * The ratios compare the first 60 CPU seconds of three searches: a usual one, one with FAULTLINE_REMEMBER=0, and one of the
- * checkout in FAULTLINE_RELEASE. Only the first two make the same runs, because the order of faults differs in the third.
+ * A ratio compares the first 60 CPU seconds of two searches: a usual one, and one with FAULTLINE_REMEMBER=0.
  */
 import assert from "node:assert";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -12,7 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { printFigure } from "./cost/figure.ts";
 import { type Outcome, searchUntilBug } from "./first-findings/search.ts";
-import { earlierCheckout, requireNeedsOf } from "./needs.ts";
+import { requireNeedsOf } from "./needs.ts";
 import { root } from "./servers.ts";
 
 requireNeedsOf(import.meta.filename);
@@ -36,20 +35,18 @@ for (const { name, target, hasLength, hasRatios } of subjects) {
   const rate = rateOf(whole && whole.cpuS < comparedS ? whole : await search(target));
   const withoutTree = rateOf(await search(target, { remembers: false }));
   printFigure({ what, unit: "runs per CPU s, ratio to FAULTLINE_REMEMBER=0", value: rate / withoutTree });
-  const earlier = rateOf(await search(target, { checkout: earlierCheckout() }));
-  printFigure({ what, unit: "runs per CPU s, ratio to a4bc929c", value: rate / earlier });
 }
 
 function rateOf({ runs, cpuS }: Outcome): number {
   return runs / cpuS;
 }
 
-async function search(path: string, { checkout = root, remembers = true, capS = comparedS } = {}): Promise<Outcome> {
+async function search(path: string, { remembers = true, capS = comparedS } = {}): Promise<Outcome> {
   const out = mkdtempSync(join(tmpdir(), "faultline-bench-searches-"));
   const env = { ...process.env, FAULTLINE_CACHE: join(out, "cache"), FAULTLINE_REMEMBER: remembers ? "1" : "0" };
   const outcome = await searchUntilBug({
-    checkout,
-    target: join(checkout, path),
+    checkout: root,
+    target: join(root, path),
     message: "",
     seed: 1,
     capS,
