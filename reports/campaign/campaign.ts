@@ -302,7 +302,7 @@ function progressText(
   );
   const time =
     Number.isFinite(leftMs) && leftMs >= 1_000
-      ? `about ${durationText(leftMs)} left`
+      ? `about ${durationText(leftMs)} left${leftMs === own?.leftMs ? " for those points" : ""}`
       : `after ${durationText(spent.ms)}`;
   const results = `${failed} failed${undecided === 0 ? "" : `, ${undecided} undecided`}`;
   return `${own === undefined ? "" : `${own.done}, `}${runs}, ${results}, ${time}${activity === undefined ? "" : `; ${activity}`}`;

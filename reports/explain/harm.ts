@@ -11,6 +11,7 @@
 
 import { lostWritesText } from "../../scenarios/check/guarantees/lost-writes.ts";
 import type { CheckResult, Violation } from "../../scenarios/check/verdict.ts";
+import { testNameText } from "../../scenarios/findings/excused-failures.ts";
 import { diskReplacements } from "../../scenarios/findings/fault-periods.ts";
 import { refusedWriteOf } from "../../scenarios/findings/refused-writes.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
@@ -76,7 +77,7 @@ function failureUnderFaults(
   );
   const services = [...new Set(hit)].filter((name) => name !== testMachine);
   if (services.length === 0 || trigger === undefined || command === undefined) return undefined;
-  return `${test === undefined ? command : `the test ${test}`} fails ${trigger} at ${firstNames(services, 3)}`;
+  return `${test === undefined ? command : `the test ${testNameText(test)}`} fails ${trigger} at ${firstNames(services, 3)}`;
 }
 
 /** An answer that proves the revision of a member: to a put, or to a read that asked a quorum. */

@@ -43,3 +43,6 @@ export function sumExcusedFailures(all: readonly ExcusedFailure[]): ExcusedFailu
       compareText(keyOfExcused(a), keyOfExcused(b)),
   );
 }
+
+/** Quotes the name of a test if it is a sentence, as in Vitest and Mocha. */
+export const testNameText = (name: string): string => (name.includes(" ") ? `"${name}"` : name);

@@ -51,7 +51,8 @@ export class PointSearch {
     const isSample = msPerEffort !== undefined && efforts.untried > 2 * left;
     const states = this.tried.some((row) => row.states) ? ", with the states that power losses can leave there," : "";
     return {
-      done: `${countText(sumOf("runs"))} of ${all}`,
+      // Runs with faults reveal further points, such as those of a recovery.
+      done: `${countText(sumOf("runs"))} of ${all} known so far`,
       leftMs: this.#isEndless ? Infinity : msOf(efforts.planned),
       ...(isSample && {
         notice: `the ${all} that are known so far${states} would take about ${roughText(msOf(efforts.spent + efforts.untried))} at the present pace, so this search may try only a sample; --exhaustive tries all`,

@@ -75,8 +75,8 @@ export class SlowRuns {
     const [run] = this.#runs.values();
     if (run === undefined) return undefined;
     const { atMs, phase, busy } = run.position;
-    const act = busy && (phase === "start" ? `starts ${busy}` : `${phaseTexts[phase]} (${busy})`);
-    return `seed ${run.plan.seed} at ${secondsText(atMs)} ${act ?? phaseTexts[phase]}`;
+    const act = busy && (phase === "start" ? `starts ${busy}` : `${phaseTexts[phase]}, where ${busy} is busy`);
+    return `seed ${run.plan.seed} is at ${secondsText(atMs)} of simulated time, and ${act ?? phaseTexts[phase]}`;
   };
 
   /** The log lines so far. */

@@ -1,7 +1,7 @@
 /*
  * `npm run bench`: runs each benchmark in a process of its own, one after the other, prints the figures and writes them
  * to results.md. Benchmarks of members alternate between ours and a stock etcd in one run, so that both meet the same
- * load of the machine. A benchmark that fails keeps its old section, and is listed at the end.
+ * load of the machine. A benchmark that fails writes nothing, and is listed at the end.
  *
  *     npm run bench                          all; README.md has the set-up
  *     npm run bench -- --quick               the main rows
@@ -223,6 +223,6 @@ for (const name of chosen) {
   process.stderr.write(`"${name}" took ${Math.round((performance.now() - beganMs) / 1_000)} s\n`);
 }
 if (failed.length > 0) {
-  process.stderr.write(`These have failed, and keep their old figures: npm run bench -- --only "${failed.join()}"\n`);
+  process.stderr.write(`These have failed: npm run bench -- --only "${failed.join()}"\n`);
   process.exitCode = 1;
 }

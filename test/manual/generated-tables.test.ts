@@ -6,8 +6,9 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { list } from "../../sim/commands/index.ts";
 import { printedBy } from "../kit/printed.ts";
-import { root } from "../tidy/sources.ts";
+import { root, sourceFiles } from "../tidy/sources.ts";
 import { generatedPages, withTables } from "./generated-tables.ts";
+import { labelMeanings } from "./labels.ts";
 
 const pathOf = (page: string): string => join(root, "entry/manual", page);
 const read = (page: string): string => readFileSync(pathOf(page), "utf8");
@@ -29,6 +30,14 @@ test.each(["checks", "faults"])("the manual has each line of faultline list %s",
   const textOf = ({ name, meaning, of }: (typeof rows)[number]) =>
     of === "kinds" ? `\`${name}\`` : `| \`${name}\` | ${meaning} |`;
   expect(rows.filter((row) => !text.includes(textOf(row)))).toEqual([]);
+});
+
+test("the table of labels also has those that a source pads by itself", () => {
+  const padded = sourceFiles(["sim", "chaos", "reports", "entry"])
+    .flatMap(({ text }) => text.match(/(?<=[`"])(?=[a-z ]{9}[$a-z])[a-z]{3,7} {2,}(?=[$a-z])/g) ?? [])
+    .flatMap((start) => (start.length === 9 ? start.trim() : []));
+  expect(padded).toContain("date");
+  expect(padded.filter((label) => !Object.hasOwn(labelMeanings, label))).toEqual([]);
 });
 
 test("an old table is replaced, and a table without a place is an error", () => {

@@ -5,6 +5,7 @@
 import type { Violation } from "../../check/verdict.ts";
 import { statusText } from "../../drive/exit.ts";
 import { killedBy } from "../../drive/process-ends.ts";
+import { testNameText } from "../../findings/excused-failures.ts";
 import { printable } from "../../log/identity.ts";
 import type { PlannedCommands } from "../../plan/folder-plan.ts";
 import type { LoggedRequest } from "../requests/requests.ts";
@@ -63,7 +64,9 @@ export function failedTestsOf({ ending, lines }: EndedCommand, title: string, li
     test: identity,
     title: printable(name ?? title),
     identity: `${title}: ${identity}`,
-    text: printable(`${name === undefined ? `${title} fails with ${how}` : `the test ${name} fails`}: ${summary}`),
+    text: printable(
+      `${name === undefined ? `${title} fails with ${how}` : `the test ${testNameText(name)} fails`}: ${summary}`,
+    ),
   }));
 }
 

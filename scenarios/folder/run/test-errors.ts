@@ -35,6 +35,8 @@ const ofGroup = /^'\d+ subtests? failed'$/;
 const ofLauncher =
   /^(?:g?make(?:\[\d+\])?: |npm (?:ERR!|error)|error Command failed |info Visit https:|\s*ELIFECYCLE\s|error: Recipe `)/;
 
+const summaryLengthMax = 200;
+
 const oneLine = (lines: readonly string[]): string => printable(lines.join(" ").replace(/\s+/g, " ").trim());
 
 /** The list is empty if the command has printed nothing. */
@@ -44,8 +46,12 @@ export function testErrorsIn(lines: readonly string[]): TestError[] {
   if (ofGo.length > 0) return ofGo;
   const ofTests = complaints.filter(({ test }) => test !== undefined && !ofGroup.test(test.error));
   return (ofTests.length > 0 ? ofTests : complaints).map(({ test, identity, message }) => {
-    if (test)
-      return { name: test.name, identity: test.name, summary: test.error, error: oneLine(test.lines ?? [test.error]) };
+    if (test) {
+      const error = oneLine(test.lines ?? [test.error]);
+      // After "Expected values to be strictly equal:", the values are in the next lines.
+      const summary = test.error.endsWith(":") ? error.slice(0, summaryLengthMax) : test.error;
+      return { name: test.name, identity: test.name, summary, error };
+    }
     const summary = complaintsIn(lines.filter((line) => !ofLauncher.test(line))).at(-1)?.message ?? message;
     return { name: undefined, identity, summary, error: oneLine([summary]) };
   });

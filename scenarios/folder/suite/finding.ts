@@ -40,7 +40,8 @@ export function described(
   const more = new Set(failedTests.map(({ test }) => test)).size - 1;
   const retried = requests.find(isRetried);
   const ofRetry = hasRestart(plan) ? remedies.restarted : remedies.retried;
-  const ofAnswer = isDisallowed && failedTests[0] ? remedyOfError(failedTests[0]) : retried ? ofRetry : remedies.wrong;
+  const ofAnswer =
+    isDisallowed && failedTests[0] ? remedyOfError(failedTests[0]) : retried ? ofRetry : remedyOfAnswer(plan);
   const parts = [
     failure.text + (more > 0 ? ` (and ${more} more)` : ""),
     hasOtherOutcome && `${request?.label || "a request"} got ${got}, and ${expected} without faults`,
@@ -74,6 +75,7 @@ export function described(
 const remedies = {
   wrong:
     "no request had failed, so a service gave a wrong answer or lost work; if it cannot do its work, it must answer with a status of 500 or more",
+  repeated: "a service may also have repeated the request whose reply was lost, so make that request idempotent",
   retried: "the first attempt may have taken effect too; make that request idempotent, or do not repeat it",
   restarted:
     "the restart may have lost data, so let the service store each write, as Redis does with --appendonly yes; if it does, look for a write that the retry has repeated",
@@ -83,6 +85,12 @@ const remedies = {
   lasts: "a service does not connect again, or the fault has left wrong data",
   flaky: "with this seed, the test also fails without faults; look for a random value or a race in it",
 };
+
+/** The suite does not see the retries between two services. */
+function remedyOfAnswer(plan: Plan): string {
+  const hasLostReply = commandsIn(plan).pointFaults.some(({ by }) => by === "lostReply");
+  return hasLostReply ? `${remedies.wrong}; ${remedies.repeated}` : remedies.wrong;
+}
 
 function remedyOfError(test: FailedTest): string {
   const error = firstErrorOf(test);

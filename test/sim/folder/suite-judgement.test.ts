@@ -116,6 +116,13 @@ test.each([
   expect(failedIn(output).map((it) => it.error)).toEqual([error]);
 });
 
+test("a finding quotes a name that is a sentence, and has the values that follow a colon", () => {
+  const error = "  error: |-\n    Expected values to be strictly equal:\n    \n    '7' !== '6'\n    \n";
+  expect(failedIn(`not ok 1 - stores a number\n  ---\n${error}  code: 'ERR_ASSERTION'\n  ...\n1..1`)).toMatchObject([
+    { text: `the test "stores a number" fails: Expected values to be strictly equal: '7' !== '6'` },
+  ]);
+});
+
 function failedIn(output: string) {
   const ending = { type: "failed", status: { type: "code", code: 1 }, isReported: false } as const;
   return failedTestsOf({ name: "tests", ending, startedMs: 0, atMs: 1, lines: output.split("\n") }, "tests", 1);
@@ -157,6 +164,12 @@ function rulingOf(output: string, { usual = "get=5", got = "get=reset", plan = l
   const logSources = goMessagesIn([log]).map(({ source }) => source);
   return judged([passOf(got, output)], () => [{ ...passOf(usual), logSources }], { plan, allowError });
 }
+
+test("a wrong answer after a lost reply may come from a retry between two services", () => {
+  const remedyAfter = (plan: Plan) => rulingOf("assert 7 == 6", { got: "get=7", plan }).violation?.remedy;
+  expect(remedyAfter(lostReply)).toMatch(/status of 500.*idempotent/);
+  expect(remedyAfter(kill)).toMatch(/status of 500 or more\. The service db/);
+});
 
 describe("a test that fails if five seconds pass between its write and its read", () => {
   const usual = "hello=ok set=ok ttl=60 del=1";

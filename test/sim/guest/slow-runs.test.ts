@@ -18,7 +18,7 @@ test("a slow run shows its phase and time, and only an unfinished one leaves its
     runs.note({ type: "begun", threadId: seed, plan: { ...plan, seed }, progress: progressAt(5, "first") });
   runs.note({ type: "ended", threadId: 1 });
   runs.note({ type: "advanced", threadId: 2, progress: progressAt(1_500, "second") });
-  expect(runs.activity()).toBe("seed 2 at 1.500 s runs the test");
+  expect(runs.activity()).toBe("seed 2 is at 1.500 s of simulated time, and runs the test");
   runs.write(out);
   const name = `${plan.scenario}-2-interrupted`;
   expect(readdirSync(out)).toEqual([name]);
