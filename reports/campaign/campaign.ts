@@ -170,12 +170,13 @@ class Campaign {
     const before = { ms: performance.now(), runs: this.#counts.done };
     const spent = (): Budget => ({ ms: performance.now() - before.ms, runs: this.#counts.done - before.runs });
     let hasFound = false;
+    let lastEndMs = 0;
     let notice: string | undefined;
     const timer = setInterval(() => {
       const own = stage.progress?.();
       if (notice === undefined && own?.notice !== undefined) this.#progress.print([own.notice]);
       notice ??= own?.notice;
-      this.#progress.show(progressText(budget, spent(), this.#counts, this.#order.activity?.(), own));
+      this.#progress.show(progressText(budget, { ...spent(), lastEndMs }, this.#counts, this.#order.activity?.(), own));
     }, 250).unref();
     try {
       await stage.run({
@@ -183,6 +184,7 @@ class Campaign {
         add: async (finished) => {
           const isNew = await this.#add(finished, stage);
           hasFound ||= isNew;
+          lastEndMs = spent().ms;
           return isNew;
         },
       });
@@ -284,10 +286,13 @@ class Campaign {
   }
 }
 
-/** For example "12 of 50 runs, 1 failed, about 40.0 s left". All counts include the earlier stages. */
-function progressText(
+/**
+ * For example "12 of 50 runs, 1 failed, about 40.0 s left". All counts include the earlier stages. The pace is that of the
+ * ended runs, so the time left falls during a long run.
+ */
+export function progressText(
   budget: Budget,
-  spent: Budget,
+  spent: Budget & { readonly lastEndMs: number },
   { done, failed, undecided }: { readonly done: number; readonly failed: number; readonly undecided: number },
   activity: string | undefined,
   own: StageProgress | undefined,
@@ -297,7 +302,7 @@ function progressText(
     : amountText(done, "run");
   const leftMs = Math.min(
     budget.ms - spent.ms,
-    ((budget.runs - spent.runs) * spent.ms) / spent.runs,
+    spent.lastEndMs === 0 ? Infinity : (budget.runs * spent.lastEndMs) / spent.runs - spent.ms,
     own?.leftMs ?? Infinity,
   );
   const time =

@@ -19,7 +19,7 @@ function waitText(wait: Wait, none = "-"): string {
 }
 
 export const cellsOfImpact = (impact: FaultImpact): string[] => [
-  ...[durationText(impact.atMs), impact.fault, impact.nodes.join(",") || "-"],
+  ...[durationText(impact.onsetMs), impact.fault, impact.nodes.join(",") || "-"],
   ...[waitText(impact.newLeader, "unchanged"), waitText(impact.writeGap), waitText(impact.served)],
   countText(impact.failedCalls),
 ];

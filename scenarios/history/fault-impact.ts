@@ -8,9 +8,11 @@ export type Wait = { readonly ms: number; readonly bound?: "atLeast" | "atMost" 
 export interface FaultImpact {
   /** The time of the fault's event in the history. */
   readonly atMs: number;
+  /** When the fault probably took effect. A command over ssh can end many seconds later. */
+  readonly onsetMs: number;
   readonly fault: string;
   readonly nodes: readonly string[];
-  /** From the fault until a new leader. "none": the leader outlasted the fault. */
+  /** From `onsetMs` until a new leader. "none": the leader outlasted the fault. */
   readonly newLeader: Wait;
   /** The longest time without an acknowledged write. */
   readonly writeGap: Wait;

@@ -81,9 +81,10 @@ export function measureFaults(run: MeasuredRun): Measurement {
     const { event, fromMs, toMs } = window;
     const gaps = allGaps.filter((gap) => gap.toMs > fromMs && Math.min(gap.toMs, gap.firstTryMs + inFlightMs) <= toMs);
     const observed = { ...window, toMs: Math.min(toMs, lastMsOf(history)) };
+    const onsetMs = onsetMsOf(window, gaps, attempts);
     const impact = {
-      ...{ atMs: event.atMs, fault: event.powerLoss ? "powerLoss" : event.fault, nodes: event.members },
-      newLeader: untilNewLeader(observed, roles, onsetMsOf(window, gaps, attempts)),
+      ...{ atMs: event.atMs, onsetMs, fault: event.powerLoss ? "powerLoss" : event.fault, nodes: event.members },
+      newLeader: untilNewLeader(observed, roles, onsetMs),
       writeGap: untilWrite(window, gaps),
       served: untilServed(window, attempts),
       failedCalls: failuresMs.filter((atMs) => atMs >= fromMs && atMs < toMs).length,

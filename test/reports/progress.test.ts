@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { progressText } from "../../reports/campaign/campaign.ts";
 import { Progress } from "../../reports/cli/command.ts";
 import { catchOutput, type Printed } from "../kit/printed.ts";
 
@@ -23,4 +24,16 @@ test("without a terminal, a line appears every 30 s until the work ends, also wh
   progress.clear();
   vi.advanceTimersByTime(100_000);
   expect(printed.stderr.split("\n")).toHaveLength(3);
+});
+
+test("the time left falls during a long run", () => {
+  const textAt = (ms: number): string => {
+    const counts = { done: 1, failed: 0, undecided: 0 };
+    return progressText({ ms: Infinity, runs: 3 }, { ms, runs: 1, lastEndMs: 20_000 }, counts, undefined, undefined);
+  };
+  expect([20_000, 35_000, 61_000].map(textAt)).toEqual([
+    "1 of 3 runs, 0 failed, about 40.0 s left",
+    "1 of 3 runs, 0 failed, about 25.0 s left",
+    "1 of 3 runs, 0 failed, after 1 m 01 s",
+  ]);
 });

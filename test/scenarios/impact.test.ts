@@ -63,8 +63,8 @@ test("a failover that is over before the fault's command returns belongs to that
   );
   expect(impactTable(impacts)).toEqual([
     "    at  fault  node  new leader  no writes  repair to serving  failed calls",
-    "4.00 s  kill   n1        1.30 s     1.50 s             2.00 s            15",
-    "9.01 s  kill   n3     unchanged     100 ms            unknown             0",
+    "1.00 s  kill   n1        1.30 s     1.50 s             2.00 s            15",
+    "9.00 s  kill   n3     unchanged     100 ms            unknown             0",
   ]);
   expect(check(1_500)).toMatchObject({ verdict: "holds", judged: 2 });
   expect(check(1_499)).toMatchObject({
