@@ -42,6 +42,7 @@ export async function runProgram(
   run: (argv: readonly string[]) => Promise<number>,
   { endsWithReader = false } = {},
 ): Promise<void> {
+  if (process.pid === 1) endAtUnhandledSignals();
   let isOutputLost = false;
   // No stream is left on which this error could be reported.
   process.stderr.on("error", () => {});
@@ -59,5 +60,17 @@ export async function runProgram(
     process.exitCode = await run(process.argv.slice(2));
   } catch (error) {
     process.exitCode = exitCodeOf(error);
+  }
+}
+
+/**
+ * Linux does not let a signal end process 1 of a container. Without this, `docker stop` would wait in vain for a program
+ * that has no handler of its own, such as a member during its start.
+ */
+function endAtUnhandledSignals(): void {
+  for (const [signal, code] of Object.entries({ SIGINT: exitCodes.interrupted, SIGTERM: 143 })) {
+    process.on(signal, () => {
+      if (process.listenerCount(signal) === 1) process.exit(code);
+    });
   }
 }
