@@ -6,8 +6,9 @@
 FROM node:22-bookworm-slim AS build
 WORKDIR /opt/faultline
 COPY package*.json ./
-# The script "prepare" needs the compiler, which this stage does not have.
-RUN npm pkg delete scripts && npm install --omit=dev --ignore-scripts --no-audit --no-fund
+# The script "prepare" needs the compiler, which this stage does not have. Without a lock file, npm would look up
+# the development packages although it omits them.
+RUN npm pkg delete scripts devDependencies && npm install --omit=dev --ignore-scripts --no-audit --no-fund
 COPY dist dist
 COPY entry/bin entry/bin
 RUN find . -type f \( -name '*.map' -o -name '*.d.ts' \) -delete \
