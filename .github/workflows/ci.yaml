@@ -9,7 +9,7 @@ permissions:
 jobs:
   debian:
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 60
     # Drills create network namespaces, mounts and loop devices.
     container: { image: "node:20-bookworm", options: --privileged --init }
     steps:
