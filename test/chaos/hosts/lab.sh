@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Three emulated Debian 13 machines, 10.0.0.1 to 10.0.0.3, in a network namespace without an outside link.
+# Up to three emulated Debian 13 machines, 10.0.0.1 to 10.0.0.3, in a network namespace without an outside link.
 # FAULTLINE_LAB names their folder.
 #   lab.sh make               installs Debian, and writes the disk
-#   lab.sh up                 boots new machines from that disk, with the present build of Faultline
+#   lab.sh up [COUNT]         boots three or COUNT new machines from that disk, with the present build of Faultline
 #   lab.sh set-up NAME        replaces their servers by a new cluster; set-up.sh has the names
 #   lab.sh run COMMAND...     runs a command in the namespace, where ssh works for root, admin (sudo) and guest
 #   lab.sh ssh N COMMAND...   runs a command on machine N
@@ -24,7 +24,7 @@ lab_make() {
     mount -t proc proc /proc
     eatmydata apt-get install -y --no-install-recommends linux-image-cloud-amd64 tiny-initramfs \
       systemd-sysv dbus openssh-server nftables iproute2 procps etcd-server etcd-client \
-      sudo docker.io docker-cli apparmor
+      sudo docker.io docker-cli docker-buildx apparmor
     apt-get clean
     systemctl disable etcd docker docker.socket containerd
     useradd --system faultline
@@ -81,24 +81,25 @@ make_product_disk() (
 )
 
 lab_up() {
+  [[ ${1-3} = [123] ]] || { echo "lab.sh up $1: give 1, 2 or 3 machines." >&2; exit 2; }
   ip netns add "$net"
   make_product_disk
   ip -n "$net" link set lo up
   ip -n "$net" link add name bridge up type bridge
   ip -n "$net" address add 10.0.0.254/24 dev bridge
-  for n in 1 2 3; do
+  for n in $(seq "${1-3}"); do
     ip -n "$net" tuntap add "tap$n" mode tap
     ip -n "$net" link set "tap$n" master bridge up
     qemu-img create -q -f qcow2 -F raw -b "$LAB/disk" "$LAB/n$n.qcow2"
-    # Without norandmaps, QEMU translates the libraries again for each process.
-    "$0" run qemu-system-x86_64 -accel tcg -M q35 -cpu Nehalem,+rdrand -m 1G -nodefaults -display none \
+    # Without norandmaps, QEMU translates the libraries again for each process. Native guests need xsave.
+    "$0" run qemu-system-x86_64 -accel tcg -M q35 -cpu Nehalem,+rdrand,+xsave -m 1G -nodefaults -display none \
       -kernel "$root/vmlinuz" -initrd "$root/initrd.img" \
       -append "root=/dev/vda rw console=ttyS0 quiet norandmaps mitigations=off cryptomgr.notests net.ifnames=0 systemd.hostname=n$n" \
       -drive "file=$LAB/n$n.qcow2,if=virtio,cache=unsafe" -drive "file=$LAB/product.disk,if=virtio,format=raw,readonly=on" \
       -netdev "tap,id=net,ifname=tap$n,script=no,downscript=no" -device "virtio-net-pci,netdev=net,romfile=,mac=52:54:00:00:00:0$n" \
       -serial "file:$LAB/n$n.log" -monitor "unix:$LAB/n$n.monitor,server,nowait" -pidfile "$LAB/n$n.pid" -daemonize
   done
-  for n in 1 2 3; do
+  for n in $(machines); do
     until lab_ssh "$n" true 2>/dev/null; do
       [ $SECONDS -lt 600 ] || { echo "n$n did not boot. See $LAB/n$n.log." >&2; exit 1; }
       sleep 2
@@ -106,15 +107,21 @@ lab_up() {
   done
 }
 
+# Prints the numbers of the machines that are up.
+machines() {
+  for n in 1 2 3; do [ ! -e "$LAB/n$n.pid" ] || echo $n; done
+}
+
 # No new server may meet one of the previous cluster.
 lab_set-up() {
+  require_up
   set_up_all nothing
   [ "$1" = nothing ] || set_up_all "$1"
 }
 
 set_up_all() {
   local pids=()
-  for n in 1 2 3; do
+  for n in $(machines); do
     lab_ssh $n sh -s "$1" $n <"$here/set-up.sh" &
     pids+=($!)
   done
@@ -122,7 +129,7 @@ set_up_all() {
 }
 
 lab_down() {
-  for n in 1 2 3; do [ ! -e "$LAB/n$n.pid" ] || monitor $n quit || true; done
+  for n in $(machines); do monitor $n quit || true; done
   rm -f "$LAB"/n?.qcow2
   ip netns delete "$net"
 }
@@ -133,9 +140,13 @@ monitor() {
   answer=$(socat -t 300 - "unix-connect:$LAB/n$1.monitor" <<<"$2") && ! grep -a Error <<<"$answer" >&2
 }
 
+require_up() {
+  [ -e "/run/netns/$net" ] || { echo "The namespace of $LAB does not exist. Run lab.sh up." >&2; exit 2; }
+}
+
 # Outside the namespace, the machines' addresses may belong to real hosts.
 lab_run() {
-  [ -e "/run/netns/$net" ] || { echo "The namespace of $LAB does not exist. Run lab.sh up." >&2; exit 2; }
+  require_up
   PATH=$LAB/bin:$PATH exec nsenter "--net=/run/netns/$net" "$@"
 }
 lab_ssh() (lab_run ssh -o BatchMode=yes -o ConnectTimeout=30 "root@10.0.0.$1" "${@:2}")

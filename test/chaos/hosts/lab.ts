@@ -4,7 +4,7 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
@@ -37,16 +37,29 @@ export function whyNoLab(): string | undefined {
 }
 
 /** Makes and boots the machines for the present suite. It reuses a disk and running machines, and then leaves them. */
-export function useLab(): void {
-  const wasUp = existsSync(join(labFolder, "n1.pid"));
+export function useLab(count = machines.length): void {
+  let wasUp = true;
+  beforeAll(lockFolder, 2 * labMsMax);
   beforeAll(async () => {
+    const upCount = machines.filter((machine) => existsSync(join(labFolder, `n${machine}.pid`))).length;
+    if (upCount >= count) return;
+    if (upCount > 0) throw new Error(`${labFolder} has only ${upCount} of ${count} machines up: run lab.sh down`);
     if (!existsSync(join(labFolder, "disk"))) await lab("make");
-    if (!wasUp) await lab("up");
+    wasUp = false;
+    await lab("up", String(count));
   }, labMsMax);
   afterAll(async () => {
     if (!wasUp) await lab("down");
     if (keptFolder === undefined) rmSync(labFolder, { recursive: true });
   });
+}
+
+/** Test files that share FAULTLINE_LAB take turns. Returns a function that frees the folder. */
+async function lockFolder(): Promise<() => void> {
+  mkdirSync(labFolder, { recursive: true });
+  const holder = spawn("flock", [labFolder, "sh", "-c", "echo locked && cat"], { stdio: ["pipe", "pipe", "inherit"] });
+  await once(holder.stdout, "data");
+  return () => void holder.stdin.end();
 }
 
 /** Starts lab.sh. With `run`, the child is the command itself. */

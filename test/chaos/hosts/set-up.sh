@@ -4,6 +4,7 @@
 #   tls          the same with a configuration file, and with client certificates on both ports
 #   slow         Debian's etcd, whose further starts take 30 s
 #   member       Faultline's member under faultline.service
+#   docker       Docker on machine 1, without containers and volumes
 #   containers   etcd1 to etcd3 in Docker on machine 1, with the client ports 12379, 22379 and 32379
 set -eu
 [ -e /etc/ssh/lab.pub ] || { echo "This script deletes data, so it runs only on a machine of lab.sh." >&2; exit 2; }
@@ -12,6 +13,7 @@ n=$2 units=/etc/systemd/system
 set_up_nothing() {
   if [ -e /run/docker.pid ]; then
     docker ps --all --quiet | xargs -r docker rm --force
+    docker volume prune --all --force
     systemctl stop docker.socket docker containerd
   fi
   for unit in etcd faultline; do
@@ -84,9 +86,13 @@ set_up_member() {
   start faultline
 }
 
+set_up_docker() {
+  [ "$n" != 1 ] || systemctl start docker
+}
+
 set_up_containers() {
   [ "$n" = 1 ] || return 0
-  systemctl start docker
+  set_up_docker
   if [ -z "$(docker images --quiet etcd)" ]; then
     tar -chP /usr/bin/etcd $(ldd /usr/bin/etcd | grep -o '/[^ ]*') | docker import - etcd
     docker network create --subnet 172.30.0.0/24 etcd
