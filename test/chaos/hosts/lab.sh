@@ -92,7 +92,7 @@ lab_up() {
     ip -n "$net" link set "tap$n" master bridge up
     qemu-img create -q -f qcow2 -F raw -b "$LAB/disk" "$LAB/n$n.qcow2"
     # Without norandmaps, QEMU translates the libraries again for each process. Native guests need xsave.
-    "$0" run qemu-system-x86_64 -accel tcg -M q35 -cpu Nehalem,+rdrand,+xsave -m 1G -nodefaults -display none \
+    "$0" run qemu-system-x86_64 -accel tcg -M q35 -cpu Nehalem,+rdrand,+xsave,+xsaveopt,level=13 -m 1G -nodefaults -display none \
       -kernel "$root/vmlinuz" -initrd "$root/initrd.img" \
       -append "root=/dev/vda rw console=ttyS0 quiet norandmaps mitigations=off cryptomgr.notests net.ifnames=0 systemd.hostname=n$n" \
       -drive "file=$LAB/n$n.qcow2,if=virtio,cache=unsafe" -drive "file=$LAB/product.disk,if=virtio,format=raw,readonly=on" \
