@@ -36,7 +36,11 @@ export function rowsOf(measured: readonly Measured[], capS: number): Row[] {
   ];
 }
 
-function meansOf(subject: Measured, unit: string, figureOf: (outcome: Outcome) => number): Required<Row> {
+function meansOf(
+  subject: Measured,
+  unit: string,
+  figureOf: (outcome: Outcome) => number,
+): Required<Omit<Row, "range">> {
   const meanOf = (outcomes: readonly Outcome[]) =>
     outcomes.reduce((sum, it) => sum + figureOf(it), 0) / outcomes.length;
   const [ours, reference] = [meanOf(subject.ours), meanOf(subject.reference)];
