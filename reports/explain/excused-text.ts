@@ -2,6 +2,7 @@
  * The excused failures of a test suite, in words.
  */
 
+import { testNameText } from "../../scenarios/findings/excused-failures.ts";
 import type { Tally } from "../../scenarios/findings/tally.ts";
 import { amountText } from "../html.ts";
 import { details, indented, type Line, row } from "./screen.ts";
@@ -13,7 +14,7 @@ const shownMax = 5;
 /** Each failure with its count and its replay. */
 export function linesOfExcusedFailures({ excusedFailures = [] }: Result): Line[] {
   const blocks = excusedFailures.map(({ test, error, runs, replay }) => [
-    ...row("excused", `in ${amountText(runs, "run")}, ${test}: ${error}`),
+    ...row("excused", `in ${amountText(runs, "run")}, ${testNameText(test)}: ${error}`),
     ...indented(row("repeat", replay)),
   ]);
   const rest = blocks.splice(shownMax);

@@ -33,7 +33,7 @@ test.each(["checks", "faults"])("the manual has each line of faultline list %s",
 });
 
 test("the table of labels also has those that a source pads by itself", () => {
-  const padded = sourceFiles(["sim", "chaos", "reports", "entry"])
+  const padded = sourceFiles(["scenarios", "sim", "chaos", "reports", "entry"])
     .flatMap(({ text }) => text.match(/(?<=[`"])(?=[a-z ]{9}[$a-z])[a-z]{3,7} {2,}(?=[$a-z])/g) ?? [])
     .flatMap((start) => (start.length === 9 ? start.trim() : []));
   expect(padded).toContain("date");

@@ -12,6 +12,9 @@ export const labelMeanings: { readonly [Name in Label]: string } = {
   clients: "The containers in which the commands of a test folder run.",
   package: "The Go package whose tests run next.",
   cost: "The time that one run of your server takes.",
+  service: "A service has ended without a fault.",
+  checks: "With `--probe`, the checks that apply to a store file.",
+  except: "With `--probe`, an exception of a store file.",
   checked: "What `--dry-run` has checked on your own nodes.",
   waiting: "A drill waits for a repaired node.",
   found: "A new failure, whose page you can open while the command continues.",
@@ -65,7 +68,8 @@ export const labelMeanings: { readonly [Name in Label]: string } = {
   doubt: "A failure of a test folder that [may be a bug](folders.md#the-contract).",
   warning: "A gap that needs attention, such as a fault of your scenario that did nothing.",
   limit: "The work that a limit, such as the time limit, has cut off.",
-  limits: "The runs that ended at a [limit of recovery](../../core/raft/recovery/README.md#limits).",
+  limits:
+    "The runs that ended at a [limit of recovery](../../core/raft/recovery/README.md#limits). With `--probe`, the limits of a store file.",
   undone:
     "The runs in which the simulator [undid a loss of state](../../sim/raft/README.md#assumptions) that no member could detect.",
   expected: "Whether the run has the violation that its scenario causes on purpose.",

@@ -74,8 +74,8 @@ export function described(
 
 const remedies = {
   wrong:
-    "no request had failed, so a service gave a wrong answer or lost work; if it cannot do its work, it must answer with a status of 500 or more",
-  repeated: "a service may also have repeated the request whose reply was lost, so make that request idempotent",
+    "a service gave a wrong answer or lost work; if it cannot do its work, it must answer with a status of 500 or more",
+  repeated: "If a service has repeated the request whose reply was lost, make that request idempotent",
   retried: "the first attempt may have taken effect too; make that request idempotent, or do not repeat it",
   restarted:
     "the restart may have lost data, so let the service store each write, as Redis does with --appendonly yes; if it does, look for a write that the retry has repeated",
@@ -89,7 +89,7 @@ const remedies = {
 /** The suite does not see the retries between two services. */
 function remedyOfAnswer(plan: Plan): string {
   const hasLostReply = commandsIn(plan).pointFaults.some(({ by }) => by === "lostReply");
-  return hasLostReply ? `${remedies.wrong}; ${remedies.repeated}` : remedies.wrong;
+  return `no request of the test had failed${hasLostReply ? `. ${remedies.repeated}. Otherwise` : ", so"} ${remedies.wrong}`;
 }
 
 function remedyOfError(test: FailedTest): string {

@@ -167,7 +167,7 @@ function rulingOf(output: string, { usual = "get=5", got = "get=reset", plan = l
 
 test("a wrong answer after a lost reply may come from a retry between two services", () => {
   const remedyAfter = (plan: Plan) => rulingOf("assert 7 == 6", { got: "get=7", plan }).violation?.remedy;
-  expect(remedyAfter(lostReply)).toMatch(/status of 500.*idempotent/);
+  expect(remedyAfter(lostReply)).toMatch(/idempotent\. Otherwise .*status of 500/);
   expect(remedyAfter(kill)).toMatch(/status of 500 or more\. The service db/);
 });
 
