@@ -80,6 +80,7 @@ function commandsOf(): readonly (readonly FlagUse<Kind>[])[] {
 }
 
 const probe = { flag: "--probe", shows: /^faults supported with/m };
+const dryRun = { flag: "--dry-run", refusedOn: allBut("nodes"), shows: /--seed 7:$.*nothing was changed$/ms };
 
 test("the table has each flag that a target can read", async () => {
   // The campaign reads these without the target.
@@ -92,7 +93,7 @@ test("the table has each flag that a target can read", async () => {
     "--shrink-s",
     "--no-shrink",
   ];
-  expect(await unusedFlagsOf(command, [...commandsOf().flat(), probe])).toEqual([
+  expect(await unusedFlagsOf(command, [...commandsOf().flat(), probe, dryRun])).toEqual([
     "--target",
     ...ofCampaign,
     "--plan",
@@ -108,5 +109,6 @@ test.for(kinds)("each flag works or is refused on %s", { timeout: 900_000 }, asy
   for (const uses of commandsOf()) results.push(await tried(uses));
   const [plan] = results.flatMap((folder) => filesNamed("plan.json", folder));
   await tried([{ flag: `--plan ${plan}`, shows: /seed 7/ }, out]);
+  await tried([dryRun], "--plan", `${plan}`, "--out", "DIR");
   await tried([probe], "--out", "DIR");
 });
