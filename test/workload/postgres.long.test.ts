@@ -97,5 +97,5 @@ describe.skipIf(reason)(`PostgreSQL${reason ? ` (${reason})` : ""}`, () => {
 
 test.skipIf(noOld)(`PostgreSQL 12.3 has a write skew at serializable${noOld ? ` (${noOld})` : ""}`, async () => {
   const { code, stderr } = await replayWriteSkew(`postgres:bin=${oldBin}`);
-  expect([code, stderr]).toEqual([1, expect.stringMatching(/write skew\n[^\n]*\(G2-item\).*version 12\.3/s)]);
+  expect([code, stderr]).toEqual([1, expect.stringMatching(/write skew \(G2-item\)\n.*version 12\.3/s)]);
 });
