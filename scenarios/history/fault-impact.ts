@@ -12,11 +12,13 @@ export interface FaultImpact {
   readonly onsetMs: number;
   readonly fault: string;
   readonly nodes: readonly string[];
+  /** From `onsetMs` until its nodes answered again. Absent: the drill has not observed that. */
+  readonly lasted?: Wait;
   /** From `onsetMs` until a new leader. "none": the leader outlasted the fault. */
   readonly newLeader: Wait;
   /** The longest time without an acknowledged write. */
   readonly writeGap: Wait;
-  /** From the beginning of the repair until all of `nodes` served. "none": such a fault has no repair, or no node. */
+  /** From the beginning of the repair until all of `nodes` served. "none": such a fault has no repair or no node, or it had ended before. */
   readonly served: Wait;
   readonly failedCalls: number;
 }

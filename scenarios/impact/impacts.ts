@@ -25,11 +25,22 @@ import {
   writeGapsOf,
 } from "./attempts.ts";
 
+/** The outage that a fault has caused at one node. */
+export interface ObservedFault {
+  /** When its command began. */
+  readonly commandMs: number;
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** False: `toMs` is only the end of the observation. */
+  readonly hasEnded: boolean;
+}
+
 export interface MeasuredRun {
   readonly history: readonly HistoryEvent[];
   /** The fault log. The history has only the end of each fault's command, which can take seconds. */
   readonly outcomes: readonly Pick<Outcome, "fault" | "beganMs" | "atMs">[];
   readonly probes: readonly Attempt[];
+  readonly observed?: readonly ObservedFault[];
 }
 
 export interface MeasuredFault {
@@ -39,6 +50,8 @@ export interface MeasuredFault {
 
 export interface Measurement {
   readonly faults: readonly MeasuredFault[];
+  /** Those of the whole run. */
+  readonly gaps: readonly WriteGap[];
   /** Of the whole run. Undefined if no write was tried. */
   readonly longestGap: WriteGap | undefined;
 }
@@ -81,17 +94,20 @@ export function measureFaults(run: MeasuredRun): Measurement {
     const { event, fromMs, toMs } = window;
     const gaps = allGaps.filter((gap) => gap.toMs > fromMs && Math.min(gap.toMs, gap.firstTryMs + inFlightMs) <= toMs);
     const observed = { ...window, toMs: Math.min(toMs, lastMsOf(history)) };
-    const onsetMs = onsetMsOf(window, gaps, attempts);
-    const impact = {
+    const outage = outageOf(window, run.observed ?? []);
+    const onsetMs = outage?.fromMs ?? onsetMsOf(window, gaps, attempts);
+    const hasEndedEarly = outage?.hasEnded === true && outage.toMs < (window.repairMs ?? 0);
+    const impact: FaultImpact = {
       ...{ atMs: event.atMs, onsetMs, fault: event.powerLoss ? "powerLoss" : event.fault, nodes: event.members },
+      ...(outage && { lasted: waitOf(outage.toMs - onsetMs, outage.hasEnded ? undefined : "atLeast") }),
       newLeader: untilNewLeader(observed, roles, onsetMs),
       writeGap: untilWrite(window, gaps),
-      served: untilServed(window, attempts),
+      served: hasEndedEarly ? "none" : untilServed(window, attempts),
       failedCalls: failuresMs.filter((atMs) => atMs >= fromMs && atMs < toMs).length,
     };
     return { impact, gaps };
   });
-  return { faults, longestGap: longestGap(allGaps) };
+  return { faults, gaps: allGaps, longestGap: longestGap(allGaps) };
 }
 
 /** The restarts by which a check tests the nodes after the load have no window. */
@@ -114,6 +130,20 @@ function windowsOf({ history, outcomes }: MeasuredRun, finalMs: number): Window[
       repairMs: repairedMs === undefined ? undefined : beganMsOf(repairedMs),
     };
   });
+}
+
+/** Joins the outages of all nodes of the fault. */
+function outageOf(
+  { event, fromMs }: Window,
+  observed: readonly ObservedFault[],
+): Omit<ObservedFault, "commandMs"> | undefined {
+  const own = observed.filter(({ commandMs }) => commandMs >= fromMs && commandMs <= event.atMs);
+  if (own.length === 0) return undefined;
+  return {
+    fromMs: Math.min(...own.map((it) => it.fromMs)),
+    toMs: Math.max(...own.map((it) => it.toMs)),
+    hasEnded: own.every((it) => it.hasEnded),
+  };
 }
 
 /** Estimates when the fault's command took effect: when the writes stopped, or else when its nodes last served. */

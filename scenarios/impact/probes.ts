@@ -22,8 +22,10 @@ export interface ProbeWorld {
   writers(): readonly string[];
   /** Returns whether the call has succeeded. */
   call(kind: Attempt["kind"], node: string): Work<boolean>;
-  /** False: it writes only while the load is stuck, because a scenario may need its quiet periods. */
+  /** True: it writes from the start of the run on. False: it writes only while the load is stuck, because a scenario may need its quiet periods. */
   readonly fillsPauses: boolean;
+  /** The world already reads at each node throughout. */
+  readonly hasOwnReads?: boolean;
   /** As in `FaultCycle`. Default: 1. */
   readonly slowness?: number | undefined;
 }
@@ -57,22 +59,25 @@ export class Probes {
   constructor(world: ProbeWorld) {
     this.#world = world;
     this.#slowness = world.slowness ?? 1;
+    if (world.fillsPauses) this.#begin();
   }
 
   get attempts(): readonly Attempt[] {
     return [...this.#ended, ...Array.from(this.#open, (it) => ({ ...it, endedMs: this.#tickedMs, isOk: false }))];
   }
 
-  /** The probes begin with the first fault, and end before the final reads. */
+  /** The probes begin with the first fault at the latest, and end before the final reads. */
   *aroundFault(fault: Fault, making: Work): Work {
     const repairs = isRepair(fault) ? 1 : 0;
-    if (repairs === 0 && this.#state === "waiting") {
-      this.#state = "probing";
-      this.#world.later(tickMs, this.#tick);
-    }
+    if (repairs === 0 && this.#state === "waiting") this.#begin();
     this.#openRepairs += repairs;
     yield* making;
     this.#openRepairs -= repairs;
+  }
+
+  #begin(): void {
+    this.#state = "probing";
+    this.#world.later(tickMs, this.#tick);
   }
 
   readonly #tick = (): void => {
@@ -87,7 +92,8 @@ export class Probes {
       this.#writes += 1;
       this.#world.launch(this.#probe("write", writer));
     }
-    for (const node of this.#awaitedNodes()) this.#world.launch(this.#probe("read", node));
+    if (!this.#world.hasOwnReads)
+      for (const node of this.#awaitedNodes()) this.#world.launch(this.#probe("read", node));
     later(this.#slowness * tickMs, this.#tick);
   };
 

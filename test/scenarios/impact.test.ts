@@ -4,7 +4,7 @@ import { atOnce, launch, sleep } from "../../scenarios/drive/work.ts";
 import type { HistoryEvent, RoleEvent } from "../../scenarios/history/history.ts";
 import type { Attempt } from "../../scenarios/impact/attempts.ts";
 import { checkFailoverLimit } from "../../scenarios/impact/failover-limit.ts";
-import { measureFaults } from "../../scenarios/impact/impacts.ts";
+import { measureFaults, type ObservedFault } from "../../scenarios/impact/impacts.ts";
 import { Probes } from "../../scenarios/impact/probes.ts";
 import type { Later } from "../../scenarios/later.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
@@ -39,10 +39,17 @@ const historyOf = (steps: readonly Step[], events: readonly Event[]): Event[] =>
     .concat(events)
     .sort((a, b) => a.atMs - b.atMs);
 
-function measured(steps: readonly Step[], events: readonly Event[], probes: readonly Attempt[] = []) {
+function measured(
+  steps: readonly Step[],
+  events: readonly Event[],
+  probes: readonly Attempt[] = [],
+  observed: readonly ObservedFault[] = [],
+) {
   const outcomes = steps.map(([name, node, beganMs, atMs]) => ({ fault: at(0)[name](node).fault, beganMs, atMs }));
-  const { faults, longestGap } = measureFaults({ history: historyOf(steps, events), outcomes, probes });
-  const check = (limitMs: number, isComplete = true) => checkFailoverLimit(faults, { limitMs, isComplete });
+  const all = measureFaults({ history: historyOf(steps, events), outcomes, probes, observed });
+  const { faults, longestGap } = all;
+  const check = (limitMs: number, isComplete = true, hitMs = Infinity) =>
+    checkFailoverLimit(all, { limitMs, isComplete, hitMs });
   return { impacts: faults.map(({ impact }) => impact), longestGap, check };
 }
 
@@ -108,8 +115,27 @@ test("an election after the repair of a follower is not that fault's failover", 
   expect(measured(steps, [...before, role("n2", 9_000, "leader", 2)]).impacts[0]?.newLeader).toBe("none");
 });
 
-test("a run without faults does not test the limit", () => {
-  expect(measured([], before).check(1)).toMatchObject({ judged: 0, violations: [] });
+const outage = [...before, ...puts("n2", 1_100, 3_900, false), ...puts("n2", 4_000, 7_000)];
+
+test("the limit also applies before the first fault, and in a run without faults", () => {
+  const detail = "outside the faults, no write was acknowledged for 3000 ms; the limit is 2000 ms";
+  expect(measured([["kill", "n1", 6_000, 6_010]], outage).check(2_000)).toMatchObject({ verdict: "violated", detail });
+  expect([2_000, 3_000].map((ms) => measured([], outage).check(ms).verdict)).toEqual(["violated", "holds"]);
+  expect(measured([], []).check(1)).toMatchObject({ judged: 0, violations: [] });
+});
+
+test("a gap violates the limit only if it was too long before a node went away against the plan", () => {
+  const { check } = measured([kill], outage);
+  expect([1_050, 3_500].map((hitMs) => check(2_000, true, hitMs).verdict)).toEqual(["unknown", "violated"]);
+});
+
+test("an observed outage gives the time and the length of its fault, which may end before its repair", () => {
+  const steps: Step[] = [
+    ["kill", "n1", 500, 1_200],
+    ["restart", "n1", 6_000, 6_010],
+  ];
+  const { impacts } = measured(steps, outage, [], [{ commandMs: 510, fromMs: 1_050, toMs: 1_850, hasEnded: true }]);
+  expect(impacts).toMatchObject([{ onsetMs: 1_050, lasted: { ms: 800 }, served: "none" }]);
 });
 
 /** Runs the probes beside these events. The cluster takes writes again from 2.5 s, and n1 serves from 4.5 s. */

@@ -14,10 +14,11 @@ export function runsAt(
   address: { readonly host: string; readonly port: number },
   state: "down" | "paused",
   timeoutMs: number,
+  pausedMs = Math.min(timeoutMs, closesWithinMs),
 ): Promise<boolean> {
   const socket = connect(address);
   const runs = new Promise<boolean>((resolve) => {
-    socket.setTimeout(state === "paused" ? Math.min(timeoutMs, closesWithinMs) : timeoutMs);
+    socket.setTimeout(state === "paused" ? pausedMs : timeoutMs);
     socket.on("timeout", () => resolve(false)).on("error", () => resolve(false));
     socket.on("connect", () => (state === "down" ? resolve(true) : socket.end()));
     socket.on("data", () => resolve(true)).on("end", () => resolve(true));

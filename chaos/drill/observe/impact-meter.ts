@@ -14,12 +14,16 @@ import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { workOf } from "../load/promises.ts";
 import type { Cluster } from "../members/cluster.ts";
+import type { NodeObservations } from "../targets/target.ts";
 
 interface MeteredDrill extends Pick<ProbeWorld, "nowMs" | "later" | "slowness"> {
   readonly cluster: Cluster;
   readonly server: Server;
   readonly startsMembers: boolean;
   readonly failoverLimitMs?: number | undefined;
+  readonly observed: (() => NodeObservations) | undefined;
+  /** The time 0 of the history, on the clock of those observations. */
+  readonly zeroMs: number;
   readonly broken: (error: unknown) => void;
 }
 
@@ -27,11 +31,13 @@ const readMs = 1_000;
 
 export class ImpactMeter {
   readonly #run: Run;
+  readonly #drill: MeteredDrill;
   readonly #limitMs: number | undefined;
   readonly #probes: Probes | undefined;
 
   constructor(run: Run, drill: MeteredDrill) {
     this.#run = run;
+    this.#drill = drill;
     this.#limitMs = drill.failoverLimitMs;
     // The plans of a search have audits. They look for stuck nodes, which a further call could cure.
     if (run.plan.audits === undefined || this.#limitMs !== undefined) this.#probes = probesOf(run, drill);
@@ -46,17 +52,34 @@ export class ImpactMeter {
     readonly checks: readonly CheckResult[];
   } {
     const [{ recorder, log, isComplete }, limitMs] = [this.#run, this.#limitMs];
-    const probes = this.#probes?.attempts ?? [];
-    const { faults, longestGap } = measureFaults({ history: recorder.history, outcomes: log.outcomes, probes });
+    const { history } = recorder;
+    const { reads, faults: observed, hitMs } = observationsOf(this.#drill);
+    const probes = [...(this.#probes?.attempts ?? []), ...reads];
+    const measured = measureFaults({ history, outcomes: log.outcomes, probes, observed });
+    const { faults, longestGap } = measured;
     return {
       figures: {
         impacts: faults.map(({ impact }) => impact),
         ...(longestGap && { unavailableMs: Math.round(lengthMsOf(longestGap)) }),
       },
-      checks:
-        limitMs === undefined ? [] : [checkFailoverLimit(faults, { limitMs, isComplete, history: recorder.history })],
+      checks: limitMs === undefined ? [] : [checkFailoverLimit(measured, { limitMs, isComplete, history, hitMs })],
     };
   }
+}
+
+/** Returns them on the clock of the history. */
+function observationsOf({ observed, zeroMs }: MeteredDrill): NodeObservations {
+  const { reads = [], faults = [], hitMs = Infinity } = observed?.() ?? {};
+  return {
+    reads: reads.map((it) => ({ ...it, beganMs: it.beganMs - zeroMs, endedMs: it.endedMs - zeroMs })),
+    faults: faults.map((it) => ({
+      ...it,
+      commandMs: it.commandMs - zeroMs,
+      fromMs: it.fromMs - zeroMs,
+      toMs: it.toMs - zeroMs,
+    })),
+    hitMs: hitMs - zeroMs,
+  };
 }
 
 function probesOf({ recorder }: Run, drill: MeteredDrill): Probes {
@@ -68,6 +91,7 @@ function probesOf({ recorder }: Run, drill: MeteredDrill): Probes {
   return new Probes({
     ...{ nowMs, later, history: recorder.history, fillsPauses: drill.failoverLimitMs !== undefined },
     slowness: drill.slowness,
+    hasOwnReads: drill.observed !== undefined,
     launch: (work) => start(work, () => undefined, broken),
     writers() {
       const voters = called.filter((name) => cluster.servesClients(names.indexOf(name)));

@@ -9,6 +9,8 @@ import type { End } from "../../../scenarios/drive/process-ends.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import type { GuidedScenario } from "../../../scenarios/generate/recipe.ts";
 import type { Tested, Variables } from "../../../scenarios/history/tested.ts";
+import type { Attempt } from "../../../scenarios/impact/attempts.ts";
+import type { ObservedFault } from "../../../scenarios/impact/impacts.ts";
 import type { Plan, PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { Facility, WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { ClusterState, RunResult } from "../../../scenarios/run.ts";
@@ -111,6 +113,16 @@ export interface ForeignNodes {
   endOf?(name: string): End | undefined;
   /** The nodes that have got an old copy of their data. */
   restored?(): readonly string[];
+  /** For a target that probes its nodes itself. */
+  readonly observed?: () => NodeObservations;
+}
+
+/** All times are those of `performance.now()`. */
+export interface NodeObservations {
+  readonly reads: readonly Attempt[];
+  readonly faults: readonly ObservedFault[];
+  /** When the first node went away against the plan. Infinite if none did. */
+  readonly hitMs: number;
 }
 
 /** What a target has found out that the history does not show. */

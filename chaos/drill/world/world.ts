@@ -193,6 +193,8 @@ class DrillWorld {
         ...target,
         ...metered,
         slowness: target.foreign?.machines.cycle?.slowness,
+        observed: target.foreign?.observed,
+        zeroMs: this.#zeroMs,
       });
   }
 

@@ -188,6 +188,7 @@ export class CrashedProcesses {
 const rulings: { readonly [Reason in ExitReason]?: Ruling } = {
   disk: byDisk,
   damage: { type: "excused", by: "damaged files" },
+  staleSnapshot: { type: "excused", by: "stale snapshot" },
   failpoint: { type: "excused", by: "failpoint" },
   skippedTime: { type: "excused", by: "skipped time" },
   prematureJoin: { type: "excused", by: "early join" },

@@ -91,6 +91,19 @@ describe("three nodes of stock etcd", () => {
     expect({ code, run }, stderr).toMatchObject({ code: 0, run: { cluster: allServe } });
   });
 
+  test("a pause that also reaches another node is unknown, and the cluster gets no blame for its gap", async () => {
+    const faults = [at(2_000).pause("n2"), at(8_000).resume("n2"), at(9_000).kill("n1")];
+    const commands = { pause: "kill -STOP $(cat {container}.pid n3.pid)", resume: "kill -CONT $(cat {container}.pid)" };
+    const running = (await startNodes())(faults, commands, { "keep-quorum": true, "failover-limit": 1_500 });
+    const { code, stderr, run } = await running.ended;
+    expect(run.checks, stderr).toContainEqual(check("failover-limit", "unknown"));
+    expect(run.cluster).toMatchObject({
+      problem: expect.stringMatching(/^n3 has not answered .* the command pause for n2/),
+      commands: [expect.stringContaining("kill -CONT $(cat n3.pid)")],
+    });
+    expect([code, run.verdict, running.hasKilled()]).toEqual([3, "unknown", false]);
+  });
+
   test("lost writes are a violation although a node stays down", async () => {
     const losing = { start: `[ {container} != n3 ] || exit 127; rm -r {container}; ${start}` };
     const { code, stderr, run } = await (await startNodes())([at(3_000).killAll(), at(3_100).restart("all")], losing)

@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { promiseOf } from "../../../chaos/drill/load/promises.ts";
 import { NodeControl } from "../../../chaos/drill/targets/nodes/control/node-control.ts";
-import { Health } from "../../../chaos/drill/targets/nodes/cycle/health.ts";
-import type { NodeService } from "../../../chaos/drill/targets/nodes/cycle/node-service.ts";
 import { readNodesFile } from "../../../chaos/drill/targets/nodes/file/nodes-file.ts";
+import { Health } from "../../../chaos/drill/targets/nodes/observe/health.ts";
+import type { NodeService } from "../../../chaos/drill/targets/nodes/observe/node-service.ts";
 import { openNodes } from "../../../chaos/drill/targets/nodes/open-nodes.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { resultOf } from "../../../scenarios/check/verdict.ts";
@@ -48,6 +48,7 @@ async function nodesWith(scripts: { readonly [name: string]: string } = {}, sett
       leader: async () => names.find((name) => !has(name)),
       candidates: (leader) => ({ names, leader: () => leader, isRunning: (name) => !has(name), choose: () => 0 }),
     },
+    answersAlone: true,
     isAlive: async ({ name }) => !has(name),
     serves: async ({ name }) => (!has(name) && !has(`${name}.sick`)) || refused.push(name) === 0,
     async moveLeadership() {
@@ -71,6 +72,7 @@ async function nodesWith(scripts: { readonly [name: string]: string } = {}, sett
   const table = new Faults(open.foreign.machines, log, { nowMs: () => 0, later: unused, makeFault: unused, launch });
   return {
     close,
+    stateOf: open.stateOf,
     refused,
     path: (name: string) => join(folder, name),
     sent: () => readFileSync(join(folder, "sent"), "utf8").match(/.+/g) ?? [],
@@ -87,6 +89,8 @@ const withoutPatience = () => vi.spyOn(Health.prototype, "limitMsOf").mockReturn
 test("the repair of a role goes to the node that has the fault, and lasts until that node serves", async () => {
   const { make, sent, refused, path, close } = await nodesWith({ kill: "touch {container} {container}.sick" });
   const making = make(now.kill("leader"), now.restart("leader"), now.kill("n2"));
+  await waitUntil(() => sent().length === 2, "the start");
+  refused.length = 0;
   await waitUntil(() => refused.length > 2, "several reads at the started node");
   expect(sent()).toEqual(["kill n1", "start n1"]);
   rmSync(path("n1.sick"));
@@ -137,6 +141,48 @@ test("a node that stays away excuses a missed time limit, but no lost write", as
     resultOf(rule, [{ rule, text: "", calls: [], watches: [] }], 1, ""),
   );
   expect(revise(checks).map(({ verdict }) => verdict)).toEqual(["unknown", "violated", "unknown"]);
+});
+
+test("a kill that also reaches another node ends the faults, and leaves that node's start to the operator", async () => {
+  const { make, sent, close } = await nodesWith({ kill: "touch {container} n3" });
+  expect(await make(now.kill("n2"), now.kill("n1"))).toMatchObject({ skipped: true, detail: halted });
+  withoutPatience();
+  const { cluster, revise } = await close();
+  expect(sent()).toEqual(["kill n2", "start n2"]);
+  expect(cluster.problem).toMatch(/^n3 refuses its connections, .* the command kill for n2 also reaches n3/);
+  expect(cluster.commands).toEqual([expect.stringContaining("echo start n3")]);
+  expect(revise([])).toMatchObject([{ name: "cluster-health", verdict: "unknown" }]);
+});
+
+test("a node that dies during its pause needs a start besides the failed resume", async () => {
+  const { make, close } = await nodesWith({ pause: "touch {container}", resume: "exit 1" }, () => ({
+    "command-timeout": 3,
+  }));
+  await make(now.pause("n2"));
+  expect((await close()).cluster.commands).toEqual(
+    ["echo resume n2", "echo start n2"].map((it) => expect.stringContaining(it)),
+  );
+});
+
+test("a kill that a supervisor ends early gets a note, and fails nothing", async () => {
+  const { make, path, stateOf, close } = await nodesWith();
+  await make(now.kill("n2"));
+  expect(stateOf("n2")).toBe("down");
+  rmSync(path("n2"));
+  await waitUntil(() => stateOf("n2") === "running", "the return of n2");
+  const { cluster, revise } = await close();
+  expect(cluster.notes).toEqual([expect.stringMatching(/^the kill of n2 lasted .* had ended before its repair$/)]);
+  expect(revise([])).toMatchObject([{ name: "cluster-health", verdict: "holds" }]);
+});
+
+test("a failure of steady counts although the run ends first", async () => {
+  const { path, close } = await nodesWith({}, (folder) => ({
+    steady: `cd ${folder}; touch began; until [ -e ends ]; do sleep 0.1; done; exit 1`,
+  }));
+  await waitUntil(() => existsSync(path("began")), "the command steady");
+  const closing = close();
+  writeFileSync(path("ends"), "");
+  expect((await closing).cluster.problem).toContain("the command steady fails");
 });
 
 const snapshots = { copy: ":", restore: "touch old", start: "[ -e old ] && [ ! -e moved ] || rm -f {container}" };

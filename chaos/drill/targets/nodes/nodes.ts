@@ -6,6 +6,7 @@
 import { randomBytes } from "node:crypto";
 import { memberIdOf, refusals } from "../../../../core/index.ts";
 import { shellWord } from "../../../../core/text.ts";
+import { unaryCalls } from "../../../../core/wire/calls.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { ClusterState } from "../../../../scenarios/run.ts";
 import { memberListText } from "../../../client/member-names.ts";
@@ -16,7 +17,6 @@ import type { ClusterOptions } from "../../members/cluster-options.ts";
 import { dropFlags, testedByStatus } from "../running.ts";
 import type { Aftermath, OpenTarget, Problem, Target } from "../target.ts";
 import { NodeControl } from "./control/node-control.ts";
-import type { NodeService } from "./cycle/node-service.ts";
 import { lockEtcd, refuseLocked } from "./drill-lock.ts";
 import { commandLinesOf } from "./dry-run.ts";
 import type { DrilledFile } from "./file/node-fault.ts";
@@ -27,6 +27,7 @@ import { KeyScope } from "./keys/key-scope.ts";
 import { LoggedInClient } from "./keys/logged-in-client.ts";
 import { OtherWriters, withoutOtherWriters } from "./keys/other-writers.ts";
 import { ScopedClient } from "./keys/scoped-client.ts";
+import type { NodeService } from "./observe/node-service.ts";
 import { openNodes } from "./open-nodes.ts";
 import { checkNodes } from "./preflight.ts";
 
@@ -100,14 +101,14 @@ async function open(file: DrilledFile, options: ClusterOptions): Promise<OpenTar
     });
     const scope = new KeyScope(randomBytes(8).readBigUInt64BE() >> 2n, revision);
     const control = new NodeControl(file, options.directory);
-    const known = { names: file.nodes.map(({ name }) => name), stateOf: (name: string) => control.stateOf(name) };
     const cluster = new Cluster(
-      known,
+      { names: file.nodes.map(({ name }) => name) },
       { clients: connections.map((it) => new ScopedClient(it, scope, user)) },
       options,
     );
     releases.push(() => cluster.close());
     const nodes = await openNodes({ file, control, service: serviceOf(file, cluster, admin) }, options);
+    cluster.stateOf = nodes.stateOf;
     const writers = new OtherWriters(unscoped, scope);
     const close = async (): Promise<Aftermath> => {
       const { cluster: state, untested, revise } = await nodes.close();
@@ -145,7 +146,13 @@ function serviceOf({ nodes, electionTimeoutMs }: NodesFile, cluster: Cluster, ad
   };
   return {
     ...{ cluster, readsNeedMajority: true, needsOnlyMajority: true, failoverMs: electionTimeoutMs },
-    isAlive: async (node, timeoutMs) => (await cluster.status(nodes.indexOf(node), timeoutMs)) !== undefined,
+    answersAlone: true,
+    async isAlive(node, timeoutMs) {
+      // A login needs a quorum, so the request has no token, and a refusal by etcd counts as an answer.
+      const client = cluster.clients[nodes.indexOf(node)];
+      const result = await client?.callBytes(unaryCalls.status.path, new Uint8Array(), { timeoutMs }).result;
+      return result?.type === "bytes" || (result?.type === "status" && /^(?:etcdserver|auth): /.test(result.text));
+    },
     serves: (node, timeoutMs) => cluster.serves(nodes.indexOf(node), timeoutMs),
     moveLeadership: (avoided) => within({ timeoutMs: healthyWithinMs }, (signal) => moveLeadership(avoided, signal)),
   };

@@ -5,16 +5,23 @@
 import { type CheckResult, resultOf, unknownResult } from "../../../../scenarios/check/verdict.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { ClusterState } from "../../../../scenarios/run.ts";
+import type { ProcessState } from "../../../cluster/process/supervisor.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
 import { isExplainedBySlowness } from "../../observe/busy-machine.ts";
 import type { Aftermath, ForeignNodes } from "../target.ts";
+import { repairCommandOf } from "./control/node-commands.ts";
 import { NodeCycle } from "./cycle/fault-cycle.ts";
 import { nodeMachines } from "./cycle/node-machines.ts";
 import { NodeProcesses } from "./cycle/node-processes.ts";
-import type { Nodes } from "./cycle/node-service.ts";
+import type { NodeFault } from "./file/node-fault.ts";
+import { apparentFaultOf } from "./observe/last-state.ts";
+import { NodeObserver } from "./observe/node-observer.ts";
+import type { Nodes } from "./observe/node-service.ts";
 
 export interface OpenNodes {
   readonly foreign: ForeignNodes;
+  /** As the clients meet it: a node may return before its repair. */
+  stateOf(name: string): ProcessState;
   /** The clients of the service must still be open. */
   close(): Promise<Required<Omit<Aftermath, "otherRevisions">>>;
 }
@@ -31,20 +38,23 @@ export async function openNodes(nodes: Nodes, options: ClusterOptions): Promise<
     await Promise.all([processes.close(), control.close()]);
     throw error;
   }
-  const cycle = new NodeCycle(nodes, processes);
-  const { recovery } = cycle;
+  const observer = new NodeObserver(file.nodes, nodes.service);
+  const cycle = new NodeCycle(nodes, processes, observer);
+  const { recovery, health, lengths } = cycle;
   return {
+    stateOf: (name) => cycle.stateOf(name),
     foreign: {
       machines: nodeMachines(nodes, cycle),
       hasLogs: processes.hasLogs,
-      endOf: (name) => processes.of({ name }).end,
+      endOf: (name) => cycle.endOf(name),
+      observed: () => ({ reads: observer.reads, faults: lengths.observed, hitMs: Math.min(...health.hitMs.values()) }),
       restored: () => (recovery.restored === undefined ? [] : [recovery.restored.node.name]),
     },
     async close() {
-      const wasAway = recovery.away.size > 0;
-      await cycle.close();
+      const wasAway = recovery.away.size > 0 || health.hitMs.size > 0;
+      await cycle.close().finally(() => observer.close());
       const untested = [...(await processes.close()), ...gapsOfRestore(cycle, processes)];
-      const cluster = await repairAndDescribe(nodes, cycle);
+      const cluster = await repairAndDescribe(nodes, cycle, await apparentFaultsOf(cycle, observer));
       const revise = (checks: readonly CheckResult[]): CheckResult[] => [
         ...(wasAway ? checks.map(withoutMissedLimits) : checks),
         ...cycle.faultsWithoutEffect.slice(0, 1).map((detail) => unknownResult("faults-take-effect", 0, detail)),
@@ -55,7 +65,18 @@ export async function openNodes(nodes: Nodes, options: ClusterOptions): Promise<
   };
 }
 
-async function repairAndDescribe({ file, control, service }: Nodes, cycle: NodeCycle): Promise<ClusterState> {
+/** The faults that explain why nodes do not serve. If all their servers run, a partition may have outlasted its repair. */
+async function apparentFaultsOf({ recovery: { away }, made }: NodeCycle, observer: NodeObserver): Promise<NodeFault[]> {
+  const found = await Promise.all([...away].map((node) => apparentFaultOf(node, observer.of(node))));
+  const stops = found.filter((fault) => fault !== undefined);
+  return stops.length > 0 ? stops : made.filter(({ node, peer }) => peer && (away.has(node) || away.has(peer)));
+}
+
+async function repairAndDescribe(
+  { file, control, service }: Nodes,
+  cycle: NodeCycle,
+  apparent: readonly NodeFault[],
+): Promise<ClusterState> {
   const { problems, commands, notes } = await control.close();
   const leader = await service.cluster.leader();
   const nodes = file.nodes.map((node) => {
@@ -74,7 +95,13 @@ async function repairAndDescribe({ file, control, service }: Nodes, cycle: NodeC
     .filter(({ damage, node }) => damage === "copy" && "copy" in node.commands && !("discard" in node.commands))
     .map(({ node, copy }) => `the copy ${copy} of ${node.name} remains, because ${file.path} has no command discard`);
   const problem = [...new Set([...cycle.problems, ...problems])].join("; ");
-  return { nodes, commands, notes: [...cycle.recovery.notes, ...copies, ...notes], ...(problem && { problem }) };
+  const further = apparent.flatMap((fault) => repairCommandOf(file, fault)?.line ?? []);
+  return {
+    nodes,
+    commands: [...new Set([...commands, ...further])],
+    notes: [...cycle.lengths.notes, ...cycle.health.notes, ...cycle.recovery.notes, ...copies, ...notes],
+    ...(problem && { problem }),
+  };
 }
 
 function gapsOfRestore({ recovery: { restored } }: NodeCycle, { crashed }: NodeProcesses): Untested[] {
@@ -95,5 +122,5 @@ function withoutMissedLimits(check: CheckResult): CheckResult {
   if (check.verdict !== "violated") return check;
   const proven = check.violations.filter((violation) => !isExplainedBySlowness(violation));
   if (proven[0] !== undefined) return { ...check, detail: proven[0].text, violations: proven };
-  return { ...check, verdict: "unknown", violations: [], detail: `${check.detail}; a node had not returned` };
+  return { ...check, verdict: "unknown", violations: [], detail: `${check.detail}; a node was away against the plan` };
 }

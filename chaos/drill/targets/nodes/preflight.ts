@@ -6,10 +6,10 @@ import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { ClusterError } from "../../../cluster/cluster-error.ts";
 import { programNamed } from "../../../cluster/programs.ts";
 import { CommandError, commandOn, runCommand } from "./control/node-commands.ts";
-import { problemOfSteady } from "./cycle/health.ts";
 import { type Damage, damagesOf } from "./file/damages.ts";
 import { stepsOf } from "./file/node-plan.ts";
 import type { Node, NodesFile } from "./file/nodes-file.ts";
+import { problemOfSteady } from "./observe/steady.ts";
 import { preflightScript } from "./systemd/preset.ts";
 
 /** Also names the faults that will be skipped. @returns what it has checked @throws ClusterError with a line for each node */

@@ -15,11 +15,11 @@ import type { ClusterOptions } from "../../members/cluster-options.ts";
 import { type LoadedStore, StoreCluster } from "../store/store-cluster.ts";
 import { type Aftermath, type OpenTarget, type Target, tellRemains } from "../target.ts";
 import { NodeControl } from "./control/node-control.ts";
-import type { NodeService } from "./cycle/node-service.ts";
 import { lockOnThisMachine } from "./drill-lock.ts";
 import type { DrilledFile } from "./file/node-fault.ts";
 import { addressOf, type NodesFile } from "./file/nodes-file.ts";
 import { nodesTarget, withinQuorum, withRunId } from "./nodes.ts";
+import type { NodeService } from "./observe/node-service.ts";
 import { openNodes } from "./open-nodes.ts";
 import { checkNodes } from "./preflight.ts";
 
@@ -73,7 +73,7 @@ async function open(
   const unlock = await lockOnThisMachine(file);
   const prefix = `faultline-drill-${file.runId}-`;
   const control = new NodeControl(file, options.directory);
-  const members = { names: addresses.map(({ name }) => name), stateOf: (name: string) => control.stateOf(name) };
+  const members = { names: addresses.map(({ name }) => name) };
   const cluster = new StoreCluster(store, { members, nodes: addresses, prefix }, options);
   const release = (): Promise<void> => cluster.close().finally(unlock);
   try {
@@ -82,6 +82,7 @@ async function open(
     if (late !== undefined)
       throw new ClusterError(`${late.problem}; a drill begins only when each node of ${file.path} serves`);
     const nodes = await openNodes({ file, control, service: serviceOf(file, cluster) }, options);
+    cluster.stateOf = nodes.stateOf;
     const close = async (): Promise<Aftermath> => {
       const { cluster: state, ...found } = await nodes.close();
       const failure = await cluster.failureOfFile();
@@ -108,6 +109,7 @@ const serviceOf = ({ nodes }: NodesFile, cluster: StoreCluster): NodeService => 
   cluster,
   // A store may answer reads without a majority, so no answer shows that a cut has failed.
   readsNeedMajority: false,
+  answersAlone: false,
   needsOnlyMajority: cluster.failover.needsOnlyMajority,
   failoverMs: cluster.failover.failoverMs,
   isAlive: async (node, timeoutMs) => (await cluster.leads(nodes.indexOf(node), timeoutMs)) !== undefined,

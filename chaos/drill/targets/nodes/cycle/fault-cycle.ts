@@ -5,10 +5,10 @@
  * 2. The repair is armed, the commands run, and the drill sees their effect.
  * 3. The repair runs, and lasts until each node serves. While other faults are active, step 1 of the next one waits instead.
  *
+ * One observer probes all nodes meanwhile, and each step waits for its tracks.
  * Any failure halts the cycle. Only repairs follow then, and the run goes on to its verdict.
  */
-import { setTimeout as pause } from "node:timers/promises";
-import { statusText } from "../../../../../scenarios/drive/exit.ts";
+import { isSignal, statusText } from "../../../../../scenarios/drive/exit.ts";
 import { type FaultResult, skipped } from "../../../../../scenarios/drive/fault-effect.ts";
 import { roleNote } from "../../../../../scenarios/drive/fault-targets.ts";
 import { shutdownResultOf } from "../../../../../scenarios/drive/faults.ts";
@@ -17,22 +17,26 @@ import { halted } from "../../../../../scenarios/drive/paced-faults.ts";
 import { type End, killedBy } from "../../../../../scenarios/drive/process-ends.ts";
 import { Signal, type Work } from "../../../../../scenarios/drive/work.ts";
 import { type Fault, isRepair } from "../../../../../scenarios/plan/faults.ts";
+import type { ProcessState } from "../../../../cluster/process/supervisor.ts";
 import { workOf } from "../../../load/promises.ts";
 import { CommandError } from "../control/node-commands.ts";
 import { damages } from "../file/damages.ts";
 import type { NodeFault } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
 import { majorityOf, servingOf } from "../file/quorum.ts";
+import { FaultLengths } from "../observe/fault-lengths.ts";
+import { type Action, disturbs, Health } from "../observe/health.ts";
+import type { NodeObserver } from "../observe/node-observer.ts";
+import type { Nodes } from "../observe/node-service.ts";
+import { Steady } from "../observe/steady.ts";
 import { type Effect, makeWithEffect } from "./fault-effect.ts";
-import { disturbs, Health, retryMs } from "./health.ts";
 import type { NodeProcesses } from "./node-processes.ts";
-import type { Nodes } from "./node-service.ts";
 import { Recovery } from "./recovery.ts";
 
 /** The time in which the journal shows the exit of a stopped server. */
 const exitLoggedWithinMs = 5_000;
-/** With longer pauses, a measured gap in the writes could be wrong by more than a second. */
-const slownessMax = 3;
+/** The usual time from the beginning of a repair until its node answers. */
+const repairTakesMs = 5_000;
 
 export class NodeCycle implements FaultCycle {
   readonly halt = new Signal();
@@ -46,29 +50,51 @@ export class NodeCycle implements FaultCycle {
   /** A sentence for each fault whose command has succeeded without an effect. */
   readonly faultsWithoutEffect: string[] = [];
   readonly recovery: Recovery;
+  readonly health: Health;
+  readonly lengths: FaultLengths;
   readonly #nodes: Nodes;
   readonly #processes: NodeProcesses;
-  readonly #health: Health;
+  readonly #observer: NodeObserver;
+  readonly #steady: Steady;
+  /** The nodes that have got their one start after a crash. */
+  readonly #restarted = new Set<Node>();
   readonly #ending = new AbortController();
   /** The step in progress. After Ctrl-C, it must end before the last repairs begin. */
   #step: Promise<unknown> = Promise.resolve();
   #isHealing = false;
 
-  constructor(nodes: Nodes, processes: NodeProcesses) {
+  constructor(nodes: Nodes, processes: NodeProcesses, observer: NodeObserver) {
     this.#nodes = nodes;
-    // An operator gives a slow or distant cluster a long election timeout.
-    this.slowness = Math.min(slownessMax, Math.max(1, Math.round(nodes.service.failoverMs / 1_000)));
+    this.slowness = observer.slowness;
     this.#processes = processes;
-    this.#health = new Health(nodes, this.#fail);
-    this.recovery = new Recovery(nodes, { processes, health: this.#health, onFailure: this.#fail });
+    this.#observer = observer;
+    this.#steady = new Steady(nodes.file, this.#fail);
+    this.health = new Health(nodes, observer, this.#fail);
+    this.lengths = new FaultLengths(this.slowness * repairTakesMs);
+    this.recovery = new Recovery(nodes, { processes, observer, health: this.health, onFailure: this.#fail });
     processes.onSurprise = this.#noteEnd;
-    void this.#health.watch(this.#ending.signal);
+  }
+
+  /** The state that the faults have given the node, unless it has returned before their repair. */
+  stateOf(name: string): ProcessState {
+    const { control } = this.#nodes;
+    const stops = control.due.filter(({ node, damage }) => node.name === name && damages[damage].state !== undefined);
+    return stops.every((fault) => this.lengths.isOver(fault)) ? "running" : control.stateOf(name);
+  }
+
+  /** The last end of the node's server, with its excuse. */
+  endOf(name: string): End | undefined {
+    const { end } = this.#processes.of({ name });
+    if (end === undefined || end.reason === "killed") return end;
+    // The journal does not name the sender, which may be the operator's command for another node. The run is unknown then.
+    const mayBeHit = isSignal(end.status, "SIGKILL") && this.#hasOwnFault();
+    return mayBeHit ? { ...end, reason: "ownFailure" } : this.recovery.excused(name, end);
   }
 
   prepare(fault: Fault): Work<string | undefined> {
     return this.#inTurn(async () => {
       if (isRepair(fault)) return undefined;
-      await this.#health.untilHealthy(this.#ending.signal);
+      await this.#untilHealthy();
       return this.#ending.signal.aborted ? halted : undefined;
     });
   }
@@ -97,7 +123,7 @@ export class NodeCycle implements FaultCycle {
     return this.#inTurn(async () => {
       if (!this.#isHealing && this.#nodes.control.due.some(disturbs)) return;
       await this.recovery.untilServing();
-      if (this.#isHealing) await this.#health.untilHealthy(this.#ending.signal);
+      if (this.#isHealing) await this.#untilHealthy();
     });
   }
 
@@ -113,7 +139,22 @@ export class NodeCycle implements FaultCycle {
     await this.recovery.undoUnstartedRestore();
     await this.#repair((it) => disturbs(it) || it.damage === "jump-clock");
     await this.recovery.untilServing();
+    await this.#steady.close();
     this.#processes.onSurprise = undefined;
+  }
+
+  /** The nodes come last, because `steady` can take long. */
+  async #untilHealthy(): Promise<void> {
+    const { signal } = this.#ending;
+    if (!signal.aborted) await this.#steady.run();
+    await this.health.untilHealthy(signal);
+  }
+
+  #hasOwnFault(): boolean {
+    return (
+      this.#nodes.control.due.some((it) => disturbs(it) && it.damage in it.node.commands) &&
+      this.recovery.restoring === undefined
+    );
   }
 
   #inTurn<Result>(step: () => Promise<Result>): Work<Result> {
@@ -134,18 +175,24 @@ export class NodeCycle implements FaultCycle {
   /** A node that an operator has stopped stays down. A crashed one gets one start. */
   readonly #noteEnd = (node: Node, { status, wasAsked }: End): void => {
     if (this.recovery.restoring?.node === node) return;
-    const problem = `${node.name} ${wasAsked ? "was stopped" : `has exited (${statusText(status)})`}, but not by the drill`;
-    if (!wasAsked && !this.problems.has(problem)) {
+    if (!wasAsked && !this.#restarted.has(node)) {
+      this.#restarted.add(node);
       this.#nodes.control.owe({ node, damage: "kill" });
-      this.#health.recovering.add(node);
+      this.health.recovering.add(node);
     }
-    this.#fail(problem);
+    const what = wasAsked ? "was stopped" : `has exited (${statusText(status)})`;
+    if (wasAsked || isSignal(status, "SIGKILL")) this.health.noteHit(node, what);
+    else this.#fail(`${node.name} ${what}, but not by the drill`);
   };
 
   /** Returns why a repair was given up. */
   async #repair(isChosen: (fault: NodeFault) => boolean): Promise<string | undefined> {
     const { control } = this.#nodes;
-    const down = control.due.filter((it) => isChosen(it) && damages[it.damage].state === "down");
+    const chosen = control.due.filter(isChosen);
+    const down = chosen.filter(({ damage }) => damages[damage].state === "down");
+    const isLast = control.due.filter(disturbs).every(isChosen) && this.recovery.restoring === undefined;
+    this.lengths.noteRepair(chosen, isLast);
+    if (chosen.length > 0 && this.health.action !== undefined) this.health.action.isRepaired = true;
     const problems = await control.repair(isChosen);
     for (const { node } of down) if (control.stateOf(node.name) !== "down") this.#processes.noteStartCommand(node);
     for (const problem of problems) this.#fail(problem);
@@ -170,7 +217,7 @@ export class NodeCycle implements FaultCycle {
     // A copy pauses its node, and a node that still starts is no part of a quorum.
     const absent = [
       ...(first.copy === undefined ? [] : [first.node]),
-      ...[...this.#health.recovering].filter((node) => this.recovery.stopped.has(node)),
+      ...[...this.health.recovering].filter((node) => this.recovery.stopped.has(node)),
     ].map((node) => ({ node, damage: "pause" as const }));
     const keepsQuorum = majorityOf(file, [...active, ...faults, ...absent]).length > 0;
     return keepsQuorum || !file.keepsQuorum ? undefined : "it would take the quorum, which keep-quorum forbids";
@@ -186,14 +233,18 @@ export class NodeCycle implements FaultCycle {
       this.recovery.beginRestore(first);
     }
     const serving = servingOf(file, [...control.due, ...faults]);
-    for (const { node, peer } of faults)
-      if (peer === undefined || !serving.includes(node)) this.#health.recovering.add(node);
+    const away = faults.flatMap(({ node, peer }) => (peer === undefined || !serving.includes(node) ? node : []));
+    this.health.action = await this.#actionOf(first, { away, serving });
+    for (const node of away) for (const set of [this.health.recovering, this.health.changing]) set.add(node);
     const ending = faults.filter(({ damage }) => damages[damage].state === "down");
     for (const { node, damage } of ending) {
       this.#processes.of(node).expect(damage === "stop" ? "stop" : "kill");
       this.recovery.stopped.add(node);
     }
-    const effect = await makeWithEffect(this.#nodes, faults);
+    const commandMs = performance.now();
+    const effect = await makeWithEffect(this.#nodes, this.#observer, faults).finally(() => {
+      for (const node of away) if (node !== this.recovery.restoring?.node) this.health.changing.delete(node);
+    });
     if (effect.lack !== undefined) {
       // The command may have hit something else, so it must not run again.
       this.faultsWithoutEffect.push(effect.lack);
@@ -201,9 +252,25 @@ export class NodeCycle implements FaultCycle {
       return effect;
     }
     this.made.push(...faults);
+    this.lengths.add(effect.visible ?? [], commandMs);
     if (first.damage === "restore" && first.node.commands.restore !== undefined) this.#processes.skipLog(first.node);
     await Promise.all(ending.map((fault) => this.#noteOwnEnd(fault)));
     return effect;
+  }
+
+  async #actionOf(
+    { damage }: NodeFault,
+    { away, serving }: Record<"away" | "serving", readonly Node[]>,
+  ): Promise<Action> {
+    const { control, service } = this.#nodes;
+    const isOnlyCut = damage === "cut" && service.readsNeedMajority && !control.due.some(disturbs);
+    const leader = isOnlyCut ? await service.cluster.leader() : undefined;
+    const names = [...new Set(away)].map(({ name }) => name).join(", ");
+    return {
+      text: `the command ${damage}${names && ` for ${names}`}`,
+      sparesLeader: serving.some(({ name }) => name === leader),
+      isRepaired: false,
+    };
   }
 
   /**
@@ -215,14 +282,14 @@ export class NodeCycle implements FaultCycle {
   async #prepareRestore(node: Node): Promise<string | undefined> {
     const isDown = this.#nodes.control.stateOf(node.name) === "down";
     const { lack } = await this.#make(isDown ? [] : [{ node, damage: "kill" }]);
-    await this.#health.untilHealthy(this.#ending.signal);
+    await this.#untilHealthy();
     return lack ?? (this.#ending.signal.aborted ? halted : undefined);
   }
 
   async #noteOwnEnd({ node, damage }: NodeFault): Promise<void> {
     const server = this.#processes.of(node);
     const endMs = performance.now() + (damage === "stop" && node.unit !== undefined ? exitLoggedWithinMs : 0);
-    while (server.end === undefined && performance.now() < endMs) await pause(retryMs);
+    await this.#observer.until((nowMs) => server.end !== undefined || nowMs >= endMs);
     const killed = killedBy(damage === "reboot" ? "powerLoss" : "SIGKILL");
     server.ended(damage === "stop" ? { ...killed, status: { type: "unseen" } } : killed);
   }

@@ -1,6 +1,6 @@
 /*
  * Tests whether the commands of a fault had an effect. A command that exits with 0 proves nothing: it may name another
- * service, or filter another port.
+ * service, or filter another port. No probe shows a delay or a clock, so the drill reads those on the node.
  */
 
 import { setTimeout as pause } from "node:timers/promises";
@@ -9,14 +9,16 @@ import { damages } from "../file/damages.ts";
 import type { NodeFault } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
 import { cutOffNodes } from "../file/quorum.ts";
+import type { VisibleFault } from "../observe/fault-lengths.ts";
+import type { NodeObserver } from "../observe/node-observer.ts";
+import type { Nodes } from "../observe/node-service.ts";
+import { lengthMsOf, type Track } from "../observe/track.ts";
 import { countDelayed } from "../systemd/links.ts";
 import { rebootsAfterMs } from "../systemd/preset.ts";
-import type { Nodes, Probe } from "./node-service.ts";
 
 /** Some commands return before their effect, such as `kubectl delete --wait=false`. */
 const effectWithinMs = 5_000;
 const answerWithinMs = 1_000;
-const probePauseMs = 50;
 
 /** What came of commands that have succeeded. */
 export interface Effect {
@@ -24,38 +26,59 @@ export interface Effect {
   readonly lack?: string;
   /** The drill cannot see the effect, so a client must notice it. */
   readonly isUnproven?: boolean;
+  /** The faults whose ends the observer will see too. */
+  readonly visible?: readonly VisibleFault[];
 }
 
 /** Makes faults that all have the same damage. @throws CommandError */
-export async function makeWithEffect(nodes: Nodes, faults: readonly NodeFault[]): Promise<Effect> {
+export async function makeWithEffect(
+  nodes: Nodes,
+  observer: NodeObserver,
+  faults: readonly NodeFault[],
+): Promise<Effect> {
   const [first] = faults;
   if (first === undefined) return {};
-  if (damages[first.damage].state !== undefined) return stop(nodes, faults);
+  if (damages[first.damage].state !== undefined) return stop(nodes, observer, faults);
+  if (first.damage === "cut") return cut(nodes, observer, faults);
   if (first.damage === "jump-clock") return jumpClock(nodes, first);
   await nodes.control.make(faults);
-  if (first.damage === "cut") return effectOfCuts(nodes);
   return first.damage === "delay" ? effectOfDelays(nodes, faults) : {};
 }
 
-async function stop(nodes: Nodes, faults: readonly NodeFault[]): Promise<Effect> {
-  const isReboot = faults.some(({ damage }) => damage === "reboot");
-  const making = nodes.control.make(faults).then(() => (isReboot ? pause(rebootsAfterMs) : undefined));
-  const answering = await firstAnswering(faults, nodes.service.isAlive, { making, graceMs: effectWithinMs });
-  return lackOf(nodes, answering, "still answers");
+async function stop(nodes: Nodes, observer: NodeObserver, faults: readonly NodeFault[]): Promise<Effect> {
+  const visible = faults.map((fault) => ({ fault, track: observer.of(fault.node).answers }));
+  const beganMs = performance.now();
+  // A login can keep a small machine busy, so only a refusal counts while the commands run.
+  const hasRefused = ({ outages }: Track): boolean =>
+    outages.some(({ misses }) => misses.some(({ isRefusal, atMs }) => isRefusal && atMs >= beganMs));
+  try {
+    for (const { track } of visible) observer.hurried.add(track);
+    await nodes.control.make(faults);
+    if (faults.some(({ damage }) => damage === "reboot")) await pause(rebootsAfterMs);
+    const proof = { outageMs: answerWithinMs, withinMs: effectWithinMs, isProven: hasRefused };
+    const unseen = await firstUnseen(observer, visible, proof);
+    return { ...lackOf(nodes, unseen, "still answers"), visible };
+  } finally {
+    observer.hurried.clear();
+  }
 }
 
 /** A node without a majority must not answer a linearizable read. Other cuts count only if a client notices them. */
-async function effectOfCuts(nodes: Nodes): Promise<Effect> {
+async function cut(nodes: Nodes, observer: NodeObserver, faults: readonly NodeFault[]): Promise<Effect> {
   const { file, control, service } = nodes;
-  if (!service.readsNeedMajority) return { isUnproven: true };
+  await control.make(faults);
   const cuts = control.due.filter(({ damage }) => damage === "cut");
-  const faults = cutOffNodes(file.nodes, cuts).flatMap((node) => cuts.find((fault) => fault.node === node) ?? []);
-  const test = { making: Promise.resolve(), graceMs: effectWithinMs + 2 * file.electionTimeoutMs };
+  const cutOff = (service.readsNeedMajority ? cutOffNodes(file.nodes, cuts) : [])
+    .flatMap((node) => cuts.findLast((fault) => fault.node === node) ?? [])
+    .map((fault) => ({ fault, track: observer.of(fault.node).serves }));
   // A slow cluster can miss one read without any cut.
-  const serves: Probe = async (node, timeoutMs) =>
-    (await service.serves(node, timeoutMs)) || service.serves(node, Math.max(timeoutMs, file.electionTimeoutMs));
-  const answering = await firstAnswering(faults, serves, test);
-  return { ...lackOf(nodes, answering, "still reaches a majority"), isUnproven: faults.length === 0 };
+  const outageMs = answerWithinMs + Math.max(answerWithinMs, file.electionTimeoutMs);
+  const withinMs = effectWithinMs + 2 * file.electionTimeoutMs;
+  return {
+    ...lackOf(nodes, await firstUnseen(observer, cutOff, { outageMs, withinMs }), "still reaches a majority"),
+    isUnproven: cutOff.length === 0,
+    visible: cutOff.filter(({ fault }) => faults.includes(fault)),
+  };
 }
 
 /** The preset's queues count their packets. Two followers may exchange none, so one link suffices. */
@@ -97,44 +120,27 @@ function lackOf({ file }: Nodes, fault: NodeFault | undefined, sign: string): Ef
   return { lack: `${node.name} (${node.endpoint}) ${sign} after ${faultCommandOf(file, fault).text}; ${remedy}` };
 }
 
-/** Returns a fault whose node keeps answering the probe. @throws the error of the commands */
-async function firstAnswering(faults: readonly NodeFault[], probe: Probe, test: EffectTest) {
-  const [answers] = await Promise.all([
-    Promise.all(faults.map((it) => keepsAnswering(probe, it.node, test))),
-    test.making,
-  ]);
-  return faults[answers.indexOf(true)];
+interface Proof {
+  /** An outage of this length after the commands shows the effect. */
+  readonly outageMs: number;
+  /** An answer after this time shows its lack. */
+  readonly withinMs: number;
+  /** Another sign of it. */
+  readonly isProven?: (track: Track) => boolean;
 }
 
-interface EffectTest {
-  /** The commands. Their failure ends the test. */
-  readonly making: Promise<void>;
-  /** Time after the commands within which the node must miss an answer. */
-  readonly graceMs: number;
-}
-
-/**
- * Probes the node again and again, from the start of the commands on: a supervisor may have replaced a killed process
- * when they end.
- *
- * @returns whether the node answered every request
- */
-async function keepsAnswering(probe: Probe, node: Node, { making, graceMs }: EffectTest): Promise<boolean> {
-  let endMs = Number.POSITIVE_INFINITY;
-  making.then(
-    () => {
-      endMs = performance.now() + graceMs;
-    },
-    () => {
-      endMs = 0;
-    },
-  );
-  while (performance.now() < endMs) {
-    const askedMs = performance.now();
-    const answers = await probe(node, answerWithinMs);
-    // A login can keep a small machine busy, so only a quick refusal counts while the commands run.
-    if (!answers && (Number.isFinite(endMs) || performance.now() - askedMs < answerWithinMs / 2)) return false;
-    await pause(probePauseMs);
-  }
-  return true;
+/** Waits until each track shows an effect. Returns a fault whose node has kept answering. */
+async function firstUnseen(observer: NodeObserver, visible: readonly VisibleFault[], proof: Proof) {
+  const { outageMs, withinMs, isProven } = proof;
+  const beganMs = performance.now();
+  const isSeen = (track: Track): boolean => {
+    const misses = track.missesSince(beganMs);
+    return (misses.length > 1 && lengthMsOf(misses) >= outageMs) || isProven?.(track) === true;
+  };
+  let unseen = visible;
+  await observer.until(() => {
+    unseen = unseen.filter(({ track }) => !isSeen(track));
+    return unseen.every(({ track }) => track.hasAnsweredSince(beganMs + withinMs));
+  });
+  return unseen[0]?.fault;
 }

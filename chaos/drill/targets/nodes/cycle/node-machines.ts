@@ -10,9 +10,9 @@ import { workOf } from "../../../load/promises.ts";
 import { type CommandName, type Damage, damages, type LinkShape, shapeOf } from "../file/damages.ts";
 import type { NodeFault } from "../file/node-fault.ts";
 import { notOnNodes, whyNotOnNodes } from "../file/node-plan.ts";
+import { probeMs } from "../observe/node-observer.ts";
+import type { Nodes } from "../observe/node-service.ts";
 import type { NodeCycle } from "./fault-cycle.ts";
-import { probeMs } from "./health.ts";
-import type { Nodes } from "./node-service.ts";
 
 export function nodeMachines({ file, control, service }: Nodes, cycle: NodeCycle): Machines {
   const names = file.nodes.map(({ name }) => name);
@@ -40,7 +40,8 @@ export function nodeMachines({ file, control, service }: Nodes, cycle: NodeCycle
       workOf(async () => {
         // A busy or distant leader can miss the short time limit of the first question.
         const leader = (await service.cluster.leader()) ?? (await service.cluster.leader(probeMs));
-        return service.cluster.candidates(leader);
+        // A node that has returned by itself still waits for its repair.
+        return { ...service.cluster.candidates(leader), isRunning: (name) => control.stateOf(name) === "running" };
       }),
 
     kill: (chosen) => atOnce(() => make("kill", chosen)),

@@ -4,17 +4,20 @@
  * Stock etcd panics on such data, because its leader remembers a longer log. A new leader remembers nothing, and sends the
  * node all that it lacks. So the drill moves the leadership, and starts the node again.
  */
-import { setTimeout as pause } from "node:timers/promises";
+import { crashReasonIn } from "../../../../../scenarios/drive/logs/crash-log.ts";
+import type { End } from "../../../../../scenarios/drive/process-ends.ts";
 import { ClusterError } from "../../../../cluster/cluster-error.ts";
 import type { NodeFault } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
+import { disturbs, type Health } from "../observe/health.ts";
+import { type NodeObserver, probeMs } from "../observe/node-observer.ts";
+import type { Nodes } from "../observe/node-service.ts";
 import { asidePathOf } from "../systemd/data.ts";
-import { disturbs, type Health, probeMs, retryMs } from "./health.ts";
 import type { NodeProcesses } from "./node-processes.ts";
-import type { Nodes } from "./node-service.ts";
 
 interface Observers {
   readonly processes: NodeProcesses;
+  readonly observer: NodeObserver;
   readonly health: Health;
   readonly onFailure: (problem: string) => void;
 }
@@ -22,6 +25,9 @@ interface Observers {
 /** Without a journal, a restored node counts as crashed if it has not served after so many elections. */
 const silentElectionsMax = 5;
 const tellEveryMs = 15_000;
+const panicText =
+  'the known panic of etcd on a stale snapshot ("tocommit is out of range"); after a real restore, run etcdctl move-leader before the start, or replace the member';
+const stalePanic = /tocommit\(\d+\) is out of range/;
 
 export class Recovery {
   /** The nodes that have not served within their time. Each later wait asks them only once. */
@@ -35,6 +41,7 @@ export class Recovery {
   restoring: NodeFault | undefined;
   readonly #nodes: Nodes;
   readonly #observers: Observers;
+  #hasPanicked = false;
 
   constructor(nodes: Nodes, observers: Observers) {
     this.#nodes = nodes;
@@ -46,13 +53,25 @@ export class Recovery {
     this.restoring = fault;
   }
 
+  /** Returns the end with an excuse if it is etcd's panic on the old data. A node that then stays away fails `cluster-health`. */
+  excused(name: string, end: End): End {
+    if (this.restored?.node.name !== name || !stalePanic.test(crashReasonIn(end.log) ?? "")) return end;
+    this.#hasPanicked = true;
+    return { ...end, reason: "staleSnapshot" };
+  }
+
   /** After an interruption or a failed command, the preset gives the present data back to a node that is still down. */
   async undoUnstartedRestore(): Promise<void> {
     const [{ control }, fault] = [this.#nodes, this.restoring];
     if (fault === undefined || !control.due.includes(fault) || control.stateOf(fault.node.name) !== "down") return;
     const problems = await control.repair((it) => it === fault);
     for (const problem of problems) this.#observers.onFailure(problem);
-    if (problems.length === 0) this.restoring = undefined;
+    if (problems.length === 0) this.#endRestore(fault);
+  }
+
+  #endRestore({ node }: NodeFault): void {
+    this.restoring = undefined;
+    this.#observers.health.changing.delete(node);
   }
 
   /** Reports each node that does not serve in time. */
@@ -65,33 +84,38 @@ export class Recovery {
   }
 
   async #expect(node: Node): Promise<void> {
-    const [{ control }, { health, processes, onFailure }] = [this.#nodes, this.#observers];
+    const [{ control }, { health, processes }] = [this.#nodes, this.#observers];
     // After a failed repair, a long wait would only delay the commands for the operator.
     const isUnrepaired = control.due.some((it) => disturbs(it) && (it.node === node || it.peer === node));
     const limitMs = this.away.has(node) ? 0 : isUnrepaired ? probeMs : health.limitMsOf(node);
     if (await this.#serves(node, limitMs)) {
       for (const set of [this.away, this.stopped]) set.delete(node);
-      health.served(node);
+      health.recovering.delete(node);
       processes.of(node).started();
     } else if (!this.away.has(node)) {
       this.away.add(node);
-      const repair = health.recovering.has(node) ? control.lastRepairs.get(node) : undefined;
-      const detail = repair && ` ${limitMs / 1_000} s after ${repair.text}; read its log, or raise command-timeout`;
-      if (!isUnrepaired) onFailure(`${node.name} does not serve${detail ?? ""}`);
+      if (!isUnrepaired) health.noteLate(node);
     }
   }
 
+  /** Only a new read counts, and at least one must have failed. */
   async #serves(node: Node, limitMs: number, isInVain = () => false): Promise<boolean> {
-    let tellsAtMs = performance.now() + tellEveryMs;
-    for (const endMs = performance.now() + limitMs; ; await pause(retryMs)) {
-      if (await this.#nodes.service.serves(node, probeMs)) return true;
-      if (performance.now() >= endMs || isInVain()) return false;
-      if (performance.now() < tellsAtMs) continue;
-      tellsAtMs += tellEveryMs;
-      process.stderr.write(
-        `waiting  until ${node.name} serves, for up to ${Math.ceil((endMs - performance.now()) / 1_000)} s more\n`,
-      );
-    }
+    const { observer } = this.#observers;
+    const { serves } = observer.of(node);
+    const beganMs = performance.now();
+    const endMs = beganMs + limitMs;
+    const hasFailed = (): boolean => observer.reads.some((it) => it.node === node.name && it.beganMs >= beganMs);
+    let tellsAtMs = beganMs + tellEveryMs;
+    await observer.until((nowMs) => {
+      if (nowMs >= tellsAtMs && nowMs < endMs) {
+        tellsAtMs += tellEveryMs;
+        process.stderr.write(
+          `waiting  until ${node.name} serves, for up to ${Math.ceil((endMs - nowMs) / 1_000)} s more\n`,
+        );
+      }
+      return serves.hasAnsweredSince(beganMs) || isInVain() || (nowMs >= endMs && hasFailed());
+    });
+    return serves.hasAnsweredSince(beganMs);
   }
 
   async #bringBack(fault: NodeFault): Promise<void> {
@@ -104,7 +128,7 @@ export class Recovery {
       (await this.#serves(node, firstMs, hasCrashed)) ||
       ((await this.#startUnderNewLeader(node)) && (await this.#serves(node, limitMs)));
     for (const problem of await control.repair((it) => it === fault, !serves)) onFailure(problem);
-    this.restoring = undefined;
+    this.#endRestore(fault);
     if (!isOfPreset) return;
     const aside = asidePathOf({ dataDir: node.dataDir ?? "", name: copy });
     this.notes.push(
@@ -118,6 +142,9 @@ export class Recovery {
     try {
       const leader = await service.moveLeadership?.(node);
       this.notes.push(`${what}, so the drill moved the leadership to ${leader} and started ${node.name} again`);
+      if (this.#hasPanicked) this.notes.push(`that crash is ${panicText}`);
+      else if (!processes.crashed.has(node))
+        this.notes.push(`the drill has seen no crash in a log, but the likely cause is ${panicText}`);
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
       onFailure(`${what}, and the leadership could not be moved: ${error.message}`);

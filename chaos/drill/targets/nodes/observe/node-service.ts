@@ -7,13 +7,15 @@ import type { NodeControl } from "../control/node-control.ts";
 import type { DrilledFile } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
 
-/** Whether the node answers a certain request in time. */
-export type Probe = (node: Node, timeoutMs: number) => Promise<boolean>;
+/** Whether the node answers a certain request in time. It never rejects. */
+type Probe = (node: Node, timeoutMs: number) => Promise<boolean>;
 
 export interface NodeService {
   readonly cluster: Pick<Cluster, "leader" | "candidates">;
-  /** A request that its process answers alone. */
+  /** The request that needs the least from its process. */
   readonly isAlive: Probe;
+  /** The process answers that request also without its peers. */
+  readonly answersAlone: boolean;
   /** A read of a client. */
   readonly serves: Probe;
   /** Such a read is linearizable. */

@@ -1,0 +1,164 @@
+/*
+ * Compares the observed state of each node with the state that the active faults leave to it.
+ *
+ * A node may stop serving for as long as several elections take. An election does not stop its process, so a node that no
+ * longer answers at all has a much shorter limit. Such a node is *hit*: the drill's commands may have reached it.
+ */
+
+import { damages } from "../file/damages.ts";
+import type { NodeFault } from "../file/node-fault.ts";
+import type { Node } from "../file/nodes-file.ts";
+import { servingOf } from "../file/quorum.ts";
+import type { NodeObserver } from "./node-observer.ts";
+import type { Nodes } from "./node-service.ts";
+import { lengthMsOf, type Miss, type Outage, secondsText, type Track } from "./track.ts";
+
+/** Each limit is so many election timeouts, but at least that time. */
+const limits = {
+  silence: { elections: 2, msMin: 2_000 },
+  /** For the nodes on the leader's side of a partition. A busy machine can still cause an election. */
+  withLeader: { elections: 4, msMin: 4_000 },
+  service: { elections: 10, msMin: 5_000 },
+};
+/** One slow answer proves nothing, and a stall of the drill's own process causes only one miss. */
+const missesMin = 3;
+
+/** Whether the fault can keep a node from serving. */
+export const disturbs = ({ damage, peer }: NodeFault): boolean =>
+  peer !== undefined || damages[damage].state !== undefined;
+
+/** The newest fault. */
+export interface Action {
+  /** For example "the command pause for n2". */
+  readonly text: string;
+  /** It is a partition that leaves the leader its majority. */
+  readonly sparesLeader: boolean;
+  /** A repair has begun since then. The returning node may cause an election. */
+  isRepaired: boolean;
+}
+
+/** Compares at each tick of the observer, from its creation on. */
+export class Health {
+  /** The nodes that have not served since a fault. They have `command-timeout` to return. */
+  readonly recovering = new Set<Node>();
+  /** Any state is right for these nodes, because a command or a restore is in progress. */
+  readonly changing = new Set<Node>();
+  /** By node: when an outage began that the plan does not have. */
+  readonly hitMs = new Map<Node, number>();
+  action: Action | undefined;
+  readonly #nodes: Nodes;
+  readonly #observer: NodeObserver;
+  readonly #onFailure: (problem: string) => void;
+  /** The tracks that must have answers, each with the time since which it must. */
+  readonly #expectedMs = new Map<Track, number>();
+  readonly #failed = new Set<Node>();
+  readonly #remarks = new Map<Outage, { readonly node: Node; readonly text: string }>();
+
+  constructor(nodes: Nodes, observer: NodeObserver, onFailure: (problem: string) => void) {
+    this.#nodes = nodes;
+    this.#observer = observer;
+    this.#onFailure = onFailure;
+    observer.listeners.add((nowMs) => {
+      for (const node of nodes.file.nodes) this.#compare(node, nowMs);
+    });
+  }
+
+  /** A sentence for each unplanned outage that has ended before its limit. */
+  get notes(): string[] {
+    return [...this.#remarks.values()].flatMap(({ node, text }) => (this.#failed.has(node) ? [] : text));
+  }
+
+  /** Waits until new probes show each node as healthy as the active faults allow. The signal must abort after a failure. */
+  untilHealthy(signal: AbortSignal): Promise<void> {
+    const beganMs = performance.now();
+    const isShown = ([track, sinceMs]: [Track, number]): boolean => track.hasAnsweredSince(Math.max(beganMs, sinceMs));
+    return this.#observer.until(() => signal.aborted || [...this.#expectedMs].every(isShown));
+  }
+
+  /** The time within which the node must serve. */
+  limitMsOf(node: Node): number {
+    return this.recovering.has(node) ? this.#nodes.file.commandSeconds * 1_000 : this.#msOf("service");
+  }
+
+  /** Reports that the node has not served within its limit. */
+  noteLate(node: Node): void {
+    const repair = this.#nodes.control.lastRepairs.get(node)?.text ?? "its repair";
+    const limit = `${this.limitMsOf(node) / 1_000} s`;
+    const detail = this.recovering.has(node)
+      ? ` ${limit} after ${repair}; read its log, or raise command-timeout`
+      : `, although no fault touches it (for ${limit})`;
+    this.#fail(node, `${node.name} does not serve${detail}`);
+  }
+
+  /** Reports an outage that the plan does not have. @param what for example "has stopped answering" */
+  noteHit(node: Node, what: string, fromMs = this.#observer.of(node).runs.outage?.fromMs ?? performance.now()): void {
+    if (!this.hitMs.has(node)) this.hitMs.set(node, fromMs);
+    const suspect = this.action?.isRepaired ? `${this.action.text} or a repair` : this.action?.text;
+    const remedy = suspect && `; check whether ${suspect} also reaches ${node.name}, and read its log`;
+    this.#fail(node, `${node.name} ${what}, although the plan leaves it alone${remedy ?? ""}`);
+  }
+
+  #fail(node: Node, problem: string): void {
+    if (!this.#failed.has(node)) this.#onFailure(problem);
+    this.#failed.add(node);
+  }
+
+  #msOf(name: keyof typeof limits): number {
+    return Math.max(limits[name].msMin, limits[name].elections * this.#nodes.service.failoverMs);
+  }
+
+  #compare(node: Node, nowMs: number): void {
+    const { runs, serves } = this.#observer.of(node);
+    const isUp = !this.changing.has(node) && this.#nodes.control.stateOf(node.name) === "running";
+    const servesSinceMs = this.#expect(serves, isUp && this.#hasMajority(node), nowMs);
+    if (serves.hasAnsweredSince(servesSinceMs)) this.recovering.delete(node);
+    const runsSinceMs = this.#expect(runs, isUp && !this.recovering.has(node), nowMs);
+    this.#compareProcess(node, runs, runs.missesSince(runsSinceMs));
+    this.#compareService(node, serves, serves.missesSince(servesSinceMs));
+  }
+
+  /** Returns the time since which the track must have answers. It is infinite if the track needs none now. */
+  #expect(track: Track, isExpected: boolean, nowMs: number): number {
+    if (!isExpected) this.#expectedMs.delete(track);
+    else if (!this.#expectedMs.has(track)) this.#expectedMs.set(track, nowMs);
+    return this.#expectedMs.get(track) ?? Infinity;
+  }
+
+  #hasMajority(node: Node): boolean {
+    const { file, control, service } = this.#nodes;
+    // An untouched node cannot serve while those that make up its majority still start.
+    const starting = this.recovering.has(node) ? this.changing : this.recovering;
+    const absences = control.due.filter(disturbs).concat([...starting].map((it) => ({ node: it, damage: "kill" })));
+    return absences.length === 0 || (service.needsOnlyMajority && servingOf(file, absences).includes(node));
+  }
+
+  #compareProcess(node: Node, track: Track, misses: readonly Miss[]): void {
+    if (misses.length < missesMin) return;
+    this.#remark(node, track, `did not answer for ${secondsText(lengthMsOf(misses))}`);
+    // A run without faults may accompany the operator's own restarts.
+    if (this.action === undefined) return;
+    // Some stores restart their followers during a failover.
+    const isGone = this.#nodes.service.answersAlone && misses.filter(({ isRefusal }) => isRefusal).length >= missesMin;
+    const limitMs = this.#msOf("silence");
+    if (isGone) this.noteHit(node, "refuses its connections");
+    else if (lengthMsOf(misses) >= limitMs) this.noteHit(node, `has not answered for ${limitMs / 1_000} s`);
+  }
+
+  #compareService(node: Node, track: Track, misses: readonly Miss[]): void {
+    if (misses.length < missesMin) return;
+    const lengthMs = lengthMsOf(misses);
+    const hasLeader = this.action?.sparesLeader === true && !this.action.isRepaired;
+    // The node that is hit explains why the others do not serve.
+    if (this.hitMs.size > 0 && !hasLeader) return;
+    if (lengthMs >= this.limitMsOf(node)) this.noteLate(node);
+    const limitMs = this.#msOf("withLeader");
+    if (this.recovering.has(node) || lengthMs < limitMs) return;
+    if (hasLeader) this.noteHit(node, `has not served for ${limitMs / 1_000} s`, misses[0]?.askedMs);
+    else this.#remark(node, track, `did not serve for ${secondsText(lengthMs)}`);
+  }
+
+  #remark(node: Node, { outage }: Track, what: string): void {
+    if (outage !== undefined)
+      this.#remarks.set(outage, { node, text: `${node.name} ${what}, although no fault touched it` });
+  }
+}
