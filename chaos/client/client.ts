@@ -27,6 +27,7 @@ import {
   type WatchHandlers,
   type WatchStream,
 } from "../../scenarios/drive/clients/member-client.ts";
+import { Channel } from "./channel.ts";
 
 export type { BytesResult, CallFailure, CallResult, KeepAliveResult, WatchHandlers, WatchStream };
 
@@ -77,10 +78,10 @@ const identity = (bytes: Buffer): Buffer => bytes;
 export class EtcdClient {
   /** What was wrong with the first response that could not be decoded. Its call has failed with INTERNAL. */
   malformed: string | undefined;
-  readonly #client: Client;
+  readonly #channel: Channel;
 
   constructor(options: ClientOptions) {
-    this.#client = new Client(options.endpoint, options.credentials ?? credentials.createInsecure(), {
+    const settings = {
       ...channelOptions,
       ...(loopback.test(options.endpoint) && { "grpc.enable_http_proxy": 0 }),
       ...(options.keepaliveMs === undefined
@@ -88,7 +89,10 @@ export class EtcdClient {
         : { "grpc.keepalive_time_ms": Math.max(options.keepaliveMs, keepaliveLeastMs) }),
       ...(options.keepaliveTimeoutMs === undefined ? {} : { "grpc.keepalive_timeout_ms": options.keepaliveTimeoutMs }),
       "grpc.max_receive_message_length": options.answerBytesMax ?? -1,
-    });
+    };
+    this.#channel = new Channel(
+      () => new Client(options.endpoint, options.credentials ?? credentials.createInsecure(), settings),
+    );
   }
 
   /** Sends one unary call. The result never rejects. */
@@ -117,17 +121,19 @@ export class EtcdClient {
   callBytes(path: string, request: Uint8Array, settings: CallSettings = {}): Pending<BytesResult> {
     let pending: ClientUnaryCall | undefined;
     const result = new Promise<BytesResult>((resolve) => {
-      pending = this.#client.makeUnaryRequest(
-        path,
-        identity,
-        identity,
-        Buffer.from(request),
-        metadataOf(settings),
-        callOptionsOf(settings),
-        (error, bytes) => {
-          if (error !== null) resolve(failureOf(error));
-          else resolve(bytes === undefined ? { type: "connectionLost" } : { type: "bytes", bytes });
-        },
+      pending = this.#channel.start((client) =>
+        client.makeUnaryRequest(
+          path,
+          identity,
+          identity,
+          Buffer.from(request),
+          metadataOf(settings),
+          callOptionsOf(settings),
+          (error, bytes) => {
+            if (error !== null) resolve(failureOf(error));
+            else resolve(bytes === undefined ? { type: "connectionLost" } : { type: "bytes", bytes });
+          },
+        ),
       );
     });
     return { result, cancel: () => pending?.cancel() };
@@ -190,30 +196,32 @@ export class EtcdClient {
 
   /** Opens a bidirectional stream of encoded messages. */
   open(path: string, settings: CallSettings = {}): ClientDuplexStream<Buffer, Buffer> {
-    return this.#client.makeBidiStreamRequest(path, identity, identity, metadataOf(settings), callOptionsOf(settings));
+    return this.#channel.start((client) =>
+      client.makeBidiStreamRequest(path, identity, identity, metadataOf(settings), callOptionsOf(settings)),
+    );
   }
 
   /** Sends one request and returns the stream of encoded answers. */
   serverStream(path: string, request: Uint8Array, settings: CallSettings = {}): ClientReadableStream<Buffer> {
-    return this.#client.makeServerStreamRequest(
-      path,
-      identity,
-      identity,
-      Buffer.from(request),
-      metadataOf(settings),
-      callOptionsOf(settings),
+    return this.#channel.start((client) =>
+      client.makeServerStreamRequest(
+        path,
+        identity,
+        identity,
+        Buffer.from(request),
+        metadataOf(settings),
+        callOptionsOf(settings),
+      ),
     );
   }
 
   /** Whether the client is connected, or connects within the time. */
   isReachable(timeoutMs: number): Promise<boolean> {
-    return new Promise((resolve) =>
-      this.#client.waitForReady(Date.now() + timeoutMs, (error) => resolve(error === undefined)),
-    );
+    return this.#channel.isReachable(timeoutMs);
   }
 
   close(): void {
-    this.#client.close();
+    this.#channel.close();
   }
 
   /** Returns the result of `decode`, or the status that a gRPC library gives to a response that it cannot decode. */

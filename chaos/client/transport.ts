@@ -5,12 +5,12 @@
 
 import { request as requestPlain } from "node:http";
 import { request as requestSecure } from "node:https";
-import { isIP } from "node:net";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { type ChannelCredentials, credentials } from "@grpc/grpc-js";
 import { messageOf } from "../../core/text.ts";
 import { addressOfEndpoint } from "./endpoints.ts";
 import { pemText, readCertificateFile } from "./text-file.ts";
+import { withCorrectedConnector } from "./tls-connector.ts";
 import type { TransportFlags } from "./transport-flags.ts";
 
 export interface Reached {
@@ -66,7 +66,7 @@ export class Transport {
   }
 
   get #secure(): ChannelCredentials {
-    return withoutAddressAsName(
+    return withCorrectedConnector(
       credentials.createFromSecureContext(this.#context, { rejectUnauthorized: this.#rejectUnauthorized }),
     );
   }
@@ -114,23 +114,6 @@ export class Transport {
   isSecure(endpoint: string): boolean {
     return /^(https|unixs):/i.test(endpoint) || (!/^(http|unix):/i.test(endpoint) && this.#isSecureByDefault);
   }
-}
-
-/**
- * Removes IP addresses from the TLS server name, where RFC 6066 forbids them. grpc-js sends them, and Node prints a
- * warning for each. The certificate is still checked against the address.
- */
-function withoutAddressAsName(secure: ChannelCredentials): ChannelCredentials {
-  const connectorOf = secure._createSecureConnector.bind(secure);
-  secure._createSecureConnector = (target, options, callCredentials) => {
-    const connector = connectorOf(target, options, callCredentials);
-    const { connectionOptions } = connector as { readonly connectionOptions?: { servername?: string } };
-    if (connectionOptions !== undefined && isIP(connectionOptions.servername ?? "") !== 0) {
-      delete connectionOptions.servername;
-    }
-    return connector;
-  };
-  return secure;
 }
 
 function read(flag: string, path: string | undefined): string | undefined {
