@@ -15,7 +15,10 @@ function escapeOf(character: string): string {
   return character < " " ? `\\x${digits.padStart(2, "0")}` : `\\u${digits.padStart(4, "0")}`;
 }
 
-const withEscapes = (text: string): string => text.replace(controls, escapeOf).replace(runnerCommands, escapeOf);
+/** Also for files that a user may print. */
+export const withoutControls = (text: string): string => text.replace(controls, escapeOf);
+
+const withEscapes = (text: string): string => withoutControls(text).replace(runnerCommands, escapeOf);
 
 /** From now on, each text that is written to the stream shows its control characters as escapes. Bytes pass unchanged. */
 export function escapeControls(stream: NodeJS.WritableStream): void {
