@@ -5,10 +5,11 @@
  * The check is also unknown if the run tried to get the evidence, and got no answer. A simulated run is one short sample
  * of a campaign, and a fault may well refuse its only lease or watch. It therefore needs only an answered call, and not
  * even that if it ended early at a limit of the simulator. The same holds for the leases and watches of a user's program,
- * which may come just before the end of its run.
+ * which may come just before the end of its run. A call that the server does not implement only leaves its check untested.
  */
 
 import { counted } from "../../core/text.ts";
+import { isUnimplemented } from "../history/call-errors.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import { crashesIn } from "../history/member-crashes.ts";
 import { answerWrote, type CompactHistory, type Op, unreported } from "../history/operations.ts";
@@ -23,6 +24,8 @@ interface Evidence {
   readonly isIn?: (history: CompactHistory, judged: number) => boolean;
   /** Returns a text if the run tried to get the evidence. */
   readonly attemptsIn?: (history: CompactHistory) => string | undefined;
+  /** The errors of the calls that only this check needs. */
+  readonly errorsIn?: (history: CompactHistory) => readonly string[];
 }
 
 const evidence: { readonly [Name in CheckName]: Evidence } = {
@@ -33,6 +36,7 @@ const evidence: { readonly [Name in CheckName]: Evidence } = {
   },
   watch: {
     lack: "no watch received an event",
+    errorsIn: ({ events }) => events.flatMap((event) => (event.type === "watchEnd" ? event.reason : [])),
     attemptsIn: ({ watches }) =>
       watches.length > 0 && watches.every(({ replies }) => replies.length === 0)
         ? `none of ${counted(watches.length, "watch", "watches")} received a reply`
@@ -40,17 +44,20 @@ const evidence: { readonly [Name in CheckName]: Evidence } = {
   },
   leases: {
     lack: "no lease was granted",
+    errorsIn: errorsOf(isGrant),
     isIn: ({ ops }) => ops.some((op) => isGrant(op) && isAnswered(op)),
     attemptsIn: unanswered("grants of a lease", isGrant),
   },
   serializable: {
     lack: "no serializable read returned a value or a revision",
+    errorsIn: errorsOf((op) => op.role === "read"),
     isIn: ({ ops, revisioned }) =>
       ops.some((op) => op.role === "read" && (revisioned ? isAnswered(op) : returnsValue(op))),
     attemptsIn: unanswered("serializable reads", (op) => op.role === "read"),
   },
   replicas: {
     lack: "fewer than two members reported a hash",
+    errorsIn: errorsOf((op) => op.step.source.op === "hashKv"),
     isIn: (_history, judged) => judged >= 2,
   },
   durable: {
@@ -74,6 +81,9 @@ export function requireEvidence(name: CheckName, result: CheckResult, history: C
   const { lack, isIn = (_history, judged) => judged > 0 } = evidence[name];
   if (result.verdict !== "holds") return result;
   if (isIn(history, result.judged)) return name === "durable" ? requireCrash(result, history) : result;
+  const refusal = evidence[name].errorsIn?.(history).find(isUnimplemented);
+  if (refusal !== undefined)
+    return { ...result, ...untestedResult(name, `the server does not implement a call that it needs (${refusal})`) };
   const attempts = failedAttemptsOf(name, history);
   return { ...result, ...(attempts === undefined ? untestedResult(name, lack) : lackingResult(name, attempts)) };
 }
@@ -144,6 +154,13 @@ function unansweredOf(workload: AnyStoreWorkload, kind: "reads" | "writes") {
   const isOfKind = ({ step: { source } }: Op) =>
     workloadOf(source) === workload && isStoreWrite(source) === (kind === "writes");
   return unanswered(workload.texts[kind], isOfKind);
+}
+
+function errorsOf(isOfKind: (op: Op) => boolean): NonNullable<Evidence["errorsIn"]> {
+  return ({ ops, events }) => {
+    const ids = new Set(ops.filter(isOfKind).map(({ id }) => id));
+    return events.flatMap((it) => (it.type === "return" && it.outcome !== "ok" && ids.has(it.id) ? it.error : []));
+  };
 }
 
 function isGrant(op: Op): boolean {

@@ -8,3 +8,6 @@ export const connectionLost = "connection lost";
 
 /** A gRPC status that no refusal of etcd has. */
 export const statusErrorOf = (code: string, text: string): string => `${code}: ${text}`;
+
+/** Whether the error of a call or a stream says that the server lacks it, as etcd 3.2 lacks HashKV. */
+export const isUnimplemented = (error: string): boolean => error.startsWith(statusErrorOf("UNIMPLEMENTED", ""));

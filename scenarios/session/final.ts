@@ -11,7 +11,7 @@
 
 import { refusals } from "../../core/index.ts";
 import type { Violation } from "../check/verdict.ts";
-import { connectionLost, connectionRefused } from "../history/call-errors.ts";
+import { connectionLost, connectionRefused, isUnimplemented } from "../history/call-errors.ts";
 import { compileHistory } from "../history/compile-history.ts";
 import type { Operation, OperationAnswer, RangeOperation } from "../history/history.ts";
 import { operationText } from "../history/operation-text.ts";
@@ -288,6 +288,9 @@ export class FinalSession {
       if (step.kind === "read") this.#revision = Math.max(this.#revision, outcome.revision);
       else this.#recordReplica(step, outcome.answer, nowMs);
       this.#advance();
+    } else if (step.kind === "hash" && isUnimplemented(outcome.error)) {
+      this.#recordRefusal(step, attempt, outcome.error, nowMs);
+      this.#advance();
     } else if (step.kind === "hash" && this.#needsNewRound(step, outcome.error, nowMs) && this.#rounds < roundsMax) {
       this.#startOver();
     } else if (outcome.error === refusals.compacted.text) {
@@ -359,6 +362,13 @@ export class FinalSession {
     if (error === refusals.compacted.text) return true;
     const waitedMs = nowMs - ((this.#stepEndsMs ?? nowMs) - stepBoundMs);
     return error === refusals.futureRevision.text && waitedMs >= lagMsMax && !this.#fallenBack.has(member);
+  }
+
+  /** The history lacks the other requests for hashes. This one tells the check `replicas` why it has no evidence. */
+  #recordRefusal(step: Step, { callId, operation }: Attempt, error: string, atMs: number): void {
+    const call = { id: callId, client: this.#client, atMs };
+    this.#recorder.record({ type: "call", ...call, member: this.#nameOf(step), operation });
+    this.#recorder.record(returnEventOf({ kind: "failed", error, moveOn: true }, call));
   }
 
   #recordReplica(step: Step, answer: OperationAnswer, atMs: number): void {
