@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { findingsOf } from "../../scenarios/findings/causes.ts";
+import { realBugs } from "../../scenarios/findings/etcd-bugs.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { withPresentBuilds } from "../../sim/campaign/guest-targets.ts";
 import { guestScope } from "../../sim/guest/scope.ts";
@@ -14,7 +15,6 @@ import { printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { buildMsMax, whyNoGo } from "../sim/guest/go.ts";
-import { realBugs } from "./bugs.ts";
 
 const noGo = whyNoGo();
 const folder = join(import.meta.dirname, "simulated");

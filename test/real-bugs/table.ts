@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { faultlineCommand } from "../../chaos/cluster/programs.ts";
 import type { CauseReport, SearchSummary } from "../../chaos/drill/search/summary.ts";
-import { hasBug, type RealBug, realBugs } from "./bugs.ts";
+import { hasBug, type RealBug, realBugs } from "../../scenarios/findings/etcd-bugs.ts";
 
 const { values, positionals: binaries } = parseArgs({
   allowPositionals: true,

@@ -2,9 +2,6 @@
  * The released bugs in the track record of etcd's robustness tests (tests/robustness/README.md in etcd-io/etcd), and the
  * cause under which a search reports each. The search does not read this list, but its scenarios were written with
  * these bugs known.
- *
- * To repeat `false-corruption` by hand, start three members with `--corrupt-check-time=200ms --compaction-batch-limit=1
- * --compaction-sleep-interval=50ms`. Put one key 60 times, delete it, and compact at the newest revision.
  */
 
 export interface RealBug {
@@ -33,7 +30,7 @@ export const realBugs: readonly RealBug[] = [
   {
     issue: 14370,
     what: "a sole member loses a write",
-    fixedIn: ["3.5.5"],
+    fixedIn: ["3.4.21", "3.5.5"],
     cause: wrongStore("after a (?:crash|power loss) of the only member"),
   },
   {
@@ -125,8 +122,36 @@ export const realBugs: readonly RealBug[] = [
   },
 ];
 
-const compareReleases = (a: string, b: string): number => a.localeCompare(b, "en", { numeric: true });
-const seriesOf = (release: string): string => release.slice(0, release.lastIndexOf("."));
+const numbersOf = (release: string): number[] => release.split(".", 3).map((part) => Number.parseInt(part, 10));
+const seriesOf = (release: string): string => numbersOf(release).slice(0, 2).join(".");
+
+/** Negative if `a` is older. It ignores a suffix such as "-rc.1", and is NaN for a text that is no release. */
+export function compareReleases(a: string, b: string): number {
+  const others = numbersOf(b);
+  return (
+    numbersOf(a)
+      .map((number, at) => number - (others[at] ?? 0))
+      .find((difference) => difference !== 0) ?? 0
+  );
+}
+
+/** It is not in the track record. A case of it remains in 3.7.5. */
+const pausedLeader: RealBug = {
+  issue: 15247,
+  what: "a paused leader revokes renewed leases",
+  fixedIn: [],
+  cause: /^leases: lease-early$/,
+};
+
+/** The bugs that one of the releases has, and that give one of the failure signatures. */
+export function likelyBugsOf(
+  releases: readonly string[],
+  run: { readonly causes: readonly string[]; readonly hasPause: boolean },
+): RealBug[] {
+  return [...realBugs, ...(run.hasPause ? [pausedLeader] : [])].filter(
+    (bug) => releases.some((it) => hasBug(it, bug)) && run.causes.some((it) => bug.cause.test(it)),
+  );
+}
 
 export function hasBug(release: string, { since = "0", fixedIn }: RealBug): boolean {
   const fix = fixedIn.find((fixed) => seriesOf(fixed) === seriesOf(release)) ?? fixedIn.at(-1);
