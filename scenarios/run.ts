@@ -92,6 +92,8 @@ export interface RunResult<Kind = Plan> {
   readonly unavailableMs?: number;
   /** One for each fault that a drill has made under its own load. */
   readonly impacts?: readonly FaultImpact[];
+  /** On an operator's nodes: time 0 of the history by the clock of the drill's machine, in ISO 8601. Absent in old files. */
+  readonly startedAt?: string;
   /** How a drill has left an operator's cluster. */
   readonly cluster?: ClusterState;
   /** The Go tests of a program. Absent: it has printed or reported none. */

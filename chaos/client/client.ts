@@ -3,6 +3,8 @@
  * of `core` and returns its answers; `core/wire` encodes them. It never retries, because a history must show each
  * attempt. Each client has one channel.
  */
+
+import { fromBinary } from "@bufbuild/protobuf";
 import {
   type CallOptions,
   type ChannelCredentials,
@@ -17,6 +19,7 @@ import {
 } from "@grpc/grpc-js";
 import type { Answer, Header, LeaseId, Request } from "../../core/index.ts";
 import { streamCalls, unaryCalls } from "../../core/wire/calls.ts";
+import { StatusResponseSchema } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import {
   type BytesResult,
   type CallFailure,
@@ -115,6 +118,15 @@ export class EtcdClient {
   /** As `call`, for a caller that needs no reason. Returns undefined if the call fails. */
   async ask<Of extends Request>(request: Of, settings: CallSettings): Promise<Answered<Of> | undefined> {
     return answerTo(request, await this.call(request, settings).result);
+  }
+
+  /** The version in the member's status. Undefined if the call fails, or the status has none. */
+  async version(settings: CallSettings): Promise<string | undefined> {
+    const { path } = unaryCalls.status;
+    const result = await this.callBytes(path, new Uint8Array(), settings).result;
+    const version =
+      result.type === "bytes" && this.decoded(path, () => fromBinary(StatusResponseSchema, result.bytes).version);
+    return typeof version === "string" && version !== "" ? version : undefined;
   }
 
   /** Sends one unary call as encoded bytes, for fields that `core` does not decode. The result never rejects. */

@@ -15,6 +15,10 @@ export interface Tested {
   readonly program: string;
   /** Absent: the program does not tell it. If the members of a running cluster differ, all of theirs, with commas. */
   readonly version?: string;
+  /** What an operator's nodes run. Their `program` names the nodes file. Absent: it is another server, or not known. */
+  readonly server?: "etcd" | "faultline";
+  /** The names that an operator's members have in their cluster, by the names in the plan. */
+  readonly members?: { readonly [node: string]: string };
   /** The file that the members ran. Absent: this package, or a server that its target describes. */
   readonly binary?: string;
   /** Only a folder of test commands has this hash. It has no version, and its runs record no calls. */
@@ -68,8 +72,20 @@ export function isTested(value: unknown): value is Tested {
   return [program, version, binary, commands, command].every(isText) && [flags, otherVersions].every(areTexts);
 }
 
+/** The versions of the members. */
+export const releasesOf = ({ version }: Tested): string[] => version?.split(", ") ?? [];
+
+/** For example "etcd-a (n1)". Steps and checks use only the name in the plan. */
+export function memberTitle(node: string, tested: Tested | undefined): string {
+  const own = tested?.members?.[node] ?? node;
+  return own === node ? node : `${own} (${node})`;
+}
+
 /** `etcd 3.6.0 (/opt/etcd) with --pre-vote=true` */
-export function testedText({ program, version, binary, commands, command, flags, otherVersions = [] }: Tested): string {
+export function testedText(tested: Tested): string {
+  const { program, server, version, binary, commands, command, flags, otherVersions = [] } = tested;
+  if (server !== undefined)
+    return `${server === "etcd" ? "etcd" : "Faultline with the API of etcd"} ${version ?? "of an unknown version"} (${program})`;
   if (command !== undefined)
     return `${command} on the simulated machine "test", from ${program} (commands ${commands})`;
   if (commands !== undefined) return `${program} (commands ${commands})`;

@@ -1,9 +1,6 @@
 /*
  * The endpoints of a cluster that was running before the drill. The drill has only clients, and makes no faults.
  */
-import { fromBinary } from "@bufbuild/protobuf";
-import { unaryCalls } from "../../../core/wire/calls.ts";
-import { StatusResponseSchema } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { foreignMachines } from "../../../scenarios/drive/foreign-machines.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
 import { EtcdClient } from "../../client/client.ts";
@@ -61,13 +58,12 @@ export function dropFlags({ planned, onSetting }: ClusterOptions, program: strin
 
 /** For a program that tells its version only in its status, if at all. */
 export async function testedByStatus(program: string, clients: readonly EtcdClient[]): Promise<Tested> {
-  const { path } = unaryCalls.status;
-  const versions = clients.map(async (client) => {
-    const result = await client.callBytes(path, new Uint8Array(), { timeoutMs: 2_000 }).result;
-    return (
-      result.type === "bytes" && client.decoded(path, () => fromBinary(StatusResponseSchema, result.bytes).version)
-    );
-  });
-  const known = new Set((await Promise.all(versions)).filter((each) => typeof each === "string" && each !== ""));
-  return { program, ...(known.size === 0 ? {} : { version: [...known].sort().join(", ") }), flags: [] };
+  const versions = await versionsOf(clients);
+  return { program, ...(versions.length > 0 && { version: versions.join(", ") }), flags: [] };
+}
+
+/** Each version that a member reports, once. */
+export async function versionsOf(clients: readonly Pick<EtcdClient, "version">[]): Promise<string[]> {
+  const versions = await Promise.all(clients.map((client) => client.version({ timeoutMs: 10_000 })));
+  return [...new Set(versions.filter((version) => version !== undefined))].sort();
 }

@@ -148,6 +148,7 @@ class DrillWorld {
   readonly #target: OpenTarget;
   readonly #observed: Observed;
   readonly #zeroMs = performance.now();
+  readonly #startedAt = new Date().toISOString();
   readonly #background = new Background();
   readonly #timers = new Timers();
   readonly #closing = new AbortController();
@@ -323,7 +324,7 @@ class DrillWorld {
       ...result,
       ...impact?.figures,
       ...(story && { story }),
-      ...(cluster && { cluster }),
+      ...(cluster && { cluster, startedAt: this.#startedAt }),
       ...(tooBusy !== undefined && { tooBusy }),
     };
   }

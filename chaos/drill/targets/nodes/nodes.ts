@@ -14,11 +14,12 @@ import { AdminClient, CallError, needsToken, type Retrying, within } from "../..
 import { ClusterError } from "../../../cluster/cluster-error.ts";
 import { Cluster, emptyRead } from "../../members/cluster.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
-import { dropFlags, testedByStatus } from "../running.ts";
+import { dropFlags } from "../running.ts";
 import type { Aftermath, OpenTarget, Problem, Target } from "../target.ts";
 import { NodeControl } from "./control/node-control.ts";
 import { lockEtcd, refuseLocked } from "./drill-lock.ts";
 import { commandLinesOf } from "./dry-run.ts";
+import { limitsOfRelease, testedOnNodes, withLimits } from "./etcd-release.ts";
 import type { DrilledFile } from "./file/node-fault.ts";
 import { abilitiesOnNodes, capabilitiesOnNodes, planOnNodes } from "./file/node-plan.ts";
 import type { Node, NodesFile } from "./file/nodes-file.ts";
@@ -42,7 +43,7 @@ export const nodesTarget = (file: NodesFile): Target => ({
   possibleAbilities: abilitiesOnNodes,
   abilities: async () => capabilitiesOnNodes(file),
   fit: (plan) => withinQuorum(file, planOnNodes(plan, file)),
-  tested: (_members, clients) => testedByStatus(`nodes:${file.path}`, clients),
+  tested: (_members, clients) => testedOnNodes(file, clients),
   commandLines: (plans) => commandLinesOf(file, plans),
   async preflight(plans, signal) {
     const admin = new AdminClient(file.credentials);
@@ -99,6 +100,7 @@ async function open(file: DrilledFile, options: ClusterOptions): Promise<OpenTar
       releases.push(await lockEtcd(admin, retrying, unscoped));
       return applied;
     });
+    const whyNot = await limitsOfRelease(unscoped);
     const scope = new KeyScope(randomBytes(8).readBigUInt64BE() >> 2n, revision);
     const control = new NodeControl(file, options.directory);
     const cluster = new Cluster(
@@ -122,7 +124,7 @@ async function open(file: DrilledFile, options: ClusterOptions): Promise<OpenTar
     };
     return {
       cluster,
-      foreign: nodes.foreign,
+      foreign: { ...nodes.foreign, machines: withLimits(nodes.foreign.machines, whyNot) },
       failoverLimitMs: file.failoverLimitMs,
       close: () => close().finally(release),
     };

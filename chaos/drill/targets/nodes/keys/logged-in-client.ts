@@ -40,6 +40,12 @@ export class LoggedInClient extends EtcdClient {
     return this.#withToken(settings, (all) => super.keepAlive(leaseId, all));
   }
 
+  /** Newer releases of etcd give their status only to a user. */
+  override async version(settings: CallSettings): Promise<string | undefined> {
+    if (this.#user !== undefined) await this.#withToken(settings, (all) => super.call(tokenTest, all)).result;
+    return super.version(this.#settingsWithToken(settings));
+  }
+
   /** A stream keeps the token with which it was opened, so a call tests the token first. */
   override watch(handlers: WatchHandlers, settings: CallSettings = {}): WatchStream {
     if (this.#user === undefined) return super.watch(handlers, settings);
