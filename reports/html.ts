@@ -67,6 +67,10 @@ export const latencyText = (ms: number): string => (ms < 10 ? `${ms.toFixed(1)} 
 /** A time of the history, in whole milliseconds as the simulator records it: 1.250 s. */
 export const secondsText = (ms: number): string => `${(Math.floor(ms) / 1_000).toFixed(3)} s`;
 
+/** A time of a history as "2026-03-01 14:03:22.150". @param startedAt its time 0, in ISO 8601 */
+export const utcText = (startedAt: string, atMs = 0): string =>
+  new Date(Date.parse(startedAt) + atMs).toISOString().slice(0, -1).replace("T", " ");
+
 /** The name of a fault on a page. A history records a power loss as a kill. */
 export const faultLabel = (event: {
   readonly fault: string;

@@ -204,7 +204,7 @@ class Campaign {
   async #add(finished: FinishedRun, stage: Stage): Promise<boolean> {
     // Real runs are few and slow, so each gets a line.
     if (!stage.world.repeatsExactly && stage.extent !== 1 && !this.#order.viewsDrills) {
-      const impacts = typeof stage.extent === "number" ? linesOfImpacts(finished.run.impacts) : [];
+      const impacts = typeof stage.extent === "number" ? linesOfImpacts(finished.run) : [];
       this.#progress.print([headlineOf(finished.run), ...impacts]);
     }
     const added = await this.#list.add(finished, stage);

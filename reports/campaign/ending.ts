@@ -21,6 +21,7 @@ import { type Cause, type ListedRun, runsText } from "../explain/campaign/causes
 import { linesOfCoverage } from "../explain/campaign/coverage.ts";
 import { linesOfCause, linesOfFailingCause } from "../explain/campaign/entry-text.ts";
 import { countOfDoubts, linesOfDoubts } from "../explain/doubt-text.ts";
+import { hasRecord, linesOfRecord } from "../explain/drill-record.ts";
 import { unjudgedText } from "../explain/excused-text.ts";
 import { explanationOf, shortened } from "../explain/explanation.ts";
 import { linesOfHeld } from "../explain/held-text.ts";
@@ -72,18 +73,18 @@ export function linesOfEnding(campaign: JudgedCampaign, ending: Ending): Line[] 
   // The verdict counts the runs that others have replaced.
   const excused = causes.filter(({ excuse, example }) => excuse !== undefined && !testedTooLittle(example.summary));
   const untested = untoldOf({ ...judgement, checks: failing.flatMap(({ example }) => example.summary.checks) });
+  const summaries = runs.map(({ summary }) => summary);
+  const isRecord = hasRecord(summaries);
   return linesOfScreen({
+    record: linesOfRecord(summaries),
     failures: failing.map((entry) => [
       ...linesOfFailingCause(entry, failing),
       ...indented([...row("accept", acceptOf?.(entry.causes)), ...row("page", pageOf(entry))]),
     ]),
     summary: [
-      ...linesOfTested(
-        runs.map(({ summary }) => summary),
-        { hasWorldLine: shards === undefined },
-      ),
-      ...linesOfEvidence(campaign),
-      ...(judgement.total === 1 && !isSearch ? linesOfImpacts(only?.summary.impacts) : []),
+      ...(isRecord ? [] : linesOfTested(summaries, { hasWorldLine: shards === undefined })),
+      ...linesOfEvidence(campaign, isRecord),
+      ...(judgement.total === 1 && !isSearch && !isRecord ? linesOfImpacts(...summaries) : []),
       ...details(coverage === undefined ? [] : linesOfCoverage(coverage), judgement.verdict === "violated"),
       ...linesOfGaps({ ...judgement, untested }, campaign),
       ...excused.flatMap(linesOfCause),
@@ -119,9 +120,12 @@ export function linesOfProgramEnding(campaign: JudgedCampaign, { notes = [], pag
   });
 }
 
-function linesOfEvidence(campaign: JudgedCampaign): Line[] {
+function linesOfEvidence(campaign: JudgedCampaign, isRecord = false): Line[] {
   const { account, verdict } = campaign.judgement;
-  return [...details(linesOfHeld(heldRunsOf(campaign)), verdict === "violated"), ...linesOfAccount(account, verdict)];
+  return [
+    ...details(linesOfHeld(heldRunsOf(campaign)), verdict === "violated" && !isRecord),
+    ...linesOfAccount(account, verdict),
+  ];
 }
 
 const linesOfCaught = (campaign: JudgedCampaign): Line[] =>

@@ -3,6 +3,7 @@
  */
 
 import { verdictForCommand } from "../../scenarios/check/expected-violation.ts";
+import { linesOfCluster } from "../explain/cluster-text.ts";
 import { linesOfRun } from "../explain/run-text.ts";
 import { row, shown } from "../explain/screen.ts";
 import { exitCodeOfVerdict } from "../explain/verdict.ts";
@@ -23,7 +24,10 @@ export function runReport(argv: readonly string[]): Promise<number> {
     );
   return runVerb(program, argv, (path: string, { verbose }: { readonly verbose?: true }) => {
     const { run, missing } = rewriteReport(path, simulatorScript());
-    const notes = missing.flatMap((text) => row("missing", text));
+    const notes = [
+      ...(run.cluster ? linesOfCluster(run.cluster) : []),
+      ...missing.flatMap((text) => row("missing", text)),
+    ];
     process.stdout.write(`${shown(linesOfRun(run, path, { notes }), verbose).join("\n")}\n`);
     return exitCodeOfVerdict(verdictForCommand(run));
   });

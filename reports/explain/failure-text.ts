@@ -8,6 +8,7 @@ import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { faultlineLine } from "../command-line.ts";
 import { amountText, countText } from "../html.ts";
 import { type OfScenario, shownCheckName, shownChecksOf } from "./check-names.ts";
+import { likelyCausesOf } from "./drill-record.ts";
 import { drillTrialText } from "./drill-trial.ts";
 import {
   type ExplainableRun,
@@ -38,6 +39,7 @@ export function linesOfFinding(
     ...linesOfChecks(run, explanation, hidesSteps),
     ...indented([
       ...row("finding", findingOf(run)),
+      ...likelyCausesOf(run).flatMap(({ text, url }) => row("likely", `${text}: ${url}`)),
       ...row("known", run.known),
       ...linesOfSignatures(run),
       ...others,

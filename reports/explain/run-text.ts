@@ -9,6 +9,7 @@ import { testedByAll, testedText } from "../../scenarios/history/tested.ts";
 import { linesOfAccount } from "./account-text.ts";
 import { shownChecksOf } from "./check-names.ts";
 import { linesOfDoubts } from "./doubt-text.ts";
+import { hasRecord, linesOfRecord } from "./drill-record.ts";
 import type { ExplainableRun } from "./explanation.ts";
 import { linesOfFinding } from "./failure-text.ts";
 import { linesOfHeldInRun } from "./held-text.ts";
@@ -33,16 +34,18 @@ export function linesOfRun(
 ): Line[] {
   const { verdict } = run;
   const { account, untested } = accountOfRun(run);
+  const isRecord = hasRecord([run]);
   return linesOfScreen({
+    record: linesOfRecord([run]),
     failures:
       verdict === "holds" || hasOnlyDoubts(run)
         ? []
         : [[...linesOfFinding(run, directory), ...indented(row("accept", accept))]],
     summary: [
-      ...linesOfTested([run]),
-      ...details(linesOfHeldInRun(shownChecksOf(run), run.operations), verdict === "violated"),
+      ...(isRecord ? [] : linesOfTested([run])),
+      ...details(linesOfHeldInRun(shownChecksOf(run), run.operations), verdict === "violated" && !isRecord),
       ...(account.runs === 0 ? [] : linesOfAccount(account, verdict)),
-      ...linesOfImpacts(run.impacts),
+      ...(isRecord ? [] : linesOfImpacts(run)),
       ...linesOfGaps({ verdict, account, untested: untoldOf({ ...run, untested }) }),
       ...row("limit", run.limit && `the run ended early: ${run.limit}`),
       ...row("undone", run.lossUndone && "a member got its lost state back, because no answer revealed the loss"),

@@ -17,6 +17,7 @@ export type Label =
   | "checked"
   | "checks"
   | "clients"
+  | "cluster"
   | "commands"
   | "compose"
   | "confirm"
@@ -35,13 +36,17 @@ export type Label =
   | "finding"
   | "format"
   | "found"
+  | "gap"
   | "held"
   | "image"
   | "impact"
   | "known"
+  | "likely"
   | "limit"
   | "limits"
   | "logs"
+  | "lost"
+  | "made"
   | "met"
   | "missing"
   | "moved"
@@ -119,6 +124,8 @@ export const firstNames = (names: readonly string[], max: number): string =>
 
 /** The parts of each command's result, in their order. */
 export interface Screen {
+  /** The first facts of a drill on an operator's nodes. */
+  readonly record?: readonly Line[];
   /** One block for each failure. */
   readonly failures: readonly (readonly Line[])[];
   /** What was tested, what held, and what is missing. */
@@ -129,9 +136,10 @@ export interface Screen {
 }
 
 /** Empty lines set each failure apart. */
-export const linesOfScreen = ({ failures, summary, verdict, page }: Screen): Line[] => [
+export const linesOfScreen = ({ record = [], failures, summary, verdict, page }: Screen): Line[] => [
+  ...(record.length > 0 ? ["", ...record] : []),
   ...failures.flatMap((block) => ["", ...block]),
-  ...(failures.length > 0 ? [""] : []),
+  ...(failures.length + record.length > 0 ? [""] : []),
   ...summary,
   verdict,
   ...row("report", page),

@@ -103,6 +103,7 @@ export function jsonOfRun(
     }),
     ...accountOfRun(run),
     ...(run.tests && { tests: run.tests }),
+    ...(run.startedAt && { startedAt: run.startedAt }),
     ...(run.cluster && { cluster: run.cluster }),
     ...(run.world === "real"
       ? { faults: faultRows(run.history), impacts: run.impacts ?? [], unavailableMs: run.unavailableMs ?? null }

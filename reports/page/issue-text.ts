@@ -9,9 +9,11 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { faultlineLine } from "../command-line.ts";
 import { linesOfCluster } from "../explain/cluster-text.ts";
+import { likelyCausesOf, recordOf } from "../explain/drill-record.ts";
 import { drillTrialText } from "../explain/drill-trial.ts";
 import { type ExplainedSummary, firstViolationOf, linesOfSteps } from "../explain/explanation.ts";
 import { groupBy } from "../explain/groups.ts";
+import { heldChecksOf } from "../explain/held-text.ts";
 import { logLinesOf } from "../explain/history/log-steps.ts";
 import { impactTable } from "../explain/impact-table.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
@@ -27,14 +29,30 @@ export function drillTextOf(summary: ExplainedSummary): string | undefined {
   const { impacts = [], scenario, checks, cluster } = summary;
   if (impacts.length === 0 && cluster === undefined) return undefined;
   const failed = checks.filter(({ verdict }) => verdict !== "holds");
-  return `${[
+  const untested = (summary.untested ?? []).map(({ name, reason }) => `${name}: ${reason}`);
+  const blocks = [
     `# Drill ${lightMarkdownText(scenario)}`,
+    recordOf([summary])
+      .map(({ title, text }) => `- **${title}:** ${lightMarkdownText(text)}`)
+      .join("\n"),
     lightMarkdownText(headlineOf(summary)),
-    ...failed.map(({ name, verdict, detail }) => `- ${lightMarkdownText(`${name} is ${verdict}: ${detail}`)}`),
-    ...(impacts.length === 0 ? [] : [codeBlock(impactTable(impacts).join("\n"))]),
-    ...(cluster === undefined ? [] : [codeBlock(linesOfCluster(cluster).join("\n"))]),
-  ].join("\n\n")}\n`;
+    listOf(failed.map(({ name, verdict, detail }) => `${name} is ${verdict}: ${detail}`)),
+    ...likelyCausesOf(summary).map(({ text, url }) => `**Likely cause:** ${lightMarkdownText(text)}: ${url}`),
+    impacts.length > 0 && codeBlock(impactTable(summary).join("\n")),
+    cluster && codeBlock(linesOfCluster(cluster).join("\n")),
+    sectionOf(
+      "Checks that held",
+      heldChecksOf(checks).map(({ name, detail }) => `${name}: ${detail}`),
+    ),
+    sectionOf("Not tested", untested),
+  ];
+  return `${blocks.filter(Boolean).join("\n\n")}\n`;
 }
+
+const listOf = (items: readonly string[]): string => items.map((item) => `- ${lightMarkdownText(item)}`).join("\n");
+
+const sectionOf = (title: string, items: readonly string[]): string =>
+  items.length === 0 ? "" : `## ${title}\n\n${listOf(items)}`;
 
 /** Undefined unless the run of a Go server has a violation. */
 export function issueTextOf(summary: ExplainedSummary, shrunk: RunResult<AnyPlan>): string | undefined {

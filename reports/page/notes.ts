@@ -2,6 +2,7 @@
  * The lines between the verdict of a run and its picture. The page of a run and the overview share them.
  */
 import { testedByAll, testedText } from "../../scenarios/history/tested.ts";
+import { likelyCausesOf, type RecordedDrill } from "../explain/drill-record.ts";
 import { findingOf } from "../explain/verdict.ts";
 import { escapeHtml } from "../html.ts";
 
@@ -17,6 +18,12 @@ export function findingNote(run: Parameters<typeof findingOf>[0]): string {
   const finding = findingOf(run);
   return finding === undefined ? "" : warning("A finding about the target", `${finding}.`);
 }
+
+/** One line for each known bug of etcd that can explain the run. */
+export const likelyNote = (run: RecordedDrill): string =>
+  likelyCausesOf(run)
+    .map(({ text, url }) => warning("Likely cause", `${text}: ${url}`))
+    .join("");
 
 /** One line for each program that these runs tested. */
 export const testedNote = (runs: Parameters<typeof testedByAll>[0]): string =>

@@ -9,7 +9,7 @@ import { repeatLine } from "../explain/repeat-line.ts";
 import { amountText, countText, escapeHtml } from "../html.ts";
 import { markupText } from "../markup.ts";
 import { causeAnchor } from "./cause-sections.ts";
-import { commandBox, findingNote, warning } from "./notes.ts";
+import { commandBox, findingNote, likelyNote, warning } from "./notes.ts";
 
 export interface PicturedCause extends Cause {
   /** The example with its history. Without its files, the picture has only the steps. */
@@ -64,6 +64,7 @@ function sectionOf(
       : "",
     ...harms.map((harm) => `<p class="quiet">With it: ${escapeHtml(harm)}</p>`),
     position === 0 ? findingNote(summary) : "",
+    likelyNote(summary),
     `<p class="quiet">${amountText(runs.length, "run")}${seeds}${report}</p>`,
     commandBox(["repeat", summary.explanation?.repeat ?? repeatLine(summary)]),
     hasPicture ? markupText(pictureOf(shown, { rowsMax: 18 })) : "",

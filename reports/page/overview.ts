@@ -10,6 +10,7 @@ import type { ListedRun } from "../explain/campaign/causes.ts";
 import { type Coverage, limitsText, lossUndoneText, mixText, rarestFirst } from "../explain/campaign/coverage.ts";
 import { type RunTotals, runsIn } from "../explain/campaign/totals.ts";
 import { shownChecksOf } from "../explain/check-names.ts";
+import { hasRecord } from "../explain/drill-record.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { amountText, countText, durationText, escapeHtml, htmlTable, numberColumns } from "../html.ts";
 import { markupText } from "../markup.ts";
@@ -20,6 +21,7 @@ import { causeSection, type PicturedCause } from "./overview-causes.ts";
 import { buttonOf, isReplayable, type OverviewRow, openerOf } from "./overview-rows.ts";
 import { evidenceSection, testedSection } from "./overview-tested.ts";
 import { replaySection } from "./replay-section.ts";
+import { impactSection, recordSection } from "./run-sections.ts";
 import { testSection } from "./test-section.ts";
 import { untestedSection } from "./untested-section.ts";
 
@@ -50,11 +52,17 @@ export function overviewOf(campaign: JudgedCampaign, extras: OverviewExtras = {}
   );
   const replays = simulator !== undefined;
   const heading = headingOf(campaign);
+  const summaries = campaign.runs.map(({ summary }) => summary);
   const body = [
+    recordSection(summaries),
     `<div class="head"><h1>${escapeHtml(heading)}</h1>${markupText(verdictBadge(judgement.verdict))}</div>`,
     ...judgement.problems.map(({ text }) => warning("Not passed", `${text}.`)),
-    quietNote(writtenAt && `Date: ${writtenAt.toISOString().slice(0, 16).replace("T", " ")} UTC`),
-    testedNote(rows.map(({ summary }) => summary)),
+    ...(hasRecord(summaries)
+      ? [impactSection(summaries)]
+      : [
+          quietNote(writtenAt && `Date: ${writtenAt.toISOString().slice(0, 16).replace("T", " ")} UTC`),
+          testedNote(rows.map(({ summary }) => summary)),
+        ]),
     judgement.verdict === "violated" ? "" : shortNote(judgement.account),
     causeSection(causes),
     evidenceSection(sorted, campaign, replays),

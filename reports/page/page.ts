@@ -12,8 +12,10 @@ import type { Trace } from "../../scenarios/run.ts";
 import { cyclePicture } from "../diagram/cycle.ts";
 import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.ts";
 import { shownChecksOf } from "../explain/check-names.ts";
+import { hasRecord } from "../explain/drill-record.ts";
 import { drillTrialText } from "../explain/drill-trial.ts";
 import { explanationOf, firstViolationOf } from "../explain/explanation.ts";
+import { heldChecksOf } from "../explain/held-text.ts";
 import { pairOperations } from "../explain/history/pairs.ts";
 import { shownHistoryOf } from "../explain/history/shown-history.ts";
 import { faultEventsOf, timelineOf } from "../explain/history/timeline.ts";
@@ -26,9 +28,16 @@ import { causePartsOf } from "./cause-sections.ts";
 import { checkSection } from "./check-section.ts";
 import { documentOf } from "./document.ts";
 import { messageSection } from "./message-section.ts";
-import { commandBox, findingNote, quietNote, testedNote, warning } from "./notes.ts";
+import { commandBox, findingNote, likelyNote, quietNote, testedNote, warning } from "./notes.ts";
 import { modeOfChecks, replayButton, replaySection } from "./replay-section.ts";
-import { clusterSection, faultSection, impactSection, operationSection, timeSection } from "./run-sections.ts";
+import {
+  clusterSection,
+  faultSection,
+  impactSection,
+  operationSection,
+  recordSection,
+  timeSection,
+} from "./run-sections.ts";
 import { testSection } from "./test-section.ts";
 import { untestedSection } from "./untested-section.ts";
 
@@ -77,14 +86,20 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
   ].join("\n");
   const origin = extras.file?.origin ?? originOf(run, pictured);
   const causes = causePartsOf({ ...run, shownHistory: history }, extras.shrunk);
+  // A bare history has none of the facts.
+  const isRecord = extras.file === undefined && hasRecord([run]);
+  const impacts = isRecord ? impactSection([run]) : "";
   const body = [
-    `<div class="origin"${causes.topAnchor === undefined ? "" : ` id="${causes.topAnchor}"`}><span>${escapeHtml(origin)}</span>${navigationOf(sections)}</div>`,
+    `<div class="origin"${causes.topAnchor === undefined ? "" : ` id="${causes.topAnchor}"`}><span>${escapeHtml(origin)}</span>${navigationOf(impacts + sections)}</div>`,
+    isRecord ? recordSection([run]) : "",
     markupText(verdictHeading(pictured, "h1")),
     causes.note,
     ...notesOf(run, extras),
-    extras.file !== undefined && run.tested === undefined ? "" : testedNote([run]),
+    isRecord || (extras.file !== undefined && run.tested === undefined) ? "" : testedNote([run]),
+    isRecord ? heldNote(run) : "",
     commandBox(["repeat", repeatLine(pictured)]),
-    clusterSection(run.cluster),
+    impacts,
+    clusterSection(run.cluster, run.tested),
     hasPicture ? markupText([cyclePicture(firstViolationOf(pictured) ?? {}), pictureOf(pictured)]) : "",
     goroutineSection(pictured),
     drillNote(run),
@@ -137,8 +152,17 @@ function notesOf(run: PicturedRun, { missing = [], file }: PageExtras): string[]
       .filter(({ isWarning }) => isWarning)
       .map(({ name, reason }) => warning("Warning", `${name}: ${reason}.`)),
     findingNote(run),
+    likelyNote(run),
     quietNote(passes(run) ? scenarioNamed(run.scenario)?.why : undefined),
   ];
+}
+
+/** The heading of a run that holds names its checks already. */
+function heldNote({ verdict, checks }: PicturedRun): string {
+  const names = heldChecksOf(checks).map(({ name }) => name);
+  return verdict === "holds" || names.length === 0
+    ? ""
+    : `<p><b>These checks held:</b> ${escapeHtml(names.join(", "))}.</p>`;
 }
 
 function goroutineSection({ goroutines }: PicturedRun): string {
@@ -197,11 +221,11 @@ function detailSections(run: PicturedRun, { shrunk, file }: PageExtras): string[
   const sharesMachine = file === undefined && run.world === "real" && !ranOnNodes(run);
   const whole = shrunk === undefined ? "" : " in the whole run";
   return [
-    impactSection(shown.impacts ?? [], label),
+    hasRecord([run]) ? "" : impactSection([shown], label),
     hasEvents ? timeSection(timelineOf(history, shown.checks, trace), `Timeline${label}`) : "",
     hasEvents && file?.hasTimes !== false ? operationSection(pairOperations(history), { label, sharesMachine }) : "",
     checkSection(shownChecksOf(shown), history, { told, label }),
-    faultSection(faultEventsOf(history), label),
+    faultSection(faultEventsOf(history), label, shown),
     accountSection(account, [], whole),
     untestedSection(untested, whole),
   ];

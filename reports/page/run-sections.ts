@@ -3,14 +3,15 @@
  * and the charts need the page's script.
  */
 
-import type { FaultImpact } from "../../scenarios/history/fault-impact.ts";
 import type { FaultEvent } from "../../scenarios/history/history.ts";
+import { memberTitle, type Tested } from "../../scenarios/history/tested.ts";
 import { faultTable, isFaultName } from "../../scenarios/plan/faults.ts";
 import type { ClusterState } from "../../scenarios/run.ts";
+import { type RecordedDrill, recordOf } from "../explain/drill-record.ts";
 import type { ShownPair } from "../explain/history/pairs.ts";
 import { figuresOf } from "../explain/history/summary.ts";
 import type { Timeline } from "../explain/history/timeline.ts";
-import { cellsOfImpact, impactColumns } from "../explain/impact-table.ts";
+import { impactCellsOf, type WithImpacts } from "../explain/impact-table.ts";
 import {
   amountText,
   countText,
@@ -20,6 +21,7 @@ import {
   latencyText,
   numberColumns,
   secondsText,
+  utcText,
 } from "../html.ts";
 import { dataElement, pack } from "./document.ts";
 
@@ -70,10 +72,16 @@ function legendOf({ members, watches, faults }: Timeline, hasCalls: boolean): st
   return `<div class="legend">${swatches.join("")}</div>`;
 }
 
-export function clusterSection(cluster: ClusterState | undefined): string {
+/** Empty unless the runs are drills of an operator's nodes. */
+export function recordSection(runs: readonly RecordedDrill[]): string {
+  const facts = recordOf(runs).map(({ title, text }) => `<dt>${title}</dt><dd>${escapeHtml(text)}</dd>`);
+  return facts.length === 0 ? "" : `<dl class="record">${facts.join("")}</dl>`;
+}
+
+export function clusterSection(cluster: ClusterState | undefined, tested: Tested | undefined): string {
   if (cluster === undefined) return "";
   const { nodes, problem, notes, commands } = cluster;
-  const rows = nodes.map(({ name, endpoint, state }) => [name, endpoint, state].map(escapeHtml));
+  const rows = nodes.map(({ name, endpoint, state }) => [memberTitle(name, tested), endpoint, state].map(escapeHtml));
   const remarks = [...(problem === undefined ? [] : [`The drill has stopped: ${problem}`]), ...notes];
   return [
     '<h2 id="nodes">Your nodes after the drill</h2>',
@@ -83,22 +91,32 @@ export function clusterSection(cluster: ClusterState | undefined): string {
   ].join("\n");
 }
 
-export function impactSection(impacts: readonly FaultImpact[], label: string): string {
-  if (impacts.length === 0) return "";
-  const rows = impacts.map((impact) => cellsOfImpact(impact).map(escapeHtml));
+export function impactSection(runs: readonly WithImpacts[], label = ""): string {
+  const { columns, rows } = impactCellsOf(runs);
+  if (rows.length === 0) return "";
   const hasOver = rows.flat().some((cell) => cell.startsWith("over "));
   const overNote = hasOver ? ' "over": the wait had not ended when it was last observed.' : "";
   return [
     `<h2 id="impact">Impact of each fault${label}</h2>`,
     `<p class="quiet">A row covers the time from its fault until the first fault after its repair.${overNote}</p>`,
-    htmlTable(impactColumns, rows),
+    htmlTable(
+      columns,
+      rows.map((cells) => cells.map(escapeHtml)),
+    ),
   ].join("\n");
 }
 
 /** @param label says which run the heading is about, if the page has two */
-export function faultSection(faults: readonly FaultEvent[], label: string): string {
+export function faultSection(faults: readonly FaultEvent[], label: string, { startedAt, tested }: WithImpacts): string {
   if (faults.length === 0) return "";
-  const columns = { at: "number", fault: "name", nodes: "name", result: "name", detail: "text" } as const;
+  const columns = {
+    ...(startedAt && { UTC: "name" as const }),
+    at: "number",
+    fault: "name",
+    nodes: "name",
+    result: "name",
+    detail: "text",
+  } as const;
   /** Faults explained so far: only the first of each kind has its meaning beside it. */
   const explained = new Set<string>();
   const rows = faults.slice(0, faultsShownMax).map((event) => {
@@ -107,9 +125,10 @@ export function faultSection(faults: readonly FaultEvent[], label: string): stri
     explained.add(fault);
     const stop = /[^.!?]$/.test(detail) ? "." : "";
     return [
+      ...(startedAt ? [utcText(startedAt, atMs).slice(11)] : []),
       secondsText(atMs),
       escapeHtml(faultLabel(event)),
-      escapeHtml(members.join(", ")),
+      escapeHtml(members.map((name) => memberTitle(name, tested)).join(", ")),
       result,
       `${escapeHtml(detail)}${meaning === undefined ? "" : `${stop} <span class="quiet">${escapeHtml(meaning)}</span>`}`,
     ];

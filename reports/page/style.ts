@@ -56,6 +56,7 @@ details { margin: 12px 0; } summary { cursor: pointer; font-weight: 600; }
 nav { display: flex; flex-wrap: wrap; gap: 0 14px; }
 .facts { display: flex; flex-wrap: wrap; gap: 6px 26px; margin: 12px 0 4px; padding: 0; }
 .facts div { display: flex; gap: 7px; } dt { color: var(--quiet); } dd { margin: 0; font-variant-numeric: tabular-nums; overflow-wrap: anywhere; }
+.record { display: grid; grid-template-columns: max-content 1fr; gap: 3px 18px; margin: 8px 0 16px; padding: 10px 14px; font-size: 15px; background: var(--panel); border-radius: 6px; }
 .finding { border-left: 4px solid var(--violated); background: var(--panel); padding: 5px 12px; margin: 6px 0; }
 .repeat { background: var(--panel); border: 1px solid var(--line); border-radius: 6px; padding: 3px 10px; margin: 6px 0 0; }
 .cause { border-top: 1px solid var(--line); padding: 12px 0; } .cause h3 { font-size: 17px; }

@@ -68,7 +68,7 @@ test("a failover that is over before the fault's command returns belongs to that
       ...[...puts("n1", 6_900, 6_900, false), ...puts("n1", 7_000, 7_000)],
     ],
   );
-  expect(impactTable(impacts)).toEqual([
+  expect(impactTable({ impacts: impacts })).toEqual([
     "    at  fault  node  new leader  no writes  repair to serving  failed calls",
     "1.00 s  kill   n1        1.30 s     1.50 s             2.00 s            15",
     "9.00 s  kill   n3     unchanged     100 ms            unknown             0",

@@ -8,6 +8,7 @@ import { toolVersion } from "../../../scenarios/version.ts";
 import { codeBlock, markdownText } from "../../markdown.ts";
 import { linesOfAccount } from "../account-text.ts";
 import { linesOfDoubts } from "../doubt-text.ts";
+import { linesOfRecord } from "../drill-record.ts";
 import { explanationOf, shortened } from "../explanation.ts";
 import { linesOfHeld } from "../held-text.ts";
 import { repeatLine } from "../repeat-line.ts";
@@ -38,6 +39,7 @@ export function markdownOf(campaign: JudgedCampaign): string {
   const { problems, verdict, account } = campaign.judgement;
   const tried = shown(
     [
+      ...linesOfRecord(campaign.runs.map(({ summary }) => summary)),
       ...linesOfHeld(heldRunsOf(campaign)),
       ...linesOfAccount(account, verdict),
       ...linesOfGaps(campaign.judgement, campaign),

@@ -1,0 +1,102 @@
+/*
+ * The facts with which the result of a drill on an operator's nodes begins, for a reader who did not run it. The terminal,
+ * report.md and the pages show the same ones. All come from verdict.json.
+ */
+import { hasEvidence } from "../../scenarios/check/verdict.ts";
+import { likelyBugsOf } from "../../scenarios/findings/etcd-bugs.ts";
+import { memberTitle, ranOnNodes, releasesOf, testedOf, testedText } from "../../scenarios/history/tested.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import { byStoreCheck } from "../../scenarios/workload/index.ts";
+import { amountText, countText, durationText, utcText } from "../html.ts";
+import { groupBy } from "./groups.ts";
+import { linesOfImpacts } from "./impact-table.ts";
+import { type Label, row } from "./screen.ts";
+
+/** A run or its summary. */
+export type RecordedDrill = Omit<RunResult, "plan" | "history">;
+
+interface Fact {
+  readonly label: Label;
+  /** For a page. */
+  readonly title: string;
+  readonly text: string;
+}
+
+/** Whether the result of these runs begins with the record. */
+export const hasRecord = (runs: readonly RecordedDrill[]): boolean => runs.length > 0 && runs.every(ranOnNodes);
+
+/** The facts of all runs together. Empty unless they ran on an operator's nodes. */
+export function recordOf(runs: readonly RecordedDrill[]): Fact[] {
+  if (!hasRecord(runs)) return [];
+  const begun = runs.filter(({ cluster }) => cluster !== undefined);
+  const clusters = new Set((begun.length > 0 ? begun : runs).map(clusterText));
+  const [startedAt] = runs.flatMap((run) => run.startedAt ?? []).sort();
+  return [
+    { label: "cluster", title: "Cluster", text: [...clusters].join("; ") },
+    { label: "date", title: "Date", text: startedAt ? `${utcText(startedAt).slice(0, 19)} UTC` : "not recorded" },
+    { label: "made", title: "Faults", text: faultsText(runs) },
+    { label: "lost", title: "Lost writes", text: lostText(runs) },
+    { label: "gap", title: "Longest gap", text: gapText(runs) },
+  ];
+}
+
+/** The facts, and a row for each fault. */
+export const linesOfRecord = (runs: readonly RecordedDrill[]): string[] =>
+  hasRecord(runs) ? [...recordOf(runs).flatMap(({ label, text }) => row(label, text)), ...linesOfImpacts(...runs)] : [];
+
+function clusterText(run: RecordedDrill): string {
+  const tested = testedOf(run);
+  const members = (run.cluster?.nodes ?? []).map(({ name }) => memberTitle(name, tested));
+  return members.length === 0 ? testedText(tested) : `${testedText(tested)}: ${members.join(", ")}`;
+}
+
+function faultsText(runs: readonly RecordedDrill[]): string {
+  if (runs.some(({ impacts, operations }) => impacts === undefined && operations > 0)) return "not recorded";
+  const faults = runs.flatMap(({ impacts = [] }) => impacts);
+  const kinds = groupBy(faults, ({ fault }) => fault).map(([name, { length }]) => `${countText(length)} ${name}`);
+  return faults.length === 0 ? "no fault" : `${amountText(faults.length, "fault")}: ${kinds.join(", ")}`;
+}
+
+/** A later write of its key can hide a lost one, so a number is a lower bound. */
+function lostText(runs: readonly RecordedDrill[]): string {
+  const totals = runs.map(({ checks }) =>
+    Math.max(0, ...checks.flatMap(({ violations }) => violations.map(({ losses }) => losses?.total ?? 0))),
+  );
+  const lost = totals.reduce((sum, total) => sum + total, 0);
+  if (lost > 0) return `at least ${amountText(lost, "acknowledged write")}`;
+  const doubts = runs.flatMap((run) => doubtAboutWrites(run) ?? []);
+  if (doubts.length === 0) return "no acknowledged write";
+  const part = doubts.length < runs.length ? ` in ${doubts.length} of ${runs.length} runs, none in the others` : "";
+  return `unknown${part}: ${[...new Set(doubts)].join("; ")}`;
+}
+
+/** A lost write can show in any of these. */
+const checksOfData = ["durable", "linearizable", "replicas", "final-reads", ...Object.keys(byStoreCheck(() => 0))];
+
+/** Undefined if the run shows that no write is lost. Without the final reads, `durable` knows only earlier ones. */
+function doubtAboutWrites({ checks }: RecordedDrill): string | undefined {
+  const failed = checks.find(({ name, verdict }) => verdict !== "holds" && checksOfData.includes(name));
+  if (failed !== undefined) return `the check ${failed.name} is ${failed.verdict}`;
+  const untested = ["durable", "final-reads"].find((name) => !checks.some((it) => it.name === name && hasEvidence(it)));
+  return untested && `the check ${untested} was not tested`;
+}
+
+function gapText(runs: readonly RecordedDrill[]): string {
+  const lengths = runs.flatMap(({ unavailableMs }) => unavailableMs ?? []);
+  if (lengths.length === 0) return "not measured";
+  const isOpen = runs
+    .flatMap(({ impacts = [] }) => impacts)
+    .some(({ writeGap }) => typeof writeGap !== "string" && writeGap.bound === "atLeast");
+  return `${isOpen ? "at least " : ""}${durationText(Math.max(...lengths))} without an acknowledged write`;
+}
+
+/** The known bugs of the nodes' release of etcd whose symptoms the run shows. They change no verdict. */
+export function likelyCausesOf(run: RecordedDrill): { readonly text: string; readonly url: string }[] {
+  const { tested, causes = [], impacts = [] } = run;
+  if (tested?.server !== "etcd") return [];
+  const signs = { causes: causes.map(({ cause }) => cause), hasPause: impacts.some(({ fault }) => fault === "pause") };
+  return likelyBugsOf(releasesOf(tested), signs).map(({ issue, what, fixedIn }) => ({
+    text: `etcd's known bug ${issue} (${what})${fixedIn.length > 0 ? `, fixed in ${fixedIn.join(", ")}` : ""}`,
+    url: `https://github.com/etcd-io/etcd/issues/${issue}`,
+  }));
+}
