@@ -14,7 +14,7 @@ type Files = { readonly [path: string]: string };
 afterEach(() => void vi.unstubAllEnvs());
 
 const programs = {
-  ssh: 'cd "$(dirname "$0")"; while [ "$1" != -- ]; do shift; done; printf Welcome; sed "s,/proc/,proc/,g" | $3',
+  ssh: 'cd "$(dirname "$0")"; while [ "$1" != -- ]; do shift; done; printf Welcome; sed -u "s,/proc/,proc/,g" | sh -c "$3"',
   id: 'if [ "$1" = -u ]; then echo 1000; else echo admin; fi',
   sudo: '[ "$1" = -n ] && shift && "$@"',
   systemctl: "echo MainPID=7",

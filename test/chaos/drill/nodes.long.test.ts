@@ -7,9 +7,10 @@ import { once } from "node:events";
 import { readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { Etcd3 } from "etcd3";
-import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { Supervisor } from "../../../chaos/cluster/process/supervisor.ts";
 import { faultlineCommand, programNamed } from "../../../chaos/cluster/programs.ts";
+import { closeConnections } from "../../../chaos/drill/targets/nodes/control/connection.ts";
 import { repairCommandOf, runCommand } from "../../../chaos/drill/targets/nodes/control/node-commands.ts";
 import { NodeControl } from "../../../chaos/drill/targets/nodes/control/node-control.ts";
 import { lockLease } from "../../../chaos/drill/targets/nodes/drill-lock.ts";
@@ -32,11 +33,11 @@ function write(name: string, text: string): string {
   writeFileSync(join(directory, name), text, { mode: 0o755 });
   return join(directory, name);
 }
-/** The commands that ssh has finished, without the tests of the login. */
+/** The commands that the login shell has finished. */
 const sent = () =>
   readFileSync(join(directory, "sent"), "utf8")
     .split("\n")
-    .filter((line) => !/^$| true$/.test(line));
+    .filter((line) => line !== "");
 
 /** The scripts with due repairs below a directory. */
 const dueRepairs = (out: string): string =>
@@ -45,15 +46,13 @@ const dueRepairs = (out: string): string =>
 beforeAll(() => {
   // Each character in the file "refusals" is a refused connection.
   const refuse = `f='${directory}/refusals'; if [ -s "$f" ]; then truncate -s -1 "$f"; exit 255; fi`;
-  // Like ssh, it waits until the command's output is closed. A repair is the last word of its wrapper.
-  const run = `sh -c "$3" 2>&1; echo $? >'${directory}/code.'$$`;
-  const unwrap = `host=$2; line=$3; case $3 in *mktemp*) eval "set -- $3"; line=$5 ;; esac`;
-  const log = `echo "$host $line" >> '${directory}/sent'; exit $(cat '${directory}/code.'$$)`;
-  const script = `${refuse}; while [ "$1" != -- ]; do shift; done; { ${run}; } | cat >&2; ${unwrap}; ${log}`;
-  write("ssh", `#!/bin/sh\n${script}\n`);
+  const shell = write("shell", `#!/bin/sh\nsh "$@"; code=$?; echo "$HOST $2" >>'${directory}/sent'; exit $code\n`);
+  const run = `HOST=$2 SHELL='${shell}' SSH_PID=$$ exec sh -c "$3"`;
+  write("ssh", `#!/bin/sh\n${refuse}; while [ "$1" != -- ]; do shift; done; ${run}\n`);
   vi.stubEnv("PATH", `${directory}${delimiter}${process.env["PATH"]}`);
 });
 beforeEach(() => void write("sent", ""));
+afterEach(closeConnections);
 afterAll(async () => {
   vi.unstubAllEnvs();
   await files.close();
@@ -202,9 +201,11 @@ describe("three nodes with the operator's data", () => {
   });
 
   test("a repair waits for a node whose sshd is away", async () => {
-    const target = targetOf({ kill: `printf xxx >${directory}/refusals; exit 4`, start: ": start" });
+    const start = `cd ${directory}; if mkdir away; then printf xx >refusals; kill -KILL -$SSH_PID; sleep 1; exit 1; fi; echo up >state`;
+    const state = write("state", "down");
+    const target = targetOf({ kill: "exit 4", start });
     expect((await drill(killOf("n2"), target)).cluster?.problem).toMatch(/failed with exit code 4$/);
-    expect(sent().at(-1)).toBe("m2 : start");
+    expect([readFileSync(state, "utf8"), statSync(join(directory, "refusals")).size]).toEqual(["up\n", 0]);
   });
 
   test.each<[Fault, string]>([

@@ -3,15 +3,15 @@
  */
 import type { DiscoverNodes } from "../../../../reports/init/init-command.ts";
 import { readClusterFacts } from "./cluster-facts.ts";
-import { logIn } from "./host.ts";
+import { withHost } from "./host.ts";
 import { draftOf } from "./nodes-draft.ts";
 import { findServer } from "./server-process.ts";
 import { readSettings } from "./server-settings.ts";
 
 /** @throws OptionError that names the login and the remedy */
-export const discoverNodes: DiscoverNodes = async ({ login, unit }) => {
-  const host = await logIn(login);
-  const server = await findServer(host, unit);
-  const settings = await readSettings(host, server);
-  return draftOf({ host, unit: server.unit, settings, ...(await readClusterFacts(host, settings)) });
-};
+export const discoverNodes: DiscoverNodes = ({ login, unit }) =>
+  withHost(login, async (host) => {
+    const server = await findServer(host, unit);
+    const settings = await readSettings(host, server);
+    return draftOf({ host, unit: server.unit, settings, ...(await readClusterFacts(host, settings)) });
+  });

@@ -12,6 +12,7 @@ import type { DrilledFile, NodeFault } from "./file/node-fault.ts";
 import { type PlannedStep, stepsOf } from "./file/node-plan.ts";
 import type { Node, NodesFile } from "./file/nodes-file.ts";
 import { followScript } from "./systemd/journal.ts";
+import { heartbeat } from "./systemd/timer.ts";
 
 export function commandLinesOf(given: NodesFile, plans: readonly Plan[]): string[] {
   const file = { ...given, runId: "RUN" };
@@ -19,10 +20,10 @@ export function commandLinesOf(given: NodesFile, plans: readonly Plan[]): string
   const blocks = new Map<string, { readonly name: string; readonly script: string; readonly places: Set<string> }>();
   const add = (name: string, command: NodeCommand | undefined): void => {
     if (command === undefined) return;
-    const { node, login, script } = command;
+    const { node, route, script } = command;
     const block = blocks.get(name + script) ?? { name, script, places: new Set() };
     block.places.add(
-      `${node.name} (${login === undefined ? "from this machine" : `${login}${node.usesSudo ? ", sudo" : ""}`})`,
+      `${node.name} (${route === undefined ? "from this machine" : `${route.login}${node.usesSudo ? ", sudo" : ""}`})`,
     );
     blocks.set(name + script, block);
   };
@@ -36,6 +37,7 @@ export function commandLinesOf(given: NodesFile, plans: readonly Plan[]): string
     const arm = { node, damage: "arm" } as const;
     add("before each run", faultCommandOf(file, arm));
     add("during each run", commandOn(file, node, { script: followScript(unit) }));
+    add("as the heartbeat", commandOn(file, node, { script: heartbeat(unit) }));
     add("after each run", repairCommandOf(file, arm));
   }
   for (const fault of faults) add(fault.damage, faultCommandOf(file, fault));

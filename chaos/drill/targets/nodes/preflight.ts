@@ -5,6 +5,7 @@
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { ClusterError } from "../../../cluster/cluster-error.ts";
 import { programNamed } from "../../../cluster/programs.ts";
+import { sudoRemedyOf } from "./control/connection.ts";
 import { CommandError, commandOn, runCommand } from "./control/node-commands.ts";
 import { type Damage, damagesOf } from "./file/damages.ts";
 import { stepsOf } from "./file/node-plan.ts";
@@ -44,11 +45,14 @@ async function problemsOf(file: NodesFile, node: Node, needed: readonly Damage[]
     return [];
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
+    const ofSudo = sudoRemedyOf(error.reason);
     const remedy = error.isOutcomeUnknown
-      ? "; a drill needs a login without a password or a question"
-      : /\bsudo(?::|ers)|not allowed to execute/.test(error.reason)
-        ? "; give this login NOPASSWD: ALL in sudoers, or log in as root with sudo: false"
-        : "";
+      ? /Connection refused/.test(error.reason)
+        ? "; check the port of sshd, or wait 30 s if a firewall limits the rate of logins"
+        : "; a drill needs a login without a password or a question"
+      : ofSudo === undefined
+        ? ""
+        : `; ${ofSudo}, or log in as root with sudo: false`;
     return [`${node.name} (${node.ssh}): ${error.reason}${remedy}`];
   }
 }

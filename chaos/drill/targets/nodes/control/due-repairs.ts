@@ -8,7 +8,8 @@ import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { messageOf, shellWord } from "../../../../../core/text.ts";
 import { ExitGuard } from "../../../../cluster/process/exit-guard.ts";
-import type { NodeCommand } from "./node-commands.ts";
+import { loginPauseSeconds, sshWordsOf } from "./connection.ts";
+import { type NodeCommand, printScript } from "./node-commands.ts";
 
 /** The repairs of one node, in order. */
 export interface NodeRepairs {
@@ -22,6 +23,7 @@ export interface NodeRepairs {
 
 /** Pause between two attempts to repair a node. */
 export const repairPauseSeconds = 2;
+const quickLoginsMax = 3;
 
 export class DueRepairs {
   /** The script; undefined without a run directory. */
@@ -86,6 +88,10 @@ repair() {
   echo "$1 is repaired"
 }
 
+# A firewall may limit the rate of logins. Each node has its own count.
+logins=0
+pace() { [ $((logins += 1)) -le ${quickLoginsMax} ] || sleep ${loginPauseSeconds}; }
+
 # macOS has no timeout.
 limited=
 if command -v timeout >/dev/null; then limited="timeout ${limit}"; fi
@@ -109,5 +115,7 @@ function refusalOf(name: string, withheld: readonly NodeCommand[]): string {
 }
 
 /** `timeout` ends all children of its command. */
-const scriptLineOf = ({ words, mayBeParent }: NodeCommand): string =>
-  `  ${mayBeParent ? "" : "$limited "}${words.map(shellWord).join(" ")} </dev/null || code=1`;
+const scriptLineOf = ({ sent, route, mayBeParent }: NodeCommand): string =>
+  route === undefined
+    ? `  ${mayBeParent ? "" : "$limited "}sh -c ${shellWord(sent)} </dev/null || code=1`
+    : `  pace; ${printScript(sent)} | $limited ${sshWordsOf(route, "sh").map(shellWord).join(" ")} || code=1`;

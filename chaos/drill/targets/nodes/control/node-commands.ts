@@ -3,6 +3,7 @@
  * machine if it is marked as local or its node has no login.
  */
 import { createHash } from "node:crypto";
+import { assert } from "../../../../../core/index.ts";
 import { shellWord } from "../../../../../core/text.ts";
 import { ClusterError } from "../../../../cluster/cluster-error.ts";
 import { fillShellCommand } from "../../../../cluster/process/placeholders.ts";
@@ -11,12 +12,15 @@ import { type CommandName, damageNames, damages } from "../file/damages.ts";
 import type { DrilledFile, NodeFault } from "../file/node-fault.ts";
 import { lineOf, type Node, type NodesFile } from "../file/nodes-file.ts";
 import { presetScript } from "../systemd/preset.ts";
-import { asRepair, type StoredRepair, type Unit, withStoredRepair } from "../systemd/timer.ts";
+import { asRepair, plainLocale, type StoredRepair, type Unit, withStoredRepair } from "../systemd/timer.ts";
+import { Connection, optionsWithInput, type Route, sshFailed } from "./connection.ts";
 
 export interface NodeCommand {
   readonly node: Node;
-  /** The program and its arguments. */
-  readonly words: readonly string[];
+  /** The whole script for `sh`. */
+  readonly sent: string;
+  /** Undefined: it runs on this machine. */
+  readonly route: Route | undefined;
   /** The command as a user types it. */
   readonly line: string;
   /** The node's server may be a child of the command, so a time limit must not kill its children. */
@@ -25,8 +29,6 @@ export interface NodeCommand {
   readonly text: string;
   /** What it does, without the steps for the preset's timer. */
   readonly script: string;
-  /** Undefined: it runs on this machine. */
-  readonly login: string | undefined;
 }
 
 export class CommandError extends ClusterError {
@@ -42,9 +44,6 @@ export class CommandError extends ClusterError {
   }
 }
 
-/** ssh uses the first value of an option, so the operator's options override these. */
-const standardOptions = ["BatchMode=yes", "ConnectTimeout=10", "ServerAliveInterval=5"].flatMap((it) => ["-o", it]);
-const sshFailed = 255;
 /** The shell could not start the program. */
 const notStarted = [126, 127];
 
@@ -58,7 +57,10 @@ export function faultCommandOf(file: DrilledFile, fault: NodeFault): NodeCommand
   const [step, unit] = [stepOf(file, fault, damage), unitOf(file, node)];
   if (step === undefined) throw new Error(`${node.name} has no command ${damage}`);
   if (unit === undefined || step.isLocal || damage === "arm") return commandOn(file, node, step);
-  return commandOn(file, node, { ...step, sent: withStoredRepair(unit, step.script, storedRepairOf(file, fault)) });
+  return commandOn(file, node, {
+    ...step,
+    sent: withStoredRepair(unit, withLocale(node, step), storedRepairOf(file, fault)),
+  });
 }
 
 /**
@@ -103,61 +105,93 @@ function stepOf(file: DrilledFile, fault: NodeFault, name: CommandName): Step | 
   return { script, name, isLocal: typeof written !== "string" };
 }
 
-/** Equal repairs have one key, such as the `heal` of two links. */
-function storedRepairOf(file: DrilledFile, fault: NodeFault): StoredRepair | undefined {
+/** Returns undefined if the timer cannot run the repair. Equal repairs have one key, such as the `heal` of two links. */
+export function storedRepairOf(file: DrilledFile, fault: NodeFault): StoredRepair | undefined {
   const { repair } = damages[fault.damage];
   const step = stepOf(file, fault, repair);
   if (step === undefined || step.isLocal || repair === "disarm") return undefined;
   const position = damageNames.findIndex((name) => damages[name].repair === repair);
   const hash = createHash("sha256").update(step.script).digest("hex").slice(0, 8);
-  return { key: `${position}-${repair}-${hash}`, script: step.script };
+  return { key: `${String(position).padStart(2, "0")}-${repair}-${hash}`, script: withLocale(fault.node, step) };
 }
 
+/** Whether the step can run a command of the operator. `disarm` runs the repairs that are still stored. */
+const mayBeOwn = ({ commands }: Node, { name }: Step): boolean =>
+  name !== undefined && (name in commands || name === "disarm");
+
+/** The operator's commands keep the locale of the login, because a server that they start inherits it. */
+const withLocale = (node: Node, step: Step): string =>
+  mayBeOwn(node, step) ? step.script : `${plainLocale}\n${step.script}`;
+
 /**
- * Runs the command $1 with the shell $0, and prints its last line of errors. A server that the command leaves in the
- * background inherits a deleted file, and no pipe: ssh would wait for it, and a closed pipe would end it with SIGPIPE.
+ * Runs the script, and prints its last line of errors. A server that the script leaves in the background inherits a
+ * deleted file, and no pipe: the drill would wait for it, and a closed pipe would end it with SIGPIPE.
  */
-const withoutPipes = [
-  'f=$(mktemp) && exec 4<"$f" 5>"$f" && rm "$f" || exec 4</dev/null 5>/dev/null',
-  // biome-ignore lint/suspicious/noTemplateCurlyInString: a variable of the shell
-  '"${0:-sh}" -c "$1" >/dev/null 2>&5 4<&- 5>&-',
-  "code=$?",
-  "tail -n 1 <&4 >&2",
-  "exit $code",
-].join("; ");
+const withoutPipes = (script: string): string =>
+  `f=$(mktemp) && exec 4<"$f" 5>"$f" && rm "$f" || exec 4</dev/null 5>/dev/null
+(exec >/dev/null 2>&5 4<&- 5>&-
+${script}
+)
+code=$?
+[ $code = 0 ] || tail -n 1 <&4 >&2
+exit $code`;
+
+/** Returns undefined for a node without a login. */
+export const routeTo = ({ sshOptions }: NodesFile, { ssh, usesSudo }: Node): Route | undefined =>
+  ssh === undefined ? undefined : { login: ssh, sshOptions, usesSudo };
 
 /** The command that runs a script for that node. */
-export function commandOn({ sshOptions }: NodesFile, node: Node, step: Step): NodeCommand {
-  const { script, sent = script, name, isRepair, isLocal } = step;
-  const login = isLocal ? undefined : node.ssh;
-  if (login === undefined) {
-    const words = isRepair ? ["sh", "-c", withoutPipes, "sh", script] : ["sh", "-c", script];
-    const text = shellWord(script);
-    return { node, script, login, words, line: `sh -c ${text}`, text, mayBeParent: name === "start" };
+export function commandOn(file: NodesFile, node: Node, step: Step): NodeCommand {
+  const { script, name, isRepair, isLocal } = step;
+  const route = isLocal ? undefined : routeTo(file, node);
+  const quoted = shellWord(script);
+  if (route === undefined) {
+    const line = `sh -c ${quoted}`;
+    const sent = isRepair ? withoutPipes(line) : script;
+    return { node, script, route, sent, line, text: quoted, mayBeParent: name === "start" };
   }
-  const asRoot = (it: string): string =>
-    node.usesSudo ? `sudo -n sh -c ${shellWord(it)}` : node.unit === undefined ? it : `sh -c ${shellWord(it)}`;
-  const ssh = ["ssh", ...sshOptions, ...standardOptions, "--", login];
+  // Without the preset and sudo, the operator writes for the login shell, as for `ssh LOGIN COMMAND`.
+  const isForLoginShell = mayBeOwn(node, step) && node.unit === undefined && !node.usesSudo;
+  const sent = mayBeOwn(node, step)
+    ? withoutPipes(step.sent ?? `${isForLoginShell ? `"\${SHELL:-sh}"` : "sh"} -c ${quoted}`)
+    : (step.sent ?? withLocale(node, step));
+  const ssh = ["ssh", ...optionsWithInput(route.sshOptions), route.login].map(shellWord).join(" ");
+  const line = isForLoginShell
+    ? `${ssh} ${quoted}`
+    : `${printScript(withLocale(node, step))} | ${ssh} ${node.usesSudo ? "sudo -n sh" : "sh"}`;
   const isPreset = name !== undefined && !(name in node.commands);
-  return {
-    ...{ node, script, login, mayBeParent: false },
-    words: [...ssh, isRepair ? `sh -c ${shellWord(withoutPipes)} "$SHELL" ${shellWord(asRoot(sent))}` : asRoot(sent)],
-    line: ["ssh", ...sshOptions, login, node.usesSudo ? asRoot(script) : script].map(shellWord).join(" "),
-    text: isPreset ? `the command ${name} of the unit ${node.unit}` : `ssh ${login} ${shellWord(script)}`,
-  };
+  const text = isPreset ? `the command ${name} of the unit ${node.unit}` : `ssh ${route.login} ${quoted}`;
+  return { node, script, route, sent, line, text, mayBeParent: false };
+}
+
+/** Returns one line that prints the script for the input of `sh`. No command of the script can consume its rest. */
+export const printScript = (script: string): string =>
+  `printf '%s\\n' ${`{ ${script}\n} </dev/null; exit`.split("\n").map(shellWord).join(" ")}`;
+
+/** A nodes file is read once, so its preflight and all its runs share these. */
+const connections = new WeakMap<Node, Connection>();
+
+/** The one connection to a node, which must have a route. */
+export function connectionTo(node: Node, route: Route | undefined): Connection {
+  assert(route !== undefined, "only a node with a login has a connection");
+  const connection = connections.get(node) ?? new Connection(route);
+  connections.set(node, connection);
+  return connection;
 }
 
 /** @returns its standard output @throws CommandError */
 export async function runCommand(command: NodeCommand, limitSeconds: number): Promise<string> {
-  const { node, login, words, text, mayBeParent } = command;
+  const { node, route, sent, text, mayBeParent } = command;
   const signal = AbortSignal.timeout(limitSeconds * 1_000);
-  const { exitCode, stdout, stderr } = await runProgram(words, { signal, sparesChildren: mayBeParent });
+  const { exitCode, stdout, stderr } = await (route === undefined
+    ? runProgram(["sh", "-c", sent], { signal, sparesChildren: mayBeParent })
+    : connectionTo(node, route).run(sent, signal));
   if (exitCode === 0) return stdout;
   const how = exitCode === null ? `did not end within ${limitSeconds} s` : `failed with exit code ${exitCode}`;
   const lastLine = stderr.trim().split("\n").at(-1);
   // docker and kubectl have no exit code of their own for a lost connection.
   const isOutcomeUnknown =
-    exitCode === null || (login === undefined ? !notStarted.includes(exitCode) : exitCode === sshFailed);
+    exitCode === null || (route === undefined ? !notStarted.includes(exitCode) : exitCode === sshFailed);
   const message = `${node.name}: ${text} ${how}${lastLine ? `: ${lastLine}` : ""}`;
   throw new CommandError(message, { isOutcomeUnknown, reason: lastLine || `the command ${how}` });
 }

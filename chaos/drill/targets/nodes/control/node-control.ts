@@ -60,7 +60,7 @@ export class NodeControl {
       const isCut = damage === "cut" && own.some((other) => other.damage === damage && other.peer === peer);
       if (this.#isClosing || isCut) return;
       const command = faultCommandOf(this.#file, fault);
-      const hasTimer = node.unit !== undefined && command.login !== undefined;
+      const hasTimer = node.unit !== undefined && command.route !== undefined;
       const isOwnRestore = damage === "restore" && "restore" in node.commands;
       if (isOwnRestore) this.#withheld = own.filter((other) => other.damage !== "arm" && other.damage !== "jump-clock");
       this.owe(fault, hasTimer ? 0 : Date.now() + commandSeconds * 1_000);

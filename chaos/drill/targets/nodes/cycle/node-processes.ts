@@ -7,7 +7,7 @@ import { statusText } from "../../../../../scenarios/drive/exit.ts";
 import { type End, stayUpCheck } from "../../../../../scenarios/drive/process-ends.ts";
 import type { Untested } from "../../../../../scenarios/findings/untested.ts";
 import type { ClusterOptions } from "../../../members/cluster-options.ts";
-import { commandOn, unitOf } from "../control/node-commands.ts";
+import { connectionTo, routeTo, unitOf } from "../control/node-commands.ts";
 import type { DrilledFile } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
 import { Journal } from "../systemd/journal.ts";
@@ -37,13 +37,14 @@ export class NodeProcesses {
         ended,
       });
       this.#processes.set(name, server);
-      const wordsOf = (script: string) => commandOn(file, node, { script }).words;
-      if (unit !== undefined) this.#journals.set(name, new Journal(unit, wordsOf, server.read));
+      if (unit !== undefined)
+        this.#journals.set(name, new Journal(unit, connectionTo(node, routeTo(file, node)), server.read));
     }
   }
 
+  /** It is known after `opened`. */
   get hasLogs(): boolean {
-    return this.#journals.size > 0;
+    return [...this.#journals.values()].some(({ showsServer }) => showsServer);
   }
 
   async opened(): Promise<void> {
@@ -58,7 +59,7 @@ export class NodeProcesses {
 
   /** A journal shows the start itself, at the right place in the log. */
   noteStartCommand(node: Node): void {
-    if (!this.#journals.has(node.name)) this.of(node).started();
+    if (!this.#journals.get(node.name)?.showsServer) this.of(node).started();
   }
 
   /** The node's whole machine may have been restored. */
@@ -71,11 +72,12 @@ export class NodeProcesses {
 
   /** Ends the journals and their heartbeats. Returns what they may have missed. */
   async close(): Promise<Untested[]> {
-    if (!this.hasLogs) return [];
+    if (this.#journals.size === 0) return [];
     await pause(lastLinesMs);
     return [...this.#processes].flatMap(([name, server]): Untested[] => {
       const journal = this.#journals.get(name);
-      const problem = journal === undefined ? "it has no key systemd" : (journal.problem ?? server.logProblem);
+      const lack = journal === undefined ? "it has no key systemd" : "its unit has no main process";
+      const problem = journal?.showsServer ? (journal.problem ?? server.logProblem) : lack;
       journal?.close();
       server.flush();
       const reason = `the drill lacks all or a part of the journal of ${name}: ${problem}`;

@@ -28,6 +28,9 @@ const owns = (unit: Unit): string => `[ -e ${stateDirOf(unit)}/run-${unit.runId}
 /** A shell command that prints this text as its error, and exits. */
 export const fail = (text: string): string => `{ echo ${shellWord(text)} >&2; exit 1; }`;
 
+/** With another locale, awk reads and prints a decimal comma. */
+export const plainLocale = "export LC_ALL=C";
+
 export const lockedText = `another drill is using this node; wait for its end, or for about ${repairsAfterSeconds} s if it was killed`;
 
 /** Succeeds if the node is armed for this run. A command that hangs must not block the repairs for ever. */
@@ -97,5 +100,5 @@ export const withStoredRepair = (unit: Unit, script: string, repair: StoredRepai
  */
 export const asRepair = (unit: Unit, { key, script }: StoredRepair): string =>
   `[ ! -e ${rebootMarkOf(unit)} ] || { echo "the node has not rebooted yet" >&2; exit 255; }
-${enter(unit)} || sh -ec ${shellWord(arm(unit))} 9<&- || exit
+${enter(unit)} || sh -ec ${shellWord(`${plainLocale}\n${arm(unit)}`)} 9<&- || exit
 sh -c ${shellWord(script)} 9<&- && rm -f ${stateDirOf(unit)}/repair-${key}`;

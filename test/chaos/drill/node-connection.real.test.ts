@@ -1,0 +1,105 @@
+/*
+ * The connection to an operator's node. Here `ssh` counts its logins, and runs its command in a temporary folder.
+ */
+import { execFileSync } from "node:child_process";
+import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { afterEach, expect, test, vi } from "vitest";
+import { closeConnections, loginWaitMs } from "../../../chaos/drill/targets/nodes/control/connection.ts";
+import {
+  commandOn,
+  connectionTo,
+  routeTo,
+  runCommand,
+} from "../../../chaos/drill/targets/nodes/control/node-commands.ts";
+import { readNodesFile } from "../../../chaos/drill/targets/nodes/file/nodes-file.ts";
+import { checkNodes } from "../../../chaos/drill/targets/nodes/preflight.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
+
+afterEach(() => {
+  closeConnections();
+  vi.unstubAllEnvs();
+});
+
+function nodeWith(settings: object = {}, sudo = 'shift; exec "$@"') {
+  const ssh = `cd "$(dirname "$0")"; for line; do :; done; printf '%s\\n' "$line" >>logins; printf Welcome
+    SHELL=bash LC_ALL=POSIX SSH_PID=$$ exec sh -c "$line"`;
+  const folder = temporaryFolder({
+    ssh: `#!/bin/sh\n${ssh}`,
+    sudo: `#!/bin/sh\n${sudo}`,
+    "nodes.json": JSON.stringify({ nodes: [{ endpoint: "a.invalid:1", ssh: "a.invalid" }], ...settings }),
+  });
+  for (const name of ["ssh", "sudo"]) chmodSync(join(folder, name), 0o755);
+  vi.stubEnv("PATH", `${folder}${delimiter}${process.env["PATH"]}`);
+  const file = readNodesFile(join(folder, "nodes.json"));
+  const node = file.nodes[0] ?? expect.fail("no node");
+  const run = (script: string) => runCommand(commandOn(file, node, { script }), 240);
+  const linesOf = (name: string) => readFileSync(join(folder, name), "utf8").trim().split("\n");
+  return { file, node, folder, run, linesOf };
+}
+
+test("all scripts share one login, run at the same time, and bypass the login shell and its locale", async () => {
+  const { run, linesOf } = nodeWith({ sudo: true });
+  const waiting = run("until [ -e go ]; do sleep 0.02; done; echo $LC_ALL");
+  expect(await run(`cat; printf '%s\\n' "it's" ' \\é!'`)).toBe("it's\n \\é!\n");
+  await expect(run("if")).rejects.toThrow(/syntax error/i);
+  await expect(run("set -e; echo no >&2; (exit 7); true")).rejects.toThrow("exit code 7: no");
+  await run("touch go");
+  expect(await waiting).toBe("C\n");
+  // fish reads a backslash in quotes differently, and tcsh an exclamation mark or a line break.
+  expect(linesOf("logins")).toEqual([expect.stringMatching(/^sudo -n sh -c '[^'\\!]*'$/)]);
+});
+
+test.each([
+  { sudo: false, shell: "bash" },
+  { sudo: true, shell: "sh" },
+])("an operator's command and its printed line run in $shell, with the login's locale", async ({ sudo, shell }) => {
+  const script = `cat\necho "it's $LC_ALL" >>seen; echo $0 >>shells # a comment`;
+  const { file, node, linesOf } = nodeWith({ sudo, commands: { start: script } });
+  const command = commandOn(file, node, { script, name: "start", isRepair: true });
+  await runCommand(command, 240);
+  expect(linesOf("shells")).toEqual([shell]);
+  execFileSync("sh", ["-c", command.line]);
+  expect(linesOf("seen")).toEqual(["it's POSIX", "it's POSIX"]);
+});
+
+test("a script that loses its connection has an unknown outcome, and the next one logs in again", async () => {
+  const { run, linesOf, folder } = nodeWith();
+  const script = "kill -KILL -$SSH_PID; until [ -e go ]; do sleep 0.02; done; echo late; touch finished";
+  await expect(run(script)).rejects.toMatchObject({ isOutcomeUnknown: true, reason: "the connection has ended" });
+  await run("touch go");
+  await waitUntil(() => existsSync(join(folder, "finished")), "the end of the first script");
+  expect(linesOf("logins")).toHaveLength(2);
+});
+
+test("an answer does not damage the followed line that it interrupts, and the followed script ends", async () => {
+  const { file, node, run, folder } = nodeWith();
+  const lines: string[] = [];
+  const stop = new AbortController();
+  const script = "printf 'first '; echo $$ >pid; until [ -e go ]; do sleep 0.02; done; echo half; exec sleep 240";
+  const following = connectionTo(node, routeTo(file, node)).follow(script, stop.signal, (line) => lines.push(line));
+  expect(await run("until [ -s pid ]; do sleep 0.02; done; echo answer")).toBe("answer\n");
+  writeFileSync(join(folder, "go"), "");
+  await waitUntil(() => lines.length > 0, "the line");
+  stop.abort();
+  await following;
+  expect(lines).toEqual(["first half"]);
+  await expect(run("kill -0 $(cat pid)")).rejects.toThrow("No such process");
+});
+
+test("repeated logins stay below the six in 30 s that ufw refuses", () => {
+  const timesMs = [0];
+  for (let nowMs = 0; timesMs.length < 20; timesMs.push(nowMs)) nowMs += loginWaitMs(timesMs, nowMs);
+  for (const fromMs of timesMs)
+    expect(timesMs.filter((ms) => ms >= fromMs && ms <= fromMs + 30_000).length).toBeLessThan(6);
+  expect(loginWaitMs([0, 1_000], 60_000)).toBe(0);
+});
+
+test.each([
+  ["sorry, you must have a tty to run sudo", "!requiretty"],
+  ["a password is required", "NOPASSWD"],
+])("sudo's error %j gets the remedy %s", async (error, remedy) => {
+  const { file } = nodeWith({ sudo: true }, `echo 'sudo: ${error}' >&2; exit 1`);
+  await expect(checkNodes(file, [])).rejects.toThrow(remedy);
+});
