@@ -350,6 +350,7 @@ async function runDrills(
     const options = { target, machine, out: flags.out, signal };
     const order = await campaign(options);
     await target.preflight?.(order.plans ?? [], signal);
+    await target.tryRepairs?.(order.plans ?? []);
     return await runCampaign({ ...order, stages: [...trialStages(warned, drilledWorld(options)), ...order.stages] });
   } catch (error) {
     return exitCodeOfDrillError(error, interruption.signal);

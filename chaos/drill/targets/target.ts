@@ -79,6 +79,8 @@ export interface Target extends Fitting {
   commandLines?(plans: readonly Plan[]): readonly string[];
   /** Checks that its nodes are fit for these plans, and changes nothing. @returns what it has checked @throws ClusterError */
   preflight?(plans: readonly Plan[], signal: AbortSignal): Promise<string>;
+  /** Runs the repairs that these plans need on its healthy nodes, after the preflight. @throws ClusterError */
+  tryRepairs?(plans: readonly Plan[]): Promise<void>;
   /** The faults that it supports on this machine. For `netns` it must run inside the drill's namespaces. */
   abilities(network: NetworkKind): Promise<Capabilities>;
   /** @param clients one for each member that runs; none if the cluster did not start */

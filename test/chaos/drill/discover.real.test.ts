@@ -135,6 +135,7 @@ test.each<[string, Files, ...string[]]>([
   ["give a login with a shell", { ssh: "echo menu" }],
   ["neither etcd nor Faultline's member runs", running(["etcd", "grpc-proxy"])],
   ["not as a service of systemd", running(["etcd"], { group: "docker-1.scope" })],
+  ["in the container c0c0c0c0c0c0;", running(["etcd"], { group: `libpod-${"c0".repeat(32)}.scope` })],
   ["add --unit cron", { ...running(["etcd"], { group: "cron.service" }), systemctl: "echo MainPID=70" }],
   ["--unit one of: etcd, events", running(["etcd"], { pid: 8, group: "events.service" })],
   ['no etcd runs in the unit "ectd"', {}, "--unit=ectd"],

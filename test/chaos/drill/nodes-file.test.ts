@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { run as drillCommand } from "../../../chaos/drill/commands/drill-command.ts";
 import { commandLinesOf } from "../../../chaos/drill/targets/nodes/dry-run.ts";
+import { commandWarningsOf } from "../../../chaos/drill/targets/nodes/file/command-warnings.ts";
 import { planOnNodes, whyNotOnNodes } from "../../../chaos/drill/targets/nodes/file/node-plan.ts";
 import { readNodesFile } from "../../../chaos/drill/targets/nodes/file/nodes-file.ts";
 import { quorumProblemOf } from "../../../chaos/drill/targets/nodes/file/quorum.ts";
@@ -125,4 +126,24 @@ test("a dry run names the nodes of each command, and the faults that are skipped
   expect(text).toMatch(/^pause, on n1 \(from this machine\), n2 .*, n3 .*:\n {4}freeze$/m);
   expect(text).toContain("skipped: add clockAhead to allow");
   expect(text).not.toContain("nft");
+});
+
+test("a dry run says which repairs it has not tried", () => {
+  const file = threeNodes({ ...preset, commands: { resume: "thaw" } });
+  const lines = commandLinesOf(file, [drillPlanOf([now.kill("n2"), now.pause("n1"), now.isolate("n1")], 1)]);
+  expect(lines.slice(-2).join("\n")).toMatch(/^untried .*\(start, heal\).*\nuntried +your own repairs \(resume\)/);
+});
+
+test.each(["101", "0123", "12e4"])("the container %s keeps its spelling", (id) => {
+  expect(readNodesFile(write("one.yaml", `${oneNode}    container: ${id}`)).nodes[0]?.container).toBe(id);
+});
+
+test.each([
+  [{ start: "ctl start {contianer}" }, ["start has the unknown placeholder {contianer}"]],
+  [{ start: { local: "ctl {peer} {delay_ms}" } }, ["{peer}; its placeholders are {container}", "{delay_ms}"]],
+  [{ pause: "docker kill --signal=STOP etcd" }, ["restart policy"]],
+  [{ heal: `ctl {peer} \${HOME} {a,b} {} '{{end}}' %{http_code}` }, []],
+])("the commands %j get the warnings %j", (own, warnings) => {
+  const file = threeNodes({ commands: { ...commands, ...own } });
+  expect(commandWarningsOf(file)).toEqual(warnings.map((text) => expect.stringContaining(text)));
 });

@@ -12,9 +12,11 @@ export interface ServerProcess {
   /** The variables that begin with ETCD_, each as NAME=VALUE. */
   readonly variables: readonly string[];
   readonly directory: string;
+  /** The short id of its container; empty outside one. */
+  readonly container: string;
 }
 
-const answersPerProcess = 5;
+const answersPerProcess = 6;
 const scan = `
 command -v systemctl >/dev/null || { echo "the host has no systemd; write the nodes file with your own commands" >&2; exit 1; }
 for file in $(grep -ls etcd /proc/[0-9]*/cmdline); do
@@ -25,6 +27,7 @@ for file in $(grep -ls etcd /proc/[0-9]*/cmdline); do
   cat "$file" | answer
   grep -az ^ETCD_ "$process/environ" | answer
   readlink "$process/cwd" | answer
+  grep -Eo '[0-9a-f]{64}' "$process/cgroup" | head -c 12 | answer
 done`;
 
 /** @param wanted the value of --unit @throws OptionError unless exactly one unit fits */
@@ -36,9 +39,9 @@ export async function findServer(host: Host, wanted: string | undefined): Promis
   }
   const inUnits = servers.filter(({ unit }) => /^\w[\w.:@-]*$/.test(unit));
   if (inUnits.length === 0) {
-    throw refuse(
-      "etcd runs there, but not as a service of systemd; for a container, follow the manual's nodes-files.md",
-    );
+    const containers = servers.flatMap(({ container }) => container || []).join(", ");
+    const place = containers === "" ? "there, but not as a service of systemd" : `in the container ${containers}`;
+    throw refuse(`etcd runs ${place}; write the nodes file with your own commands, as in the manual's nodes-files.md`);
   }
   const units = [...new Set(inUnits.map(({ unit }) => unit))].join(", ");
   const [found, ...others] = inUnits.filter(({ unit }) => [undefined, unit, `${unit}.service`].includes(wanted));
@@ -56,8 +59,17 @@ export async function findServer(host: Host, wanted: string | undefined): Promis
 
 const processesIn = (answers: readonly string[]): (ServerProcess & { readonly isMain: boolean })[] =>
   Array.from({ length: answers.length / answersPerProcess }, (_, position) => {
-    const [unit = "", main, words = "", variables = "", directory = ""] = answers.slice(position * answersPerProcess);
-    return { unit, isMain: main !== "", words: words.split("\0"), variables: variables.split("\0"), directory };
+    const [unit = "", main, words = "", variables = "", directory = "", container = ""] = answers.slice(
+      position * answersPerProcess,
+    );
+    return {
+      unit,
+      isMain: main !== "",
+      words: words.split("\0"),
+      variables: variables.split("\0"),
+      directory,
+      container,
+    };
   });
 
 function isServer(words: readonly string[]): boolean {

@@ -9,8 +9,9 @@ import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { commandOn, faultCommandOf, type NodeCommand, repairCommandOf, unitOf } from "./control/node-commands.ts";
 import { damages, damagesOf, shapeOf } from "./file/damages.ts";
 import type { DrilledFile, NodeFault } from "./file/node-fault.ts";
-import { type PlannedStep, stepsOf } from "./file/node-plan.ts";
+import { neededDamagesOf, type PlannedStep, stepsOf } from "./file/node-plan.ts";
 import type { Node, NodesFile } from "./file/nodes-file.ts";
+import { triedFaultsOf } from "./repair-trial.ts";
 import { followScript } from "./systemd/journal.ts";
 import { heartbeat } from "./systemd/timer.ts";
 
@@ -50,7 +51,24 @@ export function commandLinesOf(given: NodesFile, plans: readonly Plan[]): string
     ...plans.flatMap((plan) =>
       blockOf(`${plan.scenario} with --seed ${plan.seed}`, tableLines(stepsOf(file, plan).map(cellsOf), [0])),
     ),
+    ...untriedLinesOf(file, plans),
   ];
+}
+
+/** A dry run changes nothing, so it runs no repair. */
+function untriedLinesOf(file: DrilledFile, plans: readonly Plan[]): string[] {
+  const needed = neededDamagesOf(file, plans);
+  const tried = file.nodes.flatMap((node) => triedFaultsOf(file, node, needed)).map(({ damage }) => damage);
+  const ofPreset = [...new Set(tried.map((it) => damages[it].repair))].join(", ");
+  const own = [...new Set(needed.map((it) => damages[it].repair))]
+    .filter((name) => file.nodes.some(({ commands }) => name in commands))
+    .join(", ");
+  const kernel = tried.includes("delay") ? ", the kernel's netem" : "";
+  return [
+    ofPreset &&
+      `untried  the timer${kernel} and the preset's repairs (${ofPreset}); a drill tries them before its first fault`,
+    own && `untried  your own repairs (${own}); a drill runs them only after their faults`,
+  ].filter((line) => line !== "");
 }
 
 const blockOf = (title: string, lines: readonly string[]): string[] => [

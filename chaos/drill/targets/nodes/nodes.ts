@@ -21,7 +21,7 @@ import { lockEtcd, refuseLocked } from "./drill-lock.ts";
 import { commandLinesOf } from "./dry-run.ts";
 import { limitsOfRelease, testedOnNodes, withLimits } from "./etcd-release.ts";
 import type { DrilledFile } from "./file/node-fault.ts";
-import { abilitiesOnNodes, capabilitiesOnNodes, planOnNodes } from "./file/node-plan.ts";
+import { abilitiesOnNodes, capabilitiesOnNodes, neededDamagesOf, planOnNodes } from "./file/node-plan.ts";
 import type { Node, NodesFile } from "./file/nodes-file.ts";
 import { quorumProblemOf } from "./file/quorum.ts";
 import { KeyScope } from "./keys/key-scope.ts";
@@ -31,6 +31,7 @@ import { ScopedClient } from "./keys/scoped-client.ts";
 import type { NodeService } from "./observe/node-service.ts";
 import { openNodes } from "./open-nodes.ts";
 import { checkNodes } from "./preflight.ts";
+import { tryRepairs } from "./repair-trial.ts";
 
 const healthyWithinMs = 20_000;
 const cleanWithinMs = 120_000;
@@ -54,6 +55,7 @@ export const nodesTarget = (file: NodesFile): Target => ({
     }).finally(() => admin.close());
     return [...checked, "each voter serves"].join(", ");
   },
+  tryRepairs: (plans) => tryRepairs(withRunId(file), neededDamagesOf(file, plans)),
   open: (options) => open(withRunId(file), options),
 });
 

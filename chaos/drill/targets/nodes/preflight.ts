@@ -7,8 +7,9 @@ import { ClusterError } from "../../../cluster/cluster-error.ts";
 import { programNamed } from "../../../cluster/programs.ts";
 import { sudoRemedyOf } from "./control/connection.ts";
 import { CommandError, commandOn, runCommand } from "./control/node-commands.ts";
-import { type Damage, damagesOf } from "./file/damages.ts";
-import { stepsOf } from "./file/node-plan.ts";
+import { commandWarningsOf } from "./file/command-warnings.ts";
+import type { Damage } from "./file/damages.ts";
+import { neededDamagesOf, stepsOf } from "./file/node-plan.ts";
 import type { Node, NodesFile } from "./file/nodes-file.ts";
 import { problemOfSteady } from "./observe/steady.ts";
 import { preflightScript } from "./systemd/preset.ts";
@@ -19,8 +20,9 @@ export async function checkNodes(file: NodesFile, plans: readonly Plan[]): Promi
   const skips = steps.flatMap(({ fault, whyNot }) =>
     whyNot ? `warning  ${fault.fault} will be skipped: ${whyNot}\n` : [],
   );
-  process.stderr.write([...new Set(skips)].join(""));
-  const needed = [...new Set(steps.flatMap(({ fault, whyNot }) => (whyNot ? [] : (damagesOf(fault) ?? []))))];
+  const needed = neededDamagesOf(file, plans);
+  const warnings = plans.length === 0 ? [] : commandWarningsOf(file).map((text) => `warning  ${text}\n`);
+  process.stderr.write([...new Set(skips), ...warnings].join(""));
   const remote = file.nodes.filter(({ ssh }) => ssh !== undefined);
   if (remote.length > 0 && programNamed("ssh") === undefined)
     throw new ClusterError("ssh is not installed; install openssh-client");
@@ -29,8 +31,15 @@ export async function checkNodes(file: NodesFile, plans: readonly Plan[]): Promi
   const unsteady = await problemOfSteady(file);
   if (unsteady !== undefined)
     throw new ClusterError(`${file.path}: ${unsteady}; a drill begins only when that command succeeds`);
+  const plain = file.nodes.flatMap(({ name, unit }) => (unit === undefined ? name : []));
+  if (needed.length > 0 && plain.length > 0) {
+    const more = remote.length < file.nodes.length ? "; rules, queues and clocks need ssh" : "";
+    process.stderr.write(
+      `note     without the preset, the drill does not compare the processes, restart policies or timers of ${plain.join(", ")} with their start${more}\n`,
+    );
+  }
   return [
-    "the file is valid",
+    warnings.length === 0 ? "the file is valid" : "the file has warnings",
     ...(remote.length > 0 ? ["the logins work"] : []),
     ...(remote.some(({ unit }) => unit !== undefined) ? ["the units and programs are there"] : []),
     ...(file.steady === undefined ? [] : ["steady succeeds"]),

@@ -12,8 +12,17 @@ import type { ProcessState } from "../../../../cluster/process/supervisor.ts";
 import { damageNames, damages } from "../file/damages.ts";
 import type { DrilledFile, NodeFault } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
+import { notePrefix } from "../systemd/links.ts";
 import { DueRepairs, repairPauseSeconds } from "./due-repairs.ts";
-import { CommandError, faultCommandOf, type NodeCommand, repairCommandOf, runCommand } from "./node-commands.ts";
+import {
+  CommandError,
+  commandOn,
+  faultCommandOf,
+  type NodeCommand,
+  repairCommandOf,
+  runCommand,
+} from "./node-commands.ts";
+import { type Difference, differencesOf, type NodeFacts, readFacts } from "./node-facts.ts";
 
 type Choice = (fault: NodeFault) => boolean;
 
@@ -32,6 +41,11 @@ export class NodeControl {
   /** The start and the discards of a node whose own `restore` has not finished. A copy may be its only complete data. */
   #withheld: readonly NodeFault[] = [];
   #isClosing = false;
+  /** The facts of each node with a login before the first command. */
+  #before: Promise<Map<Node, NodeFacts>> | undefined;
+  /** The faults whose commands may have had an effect. */
+  readonly #tried = new Set<NodeFault>();
+  readonly #notes = new Set<string>();
   /** The last repair that succeeded on each node. */
   readonly lastRepairs = new Map<Node, NodeCommand>();
 
@@ -54,6 +68,8 @@ export class NodeControl {
   /** @throws CommandError */
   async make(faults: readonly NodeFault[]): Promise<void> {
     const { commandSeconds } = this.#file;
+    this.#before ??= this.#readFacts();
+    await this.#before;
     await this.#forEach(faults, async (fault) => {
       const { node, damage, peer } = fault;
       const own = this.due.filter((other) => other.node === node);
@@ -64,7 +80,10 @@ export class NodeControl {
       const isOwnRestore = damage === "restore" && "restore" in node.commands;
       if (isOwnRestore) this.#withheld = own.filter((other) => other.damage !== "arm" && other.damage !== "jump-clock");
       this.owe(fault, hasTimer ? 0 : Date.now() + commandSeconds * 1_000);
+      this.#tried.add(fault);
       await runCommand(command, commandSeconds).catch(async (error: unknown) => {
+        // The node's timer and drop-in may be those of another drill.
+        if (damage === "arm") this.#tried.delete(fault);
         if (!isUnknown(error)) this.owe(fault);
         // The node's timer has the start too. If the node cannot be reached, the first error says more.
         const releases = this.#withheld.flatMap((it) => repairCommandOf(this.#file, it, false) ?? []);
@@ -107,7 +126,7 @@ export class NodeControl {
     await Promise.allSettled(this.#queues.values());
   }
 
-  /** Repairs everything. Returns what has failed, and what the operator must then run. */
+  /** Repairs everything, and compares the nodes with their start. Returns what has failed or changed, and what the operator must then run. */
   async close(): Promise<{ problems: string[]; commands: string[]; notes: string[] }> {
     await this.endFaults();
     const problems = await this.repair(() => true);
@@ -115,12 +134,38 @@ export class NodeControl {
     const { path } = this.#stored;
     const commands = this.#repairsOf(this.due).map(({ line }) => line);
     const notes = [
+      ...this.#notes,
       ...this.#withheld
         .slice(0, 1)
         .map(({ node }) => `the restore of ${node.name} has failed, so check its data before its start`),
       ...(path === undefined || problems.length === 0 ? [] : [`sh ${shellWord(path)} repeats the failed repairs`]),
     ];
+    const compared = this.#file.nodes.map(async (node) => ({ node, differences: await this.#differencesOf(node) }));
+    for (const { node, differences } of await Promise.all(compared)) {
+      for (const { text, isHarm, repair } of differences) {
+        (isHarm ? problems : notes).push(`${node.name} after the repairs: ${text}`);
+        if (repair !== undefined) commands.push(commandOn(this.#file, node, { script: repair }).line);
+      }
+    }
     return { problems, commands, notes };
+  }
+
+  async #readFacts(): Promise<Map<Node, NodeFacts>> {
+    const remote = this.#file.nodes.filter(({ ssh }) => ssh !== undefined);
+    return new Map(await Promise.all(remote.map(async (node) => [node, await readFacts(this.#file, node)] as const)));
+  }
+
+  async #differencesOf(node: Node): Promise<Difference[]> {
+    const tried = [...this.#tried].flatMap((fault) => (fault.node === node ? fault.damage : []));
+    const before = tried.length === 0 ? undefined : (await this.#before)?.get(node);
+    // A repair that is still due has its own problem and command.
+    if (before === undefined || this.due.some((fault) => fault.node === node)) return [];
+    try {
+      return differencesOf(this.#file, node, { before, after: await readFacts(this.#file, node), tried });
+    } catch (error) {
+      if (!(error instanceof CommandError)) throw error;
+      return [{ text: `its state could not be compared with the start: ${error.reason}`, isHarm: false }];
+    }
   }
 
   /** Repeats the repairs of one node, and tells the operator why. @returns why it gave up */
@@ -157,7 +202,8 @@ export class NodeControl {
       if (command === undefined || !this.#active.has(fault) || tried.has(command.line)) return;
       tried.add(command.line);
       const beganMs = Date.now();
-      await runCommand(command, this.#file.commandSeconds);
+      for (const line of (await runCommand(command, this.#file.commandSeconds)).split("\n"))
+        if (line.startsWith(notePrefix)) this.#notes.add(`${fault.node.name}: ${line.slice(notePrefix.length)}`);
       this.lastRepairs.set(fault.node, command);
       for (const [other, unsettledUntilMs] of this.#active) {
         const isSame = other.node === fault.node && repairCommandOf(this.#file, other)?.line === command.line;

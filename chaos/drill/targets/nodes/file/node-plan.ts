@@ -65,6 +65,12 @@ export const stepsOf = (file: NodesFile, { faults }: Pick<Plan, "faults">): Plan
       return { atMs, fault, whyNot: whyNotOnNodes(file, fault) };
     });
 
+/** The damages that these plans can make. */
+export function neededDamagesOf(file: NodesFile, plans: readonly Pick<Plan, "faults">[]): Damage[] {
+  const steps = plans.flatMap((plan) => stepsOf(file, plan));
+  return [...new Set(steps.flatMap(({ fault, whyNot }) => (whyNot ? [] : (damagesOf(fault) ?? []))))];
+}
+
 const damagesOfAbilities = new Map<Ability, readonly Damage[]>([
   ["processes", ["kill", "pause", "stop"]],
   ["cut", ["cut"]],

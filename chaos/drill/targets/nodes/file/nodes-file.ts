@@ -96,7 +96,7 @@ const node = objectOf(
   { endpoint: matching(endpointPattern, "a client URL such as https://10.0.0.1:2379") },
   {
     ssh: matching(/^\w\S*$/, "HOST or USER@HOST; options belong in ssh-options"),
-    container: matching(/^\w[\w./-]*$/, "the name of a container or a pod"),
+    container: matching(/^\w[\w./-]*$/, "the name or the number of a container or a pod"),
     address: matching(/^[\w:][\w.:-]*$/, "an IP address or a host name"),
     ports,
     ...ofEachNode,
@@ -151,6 +151,11 @@ export function readNodesFile(path: string): NodesFile {
   const [broken] = document.errors;
   if (broken !== undefined) throw errorAt(broken.pos[0], `this is not valid YAML: ${broken.message}`);
   yaml.visit(document, {
+    Pair(_key, { key, value }) {
+      // An id such as 0123 or 12e4 must keep its spelling.
+      const isContainer = yaml.isScalar(key) && key.value === "container";
+      if (isContainer && yaml.isScalar(value) && typeof value.value === "number") value.value = value.source;
+    },
     Alias(_key, alias) {
       if (alias.resolve(document) === undefined) throw errorAt(alias.range?.[0] ?? 0, `*${alias.source} has no anchor`);
     },

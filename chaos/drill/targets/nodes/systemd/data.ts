@@ -4,6 +4,7 @@
  */
 import { shellWord } from "../../../../../core/text.ts";
 import { fail, stateDirOf, type Unit } from "./timer.ts";
+import { processesOf, show } from "./unit.ts";
 
 /** One copy of one node's data. */
 export interface Copy {
@@ -15,15 +16,12 @@ const asideNameOf = ({ name }: Copy): string => `member.before-${name}`;
 /** Where a restore leaves the data that the node had. */
 export const asidePathOf = (copy: Copy): string => `${copy.dataDir}/${asideNameOf(copy)}`;
 
-const show = (unit: Pick<Unit, "name">, property: string): string =>
-  `$(systemctl show --value -p ${property} ${unit.name})`;
-
 /** Enters the data directory. It demands twice the size of the data, so that the server can still write after the copy. */
 export const checkData = (
   unit: Pick<Unit, "name">,
   dataDir: string,
 ): string => `cd ${shellWord(dataDir)} || ${fail(`${dataDir} is no directory; correct data-dir`)}
-for pid in $(grep -lF /${unit.name}.service /proc/[0-9]*/cgroup 2>/dev/null | cut -d/ -f3); do readlink /proc/$pid/fd/* || :; done |
+for process in ${processesOf(unit.name)}; do readlink $process/fd/* || :; done |
   grep -qF "$(pwd -P)/member/wal" ||
   ${fail(`${unit.name} has no log open below ${dataDir}/member/wal; correct data-dir, or write the commands copy and restore`)}
 [ "$(stat -c %m . member member/* | sort -u | wc -l)" = 1 ] && [ -z "$(find member -type l)" ] ||
@@ -45,8 +43,9 @@ find member.${name} -exec sync . {} +`;
 export const discard = (unit: Unit, { dataDir, name }: Copy): string =>
   `rm -rf ${shellWord(`${dataDir}/member.${name}`)}\n${resume(unit)}`;
 
-export const resume = (unit: Unit): string =>
-  `[ "${show(unit, "MainPID")}" = 0 ] || systemctl kill --signal=CONT ${unit.name}`;
+/** The signal can fail for a unit without processes. A unit without a main process may still have others. */
+export const resume = ({ name }: Unit): string =>
+  `systemctl kill --signal=CONT ${name} || [ -z "${processesOf(name)}" ]`;
 
 /** A plain stop also stops each unit that requires this one, and a start does not bring those back. */
 export const stop = ({ name }: Unit): string => `systemctl stop --job-mode=ignore-dependencies ${name}`;
@@ -56,9 +55,9 @@ export const start = ({ name }: Unit): string =>
   `systemctl reset-failed ${name} 2>/dev/null || :; systemctl start --no-block ${name}`;
 
 export const restore = (unit: Unit, old: Copy): string => `cd ${shellWord(old.dataDir)}
-[ "${show(unit, "MainPID")}" = 0 ] || ${fail(`${unit.name} still runs after the command kill`)}
+[ "${show(unit.name, "MainPID")}" = 0 ] || ${fail(`${unit.name} still runs after the command kill`)}
 [ -d member.${old.name} ] || ${fail("the copy of its data has vanished")}
-echo "${show(unit, "ExecMainPID")}" >${stateDirOf(unit)}/pid-before-restore
+echo "${show(unit.name, "ExecMainPID")}" >${stateDirOf(unit)}/pid-before-restore
 mv -T member ${asideNameOf(old)}
 mv -T member.${old.name} member
 sync .`;
@@ -78,11 +77,11 @@ export const recover = (unit: Unit, old: Copy): string => `cd ${shellWord(old.da
 [ -e ${asideNameOf(old)} ] || exit 0
 ready=0
 for second in $(seq ${unit.commandSeconds + staysUpSeconds}); do
-  last=${show(unit, "ExecMainPID")} invocation=${show(unit, "InvocationID")}
+  last=${show(unit.name, "ExecMainPID")} invocation=${show(unit.name, "InvocationID")}
   if systemctl show --value -p SubState ${unit.name} | grep -Eq '^(dead|failed|auto-restart)'; then
     ${stop(unit)}
     journalctl --sync
-    if [ "${show(unit, "ExecMainPID")}" = "$last" ] && { grep -qsx "$last" ${stateDirOf(unit)}/pid-before-restore ||
+    if [ "${show(unit.name, "ExecMainPID")}" = "$last" ] && { grep -qsx "$last" ${stateDirOf(unit)}/pid-before-restore ||
       journalctl -o cat "_SYSTEMD_INVOCATION_ID=$invocation" | grep -q 'tocommit(.*) is out of range'; }; then
       [ ! -e member ] || mv -T member member.${old.name}
       mv -T ${asideNameOf(old)} member

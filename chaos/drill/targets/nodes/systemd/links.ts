@@ -6,7 +6,7 @@ import { isIP } from "node:net";
 import { shellWord } from "../../../../../core/text.ts";
 import type { LinkShape } from "../file/damages.ts";
 import type { Node } from "../file/nodes-file.ts";
-import { fail, type Unit } from "./timer.ts";
+import { fail, type Leftover, stateDirOf, type Unit } from "./timer.ts";
 
 /** The command runs on `node`. */
 export interface Ends {
@@ -40,13 +40,38 @@ export function cut(unit: Unit, ends: Ends): string {
 nft "add table ${table}
   add chain ${table} input { type filter hook input priority -10; }
   ${drop("dport")}
-  ${drop("sport")}"`;
+  ${drop("sport")}"
+: >${stateDirOf(unit)}/partition`;
 }
 
-export const heal = (unit: Unit): string => `nft "add table ${tableOf(unit)}; delete table ${tableOf(unit)}"`;
+const ownTable = (unit: Unit): Leftover => ({
+  name: `the table ${tableOf(unit)}`,
+  test: `nft list table ${tableOf(unit)} >/dev/null 2>&1`,
+  repair: `nft "add table ${tableOf(unit)}; delete table ${tableOf(unit)}"`,
+});
+
+const ownQueue: Leftover = {
+  name: `the queue ${handle}`,
+  test: `tc qdisc show 2>/dev/null | grep -q "^qdisc prio ${handle}: "`,
+  repair: `for device in $(tc qdisc show | sed -n "s/^qdisc prio ${handle}: dev \\([^ ]*\\) .*/\\1/p"); do tc qdisc del dev "$device" root; done`,
+};
+
+/** What partitions and delays create. */
+export const leftoversOfLinks = (unit: Unit): Leftover[] => [ownTable(unit), ownQueue];
+
+/** A repair begins a line of its output with this, to add a note to the result. */
+export const notePrefix = "note: ";
+
+/** A reload of the firewall or the network can end a fault early. The fault has left a file of its name. */
+const remove = (unit: Unit, fault: string, { name, test, repair }: Leftover): string =>
+  `[ ! -e ${stateDirOf(unit)}/${fault} ] || ${test} || echo "${notePrefix}its ${fault} ended early, because another program deleted ${name}"
+rm -f ${stateDirOf(unit)}/${fault}
+${repair}`;
+
+export const heal = (unit: Unit): string => remove(unit, "partition", ownTable(unit));
 
 /** Other traffic stays in the first three bands. Each peer has one of the later bands. */
-export function delay(ends: Ends, { delayMs, jitterMs, lossPercent, bytesPerSecond }: LinkShape): string {
+export function delay(unit: Unit, ends: Ends, { delayMs, jitterMs, lossPercent, bytesPerSecond }: LinkShape): string {
   const [family, number] = [familyOf(ends.peer), 3 + Number(ends.peer.name.slice(1))];
   const band = `${handle}:${number.toString(16)}`;
   const rate = bytesPerSecond === 0 ? "" : ` rate ${8 * bytesPerSecond}bit`;
@@ -56,10 +81,18 @@ tc qdisc replace dev "$device" parent ${band} netem delay ${delayMs}ms ${jitterM
 for port in ${portsOf(ends).join(" ")}; do for side in dport sport; do
   tc filter add dev "$device" parent ${handle}: protocol ${family === "ip" ? "ip" : "ipv6"} prio ${number} u32 \\
     match ${family} dst "$peer" match ${family} $side $port 0xffff flowid ${band}
-done; done`;
+done; done
+: >${stateDirOf(unit)}/delay`;
 }
 
-export const undelay = `for device in $(tc qdisc show | sed -n "s/^qdisc prio ${handle}: dev \\([^ ]*\\) .*/\\1/p"); do tc qdisc del dev "$device" root; done`;
+export const undelay = (unit: Unit): string => remove(unit, "delay", ownQueue);
+
+/** Builds the queues of a delay in a new network namespace, if the node allows one. That loads their kernel modules. */
+export const tryQueues = `unshare --net true 2>/dev/null || exit 0
+error=$(unshare --net sh -ec 'tc qdisc add dev lo root handle 1: prio
+  tc qdisc add dev lo parent 1:1 netem delay 1ms
+  tc filter add dev lo parent 1: protocol ip u32 match ip dport 1 0xffff flowid 1:1' 2>&1) ||
+  { echo "its kernel lacks sch_netem, sch_prio or cls_u32 ($(echo $error)); install them, on RHEL with kernel-modules-extra" >&2; exit 1; }`;
 
 /** Prints the number of packets that the delays of this node have sent, dropped or still hold. */
 export const countDelayed = `tc -s qdisc show | awk '/^qdisc/ { own = /^qdisc netem .* parent ${handle}:/ }

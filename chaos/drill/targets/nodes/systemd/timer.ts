@@ -23,6 +23,7 @@ export const stateDirOf = (unit: Pick<Unit, "name">): string => `/run/${timerOf(
 /** It exists from the command `reboot` until the machine goes down. */
 export const rebootMarkOf = (unit: Unit): string => `${stateDirOf(unit)}/rebooting`;
 const dropInDirOf = ({ name }: Unit): string => `/run/systemd/system/${name}.service.d`;
+const dropInOf = (unit: Unit): string => `${dropInDirOf(unit)}/zz-faultline-drill.conf`;
 const owns = (unit: Unit): string => `[ -e ${stateDirOf(unit)}/run-${unit.runId} ]`;
 
 /** A shell command that prints this text as its error, and exits. */
@@ -52,7 +53,7 @@ END
 systemd-run --quiet --collect --unit=${timerOf(unit)} --on-active=${repairsAfterSeconds} --timer-property=AccuracySec=1s \\
   --property=KillMode=process /bin/sh ${stateDirOf(unit)}/disarm ${timerTriesMax}
 mkdir -p ${dropInDirOf(unit)}
-printf '[Service]\\nRestartPreventExitStatus=SIGKILL\\n' >${dropInDirOf(unit)}/zz-faultline-drill.conf
+printf '[Service]\\nRestartPreventExitStatus=SIGKILL\\n' >${dropInOf(unit)}
 systemctl daemon-reload`;
 
 /** It also starts a server that the kernel has killed meanwhile, because the drop-in has kept systemd from doing so. */
@@ -65,7 +66,7 @@ for repair in ${stateDirOf(unit)}/repair-*; do
     sleep 5
   done
 done
-rm -f ${dropInDirOf(unit)}/zz-faultline-drill.conf
+rm -f ${dropInOf(unit)}
 rmdir ${dropInDirOf(unit)} 2>/dev/null
 systemctl daemon-reload || code=1
 if systemctl is-failed --quiet ${unit.name} && [ "$(systemctl show --value -p ExecMainStatus ${unit.name})" = 9 ]; then
@@ -76,6 +77,31 @@ systemctl stop ${timerOf(unit)}.timer 2>/dev/null
 exit $code`;
 
 export const disarm = (unit: Unit): string => `if ${owns(unit)}; then sh ${stateDirOf(unit)}/disarm 1; fi`;
+
+/** Runs the stored repairs and disarms the node, with the environment and the rights that the timer has. */
+export const disarmAsTimer = (unit: Unit): string =>
+  `systemd-run --quiet --collect --unit=${timerOf(unit)}-trial --service-type=oneshot /bin/sh ${stateDirOf(unit)}/disarm 1 && exit
+journalctl --sync
+echo "$(journalctl --quiet -o cat -n 1 _SYSTEMD_UNIT=${timerOf(unit)}-trial.service); see journalctl -u ${timerOf(unit)}-trial" >&2
+exit 1`;
+
+/** Something of the preset that must be gone after a run. `test` succeeds if it exists. */
+export interface Leftover {
+  readonly name: string;
+  readonly test: string;
+  readonly repair: string;
+}
+
+/** What `arm` creates. */
+export const leftoversOfTimer = (unit: Unit): Leftover[] => [
+  {
+    name: `the timer ${timerOf(unit)}`,
+    test: `systemctl is-active --quiet ${timerOf(unit)}.timer`,
+    repair: `systemctl stop ${timerOf(unit)}.timer`,
+  },
+  { name: dropInOf(unit), test: `[ -e ${dropInOf(unit)} ]`, repair: `rm ${dropInOf(unit)} && systemctl daemon-reload` },
+  { name: stateDirOf(unit), test: owns(unit), repair: `rm -r ${stateDirOf(unit)}` },
+];
 
 export const heartbeat = (unit: Unit): string => `${owns(unit)} && systemctl try-restart ${timerOf(unit)}.timer`;
 

@@ -1,0 +1,101 @@
+/*
+ * What the preset asks systemd about the server: whether it can signal and start it, and in which state it is.
+ */
+import type { Damage } from "../file/damages.ts";
+import { addressOf, type Node } from "../file/nodes-file.ts";
+import { fail } from "./timer.ts";
+
+/** Expands to a property of the unit. */
+export const show = (unit: string, property: string): string => `$(systemctl show --value -p ${property} ${unit})`;
+
+/** Expands to the folders below /proc of the unit's processes. */
+export const processesOf = (unit: string): string =>
+  `$(grep -lsF /${unit}.service /proc/[0-9]*/cgroup | sed 's,/cgroup$,,')`;
+
+/** A filter of ss. */
+export const filterOf = (ports: readonly number[]): string =>
+  `'${ports.map((port) => `sport = :${port}`).join(" or ")}'`;
+
+/** Prints the facts of the kinds `policy` and `process`. A server that runs has none of the latter. */
+export const unitFacts = (
+  unit: string,
+): string => `facts=$(systemctl show -p Restart,RestartPreventExitStatus,UnitFileState,SubState ${unit}) || exit
+printf '%s\\n' "$facts" | sed -nE '/^SubState=/!s/^/policy /p; s/^SubState=(dead|failed|exited|auto-restart)/process the unit ${unit} has the state \\1/p'
+for process in ${processesOf(unit)}; do
+  if grep -qs '^State:.T' $process/status; then echo "process the process \${process##*/} of ${unit} is paused"; fi
+done`;
+
+/** Returns commands that change nothing, and fail with a remedy unless the unit is fit for these damages. */
+export function unitChecks(node: Node, unit: string, needed: readonly Damage[]): string[] {
+  const { commands } = node;
+  const expect = (property: string, value: string, otherwise: string): string =>
+    `[ "${show(unit, property)}" = ${value} ] || ${fail(otherwise)}`;
+  const makes = (...some: Damage[]): boolean => some.some((it) => needed.includes(it) && !(it in commands));
+  const startsAfter = (...some: Damage[]): boolean => !("start" in commands) && some.some((it) => needed.includes(it));
+  const hasMain = `[ "${show(unit, "MainPID")}" != 0 ]`;
+  const lacksMain = `${unit} has no main process, like each unit of an init script`;
+  return [
+    expect("LoadState", "loaded", `it has no unit ${unit}; correct systemd in the nodes file`),
+    expect("Id", `${unit}.service`, `${unit} is only an alias; set systemd to the name that systemctl status prints`),
+    (!("kill" in commands) || makes("pause", "copy")) && checkServer(node, unit),
+    expect("SubState", "running", `the unit ${unit} does not run; start it, or correct systemd in the nodes file`),
+    expect(
+      "NeedDaemonReload",
+      "no",
+      `the files of ${unit} have changed, and a drill would apply that; run systemctl daemon-reload first`,
+    ),
+    expect("FailureAction", "none", `a kill would trigger the FailureAction of ${unit}; remove that setting first`),
+    startsAfter("kill") &&
+      `${hasMain} || ${expect("RemainAfterExit", "no", `${lacksMain}, so systemd would miss a kill and start nothing; write the commands kill and start, as in "Other servers than etcd" in nodes-files.md`)}`,
+    makes("restore") && `${hasMain} || ${fail(`${lacksMain}; write the commands copy and restore`)}`,
+    (startsAfter("kill", "stop", "reboot") || makes("restore")) &&
+      expect(
+        "CanStart",
+        "yes",
+        `systemd refuses to start ${unit} by hand; remove RefuseManualStart, or write a command start`,
+      ),
+    makes("stop", "restore") &&
+      expect("CanStop", "yes", `systemd refuses to stop ${unit} by hand; remove RefuseManualStop`),
+    startsAfter("kill", "stop") && checkBound(unit),
+    makes("reboot") &&
+      expect(
+        "UnitFileState",
+        "enabled",
+        `${unit} would not start after a reboot; enable it, or take powerLoss out of allow`,
+      ),
+  ].filter((check) => check !== false);
+}
+
+/** systemd stops a unit with `BindsTo` when the server exits, and starts it again only if the server's unit asks for it. */
+const checkBound = (unit: string): string => `for bound in ${show(unit, "BoundBy")}; do
+  ! systemctl is-active --quiet -- "$bound" || systemctl show --value -p Wants,Requires ${unit} | tr ' ' '\\n' | grep -qxFe "$bound" ||
+    { echo "$bound is bound to ${unit}, and would stay down; write a command start that starts both" >&2; exit 1; }
+done`;
+
+/** These programs start or watch a container, or hold its published ports. */
+const containerTools = "conmon|podman|docker|docker-compose|docker-proxy|nerdctl|ctr|rootlessport";
+
+/**
+ * A signal to the unit must reach the server. It would not with a wrong unit that exists, such as ssh, or with a unit that
+ * only starts a container. Podman's `--cgroups=split` keeps the container inside the unit. Behind a forwarded port, no
+ * process listens, and only a container's tool in the unit is a sign.
+ */
+function checkServer(node: Node, unit: string): string {
+  const ports = [addressOf(node).port, ...node.peerPorts];
+  const server = `the server on port ${ports.join(" or ")}`;
+  return `is_tool() { grep -Eqsx '${containerTools}' $1/comm; }
+listeners=$(ss -Hltnp ${filterOf(ports)} 2>/dev/null | grep -o 'pid=[0-9]*' | sed 's,pid=,/proc/,')
+inside=$(grep -lsF /${unit}.service/libpod-payload /proc/[0-9]*/cgroup || :)
+for process in $listeners; do is_tool $process || ! grep -qsF /${unit}.service $process/cgroup || inside=yes; done
+[ -n "$inside" ] || for process in ${processesOf(unit)} $listeners; do
+  if is_tool $process
+  then container=$(tr '\\0\\n' '  ' <$process/cmdline | awk '{ for (i = 2; i <= NF; i++) {
+    if (sub(/^--name=/, "", $i) || $(i - 1) ~ /^(--name|-container-ip)$/ || $1 $(i - 1) ~ /conmon-n$/) { print $i; exit }
+  } print "of " $1, $2, $3, $4 }')
+  else container=$(grep -Eos '[0-9a-f]{64}' $process/cgroup | cut -c 1-12 | head -n 1)
+  fi
+  [ -z "$container" ] || { echo "${server} runs in the container $container, which a signal to the unit ${unit} would miss; write your own commands, as in \\"Containers\\" in nodes-files.md" >&2; exit 1; }
+done
+[ -n "$inside" ] || [ -z "$listeners" ] ||
+  ${fail(`${server} is no process of the unit ${unit}; correct systemd in the nodes file`)}`;
+}
