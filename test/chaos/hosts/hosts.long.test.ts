@@ -6,6 +6,8 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
 import { at } from "../../../scenarios/plan/timeline.ts";
+import { buildNativeEtcd } from "../../../sim/guest/compile/build-etcd.ts";
+import { etcdSourceOf } from "../../../sim/guest/compile/sources/etcd-source.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { begin, hostStates, lab, labFolder, labMsMax, machines, on, useLab, whyNoLab } from "./lab.ts";
@@ -68,9 +70,21 @@ async function change(machine: number, script: string, undo: string): Promise<vo
   onTestFinished(async () => void (await on(machine, undo)));
 }
 
+/** Returns the nodes file in the manual that has this text. */
+function recipeWith(text: string): { readonly nodes: readonly object[] } {
+  const page = readFileSync(join(root, "entry/manual/nodes-files.md"), "utf8");
+  const block = page.match(/(?<=```yaml\n)[^`]*/g)?.find((it) => it.includes(text)) ?? expect.fail(`no ${text}`);
+  return parse(block.replaceAll("127.0.0.1", "10.0.0.1"));
+}
+
 const whyNot = whyNoLab();
 
 describe.skipIf(whyNot)(whyNot ?? "emulated hosts", { timeout: labMsMax }, () => {
+  let latestEtcd = "";
+  beforeAll(async () => {
+    const quiet = { signal: AbortSignal.timeout(labMsMax), onNote: () => undefined, onProgress: () => undefined };
+    latestEtcd = (await buildNativeEtcd(etcdSourceOf("v3.7.5"), quiet)).path;
+  }, labMsMax);
   useLab();
 
   describe("Debian's etcd", () => {
@@ -257,9 +271,10 @@ describe.skipIf(whyNot)(whyNot ?? "emulated hosts", { timeout: labMsMax }, () =>
   });
 
   test.each([
-    { setUp: "tls", login: "admin", files: { cacert: "ca.pem", cert: "client.pem", key: "client-key.pem" } },
+    { setUp: "hardened", login: "admin", files: { cacert: "ca.pem", cert: "client.pem", key: "client-key.pem" } },
     { setUp: "member", login: "root", files: {} },
   ])("the three lines run on the set-up $setUp as $login", async ({ setUp, login, files }) => {
+    if (setUp === "hardened") await lab("install", latestEtcd, "/usr/local/bin/etcd");
     await lab("set-up", setUp);
     const expectUnchanged = await remember(
       "",
@@ -279,16 +294,14 @@ describe.skipIf(whyNot)(whyNot ?? "emulated hosts", { timeout: labMsMax }, () =>
     await expectUnchanged();
 
     const scenarios = ["leader-killed", "leader-cut-off", "stale-snapshot-restored"];
-    const runs = runsIn(await faultline(folder, "drill", ...scenarios, target, "--seed=1", "--json").ended);
+    const output = await faultline(folder, "drill", ...scenarios, target, "--seed=1", "--json").ended;
+    const runs = runsIn(output);
     expect(runs.map(faultsOf)).toEqual(
       ["kill", "isolate", "restoreDisk"].map((name) => expect.arrayContaining([name])),
     );
     await expectUnchanged();
-    const isStock = setUp !== "member";
-    // Stock etcd does not promise to survive a restore. It panics unless the restore has hit its leader.
-    const hasPanicked = isStock && runs[2]?.cluster?.notes.join().includes("crashed on its old data");
-    const afterRestore = hasPanicked ? [{ name: "members-stay-up", verdict: "unknown" }] : [];
-    expect(runs.map((run) => failedChecksOf(run, isStock))).toMatchObject([[], [], afterRestore]);
+    expect(runs.map((run) => failedChecksOf(run, false))).toEqual([[], [], []]);
+    expect(output.code, output.stderr).toBe(0);
   });
 
   test("with a start of 30 s, leader-killed keeps the quorum, and reports the gap that another writer sees", async () => {
@@ -317,13 +330,26 @@ describe.skipIf(whyNot)(whyNot ?? "emulated hosts", { timeout: labMsMax }, () =>
     at(7_000).resume("all"),
   ];
 
-  test("the manual's recipe for containers works on Docker", async () => {
+  test("the manual's recipe for containers works on Docker, and keeps their restart policy", async () => {
     await lab("set-up", "containers");
-    const page = readFileSync(join(root, "entry/manual/nodes-files.md"), "utf8");
-    const [, block = ""] = /```yaml\n([^`]*docker kill[^`]*)```/.exec(page) ?? [];
-    const recipe: { nodes: object[] } = parse(block.replaceAll("127.0.0.1", "10.0.0.1"));
+    const recipe = recipeWith("docker kill");
     const file = { ...recipe, ...timing, nodes: recipe.nodes.map((node) => ({ ...node, ssh: "root@10.0.0.1" })) };
     const [run] = runsIn(await drill(file, killAndPause).ended);
     expect([faultsOf(run), failedChecksOf(run)]).toEqual([["kill", "pause"], []]);
+    await on(1, "kill -KILL $(docker inspect --format '{{.State.Pid}}' etcd1 etcd2 etcd3)");
+    const restarts = () => on(1, "docker inspect --format '{{.RestartCount}}' etcd1 etcd2 etcd3");
+    await waitUntil(async () => (await restarts()) === "1\n1\n1\n", "a restart of each container");
+  });
+
+  test("Debian's ZooKeeper is refused without the commands of the manual's recipe, and repaired with them", async () => {
+    await lab("set-up", "zookeeper");
+    const recipe = recipeWith("store: zookeeper");
+    const before = await hostStates();
+    const refused = await drill({ ...recipe, commands: {} }, killAndPause).ended;
+    expect(refused).toMatchObject({ code: 3, stderr: expect.stringContaining("zookeeper has no main process") });
+    const [run] = runsIn(await drill(recipe, killAndPause).ended);
+    expect([faultsOf(run), failedChecksOf(run)]).toEqual([["kill", "pause"], []]);
+    expect(run?.checks.filter(({ name }) => name === "members-stay-up" || name === "member-logs")).toEqual([]);
+    expect(await hostStates()).toEqual(before);
   });
 });

@@ -6,6 +6,7 @@
 #   lab.sh set-up NAME        replaces their servers by a new cluster; set-up.sh has the names
 #   lab.sh run COMMAND...     runs a command in the namespace, where ssh works for root, admin (sudo) and guest
 #   lab.sh ssh N COMMAND...   runs a command on machine N
+#   lab.sh install FILE PATH  copies a program to each machine
 #   lab.sh down               ends the machines, and deletes their changes and their network
 # It needs root, qemu-system-x86, qemu-utils, debootstrap, e2fsprogs, iproute2, openssh-client, openssl and socat.
 set -euo pipefail
@@ -25,9 +26,9 @@ lab_make() {
     mount -t proc proc /proc
     eatmydata apt-get install -y --no-install-recommends linux-image-cloud-amd64 tiny-initramfs \
       systemd-sysv dbus openssh-server nftables iproute2 procps openssl etcd-server etcd-client \
-      sudo docker.io docker-cli docker-buildx apparmor
+      sudo docker.io docker-cli docker-buildx apparmor ufw fish systemd-timesyncd zookeeperd
     apt-get clean
-    systemctl disable etcd docker docker.socket containerd
+    systemctl disable etcd docker docker.socket containerd systemd-timesyncd
     useradd --system faultline
     for user in admin guest; do useradd --create-home --password "*" $user; done
     printf "admin ALL=(ALL) NOPASSWD: ALL\nguest ALL=(ALL) ALL\nDefaults !fqdn, !pam_session, !pam_setcred, !pam_acct_mgmt, !syslog\n" >/etc/sudoers.d/lab
@@ -129,6 +130,10 @@ set_up_all() {
   for pid in "${pids[@]}"; do wait "$pid"; done
 }
 
+lab_install() {
+  for n in $(machines); do lab_ssh $n install /dev/stdin "$2" <"$1"; done
+}
+
 lab_down() {
   for n in $(machines); do monitor $n quit || true; done
   rm -f "$LAB"/n?.qcow2
@@ -152,5 +157,5 @@ lab_run() {
 }
 lab_ssh() (lab_run ssh -o BatchMode=yes -o ConnectTimeout=30 "root@10.0.0.$1" "${@:2}")
 
-declare -F "lab_${1:-}" >/dev/null || { sed -n '2,10s/^# //p' "$0" >&2; exit 2; }
+declare -F "lab_${1:-}" >/dev/null || { sed -n '2,11s/^# //p' "$0" >&2; exit 2; }
 "lab_$1" "${@:2}"

@@ -1,9 +1,11 @@
 # lab.sh runs this on each emulated machine, with the name of a set-up and the machine's number.
 #   nothing      no server
 #   etcd         Debian's etcd under its own unit
-#   tls          the same with a configuration file, and with client certificates on both ports
+#   hardened     /usr/local/bin/etcd (see lab.sh install) under that unit, with a configuration file and with client
+#                certificates on both ports. ufw is active and limits logins, and admin's shell is fish
 #   slow         Debian's etcd, whose further starts take 30 s
 #   member       Faultline's member under faultline.service
+#   zookeeper    Debian's ZooKeeper under its init script
 #   docker       Docker on machine 1, without containers and volumes
 #   containers   etcd1 to etcd3 in Docker on machine 1, with the client ports 12379, 22379 and 32379
 set -eu
@@ -16,6 +18,8 @@ set_up_nothing() {
     docker volume prune --all --force
     systemctl stop docker.socket docker containerd
   fi
+  if grep -q ^ENABLED=yes /etc/ufw/ufw.conf; then ufw disable; fi
+  if [ -e $units/zookeeper.service ]; then systemctl stop zookeeper && rm -rf $units/zookeeper.service /tmp/zookeeper; fi
   for unit in etcd faultline; do
     [ ! -e $units/multi-user.target.wants/$unit.service ] || systemctl disable --quiet --no-reload --now $unit
   done
@@ -50,7 +54,7 @@ set_up_etcd() {
   start etcd
 }
 
-set_up_tls() {
+set_up_hardened() {
   tls=/etc/lab-tls
   security="{ cert-file: $tls/member.pem, key-file: $tls/member-key.pem, trusted-ca-file: $tls/ca.pem, client-cert-auth: true }"
   cat >/etc/etcd.yaml <<END
@@ -68,6 +72,13 @@ client-transport-security: $security
 peer-transport-security: $security
 END
   echo 'DAEMON_ARGS=--config-file /etc/etcd.yaml' >/etc/default/etcd
+  mkdir $units/etcd.service.d
+  printf '[Service]\nExecStart=\nExecStart=/usr/local/bin/etcd $DAEMON_ARGS\n' >$units/etcd.service.d/program.conf
+  usermod --shell /usr/bin/fish admin
+  sed -i s/^IPV6=yes/IPV6=no/ /etc/default/ufw
+  ufw limit 22/tcp
+  ufw allow 2379,2390/tcp
+  ufw --force enable
   start etcd
 }
 
@@ -86,6 +97,21 @@ set_up_member() {
   start faultline
 }
 
+# lab.sh has masked the generator that gives an init script its unit.
+set_up_zookeeper() {
+  install -d -o zookeeper /tmp/zookeeper
+  echo "$n" >/tmp/zookeeper/myid
+  printf '%s\n' tickTime=3000 initLimit=20 syncLimit=5 dataDir=/tmp/zookeeper clientPort=2181 admin.enableServer=false \
+    server.1=10.0.0.1:2888:3888 server.2=10.0.0.2:2888:3888 server.3=10.0.0.3:2888:3888 >/etc/zookeeper/conf/zoo.cfg
+  echo 'JAVA_OPTS=-XX:TieredStopAtLevel=1 JMXDISABLE=true' >/etc/default/zookeeper
+  generated=$(mktemp -d)
+  /usr/lib/systemd/system-generators/systemd-sysv-generator "$generated"
+  cp "$generated/zookeeper.service" $units
+  systemctl daemon-reload
+  systemctl start zookeeper
+  timeout 280 bash -c 'until (exec 3<>/dev/tcp/127.0.0.1/2181 && echo srvr >&3 && grep Mode: <&3) 2>&1; do sleep 3; done'
+}
+
 set_up_docker() {
   [ "$n" != 1 ] || systemctl start docker
 }
@@ -98,7 +124,7 @@ set_up_containers() {
     docker network create --subnet 172.30.0.0/24 etcd
   fi
   for member in 1 2 3; do
-    environment 172.30.0.1 $member | docker run --detach --name etcd$member --env-file /dev/stdin \
+    environment 172.30.0.1 $member | docker run --detach --restart unless-stopped --name etcd$member --env-file /dev/stdin \
       --network etcd --ip 172.30.0.1$member --publish ${member}2379:2379 etcd /usr/bin/etcd
   done
   etcdctl --endpoints 10.0.0.1:12379,10.0.0.1:22379,10.0.0.1:32379 --command-timeout 200s endpoint health
