@@ -6,15 +6,22 @@ import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import type { Run } from "../../../scenarios/drive/run.ts";
 import type { Server } from "../../../scenarios/drive/server.ts";
 import { start, type Work } from "../../../scenarios/drive/work.ts";
-import { lengthMsOf } from "../../../scenarios/impact/attempts.ts";
+import { type Attempt, lengthMsOf } from "../../../scenarios/impact/attempts.ts";
 import { checkFailoverLimit } from "../../../scenarios/impact/failover-limit.ts";
-import { measureFaults } from "../../../scenarios/impact/impacts.ts";
+import { measureFaults, type ObservedFault } from "../../../scenarios/impact/impacts.ts";
 import { Probes, type ProbeWorld } from "../../../scenarios/impact/probes.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { workOf } from "../load/promises.ts";
 import type { Cluster } from "../members/cluster.ts";
-import type { NodeObservations } from "../targets/target.ts";
+
+/** What a target has seen of its nodes. All times are those of `performance.now()`. */
+export interface NodeObservations {
+  readonly reads: readonly Attempt[];
+  readonly faults: readonly ObservedFault[];
+  /** When the first node went away against the plan. Infinite if none did. */
+  readonly hitMs: number;
+}
 
 interface MeteredDrill extends Pick<ProbeWorld, "nowMs" | "later" | "slowness"> {
   readonly cluster: Cluster;

@@ -9,8 +9,6 @@ import type { End } from "../../../scenarios/drive/process-ends.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import type { GuidedScenario } from "../../../scenarios/generate/recipe.ts";
 import type { Tested, Variables } from "../../../scenarios/history/tested.ts";
-import type { Attempt } from "../../../scenarios/impact/attempts.ts";
-import type { ObservedFault } from "../../../scenarios/impact/impacts.ts";
 import type { Plan, PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { Facility, WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { ClusterState, RunResult } from "../../../scenarios/run.ts";
@@ -22,6 +20,7 @@ import type { Ability, Capabilities, Machine, NetworkKind } from "../machine/abi
 import type { Cluster } from "../members/cluster.ts";
 import type { ClusterOptions } from "../members/cluster-options.ts";
 import type { MemberProcesses } from "../members/member-processes.ts";
+import type { NodeObservations } from "../observe/impact-meter.ts";
 
 export type { Problem };
 
@@ -117,14 +116,6 @@ export interface ForeignNodes {
   restored?(): readonly string[];
   /** For a target that probes its nodes itself. */
   readonly observed?: () => NodeObservations;
-}
-
-/** All times are those of `performance.now()`. */
-export interface NodeObservations {
-  readonly reads: readonly Attempt[];
-  readonly faults: readonly ObservedFault[];
-  /** When the first node went away against the plan. Infinite if none did. */
-  readonly hitMs: number;
 }
 
 /** What a target has found out that the history does not show. */
