@@ -9,6 +9,7 @@ import { refusals } from "../../core/index.ts";
 import type { Outcome } from "../drive/fault-effect.ts";
 import { asOutage, faultPeriodsOf } from "../findings/fault-periods.ts";
 import { countsAsFault } from "../findings/fault-tally.ts";
+import { isUnimplemented } from "../history/call-errors.ts";
 import type { FaultImpact, Wait } from "../history/fault-impact.ts";
 import type { FaultEvent, HistoryEvent, RoleEvent } from "../history/history.ts";
 import { madeFaults } from "../history/made-faults.ts";
@@ -86,7 +87,10 @@ export function measureFaults(run: MeasuredRun): Measurement {
   );
   const roles = history.filter((event) => event.type === "role").filter(({ role }) => role !== "unreachable");
   const failuresMs = callsIn(history).flatMap(([call, returned]) =>
-    returned === undefined || returned.outcome === "ok" || usualErrors.includes(returned.error)
+    returned === undefined ||
+    returned.outcome === "ok" ||
+    usualErrors.includes(returned.error) ||
+    isUnimplemented(returned.error)
       ? []
       : Math.min(returned.atMs, call.atMs + inFlightMs),
   );

@@ -1,5 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { clusterIdOf, memberIdOf, type Reply, revisionOf, termOf } from "../../core/index.ts";
+import { requireEvidence } from "../../scenarios/check/evidence.ts";
+import { resultOf } from "../../scenarios/check/verdict.ts";
+import { compileHistory } from "../../scenarios/history/compile-history.ts";
 import type { CallEvent, HistoryEvent, OperationAnswer, ReturnEvent } from "../../scenarios/history/history.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
@@ -206,6 +209,24 @@ describe("final reads", () => {
       { member: "n1", revision: 9, compactRevision: 4, hash: 77 },
       { member: "n2", revision: 9, compactRevision: 4, hash: 78 },
     ]);
+  });
+
+  test("a server without HashKV passes the final reads, and leaves the check replicas untested", () => {
+    const talk = new Final();
+    talk.answer(1, readAt(9));
+    talk.answer(2, readAt(9));
+    for (const nowMs of [3, 4]) {
+      const callId = talk.call?.callId ?? -1;
+      talk.outputs = talk.session.step({ type: "status", nowMs, callId, code: "UNIMPLEMENTED", text: "no HashKV" });
+    }
+    expect(talk.outputs).toEqual([{ type: "finished", missing: [] }]);
+    expect(
+      requireEvidence("replicas", resultOf("replicas", [], 0, ""), compileHistory(talk.recorder.history)),
+    ).toMatchObject({
+      verdict: "holds",
+      judged: 0,
+      detail: "the server does not implement a call that it needs (UNIMPLEMENTED: no HashKV)",
+    });
   });
 
   test("a refused request is repeated; a timeout too, by another client", () => {

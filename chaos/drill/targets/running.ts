@@ -63,7 +63,7 @@ export async function testedByStatus(program: string, clients: readonly EtcdClie
 }
 
 /** Each version that a member reports, once. */
-export async function versionsOf(clients: readonly Pick<EtcdClient, "version">[]): Promise<string[]> {
+export async function versionsOf(clients: readonly EtcdClient[]): Promise<string[]> {
   const versions = await Promise.all(clients.map((client) => client.version({ timeoutMs: 10_000 })));
   return [...new Set(versions.filter((version) => version !== undefined))].sort();
 }

@@ -1,19 +1,28 @@
 /*
- * Asks an operator's cluster what it runs, and keeps a fault from it that its release cannot repair.
+ * Asks an operator's cluster what it runs, and keeps the faults and calls from it that its release cannot handle.
  */
+
+import type { Request } from "../../../../core/index.ts";
 import type { Machines } from "../../../../scenarios/drive/machines.ts";
 import { compareReleases } from "../../../../scenarios/findings/etcd-bugs.ts";
+import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
 import type { Fault } from "../../../../scenarios/plan/faults.ts";
+import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { EtcdClient } from "../../../client/client.ts";
+import type { AdminClient } from "../../../cluster/admin-client.ts";
 import { testedByStatus, versionsOf } from "../running.ts";
 import type { NodesFile } from "./file/nodes-file.ts";
+import { LoggedInClient } from "./keys/logged-in-client.ts";
 
 const settings = { timeoutMs: 10_000 };
 const ownService = "faultlinepb.Cluster";
 
 /** Leaves out what no node has answered. @param clients one for each node, or none */
-export async function testedOnNodes({ path, nodes }: NodesFile, clients: readonly EtcdClient[]): Promise<Tested> {
+export async function testedOnNodes(
+  { path, nodes }: { readonly path: string; readonly nodes: readonly { readonly name: string }[] },
+  clients: readonly EtcdClient[],
+): Promise<Tested> {
   const [tested, servers, names] = await Promise.all([
     testedByStatus(`nodes:${path}`, clients),
     Promise.all(clients.map(serverOf)),
@@ -36,19 +45,50 @@ async function memberNameOf(client: EtcdClient): Promise<string | undefined> {
   return list?.members.find(({ memberId }) => memberId === list.header.memberId)?.name;
 }
 
-/** Returns a function that says why a fault is skipped. A restored follower serves again only under another leader. */
-export async function limitsOfRelease(
-  clients: readonly Pick<EtcdClient, "version">[],
-): Promise<(fault: Fault) => string | undefined> {
-  const old = (await versionsOf(clients)).find((version) => compareReleases(version, "3.3") < 0);
-  return ({ fault }) =>
-    old !== undefined && (fault === "copyDisk" || fault === "restoreDisk")
-      ? `etcd ${old} cannot move its leadership, so a restored member would stay down; restores need etcd 3.3`
-      : undefined;
+/** What a drill leaves out if a member is older than etcd 3.3. Each `why` is undefined for all else. */
+export class ReleaseLimits {
+  readonly #old: string | undefined;
+  #refusal: string | undefined;
+
+  constructor(versions: readonly string[]) {
+    this.#old = versions.find((version) => compareReleases(version, "3.3") < 0);
+  }
+
+  /** A restored follower serves again only under another leader. */
+  whyNotFault({ fault }: Fault): string | undefined {
+    if (this.#old === undefined || (fault !== "copyDisk" && fault !== "restoreDisk")) return undefined;
+    return `etcd ${this.#old} cannot move its leadership, so a restored member would stay down; restores need etcd 3.3`;
+  }
+
+  /** Such a member ignores the fields that it does not know, so its answer would look like a violation. */
+  readonly whyNotCall = (request: Request): string | undefined => {
+    if (this.#old === undefined || request.type !== "txn") return undefined;
+    const isNew =
+      request.compares.some(({ rangeEnd, operand }) => (rangeEnd?.length ?? 0) > 0 || operand.target === "lease") ||
+      [...request.success, ...request.failure].some(({ type }) => type === "txn");
+    if (!isNew) return undefined;
+    this.#refusal = `etcd ${this.#old} lacks nested transactions, and comparisons of ranges and leases`;
+    return this.#refusal;
+  };
+
+  /** The calls that were left out so far. */
+  get untested(): Untested[] {
+    return this.#refusal === undefined ? [] : [{ kind: "setting", name: "transactions", reason: this.#refusal }];
+  }
+
+  /** The same machines, which also skip these faults. */
+  appliedTo(machines: Machines): Machines {
+    return { ...machines, whyNot: (fault) => this.whyNotFault(fault) ?? machines.whyNot(fault) };
+  }
 }
 
-/** The same machines, which also skip the faults that `whyNot` gives a reason for. */
-export const withLimits = (machines: Machines, whyNot: (fault: Fault) => string | undefined): Machines => ({
-  ...machines,
-  whyNot: (fault) => whyNot(fault) ?? machines.whyNot(fault),
-});
+/** Warns before the first run, and in a dry run, of the faults that the cluster's release will not get. */
+export async function tellSkippedFaults(file: NodesFile, admin: AdminClient, plans: readonly Plan[]): Promise<void> {
+  const clients = file.nodes.map(
+    ({ endpoint }) => new LoggedInClient(admin.clientOptionsOf(endpoint), file.credentials.user),
+  );
+  const limits = new ReleaseLimits(await versionsOf(clients));
+  for (const client of clients) client.close();
+  const reasons = plans.flatMap(({ faults }) => faults.flatMap(({ fault }) => limits.whyNotFault(fault) ?? []));
+  for (const reason of new Set(reasons)) process.stderr.write(`faultline: a fault will be skipped: ${reason}\n`);
+}

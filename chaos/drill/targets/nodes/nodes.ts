@@ -14,12 +14,12 @@ import { AdminClient, CallError, needsToken, type Retrying, within } from "../..
 import { ClusterError } from "../../../cluster/cluster-error.ts";
 import { Cluster, emptyRead } from "../../members/cluster.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
-import { dropFlags } from "../running.ts";
+import { dropFlags, versionsOf } from "../running.ts";
 import type { Aftermath, OpenTarget, Problem, Target } from "../target.ts";
 import { NodeControl } from "./control/node-control.ts";
 import { lockEtcd, refuseLocked } from "./drill-lock.ts";
 import { commandLinesOf } from "./dry-run.ts";
-import { limitsOfRelease, testedOnNodes, withLimits } from "./etcd-release.ts";
+import { ReleaseLimits, tellSkippedFaults, testedOnNodes } from "./etcd-release.ts";
 import type { DrilledFile } from "./file/node-fault.ts";
 import { abilitiesOnNodes, capabilitiesOnNodes, neededDamagesOf, planOnNodes } from "./file/node-plan.ts";
 import type { Node, NodesFile } from "./file/nodes-file.ts";
@@ -52,6 +52,7 @@ export const nodesTarget = (file: NodesFile): Target => ({
     await atStart(file, signal, async (retrying) => {
       await refuseLocked(admin, retrying);
       await checkCluster(file, admin, retrying.signal);
+      await tellSkippedFaults(file, admin, plans);
     }).finally(() => admin.close());
     return [...checked, "each voter serves"].join(", ");
   },
@@ -102,12 +103,12 @@ async function open(file: DrilledFile, options: ClusterOptions): Promise<OpenTar
       releases.push(await lockEtcd(admin, retrying, unscoped));
       return applied;
     });
-    const whyNot = await limitsOfRelease(unscoped);
+    const limits = new ReleaseLimits(await versionsOf(unscoped));
     const scope = new KeyScope(randomBytes(8).readBigUInt64BE() >> 2n, revision);
     const control = new NodeControl(file, options.directory);
     const cluster = new Cluster(
       { names: file.nodes.map(({ name }) => name) },
-      { clients: connections.map((it) => new ScopedClient(it, scope, user)) },
+      { clients: connections.map((it) => new ScopedClient(it, scope, user, limits.whyNotCall)) },
       options,
     );
     releases.push(() => cluster.close());
@@ -118,7 +119,7 @@ async function open(file: DrilledFile, options: ClusterOptions): Promise<OpenTar
       const { cluster: state, untested, revise } = await nodes.close();
       const others = await writers.close();
       return {
-        untested,
+        untested: [...untested, ...limits.untested],
         cluster: await clean(file, state, admin, scope),
         otherRevisions: others.revisions,
         revise: (checks) => revise(withoutOtherWriters(checks, others)),
@@ -126,7 +127,7 @@ async function open(file: DrilledFile, options: ClusterOptions): Promise<OpenTar
     };
     return {
       cluster,
-      foreign: { ...nodes.foreign, machines: withLimits(nodes.foreign.machines, whyNot) },
+      foreign: { ...nodes.foreign, machines: limits.appliedTo(nodes.foreign.machines) },
       failoverLimitMs: file.failoverLimitMs,
       close: () => close().finally(release),
     };

@@ -16,16 +16,27 @@ import type { Credentials } from "../../../../cluster/credentials.ts";
 import type { KeyScope } from "./key-scope.ts";
 import { LoggedInClient } from "./logged-in-client.ts";
 
+/** Says why the server must not get the request. The client then refuses it as UNIMPLEMENTED. */
+type WhyNot = (request: Request) => string | undefined;
+
 export class ScopedClient extends LoggedInClient {
   readonly #scope: KeyScope;
+  readonly #whyNot: WhyNot | undefined;
 
-  constructor(options: ClientOptions, scope: KeyScope, user: Credentials["user"]) {
+  constructor(options: ClientOptions, scope: KeyScope, user: Credentials["user"], whyNot?: WhyNot) {
     super(options, user);
     this.#scope = scope;
+    this.#whyNot = whyNot;
   }
 
   /** @throws ClusterError for a request that would affect the whole cluster */
   override call(request: Request, settings?: CallSettings): Pending<CallResult> {
+    const text = this.#whyNot?.(request);
+    if (text !== undefined)
+      return {
+        result: Promise.resolve({ type: "status", code: "UNIMPLEMENTED", text, isNotDone: true }),
+        cancel: () => undefined,
+      };
     const scope = this.#scope;
     const scoped = scope.request(request);
     if (scoped === undefined) throw new ClusterError(`a drill never sends ${request.type} to an operator's nodes`);
