@@ -16,6 +16,7 @@ import { exitCodes } from "../exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "../explain/campaign/campaign.ts";
 import type { Coverage } from "../explain/campaign/coverage.ts";
 import { listedRunsMax } from "../explain/campaign/totals.ts";
+import { hasRecord } from "../explain/drill-record.ts";
 import { linesOfImpacts } from "../explain/impact-table.ts";
 import { type Line, shown } from "../explain/screen.ts";
 import { exitCodeOfJudgement, headlineOf } from "../explain/verdict.ts";
@@ -204,7 +205,8 @@ class Campaign {
   async #add(finished: FinishedRun, stage: Stage): Promise<boolean> {
     // Real runs are few and slow, so each gets a line.
     if (!stage.world.repeatsExactly && stage.extent !== 1 && !this.#order.viewsDrills) {
-      const impacts = typeof stage.extent === "number" ? linesOfImpacts(finished.run) : [];
+      const impacts =
+        typeof stage.extent === "number" && !hasRecord([finished.run]) ? linesOfImpacts(finished.run) : [];
       this.#progress.print([headlineOf(finished.run), ...impacts]);
     }
     const added = await this.#list.add(finished, stage);

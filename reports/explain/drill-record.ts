@@ -65,7 +65,7 @@ function lostText(runs: readonly RecordedDrill[]): string {
   const lost = totals.reduce((sum, total) => sum + total, 0);
   if (lost > 0) return `at least ${amountText(lost, "acknowledged write")}`;
   const doubts = runs.flatMap((run) => doubtAboutWrites(run) ?? []);
-  if (doubts.length === 0) return "no acknowledged write";
+  if (doubts.length === 0) return "none of the acknowledged writes";
   const part = doubts.length < runs.length ? ` in ${doubts.length} of ${runs.length} runs, none in the others` : "";
   return `unknown${part}: ${[...new Set(doubts)].join("; ")}`;
 }

@@ -5,16 +5,11 @@
 import type { FaultImpact, Wait } from "../../scenarios/history/fault-impact.ts";
 import { memberTitle } from "../../scenarios/history/tested.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { type Columns, countText, durationText, numberColumns, utcText } from "../html.ts";
+import { type Columns, countText, durationText, utcText } from "../html.ts";
 import { row } from "./screen.ts";
 
 /** The parts of a run that the table shows. */
 export type WithImpacts = Pick<RunResult, "impacts" | "startedAt" | "tested">;
-
-const impactColumns: Columns = {
-  ...{ at: "number", fault: "name", node: "name" },
-  ...numberColumns("new leader", "no writes", "repair to serving", "failed calls"),
-};
 
 const boundTexts = { atLeast: "over ", atMost: "at most " };
 
@@ -23,26 +18,42 @@ function waitText(wait: Wait, none = "-"): string {
   return `${wait.bound === undefined ? "" : boundTexts[wait.bound]}${durationText(wait.ms)}`;
 }
 
-const cellsOfImpact = (impact: FaultImpact, { tested }: WithImpacts): string[] => [
-  ...[
-    durationText(impact.onsetMs),
-    impact.fault,
-    impact.nodes.map((node) => memberTitle(node, tested)).join(",") || "-",
-  ],
-  ...[waitText(impact.newLeader, "unchanged"), waitText(impact.writeGap), waitText(impact.served)],
-  countText(impact.failedCalls),
+interface Column {
+  readonly title: string;
+  /** Default: a number. */
+  readonly look?: "name";
+  /** The table leaves out a column in which no row has a cell. */
+  readonly cellOf: (impact: FaultImpact, run: WithImpacts) => string | undefined;
+}
+
+const allColumns: readonly Column[] = [
+  {
+    title: "UTC",
+    look: "name",
+    cellOf: ({ onsetMs }, { startedAt }) => startedAt && utcText(startedAt, onsetMs).slice(11),
+  },
+  { title: "at", cellOf: ({ onsetMs }) => durationText(onsetMs) },
+  { title: "fault", look: "name", cellOf: ({ fault }) => fault },
+  {
+    title: "node",
+    look: "name",
+    cellOf: ({ nodes }, { tested }) => nodes.map((node) => memberTitle(node, tested)).join(",") || "-",
+  },
+  { title: "lasted", cellOf: ({ lasted }) => lasted && waitText(lasted) },
+  { title: "new leader", cellOf: ({ newLeader }) => waitText(newLeader, "unchanged") },
+  { title: "no writes", cellOf: ({ writeGap }) => waitText(writeGap) },
+  { title: "repair to serving", cellOf: ({ served }) => waitText(served) },
+  { title: "failed calls", cellOf: ({ failedCalls }) => countText(failedCalls) },
 ];
 
-/** One row for each fault. It begins with the time of day if the runs have recorded their start. */
+/** One row for each fault of the runs. */
 export function impactCellsOf(runs: readonly WithImpacts[]): { readonly columns: Columns; readonly rows: string[][] } {
-  const hasDate = runs.some(({ startedAt }) => startedAt !== undefined);
-  const rows = runs.flatMap((run) =>
-    (run.impacts ?? []).map((impact) => {
-      const time = run.startedAt === undefined ? "-" : utcText(run.startedAt, impact.onsetMs).slice(11);
-      return [...(hasDate ? [time] : []), ...cellsOfImpact(impact, run)];
-    }),
-  );
-  return { columns: hasDate ? { UTC: "name", ...impactColumns } : impactColumns, rows };
+  const faults = runs.flatMap((run) => (run.impacts ?? []).map((impact) => ({ impact, run })));
+  const shown = allColumns.filter(({ cellOf }) => faults.some(({ impact, run }) => cellOf(impact, run) !== undefined));
+  return {
+    columns: Object.fromEntries(shown.map(({ title, look }) => [title, look ?? "number"])),
+    rows: faults.map(({ impact, run }) => shown.map(({ cellOf }) => cellOf(impact, run) ?? "-")),
+  };
 }
 
 /** The heading and the rows, with aligned columns. Empty without a fault. */

@@ -22,7 +22,7 @@ type Source = Fault & { readonly isFollowUp?: boolean };
 export type FaultSources = ReadonlyMap<FaultEvent, Source>;
 
 /** A run, or its summary. */
-export type TalliedRun = Pick<RunResult, "tally" | "scope" | "excused" | "excusedFailures" | "repeat"> &
+export type TalliedRun = Pick<RunResult, "tally" | "scope" | "excused" | "excusedFailures" | "repeat" | "impacts"> &
   Partial<Pick<RunResult, "history">>;
 
 /** Returns undefined for the summary of an earlier release. The run of a small scope has no history, and counts nothing. */
@@ -33,7 +33,10 @@ export function tallyOfRun(run: TalliedRun): Tally | undefined {
   // The command of a run without a directory repeats its whole search.
   const replay = repeat.includes(" replay ") && { replay: repeat };
   const excusedFailures = run.excusedFailures?.map((it) => ({ ...it, ...replay }));
-  return counted && { ...counted, excused, ...(excusedFailures && { excusedFailures }) };
+  // On an operator's nodes, an outage need not last from its command until that of its repair.
+  const lastedMs = (run.impacts ?? []).flatMap(({ lasted }) => (typeof lasted === "object" ? lasted.ms : []));
+  const observed = lastedMs.length > 0 && { longestOutageMs: Math.max(...lastedMs) };
+  return counted && { ...counted, ...observed, excused, ...(excusedFailures && { excusedFailures }) };
 }
 
 /** Adds what the target of the run can have. */

@@ -55,7 +55,7 @@ export const labelMeanings: { readonly [Name in Label]: string } = {
   excused:
     "The errors and failures that were no violations. Each distinct failure of a suite has [its count and a replay](test-command.md#tests-in-one-process).",
   faults:
-    "The faults that had an [effect](faults.md). An injected outage lasts from a stop or a partition until its repair; the node may serve only later.",
+    "The faults that had an [effect](faults.md). An injected outage lasts from a stop or a partition until its repair; the node may serve only later. On your own nodes, it lasts as long as it was observed.",
   skipped: "The faults without an effect, or the lines of a history that are no operations.",
   impact: "In a drill, [the impact of each fault](drills.md#the-impact-of-each-fault) on the clients.",
   tried: "The tried [points](terms.md) of a test folder.",
