@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
-import { closeConnections, loginWaitMs } from "../../../chaos/drill/targets/nodes/control/connection.ts";
+import { closeConnections, loginWaitMs } from "../../../chaos/cluster/ssh/connection.ts";
 import {
   commandOn,
   connectionTo,

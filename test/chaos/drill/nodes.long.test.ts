@@ -10,7 +10,7 @@ import { Etcd3 } from "etcd3";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { Supervisor } from "../../../chaos/cluster/process/supervisor.ts";
 import { faultlineCommand, programNamed } from "../../../chaos/cluster/programs.ts";
-import { closeConnections } from "../../../chaos/drill/targets/nodes/control/connection.ts";
+import { closeConnections } from "../../../chaos/cluster/ssh/connection.ts";
 import { repairCommandOf, runCommand } from "../../../chaos/drill/targets/nodes/control/node-commands.ts";
 import { NodeControl } from "../../../chaos/drill/targets/nodes/control/node-control.ts";
 import { lockLease } from "../../../chaos/drill/targets/nodes/drill-lock.ts";

@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 
 import { delimiter, join } from "node:path";
 import { expect, onTestFinished, vi } from "vitest";
 import { programNamed } from "../../../chaos/cluster/programs.ts";
-import { closeConnections } from "../../../chaos/drill/targets/nodes/control/connection.ts";
+import { closeConnections } from "../../../chaos/cluster/ssh/connection.ts";
 import { NodeControl } from "../../../chaos/drill/targets/nodes/control/node-control.ts";
 import { readNodesFile } from "../../../chaos/drill/targets/nodes/file/nodes-file.ts";
 import { catchOutput } from "../../kit/printed.ts";

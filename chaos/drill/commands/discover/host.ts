@@ -4,7 +4,7 @@
 import { shellWord } from "../../../../core/text.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import { programNamed } from "../../../cluster/programs.ts";
-import { Connection, sshFailed, sudoRemedyOf } from "../../targets/nodes/control/connection.ts";
+import { Connection, sshFailed, sudoRemedyOf } from "../../../cluster/ssh/connection.ts";
 
 export interface Host {
   readonly login: string;

@@ -5,7 +5,7 @@
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { ClusterError } from "../../../cluster/cluster-error.ts";
 import { programNamed } from "../../../cluster/programs.ts";
-import { sudoRemedyOf } from "./control/connection.ts";
+import { sudoRemedyOf } from "../../../cluster/ssh/connection.ts";
 import { CommandError, commandOn, runCommand } from "./control/node-commands.ts";
 import { commandWarningsOf } from "./file/command-warnings.ts";
 import type { Damage } from "./file/damages.ts";

@@ -8,7 +8,7 @@ import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { messageOf, shellWord } from "../../../../../core/text.ts";
 import { ExitGuard } from "../../../../cluster/process/exit-guard.ts";
-import { loginPauseSeconds, sshWordsOf } from "./connection.ts";
+import { loginPauseSeconds, sshWordsOf } from "../../../../cluster/ssh/connection.ts";
 import { type NodeCommand, printScript } from "./node-commands.ts";
 
 /** The repairs of one node, in order. */

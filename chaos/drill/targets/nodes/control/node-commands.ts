@@ -8,12 +8,12 @@ import { shellWord } from "../../../../../core/text.ts";
 import { ClusterError } from "../../../../cluster/cluster-error.ts";
 import { fillShellCommand } from "../../../../cluster/process/placeholders.ts";
 import { runProgram } from "../../../../cluster/process/run-program.ts";
+import { Connection, optionsWithInput, type Route, sshFailed } from "../../../../cluster/ssh/connection.ts";
 import { type CommandName, damageNames, damages } from "../file/damages.ts";
 import type { DrilledFile, NodeFault } from "../file/node-fault.ts";
 import { lineOf, type Node, type NodesFile } from "../file/nodes-file.ts";
 import { presetScript } from "../systemd/preset.ts";
 import { asRepair, plainLocale, type StoredRepair, type Unit, withStoredRepair } from "../systemd/timer.ts";
-import { Connection, optionsWithInput, type Route, sshFailed } from "./connection.ts";
 
 export interface NodeCommand {
   readonly node: Node;

@@ -5,7 +5,7 @@
  * A frame is a short line that begins with a control character. It is written at once, so it stays whole, but it can
  * interrupt a line of the one script whose output has no frames: the followed script.
  */
-import { shellWord } from "../../../../../core/text.ts";
+import { shellWord } from "../../../core/text.ts";
 
 /** One line of an answer. `begin` precedes the output of a followed script, and `exit` has the exit code. */
 export interface Frame {
