@@ -131,7 +131,9 @@ test("a dry run names the nodes of each command, and the faults that are skipped
 test("a dry run says which repairs it has not tried", () => {
   const file = threeNodes({ ...preset, commands: { resume: "thaw" } });
   const lines = commandLinesOf(file, [drillPlanOf([now.kill("n2"), now.pause("n1"), now.isolate("n1")], 1)]);
-  expect(lines.slice(-2).join("\n")).toMatch(/^untried .*\(start, heal\).*\nuntried +your own repairs \(resume\)/);
+  expect(lines.slice(-2).join("\n")).toMatch(
+    /^note .*not tried .*\(start, heal\).*\nnote .*not tried your own repairs \(resume\)/,
+  );
 });
 
 test.each(["101", "0123", "12e4"])("the container %s keeps its spelling", (id) => {

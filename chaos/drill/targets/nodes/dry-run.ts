@@ -66,8 +66,8 @@ function untriedLinesOf(file: DrilledFile, plans: readonly Plan[]): string[] {
   const kernel = tried.includes("delay") ? ", the kernel's netem" : "";
   return [
     ofPreset &&
-      `untried  the timer${kernel} and the preset's repairs (${ofPreset}); a drill tries them before its first fault`,
-    own && `untried  your own repairs (${own}); a drill runs them only after their faults`,
+      `note     this dry run has not tried the timer${kernel} and the preset's repairs (${ofPreset}); a drill tries them before its first fault`,
+    own && `note     this dry run has not tried your own repairs (${own}); a drill runs them only after their faults`,
   ].filter((line) => line !== "");
 }
 
