@@ -164,7 +164,10 @@ describe.skipIf(process.platform !== "linux")("the preset, whose scripts need Li
   test("the trial runs the preset's repairs by both routes, but none of the operator's", async () => {
     const { file, state, read, data } = nodeWith({}, { commands: { resume: "touch ran" } });
     const before = state();
+    const beganMs = performance.now();
     await tryRepairs(file, all);
+    // More heartbeats would hit the timer's start limit.
+    expect(read("calls")?.match(/try-restart/g)?.length ?? 0).toBeLessThan(1 + (performance.now() - beganMs) / 2_500);
     expect([state(), data(), read("ran")]).toEqual([before, { member: "old" }, undefined]);
     for (const call of [/systemctl start/g, /delete table/g, /date -s/g])
       expect(read("calls")?.match(call)).toHaveLength(2);

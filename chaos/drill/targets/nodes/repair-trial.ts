@@ -8,9 +8,11 @@ import { ClusterError } from "../../../cluster/cluster-error.ts";
 import {
   CommandError,
   commandOn,
+  connectionTo,
   faultCommandOf,
   type NodeCommand,
   repairCommandOf,
+  routeTo,
   runCommand,
   storedRepairOf,
   unitOf,
@@ -18,8 +20,9 @@ import {
 import { type Damage, damages } from "./file/damages.ts";
 import type { DrilledFile, NodeFault } from "./file/node-fault.ts";
 import type { Node } from "./file/nodes-file.ts";
+import { sendHeartbeats } from "./systemd/journal.ts";
 import { tryQueues } from "./systemd/links.ts";
-import { disarmAsTimer, heartbeat, type Unit, withStoredRepair } from "./systemd/timer.ts";
+import { disarmAsTimer, type Unit, withStoredRepair } from "./systemd/timer.ts";
 
 /** @throws ClusterError with a line for each node that it could not repair */
 export async function tryRepairs(file: DrilledFile, needed: readonly Damage[]): Promise<void> {
@@ -54,15 +57,21 @@ async function problemsOf(file: DrilledFile, node: Node, needed: readonly Damage
       ];
     }
   };
-  for (const command of commandsOf(file, node, unit, needed)) {
-    const problems = await failureOf(command);
-    if (problems.length === 0) continue;
-    const disarm = repairCommandOf(file, { node, damage: "arm" });
-    // If this fails too, the timer disarms the node.
-    if (disarm !== undefined) await failureOf(disarm);
-    return problems;
+  const ending = new AbortController();
+  void sendHeartbeats(unit, connectionTo(node, routeTo(file, node)), ending.signal);
+  try {
+    for (const command of commandsOf(file, node, unit, needed)) {
+      const problems = await failureOf(command);
+      if (problems.length === 0) continue;
+      const disarm = repairCommandOf(file, { node, damage: "arm" });
+      // If this fails too, the timer disarms the node.
+      if (disarm !== undefined) await failureOf(disarm);
+      return problems;
+    }
+    return [];
+  } finally {
+    ending.abort();
   }
-  return [];
 }
 
 function commandsOf(file: DrilledFile, node: Node, unit: Unit, needed: readonly Damage[]): NodeCommand[] {
@@ -73,7 +82,7 @@ function commandsOf(file: DrilledFile, node: Node, unit: Unit, needed: readonly 
     ...triedFaultsOf(file, node, needed)
       .flatMap((fault) => [
         repairCommandOf(file, fault) ?? [],
-        step("storing a repair", withStoredRepair(unit, heartbeat(unit), storedRepairOf(file, fault))),
+        step("storing a repair", withStoredRepair(unit, ":", storedRepairOf(file, fault))),
       ])
       .flat(),
     step("the script of the timer", disarmAsTimer(unit)),

@@ -4,6 +4,7 @@
  */
 import { shellWord } from "../../../../../core/text.ts";
 import { isRecord } from "../../../../../scenarios/shape.ts";
+import type { Connection } from "../../../../cluster/ssh/connection.ts";
 import { hasWaited } from "../../../load/timers.ts";
 import { heartbeat, plainLocale, repairsAfterSeconds, type Unit } from "./timer.ts";
 
@@ -15,12 +16,7 @@ export interface JournalEntry {
   readonly bootId: string;
 }
 
-/** Runs scripts as root on the node. */
-interface Shell {
-  run(script: string, signal: AbortSignal): Promise<unknown>;
-  follow(script: string, signal: AbortSignal, onLine: (line: string) => void): Promise<{ readonly stderr: string }>;
-}
-
+/** A timer that restarts over five times in 10 s hits its start limit, and never fires. */
 const heartbeatMs = (repairsAfterSeconds * 1_000) / 6;
 const reconnectMs = 2_000;
 
@@ -30,6 +26,12 @@ export const followScript = (unit: Unit, cursor = ""): string => `cursor=${shell
 case $cursor in *"b=$(tr -d - </proc/sys/kernel/random/boot_id)"*) from=--cursor=$cursor ;; *) from=--boot ;; esac
 printf '{"__CURSOR":"%s","mainPid":"%s"}\\n' "$cursor" "$(systemctl show --value -p MainPID ${unit.name})"
 exec journalctl --follow --no-tail --all --quiet -o json --output-fields=MESSAGE,_PID -u ${unit.name} "$from"`;
+
+/** Holds the timer back until the signal. If heartbeats fail, it repairs the node, and the next fault reports that. */
+export async function sendHeartbeats(unit: Unit, connection: Connection, signal: AbortSignal): Promise<void> {
+  do await connection.run(heartbeat(unit), signal);
+  while (await hasWaited(heartbeatMs, signal));
+}
 
 /** Connects when it is created. */
 export class Journal {
@@ -43,10 +45,10 @@ export class Journal {
   #following = new AbortController();
   #firstMainPid: unknown;
 
-  constructor(unit: Unit, shell: Shell, onEntry: (entry: JournalEntry) => void) {
+  constructor(unit: Unit, connection: Connection, onEntry: (entry: JournalEntry) => void) {
     this.#onEntry = onEntry;
-    this.opened = new Promise((resolve) => void this.#follow(unit, shell, resolve));
-    void this.#beat(unit, shell);
+    this.opened = new Promise((resolve) => void this.#follow(unit, connection, resolve));
+    void sendHeartbeats(unit, connection, this.#closing.signal);
   }
 
   /** False for a unit without a main process, such as that of an init script. systemd then sees no exit of the server. */
@@ -65,25 +67,18 @@ export class Journal {
     this.#following.abort();
   }
 
-  async #follow(unit: Unit, shell: Shell, onOpen: () => void): Promise<void> {
+  async #follow(unit: Unit, connection: Connection, onOpen: () => void): Promise<void> {
     do {
       this.#following = new AbortController();
       let lastError = "journalctl has exited";
       const script = `${plainLocale}\n${followScript(unit, this.#cursor)}`;
-      const { stderr } = await shell.follow(script, this.#following.signal, (line) => {
+      const { stderr } = await connection.follow(script, this.#following.signal, (line) => {
         if (this.#read(line)) onOpen();
         else lastError = line;
       });
       this.problem = stderr.trim().split("\n").at(-1) || lastError;
       onOpen();
     } while (await hasWaited(reconnectMs, this.#closing.signal));
-  }
-
-  /** A heartbeat may fail. The timer then repairs the node, and the next fault reports that. */
-  async #beat(unit: Unit, shell: Shell): Promise<void> {
-    const { signal } = this.#closing;
-    do await shell.run(heartbeat(unit), signal);
-    while (await hasWaited(heartbeatMs, signal));
   }
 
   /** Returns false for other output, such as an error of journalctl. */
