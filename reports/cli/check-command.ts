@@ -45,12 +45,14 @@ Examples:
   faultline check reports/out/leader-killed-17
   faultline check store/latest/history.edn --json
   faultline check list-append.edn --level snapshot-isolation --report page.html
+  faultline check calls.jsonl --model queue.ts
   faultline check results/TestRobustnessExploratory/1715157774
   ssh control cat history.json.gz | faultline check -
 `;
 
 interface Options {
   readonly format?: string;
+  readonly model?: string;
   readonly workload?: string;
   readonly initialValue?: string;
   readonly level?: LevelName;
@@ -85,6 +87,7 @@ export function runCheck(argv: readonly string[]): Promise<number> {
         "the isolation of a Jepsen history's transactions (default: strict-serializable)",
       ).choices(levelNames),
     )
+    .option("--model <FILE>", "check the calls against your own model: a store file, or a module that exports a model")
     .option("--allow-negative-balances", "the bank of a Jepsen history may overdraw its accounts")
     .option(
       "--budget-s <SECONDS>",
@@ -100,13 +103,18 @@ export function runCheck(argv: readonly string[]): Promise<number> {
 
 async function check(path: string, options: Options, argv: readonly string[]): Promise<number> {
   if (path === "-" && process.stdin.isTTY) throw new UsageError("give a history file, or pipe one into this command");
-  if (options.report !== undefined) requireOutputFile("--report", options.report, inputsOf(path));
+  if (options.report !== undefined)
+    requireOutputFile("--report", options.report, inputsOf(path).concat(options.model?.replace(/:\w+=.*/, "") ?? []));
+  const model =
+    options.model === undefined
+      ? undefined
+      : await (await import("../files/history/model-file.ts")).loadModel(options.model);
   const history = await readHistory(path, {
     format: formatOf(options.format),
     workload: workloadOf(options.workload),
   });
   const steps = options.budgetS === undefined ? undefined : options.budgetS * stepsPerSecond;
-  const verdict = checkHistory(history, { ...options, steps });
+  const verdict = checkHistory(history, { ...options, steps, model });
   process.stdout.write(
     options.json === true
       ? `${JSON.stringify({ ...verdict, tool: toolVersion })}\n`

@@ -5,13 +5,21 @@
 
 import { checksByNames } from "../../../scenarios/check/all.ts";
 import { checkRun, runBudget } from "../../../scenarios/check/check-run.ts";
+import { CheckContext, defaultCheckOptions } from "../../../scenarios/check/context.ts";
 import { endsEarly } from "../../../scenarios/check/evidence.ts";
 import { checkFlags } from "../../../scenarios/check/flags.ts";
 import type { FormatName, ParsedHistory } from "../../../scenarios/check/formats/format.ts";
+import { isModelCall, type RecordedCall } from "../../../scenarios/check/formats/model-calls.ts";
 import { withLostWritesFirst } from "../../../scenarios/check/guarantees/lost-writes.ts";
 import { checkJepsen, initialValueOf, type JepsenHistory } from "../../../scenarios/check/jepsen/jepsen.ts";
 import type { Workload } from "../../../scenarios/check/jepsen/workload.ts";
-import { type CheckResult, hasEvidence, unknownResult, type VerdictWord } from "../../../scenarios/check/verdict.ts";
+import {
+  type CheckResult,
+  hasEvidence,
+  resultOfJudgement,
+  unknownResult,
+  type VerdictWord,
+} from "../../../scenarios/check/verdict.ts";
 import { type Account, accountOfRun } from "../../../scenarios/findings/account.ts";
 import { tallyOfHistory } from "../../../scenarios/findings/run-tally.ts";
 import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
@@ -19,9 +27,13 @@ import { emptyTally, OutcomeCounter, type Tally } from "../../../scenarios/findi
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { isTested, type Tested, testedOf } from "../../../scenarios/history/tested.ts";
+import { callsOf } from "../../../scenarios/history/workload-calls.ts";
 import { checkNames } from "../../../scenarios/plan/checks.ts";
 import { isRecord, oneOfTexts, requireShape, wholeNumber } from "../../../scenarios/shape.ts";
 import { storeWorkloads, workloadOf } from "../../../scenarios/workload/index.ts";
+import { jsonText } from "../../../scenarios/workload/json.ts";
+import { model as modelWorkload } from "../../../scenarios/workload/model/model.ts";
+import { checkRecorded, type HistoryModel, historyModelShape } from "../../../scenarios/workload/model/recorded.ts";
 import { type LevelName, levelNames } from "../../../scenarios/workload/transactions/isolation/levels.ts";
 import { UsageError } from "../../exit-code.ts";
 import { requireHeap } from "./heap.ts";
@@ -30,7 +42,12 @@ import { type History, historyOfText } from "./read-history.ts";
 /** Histories of other tools often carry no revisions. Then only a search can decide, which needs more steps. */
 export const otherFormatsSteps = 60_000_000;
 
-export interface CheckOptions {
+/** The result of `readHistory`, a list of events, or the calls of a model. */
+export type HistoryInput = History | readonly HistoryEvent[] | readonly RecordedCall[];
+
+export interface CheckOptions<State = unknown> {
+  /** Your own state machine, as in a store file. The calls of each key must be linearizable with respect to it. */
+  readonly model?: HistoryModel<State> | undefined;
   /** Steps that one check may spend before its verdict is "unknown". A million take about a second. */
   readonly steps?: number | undefined;
   /** The value of every register of a Jepsen history before the first call, as EDN, for example "0". Default: nil. */
@@ -74,18 +91,23 @@ export interface HistoryVerdict {
  * @param input the result of `readHistory`, or events in the order in which they happened
  * @throws Error for a malformed event; its "line" is the position in the list, from 1
  */
-export function checkHistory(input: History | readonly HistoryEvent[], options: CheckOptions = {}): HistoryVerdict {
+export function checkHistory(input: HistoryInput, options: CheckOptions = {}): HistoryVerdict {
   const { steps } = options;
   const startedMs = performance.now();
   if (steps !== undefined) requireShape(wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER }), steps, "steps");
   if (options.level !== undefined) requireShape(oneOfTexts(levelNames), options.level, "level");
+  if (options.model !== undefined) requireShape(historyModelShape, options.model, "model");
   const history = historyOfInput(input);
   const { contents } = history;
   requireHeap(history.name, heapBytesFor(contents));
   const isCut = contents.type === "events" && endsEarly(contents.events);
   const dropped = contents.type === "events" ? checkFlags(contents.events) : [];
   const { checks, verdict, untested } = verdictOfRun({
-    checks: [...resultsOf(history, options), ...dropped, ...(isCut ? [withoutFinalReads] : [])],
+    checks: [
+      ...withModel(resultsOf(history, options), history, options),
+      ...dropped,
+      ...(isCut ? [withoutFinalReads] : []),
+    ],
     history: contents.type === "events" ? contents.events : [],
     plan: history.plan,
   });
@@ -94,7 +116,7 @@ export function checkHistory(input: History | readonly HistoryEvent[], options: 
   return {
     history: history.name,
     verdict,
-    method: checks.find((result) => result.name === "linearizable")?.method ?? "witness",
+    method: checks.find((result) => result.name === "linearizable")?.method ?? (options.model ? "search" : "witness"),
     operations: operationsOf(contents),
     wallMs: Math.round((performance.now() - startedMs) * 10) / 10,
     detail: `${name}${first?.detail}`,
@@ -137,9 +159,14 @@ const withoutFinalReads = unknownResult(
 
 export const isHistory = (value: unknown): value is History => isRecord(value) && isRecord(value["contents"]);
 
-function historyOfInput(input: unknown): History {
+/** @throws an error that names a malformed event or call */
+export function historyOfInput(input: unknown): History {
   if (isHistory(input)) return input;
   if (!Array.isArray(input)) throw new TypeError("checkHistory needs a list of events, or await readHistory(path)");
+  if (isRecord(input[0]) && isModelCall(input[0])) {
+    const lines = input.map((call, at) => jsonText(call, `call ${at + 1} has`));
+    return historyOfText("the list of calls", lines.join("\n"), { format: "calls" });
+  }
   return historyOfText("the list of events", input.map((event) => JSON.stringify(event)).join("\n"), {
     format: "faultline",
   });
@@ -161,11 +188,35 @@ function resultsOf({ name, contents, format, plan }: History, options: CheckOpti
       `${name} has the format ${format}, whose store is empty at the start; leave out the initial value`,
     );
   }
+  if (format === "calls") return [];
   if (plan !== undefined) return checkRun(contents.events, plan, budget);
   const used = new Set(contents.events.map((event) => event.type === "call" && workloadOf(event.operation)));
   const own = checkNames.filter((check) => storeWorkloads.every((it) => it.name !== check || used.has(it)));
   const names = format === "faultline" ? own : ["linearizable", "watch"];
   return withLostWritesFirst((checksByNames(names) ?? []).map((one) => one.check(contents.events, budget)));
+}
+
+/** Replaces the result of the model with which the history was recorded, if it has one. */
+function withModel(
+  results: readonly CheckResult[],
+  { name, contents, format }: History,
+  { model, steps = otherFormatsSteps }: CheckOptions,
+): readonly CheckResult[] {
+  if (model === undefined && format === "calls")
+    throw new UsageError(`${name} has the calls of a model; give --model FILE, or the option model of checkHistory`);
+  if (model === undefined) return results;
+  const events = contents.type === "events" ? contents.events : [];
+  const calls = callsOf(new CheckContext(events, defaultCheckOptions, { steps }).history, modelWorkload);
+  if (calls.calls.length === 0)
+    throw new UsageError(
+      `${name} has no calls of a model; leave out the model, or see the format calls in histories.md`,
+    );
+  try {
+    const own = resultOfJudgement(modelWorkload.name, checkRecorded(calls, model, steps));
+    return [own, ...results.filter((result) => result.name !== own.name)];
+  } catch (cause) {
+    throw cause instanceof TypeError ? new UsageError(`${name}: ${cause.message}`, { cause }) : cause;
+  }
 }
 
 function initialOf(history: JepsenHistory, { initialValue }: CheckOptions): number | undefined {

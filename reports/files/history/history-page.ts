@@ -33,7 +33,7 @@ export function pageOfHistory(read: History, checked: HistoryVerdict, argv: read
     wallMs,
     repeat,
   } as const;
-  const file = { origin: `${name} · ${format}`, lacks: missing, hasTimes: true };
+  const file = { origin: `${name} · ${format}`, lacks: missing, hasTimes: format !== "calls" };
   if (contents.type === "events") {
     const history = contents.events;
     const shownHistory = shownHistoryOf(format === "faultline" ? history : history.map(atStore));

@@ -7,8 +7,8 @@ export { readDecoded, textBytesMax, utf16Order } from "../../../core/wire/text-f
 import type { HistoryEvent } from "../../history/history.ts";
 import type { JepsenHistory } from "../jepsen/jepsen.ts";
 
-export type FormatName = "faultline" | "kv-jsonl" | "jepsen" | "etcd-robustness";
-export const formatNames: readonly FormatName[] = ["faultline", "kv-jsonl", "jepsen", "etcd-robustness"];
+export type FormatName = "faultline" | "kv-jsonl" | "jepsen" | "etcd-robustness" | "calls";
+export const formatNames: readonly FormatName[] = ["faultline", "kv-jsonl", "jepsen", "etcd-robustness", "calls"];
 
 /** @returns undefined if there is no such format */
 export function formatNamed(name: string): FormatName | undefined {

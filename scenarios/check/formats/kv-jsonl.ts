@@ -158,7 +158,8 @@ function logEvent(read: LineReader, atMs: number): HistoryEvent {
   };
 }
 
-class LineReader {
+/** Reads the fields of one record. Its methods throw FormatError. */
+export class LineReader {
   readonly fields: Fields;
   readonly line: number;
 

@@ -14,6 +14,7 @@ const noWatches = "watches: the delivery of events is not checked";
 
 /** Each text has the form "what: consequence". */
 export function missingIn(parsed: ParsedHistory, format: FormatName): string[] {
+  if (format === "calls") return [];
   return parsed.type === "events" ? missingInEvents(parsed.events, format) : missingInJepsen(parsed);
 }
 

@@ -1,6 +1,7 @@
 /*
  * Parses a history of any known format from the pieces of its text, and detects the format from its beginning.
  */
+
 import { unreachable } from "../../../core/index.ts";
 import type { HistoryEvent } from "../../history/history.ts";
 import { type Fields, JsonRecords, type JsonSink } from "../../history/text/json-records.ts";
@@ -11,6 +12,7 @@ import { type Workload, workloadOf } from "../jepsen/workload.ts";
 import { eventOf } from "./faultline.ts";
 import { type FormatName, formatNames, type ParsedHistory } from "./format.ts";
 import { KvJsonl } from "./kv-jsonl.ts";
+import { isModelCall, ModelCalls } from "./model-calls.ts";
 import { isRobustnessObject, RobustnessReport } from "./robustness.ts";
 
 export interface ParseOptions {
@@ -100,6 +102,11 @@ export class HistoryParser {
         this.#contents = () => ({ type: "events", events: store.events() });
         return (fields, line) => store.add(fields, line);
       }
+      case "calls": {
+        const calls = new ModelCalls();
+        this.#contents = () => ({ type: "events", events: calls.events() });
+        return (fields, line) => calls.add(fields, line);
+      }
       case "jepsen": {
         const calls = new JepsenCalls();
         this.#contents = () => this.#jepsen(calls);
@@ -125,5 +132,6 @@ export class HistoryParser {
 function formatOf(first: Fields): FormatName {
   if (isJepsenObject(first)) return "jepsen";
   if (isRobustnessObject(first)) return "etcd-robustness";
+  if (isModelCall(first)) return "calls";
   return first["type"] === "meta" && !("scenario" in first) ? "kv-jsonl" : "faultline";
 }

@@ -37,7 +37,7 @@ export type ModelVerdict =
   | { readonly verdict: "unknown" };
 
 /** About a third of a second. A drill allows a file to block its process for three. */
-const stepsMax = 100_000;
+const limitsOfRun = { steps: 100_000, bytes: Number.POSITIVE_INFINITY };
 const lastShownMax = 3;
 /**
  * To place an unanswered call costs as much as to take back this many answered ones. A search in depth would try all
@@ -63,10 +63,11 @@ export function searchOrder(
   initial: unknown,
   rules: { readonly [name: string]: Rule },
   all: readonly ModelCall[],
+  limits = limitsOfRun,
 ): ModelVerdict {
-  const verdict = search(initial, new Model(rules), all, "all");
+  const verdict = search(initial, new Model(rules), all, "all", limits);
   if (verdict.verdict !== "unknown") return verdict;
-  const ofLikely = search(initial, new Model(rules), all, "likely");
+  const ofLikely = search(initial, new Model(rules), all, "likely", limits);
   return ofLikely.verdict === "holds" ? ofLikely : verdict;
 }
 
@@ -75,7 +76,13 @@ export function searchOrder(
  * and do not tell apart the numbers that no output shows. The model still checks each call, so an order that is found
  * is a proof. But a violation needs a search of all orders.
  */
-function search(initial: unknown, model: Model, all: readonly ModelCall[], orders: "all" | "likely"): ModelVerdict {
+function search(
+  initial: unknown,
+  model: Model,
+  all: readonly ModelCall[],
+  orders: "all" | "likely",
+  limits: typeof limitsOfRun,
+): ModelVerdict {
   const isLikely = orders === "likely";
   const answered = all.filter(({ ret }) => ret !== undefined);
   const calls = [...answered, ...all.filter(({ ret }) => ret === undefined)];
@@ -91,7 +98,7 @@ function search(initial: unknown, model: Model, all: readonly ModelCall[], order
     const { placed, state } = now;
     if (now.length === answered.length) return { verdict: "holds", judged: judgedIn(now, model) };
     if (now.length > longest.length) longest = now;
-    if (model.steps > stepsMax) return { verdict: "unknown" };
+    if (model.steps > limits.steps || seen.bytes > limits.bytes) return { verdict: "unknown" };
     const isFree = (at: number): boolean => (placed & bitOf(at)) === 0n;
     const { ready, deadline } = readyOf(answered, now.first, isFree);
     if (isLikely) ready.sort((a, b) => Number(answered[a]?.ret) - Number(answered[b]?.ret));
@@ -180,6 +187,8 @@ class Agenda {
 
 /** An unanswered call needs no place. So a configuration is not new if it only has placed more of them than another. */
 class Visited {
+  /** About the memory of the search. */
+  bytes = 0;
   readonly #answered: number;
   /** By the state and the answered calls with a place. */
   readonly #unanswered = new Map<string, bigint[]>();
@@ -195,6 +204,7 @@ class Visited {
     const known = this.#unanswered.get(name) ?? [];
     if (known.some((other) => (other & used) === other)) return false;
     known.push(used);
+    this.bytes += 400 + 2 * name.length;
     this.#unanswered.set(name, known);
     return true;
   }

@@ -1,0 +1,86 @@
+/*
+ * Reads JSON Lines with one call of a user's model on each line. Times are only compared, and equal times are concurrent.
+ */
+
+import type { HistoryEvent } from "../../history/history.ts";
+import type { Fields } from "../../history/text/json-records.ts";
+import { FormatError } from "../../history/text/records.ts";
+import { describeValue } from "../../shape.ts";
+import { foreignAnswer, foreignCall, foreignFailure, foreignMeta } from "./foreign.ts";
+import { LineReader } from "./kv-jsonl.ts";
+
+/** One call that a client has made, for `checkHistory` with a model. */
+export interface RecordedCall {
+  readonly client: number;
+  /** Its name in `model.calls`. */
+  readonly name: string;
+  /** Each key is an object of its own. Absent in all calls: there is one object. */
+  readonly key?: string;
+  /** Both are JSON. Absent: null. */
+  readonly input?: unknown;
+  readonly output?: unknown;
+  /** The times of the call and of its answer, from one clock and in any unit. Only the status "ok" needs `ret`. */
+  readonly call: number;
+  readonly ret?: number;
+  /** "fail": it certainly had no effect. */
+  readonly status: "ok" | "fail" | "unknown";
+}
+
+const fieldNames = ["client", "name", "key", "input", "output", "call", "ret", "status"];
+
+/** Whether a history with this first record has this format. */
+export const isModelCall = (first: Fields): boolean =>
+  first["type"] === "calls" || ("name" in first && !("type" in first));
+
+/** The id of a call is its line. */
+export class ModelCalls {
+  readonly #events: { readonly time: number; readonly event: HistoryEvent }[] = [];
+  #lastId = 0;
+  #hasKeys: boolean | undefined;
+
+  /** @throws FormatError */
+  add(fields: Fields, line: number): void {
+    const read = new LineReader(fields, line);
+    if (fields["type"] === "calls") {
+      if (read.number("format") !== 1) throw new FormatError(line, `"format" to be 1`);
+      return;
+    }
+    // A misspelled output would count as null, and a forgotten key as another object.
+    const other = Object.keys(fields).find((name) => !fieldNames.includes(name));
+    if (other !== undefined) throw new FormatError(line, `only the fields ${fieldNames.join(", ")}, got "${other}"`);
+    this.#hasKeys ??= "key" in fields;
+    if (this.#hasKeys !== "key" in fields) throw new FormatError(line, `"key" in all calls or in none`);
+    // A list in JSON may have all calls on one line.
+    const id = Math.max(line, this.#lastId + 1);
+    this.#lastId = id;
+    const { input = null, output = null } = fields;
+    const client = read.number("client");
+    const key = this.#hasKeys ? read.text("key") : "";
+    const status = read.text("status");
+    const call = timeOf(read, "call");
+    this.#at(call, foreignCall(id, client, { op: "invoke", name: read.text("name"), key, input, writes: true }));
+    if (status === "unknown") return;
+    if (status === "fail") return void this.#at(call, foreignFailure(id, client, "failed", "fail"));
+    if (status !== "ok") throw new FormatError(line, `"status" to be ok, unknown or fail, got "${status}"`);
+    const ret = timeOf(read, "ret");
+    if (ret < call) throw new FormatError(line, `"ret" (${ret}) not to be before "call" (${call})`);
+    this.#at(ret, foreignAnswer(id, client, { op: "invoke", output, writes: true }));
+  }
+
+  /** The unit of the times is unknown, so each event counts as one millisecond. */
+  events(): HistoryEvent[] {
+    const rankOf = ({ type }: HistoryEvent): number => (type === "call" ? 0 : 1);
+    const sorted = this.#events.toSorted((a, b) => a.time - b.time || rankOf(a.event) - rankOf(b.event));
+    return [foreignMeta("calls", 1), ...sorted.map(({ event }, atMs) => ({ ...event, atMs }))];
+  }
+
+  #at(time: number, event: HistoryEvent): void {
+    this.#events.push({ time, event });
+  }
+}
+
+function timeOf({ fields, line }: LineReader, name: string): number {
+  const time = fields[name];
+  if (typeof time === "number" && Number.isFinite(time)) return time;
+  throw new FormatError(line, `"${name}" to be a number, got ${describeValue(time)}`);
+}

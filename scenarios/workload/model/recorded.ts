@@ -1,0 +1,63 @@
+/*
+ * Checks the calls of a recorded history against a user's model.
+ */
+
+import { aFunction, listOf, namedOf, objectOf, type Shape, trueOrFalse } from "../../shape.ts";
+import { anyJson } from "../json.ts";
+import type { Call, Calls, Judgement } from "../workload.ts";
+import { type ModelAnswer, type ModelRequest, model as workload } from "./model.ts";
+import { type Rule, searchOrder } from "./search.ts";
+
+/** The field `model` of a store file. Its calls need neither `run` nor `inputs` here. */
+export interface HistoryModel<State = unknown> {
+  readonly initial: State;
+  readonly calls: {
+    readonly [name: string]: Rule<NoInfer<State>> & { readonly run?: unknown; readonly inputs?: unknown };
+  };
+  /** True: all keys stand for one object. */
+  readonly single?: boolean;
+}
+
+/** Validates a `HistoryModel`. */
+export const historyModelShape: Shape = objectOf(
+  {
+    initial: anyJson,
+    calls: namedOf(objectOf({}, { run: aFunction, step: aFunction, allows: aFunction, inputs: listOf(anyJson) })),
+  },
+  { single: trueOrFalse },
+);
+
+/** A step of a model costs as much as so many steps of the other checks. */
+const stepCost = 3;
+const searchBytesMax = 256 * 2 ** 20;
+
+type ModelCall = Call<ModelRequest, ModelAnswer>;
+
+/**
+ * Does what a run does at its end. It ignores the verdicts that a run has recorded with its own model.
+ *
+ * @param steps for each key
+ * @throws TypeError for a mistake in the model, or a call that it lacks
+ */
+export function checkRecorded(
+  history: Calls<ModelRequest, ModelAnswer>,
+  model: HistoryModel,
+  steps: number,
+): Judgement {
+  const calls = history.calls.flatMap((call): ModelCall[] => {
+    const { request, id } = call;
+    if (request.op !== "invoke") return [];
+    if (!Object.hasOwn(model.calls, request.name)) {
+      const names = Object.keys(model.calls).join(", ");
+      throw new TypeError(`call ${id} is "${request.name}", but model.calls has only ${names}; add it there`);
+    }
+    const writes = model.calls[request.name]?.step !== undefined;
+    return [{ ...call, request: { ...request, writes, key: model.single ? "" : request.key } }];
+  });
+  const limits = { steps: steps / stepCost, bytes: searchBytesMax };
+  const searches = workload.closingOf({ ...history, calls }).map((request): ModelCall => {
+    const answer = { op: request.op, ...searchOrder(model.initial, model.calls, request.calls, limits) };
+    return { id: -1, member: "", request, answer, outcome: "ok", error: "", call: 0, ret: 0, text: () => "" };
+  });
+  return workload.check({ ...history, calls: [...calls, ...searches] });
+}
