@@ -7,10 +7,13 @@ import { Schedule } from "../../cluster/schedule.ts";
 
 export const nsPerUs = 1_000;
 export const nsPerMs = 1_000_000;
+const unhashedMax = 4_096;
 
 export class Timeline {
   readonly #schedule = new Schedule();
   readonly #hash = createHash("sha1");
+  /** Each call of the hash costs more than hashing a short text. */
+  #unhashed = "";
   #eventNs = 0;
   /** The time of the code that runs. It is ahead of the event's time while a process computes. */
   nowNs = 0;
@@ -62,7 +65,11 @@ export class Timeline {
   /** Adds an effect of a process to the digest, with its time. */
   note(effect: string, bytes?: Uint8Array, route?: Route): void {
     this.onNote?.(effect, bytes, route);
-    this.#hash.update(`${this.nowNs} ${effect}\n`);
+    this.#unhashed += `${this.nowNs} ${effect}\n`;
+    if (bytes !== undefined || this.#unhashed.length > unhashedMax) {
+      this.#hash.update(this.#unhashed);
+      this.#unhashed = "";
+    }
     if (bytes === undefined) return;
     this.#hash.update(bytes);
     this.notedBytes += bytes.length;
@@ -71,7 +78,7 @@ export class Timeline {
 
   /** 16 hex digits. */
   get digest(): string {
-    return this.#hash.copy().digest("hex").slice(0, 16);
+    return this.#hash.copy().update(this.#unhashed).digest("hex").slice(0, 16);
   }
 }
 

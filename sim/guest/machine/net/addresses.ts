@@ -17,7 +17,7 @@ export const isMulticast = (ip: number): boolean => ip >>> 28 === 14;
 /** Whether it stands for all machines. They share a subnet with a prefix of 16 bits. */
 export const isBroadcast = (ip: number, machine: number): boolean =>
   ip === 0xffff_ffff || ip === (machine | 0xffff) >>> 0;
-export const ipText = (ip: number): string => [24, 16, 8, 0].map((shift) => (ip >>> shift) & 255).join(".");
+export const ipText = (ip: number): string => `${ip >>> 24}.${(ip >>> 16) & 255}.${(ip >>> 8) & 255}.${ip & 255}`;
 
 const covers = (bound: number, ip: number): boolean => bound === ip || (bound === anyIp && ip !== loopback6);
 

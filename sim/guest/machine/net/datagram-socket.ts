@@ -81,7 +81,7 @@ export class DatagramSocket extends GuestSocket {
       return receive === undefined ? -errno.ECONNREFUSED : bytes.length;
     }
     const to = { ip: ip || loopback, port };
-    const datagram = { from: this.#sourceFor(to), to, bytes: Uint8Array.from(bytes) };
+    const datagram = { from: this.#sourceFor(to), to, bytes: Buffer.from(bytes) };
     const { network, ip: own } = this.machine;
     if (isMulticast(ip)) {
       const staysInside = isLoopback(this.getOption(options.multicastInterface) || datagram.from.ip);

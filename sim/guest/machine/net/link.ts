@@ -171,7 +171,7 @@ export class Link {
     const leftNs = this.#send(sentNs, sizeBytes);
     const length = this.#happens(lossPpm) ? 0 : this.#happens(duplicatePpm) ? 2 : 1;
     const delayNs = (): number => this.#delayNs(maxDelayNs * (this.#happens(reorderPpm) ? reorderFactor : 1));
-    return Array.from({ length }, () => leftNs + delayNs());
+    return length === 1 ? [leftNs + delayNs()] : Array.from({ length }, () => leftNs + delayNs());
   }
 
   /** Delivers a datagram now if the link is open, or after its clog. */

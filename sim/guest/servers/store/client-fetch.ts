@@ -10,6 +10,10 @@ import { replace } from "../../../sandbox/replace.ts";
 type Agent = new (options: object) => NonNullable<RequestInit["dispatcher"]>;
 
 const nodeFetch = fetch;
+/** With 250 timings in its buffer, Node sets a real immediate for each response, and the world must wait for a turn. */
+const clearTimings = (): void => Reflect.apply(clearResourceTimings, realPerformance, []);
+const realPerformance = performance;
+const { clearResourceTimings } = performance;
 /** Jest gives each test file a copy of the globals. */
 const realGlobal: object = runInThisContext("globalThis");
 /** Where `setGlobalDispatcher` of undici keeps the pool. */
@@ -29,6 +33,7 @@ export function useNodeFetch(Pool: Agent): () => void {
   // If the collector took a response with an unread body, Node would close its connection at an arbitrary moment.
   const responses: Response[] = [];
   const keeping: typeof fetch = async (...given) => {
+    clearTimings();
     const response = await nodeFetch(...given);
     responses.push(response);
     return response;
