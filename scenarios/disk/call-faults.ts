@@ -146,6 +146,28 @@ export class CallFaults {
     return refusal;
   }
 
+  /**
+   * For a call whose process cannot be suspended. A trap does not hold it, so only a kill at once meets it.
+   *
+   * @param block gets the wait for a slow disk, which the process must make up for
+   */
+  passBlocking(
+    call: FileCall,
+    steps: Omit<CallSteps, "end">,
+    block: (wait: (done: () => void) => void) => void,
+  ): DiskError | TreeError | undefined {
+    const spring = (when: Trap["when"]): void => {
+      const trap = this.springTrap(call, when);
+      if (trap !== undefined) this.#onTrap(trap.id, call.member);
+    };
+    spring("before");
+    if (!this.#of(call.member).isAttached) return "EIO";
+    if (this.delayMsOf(call) > 0) block((done) => this.#wait(call, done));
+    const refusal = this.passAtOnce(call, steps);
+    if (refusal === undefined) spring("after");
+    return refusal;
+  }
+
   /** The member has changed a file without a call, through a mapping. */
   noteChange(member: string): void {
     this.#onUse?.(member, "changedAtMs");

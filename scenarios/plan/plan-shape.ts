@@ -268,6 +268,7 @@ export const planShape = objectOf(
           },
         ),
         fetch: oneOfTexts(["node"]),
+        inProcess: trueOrFalse,
         native: objectOf(
           { files: listOf(objectOf({ name, hash: name })), processor: name },
           {

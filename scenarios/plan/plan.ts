@@ -169,8 +169,10 @@ export interface PlannedStore {
   readonly hash: string;
   /** Marks version 2 of the machine in a plan without `machine`. */
   readonly fetch?: "node";
-  /** Absent: the nodes run as WebAssembly. */
+  /** Without this field and the next, the nodes run as WebAssembly. */
   readonly native?: NativePrograms;
+  /** The nodes are scripts in the simulator's process, and `hash` covers them too. */
+  readonly inProcess?: true;
   readonly baseline?: Baseline;
 }
 

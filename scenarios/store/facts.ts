@@ -19,6 +19,7 @@ import {
   oneOfTexts,
   type Shape,
   satisfying,
+  trueOrFalse,
   wholeNumber,
 } from "../shape.ts";
 import {
@@ -104,6 +105,7 @@ const storeShape = objectOf(
     install: name,
     logs: listOf(logPattern),
     go: goPackages,
+    inProcess: trueOrFalse,
     ...Object.fromEntries(storeFunctions.filter(isOfFile).map((each) => [each, aFunction])),
     ...workloadFields,
     ...contractFields,
@@ -139,6 +141,11 @@ export const expandedStore = <Of extends Store>(described: Of): Of =>
 function problemOf(described: Store): string | undefined {
   const { go, start, ports } = described;
   if (go !== undefined && start === undefined) return "store.go: no command uses it; add start";
+  if (described.inProcess && go !== undefined) return "store.inProcess: it is for JavaScript; remove it, or remove go";
+  if (described.inProcess && described.initialize !== undefined)
+    return "store.initialize: with inProcess, only start runs a command; write these files in prepare";
+  if (described.inProcess && described.logs !== undefined)
+    return "store.logs: with inProcess, only the output of a node is its log; print these lines, and remove logs";
   if (ports.length === 0 || new Set(ports).size < ports.length) {
     return 'store.ports: give each port one name, such as ["client", "peer"]';
   }

@@ -110,6 +110,11 @@ export interface Store<Port extends string = string, Client = unknown, State = u
    * with its version, such as "example.com/kv/cmd/kv@v1.2.0". The simulator and the drill compile it.
    */
   readonly go?: { readonly [command: string]: string };
+  /**
+   * The simulator runs the nodes in its own process, where a debugger and `runScenario` reach them. `start` must return
+   * `["node", FILE, …]` with a module in TypeScript or JavaScript. A drill runs it as a real process.
+   */
+  readonly inProcess?: boolean;
 
   /** Fills the node's directory before its first start. These files count as synced. */
   prepare?(node: StoreNode<Port>, nodes: StoreNodes<Port>): Awaitable<unknown>;

@@ -203,7 +203,7 @@ function withOwnMembers(plan: GuestPlan): GuestPlan {
 async function withOwnStore(plan: GuestPlan, planned: PlannedStore): Promise<GuestPlan> {
   const { store, builds } = await storeTargetOf(
     presentTargetOf(planned),
-    planned.native ? "native" : "wasm",
+    planned.native ? "native" : planned.inProcess ? undefined : "wasm",
     machineVersionOf(plan),
   );
   const members = plan.members.map(({ name }) => name);

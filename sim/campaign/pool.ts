@@ -20,6 +20,7 @@ import { setV8Flags, youngGenerationMb } from "./v8-flags.ts";
 import {
   type Batch,
   type BatchOutcome,
+  type loadStore,
   type Refusal,
   type RunTask,
   runBatch,
@@ -145,6 +146,15 @@ export class Pool {
     const task = { scope: scenarioScope, scenario, seed, variations: [], guest: plan, plan, ...how };
     for await (const { result } of this.run([[task]])) return { ...result, plan };
     return undefined;
+  }
+
+  /** Compiles and evaluates a store file on one of its threads. @throws UsageError */
+  async loadStore(target: string): Promise<Exclude<Awaited<ReturnType<typeof loadStore>>, Refusal>> {
+    this.#starting ??= startThreads(this.#options, this.slowRuns);
+    const threads: Piscina = await this.#starting;
+    const loaded: Awaited<ReturnType<typeof loadStore>> = await threads.run(target, { name: "loadStore" });
+    if ("usageError" in loaded) throw new UsageError(loaded.usageError);
+    return loaded;
   }
 
   /** Its threads have started, and no batch runs or waits. */

@@ -10,6 +10,7 @@ import type { MachineVersion } from "../../scenarios/plan/machine-version.ts";
 import type { NativePrograms } from "../../scenarios/plan/plan.ts";
 import { programOf, versionIn } from "../../scenarios/store/command.ts";
 import type { StoreFacts } from "../../scenarios/store/facts.ts";
+import { withoutStalls } from "../../scenarios/store/node-script.ts";
 import { buildCommand } from "../guest/compile/build-command.ts";
 import { hashOf } from "../guest/compile/cache.ts";
 import { NoWebAssembly } from "../guest/compile/go/build-error.ts";
@@ -19,12 +20,19 @@ import { whyNoNativeGuests } from "../guest/native/support.ts";
 import { initialized, runOnNode } from "../guest/servers/store/first-start.ts";
 import { type LoadedPrograms, nativeProgramsOf, presentProcessor } from "../guest/servers/store/native-programs.ts";
 import type { PreparedNode } from "../guest/servers/store/preparation.ts";
-import { inputsOf, nativePrograms, type Programs, whyNotWebAssembly } from "../guest/servers/store/programs.ts";
+import {
+  inputsOf,
+  nativePrograms,
+  type Programs,
+  whyNotWebAssembly,
+  withCompiledFiles,
+} from "../guest/servers/store/programs.ts";
 import { type Derived, Remembered } from "../guest/servers/store/remembered.ts";
 import { drillAdvice } from "../guest/servers/store/store-run.ts";
 import type { StoredScript } from "../guest/servers/store/store-script.ts";
 import type { Build } from "../guest/world/target.ts";
 import { buildEach, nativeBuildsOf } from "./store-builds.ts";
+import { compiledFilesOf, scriptsOf } from "./store-scripts.ts";
 
 /** The values of `--guest`. */
 export const guestKinds = ["wasm", "native"] as const;
@@ -42,9 +50,10 @@ interface StoreOrder {
   readonly nodes: readonly PreparedNode[];
 }
 
-interface StoreGuests extends Pick<StoredScript, "untested" | "ownPaths" | "inputs" | "sources"> {
+interface StoreGuests
+  extends Pick<StoredScript, "untested" | "ownPaths" | "inputs" | "sources" | "scripts" | "compiledFiles"> {
   readonly builds: readonly Build[];
-  /** Absent: the nodes run as WebAssembly. */
+  /** Absent: the nodes run as WebAssembly, or as `scripts`. */
   readonly native?: NativePrograms;
 }
 
@@ -62,6 +71,7 @@ export async function guestsOfStore(order: StoreOrder, kind: GuestKind | undefin
   const { target, name, facts, nodes, machine } = order;
   const { go = {} } = facts;
   requireUse(order);
+  if (facts.inProcess && kind !== "wasm") return scriptGuests(order, kind);
   if (kind === "native") return nativeGuests(order);
   const problem = whyNotWebAssembly(nodes, Object.keys(go));
   if (problem !== undefined && kind === "wasm")
@@ -84,6 +94,18 @@ export async function guestsOfStore(order: StoreOrder, kind: GuestKind | undefin
     if (kind === "wasm" || !(error instanceof NoWebAssembly)) throw error;
     return nativeGuests(order, error.reason);
   }
+}
+
+/** For a file with `inProcess`. Without `--guest native`, it needs nothing of the operating system. */
+async function scriptGuests(order: StoreOrder, kind: "native" | undefined): Promise<StoreGuests> {
+  const { name, facts, nodes, machine } = order;
+  if (kind === "native") {
+    const compiledFiles = await compiledFilesOf(name, nodes);
+    return { ...(await nativeGuests({ ...order, nodes: withCompiledFiles(nodes, compiledFiles) })), compiledFiles };
+  }
+  const ofNodes = nodes.map((node) => inputsOf({ builds: [], isNative: false, machine }, node.commands, node.files));
+  const inputs = hashOf(JSON.stringify([facts, ofNodes, ownBuildFiles(), process.version]));
+  return { builds: [], untested: [withoutStalls], inputs, sources: [], scripts: await scriptsOf(name, nodes) };
 }
 
 /** @param why set if the file has Go packages, whose user may expect WebAssembly */

@@ -9,6 +9,7 @@ import { UsageError } from "../../reports/exit-code.ts";
 import { bundleStore } from "../../reports/files/scenario-file/bundle-store.ts";
 import { plannedTargetOf, storePathOf } from "../../reports/files/scenario-file/compile-store.ts";
 import { type MachineVersion, newestMachine } from "../../scenarios/plan/machine-version.ts";
+import type { PlannedStore } from "../../scenarios/plan/plan.ts";
 import { factsOf, type StoreFacts } from "../../scenarios/store/facts.ts";
 import { errorOf, errorText, type StoreError } from "../../scenarios/store/store-error.ts";
 import { readStoreName } from "../../scenarios/store/store-name.ts";
@@ -41,7 +42,10 @@ export async function storeTargetOf(
   const { facts, nodes, keptFiles } = await describedBy(bundled, hash);
   const { builds, native, ...learned } = await guestsOfStore({ target: text, name, path, facts, nodes, machine }, kind);
   const target = plannedTargetOf(text);
-  const store = { target, hash, ...(native && { native }) };
+  const ofScripts = Object.values(learned.scripts ?? {}).map((script) => script.hash);
+  const store: PlannedStore = learned.scripts
+    ? { target, hash: hashOf([hash, ...ofScripts].join()), inProcess: true }
+    : { target, hash, ...(native && { native }) };
   keepScript(store, { ...bundled, target: text, facts, ...learned, ...(keptFiles && { keptFiles }) });
   return { builds, store };
 }

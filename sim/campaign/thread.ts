@@ -7,5 +7,5 @@ const { loadWorker } = await loadBundled("sim", async () => ({ loadWorker: () =>
 
 const worker = await loadWorker();
 
-export const { runTrace } = worker;
+export const { loadStore, runTrace } = worker;
 export default worker.runBatch;

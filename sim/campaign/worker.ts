@@ -32,6 +32,7 @@ import type { ScenarioRecipe } from "./search/guided-search.ts";
 import { type Recording, record } from "./search/point-recorder.ts";
 import { pointsOf, type ReachedPoints } from "./search/points.ts";
 import { reportingProgress } from "./slow-runs.ts";
+import { storeTargetOf } from "./store-target.ts";
 
 /** What a thread needs to generate and run one plan. */
 export interface RunTask extends ScenarioRecipe {
@@ -81,7 +82,10 @@ export type BatchOutcome = readonly TaskOutcome[] | Refusal;
 /** A plan for a simulated server, and the part of its trace that is wanted. */
 export type TraceTask = { readonly plan: Plan } & Omit<TraceOptions, "debug" | "onDisks">;
 
-/** The other job of a thread. */
+/** Evaluates a store file for a caller whose own globals must not be replaced. */
+export const loadStore = (target: string) => storeTargetOf(target).catch(usageErrorOf);
+
+/** Makes the trace of a plan. */
 export const runTrace = ({ plan, ...options }: TraceTask): Promise<Trace | Refusal> =>
   reportingProgress(plan, (onProgress) => guestScope.trace(plan, { ...options, onProgress })).catch(usageErrorOf);
 

@@ -4,6 +4,7 @@
 
 import { once } from "node:events";
 import { existsSync } from "node:fs";
+import inspector from "node:inspector";
 import { join } from "node:path";
 import { Option } from "commander";
 import { isEmpty, noBudget } from "../../reports/campaign/budget.ts";
@@ -36,13 +37,14 @@ import type { TraceOptions } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { shrinkLimitsOf } from "./choose-campaign.ts";
 import { requireNewDirectory, writeMemberFiles } from "./member-files.ts";
+import { awaitDebugger } from "./script-debugger.ts";
 import { explainRun, replayLine, shrinkSDefault, worldLineOf, writeRun } from "./write-run-command.ts";
 
 interface Flags {
   readonly target?: string;
   readonly build?: "current" | "recorded";
   readonly goroutines?: string;
-  readonly debug?: string;
+  readonly debug?: string | true;
   readonly attach?: true;
   readonly files?: string;
   readonly verify?: true;
@@ -80,7 +82,10 @@ export function run(argv: readonly string[]): Promise<number> {
       "--goroutines <node>",
       "with --until-ms: also print the goroutine stacks of this node, if it runs as WebAssembly",
     )
-    .option("--debug <node>", "with --until-ms: write core files of this native node, for gdb or Delve")
+    .option(
+      "--debug [node]",
+      "with inProcess: wait for a JavaScript debugger; with a native node and --until-ms: write its core files, for gdb or Delve",
+    )
     .option(
       "--attach",
       "with --debug: keep the node's processes stopped until Ctrl-C, so that a debugger can attach to them",
@@ -128,7 +133,12 @@ async function replay(path: string, flags: Flags): Promise<number> {
   const mode = { verify: flags.verify === true, invariants: flags.withoutInvariants !== true };
   const { untilMs, trace, goroutines: stacksOf, files } = flags;
   if (stacksOf !== undefined) requireGoroutines(plan, stacksOf, untilMs);
-  const debug = flags.debug === undefined ? undefined : debugOf(plan, flags.debug, flags);
+  const isInspected = flags.debug !== undefined && isGuestPlan(plan) && plan.store?.inProcess === true;
+  if (isInspected && (flags.debug !== true || flags.attach))
+    throw new UsageError(
+      "with inProcess, one debugger sees all nodes: give --debug without a node and without --attach",
+    );
+  const debug = flags.debug === undefined || isInspected ? undefined : debugOf(plan, flags.debug, flags);
   if (flags.attach && debug === undefined)
     throw new UsageError("--attach needs a node: add --debug, such as --debug n1");
   if (files !== undefined) requireFiles(plan, files, untilMs);
@@ -136,12 +146,13 @@ async function replay(path: string, flags: Flags): Promise<number> {
     throw new UsageError(`${path} has steps and no times: use --trace instead of --until-ms`);
   }
   process.stderr.write(`${worldLineOf(plan)}\n`);
+  if (isInspected) awaitDebugger();
   if (trace || (untilMs ?? files) !== undefined) {
     const onDisks = (roots: ReadonlyMap<string, DirectoryNode>): void => {
       if (files !== undefined) writeMemberFiles(files, roots);
     };
     const eventsMax = trace ? undefined : shownEvents;
-    if (isGuestPlan(plan) && (debug ?? files) === undefined)
+    if (isGuestPlan(plan) && (flags.debug ?? files) === undefined)
       return followTrace({ ...mode, plan, untilMs, stacksOf, eventsMax });
     const code = printTrace(await scope.trace(plan, { ...mode, untilMs, stacksOf, debug, onDisks, eventsMax }));
     if (files !== undefined)
@@ -157,6 +168,8 @@ async function replay(path: string, flags: Flags): Promise<number> {
   const runOf = async (each: AnyPlan) => scope.run(each, mode);
   const isElsewhere = flags.target === undefined && differencesOf(given, plan).length > 0;
   const ran = await (isElsewhere ? runFurtherSchedules(plan, runOf, (line) => progress.print([line])) : runOf(plan));
+  // The report runs the plan again, which must not meet the breakpoints.
+  if (isInspected) inspector.close();
   const result = {
     ...withRecordedCause(ran, path),
     repeat: flags.repeatAs ?? `${replayLine(path, mode, flags.target)}${isRecorded ? " --build recorded" : ""}`,
@@ -187,16 +200,17 @@ function requireGoroutines(plan: AnyPlan, member: string, untilMs: number | unde
   const names = isGuestPlan(plan) ? plan.members.map(({ name }) => name) : [];
   if (names.length === 0)
     throw new UsageError("--goroutines needs a Go server: add --target with etcd@RELEASE or the file of a Go store");
-  if (isGuestPlan(plan) && nativeOf(plan))
+  if (isGuestPlan(plan) && (nativeOf(plan) || plan.store?.inProcess))
     throw new UsageError("--goroutines needs a server that runs as WebAssembly; for native guests, use --debug");
   if (!names.includes(member)) throw new UsageError(`--goroutines ${member}: give one of ${names.join(", ")}`);
   if (untilMs === undefined) throw new UsageError("--goroutines needs a time: add --until-ms");
 }
 
-function debugOf(plan: AnyPlan, member: string, { untilMs, out, attach }: Flags): TraceOptions["debug"] {
+function debugOf(plan: AnyPlan, member: string | true, { untilMs, out, attach }: Flags): TraceOptions["debug"] {
   const names = isGuestPlan(plan) && nativeOf(plan) ? plan.members.map(({ name }) => name) : [];
   if (names.length === 0)
     throw new UsageError("--debug needs the plan of native guests; for WebAssembly, use --goroutines");
+  if (member === true) throw new UsageError(`--debug needs a node: give one of ${names.join(", ")}`);
   if (!names.includes(member)) throw new UsageError(`--debug ${member}: give one of ${names.join(", ")}`);
   if (untilMs === undefined) throw new UsageError("--debug needs a time: add --until-ms");
   if (attach) return { member };

@@ -16,12 +16,15 @@ const events = ["uncaughtException", "unhandledRejection"];
  * @param isOfRun false for an error of other code, which takes its usual way
  * @returns a function that ends the catching
  */
-export function catchUncaught(fail: (error: unknown) => void, isOfRun = (): boolean => true): () => void {
+export function catchUncaught(
+  fail: (error: unknown, isRejection: boolean) => void,
+  isOfRun = (): boolean => true,
+): () => void {
   const earlierHandlers = new Set(events.flatMap((event) => realProcess.rawListeners(event)));
   const realEmit = realProcess.emit.bind(realProcess);
   const emit = (event: string, ...values: unknown[]): boolean => {
     if (!events.includes(event) || !isOfRun()) return realEmit(event, ...values);
-    fail(values[0]);
+    fail(values[0], event === "unhandledRejection");
     for (const handler of realProcess.rawListeners(event)) {
       if (!earlierHandlers.has(handler)) Reflect.apply(handler, realProcess, values);
     }

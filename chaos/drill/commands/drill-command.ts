@@ -26,6 +26,7 @@ import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
 import { refuseOwnCommand } from "../../../reports/files/scenario-file/built-in.ts";
+import { compileNode } from "../../../reports/files/scenario-file/compile-node.ts";
 import { compileStore, presentTargetOf, storePathOf } from "../../../reports/files/scenario-file/compile-store.ts";
 import { readTestFolder } from "../../../reports/files/test-folder.ts";
 import { TimeLimit } from "../../../reports/time-limit.ts";
@@ -164,7 +165,7 @@ async function drill(names: readonly string[], given: GivenFlags, argv: readonly
   if (folder?.isSuite || folder?.project)
     throw new UsageError(`${text} has a test suite, whose requests only the simulator sees: use faultline sim`);
   const target = await loadTarget(text, { ...given, folder }, async (name) => {
-    const compiled = await compileStore(storePathOf(name));
+    const compiled = { ...(await compileStore(storePathOf(name))), compileNode };
     storeFiles.push(...compiled.files);
     return compiled;
   });

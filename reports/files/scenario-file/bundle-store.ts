@@ -29,7 +29,8 @@ const nativeLoaders =
 /** Native packages that clients use only if they are installed. The simulator hides them. */
 const accelerators = /^(?:bufferutil|utf-8-validate|pg-native|msgpackr-extract|cpu-features|hiredis|sse4_crc32)$/;
 
-const isNative = (specifier: string): boolean =>
+/** Whether the import loads native code. */
+export const isNative = (specifier: string): boolean =>
   specifier.endsWith(".node") || nativeLoaders.test(packageNameOf(specifier));
 const isOfPackage = (path: string): boolean => /(?:^|[\\/])node_modules[\\/]/.test(path);
 
@@ -65,7 +66,8 @@ export async function bundleStore(path: string, advice: string): Promise<Bundled
   return { code, sourceMap: compiled.sourceMap, hash };
 }
 
-const packagesInside: Plugin = {
+/** Puts the installed packages into the script. */
+export const packagesInside: Plugin = {
   name: "packages-inside",
   setup(build) {
     build.onLoad({ filter: /^/, namespace: "absent" }, ({ path }) => ({
@@ -102,7 +104,9 @@ function chainToNativeCode(entry: string, inputs: Metafile["inputs"]): readonly 
 }
 
 /** The compiler names each file in a comment and in its wrapper, on lines of their own. All lines keep their numbers. */
-const withoutFileNames = (code: string, inputs: Metafile["inputs"]): string =>
+export const withoutFileNames = (code: string, inputs: Metafile["inputs"]): string =>
   code
     .replace(/^\/\/ (.*)$/gm, (line, name: string) => (Object.hasOwn(inputs, name) ? "" : line))
-    .replace(/^ {2}"(.*)"(?=\(.*\) \{$)/gm, (start, name: string) => (Object.hasOwn(inputs, name) ? "  load" : start));
+    .replace(/(?<=^ {2}(?:async )?)"(.*)"(?=\(.*\) \{$)/gm, (start, name: string) =>
+      Object.hasOwn(inputs, name) ? "load" : start,
+    );

@@ -87,7 +87,7 @@ export const notInstalled = (specifier: string) => ({
 });
 
 /** The module has no place on the disk, so each package gets its absolute path. */
-const installedPackages: Plugin = {
+export const installedPackages: Plugin = {
   name: "installed-packages",
   setup(build) {
     build.onResolve({ filter: /^faultline$/ }, ({ path }) => ({ path, namespace: "store-api" }));

@@ -343,17 +343,10 @@ export class Disk {
 
   #carryOut(change: Change, pending: DiskCall): void {
     const { call, path, fail, next } = change;
-    const { timeline, faults, name, syncMs } = this.#options;
+    const { timeline, faults, name } = this.#options;
     const generation = this.#generation;
     const afterChange = this.onChange?.(change);
-    if (call === "write" || call === "create") this.#meter?.noteFile(path);
-    // If the new name of a rename does not show the kind of the file, the old name may.
-    const kind = fileKindOf(path);
-    const file = kind === "other" && change.from !== undefined ? fileKindOf(change.from) : kind;
-    const made: FileCall = { member: name, call, file };
-    const spreadUs = Math.floor((syncMs.max - syncMs.min) * 1_000);
-    const isSync = call === "sync" || call === "directorySync";
-    const latencyNs = isSync ? Math.ceil(syncMs.min * nsPerMs) + this.#syncRandom.below(spreadUs + 1) * nsPerUs : 0;
+    const { made, latencyNs } = this.#callOf(change);
     pending.expectedEndNs = timeline.nowNs + latencyNs + faults.delayMsOf(made) * nsPerMs;
 
     const pass = (): void => {
@@ -375,6 +368,40 @@ export class Disk {
     };
     if (latencyNs === 0) pass();
     else timeline.at(timeline.nowNs + latencyNs, pass);
+  }
+
+  /** Counts the change, and chooses its usual duration. */
+  #callOf(change: Change): { readonly made: FileCall; readonly latencyNs: number } {
+    const { call, path } = change;
+    const { name, syncMs } = this.#options;
+    if (call === "write" || call === "create") this.#meter?.noteFile(path);
+    // If the new name of a rename does not show the kind of the file, the old name may.
+    const kind = fileKindOf(path);
+    const file = kind === "other" && change.from !== undefined ? fileKindOf(change.from) : kind;
+    const made: FileCall = { member: name, call, file };
+    const spreadUs = Math.floor((syncMs.max - syncMs.min) * 1_000);
+    const isSync = call === "sync" || call === "directorySync";
+    const latencyNs = isSync ? Math.ceil(syncMs.min * nsPerMs) + this.#syncRandom.below(spreadUs + 1) * nsPerUs : 0;
+    return { made, latencyNs };
+  }
+
+  /**
+   * For a synchronous call of JavaScript, which cannot be suspended. The change happens now, and the process runs ahead by
+   * its usual duration. A trap may end the process before or after the change. Returns 0 or an error number.
+   */
+  changeBlocking(change: Change, block: Parameters<CallFaults["passBlocking"]>[2]): number {
+    const { timeline, faults, name } = this.#options;
+    const afterChange = this.onChange?.(change);
+    const { made, latencyNs } = this.#callOf(change);
+    const apply = () => {
+      timeline.nowNs += latencyNs;
+      timeline.note(`${change.call} ${name} ${change.path}`);
+      return change.apply();
+    };
+    const generation = this.#generation;
+    const error = faults.passBlocking(made, { change: apply, fail: () => change.fail?.() }, block);
+    if (generation === this.#generation) afterChange?.(error);
+    return this.#resultOf(error);
   }
 
   /** Makes a change for which the guest cannot wait. Returns 0 or an error number. */

@@ -57,3 +57,22 @@ export function lookUp(disk: Disk, start: DirectoryNode, path: string, follows: 
   }
   return { node: directory };
 }
+
+/** Returns 0 if an existing node may be opened like that. */
+export function refusalOfOpen(
+  node: TreeNode,
+  how: Readonly<Record<"isReadable" | "changes" | "creates" | "wantsDirectory", boolean>>,
+): number {
+  if (how.wantsDirectory && node.type !== "directory") return errno.ENOTDIR;
+  if (node.type === "symlink") return errno.ELOOP;
+  if (node.type === "file" && node.isSocket) return errno.ENXIO;
+  if (node.type === "directory" && (how.changes || how.creates)) return errno.EISDIR;
+  const reads = how.isReadable || node.type === "directory";
+  return (reads && !may("read", node)) || (how.changes && !may("write", node)) ? errno.EACCES : 0;
+}
+
+/** Returns 0 if that name may be added or removed. */
+export function refusalOfChange({ directory }: Place): number {
+  if (directory.place !== undefined && nodeAt(directory.place) !== directory) return errno.ENOENT;
+  return may("write", directory) ? 0 : errno.EACCES;
+}

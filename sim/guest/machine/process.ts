@@ -64,6 +64,8 @@ export type HeldDescriptor =
 /** A running program. The optional members are abilities that only some kinds of guests have. */
 export interface GuestProcess {
   readonly isPaused: boolean;
+  /** While it runs, a trap of the disk cannot hold its call. So a kill must come inside that call. */
+  readonly cannotBeHeld?: true;
   /** True inside its calls to the host, and after a watchdog or a trap has interrupted it. */
   readonly isRunning: boolean;
   readonly descriptors: Iterable<HeldDescriptor>;

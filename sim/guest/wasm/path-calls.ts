@@ -3,12 +3,12 @@
  * Source: WASI preview 1, and `package-overlay/std/syscall` for the calls of the module "sim".
  */
 import type { Random } from "../../../core/index.ts";
-import { nodeAt, type Place, pathOf, type TreeNode } from "../../../scenarios/disk/file-tree.ts";
+import { pathOf, type TreeNode } from "../../../scenarios/disk/file-tree.ts";
 import type { OpenFile } from "../machine/descriptors.ts";
 import { streamOf } from "../machine/devices.ts";
 import type { Change, Disk } from "../machine/disk.ts";
 import { errno } from "../machine/errno.ts";
-import { type Found, lookUp, may } from "../machine/lookup.ts";
+import { type Found, lookUp, refusalOfChange, refusalOfOpen } from "../machine/lookup.ts";
 import type { DiskCalls } from "./disk-calls.ts";
 import { writeStatus } from "./file-status.ts";
 import type { Guest } from "./guest.ts";
@@ -189,16 +189,6 @@ export class PathCalls {
 /** Returns 0 if an existing node may be opened like that. */
 function refusalOf(node: TreeNode, flags: number, { isReadable, isWritable }: Access): number {
   const changes = isWritable || (flags & openFlags.truncate) !== 0;
-  if (flags & openFlags.directory && node.type !== "directory") return errno.ENOTDIR;
-  if (node.type === "symlink") return errno.ELOOP;
-  if (node.type === "file" && node.isSocket) return errno.ENXIO;
-  if (node.type === "directory" && (changes || flags & openFlags.create)) return errno.EISDIR;
-  const reads = isReadable || node.type === "directory";
-  return (reads && !may("read", node)) || (changes && !may("write", node)) ? errno.EACCES : 0;
-}
-
-/** Returns 0 if that name may be added or removed. */
-function refusalOfChange({ directory }: Place): number {
-  if (directory.place !== undefined && nodeAt(directory.place) !== directory) return errno.ENOENT;
-  return may("write", directory) ? 0 : errno.EACCES;
+  const creates = (flags & openFlags.create) !== 0;
+  return refusalOfOpen(node, { isReadable, changes, creates, wantsDirectory: (flags & openFlags.directory) !== 0 });
 }

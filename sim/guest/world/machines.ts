@@ -207,7 +207,9 @@ export class GuestMachines implements Machines {
 
   /** A disk holds a call of that member. */
   noticeTrap(id: number, member: string): void {
-    this.#traps[id]?.({ member, release: () => this.#stage.diskFaults.removeTrap(id) });
+    const process = this.#server.nodes[this.names.indexOf(member)]?.process;
+    const inCall = process?.cannotBeHeld && process.isRunning && { makeAtOnce: this.#killAtOnce };
+    this.#traps[id]?.({ member, release: () => this.#stage.diskFaults.removeTrap(id), ...inCall });
   }
 
   endWaits(): Work {

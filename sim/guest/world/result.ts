@@ -17,7 +17,9 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
   const met = world.budgets?.excess;
   // The check `leaks` repeats the plan many times, and says itself that it has met a limit.
   const excess = met && run.isComplete && mayBeData(met) && world.leaks?.hasRepeated ? undefined : met;
-  const incomplete = run.isComplete ? [] : [unknownResult(runCompleteCheck, 0, obstacle)];
+  // A script can also leave the simulation during the checks after its plan.
+  const hasEscaped = world.isInProcess && world.obstacle !== undefined && met === undefined;
+  const incomplete = run.isComplete && !hasEscaped ? [] : [unknownResult(runCompleteCheck, 0, obstacle)];
   const result = run.result({
     ofHistory: checksOfHistory(world),
     ofWorld: excess === undefined ? incomplete : resultsOfExcess(excess),

@@ -2,6 +2,7 @@
  * Advances a world, and ends its run if a member never returns to the host. Go's preemption needs signals, so a loop
  * without a lock, a channel or a system call would hang the thread.
  */
+import inspector from "node:inspector";
 import { createContext, Script } from "node:vm";
 
 export interface Watched {
@@ -38,8 +39,10 @@ export function advance(world: Watched, limitMs = stepMsMax): string | undefined
     for (const untilMs = realNowMs() + portionMs; realNowMs() < untilMs; ) if (!world.step()) return false;
     return true;
   };
+  // A step may rest at a breakpoint for any time.
+  const limit = inspector.url() === undefined && { timeout: limitMs + portionMs };
   try {
-    while (script.runInContext(context, { timeout: limitMs + portionMs, displayErrors: false }));
+    while (script.runInContext(context, { ...limit, displayErrors: false }));
     return undefined;
   } catch (error) {
     const { name, message } = Object(error);

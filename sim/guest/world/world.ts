@@ -173,6 +173,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     const leakWorld: LeakWorld = {
       ...stage,
       nodes,
+      isInProcess: this.isInProcess,
       mayGrow: store && (store.limits ?? {}),
       calm: this.calm,
       run: (again, repetition) => this.run.repeat(again, repetition),
@@ -198,6 +199,11 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   /** The time of the history. It is 0 while the cluster starts. */
   readonly nowMs = (): number =>
     Math.round((this.timeline.nowMs - (this.#zeroMs ?? this.timeline.nowMs)) * 1_000) / 1_000;
+
+  /** Whether its nodes are scripts in this thread. */
+  get isInProcess(): boolean {
+    return this.plan.store?.inProcess === true;
+  }
 
   get isOver(): boolean {
     return this.#hasEnded || this.obstacle !== undefined || this.isStopped;

@@ -2,12 +2,13 @@
  * The programs that the nodes of a store run: those that Faultline compiles from the file's `go`, and installed ones.
  */
 
-import { existsSync, mkdirSync, readFileSync, statSync, symlinkSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { isExecutable } from "../../../../reports/paths.ts";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
 import { programOf, versionIn } from "../../../../scenarios/store/command.ts";
 import { startMsOf } from "../../../../scenarios/store/limits.ts";
+import { scriptCommandOf, withScript } from "../../../../scenarios/store/node-script.ts";
 import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
 import { logExcerpt } from "../../../cluster/process/crash-reason.ts";
 import { runProgram } from "../../../cluster/process/run-program.ts";
@@ -43,6 +44,8 @@ export class StorePrograms {
   hasGoSdk = false;
   #directory = "";
   built: readonly BuiltProgram[] = [];
+  /** With `inProcess`: the compiled module for each name in `start`. An edit during a campaign changes nothing. */
+  readonly #modules = new Map<string, Promise<string | undefined> | undefined>();
   readonly #store: LoadedStore;
 
   constructor(store: LoadedStore) {
@@ -84,6 +87,20 @@ export class StorePrograms {
     const remedy = install === undefined ? "install it, or give its whole path in start" : `run: ${install}`;
     const other = go?.[program] === undefined ? "name its package in go, or " : "leave --installed out, or ";
     throw new OptionError(`${file.name}: the program ${program} is not installed; ${go ? other : ""}${remedy}`);
+  }
+
+  /** With `inProcess`, it replaces a module in TypeScript by its compiled form. @throws an error for the user */
+  async runnable(commands: readonly (readonly string[])[], directory: string): Promise<typeof commands> {
+    const { inProcess, file } = this.#store;
+    if (!inProcess) return commands;
+    const command = scriptCommandOf(commands);
+    if ("problem" in command) throw new OptionError(`${file.name}: ${command.problem}`);
+    if (!this.#modules.has(command.file)) this.#modules.set(command.file, file.compileNode?.(command.file));
+    const code = await this.#modules.get(command.file);
+    if (code === undefined) return commands;
+    const path = join(directory, `node-${[...this.#modules.keys()].indexOf(command.file)}.mjs`);
+    if (!existsSync(path)) writeFileSync(path, code);
+    return commands.map((words) => withScript(words, command, path));
   }
 
   /** Runs the commands of the file's `initialize`. @throws OptionError if one fails */

@@ -17,7 +17,10 @@ import { BlockWatch, pingEveryMs } from "./block-watch.ts";
 import type { HostApi, HostMessage, HostRequest } from "./host/host.ts";
 import type { StoreCode } from "./host/load.ts";
 
-export interface StoreFile extends StoreCode, StoreSource {}
+export interface StoreFile extends StoreCode, StoreSource {
+  /** For `inProcess`: returns the module of a node as JavaScript, or undefined if Node can run it as it is. */
+  readonly compileNode?: (file: string) => Promise<string | undefined>;
+}
 
 type Method = keyof HostApi;
 type ArgsOf<Name extends Method> = Parameters<HostApi[Name]>;

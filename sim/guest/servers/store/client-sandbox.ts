@@ -1,6 +1,6 @@
 /*
  * Runs a store's own client beside the simulated machines, with their time and with seeded random numbers. It replaces
- * globals of its thread, so nothing else may run there meanwhile.
+ * globals of its thread, so nothing else may run there meanwhile. The nodes of a file with `inProcess` run in it too.
  *
  * After each event that reaches the client, its promises and ticks run, and no virtual time passes. Where that needs
  * Node's event loop, the world waits for a turn of it. The sandbox avoids such turns, because each one
@@ -20,6 +20,8 @@ import { ThreadPool } from "../../../sandbox/thread-pool.ts";
 import { catchUncaught } from "../../../sandbox/uncaught.ts";
 import { VirtualTime } from "../../../sandbox/virtual-time.ts";
 import type { Timeline } from "../../machine/timeline.ts";
+import { ScriptHost } from "../../script/host.ts";
+import { checkResource } from "../../script/refusals.ts";
 import { agentOfNode, untilParserIsCompiled, useNodeFetch } from "./client-fetch.ts";
 import { releasedFetch } from "./client-released-fetch.ts";
 import { type ClientMachine, ClientSockets } from "./client-sockets.ts";
@@ -39,6 +41,7 @@ const runTicks: (() => void) | undefined = Reflect.get(process, "_tickCallback")
 const quietTurnsOfHttp2 = 4;
 
 export class ClientSandbox {
+  readonly scripts: ScriptHost;
   readonly #observer: SandboxObserver;
   readonly #time: VirtualTime;
   readonly #agent = agentOfNode();
@@ -57,11 +60,14 @@ export class ClientSandbox {
     const { execSync, execFileSync, spawnSync } = childProcess;
     const isReleased = machineVersionOf(plan) === 1;
     this.#observer = observer;
+    this.scripts = new ScriptHost(this.#agent, this.wake);
     this.#time = new VirtualTime(plan.seed, { clockOffsetMs: () => 0, startMs: () => 0 }, onUncaught);
     this.#restorers = [
       () => this.#time.restore(),
-      catchUncaught((thrown) => {
-        onUncaught(thrown);
+      catchUncaught((thrown, isRejection) => {
+        const node = this.scripts.running;
+        if (node === undefined) onUncaught(thrown);
+        else this.scripts.fail(node, thrown, isRejection);
         // Node runs the remaining ticks in an immediate of its own, which is virtual now. An idle thread would end instead.
         realImmediate(() => undefined);
       }),
@@ -91,6 +97,7 @@ export class ClientSandbox {
   connect(machine: Pick<ClientMachine, "network" | "ip" | "hosts">): void {
     const { onUnsupported, onUncaught } = this.#observer;
     const adopt = (type: string, resource: object): void => {
+      if (this.scripts.running !== undefined) checkResource(this.scripts.running, type, resource);
       if (type === "HTTP2SESSION") this.#quietTurnsMin = quietTurnsOfHttp2;
       if (type === "Immediate") this.#hasRealImmediate = true;
       this.#threadPool.adopt(type, resource);
@@ -99,7 +106,12 @@ export class ClientSandbox {
     this.#restorers.push(
       this.#sockets.restore,
       queueFileRequests(this.#threadPool),
-      detectEscapes(onUncaught, () => true, adopt, isQueuedFileRequest),
+      detectEscapes(
+        onUncaught,
+        () => true,
+        adopt,
+        (type) => this.scripts.running !== undefined || isQueuedFileRequest(type),
+      ),
     );
   }
 
@@ -114,12 +126,19 @@ export class ClientSandbox {
    * @param advance calls `step` until that returns false
    */
   async run(timeline: Timeline, isOver: () => boolean, advance: (step: () => boolean) => void): Promise<void> {
-    const step = (): boolean => this.#catchUp() && !isOver() && this.#step(timeline);
+    const step = (): boolean => {
+      if (!this.#catchUp()) return false;
+      this.scripts.leave();
+      return !isOver() && this.#step(timeline);
+    };
     await untilParserIsCompiled(this.#agent);
     do {
       await this.#turn();
       await this.#outsidePromises(() => advance(step));
     } while (this.#isActive && !isOver());
+    if (this.scripts.running !== undefined) await this.#turn();
+    this.scripts.leave();
+    this.scripts.checkSharedObjects();
   }
 
   /**
@@ -133,7 +152,7 @@ export class ClientSandbox {
         try {
           resolve(work());
         } catch (error) {
-          if (!this.#isInTicks) return reject(error);
+          if (!this.#isInTicks && this.scripts.running === undefined) return reject(error);
           this.#isInTicks = false;
           resolve();
           throw error;
@@ -180,6 +199,7 @@ export class ClientSandbox {
   }
 
   async close(): Promise<void> {
+    this.scripts.close();
     this.#sockets?.closeAll();
     await this.#turn();
     for (const restore of this.#restorers.reverse()) restore();

@@ -1,5 +1,5 @@
 /*
- * Starts the commands of a store's node on a machine: as WebAssembly, or as native programs.
+ * Starts the commands of a store's node on a machine: as WebAssembly, as native programs, or as scripts in this thread.
  */
 
 import { readFileSync } from "node:fs";
@@ -8,12 +8,16 @@ import type { BudgetTerms } from "../../../../scenarios/budget/limits.ts";
 import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import type { NativePrograms, Plan } from "../../../../scenarios/plan/plan.ts";
 import { splitCommand } from "../../../../scenarios/store/command.ts";
+import { type NodeScript, scriptCommandOf, withScript } from "../../../../scenarios/store/node-script.ts";
 import { cachedPathOf, hashOf } from "../../compile/cache.ts";
+import { BuildError } from "../../compile/go/build-error.ts";
 import { describeMissing } from "../../machine/missing-call.ts";
 import type { GuestProcess } from "../../machine/process.ts";
 import { type NativeCommand, surroundingsOf } from "../../native/command.ts";
 import { Project } from "../../native/files/project.ts";
 import { NativeGuest, type Start } from "../../native/guest.ts";
+import type { Invocation } from "../../script/globals.ts";
+import type { ScriptHost } from "../../script/host.ts";
 import { optimizeLate, Program } from "../../wasm/program.ts";
 import { withArchive } from "./class-archives.ts";
 import { type Commands, dataDirectory, type PreparedNode } from "./preparation.ts";
@@ -22,6 +26,8 @@ import { type Commands, dataDirectory, type PreparedNode } from "./preparation.t
 export interface Programs extends Pick<NativeCommand, "project" | "ownPaths"> {
   readonly builds: readonly Pick<NonNullable<Plan["builds"]>[number], "command" | "hash">[];
   readonly isNative: boolean;
+  /** Set if the nodes run in this thread. */
+  readonly inProcess?: { readonly host: ScriptHost; readonly scripts: Readonly<Record<string, NodeScript>> };
   readonly machine: MachineVersion;
   /** For the commands that run outside a world. Absent: the defaults. */
   readonly budgetTerms?: BudgetTerms;
@@ -66,6 +72,8 @@ export function nativeCommandsOf(
 /** For WebAssembly, `whyNotWebAssembly` must have accepted the commands. @throws BuildError if a build was removed */
 export function startCommands(programs: Programs, commands: Commands, start: Start): GuestProcess {
   const [{ builds, isNative, classArchives }, { name }] = [programs, start.machine];
+  if (programs.inProcess)
+    return programs.inProcess.host.start(invocationOf(programs.inProcess.scripts, commands), start);
   if (isNative) {
     const archive = classArchives?.find(({ members }) => members.includes(name));
     const native = nativeCommandsOf(programs, commands).map((each) =>
@@ -83,6 +91,30 @@ export function startCommands(programs: Programs, commands: Commands, start: Sta
     },
     0,
   );
+}
+
+/** @throws BuildError */
+function invocationOf(scripts: Readonly<Record<string, NodeScript>>, commands: Commands): Invocation {
+  const command = scriptCommandOf(commands);
+  if ("problem" in command) throw new BuildError(command.problem);
+  const script = scripts[command.file];
+  if (script !== undefined) return { ...command, script };
+  throw new BuildError(
+    `start: only some runs start ${command.file}; with inProcess, vary the arguments and not the file`,
+  );
+}
+
+/** Lets native nodes run the compiled forms of their modules. @param paths by the names in `start` */
+export function withCompiledFiles(
+  nodes: readonly PreparedNode[],
+  paths: Readonly<Record<string, string>> = {},
+): readonly PreparedNode[] {
+  return nodes.map((node) => {
+    const command = scriptCommandOf(node.commands);
+    if ("problem" in command) return node;
+    const path = paths[command.file];
+    return path === undefined ? node : { ...node, commands: node.commands.map((it) => withScript(it, command, path)) };
+  });
 }
 
 /** With these, Go collects garbage less often. */

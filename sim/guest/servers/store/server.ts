@@ -145,7 +145,11 @@ export class GuestStore extends StoreServer implements GuestServer {
 function testedOf(program: string, plan: Plan): GuestServer["origin"]["tested"] {
   const { builds = [], store } = plan;
   const versions = store?.native?.version ? [store.native.version] : [...new Set(builds.map(({ version }) => version))];
-  const installed = store?.native ? [`native, programs ${nativeHashOf(store.native)}`] : [];
+  const installed = store?.native
+    ? [`native, programs ${nativeHashOf(store.native)}`]
+    : store?.inProcess
+      ? [`in this process, code ${store.hash}`]
+      : [];
   const binary = [...builds.map(({ command, hash }) => `${command}, build ${hash}`), ...installed].join("; ");
   return {
     program,

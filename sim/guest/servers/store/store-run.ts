@@ -18,6 +18,7 @@ import { errorOf, errorText, isStrayFailure, strayErrorOf } from "../../../../sc
 import { stuckCallText } from "../../../../scenarios/store/stuck-calls.ts";
 import { EscapeError } from "../../../sandbox/escapes.ts";
 import { BuildError } from "../../compile/go/build-error.ts";
+import { callbackMsMax } from "../../script/host.ts";
 import type { ServerKind } from "../../world/server.ts";
 import { advance, isTimeLimit } from "../../world/watchdog.ts";
 import { GuestWorld, type WorldOptions } from "../../world/world.ts";
@@ -25,7 +26,7 @@ import { ClientSandbox } from "./client-sandbox.ts";
 import { firstOf, initialized, wallMsFor } from "./first-start.ts";
 import type { NodeParts } from "./node.ts";
 import { clientsIp, ipOf, nodesOf, prepareNodes } from "./preparation.ts";
-import { nativePrograms, whyNotWebAssembly } from "./programs.ts";
+import { nativePrograms, whyNotWebAssembly, withCompiledFiles } from "./programs.ts";
 import { GuestStore } from "./server.ts";
 import type { StoredScript, StoreScript } from "./store-script.ts";
 
@@ -113,6 +114,8 @@ export class StoreRun {
   #callOf(store: Store): StoreCall {
     const settle = (work: () => unknown, done: (outcome: Outcome) => void): void => {
       const deliver = (outcome: Outcome): void => this.#world?.timeline.later(0, () => done(outcome));
+      // A fault can begin inside the call of a node, and the client must not run as a part of that node.
+      if (this.#sandbox.scripts.running) return void this.#world?.timeline.later(0, () => settle(work, done));
       this.#sandbox.wake();
       Promise.resolve()
         .then(work)
@@ -134,17 +137,20 @@ export class StoreRun {
     const { stored, script } = this.#store;
     const own = await prepareNodes(store);
     if ("error" in own) throw new BuildError(errorText(own.error, script));
-    const prepared = stored.keptFiles === undefined ? own : firstOf(stored.keptFiles, this.#plan.settings, own);
+    const written = stored.keptFiles === undefined ? own : firstOf(stored.keptFiles, this.#plan.settings, own);
+    const prepared = withCompiledFiles(written, stored.compiledFiles);
+    const inProcess = stored.scripts && { host: this.#sandbox.scripts, scripts: stored.scripts };
     const [{ builds = [], store: planned }, machine] = [this.#plan, machineVersionOf(this.#plan)];
     const programs = planned?.native
       ? nativePrograms(builds, machine, stored.path)
-      : { builds, isNative: false, machine };
-    const problem = programs.isNative
-      ? undefined
-      : whyNotWebAssembly(
-          prepared,
-          programs.builds.map(({ command }) => command),
-        );
+      : { builds, isNative: false, machine, ...(inProcess && { inProcess }) };
+    const problem =
+      programs.isNative || inProcess
+        ? undefined
+        : whyNotWebAssembly(
+            prepared,
+            programs.builds.map(({ command }) => command),
+          );
     if (problem !== undefined) throw new BuildError(`${script.name}: start: ${problem}; give --guest native`);
     const wallMs = wallMsFor(prepared);
     const started = { ...programs, classArchives: planned?.native?.classArchives, ownPaths: stored.ownPaths };
@@ -160,7 +166,10 @@ export class StoreRun {
   async #runUntil(world: GuestWorld, isOver: () => boolean): Promise<void> {
     const hasEnded = (): boolean => isOver() || this.#failure !== undefined || world.obstacle !== undefined;
     await this.#sandbox.run(world.timeline, hasEnded, (step) => {
-      const obstacle = advance({ step, interrupted: () => world.interrupted(), reportProgress: world.reportProgress });
+      // The sandbox must get the error that interrupts a script, because only Node can clean up after it.
+      const { inProcess } = this.#plan.store ?? {};
+      const interrupted = () => (inProcess ? undefined : world.interrupted());
+      const obstacle = advance({ step, interrupted, reportProgress: world.reportProgress }, inProcess && callbackMsMax);
       world.obstacle ??= obstacle;
     });
     if (this.#failure !== undefined) throw new BuildError(this.#failure);

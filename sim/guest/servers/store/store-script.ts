@@ -11,6 +11,7 @@ import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { Plan, PlannedStore } from "../../../../scenarios/plan/plan.ts";
 import type { Source } from "../../../../scenarios/run.ts";
 import { type StoreFacts, validStore } from "../../../../scenarios/store/facts.ts";
+import type { NodeScript } from "../../../../scenarios/store/node-script.ts";
 import { type GivenSettings, Settings } from "../../../../scenarios/store/settings.ts";
 import { type Store, store } from "../../../../scenarios/store/store.ts";
 import type { StoreSource } from "../../../../scenarios/store/store-error.ts";
@@ -38,6 +39,9 @@ export interface StoredScript extends StoreCode {
   readonly untested: readonly Untested[];
   /** Set if `prepare` makes other certificates each time. All runs then get the files that are kept under this name. */
   readonly keptFiles?: string;
+  /** With `inProcess`, by their names in `start`: the modules of the nodes, or the paths that native guests run instead. */
+  readonly scripts?: Readonly<Record<string, NodeScript>>;
+  readonly compiledFiles?: Readonly<Record<string, string>>;
   /** See `NativeCommand`. */
   readonly ownPaths?: readonly string[];
   /** A hash of the facts, commands and prepared files of the store. */

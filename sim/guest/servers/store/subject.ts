@@ -8,6 +8,7 @@ import type { WorldProfile } from "../../../../scenarios/plan/profile.ts";
 import { fitPlan } from "../../../../scenarios/server/fit-plan.ts";
 import { withBaseline } from "../../../../scenarios/store/baseline.ts";
 import type { StoreFacts } from "../../../../scenarios/store/facts.ts";
+import { withoutStalls } from "../../../../scenarios/store/node-script.ts";
 import { contendedOf } from "../../../../scenarios/store/search/contention.ts";
 import { storeScenario } from "../../../../scenarios/store/search/store-scenario.ts";
 import { storeFitting } from "../../../../scenarios/store/store-fitting.ts";
@@ -32,7 +33,8 @@ function profileOf({ native }: PlannedStore, facts: StoreFacts): WorldProfile {
 /** @throws BuildError */
 export function storeSubject(store: PlannedStore, builds: readonly Build[]): Omit<GuestSubject, "planOf"> {
   const { stored, script } = keptScript(store);
-  const [facts, { name }] = [withBaseline(stored.facts, store.baseline), stored];
+  const [stated, { name }] = [withBaseline(stored.facts, store.baseline), stored];
+  const facts = store.inProcess ? { ...stated, except: { ...stated.except, stall: withoutStalls.reason } } : stated;
   const profile = profileOf(store, facts);
   const scenario = storeScenario(facts, BuildError);
   const withTarget = (plan: Plan): Plan => {

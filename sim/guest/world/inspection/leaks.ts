@@ -31,6 +31,8 @@ export const growthPart = "leaks: growth";
 
 export interface LeakWorld extends Pick<Stage, "plan" | "timeline" | "network"> {
   readonly nodes: readonly GuestNode[];
+  /** Scripts have descriptors as native programs do, and no goroutines. */
+  readonly isInProcess?: boolean;
   /** The goroutines of each node before the first call. */
   readonly calm: ReadonlyMap<GuestNode, readonly Goroutine[]>;
   /** The field of a store file, or `{}` if it has none. Undefined for etcd. */
@@ -131,7 +133,7 @@ export class LeakSearch implements Observer {
 
   constructor(world: LeakWorld) {
     this.#world = world;
-    this.#method = nativeOf(world.plan) === undefined ? ofGo : ofNative;
+    this.#method = nativeOf(world.plan) === undefined && !world.isInProcess ? ofGo : ofNative;
     if (this.#method === ofNative)
       this.#isClient = (ip) => !isLoopback(ip) && world.nodes.every(({ machine }) => machine.ip !== ip);
     const calls = world.plan.clients.reduce((sum, client) => sum + client.calls.length, 0);

@@ -1,0 +1,53 @@
+/*
+ * The clocks that one process reads: `Date`, `performance` and those of `process`.
+ */
+
+import { nsPerMs } from "../machine/timeline.ts";
+import { ended, type ScriptProcess } from "./loop/process.ts";
+import { refusing } from "./refusals.ts";
+
+const RealDate = Date;
+const realPerformance = performance;
+/** Each read takes time, so that a loop that waits for the clock ends. After so many in one callback, they take more. */
+const reads = { quick: 10_000, quickNs: 100, slowNs: 10_000, events: 0.05 };
+
+/** Call it before the first callback of the process. */
+export function clocksOf(owner: ScriptProcess) {
+  const { clock, timeline } = owner.machine;
+  const startNs = clock.monotonicNs;
+  let event = 0;
+  let count = 0;
+  const read = (): typeof clock => {
+    count = event === timeline.events ? count + 1 : 0;
+    event = timeline.events;
+    if (count >= reads.quick && !owner.admits("a read of the clock", reads.events)) throw ended;
+    owner.spend(count < reads.quick ? reads.quickNs : reads.slowNs);
+    return clock;
+  };
+  const sinceStartMs = (): number => (read().monotonicNs - startNs) / nsPerMs;
+  const hrtime = ([seconds, ns]: readonly [number, number] = [0, 0]): [number, number] => {
+    const passedNs = read().monotonicNs - seconds * 1e9 - ns;
+    return [Math.floor(passedNs / 1e9), passedNs % 1e9];
+  };
+  const ofPerformance = { now: sinceStartMs, timeOrigin: clock.wallUs / 1_000, markResourceTiming: () => undefined };
+  return {
+    wallMs: () => Math.floor(read().wallUs / 1_000),
+    performance: refusing(owner, "performance", Object.getPrototypeOf(realPerformance), ofPerformance),
+    hrtime: Object.assign(hrtime, { bigint: () => BigInt(read().monotonicNs) }),
+    uptime: () => sinceStartMs() / 1_000,
+  };
+}
+
+function OwnDate(...given: unknown[]): Date | string {
+  if (new.target === undefined) return new RealDate(ScriptDate.now()).toString();
+  const values = given.length > 0 ? given : [ScriptDate.now()];
+  return Reflect.construct(RealDate, values, new.target === OwnDate ? RealDate : new.target);
+}
+
+/** The class `Date` of all processes, because all dates have one `constructor`. Each process replaces its `now`. */
+export const ScriptDate = Object.assign(Object.defineProperty(OwnDate, "name", { value: "Date" }), {
+  prototype: RealDate.prototype,
+  now: (): number => Date.now(),
+  parse: RealDate.parse,
+  UTC: RealDate.UTC,
+});

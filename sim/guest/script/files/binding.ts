@@ -1,0 +1,142 @@
+/*
+ * Replaces the native module behind node:fs for one process. Synchronous calls, callbacks, promises and streams all pass
+ * through it, so Node's own code serves each of them. A native function that is not simulated ends the run.
+ */
+
+import process from "node:process";
+import { types } from "node:util";
+import type { Random } from "../../../../core/index.ts";
+import { nsPerUs } from "../../machine/timeline.ts";
+import { windowed } from "../../machine/windowed-random.ts";
+import { ended, phases, type ScriptProcess } from "../loop/process.ts";
+import { fileErrorOf } from "../loop/system-errors.ts";
+import { Failure, type FileCalls, type Steps } from "./file-calls.ts";
+import { type FileFunction, fileFunctionsOf, LaterFailure } from "./functions.ts";
+
+type Done = (error: unknown, value?: unknown) => void;
+
+/** One argument of an asynchronous call is a request with a callback, or a mark that asks for a promise. */
+interface NativeFiles {
+  readonly FSReqCallback: new () => { oncomplete: Done };
+  readonly kUsePromises: symbol;
+  /** `realpathSync` looks here for the result of its last `lstat`. */
+  readonly statValues: Float64Array;
+}
+
+/** A thread of Node's pool begins a call after such a time. So calls that are in progress together can swap their order. */
+const beginUs = { min: 10, spread: 60 };
+/** A loop that retries until its call succeeds must also end in a process that has ended. */
+const errorsAfterEndMax = 100;
+
+/** The replacements for one process. */
+export class FileBinding {
+  readonly native: NativeFiles = Reflect.get(process, "binding")("fs");
+  readonly #owner: ScriptProcess;
+  readonly #calls: FileCalls;
+  readonly #random: Random;
+  #callsAfterEnd = 0;
+
+  constructor(owner: ScriptProcess, calls: FileCalls) {
+    this.#owner = owner;
+    this.#calls = calls;
+    this.#random = windowed(owner.launch.random.fork("thread pool"), owner.machine);
+  }
+
+  /** One for each function of `native`. */
+  get functions(): Record<string, unknown> {
+    const known: Record<string, FileFunction> = {
+      ...fileFunctionsOf(this.#calls, this.#owner),
+      openFileHandle: { syscall: "open", paths: 1, run: this.#openHandle.bind(this) },
+    };
+    const replacementOf = (name: string, simulated = known[name]) =>
+      simulated === undefined
+        ? () => this.#owner.refuse(`needs the function ${name} of node:fs`)
+        : (...given: unknown[]) => this.#call(simulated, given);
+    const real = Object.entries(this.native).filter(([name, it]) => typeof it === "function" && /^[a-z]/.test(name));
+    return Object.fromEntries(real.map(([name]) => [name, replacementOf(name)]));
+  }
+
+  *#openHandle(path: string, flags: number, mode: number): Steps<object> {
+    const fd = yield* this.#calls.open(path, flags, mode);
+    const close = { syscall: "close", paths: 0, run: () => this.#calls.close(fd) };
+    return {
+      fd,
+      close: () => this.#call(close, [this.native.kUsePromises]),
+      getAsyncId: () => 0,
+      readStart: () => this.#owner.refuse("reads a file as a web stream"),
+    };
+  }
+
+  #call(called: FileFunction, given: readonly unknown[]): unknown {
+    const { kUsePromises, FSReqCallback, statValues } = this.native;
+    const steps = stepsOf(called, given);
+    // Such a path may be refused, and only the stack of this call shows its place.
+    const isUrgent = given.slice(0, called.paths).some((path) => /^(?:\.\.|\/(?!data\b))/.test(String(path)));
+    const begin = (done: Done): void => this.#begin(called.syscall, steps, isUrgent, done);
+    if (given.includes(kUsePromises))
+      return new Promise((resolve, reject) => {
+        begin((error, value) => (error ? reject(error) : resolve(value)));
+      });
+    const request = given.find((it) => it instanceof FSReqCallback);
+    if (request !== undefined) return begin((...result) => request.oncomplete(...result));
+    if (this.#owner.hasEnded && ++this.#callsAfterEnd % (2 * errorsAfterEndMax) > errorsAfterEndMax) return undefined;
+    const result = this.#finish(called.syscall, steps);
+    if (types.isFloat64Array(result)) statValues.set(result);
+    return result;
+  }
+
+  #finish(name: string, steps: Steps<unknown>): unknown {
+    const owner = this.#owner;
+    if (!owner.admits(name)) throw ended;
+    let step = steps.next();
+    while (!step.done) {
+      owner.launch.onEffect?.();
+      const error = owner.hasEnded ? 0 : owner.machine.disk.changeBlocking(step.value, (wait) => owner.block(wait));
+      if (owner.hasEnded) throw ended;
+      step = error === 0 ? steps.next() : steps.throw(new Failure(error));
+    }
+    return step.value;
+  }
+
+  #begin(name: string, steps: Steps<unknown>, isUrgent: boolean, callback: Done): void {
+    const owner = this.#owner;
+    const { timeline, disk } = owner.machine;
+    if (!owner.admits(name)) return;
+    const done = owner.bound(callback);
+    const end = (...result: Parameters<Done>): void => {
+      owner.keepAlive(steps, false);
+      // As under Node, the error has no frames. Those of the simulator would differ between computers.
+      if (result[0] instanceof Error) result[0].stack = String(result[0]);
+      owner.post(phases.poll, () => done(...result));
+    };
+    const advance = (error: number): void => {
+      if (owner.hasEnded) return;
+      let step: ReturnType<typeof steps.next>;
+      try {
+        step = error === 0 ? steps.next() : steps.throw(new Failure(error));
+      } catch (thrown) {
+        return void end(thrown);
+      }
+      if (step.done) return void (step.value === undefined ? end(null) : end(null, step.value));
+      owner.launch.onEffect?.();
+      if (!owner.hasEnded) disk.begin(step.value, advance);
+    };
+    owner.keepAlive(steps, true);
+    if (isUrgent) advance(0);
+    else timeline.at(timeline.nowNs + (beginUs.min + this.#random.below(beginUs.spread)) * nsPerUs, () => advance(0));
+  }
+}
+
+const areSteps = (result: unknown): result is Steps<unknown> => types.isGeneratorObject(result);
+
+/** Runs the function, and turns its failure into Node's error. */
+function* stepsOf({ syscall, paths, run }: FileFunction, given: readonly unknown[]): Steps<unknown> {
+  const values = given.map((it, at) => (at < paths && it instanceof Uint8Array ? Buffer.from(it).toString() : it));
+  try {
+    const result: unknown = Reflect.apply(run, undefined, values);
+    return areSteps(result) ? yield* result : result;
+  } catch (thrown) {
+    if (thrown instanceof LaterFailure) throw fileErrorOf(thrown.error, thrown.syscall, []);
+    throw thrown instanceof Failure ? fileErrorOf(thrown.error, syscall, values.slice(0, paths).map(String)) : thrown;
+  }
+}

@@ -1,0 +1,113 @@
+/*
+ * Runs the JavaScript processes of one run inside the sandbox of its client, and knows which of them is running.
+ */
+
+import process from "node:process";
+import { assert } from "../../../core/index.ts";
+import { replace } from "../../sandbox/replace.ts";
+import type { Launch } from "../machine/process.ts";
+import { isTimeLimit } from "../world/watchdog.ts";
+import { ScriptDate } from "./clocks.ts";
+import { boot, type Invocation } from "./globals.ts";
+import { ScriptProcess } from "./loop/process.ts";
+import type { FetchPool } from "./net/http.ts";
+import { OwnProperties, type View } from "./own-properties.ts";
+import { ScriptProgram } from "./program.ts";
+
+/** Ends each message about a limit of these guests. */
+const nativeAdvice = "without inProcess, or with --guest native, the file runs its nodes as native programs";
+
+/** The real time that one callback may take, with its ticks and promise jobs. */
+export const callbackMsMax = 10_000;
+
+type Start = Launch & { giveUp(reason: string): void };
+
+/** It changes nothing in its thread until the first process starts. */
+export class ScriptHost {
+  /** The process whose callback, ticks or promise jobs are running. */
+  running: ScriptProcess | undefined;
+  readonly #properties = new OwnProperties();
+  readonly #cleanups: ScriptProcess["cleanups"][] = [];
+  readonly #Pool: FetchPool;
+  readonly #wake: () => void;
+  /** The view of a process during its first callback. */
+  #loading: View | undefined;
+  #restoreDates: (() => void) | undefined;
+  #giveUp: Start["giveUp"] | undefined;
+
+  /** @param wake asks the sandbox to run the ticks and promise jobs before the next event */
+  constructor(Pool: FetchPool, wake: () => void) {
+    this.#Pool = Pool;
+    this.#wake = wake;
+    // Each socket compares itself with this stream, which Node opens at its first use.
+    void process.stderr;
+  }
+
+  /** Starts an incarnation with fresh modules and globals. */
+  start(invocation: Invocation, start: Start): ScriptProcess {
+    const properties = this.#properties;
+    const view: View = { values: [], changes: [] };
+    const enter = (entered: ScriptProcess): void => {
+      assert(this.running === undefined, "one process runs at a time");
+      if (entered.callbacks === 1) {
+        this.checkSharedObjects();
+        this.#loading = view;
+      }
+      this.running = entered;
+      properties.show(view);
+      this.#wake();
+    };
+    const refuse = (action: string): void => {
+      const { caller } = ScriptProgram.of(invocation.script);
+      const place = caller === undefined ? "" : ` at ${caller}`;
+      start.giveUp(`${start.machine.name} ${action}${place}, which inProcess does not simulate; ${nativeAdvice}`);
+    };
+    this.#giveUp = start.giveUp;
+    this.#restoreDates ??= replace(ScriptDate.prototype, { constructor: ScriptDate });
+    const started = new ScriptProcess({ ...start, enter, refuse }, (owner) =>
+      properties.outside(() => boot(owner, invocation, { properties, view, Pool: this.#Pool })),
+    );
+    this.#cleanups.push(started.cleanups);
+    return started;
+  }
+
+  /** Takes an error that has reached Node itself while that process was running. */
+  fail(node: ScriptProcess, thrown: unknown, isRejection: boolean): void {
+    if (!isTimeLimit(thrown)) return void node.fail(thrown, isRejection);
+    const remedy = "to find the loop, run faultline replay --debug, and pause it in the debugger";
+    this.#giveUp?.(
+      `${node.machine.name} computes for ${callbackMsMax / 1_000} s of real time without waiting; ${remedy}`,
+    );
+    node.kill(true);
+  }
+
+  /** Call it when no tick and no promise job is left. */
+  leave(): void {
+    const { running } = this;
+    if (running === undefined) return;
+    this.running = undefined;
+    this.#properties.show(undefined);
+    if (this.#loading !== undefined) this.checkSharedObjects(this.#loading);
+    this.#loading = undefined;
+    running.afterTurn();
+  }
+
+  /** Ends the run without a verdict if state may have passed between processes. Also call it at the end of a run. */
+  checkSharedObjects(author?: View): void {
+    const [name] = this.#giveUp === undefined ? [] : this.#properties.collect(author);
+    if (name === undefined) return;
+    const problem = author
+      ? `a node has defined ${name} so that no restart can remove it; make it configurable`
+      : `a node or the client has changed ${name}, which all of them share; change it while the modules load`;
+    this.#giveUp?.(`${problem}; ${nativeAdvice}`);
+  }
+
+  /** Undoes all changes to the thread. */
+  close(): void {
+    this.leave();
+    this.checkSharedObjects();
+    for (const cleanups of this.#cleanups) for (const cleanup of cleanups) cleanup();
+    this.#properties.restore();
+    this.#restoreDates?.();
+  }
+}

@@ -1,0 +1,168 @@
+/*
+ * The built-in modules that one process can import. A function that this file does not offer ends the run.
+ */
+
+import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
+import dns from "node:dns";
+import { readFileSync } from "node:fs";
+import { Agent } from "node:http";
+import { builtinModules, createRequire, isBuiltin } from "node:module";
+import process from "node:process";
+import { promisify } from "node:util";
+import { ipText } from "../machine/net/addresses.ts";
+import { userId } from "./files/functions.ts";
+import { readFile } from "./files/read-file.ts";
+import type { ScriptProcess } from "./loop/process.ts";
+import type { Timers } from "./loop/timers.ts";
+import { dgramOf } from "./net/udp.ts";
+import { picked, refusalOf, refusing } from "./refusals.ts";
+
+/** These modules only compute, or reach the world through parts that are replaced. Each lists its exceptions. */
+const usable: Readonly<Record<string, string>> = {
+  assert: "",
+  buffer: "",
+  constants: "",
+  crypto: "createECDH ECDH createDiffieHellman DiffieHellman getDiffieHellman publicEncrypt setEngine setFips",
+  events: "",
+  fs: "opendir opendirSync watch watchFile openAsBlob cp cpSync",
+  http: "WebSocket",
+  net: "_createServerHandle",
+  path: "",
+  punycode: "",
+  querystring: "",
+  readline: "",
+  stream: "",
+  string_decoder: "",
+  url: "",
+  util: "",
+  zlib: "",
+};
+
+/** Of the other modules, only these parts are Node's own. */
+const harmless: Readonly<Record<string, string>> = {
+  diagnostics_channel: "channel tracingChannel hasSubscribers Channel",
+  os: "EOL devNull endianness arch machine",
+  perf_hooks: "createHistogram",
+  v8: "serialize deserialize Serializer Deserializer DefaultSerializer DefaultDeserializer",
+  worker_threads: "markAsUncloneable markAsUntransferable",
+};
+
+/** Each module is made at its first import, which must happen while its process runs. */
+export class Modules {
+  readonly #owner: ScriptProcess;
+  readonly #timers: Timers;
+  readonly #outside: <Result>(work: () => Result) => Result;
+  readonly #loaded = new Map<string, unknown>();
+
+  /** @param outside runs the work with the view of the simulator */
+  constructor(owner: ScriptProcess, timers: Timers, outside: <Result>(work: () => Result) => Result) {
+    this.#owner = owner;
+    this.#timers = timers;
+    this.#outside = outside;
+  }
+
+  /** As `process.getBuiltinModule`. */
+  readonly builtIn = (specifier: string): unknown => {
+    if (!isBuiltin(specifier)) return undefined;
+    const name = specifier.replace(/^node:/, "");
+    if (!this.#loaded.has(name)) this.#loaded.set(name, this.#make(name));
+    return this.#loaded.get(name);
+  };
+
+  /** As `createRequire`. The script already contains each module whose name the compiler could see. */
+  readonly requireAt = (place: string | URL): ((specifier: string) => unknown) => {
+    const resolve = (specifier: string): string => this.#outside(() => createRequire(place).resolve(specifier));
+    const require = (specifier: string): unknown => {
+      if (isBuiltin(specifier)) return this.builtIn(specifier);
+      if (/^native:|\.node$/.test(specifier))
+        this.#owner.refuse(`loads a native addon (${specifier.replace(/^native:/, "")})`);
+      if (specifier.endsWith(".json")) return JSON.parse(readFileSync(resolve(specifier), "utf8"));
+      return this.#owner.refuse(`loads "${specifier}" with createRequire or by a computed name`);
+    };
+    return Object.assign(require, { resolve, cache: {} });
+  };
+
+  #make(name: string): unknown {
+    if (name === "process" || name === "console") return Reflect.get(globalThis, name);
+    const real: object = Object(this.#outside(() => process.getBuiltinModule(`node:${name}`)));
+    const exceptions = usable[name.replace(/\/.*/, "")];
+    if (exceptions === undefined)
+      return refusing(this.#owner, name, real, { ...picked(real, harmless[name] ?? ""), ...this.#ownPartsOf(name) });
+    if (typeof real === "function") return real;
+    const refused = exceptions.split(" ").filter((key) => key in real);
+    const own = {
+      ...Object.fromEntries(refused.map((key) => [key, refusalOf(this.#owner, `${name}.${key}`)])),
+      ...(name === "fs" && { readFile, promises: this.builtIn("fs/promises") }),
+    };
+    // A package that patches this copy changes no other process.
+    return Object.create(Object.prototype, {
+      ...Object.getOwnPropertyDescriptors(real),
+      ...Object.getOwnPropertyDescriptors(own),
+    });
+  }
+
+  #ownPartsOf(name: string): object | undefined {
+    const owner = this.#owner;
+    const { functions, promises } = this.#timers;
+    const makers: Record<string, () => object> = {
+      async_hooks: () => ({ AsyncResource, AsyncLocalStorage: storageClassOf(owner) }),
+      dgram: () => dgramOf(owner),
+      // Each name has one address, so no order matters.
+      dns: () => ({
+        lookup: dns.lookup,
+        promises: this.builtIn("dns/promises"),
+        setDefaultResultOrder: () => undefined,
+      }),
+      "dns/promises": () => ({ lookup: promisify(dns.lookup) }),
+      // Many clients create an agent for each protocol when they are loaded.
+      https: () => ({
+        Agent: class extends Agent {
+          createConnection = refusalOf(owner, "TLS");
+        },
+      }),
+      module: () => ({ builtinModules, isBuiltin, createRequire: this.requireAt }),
+      os: () => systemOf(owner),
+      perf_hooks: () => ({ performance }),
+      timers: () => ({ ...functions, promises }),
+      "timers/promises": () => promises,
+      tty: () => ({ isatty: () => false }),
+      worker_threads: () => ({ isMainThread: true, threadId: 0, parentPort: null, workerData: null }),
+    };
+    return makers[name]?.();
+  }
+}
+
+const storageClassOf = (owner: ScriptProcess): unknown =>
+  class extends AsyncLocalStorage<unknown> {
+    constructor(...given: []) {
+      super(...given);
+      owner.hasContexts = true;
+      owner.cleanups.add(() => this.disable());
+    }
+  };
+
+/** The functions of node:os. Their answers are the same on all computers. */
+function systemOf({ machine: { name, ip, clock } }: ScriptProcess): object {
+  const interfaceOf = (address: string, netmask: string, bits: number) => [
+    { address, netmask, family: "IPv4", mac: "00:00:00:00:00:00", internal: bits === 8, cidr: `${address}/${bits}` },
+  ];
+  return {
+    hostname: () => name,
+    platform: () => "linux",
+    type: () => "Linux",
+    release: () => "6.1.0",
+    tmpdir: () => "/tmp",
+    homedir: () => "/data",
+    userInfo: () => ({ uid: userId, gid: userId, username: "node", homedir: "/data", shell: null }),
+    uptime: () => clock.monotonicNs / 1e9,
+    availableParallelism: () => 1,
+    cpus: () => [{ model: "simulated", speed: 0, times: { user: 0, nice: 0, sys: 0, idle: 0, irq: 0 } }],
+    loadavg: () => [0, 0, 0],
+    totalmem: () => 2 ** 32,
+    freemem: () => 2 ** 31,
+    networkInterfaces: () => ({
+      lo: interfaceOf("127.0.0.1", "255.0.0.0", 8),
+      eth0: interfaceOf(ipText(ip), "255.255.0.0", 16),
+    }),
+  };
+}

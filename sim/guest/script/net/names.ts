@@ -1,0 +1,60 @@
+/*
+ * Addresses as Node writes them, and `dns.lookup` with the names of the simulated machines.
+ */
+
+import type { LookupAddress, LookupOptions } from "node:dns";
+import { type AddressInfo, isIP, isIPv4 } from "node:net";
+import { nextTick } from "node:process";
+import { promisify } from "node:util";
+import { type Address, anyIp, ipText, loopback6 } from "../../machine/net/addresses.ts";
+import { families } from "../../machine/net/guest-socket.ts";
+import { phases, type ScriptProcess } from "../loop/process.ts";
+import { statusOf } from "../loop/system-errors.ts";
+
+/** Undefined for an address of IPv6 that no simulated machine has. */
+export function ipOfText(text: string): number | undefined {
+  const plain = text.startsWith("::ffff:") ? text.slice("::ffff:".length) : text;
+  if (isIPv4(plain)) return plain.split(".").reduce((ip, part) => ip * 256 + Number(part), 0);
+  return text === "::" ? anyIp : text === "::1" ? loopback6 : undefined;
+}
+
+/** @param family that of the socket */
+export function infoOf({ ip, port }: Address, family: number): AddressInfo {
+  if (family === families.ipv4) return { address: ipText(ip), family: "IPv4", port };
+  return { address: ip === anyIp ? "::" : ip === loopback6 ? "::1" : `::ffff:${ipText(ip)}`, family: "IPv6", port };
+}
+
+type Options = LookupOptions | number | undefined;
+type Answer = (error: Error | null, address?: string | LookupAddress[], family?: number) => void;
+
+/** Returns `dns.lookup` for that process. `promisify` turns it into that of node:dns/promises. */
+export function lookupOf(owner: ScriptProcess) {
+  const lookup = (hostname: string, ...rest: [Answer] | [Options, Answer]): void => {
+    const options = rest.length === 1 ? undefined : rest[0];
+    const done = owner.bound(rest.length === 1 ? rest[0] : rest[1]);
+    const { all = false, family: wanted } = typeof options === "number" ? { family: options } : (options ?? {});
+    const answer = (address: string, family: number): void =>
+      all ? done(null, [{ address, family }]) : done(null, address, family);
+    const family = isIP(hostname);
+    if (family !== 0) return void nextTick(answer, hostname, family);
+    const hosts = owner.machine.network.hostsFile.split("\n").map((line) => line.split(" "));
+    const [address] = hosts.find(([, name]) => name === hostname.toLowerCase()) ?? [];
+    const isFound = address !== undefined && wanted !== 6 && wanted !== "IPv6";
+    owner.post(phases.poll, () => (isFound ? answer(address, 4) : done(notFound(hostname))));
+  };
+  const promised = (hostname: string, options?: Options) =>
+    new Promise((resolve, reject) =>
+      lookup(hostname, options, (error, address, family) =>
+        error ? reject(error) : resolve(Array.isArray(address) ? address : { address, family }),
+      ),
+    );
+  return Object.assign(lookup, { [promisify.custom]: promised });
+}
+
+const notFound = (hostname: string): Error =>
+  Object.assign(new Error(`getaddrinfo ENOTFOUND ${hostname}`), {
+    errno: statusOf("EAI_NONAME"),
+    code: "ENOTFOUND",
+    syscall: "getaddrinfo",
+    hostname,
+  });

@@ -1,0 +1,215 @@
+/*
+ * The objects `process` and `console` of one program, and the ways in which that program ends.
+ * Source: the page "Process" of Node's documentation.
+ */
+
+import { Console } from "node:console";
+import { EventEmitter } from "node:events";
+import { constants } from "node:os";
+import real from "node:process";
+import { Readable, Writable } from "node:stream";
+import { inspect } from "node:util";
+import type { clocksOf } from "./clocks.ts";
+import { Failure, type FileCalls } from "./files/file-calls.ts";
+import { userId } from "./files/functions.ts";
+import { ended, type Lifecycle, phases, type ScriptProcess } from "./loop/process.ts";
+import { fileErrorOf } from "./loop/system-errors.ts";
+import { requireCallback } from "./loop/timers.ts";
+import { picked, refusing } from "./refusals.ts";
+
+/** What `process` is made of. */
+export interface ProcessParts {
+  /** The path of the script, and its arguments. */
+  readonly words: readonly string[];
+  readonly variables: ReadonlyMap<string, string>;
+  readonly clocks: ReturnType<typeof clocksOf>;
+  readonly files: FileCalls;
+  readonly getBuiltinModule: (name: string) => unknown;
+}
+
+const exitCodes = { uncaught: 1, handlerFailed: 7, unsettledAwait: 13, abort: 134 } as const;
+/** The real values would differ between two runs. */
+const memory = { rss: 64e6, heapTotal: 32e6, heapUsed: 16e6, external: 1e6, arrayBuffers: 1e5 };
+/** A tick costs far less than a system call. */
+const tickEvents = 0.05;
+
+/** The life of one program. */
+export class ProcessObject implements Lifecycle {
+  readonly process: EventEmitter & { exitCode?: number | string | undefined };
+  readonly console: Console;
+  /** Its top level awaits a promise. */
+  #isLoading = false;
+  readonly #owner: ScriptProcess;
+  #isExiting = false;
+  /** The number of callbacks when it has last emitted `beforeExit`. */
+  #idleAt = Number.NaN;
+
+  constructor(owner: ScriptProcess, parts: ProcessParts) {
+    this.#owner = owner;
+    const streams = { stdout: outputOf(owner, 1), stderr: outputOf(owner, 2) };
+    this.console = consoleOf(streams, parts.clocks.performance.now);
+    const own = Object.assign(new EventEmitter(), streams, factsOf(owner, parts), this.#functionsOf(parts));
+    this.process = refusing(owner, "process", real, own);
+  }
+
+  #functionsOf({ files, getBuiltinModule }: ProcessParts): object {
+    const owner = this.#owner;
+    return {
+      getBuiltinModule,
+      nextTick(work: (...values: unknown[]) => void, ...values: unknown[]): void {
+        requireCallback(work);
+        if (owner.admits("nextTick", tickEvents)) real.nextTick(() => owner.guard(() => work(...values)));
+      },
+      exit: (code = this.process.exitCode): never => {
+        this.#exit(code);
+        throw ended;
+      },
+      abort(): never {
+        owner.exit(exitCodes.abort);
+        throw ended;
+      },
+      kill: (pid: number, signal: string | number = "SIGTERM"): true => {
+        const number = typeof signal === "number" ? signal : Reflect.get(constants.signals, signal);
+        if (pid !== Reflect.get(this.process, "pid"))
+          throw Object.assign(new Error("kill ESRCH"), {
+            errno: -constants.errno.ESRCH,
+            code: "ESRCH",
+            syscall: "kill",
+          });
+        if (number !== 0 && this.process.listenerCount(signalNameOf(number)) > 0) owner.signal(number);
+        else if (number !== 0) this.onSignal(number);
+        return true;
+      },
+      emitWarning: (warning: unknown): void => this.console.error(`(node) Warning: ${warning}`),
+      cwd: (): string => files.directory,
+      chdir(path: string): void {
+        try {
+          files.directory = files.realPathOf(`${path}/`);
+        } catch (thrown) {
+          throw thrown instanceof Failure ? fileErrorOf(thrown.error, "chdir", [files.directory, path]) : thrown;
+        }
+      },
+      umask(mask: number | string = files.umask): number {
+        const before = files.umask;
+        files.umask = typeof mask === "string" ? Number.parseInt(mask, 8) : mask;
+        return before;
+      },
+    };
+  }
+
+  /** Queues the top level. Node evaluates an ES module inside a promise job, so its other jobs precede its ticks. */
+  load(evaluate: () => Promise<void>, isModule: boolean): void {
+    const run = async (): Promise<void> => {
+      this.#isLoading = true;
+      try {
+        if (isModule) await undefined;
+        await evaluate();
+      } catch (thrown) {
+        this.#owner.fail(thrown, false);
+      }
+      this.#isLoading = false;
+    };
+    this.#owner.post(phases.close, () => void run());
+  }
+
+  onUncaught(thrown: unknown, isRejection: boolean): void {
+    const origin = isRejection ? "unhandledRejection" : "uncaughtException";
+    try {
+      if (isRejection && this.process.emit(origin, thrown)) return;
+      this.process.emit("uncaughtExceptionMonitor", thrown, origin);
+      if (!this.process.emit("uncaughtException", thrown, origin)) this.#exit(exitCodes.uncaught, reportOf(thrown));
+    } catch (second) {
+      if (isRejection) this.#owner.fail(second, false);
+      else this.#owner.exit(exitCodes.handlerFailed, undefined, reportOf(second));
+    }
+  }
+
+  onSignal(number: number): void {
+    const signal = signalNameOf(number);
+    if (!this.process.emit(signal, signal, number)) this.#owner.exit(128 + number, { type: "signal", signal });
+  }
+
+  /** The handlers of `beforeExit` and their promises may begin new work. */
+  onIdle(): void {
+    const { callbacks } = this.#owner;
+    const isFinal = callbacks === this.#idleAt + 1;
+    this.#idleAt = callbacks;
+    if (isFinal) this.#exit(this.process.exitCode ?? (this.#isLoading ? exitCodes.unsettledAwait : 0));
+    else this.process.emit("beforeExit", this.process.exitCode ?? 0);
+  }
+
+  #exit(code: number | string | undefined, lastLines?: readonly string[]): void {
+    this.process.exitCode = code;
+    if (!this.#isExiting) {
+      this.#isExiting = true;
+      this.process.emit("exit", Number(code ?? 0));
+    }
+    this.#owner.exit(Number(this.process.exitCode ?? 0) & 255, undefined, lastLines);
+  }
+}
+
+const signalNameOf = (number: number): string =>
+  Object.entries(constants.signals).find(([, each]) => each === number)?.[0] ?? `signal ${number}`;
+
+function factsOf({ machine, launch }: ScriptProcess, { words, variables, clocks, files }: ProcessParts): object {
+  const environment = { HOSTNAME: machine.name, HOME: files.directory, ...Object.fromEntries(variables) };
+  const id = (): number => userId;
+  return {
+    ...picked(real, "version versions release features config"),
+    ...picked(clocks, "hrtime uptime"),
+    // These exist only in some processes, and programs ask for them.
+    ...Object.fromEntries(["exitCode", "send", "channel", "connected", "mainModule"].map((it) => [it, undefined])),
+    [Symbol.toStringTag]: "process",
+    argv: ["node", ...words],
+    argv0: "node",
+    execPath: "node",
+    execArgv: [],
+    title: "node",
+    platform: "linux",
+    env: new Proxy(environment, { set: (target, name, value) => Reflect.set(target, name, String(value)) }),
+    pid: 2 + launch.random.fork("pid").below(4_000_000),
+    ppid: 1,
+    getuid: id,
+    geteuid: id,
+    getgid: id,
+    getegid: id,
+    stdin: Object.assign(Readable.from([]), { fd: 0 }),
+    memoryUsage: Object.assign(() => ({ ...memory }), { rss: () => memory.rss }),
+    cpuUsage: () => ({ user: 0, system: 0 }),
+    setSourceMapsEnabled: () => undefined,
+  };
+}
+
+function outputOf(owner: ScriptProcess, fd: number): Writable {
+  const write = (bytes: Buffer, _encoding: string, done: () => void): void => {
+    owner.print(fd, bytes);
+    done();
+  };
+  const stream = new Writable({ write });
+  const { write: queue } = stream;
+  return Object.assign(stream, {
+    fd,
+    // Otherwise a loop that prints would go on after its budget has ended the process.
+    write(...given: unknown[]): boolean {
+      if (owner.hasEnded) throw ended;
+      return Reflect.apply(queue, stream, given);
+    },
+  });
+}
+
+/** Node's own `console.time` reads the real clock. */
+function consoleOf(streams: { stdout: Writable; stderr: Writable }, nowMs: () => number): Console {
+  const own = new Console({ ...streams, ignoreErrors: false, colorMode: false });
+  const starts = new Map<string, number>();
+  const timeLog = (label = "default", ...values: unknown[]): void =>
+    own.log("%s: %sms", label, (nowMs() - (starts.get(label) ?? Number.NaN)).toFixed(3), ...values);
+  const time = (label = "default"): void => void starts.set(label, nowMs());
+  return Object.assign(own, { Console, time, timeLog, timeEnd: timeLog });
+}
+
+/** The last words of Node after an uncaught error, in the form that the checks of logs know. */
+function reportOf(thrown: unknown): readonly string[] {
+  const text = inspect(thrown);
+  const [, place = "node:1"] = /^\s+at (?:.*\()?(\S+:\d+):\d+/m.exec(text) ?? [];
+  return [place, "    ^", "", ...text.split("\n"), "", `Node.js ${real.version}`];
+}

@@ -1,0 +1,130 @@
+/*
+ * Nothing of a node outlives its kill, and nothing reaches the real computer.
+ */
+
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { nodePrograms, runLone } from "./lone.ts";
+import type { LoneResult, LoneTask } from "./lone-runner.ts";
+
+interface Case extends Omit<LoneTask, "file"> {
+  readonly source: string;
+  readonly expected: object;
+}
+
+const refused = (source: string, action: string): Case => ({
+  source: `try { ${source} } catch {} console.log("goes on");`,
+  expected: { lines: [], obstacle: expect.stringMatching(`^lone ${action} at case-\\d+.mts:2:.*without inProcess`) },
+});
+const twice = (source: string, lines: readonly unknown[], how?: Partial<LoneTask>): Case => ({
+  source,
+  starts: 2,
+  ...how,
+  expected: { lines, code: 0 },
+});
+const sizes = 'console.log(["a", "b"].map((it) => fs.existsSync(it) ? fs.statSync(it).size : 0).join())';
+
+const cases: Record<string, Case> = {
+  "a restart has fresh globals and modules": twice(
+    `console.log(typeof early, typeof late, "last" in [], "mark" in fs, process.env.X, Math.random() === 7, Error.stackTraceLimit);
+     globalThis.early = 1; fs.mark = 1; process.env.X = "x"; Math.random = () => 7; Error.stackTraceLimit = 3;
+     Array.prototype.last = function () { return this.at(-1); };
+     setTimeout(() => { global.late = 2; setTimeout(() => console.log(early, late, [3].last(), Math.random())); });`,
+    [1, 2].flatMap(() => ["undefined undefined false false undefined false 10", "1 2 3 7"]),
+  ),
+  "a node that catches its kill changes nothing": twice(
+    `if (isFirst) {
+       setTimeout(() => console.log("timer"));
+       process.on("exit", () => console.log("exit"));
+       for (;;) try { fs.writeFileSync("a", "1"); break; } catch {}
+       for (const go of [() => fs.writeFileSync("b", "1"), () => fs.promises.writeFile("b", "1"), () => console.log("on"),
+         () => net.createServer().listen(7000)]) try { go(); } catch {}
+       await null; fs.writeFileSync("b", "1");
+     } else { ${sizes}; net.createServer().listen(7000).unref(); }`,
+    ["0,0"],
+    { killAtEffect: 2 },
+  ),
+  "a node that catches its exit changes nothing": twice(
+    `if (isFirst) { fs.writeFile("a", "1", () => {}); try { process.exit(); } finally { fs.writeFileSync("b", "1"); } } ${sizes}`,
+    ["0,0"],
+  ),
+  ...Object.fromEntries(
+    Object.entries({
+      "synchronous calls": 'fs.writeFileSync(name, "123", { flush })',
+      callbacks: 'new Promise((done) => fs.writeFile(name, "123", { flush }, done))',
+      promises: 'fs.promises.writeFile(name, "123", { flush })',
+      streams: 'new Promise((done) => fs.createWriteStream(name, { flush }).end("123").on("close", done))',
+    }).map(([kind, write]) => [
+      `a power loss keeps only what ${kind} have synced`,
+      twice(
+        `if (isFirst) for (const [name, flush] of [["a", true], ["b", false]]) await ${write}; ${sizes}`,
+        ["3,3", "3,0"],
+        {
+          losesPower: true,
+        },
+      ),
+    ]),
+  ),
+  "all clocks are simulated": {
+    source: `console.log(new Date().getUTCFullYear(), new (new Date().constructor)().getUTCFullYear(), performance.now() < 100,
+      Function("return process")() === process, process.getBuiltinModule("os").hostname());`,
+    expected: { lines: ["2026 2026 true true lone"], code: 0 },
+  },
+  "an uncaught error names its source": {
+    source: "setTimeout(function tick() { (null as any).x; });",
+    expected: { lines: expect.arrayContaining([expect.stringMatching(/at .*tick.*case-\d+.mts:2:/)]), code: 1 },
+  },
+  "a late change of a prototype gives no verdict": {
+    source: "setTimeout(() => { Map.prototype.count = 1; });",
+    expected: { lines: [], code: 0, obstacle: expect.stringContaining("has changed Map.prototype.count") },
+  },
+  "a child process": refused('require("child_process").execSync("true")', "uses child_process.execSync"),
+  "a worker": refused('new (require("worker_threads").Worker)("", { eval: true })', "uses worker_threads.Worker"),
+  "a native addon": refused('require("./addon.node")', "loads a native addon \\(./addon.node\\)"),
+  "process.dlopen": refused('process.dlopen({}, "addon.node")', "uses process.dlopen"),
+  "process.binding": refused('process.binding("fs")', "uses process.binding"),
+  TLS: refused('require("tls").createServer()', "uses tls.createServer"),
+  "fetch with TLS": refused(
+    'await fetch("https://localhost:" + net.createServer().listen().address().port)',
+    "uses TLS",
+  ),
+  "HTTP/2": refused('process.getBuiltinModule("http2").createServer()', "uses http2.createServer"),
+  "a resolver": refused('new (require("dns").promises.Resolver)()', "uses dns/promises.Resolver"),
+  "a Unix socket": refused('net.createServer().listen(import.meta.dirname + "/escaped")', "listens on a Unix socket.*"),
+  "another realm": refused('require("vm").runInNewContext("Date.now()")', "uses vm.runInNewContext"),
+  "a subscriber": refused('require("diagnostics_channel").channel("a").subscribe(() => {})', "uses Channel.subscribe"),
+  "a watcher": refused('fs.watch(".")', "uses fs.watch"),
+  "a computed import": refused("await import(process.argv[2])", 'loads "1" .*'),
+  "a random key": refused('require("crypto").generateKeyPairSync("ed25519")', "generates a key .*"),
+  "a write to the project": refused('fs.writeFileSync(import.meta.dirname + "/escaped", "")', "changes .*escaped .*"),
+  "a promised write to it": refused(
+    'await fs.promises.mkdir(import.meta.dirname + "/escaped")',
+    "changes .*escaped .*",
+  ),
+  "a file elsewhere": refused('fs.existsSync("/elsewhere")', "reads /elsewhere .*"),
+};
+
+const folder = mkdtempSync(join(tmpdir(), "faultline-script-"));
+afterAll(() => rmSync(folder, { recursive: true }));
+const tasks = Object.values(cases).map(({ source, expected: _, ...how }, at) => {
+  const file = join(folder, `case-${at}.mts`);
+  writeFileSync(
+    file,
+    `import fs from "fs"; import net from "net"; const isFirst = process.argv[2] === "1";\n${source}`,
+  );
+  return { file, ...how };
+});
+
+describe.each(nodePrograms)("%s", (node) => {
+  let results: readonly LoneResult[] = [];
+  beforeAll(async () => {
+    results = await runLone(node, tasks);
+  });
+
+  test.each(Object.keys(cases))("%s", (name) => {
+    expect(results[Object.keys(cases).indexOf(name)]).toEqual({ ...cases[name]?.expected, digest: expect.any(String) });
+    expect(existsSync(join(folder, "escaped"))).toBe(false);
+  });
+});

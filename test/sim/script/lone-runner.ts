@@ -1,0 +1,64 @@
+/*
+ * Runs scripts on simulated machines without a world, and prints their outcomes as JSON. It is a process of its own,
+ * because the sandbox needs a whole thread, and so that each release of Node can run it.
+ */
+
+import { bundleNode } from "../../../reports/files/scenario-file/compile-node.ts";
+import type { GuestProcess } from "../../../sim/guest/machine/process.ts";
+import { machineWithData } from "../../../sim/guest/native/alone.ts";
+import { ClientSandbox } from "../../../sim/guest/servers/store/client-sandbox.ts";
+import { advance } from "../../../sim/guest/world/watchdog.ts";
+import { SimRandom } from "../../../sim/random.ts";
+
+/** One script, whose incarnations follow each other on one machine. Each gets its number as its argument. */
+export interface LoneTask {
+  readonly file: string;
+  /** Default: 1. */
+  readonly starts?: number;
+  /** The first incarnation is killed inside the call that would have this effect, counted from 1. */
+  readonly killAtEffect?: number;
+  /** The machine loses its power, and all unsynced data, after each incarnation. */
+  readonly losesPower?: boolean;
+}
+
+/** What all incarnations of a task have done. */
+export interface LoneResult {
+  readonly lines: string[];
+  code?: number;
+  obstacle?: string;
+  digest?: string;
+}
+
+async function run({ file, starts = 1, killAtEffect, losesPower }: LoneTask): Promise<LoneResult> {
+  const script = await bundleNode(file);
+  const machine = machineWithData();
+  machine.disk.tree.syncAll();
+  const result: LoneResult = { lines: [] };
+  const ofClient = (what: unknown): void => void result.lines.push(`the client got: ${what}`);
+  const sandbox = new ClientSandbox({ seed: 1 }, { onUncaught: ofClient, onUnsupported: ofClient, onLine: ofClient });
+  sandbox.connect({ network: machine.network, ip: 0, hosts: new Map() });
+  let effects = 0;
+  for (let start = 1; start <= starts && result.obstacle === undefined; start++) {
+    const guest: GuestProcess = sandbox.scripts.start(
+      { script, args: [String(start)], variables: new Map() },
+      {
+        machine,
+        random: new SimRandom(start),
+        onLine: (line) => result.lines.push(line),
+        onEffect: () => ++effects === killAtEffect && guest.kill(false),
+        onExit: ({ code }) => Object.assign(result, { code }),
+        giveUp: (obstacle) => Object.assign(result, { obstacle }),
+      },
+    );
+    const isOver = (): boolean => sandbox.scripts.running === undefined && machine.timeline.nextUs > start * 100e6;
+    await sandbox.run(machine.timeline, isOver, (step) => advance({ step, interrupted: () => undefined }));
+    guest.kill(false);
+    if (losesPower) machine.disk.tree.losePower(new SimRandom(1), "all");
+  }
+  await sandbox.close();
+  return { ...result, digest: machine.timeline.digest };
+}
+
+const results: LoneResult[] = [];
+for (const task of JSON.parse(process.argv.at(-1) ?? "[]")) results.push(await run(task));
+process.stdout.write(JSON.stringify(results));

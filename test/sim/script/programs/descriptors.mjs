@@ -1,0 +1,42 @@
+import { once } from "node:events";
+import fs from "node:fs";
+import { resolve } from "node:path";
+import { createInterface } from "node:readline";
+import { pipeline } from "node:stream/promises";
+import { createGunzip, createGzip } from "node:zlib";
+
+const attempt = async (call) => { try { console.log(await call()); } catch (error) { console.log(error.code, error.syscall); } };
+const fd = fs.openSync(resolve("a"), "w+");
+const bytes = Buffer.alloc(12);
+console.log(fs.writeSync(fd, "abc"), fs.writeSync(fd, "X", 8), fs.writeSync(fd, Buffer.from("defg"), 1, 2));
+console.log(fs.writevSync(fd, [Buffer.from("1"), new Uint16Array([50])]), fs.readSync(fd, bytes, 1, 11, 0), bytes);
+fs.unlinkSync("a");
+console.log(fs.readFileSync(fd, "utf8"), fs.fstatSync(fd).nlink, fs.statSync("a", { throwIfNoEntry: false }));
+fs.closeSync(fd);
+await attempt(() => fs.fsyncSync(fd));
+await attempt(() => fs.closeSync(undefined));
+await attempt(() => fs.writeSync(fs.openSync(".", "r"), "x"));
+await attempt(() => fs.readSync(fs.openSync("b", "w"), bytes));
+
+const handle = await fs.promises.open("b", "a+");
+await handle.write("one\n");
+await handle.write("two\n", 0);
+await Promise.all([handle.datasync(), handle.sync()]);
+await handle.utimes(1, 2.5);
+console.log((await handle.stat()).mtime, await handle.readv([Buffer.alloc(2), Buffer.alloc(3)], 1));
+await handle.truncate(7);
+await handle.close();
+await attempt(() => handle.stat());
+await Promise.all([1, 2, 3].map(() => fs.promises.appendFile("shared", "x")));
+console.log(fs.readFileSync("shared", "utf8"), fs.readdirSync(".", { withFileTypes: true }).map((it) => it.name + it.isFile()));
+
+await pipeline(fs.createReadStream("b"), createGzip(), fs.createWriteStream("c"));
+for await (const line of createInterface(fs.createReadStream("c").pipe(createGunzip()))) console.log(line);
+const stream = fs.createWriteStream("d");
+for (const name of ["open", "ready", "drain", "finish", "close"]) stream.on(name, () => console.log(name));
+console.log(stream.write(Buffer.alloc(1e6)));
+await once(stream, "drain");
+await once(stream.end("x"), "close");
+console.log((await fs.promises.readFile("d")).length, (await once(fs.createReadStream("none"), "error"))[0].code);
+console.log(fs.readFileSync(new URL(import.meta.url), "utf8").length, fs.existsSync(`${import.meta.dirname}/none`));
+fs.writeSync(1, "the standard output\n");
