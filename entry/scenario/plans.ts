@@ -1,12 +1,13 @@
 /*
  * Validates the arguments of `runScenario`, and generates its plans. A seed has the same plan as on the command line.
  */
+
 import { seededRandom } from "../../chaos/member/random.ts";
 import { scenarioOfValue } from "../../scenarios/authoring/define-scenario.ts";
 import { type Generate, writtenPlanOf } from "../../scenarios/authoring/written-plan.ts";
 import { scenarios } from "../../scenarios/catalog/index.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
-import type { PlannedFault } from "../../scenarios/plan/faults.ts";
+import type { Fault, PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { GenerationContext, Scenario } from "../../scenarios/plan/scenario.ts";
 import { isMemberFault, memberRepairOf, type ProgramFault } from "../../scenarios/program/faults.ts";
@@ -21,7 +22,9 @@ import {
   wholeNumber,
 } from "../../scenarios/shape.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
+import { namesStore } from "../../scenarios/store/store-name.ts";
 import { planOf } from "../../sim/cluster/runner.ts";
+import { whyNotOnGuests } from "../../sim/guest/world/profile.ts";
 import { plannedFaultShape } from "../../sim/program/fault-shapes.ts";
 import { isGenerated } from "../../sim/program/properties/generated.ts";
 import type { RunScenarioOptions } from "./types.ts";
@@ -49,23 +52,42 @@ const optionsShape = objectOf({}, {
 const generateDrill: Generate = (scenario, seed) =>
   generatePlan(scenario, { seed, random: seededRandom(String(seed)), world: "real" });
 
-/** Yields one plan for each seed. @throws TypeError that names the wrong argument */
-export function* plansOf(given: Scenario | string, options: RunScenarioOptions): Generator<Plan> {
+/** How a simulated store file gets its plans. */
+export interface PlanSource {
+  readonly planOf: Generate;
+  /** The scenario of its search. */
+  readonly searched: Scenario;
+  /** Whether the file allows that fault. */
+  admits(fault: Fault): boolean;
+}
+
+/** @throws TypeError that names the wrong option */
+export function requireOptions(options: RunScenarioOptions): void {
   requireShape(optionsShape, options, "options");
-  const { world = "sim", seeds = 1, faults, target } = options;
-  if (world === "sim" && target !== undefined)
-    throw new TypeError('options.target: only a drill takes it; add world: "real", or use faultline sim --target');
-  const chosen = typeof given === "string" ? builtIn(given) : scenarioOfValue(given);
-  if (!chosen.worlds.includes(world))
+  const { world = "sim", target } = options;
+  if (world === "sim" && target !== undefined && !namesStore(target))
+    throw new TypeError(
+      'options.target: the simulator takes only a store file here; add world: "real", or use faultline sim --target',
+    );
+}
+
+/** Yields one plan for each seed. @param options valid ones @throws TypeError that names the wrong argument */
+export function* plansOf(given: Scenario | string, options: RunScenarioOptions, store?: PlanSource): Generator<Plan> {
+  const { world = "sim", seeds = 1, faults } = options;
+  const chosen = typeof given === "string" ? builtIn(given, store) : scenarioOfValue(given);
+  const lack = store && whyNotOnGuests(chosen);
+  if (lack !== undefined) throw new TypeError(`options.target: ${chosen.name} does not run on a store file: ${lack}`);
+  if (store === undefined && !chosen.worlds.includes(world))
     throw new TypeError(`options.world: ${chosen.name} does not run in "${world}"; give "${chosen.worlds[0]}"`);
-  const scenario = faults === undefined ? chosen : withFaults(chosen, faults);
-  const generate = world === "sim" ? planOf : generateDrill;
+  const scenario = faults === undefined ? chosen : withFaults(chosen, faults, store);
+  const generate = store?.planOf ?? (world === "sim" ? planOf : generateDrill);
   const isWritten = typeof given !== "string" || faults !== undefined;
   for (const seed of typeof seeds === "number" ? Array.from({ length: seeds }, (_, at) => at + 1) : seeds)
     yield isWritten ? writtenPlanOf(scenario, seed, generate) : generate(scenario, seed);
 }
 
-function builtIn(wanted: string): Scenario {
+function builtIn(wanted: string, store: PlanSource | undefined): Scenario {
+  if (wanted === store?.searched.name) return store.searched;
   const found = scenarios.find((scenario) => scenario.name === wanted);
   if (found !== undefined) return found;
   const names = scenarios.map((scenario) => scenario.name);
@@ -74,13 +96,21 @@ function builtIn(wanted: string): Scenario {
 }
 
 /** Leaves out short runs, which would end before most of the faults. */
-function withFaults({ shortRun: _, ...scenario }: Scenario, further: readonly ProgramFault[]): Scenario {
+function withFaults(
+  { shortRun: _, ...scenario }: Scenario,
+  further: readonly ProgramFault[],
+  store: PlanSource | undefined,
+): Scenario {
   if (scenario.variant !== undefined)
     throw new TypeError(
       `options.faults: ${scenario.name} chooses all its faults by the seed; use another scenario, such as steady`,
     );
+  // A generator cannot know what a store file excludes, and such a fault is no counterexample.
+  const isKept = ([first]: PlannedFault[]) => !store || !isGenerated(further) || (first && store.admits(first.fault));
   const added = further
-    .flatMap(withRepair)
+    .map(withRepair)
+    .filter(isKept)
+    .flat()
     .map((planned) => (isGenerated(further) ? { ...planned, isRandom: true } : planned));
   const faults = (context: GenerationContext): PlannedFault[] => {
     const late = further.find(({ atMs }) => atMs >= context.safetyMs);

@@ -17,18 +17,21 @@ import type { RunResult } from "../../scenarios/run.ts";
 import { runPlan } from "../../sim/cluster/runner.ts";
 import { isGenerated } from "../../sim/program/properties/generated.ts";
 import { type KeptRun, runPlanCommand } from "./plan-command.ts";
-import { plansOf } from "./plans.ts";
+import { plansOf, requireOptions } from "./plans.ts";
+import type { SimulatedStore } from "./simulated-store.ts";
 import type { RunScenarioOptions, ScenarioRun } from "./types.ts";
 
 /** See the export of this name in sim.ts. */
 export async function runScenario(scenario: Scenario | string, options: RunScenarioOptions): Promise<ScenarioRun[]> {
   const runs: ScenarioRun[] = [];
-  for (const plan of plansOf(scenario, options)) {
+  requireOptions(options);
+  const store = await storeOf(options);
+  for (const plan of store?.failedBaseline ? [store.failedBaseline] : plansOf(scenario, options, store)) {
     // A simulation blocks the thread, and a test runner needs it for its time limits.
     await setImmediate();
     options.signal?.throwIfAborted();
-    const run = await (options.world === "real" ? drilled(plan, options) : simulated(plan, options));
-    runs.push(isGenerated(options.faults) ? withoutNeedOfFaults(run) : run);
+    const run = await (options.world === "real" ? drilled(plan, options) : simulated(plan, options, store));
+    runs.push(isGenerated(options.faults) ? withoutNeedOfFaults(store ? withoutNeedOfEvidence(run) : run) : run);
     if (run.failure !== undefined) break;
   }
   const warnings = runs.flatMap(({ untested }) => untested.filter(({ isWarning }) => isWarning));
@@ -41,9 +44,26 @@ type Run = Omit<RunResult, "plan">;
 
 const hasFailed = (run: Run): boolean => !passes(run) && !testedTooLittle(run);
 
-async function simulated(plan: Plan, { out = defaultOut, signal }: RunScenarioOptions): Promise<ScenarioRun> {
-  const run = runPlan(plan);
+async function storeOf({ world, target, out = defaultOut }: RunScenarioOptions): Promise<SimulatedStore | undefined> {
+  if (world === "real" || target === undefined) return undefined;
+  return (await import("./simulated-store.ts")).simulatedStoreOf(target, out);
+}
+
+/** A seed of a store's search has hundreds of parts, and no property test shrinks them. */
+const shrinkRuns = 100;
+
+async function simulated(
+  plan: Plan,
+  { out = defaultOut, signal }: RunScenarioOptions,
+  store: SimulatedStore | undefined,
+): Promise<ScenarioRun> {
+  const run = store === undefined ? runPlan(plan) : await store.run(plan);
   if (!hasFailed(run)) return resultOf(run, undefined);
+  if (plan.scenario === store?.searched.name && run.verdict === "violated")
+    return resultOf(
+      run,
+      await runPlanCommand(["replay", "--out", out, "--shrink-runs", `${shrinkRuns}`], plan, signal),
+    );
   const repeat = faultlineLine(["replay", join(out, `${runNameOf(run)}-replay`, "plan.json")]);
   return resultOf(run, await runPlanCommand(["replay", "--out", out, "--repeat-as", repeat], plan, signal));
 }
@@ -77,4 +97,18 @@ function resultOf(run: Run, kept: KeptRun | undefined): ScenarioRun {
 function withoutNeedOfFaults(run: ScenarioRun): ScenarioRun {
   const checks = run.checks.filter(({ name, lacksEvidence }) => name !== faultsCheck || !lacksEvidence);
   return { ...run, ...verdictOfRun({ checks, history: [] }), untested: run.untested };
+}
+
+/**
+ * Nor is a plan whose crash precedes all writes, and shrinking leads to such plans. The run without faults has shown that
+ * the calls of the store give evidence.
+ */
+function withoutNeedOfEvidence(run: ScenarioRun): ScenarioRun {
+  const lacking = run.checks.filter(({ name, lacksEvidence }) => lacksEvidence && name !== faultsCheck);
+  const gaps = lacking.map(({ name, detail }) => ({ kind: "check", name, reason: detail }) as const);
+  return {
+    ...run,
+    checks: run.checks.filter((check) => !lacking.includes(check)),
+    untested: [...run.untested, ...gaps],
+  };
 }

@@ -14,7 +14,7 @@ export interface RunScenarioOptions {
   readonly seeds?: number | readonly number[];
   /** Faults of members besides those of the scenario, for example from `faultPlan({ clients: false })`. */
   readonly faults?: readonly ProgramFault[];
-  /** The server of a drill, as in `faultline drill --target`. Default: Faultline's member. */
+  /** The server, as in `--target`. The simulator takes only a store file. Default: Faultline's member. */
   readonly target?: string;
   /** The directory for drills and for failed simulations. Default: "reports/out". */
   readonly out?: string;

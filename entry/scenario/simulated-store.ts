@@ -1,0 +1,56 @@
+/*
+ * Simulates a store file for `runScenario`. Its client and its nodes replace the globals of their thread, so they get one
+ * of their own. That thread stays for the next call, and does not keep the process alive.
+ */
+
+import { UsageError } from "../../reports/exit-code.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import { isPromised } from "../../scenarios/store/search/repertoire.ts";
+import { Pool } from "../../sim/campaign/pool.ts";
+import { tryTarget } from "../../sim/commands/simulated-trial.ts";
+import { SimulatedWorld } from "../../sim/commands/simulated-world.ts";
+import { keptScript } from "../../sim/guest/servers/store/store-script.ts";
+import { subjectOf } from "../../sim/guest/subject-of.ts";
+import { defaultMode } from "../../sim/scope.ts";
+import type { PlanSource } from "./plans.ts";
+
+/** A store file after its run without faults. */
+export interface SimulatedStore extends PlanSource {
+  /** The plan of that run, if the nodes have violated a promise in it. */
+  readonly failedBaseline: Plan | undefined;
+  run(plan: Plan): Promise<Omit<RunResult, "plan">>;
+}
+
+/** The tests of a process share the thread, so none of them may end it. */
+const { signal } = new AbortController();
+const pool = new Pool({ jobs: 1, mode: defaultMode, plannedRuns: 0, areRunsLong: true, signal });
+const stores = new Map<string, Promise<SimulatedStore>>();
+
+/** Compiles each target once. @param out gets a run without faults that fails @throws an error for the user */
+export function simulatedStoreOf(target: string, out: string): Promise<SimulatedStore> {
+  const key = `${process.cwd()} ${target}`;
+  const store = stores.get(key) ?? load(target, out);
+  stores.set(key, store);
+  return store;
+}
+
+async function load(target: string, out: string): Promise<SimulatedStore> {
+  const given = await pool.loadStore(target);
+  const world = new SimulatedWorld({ out, mode: defaultMode, signal });
+  const { guest, warned } = await tryTarget(given, { pool, world, isForced: false });
+  if (warned !== undefined) process.stderr.write(`faultline: ${warned.warning}\n`);
+  const { planOf, searched } = subjectOf(guest);
+  const { facts } = keptScript(given.store).stored;
+  return {
+    planOf,
+    searched,
+    admits: (fault) => isPromised(fault, facts),
+    failedBaseline: warned?.run.verdict === "violated" ? warned.run.plan : undefined,
+    async run(plan) {
+      const result = await pool.runOnGuests({ builds: [], ...plan }, { keep: true });
+      if (result === undefined) throw new UsageError(`the thread of ${target} has ended without a result`);
+      return result;
+    },
+  };
+}

@@ -1,0 +1,43 @@
+// n1 keeps the keys, and the other nodes pass each call on to it. The mode adds one mistake, mostly after a restart.
+import { execSync } from "node:child_process";
+import { createSocket } from "node:dgram";
+import fs from "node:fs";
+import { connect, createServer } from "node:net";
+
+const [mode, directory, host, port, first] = process.argv.slice(2);
+const mistakes = {
+  child: () => execSync("true"),
+  crash: () => undefined.field,
+  late: () => Object.assign(Map.prototype, { shared: 1 }),
+  loop: async () => { for (;;) await null; },
+  handler: () => process.getBuiltinModule("http").createServer(() => { for (;;); }).listen(80, host, () => fetch(`http://${host}`)),
+  ticks: () => process.nextTick(mistakes.ticks),
+  output: () => { for (;;) console.log("again"); },
+  storm() {
+    const send = () => udp.send("again", 9, host);
+    const udp = createSocket("udp4").on("message", send).on("message", send).bind(9, host, send);
+  },
+};
+if (fs.existsSync(`${directory}/started`)) setTimeout(() => mistakes[mode]?.(), 10);
+fs.writeFileSync(`${directory}/started`, "", { flush: true });
+
+const folder = fs.openSync(directory, "r");
+function answer([key, value]) {
+  const path = `${directory}/key-${encodeURIComponent(key)}`;
+  if (value === undefined) return fs.existsSync(path) ? fs.readFileSync(path, "utf8") : null;
+  fs.writeFileSync(`${directory}/draft`, value, { flush: mode !== "unsynced" });
+  fs.renameSync(`${directory}/draft`, path);
+  if (mode !== "unsynced") fs.fsyncSync(folder);
+  return null;
+}
+
+createServer({ allowHalfOpen: true }, (socket) => {
+  let text = "";
+  socket.on("error", () => {});
+  if (host === first) {
+    socket.on("data", (bytes) => (text += bytes)).on("end", () => socket.end(text.endsWith("]") ? JSON.stringify(answer(JSON.parse(text))) : ""));
+    return;
+  }
+  const next = connect({ port, host: first, timeout: 300 }).on("error", () => socket.destroy());
+  socket.pipe(next.on("timeout", () => next.destroy(new Error("no answer")))).pipe(socket);
+}).listen(port, host);

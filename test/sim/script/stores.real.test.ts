@@ -1,0 +1,108 @@
+/*
+ * Whole runs of a store file with `inProcess`, through `runScenario` and `replay --debug`.
+ */
+
+import { spawn } from "node:child_process";
+import { on, once } from "node:events";
+import { dirname } from "node:path";
+import { createInterface } from "node:readline";
+import { text } from "node:stream/consumers";
+import { expect, onTestFinished, test } from "vitest";
+import { WebSocket } from "ws";
+import { at } from "../../../index.ts";
+import { commandFile } from "../../../reports/cli/bundles.ts";
+import { markGenerated } from "../../../sim/program/properties/generated.ts";
+import { runScenario } from "../../../sim.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { expectVerdict, file, load, powerLoss, runOf } from "./relay-runs.ts";
+
+test("an outgoing connection obeys the partition of its node, and the run repeats", async () => {
+  const run = await runOf("correct", [at(500).isolate("n2")]);
+  const history = run?.history ?? [];
+  const answered = new Set(history.flatMap((it) => (it.type === "return" && it.outcome === "ok" ? it.id : [])));
+  const outcomesAt = (member: string, fromMs: number, untilMs: number) =>
+    new Set(
+      history.flatMap((it) =>
+        it.type === "call" && it.member === member && it.atMs >= fromMs && it.atMs < untilMs ? answered.has(it.id) : [],
+      ),
+    );
+  expect(run?.verdict).toBe("holds");
+  expect(outcomesAt("n2", 0, 400)).toContain(true);
+  expect(outcomesAt("n2", 501, 1_600)).toEqual(new Set([false]));
+  expect(outcomesAt("n1", 501, 1_600)).toEqual(new Set([true]));
+  expect((await runOf("correct", [at(500).isolate("n2")]))?.digest).toBe(run?.digest);
+});
+
+test("the search omits stalls, and says so", async () => {
+  const [run] = await runScenario("store-faults", {
+    target: `${file}:mode=correct`,
+    seeds: [8],
+    out: temporaryFolder(),
+  });
+  expect(run?.verdict, run?.failure).toBe("holds");
+  const faults = run?.history.flatMap((it) => (it.type === "fault" ? it.fault : []));
+  expect(faults).toContain("pause");
+  expect(faults).not.toContain("stall");
+  expect(run?.untested.filter(({ name }) => name === "stall")).toMatchObject([
+    { reason: expect.stringContaining("inProcess") },
+  ]);
+});
+
+test("a generated crash before all writes, or an excluded fault, is no counterexample", async () => {
+  for (const fault of [powerLoss(0), at(5).fillDisk("n1")])
+    expect((await runOf("correct", markGenerated([fault])))?.verdict).toBe("holds");
+});
+
+test.each([
+  ["unsynced", "violated", /lost-write/],
+  ["child", "unknown", /n1 uses child_process.execSync at relay-server.mjs:9:.*without inProcess/],
+  ["storm", "violated", /n1 exceeds the budget .* it keeps sending messages/],
+])("the mode %s is %s", expectVerdict);
+
+test.each([
+  ["missing.ts", "missing.ts is no file; give the path"],
+  ["--import", "node takes no option such as --import"],
+])("a command with %s gets an error", async (server, message) => {
+  await expect(runScenario(load, { target: `${file}:server=${server}` })).rejects.toThrow(message);
+});
+
+test("a debugger gets the sources and stops in a node, and the run stays the same", async () => {
+  const run = await runOf("unsynced", [powerLoss(1_900)]);
+  const words = ["replay", dirname(run?.report ?? ""), "--debug", "--json", "--out", temporaryFolder()];
+  const child = spawn(process.execPath, ["--inspect-port=0", commandFile, ...words]);
+  onTestFinished(() => void child.kill());
+  const [line] = await once(
+    createInterface(child.stderr).on("line", function (this: NodeJS.EventEmitter, it) {
+      if (it.includes("ws://")) this.emit("address", it);
+    }),
+    "address",
+  );
+  const socket = new WebSocket(line.slice(line.indexOf("ws://")));
+  const send = (method: string, params = {}): void => socket.send(JSON.stringify({ id: 1, method, params }));
+  await once(socket, "open");
+  send("Debugger.enable");
+  send("Runtime.runIfWaitingForDebugger");
+  const seen: string[] = [];
+  let scriptId: unknown;
+  for await (const [message] of on(socket, "message")) {
+    const { method, params, result } = JSON.parse(message);
+    if (params?.url === "node-script") {
+      scriptId = params.scriptId;
+      seen.push(...JSON.parse(atob(params.sourceMapURL.split(",")[1])).sources);
+    } else if (result?.scriptSource) {
+      const lineNumber = result.scriptSource.split("\n").findIndex((it: string) => it.includes("renameSync"));
+      send("Debugger.setBreakpoint", {
+        location: { scriptId, lineNumber },
+        condition: 'process.env.HOSTNAME === "n1"',
+      });
+      send("Debugger.resume");
+    } else if (method === "Debugger.paused") {
+      seen.push(params.callFrames[0].functionName);
+      if (params.hitBreakpoints.length > 0) break;
+      send("Debugger.getScriptSource", { scriptId });
+    }
+  }
+  socket.close();
+  expect(seen).toEqual(expect.arrayContaining([new URL("relay-server.mjs", import.meta.url).href, "answer"]));
+  expect(JSON.parse(await text(child.stdout))).toMatchObject({ verdict: "violated", digest: run?.digest });
+});
