@@ -9,7 +9,7 @@ import { newCommand, runVerb } from "../cli/command.ts";
 import { faultlineLine } from "../command-line.ts";
 import { exitCodes, UsageError } from "../exit-code.ts";
 import { createDirectory, writingTo } from "../files/output.ts";
-import { folderTemplate, servicesTemplate, storeTemplate } from "./templates.ts";
+import { folderTemplate, inProcessTemplate, servicesTemplate, storeTemplate } from "./templates.ts";
 
 interface NewFile {
   readonly path: string;
@@ -30,6 +30,7 @@ export type DiscoverNodes = (host: {
 }) => Promise<NodesDraft>;
 
 interface InitFlags {
+  readonly inProcess?: boolean;
   readonly services?: boolean;
   readonly nodes?: string;
   readonly unit?: string;
@@ -40,6 +41,7 @@ Examples:
   faultline init crash-test
   faultline init --services visits
   faultline init kv.ts
+  faultline init --in-process register
   faultline init --nodes admin@etcd1 staging.yaml
 `;
 
@@ -49,13 +51,18 @@ export function runInit(argv: readonly string[], discover: DiscoverNodes): Promi
     .description("Writes a first crash test, test of services, store file or nodes file. It never overwrites a file.")
     .argument("<NAME>", "a new or empty folder, or a new file that ends in .ts (with --nodes, in .yaml)")
     .option("--services", "write a test of services, whose example needs Redis")
+    .option("--in-process", "write a folder with nodes in TypeScript, their store file and a test for vitest")
     .option("--nodes <login>", "write the nodes file of your etcd cluster; it only reads this one host, over ssh")
     .option("--unit <name>", "with --nodes: the systemd unit, if the host runs several members")
     .addHelpText("after", examples);
-  return runVerb(program, argv, (name: string, { services, nodes: login, unit }: InitFlags) => {
+  return runVerb(program, argv, (name: string, { services, inProcess, nodes: login, unit }: InitFlags) => {
+    if (inProcess && (services || login !== undefined))
+      throw new UsageError(
+        `--in-process and ${services ? "--services" : "--nodes"} write different examples; give only one`,
+      );
     if (login === undefined) {
       if (unit !== undefined) throw new UsageError("--unit applies only to a nodes file; add --nodes USER@HOST");
-      return init(name, services);
+      return init(name, services, inProcess);
     }
     if (services) throw new UsageError("--nodes writes a nodes file, and --services a folder; give only one");
     return initNodes(name, () => discover({ login, unit }));
@@ -76,7 +83,7 @@ async function initNodes(path: string, draft: () => Promise<NodesDraft>): Promis
 
 const existsAlready = (name: string) => new UsageError(`${name} exists already: give another name, or move it aside`);
 
-function init(name: string, services: boolean | undefined): number {
+function init(name: string, services: boolean | undefined, inProcess: boolean | undefined): number {
   if (name === "") throw new UsageError("the name is empty: give one such as crash-test or kv.ts");
   if (name.includes(":"))
     throw new UsageError(`${name}: a colon begins the settings of --target; give a name without one`);
@@ -84,6 +91,7 @@ function init(name: string, services: boolean | undefined): number {
   const target = /^\.{0,2}\//.test(name) ? name : `./${name}`;
   const isStore = namesStore(target);
   if (isStore && services) throw new UsageError(`${name}: --services writes a folder; give a name such as visits`);
+  if (isStore && inProcess) throw new UsageError(`${name}: --in-process writes a folder; give a name such as register`);
   if (isStore && !/\.m?ts$/.test(name))
     throw new UsageError(`${name}: the first store file is a module in TypeScript; give a name that ends in .ts`);
   const path = normalize(name);
@@ -94,15 +102,21 @@ function init(name: string, services: boolean | undefined): number {
   if (!isFree) throw existsAlready(name);
   const files = isStore
     ? [{ path, text: storeTemplate(), mode: 0o666 }]
-    : Object.entries(services ? servicesTemplate : folderTemplate).map(([file, text]) => ({
-        path: join(path, file),
-        text,
-        mode: text.startsWith("#!") ? 0o777 : 0o666,
-      }));
+    : Object.entries(inProcess ? inProcessTemplate() : services ? servicesTemplate : folderTemplate).map(
+        ([file, text]) => ({
+          path: join(path, file),
+          text,
+          mode: text.startsWith("#!") ? 0o777 : 0o666,
+        }),
+      );
   createAll(files);
   const next = isStore
     ? `fill in its three numbered parts, then run ${faultlineLine(["sim", "--search-runs", "10", "--target", target])}`
-    : faultlineLine(["sim", "--target", target]);
+    : faultlineLine([
+        "sim",
+        "--target",
+        ...(inProcess ? [`${target.replace(/\/$/, "")}/kv.ts`, "--search-runs", "10"] : [target]),
+      ]);
   process.stdout.write(`${files.map((file) => `wrote    ${file.path}\n`).join("")}next     ${next}\n`);
   return exitCodes.passed;
 }

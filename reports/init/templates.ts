@@ -70,3 +70,12 @@ esac
 
 /** A first store file. Until it has the command of a server, it fails with a request for that. */
 export const storeTemplate = (): string => readFileSync(join(root, "sim/examples/store.ts.template"), "utf8");
+
+/** The files of a first test of nodes in TypeScript, by name. Its server has a marked bug. */
+export const inProcessTemplate = (): Record<string, string> =>
+  Object.fromEntries(
+    ["server.ts", "kv.ts", "kv.test.ts"].map((name) => [
+      name,
+      readFileSync(join(root, `sim/examples/in-process/${name}.template`), "utf8"),
+    ]),
+  );

@@ -135,6 +135,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   simulator: only(/, process/, costs("cost/scopes.ts", "mixed-everything")),
   "etcd in the simulator": costs("simulated-etcd.ts"),
   "native servers": costs("native-servers.ts"),
+  "TypeScript nodes": costs("typescript-nodes.ts"),
   "faultline crash": costs("crash.ts"),
   "faults at every point": costs("points.ts"),
   "runs of services": costs("services.ts"),

@@ -1,0 +1,61 @@
+/*
+ * Measures the calls for each CPU second of nodes with `inProcess`, beside the same plans on native guests. The CPU time
+ * includes all threads and child processes. Each side first makes other runs, because a search has hundreds.
+ *
+ *     npm run build && node --import tsx test/bench/typescript-nodes.ts
+ */
+import { join } from "node:path";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import { cpuOfTreeS } from "./cost/cpu-time.ts";
+import { printFigure } from "./cost/figure.ts";
+
+const compiled = (path: string) => import(new URL(`../../dist/sim/${path}.js`, import.meta.url).href);
+const { Pool }: typeof import("../../sim/campaign/pool.ts") = await compiled("campaign/pool");
+const { storeTargetOf }: typeof import("../../sim/campaign/store-target.ts") = await compiled("campaign/store-target");
+const { subjectOf }: typeof import("../../sim/guest/subject-of.ts") = await compiled("guest/subject-of");
+
+const subjects = { "kv.mts": "a Raft with HTTP", "kv-lean.mts": "a Raft with lines over TCP" };
+const seeds = [1, 2, 3, 4, 5, 6];
+const warmingSeeds = Array.from({ length: 12 }, (_, at) => 101 + at);
+
+async function callsPerCpuSecond(warming: readonly Plan[], plans: readonly Plan[]): Promise<number> {
+  const { signal } = new AbortController();
+  const pool = new Pool({
+    jobs: 1,
+    mode: { verify: false, invariants: true },
+    plannedRuns: 0,
+    areRunsLong: true,
+    signal,
+  });
+  const callsOf = async (all: readonly Plan[]): Promise<number> => {
+    let calls = 0;
+    for (const plan of all) {
+      const run = await pool.runOnGuests({ builds: [], ...plan });
+      if (run?.verdict !== "holds") throw new Error(`seed ${plan.seed} does not hold: ${JSON.stringify(run?.checks)}`);
+      calls += run.operations;
+    }
+    return calls;
+  };
+  try {
+    await callsOf(warming);
+    const beforeS = Number(cpuOfTreeS(process.pid));
+    return (await callsOf(plans)) / (Number(cpuOfTreeS(process.pid)) - beforeS);
+  } finally {
+    await pool.close();
+  }
+}
+
+for (const [file, title] of Object.entries(subjects)) {
+  const path = join(import.meta.dirname, "../planted/ts-raft", file);
+  const { planOf, searched } = subjectOf(await storeTargetOf(path));
+  const { store } = await storeTargetOf(path, "native");
+  const warming = warmingSeeds.map((seed) => planOf(searched, seed));
+  const plans = seeds.map((seed) => planOf(searched, seed));
+  const onNative = (all: readonly Plan[]): Plan[] => all.map((plan) => ({ ...plan, store }));
+  const inProcess = await callsPerCpuSecond(warming, plans);
+  // Both sides warm up for about the same time.
+  const native = await callsPerCpuSecond(onNative(warming.slice(0, 2)), onNative(plans));
+  printFigure({ what: `${title}, in the process`, unit: "calls a CPU second", value: inProcess });
+  printFigure({ what: `${title}, as native guests`, unit: "calls a CPU second", value: native });
+  printFigure({ what: `${title}, in the process`, unit: "times the native rate", value: inProcess / native });
+}

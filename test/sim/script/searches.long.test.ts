@@ -1,0 +1,65 @@
+/*
+ * Searches, drills and endless loops of nodes with `inProcess`, and the steps of their guide.
+ */
+
+import { spawnSync } from "node:child_process";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { commandFile } from "../../../reports/cli/bundles.ts";
+import { runScenario } from "../../../sim.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { root } from "../../tidy/sources.ts";
+import { expectVerdict } from "./relay-runs.ts";
+
+const raft = join(root, "test/planted/ts-raft/kv.mts");
+
+function expectExit(cwd: string, words: readonly string[], code: number, pattern: RegExp): void {
+  const { status, stdout, stderr } = spawnSync(process.execPath, words, { cwd, encoding: "utf8" });
+  expect({ status, output: stdout + stderr }).toEqual({ status: code, output: expect.stringMatching(pattern) });
+}
+
+test.each([
+  ["crash", "violated", /relay-server.mjs:10:.*TypeError/],
+  ["late", "unknown", /has changed Map.prototype.shared/],
+  ["ticks", "violated", /n1 exceeds the budget .*nextTick/],
+  ["output", "violated", /n1 exceeds the budget .*"again"/],
+  ["loop", "unknown", /n1 computes for 10 s/],
+  ["handler", "unknown", /n1 computes for 10 s/],
+])("the mode %s is %s", expectVerdict);
+
+test("runScenario finds and shrinks the stale read of a Raft", async () => {
+  const runs = await runScenario("store-faults", { target: `${raft}:bug=read`, seeds: 30, out: temporaryFolder() });
+  expect(runs.at(-1)?.failure).toMatch(/stale read.*shrunk +from \d{3} to \d\d? parts/s);
+});
+
+test("the correct Raft holds and repeats, in a Node without addons", () => {
+  const words = ["--no-addons", commandFile, "sim", "--target", raft, "--search-runs", "12", "--verify"];
+  expectExit(temporaryFolder(), words, 0, /^holds +12 runs/m);
+});
+
+test("the example of init fails in vitest, and holds in both worlds after its repair", () => {
+  // vitest would transform a linked package as if it were a part of the project.
+  const cwd = temporaryFolder({
+    "vitest.config.mjs": "export default { test: { server: { deps: { external: [/\\.js$/] } } } };",
+  });
+  mkdirSync(join(cwd, "node_modules"));
+  symlinkSync(root, join(cwd, "node_modules/faultline"));
+  for (const name of ["vitest", "fast-check"])
+    symlinkSync(join(root, "node_modules", name), join(cwd, "node_modules", name));
+  const edit = (name: string, before: string, after: string): void => {
+    const path = join(cwd, "register", name);
+    writeFileSync(path, readFileSync(path, "utf8").replace(before, after));
+  };
+  const vitest = ["node_modules/vitest/vitest.mjs", "run"];
+  const search = [commandFile, "sim", "--target", "./register/kv.ts", "--search-runs", "12", "--no-shrink"];
+  expectExit(cwd, [commandFile, "init", "--in-process", "register"], 0, /kv.test.ts/);
+  edit("kv.test.ts", "numRuns:", "seed: 1, numRuns:");
+  expectExit(cwd, vitest, 1, /Shrunk \d+ time.*failure {2}stale read/s);
+  edit("server.ts", ".catch(() => load(key).value)", "");
+  expectExit(cwd, vitest, 0, /1 passed/);
+  expectExit(cwd, search, 0, /^holds/m);
+  expectExit(cwd, [commandFile, "drill", "leader-killed", "--target", "./register/kv.ts"], 0, /^holds/m);
+  edit("server.ts", "    fs.fsyncSync(folder);", "");
+  expectExit(cwd, search, 1, /an acknowledged write was lost/);
+});
