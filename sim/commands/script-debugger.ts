@@ -11,6 +11,6 @@ export function awaitDebugger(): void {
   inspector.open(process.debugPort, "127.0.0.1");
   if (inspector.url() === undefined)
     throw new UsageError(`--debug: the port ${process.debugPort} is in use; set NODE_OPTIONS=--inspect-port=PORT`);
-  process.stderr.write("debug    attach your editor, or open chrome://inspect; the run pauses before its first node\n");
+  process.stderr.write("attach your editor, or open chrome://inspect; the run pauses before its first node\n");
   inspector.waitForDebugger();
 }
