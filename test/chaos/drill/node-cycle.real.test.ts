@@ -45,6 +45,7 @@ async function nodesWith(scripts: { readonly [name: string]: string } = {}, sett
   const service: NodeService = {
     ...{ readsNeedMajority: true, needsOnlyMajority: true, failoverMs: 10 },
     cluster: {
+      status: async () => undefined,
       leader: async () => names.find((name) => !has(name)),
       candidates: (leader) => ({ names, leader: () => leader, isRunning: (name) => !has(name), choose: () => 0 }),
     },

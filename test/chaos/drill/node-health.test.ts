@@ -9,6 +9,7 @@ import { readNodesFile } from "../../../chaos/drill/targets/nodes/file/nodes-fil
 import { Health } from "../../../chaos/drill/targets/nodes/observe/health.ts";
 import { NodeObserver } from "../../../chaos/drill/targets/nodes/observe/node-observer.ts";
 import type { NodeService } from "../../../chaos/drill/targets/nodes/observe/node-service.ts";
+import { memberIdOf } from "../../../core/index.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
 /** Returns the delay of n3's answer to a probe at that time. Undefined: it refuses the probe. */
@@ -29,7 +30,9 @@ interface Case {
   readonly serves?: Behaviour;
   readonly failoverMs?: number;
   readonly hasFault?: boolean;
-  readonly sparesLeader?: boolean;
+  /** With it, the fault is a partition. They are the terms of the nodes while n3 knows no leader. */
+  readonly terms?: readonly number[];
+  readonly repairMs?: number;
 }
 
 async function observe({
@@ -37,7 +40,8 @@ async function observe({
   serves = answers,
   failoverMs = 1_000,
   hasFault = true,
-  sparesLeader = false,
+  terms,
+  repairMs = 20_000,
 }: Case) {
   const nodes = [1, 2, 3].map((port) => ({ endpoint: `127.0.0.1:${port}` }));
   const folder = temporaryFolder({ "nodes.json": JSON.stringify({ nodes }) });
@@ -53,8 +57,18 @@ async function observe({
       return delayMs !== undefined && delayMs < timeoutMs;
     };
   const unused = () => expect.fail("the observer needs no roles");
+  const status = async (node: number) => {
+    const hasLeader = performance.now() < 2_000 || serves(performance.now()) === 1;
+    const memberId = memberIdOf(1n);
+    return {
+      memberId,
+      leaderId: hasLeader ? memberId : undefined,
+      term: hasLeader ? 1 : (terms?.[node] ?? 1),
+      revision: 1,
+    };
+  };
   const service: NodeService = {
-    cluster: { leader: unused, candidates: unused },
+    cluster: { leader: unused, candidates: unused, status },
     isAlive: probeOf(answers),
     serves: probeOf(serves),
     answersAlone: true,
@@ -67,7 +81,9 @@ async function observe({
   const health = new Health({ file, control: new NodeControl(file, undefined), service }, observer, (it) =>
     problems.push(it),
   );
-  if (hasFault) health.action = { text: "the command pause for n2", sparesLeader, isRepaired: false };
+  const make = () => new Promise<void>((resolve) => timers.later(3_000, resolve));
+  if (hasFault) void health.during(terms ? "cut" : "pause", file.nodes.slice(1, 2), make);
+  timers.later(repairMs, () => health.noteRepair());
   await vi.advanceTimersByTimeAsync(20_000);
   observer.close();
   return { problems, notes: health.notes, hit: [...health.hitMs.keys()].map(({ name }) => name) };
@@ -85,9 +101,11 @@ test.each<[string, Case]>([
 test.each<[string, Case]>([
   ["has not answered for 2 s", { answers: stalls(2_500) }],
   ["refuses its connections", { answers: refuses(700) }],
-  ["has not served for 4 s", { serves: stalls(5_000), sparesLeader: true }],
+  ["has not answered during the whole fault (3.5 s)", { answers: stalls(4_000), failoverMs: 3_000, repairMs: 4_900 }],
+  ["reaches no majority", { serves: stalls(6_000), terms: [1, 1, 1] }],
+  ["reaches no majority", { serves: stalls(6_000), terms: [2, 2, 3] }],
 ])("a node that %s is hit", async (what, given) => {
-  const remedy = "check whether the command pause for n2 also reaches n3, and read its log";
+  const remedy = `check whether the command ${given.terms ? "cut" : "pause"} for n2 also reaches n3, and read its log`;
   const problem = `n3 ${what}, although the plan leaves it alone; ${remedy}`;
   expect(await observe(given)).toEqual({ problems: [problem], notes: [], hit: ["n3"] });
 });
@@ -95,7 +113,7 @@ test.each<[string, Case]>([
 test.each<[string, Case]>([
   ["a stall within two long election timeouts", { answers: stalls(5_000), failoverMs: 3_000 }],
   ["a restart in a run without faults", { answers: refuses(3_000), hasFault: false }],
-  ["a series of elections", { serves: stalls(7_000) }],
+  ["a series of elections", { serves: stalls(7_000), terms: [3, 1, 3] }],
 ])("%s gets only a note", async (_, given) => {
   expect(await observe(given)).toEqual({ problems: [], notes: [expect.stringMatching(/^n3 did not /)], hit: [] });
 });

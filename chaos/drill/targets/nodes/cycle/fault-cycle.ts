@@ -25,7 +25,7 @@ import type { NodeFault } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
 import { majorityOf, servingOf } from "../file/quorum.ts";
 import { FaultLengths } from "../observe/fault-lengths.ts";
-import { type Action, disturbs, Health } from "../observe/health.ts";
+import { disturbs, Health } from "../observe/health.ts";
 import type { NodeObserver } from "../observe/node-observer.ts";
 import type { Nodes } from "../observe/node-service.ts";
 import { Steady } from "../observe/steady.ts";
@@ -192,7 +192,7 @@ export class NodeCycle implements FaultCycle {
     const down = chosen.filter(({ damage }) => damages[damage].state === "down");
     const isLast = control.due.filter(disturbs).every(isChosen) && this.recovery.restoring === undefined;
     this.lengths.noteRepair(chosen, isLast);
-    if (chosen.length > 0 && this.health.action !== undefined) this.health.action.isRepaired = true;
+    if (chosen.length > 0) this.health.noteRepair();
     const problems = await control.repair(isChosen);
     for (const { node } of down) if (control.stateOf(node.name) !== "down") this.#processes.noteStartCommand(node);
     for (const problem of problems) this.#fail(problem);
@@ -234,17 +234,15 @@ export class NodeCycle implements FaultCycle {
     }
     const serving = servingOf(file, [...control.due, ...faults]);
     const away = faults.flatMap(({ node, peer }) => (peer === undefined || !serving.includes(node) ? node : []));
-    this.health.action = await this.#actionOf(first, { away, serving });
-    for (const node of away) for (const set of [this.health.recovering, this.health.changing]) set.add(node);
     const ending = faults.filter(({ damage }) => damages[damage].state === "down");
     for (const { node, damage } of ending) {
       this.#processes.of(node).expect(damage === "stop" ? "stop" : "kill");
       this.recovery.stopped.add(node);
     }
     const commandMs = performance.now();
-    const effect = await makeWithEffect(this.#nodes, this.#observer, faults).finally(() => {
-      for (const node of away) if (node !== this.recovery.restoring?.node) this.health.changing.delete(node);
-    });
+    const effect = await this.health.during(first.damage, away, () =>
+      makeWithEffect(this.#nodes, this.#observer, faults),
+    );
     if (effect.lack !== undefined) {
       // The command may have hit something else, so it must not run again.
       this.faultsWithoutEffect.push(effect.lack);
@@ -256,21 +254,6 @@ export class NodeCycle implements FaultCycle {
     if (first.damage === "restore" && first.node.commands.restore !== undefined) this.#processes.skipLog(first.node);
     await Promise.all(ending.map((fault) => this.#noteOwnEnd(fault)));
     return effect;
-  }
-
-  async #actionOf(
-    { damage }: NodeFault,
-    { away, serving }: Record<"away" | "serving", readonly Node[]>,
-  ): Promise<Action> {
-    const { control, service } = this.#nodes;
-    const isOnlyCut = damage === "cut" && service.readsNeedMajority && !control.due.some(disturbs);
-    const leader = isOnlyCut ? await service.cluster.leader() : undefined;
-    const names = [...new Set(away)].map(({ name }) => name).join(", ");
-    return {
-      text: `the command ${damage}${names && ` for ${names}`}`,
-      sparesLeader: serving.some(({ name }) => name === leader),
-      isRepaired: false,
-    };
   }
 
   /**

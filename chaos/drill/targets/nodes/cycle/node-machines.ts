@@ -10,8 +10,8 @@ import { workOf } from "../../../load/promises.ts";
 import { type CommandName, type Damage, damages, type LinkShape, shapeOf } from "../file/damages.ts";
 import type { NodeFault } from "../file/node-fault.ts";
 import { notOnNodes, whyNotOnNodes } from "../file/node-plan.ts";
-import { probeMs } from "../observe/node-observer.ts";
 import type { Nodes } from "../observe/node-service.ts";
+import { probeMs } from "../observe/probes.ts";
 import type { NodeCycle } from "./fault-cycle.ts";
 
 export function nodeMachines({ file, control, service }: Nodes, cycle: NodeCycle): Machines {

@@ -10,8 +10,9 @@ import { ClusterError } from "../../../../cluster/cluster-error.ts";
 import type { NodeFault } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
 import { disturbs, type Health } from "../observe/health.ts";
-import { type NodeObserver, probeMs } from "../observe/node-observer.ts";
+import type { NodeObserver } from "../observe/node-observer.ts";
 import type { Nodes } from "../observe/node-service.ts";
+import { probeMs } from "../observe/probes.ts";
 import { asidePathOf } from "../systemd/data.ts";
 import type { NodeProcesses } from "./node-processes.ts";
 

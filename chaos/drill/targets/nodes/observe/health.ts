@@ -2,10 +2,11 @@
  * Compares the observed state of each node with the state that the active faults leave to it.
  *
  * A node may stop serving for as long as several elections take. An election does not stop its process, so a node that no
- * longer answers at all has a much shorter limit. Such a node is *hit*: the drill's commands may have reached it.
+ * longer answers at all has a much shorter limit, and so has one that hears no peer. Such a node is *hit*: the drill's
+ * commands may have reached it.
  */
 
-import { damages } from "../file/damages.ts";
+import { type Damage, damages } from "../file/damages.ts";
 import type { NodeFault } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
 import { servingOf } from "../file/quorum.ts";
@@ -16,23 +17,26 @@ import { lengthMsOf, type Miss, type Outage, secondsText, type Track } from "./t
 /** Each limit is so many election timeouts, but at least that time. */
 const limits = {
   silence: { elections: 2, msMin: 2_000 },
-  /** For the nodes on the leader's side of a partition. A busy machine can still cause an election. */
-  withLeader: { elections: 4, msMin: 4_000 },
+  /** Two rounds of an election. A longer outage gets a note. */
+  failover: { elections: 4, msMin: 4_000 },
   service: { elections: 10, msMin: 5_000 },
 };
 /** One slow answer proves nothing, and a stall of the drill's own process causes only one miss. */
 const missesMin = 3;
+
+const refusalsIn = (misses: readonly Miss[]): number => misses.filter(({ isRefusal }) => isRefusal).length;
 
 /** Whether the fault can keep a node from serving. */
 export const disturbs = ({ damage, peer }: NodeFault): boolean =>
   peer !== undefined || damages[damage].state !== undefined;
 
 /** The newest fault. */
-export interface Action {
+interface Action {
   /** For example "the command pause for n2". */
   readonly text: string;
-  /** It is a partition that leaves the leader its majority. */
-  readonly sparesLeader: boolean;
+  readonly isCut: boolean;
+  /** When the drill had seen its effect. Infinite until then. */
+  seenMs: number;
   /** A repair has begun since then. The returning node may cause an election. */
   isRepaired: boolean;
 }
@@ -45,7 +49,7 @@ export class Health {
   readonly changing = new Set<Node>();
   /** By node: when an outage began that the plan does not have. */
   readonly hitMs = new Map<Node, number>();
-  action: Action | undefined;
+  #action: Action | undefined;
   readonly #nodes: Nodes;
   readonly #observer: NodeObserver;
   readonly #onFailure: (problem: string) => void;
@@ -66,6 +70,34 @@ export class Health {
   /** A sentence for each unplanned outage that has ended before its limit. */
   get notes(): string[] {
     return [...this.#remarks.values()].flatMap(({ node, text }) => (this.#failed.has(node) ? [] : text));
+  }
+
+  /** Makes a fault. @param away the nodes that it may keep from serving */
+  async during<Result>(damage: Damage, away: readonly Node[], make: () => Promise<Result>): Promise<Result> {
+    const names = [...new Set(away)].map(({ name }) => name).join(", ");
+    const text = `the command ${damage}${names && ` for ${names}`}`;
+    const action = { text, isCut: damage === "cut", seenMs: Infinity, isRepaired: false };
+    this.#action = action;
+    for (const node of away) for (const set of [this.recovering, this.changing]) set.add(node);
+    try {
+      return await make();
+    } finally {
+      action.seenMs = performance.now();
+      if (damage !== "restore") for (const node of away) this.changing.delete(node);
+    }
+  }
+
+  /** Call it before a repair. A node that was silent for the whole fault is hit, however long the elections take. */
+  noteRepair(): void {
+    const action = this.#action;
+    if (action === undefined || action.isRepaired) return;
+    for (const node of this.#nodes.file.nodes) {
+      const { answers, runs } = this.#observer.of(node);
+      const misses = runs.missesSince(this.#expectedMs.get(runs) ?? Infinity);
+      if (misses.length >= missesMin && (answers.outage?.fromMs ?? Infinity) <= action.seenMs)
+        this.noteHit(node, `has not answered during the whole fault (${secondsText(lengthMsOf(misses))})`);
+    }
+    action.isRepaired = true;
   }
 
   /** Waits until new probes show each node as healthy as the active faults allow. The signal must abort after a failure. */
@@ -93,7 +125,7 @@ export class Health {
   /** Reports an outage that the plan does not have. @param what for example "has stopped answering" */
   noteHit(node: Node, what: string, fromMs = this.#observer.of(node).runs.outage?.fromMs ?? performance.now()): void {
     if (!this.hitMs.has(node)) this.hitMs.set(node, fromMs);
-    const suspect = this.action?.isRepaired ? `${this.action.text} or a repair` : this.action?.text;
+    const suspect = this.#action?.isRepaired ? `${this.#action.text} or a repair` : this.#action?.text;
     const remedy = suspect && `; check whether ${suspect} also reaches ${node.name}, and read its log`;
     this.#fail(node, `${node.name} ${what}, although the plan leaves it alone${remedy ?? ""}`);
   }
@@ -136,9 +168,9 @@ export class Health {
     if (misses.length < missesMin) return;
     this.#remark(node, track, `did not answer for ${secondsText(lengthMsOf(misses))}`);
     // A run without faults may accompany the operator's own restarts.
-    if (this.action === undefined) return;
+    if (this.#action === undefined) return;
     // Some stores restart their followers during a failover.
-    const isGone = this.#nodes.service.answersAlone && misses.filter(({ isRefusal }) => isRefusal).length >= missesMin;
+    const isGone = this.#nodes.service.answersAlone && refusalsIn(misses) >= missesMin;
     const limitMs = this.#msOf("silence");
     if (isGone) this.noteHit(node, "refuses its connections");
     else if (lengthMsOf(misses) >= limitMs) this.noteHit(node, `has not answered for ${limitMs / 1_000} s`);
@@ -146,15 +178,23 @@ export class Health {
 
   #compareService(node: Node, track: Track, misses: readonly Miss[]): void {
     if (misses.length < missesMin) return;
-    const lengthMs = lengthMsOf(misses);
-    const hasLeader = this.action?.sparesLeader === true && !this.action.isRepaired;
+    if (this.#isCutOff(node)) this.noteHit(node, "reaches no majority", misses[0]?.askedMs);
     // The node that is hit explains why the others do not serve.
-    if (this.hitMs.size > 0 && !hasLeader) return;
+    if (this.hitMs.size > 0) return;
+    const lengthMs = lengthMsOf(misses);
     if (lengthMs >= this.limitMsOf(node)) this.noteLate(node);
-    const limitMs = this.#msOf("withLeader");
-    if (this.recovering.has(node) || lengthMs < limitMs) return;
-    if (hasLeader) this.noteHit(node, `has not served for ${limitMs / 1_000} s`, misses[0]?.askedMs);
-    else this.#remark(node, track, `did not serve for ${secondsText(lengthMs)}`);
+    else if (lengthMs >= this.#msOf("failover") && !this.recovering.has(node))
+      this.#remark(node, track, `did not serve for ${secondsText(lengthMs)}`);
+  }
+
+  /** An election begins within three election timeouts of a partition. The wait for its effect has taken more than one. */
+  #isCutOff(node: Node): boolean {
+    const action = this.#action;
+    if (action?.isCut !== true || action.isRepaired || this.recovering.has(node)) return false;
+    const { serves, hearsPeers } = this.#observer.of(node);
+    const isLate = lengthMsOf(serves.missesSince(action.seenMs)) >= this.#msOf("silence");
+    const isOfFault = (serves.outage?.fromMs ?? Infinity) <= action.seenMs;
+    return isLate && isOfFault && refusalsIn(hearsPeers.missesSince(action.seenMs)) >= missesMin;
   }
 
   #remark(node: Node, { outage }: Track, what: string): void {

@@ -5,7 +5,8 @@
 import { runsAt } from "../../../faults/port-probe.ts";
 import type { NodeFault } from "../file/node-fault.ts";
 import { addressOf, type Node } from "../file/nodes-file.ts";
-import { type NodeTracks, probeMs } from "./node-observer.ts";
+import type { NodeTracks } from "./node-observer.ts";
+import { probeMs } from "./probes.ts";
 
 /** Returns the fault that would give the node its state. Undefined if its server runs. */
 export async function apparentFaultOf(node: Node, { answers, runs }: NodeTracks): Promise<NodeFault | undefined> {

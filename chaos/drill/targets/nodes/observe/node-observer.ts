@@ -4,9 +4,9 @@
  */
 import { assert } from "../../../../../core/index.ts";
 import type { Attempt } from "../../../../../scenarios/impact/attempts.ts";
-import { runsAt } from "../../../faults/port-probe.ts";
-import { addressOf, type Node } from "../file/nodes-file.ts";
+import type { Node } from "../file/nodes-file.ts";
 import type { NodeService } from "./node-service.ts";
+import { peersProbeOf, portProbeOf, probeMs } from "./probes.ts";
 import { Track } from "./track.ts";
 
 /** What the drill has seen of one node. All times are those of `performance.now()`. */
@@ -17,6 +17,8 @@ export interface NodeTracks {
   readonly runs: Track;
   /** The reads of a client. */
   readonly serves: Track;
+  /** An outage shows that a member of etcd knows no leader, and takes part in no election. */
+  readonly hearsPeers: Track;
 }
 
 /** One probe that the observer repeats. */
@@ -29,8 +31,6 @@ interface Series {
   idleSinceMs: number;
 }
 
-/** The time limit of a probe. */
-export const probeMs = 3_000;
 const overdueMs = 500;
 const tickMs = 50;
 const pauseMs = 200;
@@ -58,10 +58,12 @@ export class NodeObserver {
     this.slowness = Math.min(slownessMax, Math.max(1, Math.round(service.failoverMs / 1_000)));
     for (const node of nodes) {
       const answers = this.#repeat(() => service.isAlive(node, probeMs));
+      const serves = this.#repeat(() => this.#read(node, service));
       this.#tracks.set(node, {
         answers,
         runs: service.answersAlone ? answers : this.#repeat(portProbeOf(node, answers), portPauseMs),
-        serves: this.#repeat(() => this.#read(node, service)),
+        serves,
+        hearsPeers: service.answersAlone ? this.#repeat(peersProbeOf(node, serves, { nodes, service })) : new Track(),
       });
     }
   }
@@ -128,16 +130,4 @@ export class NodeObserver {
     series.askedMs = undefined;
     series.idleSinceMs = atMs;
   }
-}
-
-/**
- * A store may answer no call during an election, so its port must show whether it runs. A pause shows there only if the
- * healthy server closes an empty connection.
- */
-function portProbeOf(node: Node, answers: Track): () => Promise<boolean> {
-  const address = addressOf(node);
-  const reacts = (): Promise<boolean> => runsAt(address, "paused", probeMs, probeMs);
-  const showsPauses = reacts();
-  return async () =>
-    answers.outage === undefined || ((await showsPauses) ? reacts() : runsAt(address, "down", probeMs));
 }

@@ -11,7 +11,7 @@ import type { Node } from "../file/nodes-file.ts";
 type Probe = (node: Node, timeoutMs: number) => Promise<boolean>;
 
 export interface NodeService {
-  readonly cluster: Pick<Cluster, "leader" | "candidates">;
+  readonly cluster: Pick<Cluster, "leader" | "candidates" | "status">;
   /** The request that needs the least from its process. */
   readonly isAlive: Probe;
   /** The process answers that request also without its peers. */
