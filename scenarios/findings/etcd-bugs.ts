@@ -61,13 +61,13 @@ export const realBugs: readonly RealBug[] = [
   {
     issue: 17529,
     what: "a starved watch loses events",
-    fixedIn: ["3.5.13"],
+    fixedIn: ["3.4.31", "3.5.13"],
     cause: /^watch: \S+ of a slow watcher$/,
   },
   {
     issue: 17780,
     what: "the revision falls after a crash",
-    fixedIn: ["3.5.14"],
+    fixedIn: ["3.4.32", "3.5.14"],
     cause: wrongStore("after a crash during a compaction"),
   },
   {
@@ -143,12 +143,20 @@ const pausedLeader: RealBug = {
   cause: /^leases: lease-early$/,
 };
 
+/** It is not in the track record either. */
+const endlessLease: RealBug = {
+  issue: 17642,
+  what: "a deposed leader reports 9223372036 s for a lease",
+  fixedIn: ["3.4.32", "3.5.14"],
+  cause: /^leases: lease-time-left$/,
+};
+
 /** The bugs that one of the releases has, and that give one of the failure signatures. */
 export function likelyBugsOf(
   releases: readonly string[],
   run: { readonly causes: readonly string[]; readonly hasPause: boolean },
 ): RealBug[] {
-  return [...realBugs, ...(run.hasPause ? [pausedLeader] : [])].filter(
+  return [...realBugs, endlessLease, ...(run.hasPause ? [pausedLeader] : [])].filter(
     (bug) => releases.some((it) => hasBug(it, bug)) && run.causes.some((it) => bug.cause.test(it)),
   );
 }
