@@ -17,6 +17,8 @@ export interface Tested {
   readonly version?: string;
   /** What an operator's nodes run. Their `program` names the nodes file. Absent: it is another server, or not known. */
   readonly server?: "etcd" | "faultline";
+  /** The name or the store file of such another server. */
+  readonly store?: string;
   /** The names that an operator's members have in their cluster, by the names in the plan. */
   readonly members?: { readonly [node: string]: string };
   /** The file that the members ran. Absent: this package, or a server that its target describes. */
@@ -86,6 +88,7 @@ export function testedText(tested: Tested): string {
   const { program, server, version, binary, commands, command, flags, otherVersions = [] } = tested;
   if (server !== undefined)
     return `${server === "etcd" ? "etcd" : "Faultline with the API of etcd"} ${version ?? "of an unknown version"} (${program})`;
+  if (tested.store !== undefined) return `${tested.store} (${program})`;
   if (command !== undefined)
     return `${command} on the simulated machine "test", from ${program} (commands ${commands})`;
   if (commands !== undefined) return `${program} (commands ${commands})`;

@@ -37,7 +37,7 @@ export function storeNodesTarget(file: NodesFile, given: LoadedStore): Target {
     ...fitting,
     fit: (plan) => withinQuorum(file, fitting.fit(plan)),
     preflight: async (plans) => (await checkNodes(file, plans)).join(", "),
-    tested: async () => ({ program: target.name, flags: [] }),
+    tested: async () => ({ program: target.name, store: store.file.name, flags: [] }),
     open: (options) => open(withRunId(file), store, nodes, options),
   };
 }
