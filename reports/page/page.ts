@@ -18,7 +18,7 @@ import { explanationOf, firstViolationOf } from "../explain/explanation.ts";
 import { heldChecksOf } from "../explain/held-text.ts";
 import { pairOperations } from "../explain/history/pairs.ts";
 import { shownHistoryOf } from "../explain/history/shown-history.ts";
-import { faultEventsOf, timelineOf } from "../explain/history/timeline.ts";
+import { faultEventsOf, timelineOf, withObservedFaults } from "../explain/history/timeline.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { amountText, countText, escapeHtml } from "../html.ts";
 import { markupText } from "../markup.ts";
@@ -222,7 +222,9 @@ function detailSections(run: PicturedRun, { shrunk, file }: PageExtras): string[
   const whole = shrunk === undefined ? "" : " in the whole run";
   return [
     hasRecord([run]) ? "" : impactSection([shown], label),
-    hasEvents ? timeSection(timelineOf(history, shown.checks, trace), `Timeline${label}`) : "",
+    hasEvents
+      ? timeSection(withObservedFaults(timelineOf(history, shown.checks, trace), shown.impacts), `Timeline${label}`)
+      : "",
     hasEvents && file?.hasTimes !== false ? operationSection(pairOperations(history), { label, sharesMachine }) : "",
     checkSection(shownChecksOf(shown), history, { told, label }),
     faultSection(faultEventsOf(history), label, shown),

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { runReport } from "../../reports/cli/report-command.ts";
 import { likelyCausesOf, recordOf } from "../../reports/explain/drill-record.ts";
+import { timelineOf, withObservedFaults } from "../../reports/explain/history/timeline.ts";
 import { linesOfRun } from "../../reports/explain/run-text.ts";
 import { shown } from "../../reports/explain/screen.ts";
 import { RunDirectory } from "../../reports/files/run-directory.ts";
@@ -121,4 +122,16 @@ test("the bug of a paused leader explains an early end of a lease only after a p
   const early = { ...run, causes: [{ cause: "leases: lease-early", check: "leases", position: 0 }] };
   expect(likelyCausesOf(early)).toEqual([]);
   expect(likelyCausesOf({ ...early, impacts: [{ ...impact, fault: "pause" }] })[0]?.url).toMatch(/15247$/);
+});
+
+test("the timeline shows a fault for the time of its row in the table", () => {
+  const event = { type: "fault", members: ["m1"], result: "done", detail: "" } as const;
+  const history = [
+    { ...event, fault: "kill", atMs: 3_100 },
+    { ...event, fault: "restart", atMs: 9_000 },
+  ];
+  expect(withObservedFaults(timelineOf(history, []), run.impacts)).toMatchObject({
+    faults: [{ atMs: 3_000 }, { atMs: 9_000 }],
+    faultPeriods: [{ fromMs: 3_000, toMs: 5_500 }],
+  });
 });

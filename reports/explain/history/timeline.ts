@@ -5,6 +5,7 @@
 
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import { ActiveFaults, asOutage, type FaultPeriod } from "../../../scenarios/findings/fault-periods.ts";
+import type { FaultImpact } from "../../../scenarios/history/fault-impact.ts";
 import type { FaultEvent, WatchOpenEvent, WatchReplyEvent } from "../../../scenarios/history/history.ts";
 import { madeFaults } from "../../../scenarios/history/made-faults.ts";
 import { returnText, watchText } from "../../../scenarios/history/operation-text.ts";
@@ -151,6 +152,22 @@ function logLanes(trace: readonly TraceEvent[]): ProcessLane[] {
       isOfState: isRoutine !== true,
     })),
   }));
+}
+
+/** Moves each fault to the time at which a drill has observed it. Its event in the history follows the proof of its effect. */
+export function withObservedFaults(timeline: Timeline, impacts: readonly FaultImpact[] = []): Timeline {
+  const observed = new Map(
+    impacts.flatMap(({ atMs, onsetMs, lasted }) =>
+      typeof lasted === "object"
+        ? [[atMs, { fromMs: onsetMs, toMs: Math.min(timeline.endMs, onsetMs + lasted.ms) }] as const]
+        : [],
+    ),
+  );
+  return {
+    ...timeline,
+    faults: timeline.faults.map((event) => ({ ...event, atMs: observed.get(event.atMs)?.fromMs ?? event.atMs })),
+    faultPeriods: timeline.faultPeriods.map((period) => ({ ...period, ...observed.get(period.fromMs) })),
+  };
 }
 
 function faultPeriodsOf(history: readonly ShownEvent[], endMs: number): FaultPeriod[] {
