@@ -76,6 +76,10 @@ const cases: Record<string, Case> = {
     source: "setTimeout(function tick() { (null as any).x; });",
     expected: { lines: expect.arrayContaining([expect.stringMatching(/at .*tick.*case-\d+.mts:2:/)]), code: 1 },
   },
+  "an error of a file keeps the callers": {
+    source: 'const c = () => fs.readFileSync("none"), b = () => c(), a = () => b(), outer = () => a(); outer();',
+    expected: { lines: expect.arrayContaining([expect.stringContaining("at outer (")]), code: 1 },
+  },
   "a late change of a prototype gives no verdict": {
     source: "setTimeout(() => { Map.prototype.count = 1; });",
     expected: { lines: [], code: 0, obstacle: expect.stringContaining("has changed Map.prototype.count") },

@@ -80,9 +80,15 @@ export class FileBinding {
     const request = given.find((it) => it instanceof FSReqCallback);
     if (request !== undefined) return begin((...result) => request.oncomplete(...result));
     if (this.#owner.hasEnded && ++this.#callsAfterEnd % (2 * errorsAfterEndMax) > errorsAfterEndMax) return undefined;
-    const result = this.#finish(called.syscall, steps);
-    if (types.isFloat64Array(result)) statValues.set(result);
-    return result;
+    try {
+      const result = this.#finish(called.syscall, steps);
+      if (types.isFloat64Array(result)) statValues.set(result);
+      return result;
+    } catch (thrown) {
+      // A stack has ten frames, and those of the simulator would leave few for the program.
+      if (thrown instanceof Error && "syscall" in thrown) Error.captureStackTrace(thrown, this.#call);
+      throw thrown;
+    }
   }
 
   #finish(name: string, steps: Steps<unknown>): unknown {
