@@ -3,10 +3,13 @@
  * of their own. That thread stays for the next call, and does not keep the process alive.
  */
 
+import { existsSync } from "node:fs";
 import { UsageError } from "../../reports/exit-code.ts";
+import { plannedTargetOf } from "../../reports/files/scenario-file/compile-store.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { isPromised } from "../../scenarios/store/search/repertoire.ts";
+import { readStoreName } from "../../scenarios/store/store-name.ts";
 import { Pool } from "../../sim/campaign/pool.ts";
 import { tryTarget } from "../../sim/commands/simulated-trial.ts";
 import { SimulatedWorld } from "../../sim/commands/simulated-world.ts";
@@ -36,7 +39,9 @@ export function simulatedStoreOf(target: string, out: string): Promise<Simulated
 }
 
 async function load(target: string, out: string): Promise<SimulatedStore> {
-  const given = await pool.loadStore(target);
+  const named = readStoreName(target);
+  // A replay names its directory after the target of the plan, and a failed run must know that directory.
+  const given = await pool.loadStore("problem" in named || !existsSync(named.name) ? target : plannedTargetOf(target));
   const world = new SimulatedWorld({ out, mode: defaultMode, signal });
   const { guest, warned } = await tryTarget(given, { pool, world, isForced: false });
   if (warned !== undefined) process.stderr.write(`faultline: ${warned.warning}\n`);

@@ -33,5 +33,6 @@ export async function expectVerdict(mode: string, verdict: string, message: RegE
     verdict,
     failure: expect.stringMatching(message),
   });
+  expect(run?.failure).toContain(`replay ${join(run?.report ?? "", "../plan.json")}`);
   expect((await runOf("correct", [powerLoss(1_900)]))?.verdict).toBe("holds");
 }
