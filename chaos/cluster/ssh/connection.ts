@@ -2,7 +2,7 @@
  * The one ssh connection to a node. It logs in for its first script, and again for the first one after a loss. Heartbeats
  * use it too, so none reaches a node at which a repair cannot log in.
  */
-import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from "node:child_process";
 import { Socket } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 import {
@@ -51,8 +51,16 @@ const errorLengthMax = 2_000;
 /** ssh uses the first value of an option, so the operator's options override these. */
 const standardOptions = ["BatchMode=yes", "ConnectTimeout=10", "ServerAliveInterval=5", "EscapeChar=none"];
 
-/** The operator's options for a login that reads its standard input, which `-n` would close. */
-export const optionsWithInput = (sshOptions: readonly string[]): string[] => sshOptions.filter((it) => it !== "-n");
+const keepInput = ["-o", "StdinNull=no"];
+let knowsStdinNull: boolean | undefined;
+
+/** The operator's options for a login that reads its standard input, which `-n` and `StdinNull` would close. */
+export function optionsWithInput(sshOptions: readonly string[]): string[] {
+  // An older ssh refuses that option, and an IgnoreUnknown of ours would replace the operator's.
+  knowsStdinNull ??= spawnSync("ssh", [...keepInput, "-V", "--"], { stdio: "ignore" }).status === 0;
+  const others = sshOptions.map((it) => it.replace(/^(-[46AaCqTtvx]*)n/, "$1")).filter((it) => it !== "-");
+  return [...(knowsStdinNull ? keepInput : []), ...others];
+}
 
 /** The program and the arguments that start this shell on the node. */
 export const sshWordsOf = ({ login, sshOptions, usesSudo }: Route, shell: string): string[] => [

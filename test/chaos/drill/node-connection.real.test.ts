@@ -23,7 +23,7 @@ afterEach(() => {
 });
 
 function nodeWith(settings: object = {}, sudo = 'shift; exec "$@"') {
-  const ssh = `cd "$(dirname "$0")"; for line; do :; done; printf '%s\\n' "$line" >>logins; printf Welcome
+  const ssh = `[ "$3" != -V ] || exit 0; cd "$(dirname "$0")"; for line; do :; done; printf '%s\\n' "$line" >>logins; printf Welcome
     SHELL=bash LC_ALL=POSIX SSH_PID=$$ exec sh -c "$line"`;
   const folder = temporaryFolder({
     ssh: `#!/bin/sh\n${ssh}`,

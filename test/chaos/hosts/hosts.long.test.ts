@@ -32,6 +32,8 @@ const staging = {
   ...timing,
   systemd: "etcd",
   "data-dir": data,
+  // These would close the input on which the scripts travel.
+  "ssh-options": ["-nT", "-o", "StdinNull=yes"],
   allow: ["lostDisk", "powerLoss", "clockAhead", "clockBack"],
 };
 const hourMs = 3_600_000;

@@ -155,7 +155,8 @@ export function commandOn(file: NodesFile, node: Node, step: Step): NodeCommand 
   const sent = mayBeOwn(node, step)
     ? withoutPipes(step.sent ?? `${isForLoginShell ? `"\${SHELL:-sh}"` : "sh"} -c ${quoted}`)
     : (step.sent ?? withLocale(node, step));
-  const ssh = ["ssh", ...optionsWithInput(route.sshOptions), route.login].map(shellWord).join(" ");
+  const options = isForLoginShell ? route.sshOptions : optionsWithInput(route.sshOptions);
+  const ssh = ["ssh", ...options, route.login].map(shellWord).join(" ");
   const line = isForLoginShell
     ? `${ssh} ${quoted}`
     : `${printScript(withLocale(node, step))} | ${ssh} ${node.usesSudo ? "sudo -n sh" : "sh"}`;
