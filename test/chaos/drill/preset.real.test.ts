@@ -214,10 +214,20 @@ describe.skipIf(process.platform !== "linux")("the preset, whose scripts need Li
     expect(read("calls")).toEqual(repair === undefined ? "" : expect.stringContaining(repair));
   });
 
-  test.each([
+  test.each<[string, object]>([
     ["sed -i /saddr/d rules", {}],
     [":", { problems: [expect.stringContaining("block a node: ip filter input: ip saddr 192.0.2.2 drop")] }],
     [": >rules", { problems: [expect.stringContaining("lost rules: ip filter input: tcp dport 23 drop")] }],
+    ["sed -i s/2.2/2.1/ rules", { problems: [expect.stringContaining("192.0.2.1 drop")] }],
+    ...Object.entries({
+      "echo drop >policy": "new policies: ip filter input: drop",
+      "echo elements = { {peer}, 192.0.2.9 } >elements": "192.0.2.2 in the set ip filter cut",
+      "echo add cut {peer} >ipsets": "192.0.2.2 in the ipset cut",
+      "echo blackhole {peer} >routes": "192.0.2.2 in a route that drops",
+    }).map(([rest, text]): [string, object] => [
+      `sed -i /saddr/d rules; ${rest}`,
+      { problems: [expect.stringContaining(text)] },
+    ]),
     ["sed -i s/2.2/2.22/ rules", { notes: [expect.stringContaining("it has new rules")] }],
     [
       "sed -i /saddr/d rules; echo qdisc netem 1: dev eth0 >queues",
@@ -225,7 +235,10 @@ describe.skipIf(process.platform !== "linux")("the preset, whose scripts need Li
     ],
   ])("without the preset, rules and queues are compared after the heal %j", async (heal, expected) => {
     const commands = { cut: "echo ip saddr {peer} drop >>rules", heal };
-    const { make, control } = nodeWith({ rules: "tcp dport 23 drop\n" }, { systemd: undefined, commands });
+    const { make, control } = nodeWith(
+      { rules: "tcp dport 23 drop\n" },
+      { systemd: undefined, address: "node.invalid", commands },
+    );
     await make("cut");
     expect(await control.close()).toEqual({ ...clean, ...expected });
   });

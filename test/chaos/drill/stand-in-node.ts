@@ -42,10 +42,13 @@ const standIns = {
   journalctl:
     "case $* in --sync) ;; *export) echo __CURSOR=1 ;; --follow*) exec tail -f journal ;; *) cat journal ;; esac",
   nft: `case $* in *"delete table"*) rm -f table ;; add*) echo "$*" >>table ;; "list table "*) cat table ;;
-    *ruleset) printf 'table ip filter {\\n\\tchain input {\\n'; cat rules; printf '\\t}\\n}\\n' ;; esac`,
+    *ruleset) printf 'table ip filter {\\n\\tchain input {\\ntype filter; policy %s;\\n' $(cat policy); cat rules
+      printf '\\t}\\n\\tchain nat {\\nmasquerade\\n\\t}\\n\\tset cut {\\n'; cat elements; printf '\\t}\\n}\\n' ;; esac`,
   tc: `case $* in "qdisc add dev eth0"*) echo "qdisc prio fa17: dev eth0 root" >queues ;; "qdisc del"*) : >queues ;;
     "qdisc show") cat queues ;; "qdisc show"*) echo "qdisc mq 0: root" ;; esac`,
-  ip: 'echo "local $4 dev eth0 "',
+  ip: 'echo "local $4 dev eth0 "; cat routes',
+  ipset: "cat ipsets",
+  getent: "echo 192.0.2.1 STREAM",
   ss: "cat listeners",
   id: "echo 0",
   unshare: 'shift; "$@"',
@@ -86,6 +89,10 @@ const healthy: Files = {
   offset: "0 seconds\n",
   journal: "",
   rules: "",
+  policy: "accept",
+  elements: "",
+  ipsets: "",
+  routes: "",
   queues: "",
   calls: "",
   quirk: "",

@@ -33,12 +33,32 @@ const clockErrorMsMax = 500;
 const bootErrorSecondsMax = 5;
 const quotedLinesMax = 3;
 
-/** A login without root reads no rules. Counters and the elements of sets are left out, because traffic changes them. */
-const hostFacts = `PATH=$PATH:/usr/sbin:/sbin
+/** Expands to the IP addresses of a node, as the asked node resolves them. */
+const addressesOf = ({ address }: Node): string =>
+  isIP(address) === 0 ? `$(getent ahosts ${address} | cut -d ' ' -f 1)` : address;
+
+/**
+ * A `base` is a base chain with its policy. An `entry` is a node's address in a set, or in a route that drops. Counters and
+ * dynamic sets are left out, because traffic changes them. A login without root reads neither rules nor sets.
+ */
+const hostFacts = (nodes: readonly Node[]): string => `PATH=$PATH:/usr/sbin:/sbin
+addresses=$(echo ${nodes.map(addressesOf).join(" ")})
+printf 'address %s\\n' $addresses
+scan() {
+  awk -v all=" $addresses " 'function entries(place, i) {
+    gsub(",", " "); for (i = 1; i <= NF; i++) if (index(all, " " $i " ")) print "entry", $i, "in", place
+  } '"$1"
+}
 if rules=$(nft --stateless list ruleset 2>/dev/null); then save=iptables-legacy-save; else save=iptables-save; fi
-printf '%s\\n' "$rules" | awk '/^table/ { table = $2 " " $3 } /^\\t}/ { chain = "" }
-  chain && NF && $1 != "type" { $1 = $1; print "rule", table, chain ":", $0 } /^\\tchain/ { chain = $2 }'
-$save 2>/dev/null | sed -n 's/^-A/rule &/p'
+printf '%s\\n' "$rules" | scan '/^table/ { table = $2 " " $3 } /^\\t}/ { chain = set = "" } /flags.*dynamic/ { set = "" }
+  chain && $1 == "type" { sub(/;$/, ""); print "base", table, chain ":", $NF; next }
+  chain && NF { $1 = $1; print "rule", table, chain ":", $0 } set { entries("the set " table " " set) }
+  /^\\tchain/ { chain = $2 } /^\\t(set|map)/ { set = $2 }'
+$save 2>/dev/null | awk '/^[*]/ { table = substr($1, 2) } /^:/ && $2 != "-" { print "base", table, substr($1, 2) ":", $2 }
+  /^-A/ { print "rule", table, $2 ":", $0 }'
+ipset save 2>/dev/null | scan '$1 == "add" && $3 !~ /,/ { entries("the ipset " $2) }'
+for family in -4 -6; do ip $family route show table all; ip $family rule show; done 2>/dev/null |
+  scan '/blackhole|unreachable|prohibit/ { entries("a route that drops") }'
 tc qdisc show 2>/dev/null | awk '$3 != "0:" { print "queue", $2, "on", $5 }'`;
 
 /** The preset's partitions and delays change only its own table and queue. Any command of the operator may change more. */
@@ -52,9 +72,11 @@ function factsScript(file: DrilledFile, node: Node): string {
   const leftovers = (unit === undefined ? [] : leftoversOf(unit)).map(
     ({ name, test }) => `if ${test}; then echo "leftover ${name}"; fi`,
   );
-  return [...(unit === undefined ? [] : [unitFacts(unit.name)]), ...leftovers, ...(readsHost ? [hostFacts] : [])].join(
-    "\n",
-  );
+  return [
+    ...(unit === undefined ? [] : [unitFacts(unit.name)]),
+    ...leftovers,
+    ...(readsHost ? [hostFacts(file.nodes)] : []),
+  ].join("\n");
 }
 
 /** @param node must have a login @throws CommandError */
@@ -89,19 +111,26 @@ export function differencesOf(file: DrilledFile, node: Node, readings: Readings)
     ...(unit === undefined ? [] : leftoversOf(unit))
       .filter(({ name }) => changeOf(readings, "leftover").added.includes(name))
       .map(({ name, repair }) => ({ text: `${name} remains`, isHarm: true, repair })),
-    ...(tried.some((it) => changesHost(node, it)) ? differencesOfHost(file, readings) : []),
+    ...(tried.some((it) => changesHost(node, it)) ? differencesOfHost(readings) : []),
     ...(tried.includes("jump-clock") || tried.includes("reboot") ? differencesOfClock(readings) : []),
   ];
 }
 
-/** fail2ban, Docker and Kubernetes change rules at any time. They neither block a node, nor delete all rules. */
-function differencesOfHost({ nodes }: DrilledFile, readings: Readings): Difference[] {
+/** fail2ban, Docker and Kubernetes change rules at any time. They neither block a node, nor empty a base chain. */
+function differencesOfHost(readings: Readings): Difference[] {
   const rules = changeOf(readings, "rule");
   const queues = changeOf(readings, "queue");
   const blocksNode = (rule: string): boolean =>
     /\b(?:drop|reject)\b/i.test(rule) &&
-    // A rule does not show the host name from which it was made.
-    nodes.some(({ address }) => isIP(address) === 0 || rule.split(/[\s,/]/).includes(address));
+    factsOf(readings.after, "address").some((address) => rule.split(/[\s,/]/).includes(address));
+  const entries = changeOf(readings, "entry");
+  const chainOf = (fact: string): string => fact.slice(0, fact.indexOf(": "));
+  const bases = new Set(factsOf(readings.before, "base").map(chainOf));
+  const used = new Set(factsOf(readings.after, "rule").map(chainOf));
+  const isEmptied = rules.removed.map(chainOf).some((chain) => bases.has(chain) && !used.has(chain));
+  // A chain that does not exist accepts everything too.
+  const policies = changeOf(readings, "base");
+  const drops = (base: string): boolean => /drop$/i.test(base);
   return [
     ...listed("new rules block a node:", rules.added.filter(blocksNode), true),
     ...listed(
@@ -109,7 +138,11 @@ function differencesOfHost({ nodes }: DrilledFile, readings: Readings): Differen
       rules.added.filter((it) => !blocksNode(it)),
       false,
     ),
-    ...listed("it has lost rules:", rules.removed, factsOf(readings.after, "rule").length === 0),
+    ...listed("it has lost rules:", rules.removed, isEmptied),
+    ...listed("it has new policies:", policies.added.filter(drops), true),
+    ...listed("it has lost policies:", policies.removed.filter(drops), true),
+    ...listed("it now has", entries.added, true),
+    ...listed("it no longer has", entries.removed, true),
     ...listed("it has new queues:", queues.added, true),
     ...listed("it has lost queues:", queues.removed, true),
   ];
