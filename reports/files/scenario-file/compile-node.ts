@@ -7,12 +7,12 @@ import { createHash } from "node:crypto";
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { basename, dirname, join, relative, resolve } from "node:path";
-import type { Plugin } from "esbuild";
+import type { OnResolveResult, Plugin } from "esbuild";
 import { type NodeScript, sourceMapLink } from "../../../scenarios/store/node-script.ts";
 import { UsageError } from "../../exit-code.ts";
 import { isNative, packagesInside, withoutFileNames } from "./bundle-store.ts";
 import { compileUsersFile } from "./compile.ts";
-import { asNodeResolves, installedPackages, isSearch } from "./compile-store.ts";
+import { asNodeResolves, findPackage, installedPackages, isSearch } from "./compile-store.ts";
 import { entryName, withoutPlaces, withPlace } from "./module-places.ts";
 
 /** For `require("./calls/" + name)`, the compiler takes all files of that folder, but finds only their whole names. */
@@ -32,7 +32,7 @@ export async function bundleNode(file: string): Promise<NodeScript> {
     legalComments: "none",
     resolveExtensions: [".tsx", ".ts", ".jsx", ".js", ".json", ".node"],
     supported: { "dynamic-import": false },
-    plugins: [mainModule(path), requiredAtRunTime, packagesInside],
+    plugins: [mainModule(path), requiredAtRunTime, optionalPackages({ namespace: "absent" }), packagesInside],
   });
   const { inputs = {} } = compiled.metafile ?? {};
   const isModule = /\.m[jt]s$/.test(path) || inputs[relative(process.cwd(), path)]?.format === "esm";
@@ -64,7 +64,7 @@ export async function compileNode(file: string): Promise<string | undefined> {
     minifyWhitespace: false,
     keepNames: true,
     banner: { js: `const ${entryName} = process.argv[1] = ${JSON.stringify(path)}, require = ${require};` },
-    plugins: [mainModule(path), ownAddons, installedPackages],
+    plugins: [mainModule(path), ownAddons, optionalPackages({ external: true }), installedPackages],
   });
   if (!Object.keys(metafile?.inputs ?? {}).some((input) => /\.[cm]?tsx?$/.test(input))) return undefined;
   const map = Buffer.from(withSources(sourceMap, (source) => source)).toString("base64");
@@ -111,6 +111,18 @@ const mainModule = (path: string): Plugin => ({
         (text) => (text.startsWith("import") ? "true" : "module").padEnd(text.length),
       );
       return main === source ? undefined : { contents: withPlace(main, basename(path)), loader: "default" };
+    });
+  },
+});
+
+/** As under Node, `require` or `import()` of a missing package fails only when it runs. */
+const optionalPackages = (missing: OnResolveResult): Plugin => ({
+  name: "optional-packages",
+  setup(build) {
+    build.onResolve({ filter: /^[^./#]/ }, async (request) => {
+      const { path, kind } = request;
+      if (isSearch(request) || kind === "import-statement" || isBuiltin(path)) return undefined;
+      return (await findPackage(build, request)) ? undefined : { ...missing, path };
     });
   },
 });

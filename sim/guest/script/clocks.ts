@@ -2,6 +2,7 @@
  * The clocks that one process reads: `Date`, `performance` and those of `process`.
  */
 
+import { replace } from "../../sandbox/replace.ts";
 import { nsPerMs } from "../machine/timeline.ts";
 import { ended, type ScriptProcess } from "./loop/process.ts";
 import { refusing } from "./refusals.ts";
@@ -29,7 +30,12 @@ export function clocksOf(owner: ScriptProcess) {
     const passedNs = read().monotonicNs - seconds * 1e9 - ns;
     return [Math.floor(passedNs / 1e9), passedNs % 1e9];
   };
-  const ofPerformance = { now: sinceStartMs, timeOrigin: clock.wallUs / 1_000, markResourceTiming: () => undefined };
+  const ofPerformance = {
+    ...marksOf(sinceStartMs),
+    now: sinceStartMs,
+    timeOrigin: clock.wallUs / 1_000,
+    markResourceTiming: () => undefined,
+  };
   return {
     wallMs: () => Math.floor(read().wallUs / 1_000),
     performance: refusing(owner, "performance", Object.getPrototypeOf(realPerformance), ofPerformance),
@@ -51,3 +57,48 @@ export const ScriptDate = Object.assign(Object.defineProperty(OwnDate, "name", {
   parse: RealDate.parse,
   UTC: RealDate.UTC,
 });
+
+/** The class `File` of all processes. It makes Node's own files, whose default date would be the real one. */
+export const ScriptFile = new Proxy(File, {
+  construct: (real, [parts, name, options], target) =>
+    Reflect.construct(real, [parts, name, { ...options, lastModified: options?.lastModified ?? Date.now() }], target),
+});
+
+/** Keeps dates and events from leading to the real clock. An event gets the time of its first use. Returns the undo. */
+export function hideRealClock(): () => void {
+  const stamps = new WeakMap<object, number>();
+  const restoreDates = replace(ScriptDate.prototype, { constructor: ScriptDate });
+  const restoreEvents = replace(Event.prototype, { timeStamp: 0 });
+  Object.defineProperty(Event.prototype, "timeStamp", {
+    get(this: object) {
+      if (!stamps.has(this)) stamps.set(this, performance.now());
+      return stamps.get(this);
+    },
+  });
+  return () => {
+    restoreDates();
+    restoreEvents();
+  };
+}
+
+type Moment = string | number | undefined;
+
+/** `performance.mark` and `measure`. They only return their entries. */
+function marksOf(nowMs: () => number): object {
+  const marks = new Map<string, number>();
+  const timeOf = (moment: Moment) => (typeof moment === "string" ? marks.get(moment) : moment);
+  return {
+    mark(name: string, { startTime = nowMs(), detail = null } = {}) {
+      marks.set(name, startTime);
+      return { name, entryType: "mark", startTime, duration: 0, detail };
+    },
+    measure(name: string, from?: string | { start?: Moment; end?: Moment; duration?: number }, to?: string) {
+      const { start, end, duration } = typeof from === "object" ? from : { start: from, end: to, duration: undefined };
+      const endMs = timeOf(end) ?? nowMs();
+      const startTime = timeOf(start) ?? (duration === undefined ? 0 : endMs - duration);
+      return { name, entryType: "measure", startTime, duration: duration ?? endMs - startTime };
+    },
+    clearMarks: (name?: string): void => void (name === undefined ? marks.clear() : marks.delete(name)),
+    clearMeasures: (): void => undefined,
+  };
+}

@@ -6,10 +6,12 @@ import { Channel } from "node:diagnostics_channel";
 import dns from "node:dns";
 import { ServerResponse } from "node:http";
 import { Server, Socket } from "node:net";
+import { dirname } from "node:path";
 import process from "node:process";
 import type { NodeScript } from "../../../scenarios/store/node-script.ts";
 import { windowed } from "../machine/windowed-random.ts";
-import { clocksOf, ScriptDate } from "./clocks.ts";
+import { clocksOf, ScriptDate, ScriptFile } from "./clocks.ts";
+import { cryptoMethodsOf } from "./crypto.ts";
 import { FileBinding } from "./files/binding.ts";
 import { FileCalls } from "./files/file-calls.ts";
 import { ProjectFiles } from "./files/project-files.ts";
@@ -67,6 +69,7 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
   define(globalThis, {
     ...timers.functions,
     Date: ScriptDate,
+    File: ScriptFile,
     performance: clocks.performance,
     ...picked(life, "process console"),
     ...steadyGlobalsOf(owner),
@@ -91,6 +94,7 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
     subscribe: refusalOf(owner, "Channel.subscribe"),
     bindStore: refusalOf(owner, "Channel.bindStore"),
   });
+  for (const [host, methods] of cryptoMethodsOf(owner)) define(host, methods);
   define(binding.native, binding.functions);
   define(dns, { lookup: lookupOf(owner) });
   define(Socket.prototype, socketMethodsOf(owner, timers));
@@ -98,7 +102,11 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
   define(ServerResponse.prototype, responseMethods);
   define(Object(process.getBuiltinModule("_http_agent")), { globalAgent: newGlobalAgent() });
 
-  life.load(() => program.evaluate(modules.requireAt(script.path), globalObjectOf(claim, usePool)), script.isModule);
+  const main = script.isModule ? undefined : { id: ".", filename: script.path, path: dirname(script.path) };
+  life.load(
+    () => program.evaluate(Object.assign(modules.requireAt(script.path), { main }), globalObjectOf(claim, usePool)),
+    script.isModule,
+  );
   return life;
 }
 

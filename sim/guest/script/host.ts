@@ -4,10 +4,9 @@
 
 import process from "node:process";
 import { assert } from "../../../core/index.ts";
-import { replace } from "../../sandbox/replace.ts";
 import type { Launch } from "../machine/process.ts";
 import { isTimeLimit } from "../world/watchdog.ts";
-import { ScriptDate } from "./clocks.ts";
+import { hideRealClock } from "./clocks.ts";
 import { boot, type Invocation } from "./globals.ts";
 import { ScriptProcess } from "./loop/process.ts";
 import type { FetchPool } from "./net/http.ts";
@@ -32,7 +31,7 @@ export class ScriptHost {
   readonly #wake: () => void;
   /** The view of a process during its first callback. */
   #loading: View | undefined;
-  #restoreDates: (() => void) | undefined;
+  #restoreClock: (() => void) | undefined;
   #giveUp: Start["giveUp"] | undefined;
 
   /** @param wake asks the sandbox to run the ticks and promise jobs before the next event */
@@ -63,7 +62,7 @@ export class ScriptHost {
       start.giveUp(`${start.machine.name} ${action}${place}, which inProcess does not simulate; ${nativeAdvice}`);
     };
     this.#giveUp = start.giveUp;
-    this.#restoreDates ??= replace(ScriptDate.prototype, { constructor: ScriptDate });
+    this.#restoreClock ??= hideRealClock();
     const started = new ScriptProcess({ ...start, enter, refuse }, (owner) =>
       properties.outside(() => boot(owner, invocation, { properties, view, Pool: this.#Pool })),
     );
@@ -72,8 +71,8 @@ export class ScriptHost {
   }
 
   /** Takes an error that has reached Node itself while that process was running. */
-  fail(node: ScriptProcess, thrown: unknown, isRejection: boolean): void {
-    if (!isTimeLimit(thrown)) return void node.fail(thrown, isRejection);
+  fail(node: ScriptProcess, thrown: unknown, rejected?: object): void {
+    if (!isTimeLimit(thrown)) return void node.fail(thrown, rejected);
     const remedy = "to find the loop, run faultline replay --debug, and pause it in the debugger";
     this.#giveUp?.(
       `${node.machine.name} computes for ${callbackMsMax / 1_000} s of real time without waiting; ${remedy}`,
@@ -108,6 +107,6 @@ export class ScriptHost {
     this.checkSharedObjects();
     for (const cleanups of this.#cleanups) for (const cleanup of cleanups) cleanup();
     this.#properties.restore();
-    this.#restoreDates?.();
+    this.#restoreClock?.();
   }
 }

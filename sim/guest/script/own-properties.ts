@@ -6,11 +6,7 @@
  * changes are swapped in before each of its callbacks, and out after it.
  */
 
-import { EventEmitter } from "node:events";
-import { Agent, ClientRequest, IncomingMessage, ServerResponse } from "node:http";
-import { Server, Socket } from "node:net";
-import { Duplex, Readable, Writable } from "node:stream";
-import { ScriptDate } from "./clocks.ts";
+import { watched } from "./shared-objects.ts";
 
 type Key = string | symbol;
 type Descriptor = PropertyDescriptor | undefined;
@@ -22,33 +18,6 @@ export interface View {
   /** `hidden` is the descriptor that is not in effect now. */
   readonly changes: { readonly host: object; readonly key: Key; hidden: Descriptor }[];
 }
-
-/** The objects that polyfills and patches usually change. */
-const watched = new Map<object, string>([
-  [globalThis, "globalThis"],
-  [ScriptDate, "Date"],
-  [Math, "Math"],
-  [JSON, "JSON"],
-  [Reflect, "Reflect"],
-  ...[
-    [Object, Function, Array, String, Number, Boolean, BigInt, Symbol, Promise, RegExp, Date, Error, Map, Set, WeakMap],
-    [
-      ArrayBuffer,
-      Uint8Array,
-      Buffer,
-      EventEmitter,
-      Readable,
-      Writable,
-      Socket,
-      Server,
-      IncomingMessage,
-      ServerResponse,
-    ],
-    [Agent, ClientRequest, Duplex],
-  ]
-    .flat()
-    .flatMap((type) => [[type, type.name] as const, [type.prototype, `${type.name}.prototype`] as const]),
-]);
 
 /** The shared properties during one run. */
 export class OwnProperties {

@@ -80,7 +80,12 @@ export class ProcessObject implements Lifecycle {
         else if (number !== 0) this.onSignal(number);
         return true;
       },
-      emitWarning: (warning: unknown): void => this.console.error(`(node) Warning: ${warning}`),
+      emitWarning: (given: string | Error, how?: string | { type?: string; code?: string }, code?: string): void => {
+        const { type: name = "Warning", ...more } = typeof how === "object" ? how : { type: how, code };
+        const warning = typeof given === "string" ? Object.assign(new Error(given), { name }, more) : given;
+        this.console.error(`(node) ${warning}`);
+        real.nextTick(() => owner.guard(() => this.process.emit("warning", warning)));
+      },
       cwd: (): string => files.directory,
       chdir(path: string): void {
         try {
@@ -103,23 +108,24 @@ export class ProcessObject implements Lifecycle {
       this.#isLoading = true;
       try {
         if (isModule) await undefined;
+        checkTimeZone(this.#owner, Reflect.get(this.process, "env").TZ);
         await evaluate();
       } catch (thrown) {
-        this.#owner.fail(thrown, false);
+        this.#owner.fail(thrown);
       }
       this.#isLoading = false;
     };
     this.#owner.post(phases.close, () => void run());
   }
 
-  onUncaught(thrown: unknown, isRejection: boolean): void {
-    const origin = isRejection ? "unhandledRejection" : "uncaughtException";
+  onUncaught(thrown: unknown, rejected?: object): void {
+    const origin = rejected ? "unhandledRejection" : "uncaughtException";
     try {
-      if (isRejection && this.process.emit(origin, thrown)) return;
+      if (rejected && this.process.emit(origin, thrown, rejected)) return;
       this.process.emit("uncaughtExceptionMonitor", thrown, origin);
       if (!this.process.emit("uncaughtException", thrown, origin)) this.#exit(exitCodes.uncaught, reportOf(thrown));
     } catch (second) {
-      if (isRejection) this.#owner.fail(second, false);
+      if (rejected) this.#owner.fail(second);
       else this.#owner.exit(exitCodes.handlerFailed, undefined, reportOf(second));
     }
   }
@@ -151,11 +157,12 @@ export class ProcessObject implements Lifecycle {
 const signalNameOf = (number: number): string =>
   Object.entries(constants.signals).find(([, each]) => each === number)?.[0] ?? `signal ${number}`;
 
-function factsOf({ machine, launch }: ScriptProcess, { words, variables, clocks, files }: ProcessParts): object {
+function factsOf(owner: ScriptProcess, { words, variables, clocks, files }: ProcessParts): object {
+  const { machine, launch } = owner;
   const environment = { HOSTNAME: machine.name, HOME: files.directory, ...Object.fromEntries(variables) };
   const id = (): number => userId;
   return {
-    ...picked(real, "version versions release features config"),
+    ...picked(real, "version versions release features config allowedNodeEnvironmentFlags"),
     ...picked(clocks, "hrtime uptime"),
     // These exist only in some processes, and programs ask for them.
     ...Object.fromEntries(["exitCode", "send", "channel", "connected", "mainModule"].map((it) => [it, undefined])),
@@ -166,7 +173,12 @@ function factsOf({ machine, launch }: ScriptProcess, { words, variables, clocks,
     execArgv: [],
     title: "node",
     platform: "linux",
-    env: new Proxy(environment, { set: (target, name, value) => Reflect.set(target, name, String(value)) }),
+    env: new Proxy(environment, {
+      set(target, name, value) {
+        if (name === "TZ") checkTimeZone(owner, String(value));
+        return Reflect.set(target, name, String(value));
+      },
+    }),
     pid: 2 + launch.random.fork("pid").below(4_000_000),
     ppid: 1,
     getuid: id,
@@ -175,9 +187,17 @@ function factsOf({ machine, launch }: ScriptProcess, { words, variables, clocks,
     getegid: id,
     stdin: Object.assign(Readable.from([]), { fd: 0 }),
     memoryUsage: Object.assign(() => ({ ...memory }), { rss: () => memory.rss }),
+    resourceUsage: () => Object.fromEntries(Object.keys(real.resourceUsage()).map((name) => [name, 0])),
     cpuUsage: () => ({ user: 0, system: 0 }),
     setSourceMapsEnabled: () => undefined,
   };
+}
+
+/** All processes have the time zone of their thread. */
+function checkTimeZone(owner: ScriptProcess, wanted: string | undefined): void {
+  if (wanted === undefined || [real.env["TZ"], Intl.DateTimeFormat().resolvedOptions().timeZone].includes(wanted))
+    return;
+  owner.refuse(`has a time zone of its own (run Faultline with TZ=${wanted})`);
 }
 
 function outputOf(owner: ScriptProcess, fd: number): Writable {

@@ -2,6 +2,7 @@
  * Nothing of a node outlives its kill, and nothing reaches the real computer.
  */
 
+import { generateKeyPairSync } from "node:crypto";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -25,6 +26,9 @@ const twice = (source: string, lines: readonly unknown[], how?: Partial<LoneTask
   expected: { lines, code: 0 },
 });
 const sizes = 'console.log(["a", "b"].map((it) => fs.existsSync(it) ? fs.statSync(it).size : 0).join())';
+
+const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+const ecKey = JSON.stringify(privateKey.export({ format: "pem", type: "pkcs8" }));
 
 const cases: Record<string, Case> = {
   "a restart has fresh globals and modules": twice(
@@ -80,6 +84,30 @@ const cases: Record<string, Case> = {
     source: 'const c = () => fs.readFileSync("none"), b = () => c(), a = () => b(), outer = () => a(); outer();',
     expected: { lines: expect.arrayContaining([expect.stringContaining("at outer (")]), code: 1 },
   },
+  "a restart has Node's defaults": twice(
+    `const events = require("events"), { defaultOptions } = require("util").inspect, { Transform } = require("stream");
+     const show = () => console.log(events.defaultMaxListeners, defaultOptions.depth, net.getDefaultAutoSelectFamily(), Transform.prototype.z);
+     show(); setTimeout(show);
+     events.defaultMaxListeners = defaultOptions.depth = Transform.prototype.z = 5; net.setDefaultAutoSelectFamily(false);`,
+    [1, 2].flatMap(() => ["10 2 true undefined", "5 5 false 5"]),
+  ),
+  "events and files have simulated times": {
+    source: 'console.log(new Event("a").timeStamp < 40, Math.abs(new File([], "a").lastModified - Date.now()) < 2)',
+    expected: { lines: ["true true"], code: 0 },
+  },
+  "a node can catch a missing package, and hear its warnings": {
+    source: `process.on("warning", (it) => console.log(it.code));
+      try { require("not-installed"); } catch (error) { process.emitWarning("text", "Own", error.code); }`,
+    expected: { lines: ["(node) Own: text", "MODULE_NOT_FOUND"], code: 0 },
+  },
+  "an error without a stack is a crash too": {
+    source: "Error.stackTraceLimit = 0; setTimeout(() => (null as any).x);",
+    expected: { lines: expect.arrayContaining([expect.stringContaining("TypeError")]), code: 1 },
+  },
+  ECDSA: refused(`require("crypto").sign("sha256", Buffer.from("a"), ${ecKey})`, "signs .*"),
+  "ECDSA of a stream": refused(`require("crypto").createSign("sha256").sign(${ecKey})`, "signs .*"),
+  "a random padding": refused('await crypto.subtle.encrypt({ name: "RSA-OAEP" })', "signs .*"),
+  "a time zone": refused('process.env.TZ = "Antarctica/Troll"', "has a time zone .*"),
   "a late change of a prototype gives no verdict": {
     source: "setTimeout(() => { Map.prototype.count = 1; });",
     expected: { lines: [], code: 0, obstacle: expect.stringContaining("has changed Map.prototype.count") },

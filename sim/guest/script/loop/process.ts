@@ -19,7 +19,7 @@ const callbackNames = ["a timer", "a callback of I/O", "an immediate", "a callba
 
 /** What the object `process` of a program does at the events of its loop. */
 export interface Lifecycle {
-  onUncaught(thrown: unknown, isRejection: boolean): void;
+  onUncaught(thrown: unknown, rejected?: object): void;
   onSignal(number: number): void;
   /** Nothing keeps the process alive. */
   onIdle(): void;
@@ -36,6 +36,8 @@ export interface ScriptLaunch extends Launch {
 /** Is thrown through a program whose process has ended inside a call. The program can catch it, and gains nothing. */
 export const ended = Object.freeze({ name: "Error", message: "the process has ended" });
 
+/** With fewer, a stack may lack the program's frames. */
+const usualFrames = 10;
 const callbackNs = 20_000;
 /** About the time that Node needs to start. */
 const startNs = 30_000_000;
@@ -47,7 +49,10 @@ const busyUntilNs = new WeakMap<Machine, number>();
  * Node gives a code or a cause to each error that it throws on purpose.
  */
 const isOfInternals = (thrown: unknown): thrown is TypeError =>
-  thrown instanceof TypeError && !("code" in thrown || "cause" in thrown) && !thrown.stack?.includes("\n    at ");
+  Error.stackTraceLimit >= usualFrames &&
+  thrown instanceof TypeError &&
+  !("code" in thrown || "cause" in thrown) &&
+  !thrown.stack?.includes("\n    at ");
 
 /** The guest process of a node with `inProcess`. */
 export class ScriptProcess implements GuestProcess {
@@ -125,14 +130,14 @@ export class ScriptProcess implements GuestProcess {
     try {
       if (!this.hasEnded) work();
     } catch (thrown) {
-      this.fail(thrown, false);
+      this.fail(thrown);
     }
   }
 
   /** The program has not caught this error or rejection. */
-  fail(thrown: unknown, isRejection: boolean): void {
+  fail(thrown: unknown, rejected?: object): void {
     if (isOfInternals(thrown)) this.giveUp(`meets a part of this release of Node that fails ("${thrown.message}")`);
-    if (!this.hasEnded) this.#lifecycle.onUncaught(thrown, isRejection);
+    if (!this.hasEnded) this.#lifecycle.onUncaught(thrown, rejected);
   }
 
   /** Counts a call against the budgets. Returns false if the process has ended, and the call must have no effect. */

@@ -64,10 +64,10 @@ export class ClientSandbox {
     this.#time = new VirtualTime(plan.seed, { clockOffsetMs: () => 0, startMs: () => 0 }, onUncaught);
     this.#restorers = [
       () => this.#time.restore(),
-      catchUncaught((thrown, isRejection) => {
+      catchUncaught((thrown, rejected) => {
         const node = this.scripts.running;
         if (node === undefined) onUncaught(thrown);
-        else this.scripts.fail(node, thrown, isRejection);
+        else this.scripts.fail(node, thrown, rejected);
         // Node runs the remaining ticks in an immediate of its own, which is virtual now. An idle thread would end instead.
         realImmediate(() => undefined);
       }),
