@@ -2,7 +2,7 @@
  * The starts and ends that a unit's journal shows.
  */
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { NodeProcess } from "../../../chaos/drill/targets/nodes/cycle/node-process.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
@@ -42,4 +42,13 @@ test.each<[string, "kill" | "stop" | undefined, string[], string[]]>([
     server.read({ message: line.replace(/^>/, ""), isOfSystemd: !line.startsWith(">"), bootId: "1" });
   server.flush();
   expect(seen).toEqual(events);
+});
+
+test("a server that starts without a line in the journal logs elsewhere", () => {
+  const server = new NodeProcess({ logFile: join(temporaryFolder(), "n1.log"), started: vi.fn(), ended: vi.fn() });
+  const after = (message: string, isOfSystemd: boolean): boolean => {
+    server.read({ message, isOfSystemd, bootId: "1" });
+    return server.logsElsewhere;
+  };
+  expect([after(stopping, true), after(starting, true), after("ready", false)]).toEqual([false, true, false]);
 });

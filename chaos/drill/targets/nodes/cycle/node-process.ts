@@ -28,6 +28,8 @@ export class NodeProcess {
   logProblem: string | undefined;
   readonly #listener: Listener;
   #lines: string[] = [];
+  #hasLogged = false;
+  #hasRestarted = false;
   /** The journal lags behind the commands, so it has its own view. */
   #inJournal: "running" | "stopping" | "ended" = "running";
   #bootId: string | undefined;
@@ -36,6 +38,11 @@ export class NodeProcess {
 
   constructor(listener: Listener) {
     this.#listener = listener;
+  }
+
+  /** Whether the journal shows a start without any line of the server, which then probably logs to a file. */
+  get logsElsewhere(): boolean {
+    return this.#hasRestarted && !this.#hasLogged;
   }
 
   /** Call it before a command that ends the process, and with undefined if the process has survived it. */
@@ -65,6 +72,7 @@ export class NodeProcess {
   };
 
   #readLine(line: string): void {
+    this.#hasLogged = true;
     if (this.#lines.push(line) > lastLinesMax) this.#lines.shift();
     try {
       appendFileSync(this.#listener.logFile, `${line}\n`);
@@ -80,6 +88,7 @@ export class NodeProcess {
     // A unit of the type simple logs only "Started".
     if (message.startsWith("Starting ") || (message.startsWith("Started ") && (hasEnded || this.end !== undefined))) {
       this.flush();
+      this.#hasRestarted = true;
       [this.#inJournal, this.#expected, this.#lines] = ["running", undefined, []];
       this.started();
     } else if (message.startsWith("Stopping ") && !hasEnded) this.#inJournal = "stopping";

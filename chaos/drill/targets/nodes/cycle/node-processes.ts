@@ -81,7 +81,9 @@ export class NodeProcesses {
       journal?.close();
       server.flush();
       const reason = `the drill lacks all or a part of the journal of ${name}: ${problem}`;
-      return problem === undefined ? [] : [{ kind: "check", name: stayUpCheck, reason }];
+      if (problem !== undefined) return [{ kind: "check", name: stayUpCheck, reason }];
+      const silence = `the server of ${name} has written nothing to the journal, and the drill reads no log file`;
+      return server.logsElsewhere ? [{ kind: "check", name: "member-logs", reason: silence }] : [];
     });
   }
 }
