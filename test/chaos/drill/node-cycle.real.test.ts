@@ -6,6 +6,8 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { promiseOf } from "../../../chaos/drill/load/promises.ts";
 import { NodeControl } from "../../../chaos/drill/targets/nodes/control/node-control.ts";
+import { NodeProcess } from "../../../chaos/drill/targets/nodes/cycle/node-process.ts";
+import { NodeProcesses } from "../../../chaos/drill/targets/nodes/cycle/node-processes.ts";
 import { readNodesFile } from "../../../chaos/drill/targets/nodes/file/nodes-file.ts";
 import { Health } from "../../../chaos/drill/targets/nodes/observe/health.ts";
 import type { NodeService } from "../../../chaos/drill/targets/nodes/observe/node-service.ts";
@@ -74,6 +76,7 @@ async function nodesWith(scripts: { readonly [name: string]: string } = {}, sett
   return {
     close,
     stateOf: open.stateOf,
+    endOf: open.foreign.endOf,
     refused,
     path: (name: string) => join(folder, name),
     sent: () => readFileSync(join(folder, "sent"), "utf8").match(/.+/g) ?? [],
@@ -197,6 +200,24 @@ test("a node that fails on its old data gets a new leader and a second start, an
   });
   expect(sent()).toEqual(["copy n2", "copy n3", "kill n2", "restore n2", "start n2", "start n2"]);
   expect((await close()).cluster.notes[0]).toContain("moved the leadership to n3");
+});
+
+test("only the panic tocommit is excused, and only at the restored node", async () => {
+  const { make, endOf, path } = await nodesWith({ copy: ":", restore: ":" });
+  await make(now.copyDisk("n2", "a"), now.restoreDisk("a"));
+  const reasonOf = (name: string, panic: string) => {
+    const server = new NodeProcess({ logFile: path("log"), started: vi.fn(), ended: vi.fn() });
+    const log = [`panic: ${panic}`, "", "goroutine 7 [running]:", "main.main()", "\tmain.go:1 +0x54"];
+    server.ended({ status: { type: "code", code: 2 }, reason: "crash", wasAsked: false, log });
+    vi.spyOn(NodeProcesses.prototype, "of").mockReturnValueOnce(server);
+    return endOf?.(name)?.reason;
+  };
+  const stale = "tocommit(9947) is out of range [lastIndex(9522)]. Was the raft log corrupted, truncated, or lost?";
+  expect([reasonOf("n2", stale), reasonOf("n3", stale), reasonOf("n2", "page 3 already freed")]).toEqual([
+    "staleSnapshot",
+    "crash",
+    "crash",
+  ]);
 });
 
 test("a node is not restored unless all others serve after its kill", async () => {

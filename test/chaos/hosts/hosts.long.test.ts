@@ -304,6 +304,14 @@ describe.skipIf(whyNot)(whyNot ?? "emulated hosts", { timeout: labMsMax }, () =>
     await expectUnchanged();
     expect(runs.map((run) => failedChecksOf(run, false))).toEqual([[], [], []]);
     expect(output.code, output.stderr).toBe(0);
+    if (setUp !== "hardened") return;
+
+    // The scenario may have restored the leader, which does not panic.
+    const paths = Object.fromEntries(Object.entries(files).map(([key, name]) => [key, join(folder, name)]));
+    const file = { ...parse(readFileSync(join(folder, "staging.yaml"), "utf8")), ...paths };
+    const ofFollower = [at(500).copyDisk("follower", "old"), ...restore.slice(1), at(5_000).restart("all")];
+    const restored = await drill(file, ofFollower).ended;
+    expect(restored).toMatchObject({ code: 0, stdout: expect.stringContaining("that crash is the known panic") });
   });
 
   test("with a start of 30 s, leader-killed keeps the quorum, and reports the gap that another writer sees", async () => {
