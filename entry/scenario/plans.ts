@@ -26,7 +26,7 @@ import { namesStore } from "../../scenarios/store/store-name.ts";
 import { planOf } from "../../sim/cluster/runner.ts";
 import { whyNotOnGuests } from "../../sim/guest/world/profile.ts";
 import { plannedFaultShape } from "../../sim/program/fault-shapes.ts";
-import { isGenerated } from "../../sim/program/properties/generated.ts";
+import { isGenerated, membersOfGenerated } from "../../sim/program/properties/generated.ts";
 import type { RunScenarioOptions } from "./types.ts";
 
 const signal: Shape = (value, place) =>
@@ -54,6 +54,7 @@ const generateDrill: Generate = (scenario, seed) =>
 
 /** How a simulated store file gets its plans. */
 export interface PlanSource {
+  readonly nodes: number;
   readonly planOf: Generate;
   /** The scenario of its search. */
   readonly searched: Scenario;
@@ -79,6 +80,11 @@ export function* plansOf(given: Scenario | string, options: RunScenarioOptions, 
   if (lack !== undefined) throw new TypeError(`options.target: ${chosen.name} does not run on a store file: ${lack}`);
   if (store === undefined && !chosen.worlds.includes(world))
     throw new TypeError(`options.world: ${chosen.name} does not run in "${world}"; give "${chosen.worlds[0]}"`);
+  const members = membersOfGenerated(faults);
+  if (store !== undefined && members !== undefined && members !== store.nodes)
+    throw new TypeError(
+      `options.faults: they are for ${members} nodes, but the store file has ${store.nodes}; give faultPlan members: ${store.nodes}`,
+    );
   const scenario = faults === undefined ? chosen : withFaults(chosen, faults, store);
   const generate = store?.planOf ?? (world === "sim" ? planOf : generateDrill);
   const isWritten = typeof given !== "string" || faults !== undefined;

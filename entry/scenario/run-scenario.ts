@@ -11,8 +11,10 @@ import { defaultOut } from "../../reports/paths.ts";
 import { passes } from "../../scenarios/check/expected-violation.ts";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { faultsCheck, verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
+import { isRepair } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
+import { isMemberFault } from "../../scenarios/program/faults.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { runPlan } from "../../sim/cluster/runner.ts";
 import { isGenerated } from "../../sim/program/properties/generated.ts";
@@ -31,7 +33,11 @@ export async function runScenario(scenario: Scenario | string, options: RunScena
     await setImmediate();
     options.signal?.throwIfAborted();
     const run = await (options.world === "real" ? drilled(plan, options) : simulated(plan, options, store));
-    runs.push(isGenerated(options.faults) ? withoutNeedOfFaults(store ? withoutNeedOfEvidence(run) : run) : run);
+    runs.push(
+      isGenerated(options.faults)
+        ? withoutNeedOfFaults(store ? withoutNeedOfEvidence(withOmitted(run, options, store)) : run)
+        : run,
+    );
     if (run.failure !== undefined) break;
   }
   const warnings = runs.flatMap(({ untested }) => untested.filter(({ isWarning }) => isWarning));
@@ -111,4 +117,15 @@ function withoutNeedOfEvidence(run: ScenarioRun): ScenarioRun {
     checks: run.checks.filter((check) => !lacking.includes(check)),
     untested: [...run.untested, ...gaps],
   };
+}
+
+/** Lists the generated faults that the plan lacks. */
+function withOmitted(run: ScenarioRun, { faults = [] }: RunScenarioOptions, store: SimulatedStore): ScenarioRun {
+  const names = faults.flatMap(({ fault }) =>
+    isMemberFault(fault) && !isRepair(fault) && !store.admits(fault) ? fault.fault : [],
+  );
+  const reason =
+    "it needs etcd or several nodes, or the store file excludes it; leave it out of the kinds of faultPlan";
+  const omitted = Array.from(new Set(names), (name) => ({ kind: "fault", name, reason, isWarning: true }) as const);
+  return { ...run, untested: [...run.untested, ...omitted] };
 }

@@ -48,6 +48,7 @@ async function load(target: string, out: string): Promise<SimulatedStore> {
   const { planOf, searched } = subjectOf(guest);
   const { facts } = keptScript(given.store).stored;
   return {
+    nodes: facts.nodes,
     planOf,
     searched,
     admits: (fault) => isPromised(fault, facts),

@@ -112,11 +112,9 @@ function init(name: string, services: boolean | undefined, inProcess: boolean | 
   createAll(files);
   const next = isStore
     ? `fill in its three numbered parts, then run ${faultlineLine(["sim", "--search-runs", "10", "--target", target])}`
-    : faultlineLine([
-        "sim",
-        "--target",
-        ...(inProcess ? [`${target.replace(/\/$/, "")}/kv.ts`, "--search-runs", "10"] : [target]),
-      ]);
+    : inProcess
+      ? "npm install -D vitest fast-check && npx vitest run"
+      : faultlineLine(["sim", "--target", target]);
   process.stdout.write(`${files.map((file) => `wrote    ${file.path}\n`).join("")}next     ${next}\n`);
   return exitCodes.passed;
 }

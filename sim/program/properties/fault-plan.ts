@@ -83,7 +83,10 @@ export function faultPlan(options: FaultPlanOptions = {}): fc.Arbitrary<ProgramF
     const faults = all.flatMap((one, position) =>
       faultsOf(one, { names, durationMs, stale, label: `copy-${position + 1}` }),
     );
-    return markGenerated(faults.sort((a, b) => a.atMs - b.atMs));
+    return markGenerated(
+      faults.sort((a, b) => a.atMs - b.atMs),
+      members,
+    );
   };
   // One more random value would change the plans that users repeat by their seeds and paths.
   if (!sources.includes("lostDisk")) return choices.map((all) => planOf(all));

@@ -4,9 +4,12 @@
  */
 const mark = Symbol.for("faultline.generatedPlan");
 
-/** The plan still equals a plain list of its faults. */
-export const markGenerated = <Plan extends object>(plan: Plan): Plan =>
-  Object.defineProperty(plan, mark, { value: true });
+/** The plan still equals a plain list of its faults. @param members the size of its cluster */
+export const markGenerated = <Plan extends object>(plan: Plan, members?: number): Plan =>
+  Object.defineProperty(plan, mark, { value: members });
 
 /** Whether this value of the option `faults` comes from `faultPlan`. */
 export const isGenerated = (faults: unknown): boolean => Array.isArray(faults) && mark in faults;
+
+/** The size of the cluster for which `faultPlan` has generated these faults. Undefined for any other list. */
+export const membersOfGenerated = (faults: unknown): number | undefined => Object(faults)[mark];

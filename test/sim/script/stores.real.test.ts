@@ -49,8 +49,15 @@ test("the search omits stalls, and says so", async () => {
 });
 
 test("a generated crash before all writes, or an excluded fault, is no counterexample", async () => {
-  for (const fault of [powerLoss(0), at(5).fillDisk("n1")])
-    expect((await runOf("correct", markGenerated([fault])))?.verdict).toBe("holds");
+  expect((await runOf("correct", markGenerated([powerLoss(0)], 2)))?.verdict).toBe("holds");
+  expect(await runOf("correct", markGenerated([at(5).fillDisk("n1")], 2))).toMatchObject({
+    verdict: "holds",
+    untested: expect.arrayContaining([expect.objectContaining({ name: "fillDisk", isWarning: true })]),
+  });
+});
+
+test("faults that were generated for another number of nodes get an error", async () => {
+  await expect(runOf("correct", markGenerated([], 3))).rejects.toThrow("give faultPlan members: 2");
 });
 
 test.each([
