@@ -53,6 +53,7 @@ const needs: { readonly [file: string]: readonly Need[] } = {
   "go-package.ts": [go],
   "large.ts": [etcd],
   "native-servers.ts": [redis, ...zookeeper, debian("nft", "nftables"), debian("tc", "iproute2")],
+  "typescript-nodes.ts": [],
   "one-client.ts": [etcd],
   "pair.ts": [etcd],
   "points.ts": [
