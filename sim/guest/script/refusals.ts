@@ -6,6 +6,7 @@
 import { AsyncResource } from "node:async_hooks";
 import { clearTimeout } from "node:timers";
 import type { ScriptProcess } from "./loop/process.ts";
+import { isReplacedHandle } from "./net/udp.ts";
 
 const clearRealTimer = clearTimeout;
 
@@ -48,7 +49,7 @@ export const picked = (real: object, names: string): Record<string, unknown> =>
 /** Node's names for the asynchronous resources that end in simulated time, and give the same result in each run. */
 const simulatedResources = new Set(
   [
-    "TickObject Microtask Immediate FSREQCALLBACK ZLIB HTTPINCOMINGMESSAGE HTTPCLIENTREQUEST BLOBREADER UDPWRAP",
+    "TickObject Microtask Immediate FSREQCALLBACK ZLIB HTTPINCOMINGMESSAGE HTTPCLIENTREQUEST BLOBREADER",
     "CHECKPRIMEREQUEST CIPHERREQUEST DERIVEBITSREQUEST HASHREQUEST KEYEXPORTREQUEST PBKDF2REQUEST SCRYPTREQUEST",
     "SIGNREQUEST VERIFYREQUEST",
   ].flatMap((line) => line.split(" ")),
@@ -57,6 +58,7 @@ const simulatedResources = new Set(
 /** The last line of defence. Call it with each asynchronous resource that Node creates while the process runs. */
 export function checkResource(owner: ScriptProcess, type: string, resource: object): void {
   if (simulatedResources.has(type) || resource instanceof AsyncResource) return;
+  if (type === "UDPWRAP" && isReplacedHandle()) return;
   if (type === "Timeout") {
     // The timer is not in Node's lists yet.
     void Promise.resolve().then(() => Reflect.apply(clearRealTimer, undefined, [resource]));

@@ -104,6 +104,20 @@ const cases: Record<string, Case> = {
     source: "Error.stackTraceLimit = 0; setTimeout(() => (null as any).x);",
     expected: { lines: expect.arrayContaining([expect.stringContaining("TypeError")]), code: 1 },
   },
+  "an error of a built-in callback is a crash too": {
+    source: "Promise.resolve(1n).then(JSON.stringify);",
+    expected: { lines: expect.arrayContaining([expect.stringContaining("BigInt")]), code: 1 },
+  },
+  "a socket whose write makes progress is not idle, and connects only once": {
+    source: `net.createServer((peer) => peer.on("data", () => setTimeout(() => peer.resume(), 10, peer.pause()))).listen(7000).unref();
+      const socket = net.connect(7000).setTimeout(100, () => console.log("idle")).on("error", (it) => console.log(it.code));
+      socket.write(Buffer.alloc(5e6), () => socket.connect(7000));`,
+    expected: { lines: ["EISCONN"], code: 0 },
+  },
+  "Node's own class for UDP": refused(
+    'new (require("dgram").createSocket("udp4").constructor)("udp4")',
+    "uses a real .*",
+  ),
   ECDSA: refused(`require("crypto").sign("sha256", Buffer.from("a"), ${ecKey})`, "signs .*"),
   "ECDSA of a stream": refused(`require("crypto").createSign("sha256").sign(${ecKey})`, "signs .*"),
   "a random padding": refused('await crypto.subtle.encrypt({ name: "RSA-OAEP" })', "signs .*"),

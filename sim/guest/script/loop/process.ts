@@ -51,6 +51,7 @@ const busyUntilNs = new WeakMap<Machine, number>();
 const isOfInternals = (thrown: unknown): thrown is TypeError =>
   Error.stackTraceLimit >= usualFrames &&
   thrown instanceof TypeError &&
+  /is not a function$|^Cannot (?:read|set) properties/.test(thrown.message) &&
   !("code" in thrown || "cause" in thrown) &&
   !thrown.stack?.includes("\n    at ");
 

@@ -72,6 +72,15 @@ export class Timeout {
     return this;
   }
 
+  /** Packages read these two fields of Node's timers. */
+  get _idleTimeout(): number {
+    return this.#isCleared ? -1 : this.#delayMs;
+  }
+
+  get _destroyed(): boolean {
+    return !this.#timers.active.has(this.#id);
+  }
+
   hasRef(): boolean {
     return this.#hasRef;
   }

@@ -36,7 +36,7 @@ export function lookupOf(owner: ScriptProcess) {
     const answer = (address: string, family: number): void =>
       all ? done(null, [{ address, family }]) : done(null, address, family);
     const family = isIP(hostname);
-    if (family !== 0) return void nextTick(answer, hostname, family);
+    if (family !== 0) return void nextTick(() => owner.guard(() => answer(hostname, family)));
     const hosts = owner.machine.network.hostsFile.split("\n").map((line) => line.split(" "));
     const [address] = hosts.find(([, name]) => name === hostname.toLowerCase()) ?? [];
     const isFound = address !== undefined && wanted !== 6 && wanted !== "IPv6";

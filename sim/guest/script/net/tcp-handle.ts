@@ -95,6 +95,7 @@ export class TcpHandle extends Handle<StreamSocket> {
 
   connect(request: Request, ip: string, port: number, family: number = families.ipv4): number {
     if (!this.process.admits("connect")) return 0;
+    if (this.socket?.connection !== undefined) return statusOf(this.#connecting ? "EALREADY" : "EISCONN");
     return this.at(ip, port, family, (socket, address) => {
       socket.connect(address);
       this.#connecting = request;

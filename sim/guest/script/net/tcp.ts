@@ -10,7 +10,7 @@ import { symbolOf } from "./handle.ts";
 import { TcpHandle } from "./tcp-handle.ts";
 
 /** Node's own methods. The sandbox and the fault `dropClient` replace them for the client. */
-const { connect, write } = Socket.prototype;
+const { connect, write, setTimeout: setRealTimeout } = Socket.prototype;
 const listen: (...given: unknown[]) => void = Reflect.get(Server.prototype, "_listen2");
 
 /** The methods of `Socket.prototype` for that process. */
@@ -27,8 +27,11 @@ export function socketMethodsOf(owner: ScriptProcess, timers: Timers): Record<st
     },
     setTimeout(this: Socket, timeout: number, onTimeout?: () => void): Socket {
       if (this.destroyed) return this;
+      // Node throws its own error then.
+      if (!Number.isFinite(timeout) || timeout < 0) return setRealTimeout.call(this, timeout);
       idleTimers.get(this)?.close();
-      const onIdle = () => this.destroyed || this.emit("timeout");
+      // This method of Node stays silent while a write makes progress.
+      const onIdle = () => this.destroyed || Reflect.apply(Reflect.get(this, "_onTimeout"), this, []);
       if (timeout > 0)
         idleTimers.set(this, timers.functions.setTimeout(onIdle, Math.min(timeout, 2 ** 31 - 1)).unref());
       if (onTimeout !== undefined) this[timeout === 0 ? "off" : "once"]("timeout", onTimeout);

@@ -124,10 +124,24 @@ class UdpHandle extends Handle<DatagramSocket> {
   }
 }
 
+let isCreating = false;
+
+/** Whether the real handle that Node is creating will be replaced. */
+export const isReplacedHandle = (): boolean => isCreating;
+
+function whileCreating(create: () => dgram.Socket): dgram.Socket {
+  isCreating = true;
+  try {
+    return create();
+  } finally {
+    isCreating = false;
+  }
+}
+
 /** Node creates a real handle with each socket. It is replaced before it has a descriptor. */
 export function dgramOf(owner: ScriptProcess): object {
   function createSocket(...given: Parameters<typeof dgram.createSocket>): dgram.Socket {
-    const socket: dgram.Socket = Reflect.construct(dgram.Socket, given, new.target ?? dgram.Socket);
+    const socket = whileCreating(() => Reflect.construct(dgram.Socket, given, new.target ?? dgram.Socket));
     const state: { handle: { lookup: unknown; close(): void } } = Reflect.get(socket, symbolOf(socket, "state symbol"));
     const real = state.handle;
     const handle = new UdpHandle(owner, Reflect.get(socket, "type") === "udp6" ? families.ipv6 : families.ipv4);

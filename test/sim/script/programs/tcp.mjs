@@ -71,3 +71,4 @@ console.log((await new Promise((done) => net.connect(port, "127.0.0.1").on("erro
 await once(server.listen(port, "127.0.0.1").unref(), "listening");
 console.log(String(await once(socket.connect({ port, host: "localhost", family: 4 }), "data")));
 try { net.connect(70_000).destroy(); } catch (error) { console.log(error.code); }
+try { new net.Socket().setTimeout("5"); } catch (error) { console.log(error.code); }

@@ -13,6 +13,8 @@ await new Promise((done) => setTimeout(function () { ++count < 9 ? this.refresh(
 await new Promise((done) => setInterval(function (last) { if (++count === last) done(clearInterval(this)); }, 1, 12));
 try { setTimeout("text"); } catch (error) { console.log(count, error.code); }
 console.log(new Date(5), new Date() instanceof Date, new Date().constructor === Date, new (class extends Date {})(7).getTime());
+const timer = setTimeout(() => {}, 5);
+console.log(timer._idleTimeout, timer._destroyed, timer.close()._idleTimeout, timer._destroyed);
 const storage = new AsyncLocalStorage();
 const later = async () => {
   await timers.setTimeout(1);
