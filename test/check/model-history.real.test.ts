@@ -60,6 +60,8 @@ test.each([
   [[push(1, 0, { key: "a" }), take(1)], { model }, '"key" in all calls or in none'],
   [[take(1, { ret: 1 })], { model }, "not to be before"],
   [[take(new Set())], { model }, "call 1 has a Set"],
+  [[take({ ids: [2 ** 53] })], { model }, 'numbers below 2^53 in "output"'],
+  [[take(1, { ret: 1.8e18 })], { model }, 'numbers below 2^53 in "ret"'],
   [swapped, {}, "give --model FILE"],
   [swapped, { model: { ...model, initial: Object(null) } }, "model.calls.push.step threw"],
 ])("mistake %$ gets an error, and no verdict", (calls, options, message) => {

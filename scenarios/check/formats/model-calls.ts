@@ -48,6 +48,12 @@ export class ModelCalls {
     // A misspelled output would count as null, and a forgotten key as another object.
     const other = Object.keys(fields).find((name) => !fieldNames.includes(name));
     if (other !== undefined) throw new FormatError(line, `only the fields ${fieldNames.join(", ")}, got "${other}"`);
+    const rounded = fieldNames.find((name) => mayBeRounded(fields[name]));
+    if (rounded !== undefined)
+      throw new FormatError(
+        line,
+        `numbers below 2^53 in "${rounded}"; write a larger value as a string, and count times from the start`,
+      );
     this.#hasKeys ??= "key" in fields;
     if (this.#hasKeys !== "key" in fields) throw new FormatError(line, `"key" in all calls or in none`);
     // A list in JSON may have all calls on one line.
@@ -78,6 +84,12 @@ export class ModelCalls {
     this.#events.push({ time, event });
   }
 }
+
+/** Two different numbers of that size can be read as the same one, which would hide a violation. */
+const mayBeRounded = (value: unknown): boolean =>
+  typeof value === "number"
+    ? Math.abs(value) > Number.MAX_SAFE_INTEGER
+    : typeof value === "object" && value !== null && Object.values(value).some(mayBeRounded);
 
 function timeOf({ fields, line }: LineReader, name: string): number {
   const time = fields[name];
