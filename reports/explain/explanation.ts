@@ -8,6 +8,7 @@ import { firstRuleOf, type Violation } from "../../scenarios/check/verdict.ts";
 import { toldCausesOf, withViolationFirst } from "../../scenarios/findings/causes.ts";
 import { FaultEvidence } from "../../scenarios/findings/fault-evidence.ts";
 import { PlanClock } from "../../scenarios/findings/plan-clock.ts";
+import { withObservedOnsets } from "../../scenarios/history/fault-impact.ts";
 import { listText } from "../../scenarios/history/operation-text.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { machinesText, neededHazardsOf } from "../../scenarios/plan/hazards.ts";
@@ -114,11 +115,12 @@ export const extraLegend = "In the steps, a + marks each message and log line th
 
 type CheckedHistory = Pick<
   ExplainableRun,
-  "checks" | "history" | "plan" | "story" | "tested" | "lastStep" | "tests" | "trace" | "shrinking"
+  "checks" | "history" | "plan" | "story" | "tested" | "lastStep" | "tests" | "trace" | "shrinking" | "impacts"
 >;
 
 /** As {@link explanationOf}, for a history that no command can repeat. */
-export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | undefined {
+export function violationOf(given: CheckedHistory): Omit<Explanation, "repeat"> | undefined {
+  const run = given.history ? { ...given, history: withObservedOnsets(given.history, given.impacts) } : given;
   const check = run.checks.find(({ verdict }) => verdict === "violated");
   const cause = firstRuleOf(run);
   if (check === undefined || cause === undefined) return undefined;

@@ -6,6 +6,7 @@
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import { expectationText, passes } from "../../scenarios/check/expected-violation.ts";
 import { accountOfRun } from "../../scenarios/findings/account.ts";
+import { withObservedOnsets } from "../../scenarios/history/fault-impact.ts";
 import { ranCommands, ranOnNodes, simulatesOwnCore } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
@@ -18,7 +19,7 @@ import { explanationOf, firstViolationOf } from "../explain/explanation.ts";
 import { heldChecksOf } from "../explain/held-text.ts";
 import { pairOperations } from "../explain/history/pairs.ts";
 import { shownHistoryOf } from "../explain/history/shown-history.ts";
-import { faultEventsOf, timelineOf, withObservedFaults } from "../explain/history/timeline.ts";
+import { faultEventsOf, timelineOf, withObservedEnds } from "../explain/history/timeline.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { amountText, countText, escapeHtml } from "../html.ts";
 import { markupText } from "../markup.ts";
@@ -68,7 +69,7 @@ const eventsReplayedAtOnceMax = 150_000;
 
 /** @returns a complete HTML document that refers to no other file or host */
 export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
-  const history = run.shownHistory ?? shownHistoryOf(run.history);
+  const history = run.shownHistory ?? shownHistoryOf(withObservedOnsets(run.history, run.impacts));
   const pictured = extras.shrunk ?? { ...run, shownHistory: history };
   const explanation = explanationOf(pictured);
   // Without a violation, a diagram could show only arbitrary events. A small scope has no timeline to show instead.
@@ -223,7 +224,7 @@ function detailSections(run: PicturedRun, { shrunk, file }: PageExtras): string[
   return [
     hasRecord([run]) ? "" : impactSection([shown], label),
     hasEvents
-      ? timeSection(withObservedFaults(timelineOf(history, shown.checks, trace), shown.impacts), `Timeline${label}`)
+      ? timeSection(withObservedEnds(timelineOf(history, shown.checks, trace), shown.impacts), `Timeline${label}`)
       : "",
     hasEvents && file?.hasTimes !== false ? operationSection(pairOperations(history), { label, sharesMachine }) : "",
     checkSection(shownChecksOf(shown), history, { told, label }),

@@ -1,6 +1,7 @@
 /*
  * What one fault of a drill has meant for the clients. scenarios/impact/ measures it.
  */
+import type { HistoryEvent } from "./history.ts";
 
 /** "unknown": the run has no evidence. "none": there was nothing to wait for. */
 export type Wait = { readonly ms: number; readonly bound?: "atLeast" | "atMost" } | "unknown" | "none";
@@ -21,4 +22,17 @@ export interface FaultImpact {
   /** From the beginning of the repair until all of `nodes` served. "none": such a fault has no repair or no node, or it had ended before. */
   readonly served: Wait;
   readonly failedCalls: number;
+}
+
+/** For a reader: moves each observed fault to its onset. The history records it later, when its effect is proven. */
+export function withObservedOnsets(
+  history: readonly HistoryEvent[],
+  impacts: readonly FaultImpact[] = [],
+): readonly HistoryEvent[] {
+  return impacts.reduce((events, { atMs, onsetMs, lasted }) => {
+    const fault = lasted && events.filter((it) => it.type === "fault").find((it) => it.atMs === atMs);
+    if (fault === undefined || onsetMs >= atMs) return events;
+    const position = events.findIndex((it) => it.type !== "meta" && it.atMs > onsetMs);
+    return events.filter((it) => it !== fault).toSpliced(position, 0, { ...fault, atMs: onsetMs });
+  }, history);
 }

@@ -3,11 +3,13 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { runReport } from "../../reports/cli/report-command.ts";
 import { likelyCausesOf, recordOf } from "../../reports/explain/drill-record.ts";
-import { timelineOf, withObservedFaults } from "../../reports/explain/history/timeline.ts";
+import { shownHistoryOf } from "../../reports/explain/history/shown-history.ts";
+import { timelineOf, withObservedEnds } from "../../reports/explain/history/timeline.ts";
 import { linesOfRun } from "../../reports/explain/run-text.ts";
 import { shown } from "../../reports/explain/screen.ts";
 import { RunDirectory } from "../../reports/files/run-directory.ts";
 import { type CheckResult, resultOf, untestedResult, violationBy } from "../../scenarios/check/verdict.ts";
+import { withObservedOnsets } from "../../scenarios/history/fault-impact.ts";
 import type { Tested } from "../../scenarios/history/tested.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { printedBy } from "../kit/printed.ts";
@@ -130,7 +132,9 @@ test("the timeline shows a fault for the time of its row in the table", () => {
     { ...event, fault: "kill", atMs: 3_100 },
     { ...event, fault: "restart", atMs: 9_000 },
   ];
-  expect(withObservedFaults(timelineOf(history, []), run.impacts)).toMatchObject({
+  expect(
+    withObservedEnds(timelineOf(shownHistoryOf(withObservedOnsets(history, run.impacts)), []), run.impacts),
+  ).toMatchObject({
     faults: [{ atMs: 3_000 }, { atMs: 9_000 }],
     faultPeriods: [{ fromMs: 3_000, toMs: 5_500 }],
   });

@@ -154,20 +154,15 @@ function logLanes(trace: readonly TraceEvent[]): ProcessLane[] {
   }));
 }
 
-/** Moves each fault to the time at which a drill has observed it. Its event in the history follows the proof of its effect. */
-export function withObservedFaults(timeline: Timeline, impacts: readonly FaultImpact[] = []): Timeline {
-  const observed = new Map(
-    impacts.flatMap(({ atMs, onsetMs, lasted }) =>
-      typeof lasted === "object"
-        ? [[atMs, { fromMs: onsetMs, toMs: Math.min(timeline.endMs, onsetMs + lasted.ms) }] as const]
-        : [],
-    ),
-  );
-  return {
-    ...timeline,
-    faults: timeline.faults.map((event) => ({ ...event, atMs: observed.get(event.atMs)?.fromMs ?? event.atMs })),
-    faultPeriods: timeline.faultPeriods.map((period) => ({ ...period, ...observed.get(period.fromMs) })),
-  };
+/** Ends each fault when a drill has observed its end. The timeline's history must come from `withObservedOnsets`. */
+export function withObservedEnds(timeline: Timeline, impacts: readonly FaultImpact[] = []): Timeline {
+  const faultPeriods = timeline.faultPeriods.map((period) => {
+    const lasted = impacts.find(({ onsetMs }) => onsetMs === period.fromMs)?.lasted;
+    return typeof lasted === "object"
+      ? { ...period, toMs: Math.min(timeline.endMs, period.fromMs + lasted.ms) }
+      : period;
+  });
+  return { ...timeline, faultPeriods };
 }
 
 function faultPeriodsOf(history: readonly ShownEvent[], endMs: number): FaultPeriod[] {
