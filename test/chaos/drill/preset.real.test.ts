@@ -243,6 +243,18 @@ describe.skipIf(process.platform !== "linux")("the preset, whose scripts need Li
     expect(await control.close()).toEqual({ ...clean, ...expected });
   });
 
+  test.each([
+    ["ip saddr 192.0.2.77 reject", ": >rules", "it has lost rules"],
+    ["ip saddr @cut accept", "echo elements = { 192.0.2.2 } >elements", "it now has 192.0.2.2"],
+  ])("another program's change around the rule %j is only a note", async (rule, change, note) => {
+    const { make, control } = nodeWith(
+      { rules: `${rule}\n` },
+      { systemd: undefined, commands: { cut: ": {peer}", heal: change } },
+    );
+    await make("cut");
+    expect(await control.close()).toEqual({ ...clean, notes: [expect.stringContaining(note)] });
+  });
+
   test("a change that no command of the run can have caused is no difference", async () => {
     const { make, run, control } = nodeWith({}, { commands: { delay: ":", undelay: ":" } });
     await make("arm", "cut");

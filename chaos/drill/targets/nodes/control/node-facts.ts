@@ -32,6 +32,7 @@ const clockErrorMsMax = 500;
 /** A hardware clock has whole seconds, and drifts. */
 const bootErrorSecondsMax = 5;
 const quotedLinesMax = 3;
+const banOfOneAddress = / (?:saddr|-s) [\da-f.:]+(?:\/32)? .*\b(?:drop|reject)\b/i;
 
 /** Expands to the IP addresses of a node, as the asked node resolves them. */
 const addressesOf = ({ address }: Node): string =>
@@ -39,7 +40,8 @@ const addressesOf = ({ address }: Node): string =>
 
 /**
  * A `base` is a base chain with its policy. An `entry` is a node's address in a set, or in a route that drops. Counters and
- * dynamic sets are left out, because traffic changes them. A login without root reads neither rules nor sets.
+ * sets with timeouts or dynamic elements are left out, because they change by themselves.
+ * A login without root reads neither rules nor sets.
  */
 const hostFacts = (nodes: readonly Node[]): string => `PATH=$PATH:/usr/sbin:/sbin
 addresses=$(echo ${nodes.map(addressesOf).join(" ")})
@@ -50,7 +52,7 @@ scan() {
   } '"$1"
 }
 if rules=$(nft --stateless list ruleset 2>/dev/null); then save=iptables-legacy-save; else save=iptables-save; fi
-printf '%s\\n' "$rules" | scan '/^table/ { table = $2 " " $3 } /^\\t}/ { chain = set = "" } /flags.*dynamic/ { set = "" }
+printf '%s\\n' "$rules" | scan '/^table/ { table = $2 " " $3 } /^\\t}/ { chain = set = "" } /flags.*(dynamic|timeout)/ { set = "" }
   chain && $1 == "type" { sub(/;$/, ""); print "base", table, chain ":", $NF; next }
   chain && NF { $1 = $1; print "rule", table, chain ":", $0 } set { entries("the set " table " " set) }
   /^\\tchain/ { chain = $2 } /^\\t(set|map)/ { set = $2 }'
@@ -116,7 +118,7 @@ export function differencesOf(file: DrilledFile, node: Node, readings: Readings)
   ];
 }
 
-/** fail2ban, Docker and Kubernetes change rules at any time. They neither block a node, nor empty a base chain. */
+/** fail2ban, Docker and Kubernetes change rules at any time. They block no node, and empty a base chain only of bans. */
 function differencesOfHost(readings: Readings): Difference[] {
   const rules = changeOf(readings, "rule");
   const queues = changeOf(readings, "queue");
@@ -127,7 +129,16 @@ function differencesOfHost(readings: Readings): Difference[] {
   const chainOf = (fact: string): string => fact.slice(0, fact.indexOf(": "));
   const bases = new Set(factsOf(readings.before, "base").map(chainOf));
   const used = new Set(factsOf(readings.after, "rule").map(chainOf));
-  const isEmptied = rules.removed.map(chainOf).some((chain) => bases.has(chain) && !used.has(chain));
+  const isBan = (rule: string): boolean => banOfOneAddress.test(rule) && !blocksNode(rule);
+  const isAllowed = (entry: string): boolean => {
+    const set = entry.slice(entry.lastIndexOf(" ") + 1);
+    const uses = factsOf(readings.after, "rule").filter((rule) => rule.split(/[\s@]/).includes(set));
+    return uses.length > 0 && uses.every((rule) => /\baccept\b/i.test(rule) && !rule.includes("!"));
+  };
+  const isEmptied = rules.removed
+    .filter((it) => !isBan(it))
+    .map(chainOf)
+    .some((chain) => bases.has(chain) && !used.has(chain));
   // A chain that does not exist accepts everything too.
   const policies = changeOf(readings, "base");
   const drops = (base: string): boolean => /drop$/i.test(base);
@@ -141,7 +152,7 @@ function differencesOfHost(readings: Readings): Difference[] {
     ...listed("it has lost rules:", rules.removed, isEmptied),
     ...listed("it has new policies:", policies.added.filter(drops), true),
     ...listed("it has lost policies:", policies.removed.filter(drops), true),
-    ...listed("it now has", entries.added, true),
+    ...listed("it now has", entries.added, !entries.added.every(isAllowed)),
     ...listed("it no longer has", entries.removed, true),
     ...listed("it has new queues:", queues.added, true),
     ...listed("it has lost queues:", queues.removed, true),
