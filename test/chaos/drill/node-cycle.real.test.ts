@@ -175,7 +175,7 @@ test("a kill that a supervisor ends early gets a note, and fails nothing", async
   rmSync(path("n2"));
   await waitUntil(() => stateOf("n2") === "running", "the return of n2");
   const { cluster, revise } = await close();
-  expect(cluster.notes).toEqual([expect.stringMatching(/^the kill of n2 lasted .* had ended before its repair$/)]);
+  expect(cluster.notes).toEqual([expect.stringMatching(/^the kill of n2 lasted .* s before its repair$/)]);
   expect(revise([])).toMatchObject([{ name: "cluster-health", verdict: "holds" }]);
 });
 

@@ -83,7 +83,10 @@ async function observe({
   );
   const make = () => new Promise<void>((resolve) => timers.later(3_000, resolve));
   if (hasFault) void health.during(terms ? "cut" : "pause", file.nodes.slice(1, 2), make);
-  timers.later(repairMs, () => health.noteRepair());
+  timers.later(
+    repairMs,
+    () => void health.untilCutIsJudged(new AbortController().signal).then(() => health.noteRepair()),
+  );
   await vi.advanceTimersByTimeAsync(20_000);
   observer.close();
   return { problems, notes: health.notes, hit: [...health.hitMs.keys()].map(({ name }) => name) };
@@ -102,6 +105,7 @@ test.each<[string, Case]>([
   ["has not answered for 2 s", { answers: stalls(2_500) }],
   ["refuses its connections", { answers: refuses(700) }],
   ["has not answered during the whole fault (3.5 s)", { answers: stalls(4_000), failoverMs: 3_000, repairMs: 4_900 }],
+  ["reaches no majority", { serves: stalls(12_000), terms: [1, 1, 1], failoverMs: 3_000, repairMs: 3_100 }],
   ["reaches no majority", { serves: stalls(6_000), terms: [1, 1, 1] }],
   ["reaches no majority", { serves: stalls(6_000), terms: [2, 2, 3] }],
 ])("a node that %s is hit", async (what, given) => {

@@ -93,6 +93,7 @@ export class NodeCycle implements FaultCycle {
 
   prepare(fault: Fault): Work<string | undefined> {
     return this.#inTurn(async () => {
+      await this.health.untilCutIsJudged(this.#ending.signal);
       if (isRepair(fault)) return undefined;
       await this.#untilHealthy();
       return this.#ending.signal.aborted ? halted : undefined;

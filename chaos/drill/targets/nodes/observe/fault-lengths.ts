@@ -14,8 +14,6 @@ export interface VisibleFault {
 
 interface TimedFault extends VisibleFault {
   readonly commandMs: number;
-  /** When the drill had seen its effect. Its planned length counts from then. */
-  readonly seenMs: number;
   /** `isLast`: no other fault could keep the node away afterwards. */
   repair?: { readonly atMs: number; readonly isLast: boolean };
 }
@@ -32,7 +30,7 @@ export class FaultLengths {
 
   /** Call it when the effect is seen. @param commandMs when the commands began */
   add(visible: readonly VisibleFault[], commandMs: number): void {
-    this.#faults.push(...visible.map((it) => ({ ...it, commandMs, seenMs: performance.now() })));
+    this.#faults.push(...visible.map((it) => ({ ...it, commandMs })));
   }
 
   /** Call it before the commands of a repair. */
@@ -53,15 +51,15 @@ export class FaultLengths {
   /** A sentence for each fault that has not lasted as planned. */
   get notes(): string[] {
     return this.#faults.flatMap((made) => {
-      const { fault, repair, seenMs } = made;
+      const { fault, repair } = made;
       const period = periodOf(made);
       if (period?.hasEnded !== true || repair === undefined) return [];
       const name = fault.damage === "cut" ? "partition" : fault.damage;
       const lasted = `the ${name} of ${fault.node.name} lasted ${secondsText(period.toMs - period.fromMs)}`;
-      const text = `${lasted} instead of ${secondsText(repair.atMs - seenMs)}`;
-      if (period.toMs < repair.atMs) return `${text}: it had ended before its repair`;
       const lateMs = period.toMs - repair.atMs;
-      return repair.isLast && lateMs > this.#lateMs ? `${text}: the repair took ${secondsText(lateMs)}` : [];
+      if (lateMs < 0) return `${lasted}, and ended ${secondsText(-lateMs)} before its repair`;
+      const isLate = repair.isLast && lateMs > this.#lateMs;
+      return isLate ? `${lasted}, and ended only ${secondsText(lateMs)} after its repair began` : [];
     });
   }
 }

@@ -87,6 +87,16 @@ export class Health {
     }
   }
 
+  /**
+   * Waits until the majority of a new partition serves, or until the probes show whether the partition has hit it too. After an
+   * earlier repair, a wrong command would look like a slow election.
+   */
+  async untilCutIsJudged(signal: AbortSignal): Promise<void> {
+    const isOpen = (node: Node): boolean => (this.#outageMsInCut(node) ?? Infinity) < this.#msOf("silence");
+    const isJudged = (): boolean => signal.aborted || !this.#nodes.file.nodes.some(isOpen);
+    if (!isJudged()) await this.#observer.until(isJudged);
+  }
+
   /** Call it before a repair. A node that was silent for the whole fault is hit, however long the elections take. */
   noteRepair(): void {
     const action = this.#action;
@@ -189,12 +199,18 @@ export class Health {
 
   /** An election begins within three election timeouts of a partition. The wait for its effect has taken more than one. */
   #isCutOff(node: Node): boolean {
+    const misses = this.#observer.of(node).hearsPeers.outage?.misses ?? [];
+    return (this.#outageMsInCut(node) ?? 0) >= this.#msOf("silence") && refusalsIn(misses) >= missesMin;
+  }
+
+  /** For a member of etcd that must serve, but has not done so since the newest fault, a partition: the time since its effect. */
+  #outageMsInCut(node: Node): number | undefined {
     const action = this.#action;
-    if (action?.isCut !== true || action.isRepaired || this.recovering.has(node)) return false;
-    const { serves, hearsPeers } = this.#observer.of(node);
-    const isLate = lengthMsOf(serves.missesSince(action.seenMs)) >= this.#msOf("silence");
-    const isOfFault = (serves.outage?.fromMs ?? Infinity) <= action.seenMs;
-    return isLate && isOfFault && refusalsIn(hearsPeers.missesSince(action.seenMs)) >= missesMin;
+    if (action?.isCut !== true || action.isRepaired || !this.#nodes.service.answersAlone) return undefined;
+    const { serves } = this.#observer.of(node);
+    const mustServe = this.#expectedMs.has(serves) && !this.recovering.has(node);
+    const isOfFault = serves.outage !== undefined && serves.outage.fromMs <= action.seenMs;
+    return mustServe && isOfFault ? lengthMsOf(serves.missesSince(action.seenMs)) : undefined;
   }
 
   #remark(node: Node, { outage }: Track, what: string): void {
