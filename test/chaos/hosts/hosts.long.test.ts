@@ -263,10 +263,13 @@ describe.skipIf(whyNot)(whyNot ?? "emulated hosts", { timeout: labMsMax }, () =>
 
       test("during a reboot", () =>
         expectHealing(async () => {
+          const readBoot = "cat /proc/sys/kernel/random/boot_id";
+          const boot = await on(3, readBoot);
           const running = drill(staging, [at(500).powerLoss("n3"), never]);
           await running.untilWritten("history.jsonl", "rebooted without a sync");
           // A slow machine can miss an answer before it goes down, which the drill takes for the effect.
-          await waitUntil(async () => (await begin(["ssh", "3", "true"]).ended).code !== 0, "n3 is down");
+          // A login that begins while it is down either fails, or waits until it has booted.
+          await waitUntil(async () => (await begin(["ssh", "3", readBoot]).ended).stdout !== boot, "the reboot of n3");
           return running;
         }));
     });
