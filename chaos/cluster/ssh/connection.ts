@@ -40,8 +40,8 @@ interface Job {
 
 /** The exit code of ssh for a failed login or a lost connection. */
 export const sshFailed = 255;
-/** `ufw limit` refuses the sixth login within 30 s, and counts the refused ones. With this pause, its block ends. */
-export const loginPauseSeconds = 8;
+/** `ufw limit` refuses the sixth login within 30 s, and counts a refused one twice. With this pause, its block ends. */
+export const loginPauseSeconds = 12;
 const loginWindowMs = 30_000;
 const firstPauseMs = 1_000;
 /** The time for the last output of ssh. A process that it leaves behind can keep its pipes open. */

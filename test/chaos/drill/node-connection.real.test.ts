@@ -93,6 +93,9 @@ test("repeated logins stay below the six in 30 s that ufw refuses", () => {
   for (let nowMs = 0; timesMs.length < 20; timesMs.push(nowMs)) nowMs += loginWaitMs(timesMs, nowMs);
   for (const fromMs of timesMs)
     expect(timesMs.filter((ms) => ms >= fromMs && ms <= fromMs + 30_000).length).toBeLessThan(6);
+  // ufw counts a refused login twice, so its block ends only if at most two precede a login within 30 s.
+  const lastMs = timesMs.pop() ?? 0;
+  expect(timesMs.filter((ms) => lastMs - ms <= 30_000)).toHaveLength(2);
   expect(loginWaitMs([0, 1_000], 60_000)).toBe(0);
 });
 
