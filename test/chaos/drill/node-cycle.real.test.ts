@@ -158,6 +158,12 @@ test("a kill that also reaches another node ends the faults, and leaves that nod
   expect(revise([])).toMatchObject([{ name: "cluster-health", verdict: "unknown" }]);
 });
 
+test("a node that cannot reach its leader in one direction need not serve", async () => {
+  const { make, sent } = await nodesWith({ cut: "touch {peer}.sick", heal: "rm -f {peer}.sick" });
+  await make(now.cutOneWay({ from: "n3", to: "n1" }), now.kill("n2"));
+  expect(sent()).toEqual(["cut n1", "kill n2"]);
+});
+
 test("a node that dies during its pause needs a start besides the failed resume", async () => {
   const { make, close } = await nodesWith({ pause: "touch {container}", resume: "exit 1" }, () => ({
     "command-timeout": 3,

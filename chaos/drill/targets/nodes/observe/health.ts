@@ -170,8 +170,11 @@ export class Health {
     const { file, control, service } = this.#nodes;
     // An untouched node cannot serve while those that make up its majority still start.
     const starting = this.recovering.has(node) ? this.changing : this.recovering;
-    const absences = control.due.filter(disturbs).concat([...starting].map((it) => ({ node: it, damage: "kill" })));
-    return absences.length === 0 || (service.needsOnlyMajority && servingOf(file, absences).includes(node));
+    const faults = control.due.filter(disturbs);
+    const absences = faults.concat([...starting].map((it) => ({ node: it, damage: "kill" })));
+    // Such a node may also be up, and lead behind a link that works in one direction.
+    const servesInBoth = (): boolean => [faults, absences].every((it) => servingOf(file, it).includes(node));
+    return absences.length === 0 || (service.needsOnlyMajority && servesInBoth());
   }
 
   #compareProcess(node: Node, track: Track, misses: readonly Miss[]): void {
