@@ -13,6 +13,7 @@ import { repairCommandOf } from "./control/node-commands.ts";
 import { NodeCycle } from "./cycle/fault-cycle.ts";
 import { nodeMachines } from "./cycle/node-machines.ts";
 import { NodeProcesses } from "./cycle/node-processes.ts";
+import { damages } from "./file/damages.ts";
 import type { NodeFault } from "./file/node-fault.ts";
 import { apparentFaultOf } from "./observe/last-state.ts";
 import { NodeObserver } from "./observe/node-observer.ts";
@@ -78,11 +79,17 @@ async function repairAndDescribe(
   apparent: readonly NodeFault[],
 ): Promise<ClusterState> {
   const { problems, commands, notes } = await control.close();
+  // The node's timer may have ended a fault whose repair has failed. The operator's own repair may do more than that.
+  const isOver = (it: NodeFault): boolean =>
+    it.peer === undefined && !(damages[it.damage].repair in it.node.commands) && cycle.lengths.isOver(it);
+  const needless = control.due.filter(isOver).map((fault) => repairCommandOf(file, fault)?.line);
   const leader = await service.cluster.leader();
   const nodes = file.nodes.map((node) => {
     const { name, endpoint } = node;
     const serves = !cycle.isAway(name);
-    const due = new Set(control.due.flatMap((it) => (it.node === node && it.damage !== "arm" ? it.damage : [])));
+    const due = new Set(
+      control.due.flatMap((it) => (it.node === node && it.damage !== "arm" && !isOver(it) ? it.damage : [])),
+    );
     const service = serves ? `serves${name === leader ? " as the leader" : ""}` : "does not serve";
     return {
       name,
@@ -98,7 +105,7 @@ async function repairAndDescribe(
   const further = apparent.flatMap((fault) => repairCommandOf(file, fault)?.line ?? []);
   return {
     nodes,
-    commands: [...new Set([...commands, ...further])],
+    commands: [...new Set([...commands.filter((line) => !needless.includes(line)), ...further])],
     notes: [...cycle.lengths.notes, ...cycle.health.notes, ...cycle.recovery.notes, ...copies, ...notes],
     ...(problem && { problem }),
   };
