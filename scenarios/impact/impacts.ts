@@ -210,9 +210,12 @@ function untilServed({ event, repairMs, hitAgainMs }: Window, attempts: readonly
     const own = since.filter(({ node }) => node === member);
     const highMs = own.reduce((firstMs, it) => (it.isOk ? Math.min(firstMs, it.endedMs) : firstMs), Infinity);
     const failed = own.filter(({ isOk, beganMs }) => !isOk && beganMs < highMs);
-    const waiting = own.find(({ isOk, endedMs }) => isOk && endedMs === highMs);
     const lowMs = failed.reduce((lastMs, { beganMs }) => Math.max(lastMs, beganMs), repairMs);
-    return { lowMs: waiting !== undefined && waiting.beganMs - lowMs <= precisionMs ? highMs : lowMs, highMs };
+    // A node answers its waiting reads in any order.
+    const hasWaited = own.some(
+      (it) => it.isOk && it.beganMs - lowMs <= precisionMs && it.endedMs - highMs <= inFlightMs,
+    );
+    return { lowMs: hasWaited ? highMs : lowMs, highMs };
   });
   const [lowMs, highMs] = [Math.max(...bounds.map((it) => it.lowMs)), Math.max(...bounds.map((it) => it.highMs))];
   if (highMs < Infinity) return waitOf(highMs - repairMs, highMs - lowMs > precisionMs ? "atMost" : undefined);
