@@ -88,7 +88,7 @@ async function checkedRun<Outcome extends WithResult>(
   confirmed: Set<string>,
   { use, isSample, run }: Request<Outcome>,
 ): Promise<Outcome> {
-  const { value, recalled } = await programs.serve(use, run);
+  const { value, recalled, changedFile } = await programs.serve(use, run);
   const { result } = value;
   const fresh = signaturesOf(result).filter((it) => !confirmed.has(it));
   for (const signature of fresh) confirmed.add(signature);
@@ -98,6 +98,9 @@ async function checkedRun<Outcome extends WithResult>(
   // A digest does not cover the exit code of a check.
   const [first, second] = [result, real.result].map(({ digest, verdict }) => `${digest} (${verdict})`);
   if (first === second) return real;
+  // On another core, the tree tolerates an answer that differs in a few bytes. Only the digest shows a changed file then.
+  const path = changedFile();
+  if (path !== undefined) throw new RecallFailure(`${path} has changed during a run`);
   throw new Difference(`seed ${result.seed} does not repeat: its digest was ${first}, and then ${second}`);
 }
 

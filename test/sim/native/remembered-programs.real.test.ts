@@ -179,9 +179,11 @@ test.for([
   expect(warningsOf(runs[3])).toEqual([expect.stringContaining("search again with FAULTLINE_REMEMBER=0")]);
 });
 
+// The file changes before that launch. A sample has two passes of two programs.
 test.for([
-  { by: "a sample", letters: "m1", isSample: true },
-  { by: "a new input", letters: "m2", isSample: false },
+  { by: "a sample", letters: "m1", isSample: true, launch: 4 },
+  { by: "the digest of a sample", letters: "m1", isSample: true, launch: 3 },
+  { by: "a new input", letters: "m2", isSample: false, launch: 2 },
 ])("$by after the change of a mapped file during a run blames that file, and not the program", async (last) => {
   const { folder, make, told } = folderRuns(
     "for n in 1 2; do $TEST_DIR/helper_scripted $TEST_DIR/script$n $TEST_DIR/mapped; done",
@@ -190,8 +192,7 @@ test.for([
   for (const name of ["mapped", "script1", "script2"]) writeFileSync(join(folder, name), "m1");
   await make("");
   writeFileSync(join(folder, "script2"), last.letters);
-  // The second program of the last pass meets the new file. A sample has two passes.
-  let launches = last.isSample ? 4 : 2;
+  let launches = last.launch;
   const onLaunch = (name: string): void => {
     if (name.startsWith("helper_scripted") && --launches === 0) writeFileSync(mapped, "x1");
   };

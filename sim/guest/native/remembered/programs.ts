@@ -40,7 +40,7 @@ export class RememberedPrograms {
       const value = await run((addresses, name) => RememberedTracee.launch(new Program(context, addresses, name)));
       if (context.failure !== undefined) throw context.failure;
       this.#copies.afterRun();
-      return { value, recalled: context.recalled };
+      return { value, recalled: context.recalled, changedFile: context.changedFile };
     } catch (error) {
       for (const program of context.live) program.end();
       this.clear();
