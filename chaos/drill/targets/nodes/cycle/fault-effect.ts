@@ -68,8 +68,9 @@ async function cut(nodes: Nodes, observer: NodeObserver, faults: readonly NodeFa
   const { file, control, service } = nodes;
   await control.make(faults);
   const cuts = control.due.filter(({ damage }) => damage === "cut");
+  const newFirst = [...cuts.filter((fault) => faults.includes(fault)), ...cuts];
   const cutOff = (service.readsNeedMajority ? cutOffNodes(file.nodes, cuts) : [])
-    .flatMap((node) => cuts.findLast((fault) => fault.node === node) ?? [])
+    .flatMap((node) => newFirst.find((fault) => fault.node === node) ?? [])
     .map((fault) => ({ fault, track: observer.of(fault.node).serves }));
   // A slow cluster can miss one read without any cut.
   const outageMs = answerWithinMs + Math.max(answerWithinMs, file.electionTimeoutMs);
