@@ -20,6 +20,9 @@ export interface NodeScript {
   readonly hash: string;
 }
 
+/** The global that stands for `import` in a text for `eval` or `Function`. Its equal length keeps the source map right. */
+export const importName = "$load$";
+
 /** A command such as `env DEBUG=1 node server.ts 7001`. */
 export interface ScriptCommand {
   readonly file: string;

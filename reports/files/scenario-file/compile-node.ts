@@ -8,7 +8,7 @@ import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import type { OnResolveResult, Plugin } from "esbuild";
-import { type NodeScript, sourceMapLink } from "../../../scenarios/store/node-script.ts";
+import { importName, type NodeScript, sourceMapLink } from "../../../scenarios/store/node-script.ts";
 import { UsageError } from "../../exit-code.ts";
 import { isNative, packagesInside, withoutFileNames } from "./bundle-store.ts";
 import { compileUsersFile } from "./compile.ts";
@@ -18,6 +18,8 @@ import { entryName, withoutPlaces, withPlace } from "./module-places.ts";
 /** For `require("./calls/" + name)`, the compiler takes all files of that folder, but finds only their whole names. */
 const missingInPattern = /throw new Error\("Module not found in bundle: " \+ (\w+)\);/;
 const loadingInPattern = "return $$faultlineRequire($1);";
+/** Packages hide an import from compilers with `new Function("name", "return import(name)")`, or with `eval`. */
+const importInText = /(\b(?:Function|eval\)?)\(\s*(?:["'`][\w$, ]*["'`],\s*)*["'`][^"'`\n]*?)\bimport(?=\()/g;
 
 /** Returns the script for the simulator. @param file as `start` names it @throws UsageError */
 export async function bundleNode(file: string): Promise<NodeScript> {
@@ -36,7 +38,9 @@ export async function bundleNode(file: string): Promise<NodeScript> {
   });
   const { inputs = {} } = compiled.metafile ?? {};
   const isModule = /\.m[jt]s$/.test(path) || inputs[relative(process.cwd(), path)]?.format === "esm";
-  const body = withoutFileNames(compiled.code, inputs).replace(missingInPattern, loadingInPattern);
+  const body = withoutFileNames(compiled.code, inputs)
+    .replace(missingInPattern, loadingInPattern)
+    .replace(importInText, (_, before: string) => before + importName);
   const hashed = withoutPlaces(body).replace(/^ *"use strict";\n/gm, "");
   return {
     path,

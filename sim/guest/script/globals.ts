@@ -8,7 +8,7 @@ import { ServerResponse } from "node:http";
 import { Server, Socket } from "node:net";
 import { dirname } from "node:path";
 import process from "node:process";
-import type { NodeScript } from "../../../scenarios/store/node-script.ts";
+import { importName, type NodeScript } from "../../../scenarios/store/node-script.ts";
 import { windowed } from "../machine/windowed-random.ts";
 import { clocksOf, ScriptDate, ScriptFile } from "./clocks.ts";
 import { cryptoMethodsOf } from "./crypto.ts";
@@ -115,6 +115,7 @@ function steadyGlobalsOf(owner: ScriptProcess): object {
   const refused = ["BroadcastChannel", "MessageChannel", "WebSocket", "EventSource", "PerformanceObserver"];
   return {
     ...Object.fromEntries(refused.filter((name) => name in globalThis).map((name) => [name, refusalOf(owner, name)])),
+    [importName]: (specifier: unknown) => owner.refuse(`loads "${specifier}" with eval or Function`),
     WeakRef: StrongRef,
     FinalizationRegistry: SilentRegistry,
     queueMicrotask(work: () => void): void {

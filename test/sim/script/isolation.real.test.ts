@@ -143,6 +143,15 @@ const cases: Record<string, Case> = {
   "a subscriber": refused('require("diagnostics_channel").channel("a").subscribe(() => {})', "uses Channel.subscribe"),
   "a watcher": refused('fs.watch(".")', "uses fs.watch"),
   "a computed import": refused("await import(process.argv[2])", 'loads "1" .*'),
+  "an import inside Function": refused(
+    'await new Function("it", "return import(it)")("os")',
+    'loads "os" with eval .*',
+  ),
+  "an import inside eval": refused(`await (0, eval)('import("os")')`, 'loads "os" with eval .*'),
+  "an import in a computed text is no crash": {
+    source: 'await Function(["return ", "(`os`)"].join("import"))();',
+    expected: { lines: [], obstacle: expect.stringContaining("imports with eval or Function") },
+  },
   "a random key": refused('require("crypto").generateKeyPairSync("ed25519")', "generates a key .*"),
   "a write to the project": refused('fs.writeFileSync(import.meta.dirname + "/escaped", "")', "changes .*escaped .*"),
   "a promised write to it": refused(

@@ -138,6 +138,8 @@ export class ScriptProcess implements GuestProcess {
   /** The program has not caught this error or rejection. */
   fail(thrown: unknown, rejected?: object): void {
     if (isOfInternals(thrown)) this.giveUp(`meets a part of this release of Node that fails ("${thrown.message}")`);
+    // The compiler does not see an import in a text that the program builds.
+    if (Object(thrown).code === "ERR_VM_DYNAMIC_IMPORT_CALLBACK_MISSING") this.giveUp("imports with eval or Function");
     if (!this.hasEnded) this.#lifecycle.onUncaught(thrown, rejected);
   }
 
