@@ -112,9 +112,13 @@ function reasonsOf(events: readonly FaultEvent[]): ReadonlyMap<FaultEvent, strin
   return reasons;
 }
 
+/** On an operator's nodes, a command can fail although the plan is right. */
+const failedCommand = / (?:failed with exit code \d|did not end within \d)|the command of a fault may still be running/;
+
 /** A reason with a semicolon has its own remedy. */
 function withRemedy(why: string, fault: Fault): string {
   if (why.includes("; ")) return why;
+  if (failedCommand.test(why)) return `${why}; check that command and its node`;
   const remedy = remedies.find(([pattern]) => pattern.test(why))?.[1];
   if (isRepair(fault) && !why.endsWith("was skipped"))
     return `${why}; plan it after the fault that it repairs${"target" in fault ? ", with the same target" : ""}`;

@@ -11,6 +11,7 @@ import { at, faults, type ScenarioOptions, scenario, workload } from "../../scen
 import { writtenPlanOf } from "../../scenarios/authoring/written-plan.ts";
 import leaderKilled from "../../scenarios/catalog/crash/leader-killed.ts";
 import { accountOfRun } from "../../scenarios/findings/account.ts";
+import { idleWrittenFaults } from "../../scenarios/findings/idle-written-faults.ts";
 import { judge } from "../../scenarios/findings/judgement.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { madeFaults } from "../../scenarios/history/made-faults.ts";
@@ -275,4 +276,25 @@ test("a clock that was set back by minutes runs again after the faults, so its m
   const watched = workload({ clients: 2, watchers: 3, operationsPerSecond: 10 });
   const chosen = scenario({ ...light, workload: watched, faults: [...planned, at(3_000).isolate("leader")] });
   expect(await runScenario(chosen, { seeds: 3 })).toHold();
+});
+
+test.each([
+  "n1: './ctl' failed with exit code 2: no such node",
+  "n1: './ctl' did not end within 120 s",
+  "n1: the command of a fault may still be running",
+])("the warning does not blame the plan for: %s", (detail) => {
+  const planned = planWith([at(1_000).kill("n1"), at(2_000).restart("n1")]).faults;
+  const history = planned.map(
+    ({ atMs, fault: { fault } }): HistoryEvent => ({
+      type: "fault",
+      atMs,
+      fault,
+      members: ["n1"],
+      result: "skipped",
+      detail,
+    }),
+  );
+  expect([...idleWrittenFaults(planned, history).values()].map(({ reason }) => reason)).toEqual(
+    [1_000, 2_000].map((atMs) => `it did nothing at ${atMs} ms: ${detail}; check that command and its node`),
+  );
 });
