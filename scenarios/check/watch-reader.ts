@@ -363,7 +363,7 @@ class WatchReader {
     if (!isOurs && isRemoved(history.clusterEvents, this.#watch.open.member)) return;
     const isOpen = question !== undefined && !replies.some(({ at, reply }) => reply.progress && at > question.at);
     if (isOurs && isOpen && this.#hasStartedBefore(question.at)) {
-      const waitedMs = endMs - question.atMs;
+      const waitedMs = Math.round(endMs - question.atMs);
       this.#wrong("watch-unanswered", `requested progress and received no answer within ${waitedMs} ms`);
     }
     const { entries } = this.#log;
@@ -373,7 +373,8 @@ class WatchReader {
       const missing = this.#firstWanted(entry);
       if (missing === undefined || this.#delivered.has(revision)) continue;
       const what = `did not receive revision ${revision} (${changeText(missing)})`;
-      this.#wrong("watch-behind", `${what} within ${endMs - quietMs} ms after healing`, entry, { revision });
+      const waitedMs = Math.round(endMs - quietMs);
+      this.#wrong("watch-behind", `${what} within ${waitedMs} ms after healing`, entry, { revision });
       return;
     }
   }

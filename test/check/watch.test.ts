@@ -277,6 +277,7 @@ describe("refused", () => {
         .reply(1, 3, [putEvent(a2), putEvent(b3)])
         .healAll();
     rejects(told().at(8_000).closeWatch(1), "watch-behind", "revision 4");
+    expect(check(told().at(8_000.123).closeWatch(1))?.detail).toMatch(/ within \d+ ms after healing/);
     accepts(told().closeWatch(1));
     const member = { type: "watchEnd", watch: 1, atMs: 8_000, reason: "connection lost" } as const;
     accepts(told().add(member));
@@ -300,6 +301,7 @@ describe("refused", () => {
   test("a progress request without an answer, long after healing", () => {
     const asked = (): Recorder => written().watch(1, { key: "c" }).healAll().ask(1);
     rejects(asked().at(8_000).closeWatch(1), "watch-unanswered");
+    expect(check(asked().at(8_000.123).closeWatch(1))?.detail).toMatch(/ within \d+ ms/);
     accepts(asked().closeWatch(1));
     accepts(asked().reply(1, 5, [], { progress: true }).at(8_000).closeWatch(1));
     const early = written().watch(1, { key: "c" }).reply(1, 5, [], { progress: true });

@@ -64,7 +64,7 @@ export function checkProgress(context: CheckContext): CheckResult {
   const late =
     firstMs === Number.POSITIVE_INFINITY
       ? `none was acknowledged${hasEarlyWrite ? " after the repairs" : ""}`
-      : `the first was acknowledged after ${firstMs - beganMs} ms`;
+      : `the first was acknowledged after ${Math.round(firstMs - beganMs)} ms`;
   const violation: Violation = {
     rule: "no-progress",
     text: `expected an acknowledged write within ${boundMs} ms after healing; of ${counted(tried, "attempt")} ${late}`,
