@@ -117,12 +117,13 @@ test.each<[string, Case]>([
 test.each<[string, Case]>([
   ["a stall within two long election timeouts", { answers: stalls(5_000), failoverMs: 3_000 }],
   ["a restart in a run without faults", { answers: refuses(3_000), hasFault: false }],
+  ["a lost read index beside short elections", { serves: stalls(7_000), failoverMs: 500 }],
   ["a series of elections", { serves: stalls(7_000), terms: [3, 1, 3] }],
 ])("%s gets only a note", async (_, given) => {
   expect(await observe(given)).toEqual({ problems: [], notes: [expect.stringMatching(/^n3 did not /)], hit: [] });
 });
 
 test("a cluster that elects no leader ends the drill, but no command gets the blame", async () => {
-  const problem = "n3 does not serve, although no fault touches it (for 10 s)";
-  expect(await observe({ serves: stalls(12_000) })).toEqual({ problems: [problem], notes: [], hit: [] });
+  const problem = "n3 does not serve, although no fault touches it (for 15 s)";
+  expect(await observe({ serves: stalls(17_000) })).toEqual({ problems: [problem], notes: [], hit: [] });
 });

@@ -114,7 +114,7 @@ async function repairAndDescribe(
 function gapsOfRestore({ recovery: { restored } }: NodeCycle, { crashed }: NodeProcesses): Untested[] {
   if (restored?.node.commands.restore === undefined || crashed.has(restored.node)) return [];
   const reason = `the drill cannot see whether your command restore has given ${restored.node.name} its old data`;
-  return [{ kind: "check", name: "faults-take-effect", reason }];
+  return [{ kind: "check", name: "faults-take-effect", reason, isLasting: true }];
 }
 
 /** A wrong command and a broken server both keep a node away, so the drill cannot blame the server. */

@@ -21,6 +21,8 @@ const limits = {
   failover: { elections: 4, msMin: 4_000 },
   service: { elections: 10, msMin: 5_000 },
 };
+/** etcd 3.4 can lose a read index at a failover. All reads then wait for 5 s plus two election timeouts. */
+const lostReadIndexMs = 5_000;
 /** One slow answer proves nothing, and a stall of the drill's own process causes only one miss. */
 const missesMin = 3;
 
@@ -119,7 +121,9 @@ export class Health {
 
   /** The time within which the node must serve. */
   limitMsOf(node: Node): number {
-    return this.recovering.has(node) ? this.#nodes.file.commandSeconds * 1_000 : this.#msOf("service");
+    const { file, service } = this.#nodes;
+    if (this.recovering.has(node)) return file.commandSeconds * 1_000;
+    return this.#msOf("service") + (service.answersAlone ? lostReadIndexMs : 0);
   }
 
   /** Reports that the node has not served within its limit. */
@@ -127,7 +131,7 @@ export class Health {
     const repair = this.#nodes.control.lastRepairs.get(node)?.text ?? "its repair";
     const limit = `${this.limitMsOf(node) / 1_000} s`;
     const detail = this.recovering.has(node)
-      ? ` ${limit} after ${repair}; read its log, or raise command-timeout`
+      ? ` ${limit} after ${repair}; check that repair, read its log, or raise command-timeout`
       : `, although no fault touches it (for ${limit})`;
     this.#fail(node, `${node.name} does not serve${detail}`);
   }
