@@ -4,11 +4,17 @@
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { NodeProcess } from "../../../chaos/drill/targets/nodes/cycle/node-process.ts";
+import { journalOf } from "../../../chaos/drill/targets/nodes/runtimes/journal.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
 const exited = (how: string) => `etcd.service: Main process exited, code=${how}`;
 const [starting, stopping] = ["Starting etcd.service - etcd...", "Stopping etcd.service - etcd..."];
 const succeeded = "etcd.service: Deactivated successfully.";
+
+function feed(server: NodeProcess, message: string, isOfSystemd: boolean): void {
+  const line = JSON.stringify({ __CURSOR: "1", MESSAGE: message, _PID: isOfSystemd ? "1" : "7" });
+  server.read(journalOf("etcd").read(line)?.event ?? expect.fail(line));
+}
 
 /** A line with ">" is the server's own. */
 test.each<[string, "kill" | "stop" | undefined, string[], string[]]>([
@@ -38,8 +44,7 @@ test.each<[string, "kill" | "stop" | undefined, string[], string[]]>([
     ended: ({ reason, log }, isExpected) => seen.push(`${isExpected ? "expected " : ""}${reason}: ${log.join()}`),
   });
   server.expect(expected);
-  for (const line of lines)
-    server.read({ message: line.replace(/^>/, ""), isOfSystemd: !line.startsWith(">"), bootId: "1" });
+  for (const line of lines) feed(server, line.replace(/^>/, ""), !line.startsWith(">"));
   server.flush();
   expect(seen).toEqual(events);
 });
@@ -47,7 +52,7 @@ test.each<[string, "kill" | "stop" | undefined, string[], string[]]>([
 test("a server that starts without a line in the journal logs elsewhere", () => {
   const server = new NodeProcess({ logFile: join(temporaryFolder(), "n1.log"), started: vi.fn(), ended: vi.fn() });
   const after = (message: string, isOfSystemd: boolean): boolean => {
-    server.read({ message, isOfSystemd, bootId: "1" });
+    feed(server, message, isOfSystemd);
     return server.logsElsewhere;
   };
   expect([after(stopping, true), after(starting, true), after("ready", false)]).toEqual([false, true, false]);

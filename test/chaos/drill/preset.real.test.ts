@@ -13,8 +13,8 @@ import {
 import { NodeProcesses } from "../../../chaos/drill/targets/nodes/cycle/node-processes.ts";
 import { type Damage, damageNames } from "../../../chaos/drill/targets/nodes/file/damages.ts";
 import type { NodeFault } from "../../../chaos/drill/targets/nodes/file/node-fault.ts";
+import { preflightScript } from "../../../chaos/drill/targets/nodes/preset/preset.ts";
 import { tryRepairs } from "../../../chaos/drill/targets/nodes/repair-trial.ts";
-import { preflightScript } from "../../../chaos/drill/targets/nodes/systemd/preset.ts";
 import { type Files, standInNode } from "./stand-in-node.ts";
 
 const all = damageNames.filter((name) => name !== "arm");

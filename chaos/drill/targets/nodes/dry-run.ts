@@ -3,17 +3,16 @@
  * resolved only at its time, so its commands are listed for each node.
  */
 import { tableLines } from "../../../../core/text.ts";
-import { isRole } from "../../../../scenarios/plan/fault-fields.ts";
-import type { Fault } from "../../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
-import { commandOn, faultCommandOf, type NodeCommand, repairCommandOf, unitOf } from "./control/node-commands.ts";
-import { damages, damagesOf, shapeOf } from "./file/damages.ts";
+import { commandOn, faultCommandOf, type NodeCommand, presetOf, repairCommandOf } from "./control/node-commands.ts";
+import { damages } from "./file/damages.ts";
+import { nodeFaultsOf, type Place } from "./file/fault-rows.ts";
 import type { DrilledFile, NodeFault } from "./file/node-fault.ts";
 import { neededDamagesOf, type PlannedStep, stepsOf } from "./file/node-plan.ts";
-import type { Node, NodesFile } from "./file/nodes-file.ts";
+import type { NodesFile } from "./file/nodes-file.ts";
+import { followScript } from "./preset/server-log.ts";
+import { heartbeat } from "./preset/timer.ts";
 import { triedFaultsOf } from "./repair-trial.ts";
-import { followScript } from "./systemd/journal.ts";
-import { heartbeat } from "./systemd/timer.ts";
 
 export function commandLinesOf(given: NodesFile, plans: readonly Plan[]): string[] {
   const file = { ...given, runId: "RUN" };
@@ -30,15 +29,15 @@ export function commandLinesOf(given: NodesFile, plans: readonly Plan[]): string
   };
   const faults = plans.flatMap((plan) => {
     const steps = stepsOf(file, plan).filter(({ whyNot }) => whyNot === undefined);
-    return steps.flatMap(({ fault }) => possibleFaultsOf(file, fault, steps));
+    return steps.flatMap((step) => possibleFaultsOf(file, step, steps));
   });
   for (const node of file.nodes) {
-    const unit = unitOf(file, node);
-    if (unit === undefined) continue;
+    const preset = presetOf(file, node);
+    if (preset === undefined) continue;
     const arm = { node, damage: "arm" } as const;
     add("before each run", faultCommandOf(file, arm));
-    add("during each run", commandOn(file, node, { script: followScript(unit) }));
-    add("as the heartbeat", commandOn(file, node, { script: heartbeat(unit) }));
+    add("during each run", commandOn(file, node, { script: followScript(preset) }));
+    add("as the heartbeat", commandOn(file, node, { script: heartbeat(preset) }));
     add("after each run", repairCommandOf(file, arm));
   }
   for (const fault of faults) add(fault.damage, faultCommandOf(file, fault));
@@ -77,40 +76,21 @@ const blockOf = (title: string, lines: readonly string[]): string[] => [
   "",
 ];
 
-function cellsOf({ atMs, fault, whyNot }: PlannedStep): string[] {
+function cellsOf({ atMs, fault, row, whyNot }: PlannedStep): string[] {
   const { fault: name, ...fields } = fault;
   const values = Object.values(fields).flatMap((it) => (typeof it === "boolean" ? [] : JSON.stringify(it)));
-  const commands = damagesOf(fault)?.toReversed().join(" and ") || "the due repairs";
+  const commands = row?.damages.toReversed().join(" and ") || "the due repairs";
   const title = `${"powerLoss" in fault && fault.powerLoss ? "powerLoss" : name}(${values.join(", ")})`;
   return [`${(atMs / 1_000).toFixed(1)} s`, title, whyNot === undefined ? `runs ${commands}` : `skipped: ${whyNot}`];
 }
 
-/** @param steps tell which node a restore hits */
-function possibleFaultsOf(file: DrilledFile, fault: Fault, steps: readonly PlannedStep[]): NodeFault[] {
-  const copies = steps.flatMap((it) => (it.fault.fault === "copyDisk" ? it.fault : []));
-  const number = copies.findIndex(({ label }) => "label" in fault && label === fault.label);
-  const target = "target" in fault ? fault.target : (copies[number]?.target ?? "all");
-  const mayBe = (it: string, { name }: Node): boolean => it === "all" || isRole(it) || it === name;
-  const isHit = (node: Node, peer: Node): boolean => {
-    if ("groups" in fault) return !fault.groups.some((group) => group.includes(node.name) && group.includes(peer.name));
-    return "to" in fault
-      ? mayBe(fault.to, node) && mayBe(fault.from, peer)
-      : mayBe(target, node) || mayBe(target, peer);
-  };
-  const shape = shapeOf(fault);
-  const values = {
-    ...(shape && { shape }),
-    ...("byMs" in fault && { byMs: fault.byMs }),
-    ...("label" in fault && { copy: `faultline-${file.runId}-${number + 1}` }),
-  };
-  return (damagesOf(fault) ?? []).flatMap((damage) =>
-    file.nodes.flatMap((node): NodeFault[] => {
-      if (damage !== "cut" && damage !== "delay")
-        return mayBe(target, node) ? [{ node, damage, ...(damage !== "kill" && values) }] : [];
-      if (damage === "delay" && shape === undefined) return [];
-      return file.nodes
-        .filter((peer) => peer !== node && isHit(node, peer))
-        .map((peer) => ({ node, damage, peer, ...values }));
-    }),
-  );
+/** @param steps give each copy its number */
+function possibleFaultsOf(file: DrilledFile, { fault, row }: PlannedStep, steps: readonly PlannedStep[]): NodeFault[] {
+  const labels = steps.flatMap((it) => (it.fault.fault === "copyDisk" ? it.fault.label : []));
+  const copy = "label" in fault && { copy: `faultline-${file.runId}-${labels.indexOf(fault.label) + 1}` };
+  const places = file.nodes
+    .flatMap((node) => file.nodes.map((peer): Place => (peer === node ? { node, ...copy } : { node, peer })))
+    .filter((place) => row?.mayHit(place));
+  const earlier = row?.damages.slice(1) ?? [];
+  return [...nodeFaultsOf(fault, places), ...earlier.flatMap((damage) => places.map(({ node }) => ({ node, damage })))];
 }

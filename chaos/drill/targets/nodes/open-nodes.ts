@@ -32,7 +32,9 @@ export async function openNodes(nodes: Nodes, options: ClusterOptions): Promise<
   const { file, control } = nodes;
   const processes = new NodeProcesses(file, options);
   try {
-    await control.make(file.nodes.flatMap((node) => (node.unit === undefined ? [] : { node, damage: "arm" as const })));
+    await control.make(
+      file.nodes.flatMap((node) => (node.supervisor === undefined ? [] : { node, damage: "arm" as const })),
+    );
     await processes.opened();
   } catch (error) {
     // A node that cannot be disarmed has its timer, and no fault.

@@ -12,7 +12,7 @@ import type { Damage } from "./file/damages.ts";
 import { neededDamagesOf, stepsOf } from "./file/node-plan.ts";
 import type { Node, NodesFile } from "./file/nodes-file.ts";
 import { problemOfSteady } from "./observe/steady.ts";
-import { preflightScript } from "./systemd/preset.ts";
+import { preflightScript } from "./preset/preset.ts";
 
 /** Also names the faults that will be skipped. @returns what it has checked @throws ClusterError with a line for each node */
 export async function checkNodes(file: NodesFile, plans: readonly Plan[]): Promise<string[]> {
@@ -31,7 +31,7 @@ export async function checkNodes(file: NodesFile, plans: readonly Plan[]): Promi
   const unsteady = await problemOfSteady(file);
   if (unsteady !== undefined)
     throw new ClusterError(`${file.path}: ${unsteady}; a drill begins only when that command succeeds`);
-  const plain = file.nodes.flatMap(({ name, unit }) => (unit === undefined ? name : []));
+  const plain = file.nodes.flatMap(({ name, supervisor }) => (supervisor === undefined ? name : []));
   if (needed.length > 0 && plain.length > 0) {
     const more = remote.length < file.nodes.length ? "; rules, queues and clocks need ssh" : "";
     process.stderr.write(
@@ -41,14 +41,14 @@ export async function checkNodes(file: NodesFile, plans: readonly Plan[]): Promi
   return [
     warnings.length === 0 ? "the file is valid" : "the file has warnings",
     ...(remote.length > 0 ? ["the logins work"] : []),
-    ...(remote.some(({ unit }) => unit !== undefined) ? ["the units and programs are there"] : []),
+    ...(remote.some(({ supervisor }) => supervisor !== undefined) ? ["the units and programs are there"] : []),
     ...(file.steady === undefined ? [] : ["steady succeeds"]),
   ];
 }
 
 async function problemsOf(file: NodesFile, node: Node, needed: readonly Damage[]): Promise<string[]> {
   const peers = file.nodes.filter((it) => it !== node);
-  const script = node.unit === undefined ? "true" : preflightScript(node, peers, needed);
+  const script = node.supervisor === undefined ? "true" : preflightScript(node, peers, needed);
   try {
     await runCommand(commandOn(file, node, { script }), file.commandSeconds);
     return [];

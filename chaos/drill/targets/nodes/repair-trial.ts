@@ -11,18 +11,18 @@ import {
   connectionTo,
   faultCommandOf,
   type NodeCommand,
+  presetOf,
   repairCommandOf,
   routeTo,
   runCommand,
   storedRepairOf,
-  unitOf,
 } from "./control/node-commands.ts";
 import { type Damage, damages } from "./file/damages.ts";
 import type { DrilledFile, NodeFault } from "./file/node-fault.ts";
 import type { Node } from "./file/nodes-file.ts";
-import { sendHeartbeats } from "./systemd/journal.ts";
-import { tryQueues } from "./systemd/links.ts";
-import { disarmAsTimer, type Unit, withStoredRepair } from "./systemd/timer.ts";
+import { tryQueues } from "./preset/links.ts";
+import { sendHeartbeats } from "./preset/server-log.ts";
+import { disarmAsTimer, type Preset, withStoredRepair } from "./preset/timer.ts";
 
 /** @throws ClusterError with a line for each node that it could not repair */
 export async function tryRepairs(file: DrilledFile, needed: readonly Damage[]): Promise<void> {
@@ -44,8 +44,8 @@ export function triedFaultsOf(file: DrilledFile, node: Node, needed: readonly Da
 }
 
 async function problemsOf(file: DrilledFile, node: Node, needed: readonly Damage[]): Promise<string[]> {
-  const unit = unitOf(file, node);
-  if (unit === undefined || needed.length === 0) return [];
+  const preset = presetOf(file, node);
+  if (preset === undefined || needed.length === 0) return [];
   const failureOf = async (command: NodeCommand): Promise<string[]> => {
     try {
       await runCommand(command, file.commandSeconds);
@@ -58,9 +58,9 @@ async function problemsOf(file: DrilledFile, node: Node, needed: readonly Damage
     }
   };
   const ending = new AbortController();
-  void sendHeartbeats(unit, connectionTo(node, routeTo(file, node)), ending.signal);
+  void sendHeartbeats(preset, connectionTo(node, routeTo(file, node)), ending.signal);
   try {
-    for (const command of commandsOf(file, node, unit, needed)) {
+    for (const command of commandsOf(file, node, preset, needed)) {
       const problems = await failureOf(command);
       if (problems.length === 0) continue;
       const disarm = repairCommandOf(file, { node, damage: "arm" });
@@ -74,7 +74,7 @@ async function problemsOf(file: DrilledFile, node: Node, needed: readonly Damage
   }
 }
 
-function commandsOf(file: DrilledFile, node: Node, unit: Unit, needed: readonly Damage[]): NodeCommand[] {
+function commandsOf(file: DrilledFile, node: Node, preset: Preset, needed: readonly Damage[]): NodeCommand[] {
   const step = (text: string, script: string): NodeCommand => ({ ...commandOn(file, node, { script }), text });
   return [
     ...(needed.includes("delay") && !("delay" in node.commands) ? [step("a trial of the delay", tryQueues)] : []),
@@ -82,9 +82,9 @@ function commandsOf(file: DrilledFile, node: Node, unit: Unit, needed: readonly 
     ...triedFaultsOf(file, node, needed)
       .flatMap((fault) => [
         repairCommandOf(file, fault) ?? [],
-        step("storing a repair", withStoredRepair(unit, ":", storedRepairOf(file, fault))),
+        step("storing a repair", withStoredRepair(preset, ":", storedRepairOf(file, fault))),
       ])
       .flat(),
-    step("the script of the timer", disarmAsTimer(unit)),
+    step("the script of the timer", disarmAsTimer(preset)),
   ];
 }

@@ -12,8 +12,9 @@ import { Connection, optionsWithInput, type Route, sshFailed } from "../../../..
 import { type CommandName, damageNames, damages } from "../file/damages.ts";
 import type { DrilledFile, NodeFault } from "../file/node-fault.ts";
 import { lineOf, type Node, type NodesFile } from "../file/nodes-file.ts";
-import { presetScript } from "../systemd/preset.ts";
-import { asRepair, plainLocale, type StoredRepair, type Unit, withStoredRepair } from "../systemd/timer.ts";
+import { presetScript } from "../preset/preset.ts";
+import { asRepair, type Preset, plainLocale, type StoredRepair, withStoredRepair } from "../preset/timer.ts";
+import { runtimeOf } from "../runtimes/runtimes.ts";
 
 export interface NodeCommand {
   readonly node: Node;
@@ -48,18 +49,22 @@ export class CommandError extends ClusterError {
 const notStarted = [126, 127];
 
 /** Returns undefined for a node without the preset. */
-export const unitOf = ({ runId, commandSeconds }: DrilledFile, { unit }: Node): Unit | undefined =>
-  unit === undefined ? undefined : { name: unit, runId, commandSeconds };
+export const presetOf = ({ runId, commandSeconds }: DrilledFile, { supervisor }: Node): Preset | undefined =>
+  supervisor && { runtime: runtimeOf(supervisor), runId, commandSeconds };
+
+/** The time in which a repaired node must serve. */
+export const returnMsOf = (file: DrilledFile, node: Node): number =>
+  (file.commandSeconds + (presetOf(file, node)?.runtime.backOffSeconds ?? 0)) * 1_000;
 
 /** The command that makes the fault. With the preset, it first hands the repair to the node's timer. */
 export function faultCommandOf(file: DrilledFile, fault: NodeFault): NodeCommand {
   const { node, damage } = fault;
-  const [step, unit] = [stepOf(file, fault, damage), unitOf(file, node)];
+  const [step, preset] = [stepOf(file, fault, damage), presetOf(file, node)];
   if (step === undefined) throw new Error(`${node.name} has no command ${damage}`);
-  if (unit === undefined || step.isLocal || damage === "arm") return commandOn(file, node, step);
+  if (preset === undefined || step.isLocal || damage === "arm") return commandOn(file, node, step);
   return commandOn(file, node, {
     ...step,
-    sent: withStoredRepair(unit, withLocale(node, step), storedRepairOf(file, fault)),
+    sent: withStoredRepair(preset, withLocale(node, step), storedRepairOf(file, fault)),
   });
 }
 
@@ -70,9 +75,9 @@ export function faultCommandOf(file: DrilledFile, fault: NodeFault): NodeCommand
  */
 export function repairCommandOf(file: DrilledFile, fault: NodeFault, isNeeded = true): NodeCommand | undefined {
   const { node, damage } = fault;
-  const [step, unit] = [stepOf(file, fault, damages[damage].repair), unitOf(file, node)];
+  const [step, preset] = [stepOf(file, fault, damages[damage].repair), presetOf(file, node)];
   const stored = storedRepairOf(file, fault);
-  const sent = unit && stored && asRepair(unit, isNeeded ? stored : { ...stored, script: ":" });
+  const sent = preset && stored && asRepair(preset, isNeeded ? stored : { ...stored, script: ":" });
   if (!isNeeded && sent === undefined) return undefined;
   return step && commandOn(file, node, { ...step, sent, isRepair: true });
 }
@@ -89,9 +94,9 @@ interface Step {
 
 function stepOf(file: DrilledFile, fault: NodeFault, name: CommandName): Step | undefined {
   const { node, peer, shape, byMs, copy } = fault;
-  const [written, unit] = [node.commands[name], unitOf(file, node)];
+  const [written, preset] = [node.commands[name], presetOf(file, node)];
   if (written === undefined) {
-    const script = unit && presetScript(unit, fault, name);
+    const script = preset && presetScript(preset, fault, name);
     return script === undefined ? undefined : { script, name };
   }
   const values = new Map(
@@ -151,7 +156,7 @@ export function commandOn(file: NodesFile, node: Node, step: Step): NodeCommand 
     return { node, script, route, sent, line, text: quoted, mayBeParent: name === "start" };
   }
   // Without the preset and sudo, the operator writes for the login shell, as for `ssh LOGIN COMMAND`.
-  const isForLoginShell = mayBeOwn(node, step) && node.unit === undefined && !node.usesSudo;
+  const isForLoginShell = mayBeOwn(node, step) && node.supervisor === undefined && !node.usesSudo;
   const sent = mayBeOwn(node, step)
     ? withoutPipes(step.sent ?? `${isForLoginShell ? `"\${SHELL:-sh}"` : "sh"} -c ${quoted}`)
     : (step.sent ?? withLocale(node, step));
@@ -160,8 +165,8 @@ export function commandOn(file: NodesFile, node: Node, step: Step): NodeCommand 
   const line = isForLoginShell
     ? `${ssh} ${quoted}`
     : `${printScript(withLocale(node, step))} | ${ssh} ${node.usesSudo ? "sudo -n sh" : "sh"}`;
-  const isPreset = name !== undefined && !(name in node.commands);
-  const text = isPreset ? `the command ${name} of the unit ${node.unit}` : `ssh ${route.login} ${quoted}`;
+  const supervisor = name === undefined || name in node.commands ? undefined : node.supervisor;
+  const text = supervisor ? `the command ${name} of ${runtimeOf(supervisor).title}` : `ssh ${route.login} ${quoted}`;
   return { node, script, route, sent, line, text, mayBeParent: false };
 }
 

@@ -12,7 +12,7 @@ import type { ProcessState } from "../../../../cluster/process/supervisor.ts";
 import { damageNames, damages } from "../file/damages.ts";
 import type { DrilledFile, NodeFault } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
-import { notePrefix } from "../systemd/links.ts";
+import { notePrefix } from "../preset/links.ts";
 import { DueRepairs, repairPauseSeconds } from "./due-repairs.ts";
 import {
   CommandError,
@@ -76,7 +76,7 @@ export class NodeControl {
       const isCut = damage === "cut" && own.some((other) => other.damage === damage && other.peer === peer);
       if (this.#isClosing || isCut) return;
       const command = faultCommandOf(this.#file, fault);
-      const hasTimer = node.unit !== undefined && command.route !== undefined;
+      const hasTimer = node.supervisor !== undefined && command.route !== undefined;
       const isOwnRestore = damage === "restore" && "restore" in node.commands;
       if (isOwnRestore) this.#withheld = own.filter((other) => other.damage !== "arm" && other.damage !== "jump-clock");
       this.owe(fault, hasTimer ? 0 : Date.now() + commandSeconds * 1_000);

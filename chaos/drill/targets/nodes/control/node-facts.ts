@@ -6,9 +6,8 @@ import { isIP } from "node:net";
 import type { Damage } from "../file/damages.ts";
 import type { DrilledFile } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
-import { leftoversOf } from "../systemd/preset.ts";
-import { unitFacts } from "../systemd/unit.ts";
-import { commandOn, runCommand, unitOf } from "./node-commands.ts";
+import { leftoversOf } from "../preset/preset.ts";
+import { commandOn, presetOf, runCommand } from "./node-commands.ts";
 
 /** One reading of a node. */
 export interface NodeFacts {
@@ -69,13 +68,13 @@ const changesHost = ({ commands }: Node, damage: Damage): boolean =>
 
 /** The script that prints a node's facts. It changes nothing. */
 function factsScript(file: DrilledFile, node: Node): string {
-  const unit = unitOf(file, node);
+  const preset = presetOf(file, node);
   const readsHost = file.allowed.includes("powerLoss") || ["cut", "delay", "reboot"].some((it) => it in node.commands);
-  const leftovers = (unit === undefined ? [] : leftoversOf(unit)).map(
+  const leftovers = (preset === undefined ? [] : leftoversOf(preset)).map(
     ({ name, test }) => `if ${test}; then echo "leftover ${name}"; fi`,
   );
   return [
-    ...(unit === undefined ? [] : [unitFacts(unit.name)]),
+    ...(preset === undefined ? [] : [preset.runtime.facts]),
     ...leftovers,
     ...(readsHost ? [hostFacts(file.nodes)] : []),
   ].join("\n");
@@ -104,13 +103,13 @@ export interface Readings {
 /** Returns the differences that those commands can have caused. */
 export function differencesOf(file: DrilledFile, node: Node, readings: Readings): Difference[] {
   const { tried } = readings;
-  const unit = unitOf(file, node);
+  const preset = presetOf(file, node);
   const policy = changeOf(readings, "policy");
   const hasSignalled = tried.some((it) => ["kill", "stop", "pause", "reboot", "copy"].includes(it));
   return [
     ...(hasSignalled ? changeOf(readings, "process").added.map((text) => ({ text, isHarm: true })) : []),
     ...listed(`its restart policy had ${policy.removed.join(", ")}, and now has`, policy.added, true),
-    ...(unit === undefined ? [] : leftoversOf(unit))
+    ...(preset === undefined ? [] : leftoversOf(preset))
       .filter(({ name }) => changeOf(readings, "leftover").added.includes(name))
       .map(({ name, repair }) => ({ text: `${name} remains`, isHarm: true, repair })),
     ...(tried.some((it) => changesHost(node, it)) ? differencesOfHost(readings) : []),

@@ -21,6 +21,7 @@ import type { ProcessState } from "../../../../cluster/process/supervisor.ts";
 import { workOf } from "../../../load/promises.ts";
 import { CommandError } from "../control/node-commands.ts";
 import { damages } from "../file/damages.ts";
+import { nodeFaultsOf, type Place } from "../file/fault-rows.ts";
 import type { NodeFault } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
 import { majorityOf, servingOf } from "../file/quorum.ts";
@@ -41,8 +42,8 @@ const repairTakesMs = 5_000;
 export class NodeCycle implements FaultCycle {
   readonly halt = new Signal();
   readonly slowness: number;
-  /** What the table of faults has decided for the current fault. All its faults have the same damage. */
-  readonly order: { readonly faults: NodeFault[]; readonly repairs: NodeFault[] } = { faults: [], repairs: [] };
+  /** What the table of faults has decided for the current fault. */
+  readonly order: { readonly places: Place[]; readonly repairs: NodeFault[] } = { places: [], repairs: [] };
   /** The faults whose commands have succeeded. */
   readonly made: NodeFault[] = [];
   /** Why the cycle has halted, in order. */
@@ -102,7 +103,8 @@ export class NodeCycle implements FaultCycle {
 
   carryOut(fault: Fault, decided: FaultResult): Work<FaultResult> {
     return this.#inTurn(async () => {
-      const [faults, repairs] = [this.order.faults.splice(0), this.order.repairs.splice(0)];
+      const faults = nodeFaultsOf(fault, this.order.places.splice(0));
+      const repairs = this.order.repairs.splice(0);
       this.#isHealing = fault.fault === "healAll";
       const reason = (await this.#repair((it) => repairs.includes(it))) ?? this.#whyUnsafe(faults);
       if (reason !== undefined) return skipped(reason, decided.members);
@@ -272,7 +274,7 @@ export class NodeCycle implements FaultCycle {
 
   async #noteOwnEnd({ node, damage }: NodeFault): Promise<void> {
     const server = this.#processes.of(node);
-    const endMs = performance.now() + (damage === "stop" && node.unit !== undefined ? exitLoggedWithinMs : 0);
+    const endMs = performance.now() + (damage === "stop" && node.supervisor !== undefined ? exitLoggedWithinMs : 0);
     await this.#observer.until((nowMs) => server.end !== undefined || nowMs >= endMs);
     const killed = killedBy(damage === "reboot" ? "powerLoss" : "SIGKILL");
     server.ended(damage === "stop" ? { ...killed, status: { type: "unseen" } } : killed);

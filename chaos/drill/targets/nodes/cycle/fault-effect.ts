@@ -4,7 +4,7 @@
  */
 
 import { setTimeout as pause } from "node:timers/promises";
-import { commandOn, faultCommandOf, runCommand } from "../control/node-commands.ts";
+import { commandOn, faultCommandOf, presetOf, runCommand } from "../control/node-commands.ts";
 import { damages } from "../file/damages.ts";
 import type { NodeFault } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
@@ -13,8 +13,8 @@ import type { VisibleFault } from "../observe/fault-lengths.ts";
 import type { NodeObserver } from "../observe/node-observer.ts";
 import type { Nodes } from "../observe/node-service.ts";
 import { lengthMsOf, type Track } from "../observe/track.ts";
-import { countDelayed } from "../systemd/links.ts";
-import { rebootsAfterMs } from "../systemd/preset.ts";
+import { countDelayed } from "../preset/links.ts";
+import { rebootsAfterMs } from "../preset/preset.ts";
 
 /** Some commands return before their effect, such as `kubectl delete --wait=false`. */
 const effectWithinMs = 5_000;
@@ -116,7 +116,8 @@ async function numberFrom({ file }: Nodes, node: Node, script: string): Promise<
 function lackOf({ file }: Nodes, fault: NodeFault | undefined, sign: string): Effect {
   if (fault === undefined) return {};
   const { node, damage, peer } = fault;
-  const keys = damage in node.commands ? `the command ${damage}` : peer ? "address and peer-ports" : "ssh and systemd";
+  const ofPreset = peer ? "address and peer-ports" : `ssh and ${presetOf(file, node)?.runtime.keys}`;
+  const keys = damage in node.commands ? `the command ${damage}` : ofPreset;
   const remedy = `${damage === "jump-clock" ? "stop its time service, or " : ""}correct ${keys} in ${file.path}`;
   return { lack: `${node.name} (${node.endpoint}) ${sign} after ${faultCommandOf(file, fault).text}; ${remedy}` };
 }

@@ -1,14 +1,16 @@
 /*
- * An operator's nodes as the table of faults sees them. Each method only adds to an order, which the cycle then carries out.
+ * An operator's nodes as the table of faults sees them. Each method only adds places or repairs to an order. The cycle
+ * then carries it out, with the commands in the row of the fault.
  */
 import { skipped } from "../../../../../scenarios/drive/fault-effect.ts";
 import { foreignMachines } from "../../../../../scenarios/drive/foreign-machines.ts";
 import { type Link, linksBetween, type Machines } from "../../../../../scenarios/drive/machines.ts";
 import { killedBy } from "../../../../../scenarios/drive/process-ends.ts";
 import { atOnce, computed, ready } from "../../../../../scenarios/drive/work.ts";
+import type { Fault } from "../../../../../scenarios/plan/faults.ts";
 import { workOf } from "../../../load/promises.ts";
-import { type CommandName, type Damage, damages, type LinkShape, shapeOf } from "../file/damages.ts";
-import type { NodeFault } from "../file/node-fault.ts";
+import { type CommandName, damages, shapeOf } from "../file/damages.ts";
+import type { Place } from "../file/fault-rows.ts";
 import { notOnNodes, whyNotOnNodes } from "../file/node-plan.ts";
 import type { Nodes } from "../observe/node-service.ts";
 import { probeMs } from "../observe/probes.ts";
@@ -17,16 +19,16 @@ import type { NodeCycle } from "./fault-cycle.ts";
 export function nodeMachines({ file, control, service }: Nodes, cycle: NodeCycle): Machines {
   const names = file.nodes.map(({ name }) => name);
   const named = (chosen: readonly string[]) => file.nodes.filter(({ name }) => chosen.includes(name));
-  const make = (damage: Damage, chosen: readonly string[], more: Partial<NodeFault> = {}): void =>
-    void cycle.order.faults.push(...named(chosen).map((node) => ({ node, damage, ...more })));
+  const hit = (chosen: readonly string[], more: Omit<Place, "node"> = {}): void =>
+    void cycle.order.places.push(...named(chosen).map((node) => ({ node, ...more })));
   const repair = (command: CommandName, chosen: readonly string[]): boolean => {
     const due = control.due.filter((it) => damages[it.damage].repair === command && chosen.includes(it.node.name));
     cycle.order.repairs.push(...due);
     return due.length > 0;
   };
-  const delay = (links: readonly Link[], shape: LinkShape | undefined): void => {
-    if (shape === undefined) repair("undelay", names);
-    else for (const { from, to } of links) for (const peer of named([to])) make("delay", [from], { peer, shape });
+  const delay = (links: readonly Link[], fault: Fault): void => {
+    if (shapeOf(fault) === undefined) repair("undelay", names);
+    else for (const { from, to } of links) for (const peer of named([to])) hit([from], { peer });
   };
   /** The name on the node of each label, which may be any text. */
   const copies = new Map<string, string>();
@@ -44,16 +46,16 @@ export function nodeMachines({ file, control, service }: Nodes, cycle: NodeCycle
         return { ...service.cluster.candidates(leader), isRunning: (name) => control.stateOf(name) === "running" };
       }),
 
-    kill: (chosen) => atOnce(() => make("kill", chosen)),
+    kill: (chosen) => atOnce(() => hit(chosen)),
     losePower: (chosen) =>
       computed(() => {
-        make("reboot", chosen);
+        hit(chosen);
         return chosen.map(() => "its machine rebooted without a sync");
       }),
     // The cycle replaces this end with the one in the journal.
     shutDown: (name) =>
       computed(() => {
-        make("stop", [name]);
+        hit([name]);
         return killedBy("SIGKILL");
       }),
     start: (chosen) =>
@@ -63,25 +65,25 @@ export function nodeMachines({ file, control, service }: Nodes, cycle: NodeCycle
       }),
     pause(name) {
       const isRunning = control.stateOf(name) === "running";
-      if (isRunning) make("pause", [name]);
+      if (isRunning) hit([name]);
       return isRunning;
     },
     resume: (name) => repair("resume", [name]),
 
     cut: (links) =>
       atOnce(() => {
-        for (const { from, to } of links) for (const peer of named([from])) make("cut", [to], { peer });
+        for (const { from, to } of links) for (const peer of named([from])) hit([to], { peer });
       }),
     slowLinks: (slow, fault) =>
       atOnce(() =>
         delay(
           linksBetween(names, (from, to) => slow.includes(from) || slow.includes(to)),
-          shapeOf(fault),
+          fault,
         ),
       ),
     setLinks: (law) =>
       computed(() => {
-        delay(linksBetween(names), shapeOf({ fault: "linkLaw", law }));
+        delay(linksBetween(names), { fault: "linkLaw", law });
         return `a delay of ${law.minDelayMs} to ${law.maxDelayMs} ms, and a loss of ${law.lossPpm / 10_000} %`;
       }),
     healLinks: (among) =>
@@ -90,7 +92,7 @@ export function nodeMachines({ file, control, service }: Nodes, cycle: NodeCycle
         repair("undelay", among);
       }),
 
-    jumpClock: (name, byMs) => make("jump-clock", [name], { byMs }),
+    jumpClock: (name) => hit([name]),
     restorePace: (name) => void repair("reset-clock", [name]),
 
     own: {
@@ -98,13 +100,13 @@ export function nodeMachines({ file, control, service }: Nodes, cycle: NodeCycle
         if (control.stateOf(name) !== "running") return ready(skipped("it is down or paused", [name]));
         const copy = `faultline-${file.runId}-${++copyCount}`;
         copies.set(label, copy);
-        make("copy", [name], { copy });
+        hit([name], { copy });
         return ready({ members: [name], detail: `disk copied as "${label}"` });
       },
       restoreDisk({ label }) {
         const made = cycle.made.find(({ damage, copy }) => damage === "copy" && copy === copies.get(label));
         if (made === undefined) return ready(skipped(`no disk was copied as "${label}"`));
-        cycle.order.faults.push({ ...made, damage: "restore" });
+        cycle.order.places.push(made);
         return ready({ members: [made.node.name], detail: `killed, disk replaced by "${label}"` });
       },
     },

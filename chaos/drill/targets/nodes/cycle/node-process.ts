@@ -1,12 +1,14 @@
 /*
- * The starts and ends of one node's server. The drill knows those that its commands cause. With the preset, the journal
+ * The starts and ends of one node's server. The drill knows those that its commands cause. With the preset, its runtime
  * adds the log, the status of each exit, and the ends that no fault has caused.
  */
 import { appendFileSync } from "node:fs";
+import { unreachable } from "../../../../../core/index.ts";
 import { messageOf } from "../../../../../core/text.ts";
-import { type ExitStatus, statusOfCommand } from "../../../../../scenarios/drive/exit.ts";
+import type { ExitStatus } from "../../../../../scenarios/drive/exit.ts";
 import { type End, endOf, killedBy } from "../../../../../scenarios/drive/process-ends.ts";
-import type { JournalEntry } from "../systemd/journal.ts";
+import type { LogReader } from "../preset/server-log.ts";
+import type { ServerEvent } from "../runtimes/runtime.ts";
 
 interface Listener {
   readonly logFile: string;
@@ -17,11 +19,11 @@ interface Listener {
 
 /** Enough for the stacks of a panic. */
 const lastLinesMax = 2_000;
-/** The last lines of a process can follow systemd's notice of its exit. */
+/** The last lines of a process can follow the notice of its exit. */
 export const lastLinesMs = 500;
 const withoutDiskFaults = { startedAtMs: 0, endedAtMs: 0, pauses: [], failedAtMs: undefined, isDiskRepaired: true };
 
-export class NodeProcess {
+export class NodeProcess implements LogReader {
   /** Undefined while it runs. */
   end: End | undefined;
   /** Why its log file is incomplete. */
@@ -30,9 +32,8 @@ export class NodeProcess {
   #lines: string[] = [];
   #hasLogged = false;
   #hasRestarted = false;
-  /** The journal lags behind the commands, so it has its own view. */
-  #inJournal: "running" | "stopping" | "ended" = "running";
-  #bootId: string | undefined;
+  /** The log lags behind the commands, so it has its own view. */
+  #inLog: "running" | "stopping" | "ended" = "running";
   #expected: "kill" | "stop" | undefined;
   #exit: { readonly status: ExitStatus; readonly wasAsked: boolean } | undefined;
 
@@ -40,7 +41,7 @@ export class NodeProcess {
     this.#listener = listener;
   }
 
-  /** Whether the journal shows a start without any line of the server, which then probably logs to a file. */
+  /** Whether the runtime shows a start without any line of the server, which then probably logs to a file. */
   get logsElsewhere(): boolean {
     return this.#hasRestarted && !this.#hasLogged;
   }
@@ -64,12 +65,33 @@ export class NodeProcess {
     this.#listener.ended(end, isExpected);
   }
 
-  readonly read = ({ message, isOfSystemd, bootId }: JournalEntry): void => {
-    if (bootId !== (this.#bootId ?? bootId)) this.#inJournal = "ended";
-    this.#bootId = bootId;
-    if (isOfSystemd) this.#readNotice(message);
-    else this.#readLine(message);
-  };
+  noteBoot(): void {
+    this.#inLog = "ended";
+  }
+
+  read(event: ServerEvent): void {
+    const hasEnded = this.#inLog === "ended";
+    switch (event.type) {
+      case "line":
+        this.#readLine(event.text);
+        break;
+      case "gap":
+        this.logProblem = event.reason;
+        break;
+      case "starting":
+      case "started":
+        if (event.type === "starting" || hasEnded || this.end !== undefined) this.#readStart();
+        break;
+      case "stopping":
+        if (!hasEnded) this.#inLog = "stopping";
+        break;
+      case "exit":
+        if (!hasEnded) this.#readExit(event.status, event.wasAsked === true || this.#inLog === "stopping");
+        break;
+      default:
+        unreachable(event);
+    }
+  }
 
   #readLine(line: string): void {
     this.#hasLogged = true;
@@ -82,21 +104,19 @@ export class NodeProcess {
     }
   }
 
-  #readNotice(message: string): void {
-    const hasEnded = this.#inJournal === "ended";
-    const status = statusIn(message);
-    // A unit of the type simple logs only "Started".
-    if (message.startsWith("Starting ") || (message.startsWith("Started ") && (hasEnded || this.end !== undefined))) {
-      this.flush();
-      this.#hasRestarted = true;
-      [this.#inJournal, this.#expected, this.#lines] = ["running", undefined, []];
-      this.started();
-    } else if (message.startsWith("Stopping ") && !hasEnded) this.#inJournal = "stopping";
-    else if (status !== undefined && !hasEnded) {
-      if (this.#expected !== "kill") this.#exit = { status, wasAsked: this.#inJournal === "stopping" };
-      this.#inJournal = "ended";
-      setTimeout(this.flush, lastLinesMs).unref();
-    }
+  #readStart(): void {
+    this.flush();
+    this.#hasRestarted = true;
+    this.#inLog = "running";
+    this.#expected = undefined;
+    this.#lines = [];
+    this.started();
+  }
+
+  #readExit(status: ExitStatus, wasAsked: boolean): void {
+    if (this.#expected !== "kill") this.#exit = { status, wasAsked };
+    this.#inLog = "ended";
+    setTimeout(this.flush, lastLinesMs).unref();
   }
 
   /** Reports an exit that still waits for its last lines. */
@@ -107,12 +127,4 @@ export class NodeProcess {
     const log = [...this.#lines];
     this.ended(endOf({ status }, { ...withoutDiskFaults, log, wasAsked: wasAsked || isExpected }), isExpected);
   };
-}
-
-/** systemd logs the status only of an exit that it takes for a failure. */
-function statusIn(notice: string): ExitStatus | undefined {
-  const [, how, code, name] = /: Main process exited, code=(\w+), status=(\d+)\/(\S+)/.exec(notice) ?? [];
-  if (how !== undefined)
-    return how === "exited" ? statusOfCommand(Number(code)) : { type: "signal", signal: `SIG${name}` };
-  return /: (?:Deactivated successfully|Succeeded)\.$/.test(notice) ? { type: "code", code: 0 } : undefined;
 }

@@ -7,24 +7,24 @@ import { statusText } from "../../../../../scenarios/drive/exit.ts";
 import { type End, stayUpCheck } from "../../../../../scenarios/drive/process-ends.ts";
 import type { Untested } from "../../../../../scenarios/findings/untested.ts";
 import type { ClusterOptions } from "../../../members/cluster-options.ts";
-import { connectionTo, routeTo, unitOf } from "../control/node-commands.ts";
+import { connectionTo, presetOf, routeTo } from "../control/node-commands.ts";
 import type { DrilledFile } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
-import { Journal } from "../systemd/journal.ts";
+import { ServerLog } from "../preset/server-log.ts";
 import { lastLinesMs, NodeProcess } from "./node-process.ts";
 
-/** Connects to the journals of the nodes with the preset when it is created. */
+/** Connects to the logs of the nodes with the preset when it is created. */
 export class NodeProcesses {
   /** The nodes whose servers have ended without a command of the drill. */
   readonly crashed = new Set<Node>();
   /** Receives each such end. */
   onSurprise: ((node: Node, end: End) => void) | undefined;
   readonly #processes = new Map<string, NodeProcess>();
-  readonly #journals = new Map<string, Journal>();
+  readonly #logs = new Map<string, ServerLog>();
 
   constructor(file: DrilledFile, options: Pick<ClusterOptions, "logFileOf" | "onStart" | "onEnd">) {
     for (const node of file.nodes) {
-      const [{ name }, unit] = [node, unitOf(file, node)];
+      const [{ name }, preset] = [node, presetOf(file, node)];
       const ended = (end: End, expected: boolean): void => {
         options.onEnd?.({ name, how: statusText(end.status), exitCode: null, signal: null, expected });
         if (expected) return;
@@ -37,18 +37,18 @@ export class NodeProcesses {
         ended,
       });
       this.#processes.set(name, server);
-      if (unit !== undefined)
-        this.#journals.set(name, new Journal(unit, connectionTo(node, routeTo(file, node)), server.read));
+      if (preset !== undefined)
+        this.#logs.set(name, new ServerLog(preset, connectionTo(node, routeTo(file, node)), server));
     }
   }
 
   /** It is known after `opened`. */
   get hasLogs(): boolean {
-    return [...this.#journals.values()].some(({ showsServer }) => showsServer);
+    return [...this.#logs.values()].some(({ whyBlind }) => whyBlind === undefined);
   }
 
   async opened(): Promise<void> {
-    await Promise.all([...this.#journals.values()].map(({ opened }) => opened));
+    await Promise.all([...this.#logs.values()].map(({ opened }) => opened));
   }
 
   of({ name }: Pick<Node, "name">): NodeProcess {
@@ -57,32 +57,32 @@ export class NodeProcesses {
     return server;
   }
 
-  /** A journal shows the start itself, at the right place in the log. */
+  /** A log shows the start itself, at the right place in the log. */
   noteStartCommand(node: Node): void {
-    if (!this.#journals.get(node.name)?.showsServer) this.of(node).started();
+    const log = this.#logs.get(node.name);
+    if (log === undefined || log.whyBlind !== undefined) this.of(node).started();
   }
 
   /** The node's whole machine may have been restored. */
   skipLog(node: Node): void {
     const server = this.of(node);
-    this.#journals.get(node.name)?.skipToEnd();
+    this.#logs.get(node.name)?.skipToEnd();
     server.expect(undefined);
     server.logProblem = "the command restore may have rolled it back";
   }
 
-  /** Ends the journals and their heartbeats. Returns what they may have missed. */
+  /** Ends the logs and their heartbeats. Returns what they may have missed. */
   async close(): Promise<Untested[]> {
-    if (this.#journals.size === 0) return [];
+    if (this.#logs.size === 0) return [];
     await pause(lastLinesMs);
+    await Promise.all([...this.#logs.values()].map((log) => log.close()));
     return [...this.#processes].flatMap(([name, server]): Untested[] => {
-      const journal = this.#journals.get(name);
-      const lack = journal === undefined ? "it has no key systemd" : "its unit has no main process";
-      const problem = journal?.showsServer ? (journal.problem ?? server.logProblem) : lack;
-      journal?.close();
+      const log = this.#logs.get(name);
+      const problem = log === undefined ? "it has no preset" : (log.whyBlind ?? log.problem ?? server.logProblem);
       server.flush();
-      const reason = `the drill lacks all or a part of the journal of ${name}: ${problem}`;
+      const reason = `the drill lacks all or a part of the log of ${name}: ${problem}`;
       if (problem !== undefined) return [{ kind: "check", name: stayUpCheck, reason }];
-      const silence = `the server of ${name} has written nothing to the journal, and the drill reads no log file`;
+      const silence = `the server of ${name} has written nothing to its output, and the drill reads no log file`;
       return server.logsElsewhere ? [{ kind: "check", name: "member-logs", reason: silence }] : [];
     });
   }

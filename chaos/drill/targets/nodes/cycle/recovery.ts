@@ -7,13 +7,14 @@
 import { crashReasonIn } from "../../../../../scenarios/drive/logs/crash-log.ts";
 import type { End } from "../../../../../scenarios/drive/process-ends.ts";
 import { ClusterError } from "../../../../cluster/cluster-error.ts";
+import { returnMsOf } from "../control/node-commands.ts";
 import type { NodeFault } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
 import { disturbs, type Health } from "../observe/health.ts";
 import type { NodeObserver } from "../observe/node-observer.ts";
 import type { Nodes } from "../observe/node-service.ts";
 import { probeMs } from "../observe/probes.ts";
-import { asidePathOf } from "../systemd/data.ts";
+import { asidePathOf } from "../preset/data.ts";
 import type { NodeProcesses } from "./node-processes.ts";
 
 interface Observers {
@@ -121,7 +122,7 @@ export class Recovery {
 
   async #bringBack(fault: NodeFault): Promise<void> {
     const [{ file, control, service }, { processes, onFailure }] = [this.#nodes, this.#observers];
-    const [{ node, copy = "" }, limitMs] = [fault, file.commandSeconds * 1_000];
+    const [{ node, copy = "" }, limitMs] = [fault, returnMsOf(file, fault.node)];
     const isOfPreset = node.commands.restore === undefined;
     const firstMs = isOfPreset ? limitMs : silentElectionsMax * service.failoverMs;
     const hasCrashed = (): boolean => processes.crashed.has(node);

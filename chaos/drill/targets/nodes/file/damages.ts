@@ -1,7 +1,7 @@
 /*
  * The changes that a drill can make on an operator's node. Each has a command of its name, and one that repairs it.
  */
-import type { Fault, FaultName } from "../../../../../scenarios/plan/faults.ts";
+import type { Fault } from "../../../../../scenarios/plan/faults.ts";
 
 /** In the order of their repairs. Starts come late, because a service may wait for its peers. */
 const rows = {
@@ -41,17 +41,14 @@ export interface LinkShape {
   readonly bytesPerSecond: number;
 }
 
-/** A fault without an entry never reaches an operator's nodes. A repair makes no damage. */
-const damagesOfFaults: { readonly [Name in FaultName]?: readonly Damage[] } = {
-  ...{ kill: ["kill"], killAll: ["kill"], terminate: ["stop"], shutDown: ["stop"], pause: ["pause"] },
-  ...{ isolate: ["cut"], cutOneWay: ["cut"], partition: ["cut"], slowLinks: ["delay"], linkLaw: ["delay"] },
-  ...{ copyDisk: ["copy"], restoreDisk: ["restore", "kill"], clockJump: ["jump-clock"] },
-  ...{ restart: [], resume: [], healNetwork: [], healCore: [], healAll: [] },
-};
+const lossPercentMax = 10;
+const bytesPerSecondMin = 100_000;
 
-/** Returns undefined for a fault that no nodes file can allow. */
-export const damagesOf = (fault: Fault): readonly Damage[] | undefined =>
-  "powerLoss" in fault && fault.powerLoss ? ["reboot"] : damagesOfFaults[fault.fault];
+/** Whether a link is so bad that it counts as cut. A round trip must fit into an election timeout. */
+export const isSevere = ({ electionTimeoutMs }: { readonly electionTimeoutMs: number }, shape: LinkShape): boolean =>
+  2 * (shape.delayMs + shape.jitterMs) >= electionTimeoutMs ||
+  shape.lossPercent > lossPercentMax ||
+  (shape.bytesPerSecond > 0 && shape.bytesPerSecond < bytesPerSecondMin);
 
 /** Returns undefined unless the fault slows links down. */
 export function shapeOf(fault: Fault): LinkShape | undefined {

@@ -7,7 +7,8 @@ import type { CountedKind } from "../../../../../scenarios/plan/fault-traits.ts"
 import type { Fault } from "../../../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../../../scenarios/plan/plan.ts";
 import { type Ability, type Answer, type Capabilities, capabilitiesFrom } from "../../../machine/abilities.ts";
-import { type Damage, damages, damagesOf } from "./damages.ts";
+import { type Damage, damages } from "./damages.ts";
+import { type FaultRow, rowOf } from "./fault-rows.ts";
 import type { Node, NodesFile } from "./nodes-file.ts";
 
 export const notOnNodes = "a drill never makes this fault on your own nodes";
@@ -32,7 +33,7 @@ function whyNoDamage(file: NodesFile, damage: Damage, kinds = kindsOfDamages[dam
   const pair = isOfData ? "copy and restore" : `${damage} and ${damages[damage].repair}`;
   const isAllowed = ofPreset.length === 0 || (kinds?.some((kind) => allowed.includes(kind)) ?? true);
   return (
-    lacks(`commands ${pair}`, ({ unit }) => unit === undefined) ??
+    lacks(`commands ${pair}`, ({ supervisor }) => supervisor === undefined) ??
     (isAllowed ? undefined : `add ${kinds?.join(" or ")} to allow in ${path}`) ??
     lacks("data-dir", ({ dataDir }) => isOfData && dataDir === undefined) ??
     lacks("peer-ports", ({ peerPorts }) => isOfLinks && peerPorts.length === 0) ??
@@ -43,7 +44,7 @@ function whyNoDamage(file: NodesFile, damage: Damage, kinds = kindsOfDamages[dam
 /** Returns undefined if the file allows the fault. */
 export function whyNotOnNodes(file: NodesFile, fault: Fault): string | undefined {
   const kinds = fault.fault === "clockJump" ? [countedKindOf(fault) ?? "clockAhead"] : undefined;
-  const reasons = damagesOf(fault)?.map((damage) => whyNoDamage(file, damage, kinds)) ?? [notOnNodes];
+  const reasons = rowOf(fault)?.damages.map((damage) => whyNoDamage(file, damage, kinds)) ?? [notOnNodes];
   return reasons.find((reason) => reason !== undefined);
 }
 
@@ -51,6 +52,7 @@ export function whyNotOnNodes(file: NodesFile, fault: Fault): string | undefined
 export interface PlannedStep {
   readonly atMs: number;
   readonly fault: Fault;
+  readonly row: FaultRow | undefined;
   /** Why it will be skipped. */
   readonly whyNot: string | undefined;
 }
@@ -59,16 +61,17 @@ export interface PlannedStep {
 export const stepsOf = (file: NodesFile, { faults }: Pick<Plan, "faults">): PlannedStep[] =>
   faults
     .toSorted((a, b) => a.atMs - b.atMs)
-    .map(({ atMs, fault: planned }) => {
+    .map(({ atMs, fault: planned }, position, all) => {
       const isKill = "powerLoss" in planned && whyNoDamage(file, "reboot") !== undefined;
       const fault = isKill ? { ...planned, powerLoss: false } : planned;
-      return { atMs, fault, whyNot: whyNotOnNodes(file, fault) };
+      const earlier = all.slice(0, position).map((it) => it.fault);
+      return { atMs, fault, row: rowOf(fault, earlier), whyNot: whyNotOnNodes(file, fault) };
     });
 
 /** The damages that these plans can make. */
 export function neededDamagesOf(file: NodesFile, plans: readonly Pick<Plan, "faults">[]): Damage[] {
   const steps = plans.flatMap((plan) => stepsOf(file, plan));
-  return [...new Set(steps.flatMap(({ fault, whyNot }) => (whyNot ? [] : (damagesOf(fault) ?? []))))];
+  return [...new Set(steps.flatMap(({ row, whyNot }) => (whyNot ? [] : (row?.damages ?? []))))];
 }
 
 const damagesOfAbilities = new Map<Ability, readonly Damage[]>([

@@ -26,6 +26,7 @@ import { OptionError } from "../../../../cluster/cluster-error.ts";
 import type { Credentials } from "../../../../cluster/credentials.ts";
 import { storeBeside } from "../../store/load-store.ts";
 import { type CommandName, type Damage, damageNames, damages, writtenCommands } from "./damages.ts";
+import type { Supervisor } from "./supervisor.ts";
 
 /** A shell command for the node, or one for the drill's machine, such as that of a hypervisor. */
 type Command = string | { readonly local: string };
@@ -44,8 +45,8 @@ export interface Node {
   /** The further ports of a store, by their names in its file. */
   readonly ports?: { readonly [name: string]: number };
   readonly commands: Commands;
-  /** The unit of systemd, without ".service". With it, the preset supplies the commands that the file lacks. */
-  readonly unit: string | undefined;
+  /** With it, the preset supplies the commands that the file lacks. */
+  readonly supervisor: Supervisor | undefined;
   /** Its commands run through `sudo -n`. */
   readonly usesSudo: boolean;
   readonly dataDir: string | undefined;
@@ -231,7 +232,7 @@ const nodesOf = (written: Written): Node[] =>
       address: addressOf(each).host,
       ...each,
       commands: { ...written.commands, ...each.commands },
-      unit: systemd?.replace(/\.service$/, ""),
+      supervisor: systemd === undefined ? undefined : { type: "unit", name: systemd.replace(/\.service$/, "") },
       usesSudo: sudo ?? (systemd !== undefined && each.ssh?.startsWith("root@") !== true),
       dataDir: dataDir?.replace(/\/+$/, ""),
       peerPorts: peerPorts ?? (written.store === undefined ? [etcdPeerPort] : []),
@@ -252,7 +253,7 @@ function issueOf(own: Node, all: readonly Node[]): ValidationIssue | undefined {
   const has = (name: CommandName): boolean => name in own.commands;
   const lacksPlace = (it: Command): boolean =>
     (own.ssh === undefined && typeof it === "string") || lineOf(it).includes("{container}");
-  if (own.ssh === undefined && (own.unit !== undefined || own.usesSudo))
+  if (own.ssh === undefined && (own.supervisor !== undefined || own.usesSudo))
     return { place, problem: "systemd and sudo need a login", remedy: "add ssh" };
   // A forgotten `ssh` must not stop the services of the operator's own machine.
   if (own.container === undefined && Object.values(own.commands).some(lacksPlace)) {
@@ -264,19 +265,24 @@ function issueOf(own: Node, all: readonly Node[]): ValidationIssue | undefined {
   }
   if (has("copy") !== has("restore"))
     return { place, problem: "it has only one of the commands copy and restore", remedy: "add the other" };
-  const same = all.find((it) => it !== own && it.unit !== undefined && it.unit === own.unit && it.ssh === own.ssh);
+  const same = all.find(
+    (it) =>
+      it !== own && it.supervisor !== undefined && it.supervisor.name === own.supervisor?.name && it.ssh === own.ssh,
+  );
   if (same !== undefined)
     return { place, problem: `${same.name} has the same login and unit`, remedy: "correct ssh or systemd" };
   // The preset and the operator each know only their own rules, queues and copies.
   const paired: readonly Damage[] = ["cut", "delay", "copy"];
-  const unpaired = paired.find((name) => own.unit !== undefined && !has(name) && has(damages[name].repair));
+  const unpaired = paired.find((name) => own.supervisor !== undefined && !has(name) && has(damages[name].repair));
   if (unpaired !== undefined) {
     const problem = `its command ${damages[unpaired].repair} cannot undo the preset's ${unpaired}`;
     return { place, problem, remedy: `add the command ${unpaired}` };
   }
   // A local command may stop the whole machine, which the preset then cannot reach.
   const presetRepairs = (name: Damage): boolean =>
-    own.unit !== undefined && !paired.includes(name) && (name === "reboot" || typeof own.commands[name] === "string");
+    own.supervisor !== undefined &&
+    !paired.includes(name) &&
+    (name === "reboot" || typeof own.commands[name] === "string");
   const needsRepair = (name: Damage): boolean => name !== "copy" && name !== "restore" && !presetRepairs(name);
   const lasting = damageNames.find((name) => has(name) && needsRepair(name) && !has(damages[name].repair));
   if (lasting !== undefined) {

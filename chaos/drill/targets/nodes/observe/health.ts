@@ -6,6 +6,7 @@
  * commands may have reached it.
  */
 
+import { returnMsOf } from "../control/node-commands.ts";
 import { type Damage, damages } from "../file/damages.ts";
 import type { NodeFault } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
@@ -122,7 +123,7 @@ export class Health {
   /** The time within which the node must serve. */
   limitMsOf(node: Node): number {
     const { file, service } = this.#nodes;
-    if (this.recovering.has(node)) return file.commandSeconds * 1_000;
+    if (this.recovering.has(node)) return returnMsOf(file, node);
     return this.#msOf("service") + (service.answersAlone ? lostReadIndexMs : 0);
   }
 

@@ -1,36 +1,76 @@
 /*
- * What the preset asks systemd about the server: whether it can signal and start it, and in which state it is.
+ * The runtime of a server that runs in a unit of systemd.
  */
 import type { Damage } from "../file/damages.ts";
 import { addressOf, type Node } from "../file/nodes-file.ts";
-import { fail } from "./timer.ts";
+import { journalOf } from "./journal.ts";
+import { fail, findListeners, pausedFacts, presetMakes, type Runtime } from "./runtime.ts";
 
 /** Expands to a property of the unit. */
-export const show = (unit: string, property: string): string => `$(systemctl show --value -p ${property} ${unit})`;
+const show = (unit: string, property: string): string => `$(systemctl show --value -p ${property} ${unit})`;
 
 /** Expands to the folders below /proc of the unit's processes. */
-export const processesOf = (unit: string): string =>
-  `$(grep -lsF /${unit}.service /proc/[0-9]*/cgroup | sed 's,/cgroup$,,')`;
+const processesOf = (unit: string): string => `$(grep -lsF /${unit}.service /proc/[0-9]*/cgroup | sed 's,/cgroup$,,')`;
 
-/** A filter of ss. */
-export const filterOf = (ports: readonly number[]): string =>
-  `'${ports.map((port) => `sport = :${port}`).join(" or ")}'`;
+/** @param unit without ".service" */
+export const unitRuntime = (unit: string): Runtime => ({
+  name: unit,
+  title: `the unit ${unit}`,
+  keys: "systemd",
+  backOffSeconds: 0,
+  isForwarded: false,
+  findProcesses: `processes=${processesOf(unit)}`,
+  // systemctl can report an error for the other processes of a unit whose main process it has just killed.
+  kill: `systemctl kill --signal=KILL ${unit} || ! systemctl is-active --quiet ${unit}`,
+  // A plain stop also stops each unit that requires this one, and a start does not bring those back.
+  stop: `systemctl stop --job-mode=ignore-dependencies ${unit}`,
+  pause: `systemctl kill --signal=STOP ${unit}`,
+  // After five quick starts, systemd refuses further ones until `reset-failed`.
+  start: `systemctl reset-failed ${unit} 2>/dev/null || :; systemctl start --no-block ${unit}`,
+  // The signal can fail for a unit without processes. A unit without a main process may still have others.
+  resume: `systemctl kill --signal=CONT ${unit} || [ -z "${processesOf(unit)}" ]`,
+  isDown: `systemctl show --value -p SubState ${unit} | grep -Eq '^(dead|failed|exited|auto-restart)'`,
+  isUp: `systemctl is-active --quiet ${unit}`,
+  printLastStart: `systemctl show --value -p ExecMainPID ${unit}`,
+  printLastLog: `journalctl --sync; journalctl -o cat "_SYSTEMD_INVOCATION_ID=${show(unit, "InvocationID")}"`,
+  hold: dropInOf(unit),
+  facts: unitFacts(unit, `processes=${processesOf(unit)}`),
+  log: journalOf(unit),
+  checks: (node, needed) => unitChecks(node, unit, needed),
+});
 
-/** Prints the facts of the kinds `policy` and `process`. A server that runs has none of the latter. */
-export const unitFacts = (
-  unit: string,
-): string => `facts=$(systemctl show -p Restart,RestartPreventExitStatus,UnitFileState,SubState ${unit}) || exit
+/**
+ * The drop-in keeps systemd from restarting a killed server at once, and leaves its reaction to crashes as it is. Its
+ * removal starts a server that the kernel has killed meanwhile.
+ */
+function dropInOf(unit: string): NonNullable<Runtime["hold"]> {
+  const folder = `/run/systemd/system/${unit}.service.d`;
+  const file = `${folder}/zz-faultline-drill.conf`;
+  return {
+    make: `mkdir -p ${folder}
+printf '[Service]\\nRestartPreventExitStatus=SIGKILL\\n' >${file}
+systemctl daemon-reload`,
+    undo: `rm -f ${file}
+rmdir ${folder} 2>/dev/null
+systemctl daemon-reload || code=1
+if systemctl is-failed --quiet ${unit} && [ "${show(unit, "ExecMainStatus")}" = 9 ]; then
+  systemctl start --no-block ${unit} || code=1
+fi`,
+    leftover: { name: file, test: `[ -e ${file} ]`, repair: `rm ${file} && systemctl daemon-reload` },
+  };
+}
+
+const unitFacts = (unit: string, findProcesses: string): string =>
+  `facts=$(systemctl show -p Restart,RestartPreventExitStatus,UnitFileState,SubState ${unit}) || exit
 printf '%s\\n' "$facts" | sed -nE '/^SubState=/!s/^/policy /p; s/^SubState=(dead|failed|exited|auto-restart)/process the unit ${unit} has the state \\1/p'
-for process in ${processesOf(unit)}; do
-  if grep -qs '^State:.T' $process/status; then echo "process the process \${process##*/} of ${unit} is paused"; fi
-done`;
+${findProcesses}
+${pausedFacts(unit)}`;
 
-/** Returns commands that change nothing, and fail with a remedy unless the unit is fit for these damages. */
-export function unitChecks(node: Node, unit: string, needed: readonly Damage[]): string[] {
+function unitChecks(node: Node, unit: string, needed: readonly Damage[]): string[] {
   const { commands } = node;
   const expect = (property: string, value: string, otherwise: string): string =>
     `[ "${show(unit, property)}" = ${value} ] || ${fail(otherwise)}`;
-  const makes = (...some: Damage[]): boolean => some.some((it) => needed.includes(it) && !(it in commands));
+  const makes = (...some: Damage[]): boolean => presetMakes(node, needed, some);
   const startsAfter = (...some: Damage[]): boolean => !("start" in commands) && some.some((it) => needed.includes(it));
   const hasMain = `[ "${show(unit, "MainPID")}" != 0 ]`;
   const lacksMain = `${unit} has no main process, like each unit of an init script`;
@@ -84,7 +124,7 @@ function checkServer(node: Node, unit: string): string {
   const ports = [addressOf(node).port, ...node.peerPorts];
   const server = `the server on port ${ports.join(" or ")}`;
   return `is_tool() { grep -Eqsx '${containerTools}' $1/comm; }
-listeners=$(ss -Hltnp ${filterOf(ports)} 2>/dev/null | grep -o 'pid=[0-9]*' | sed 's,pid=,/proc/,')
+${findListeners(ports)}
 inside=$(grep -lsF /${unit}.service/libpod-payload /proc/[0-9]*/cgroup || :)
 for process in $listeners; do is_tool $process || ! grep -qsF /${unit}.service $process/cgroup || inside=yes; done
 [ -n "$inside" ] || for process in ${processesOf(unit)} $listeners; do

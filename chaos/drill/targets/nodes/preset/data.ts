@@ -3,8 +3,8 @@
  * The present data is only ever renamed. The drill deletes nothing but its own copy.
  */
 import { shellWord } from "../../../../../core/text.ts";
-import { fail, stateDirOf, type Unit } from "./timer.ts";
-import { processesOf, show } from "./unit.ts";
+import { fail, type Runtime } from "../runtimes/runtime.ts";
+import { type Preset, stateDirOf } from "./timer.ts";
 
 /** One copy of one node's data. */
 export interface Copy {
@@ -18,12 +18,13 @@ export const asidePathOf = (copy: Copy): string => `${copy.dataDir}/${asideNameO
 
 /** Enters the data directory. It demands twice the size of the data, so that the server can still write after the copy. */
 export const checkData = (
-  unit: Pick<Unit, "name">,
+  runtime: Runtime,
   dataDir: string,
 ): string => `cd ${shellWord(dataDir)} || ${fail(`${dataDir} is no directory; correct data-dir`)}
-for process in ${processesOf(unit.name)}; do readlink $process/fd/* || :; done |
+${runtime.findProcesses}
+for process in $processes; do readlink $process/fd/* || :; done |
   grep -qF "$(pwd -P)/member/wal" ||
-  ${fail(`${unit.name} has no log open below ${dataDir}/member/wal; correct data-dir, or write the commands copy and restore`)}
+  ${fail(`${runtime.name} has no log open below ${dataDir}/member/wal; correct data-dir, or write the commands copy and restore`)}
 [ "$(stat -c %m . member member/* | sort -u | wc -l)" = 1 ] && [ -z "$(find member -type l)" ] ||
   ${fail(`${dataDir}/member has a mount or a symbolic link; write the commands copy and restore`)}
 needed=$((2 * $(du -sm member | cut -f1))) free=$(df -Pm . | awk 'NR == 2 { print $4 }')
@@ -31,33 +32,39 @@ needed=$((2 * $(du -sm member | cut -f1))) free=$(df -Pm . | awk 'NR == 2 { prin
   { echo "a copy of its data needs $needed MiB of free space, but $PWD has $free MiB; free some space" >&2; exit 1; }`;
 
 /** The server stands still meanwhile, so the copy is what a crash would leave. It must survive a later power loss. */
-export const copy = (unit: Unit, { dataDir, name }: Copy): string => `${checkData(unit, dataDir)}
-trap 'systemctl kill --signal=CONT ${unit.name}' EXIT
-systemctl kill --signal=STOP ${unit.name}
-timeout ${unit.commandSeconds} cp -a member member.${name}
-systemctl kill --signal=CONT ${unit.name}
+export const copy = (
+  { runtime, commandSeconds }: Preset,
+  { dataDir, name }: Copy,
+): string => `${checkData(runtime, dataDir)}
+resume() {
+${runtime.resume}
+}
+trap resume EXIT
+${runtime.pause}
+timeout ${commandSeconds} cp -a member member.${name}
+resume
 trap - EXIT
 find member.${name} -exec sync . {} +`;
 
 /** It also resumes a server whose copy was killed. */
-export const discard = (unit: Unit, { dataDir, name }: Copy): string =>
-  `rm -rf ${shellWord(`${dataDir}/member.${name}`)}\n${resume(unit)}`;
+export const discard = ({ runtime }: Preset, { dataDir, name }: Copy): string =>
+  `rm -rf ${shellWord(`${dataDir}/member.${name}`)}\n${runtime.resume}`;
 
-/** The signal can fail for a unit without processes. A unit without a main process may still have others. */
-export const resume = ({ name }: Unit): string =>
-  `systemctl kill --signal=CONT ${name} || [ -z "${processesOf(name)}" ]`;
+/** Defines a function for each test of the server's state. */
+const stateFunctions = ({ isDown, isUp, printLastStart }: Runtime): string =>
+  Object.entries({ is_down: isDown, is_up: isUp, last_start: printLastStart })
+    .map(([name, body]) => `${name}() {\n${body}\n}`)
+    .join("\n");
 
-/** A plain stop also stops each unit that requires this one, and a start does not bring those back. */
-export const stop = ({ name }: Unit): string => `systemctl stop --job-mode=ignore-dependencies ${name}`;
+/** A runtime may still clean up after the killed server. */
+const downWithinSeconds = 30;
 
-/** After five quick starts, systemd refuses further ones until `reset-failed`. */
-export const start = ({ name }: Unit): string =>
-  `systemctl reset-failed ${name} 2>/dev/null || :; systemctl start --no-block ${name}`;
-
-export const restore = (unit: Unit, old: Copy): string => `cd ${shellWord(old.dataDir)}
-[ "${show(unit.name, "MainPID")}" = 0 ] || ${fail(`${unit.name} still runs after the command kill`)}
+export const restore = (preset: Preset, old: Copy): string => `cd ${shellWord(old.dataDir)}
+${stateFunctions(preset.runtime)}
+for second in $(seq ${downWithinSeconds}); do ! is_down || break; sleep 1; done
+is_down || ${fail(`${preset.runtime.name} still runs after the command kill`)}
 [ -d member.${old.name} ] || ${fail("the copy of its data has vanished")}
-echo "${show(unit.name, "ExecMainPID")}" >${stateDirOf(unit)}/pid-before-restore
+last_start >${stateDirOf(preset)}/start-before-restore
 mv -T member ${asideNameOf(old)}
 mv -T member.${old.name} member
 sync .`;
@@ -73,25 +80,31 @@ const staysUpSeconds = 20;
  * 2. The last process has panicked with "tocommit". Its leader then still expects the log from before the restore, so no
  *    election has taken place, and no entry or snapshot was accepted.
  */
-export const recover = (unit: Unit, old: Copy): string => `cd ${shellWord(old.dataDir)}
+export function recover(preset: Preset, old: Copy): string {
+  const { runtime, commandSeconds } = preset;
+  return `cd ${shellWord(old.dataDir)}
 [ -e ${asideNameOf(old)} ] || exit 0
+${stateFunctions(runtime)}
+last_log() {
+${runtime.printLastLog}
+}
 ready=0
-for second in $(seq ${unit.commandSeconds + staysUpSeconds}); do
-  last=${show(unit.name, "ExecMainPID")} invocation=${show(unit.name, "InvocationID")}
-  if systemctl show --value -p SubState ${unit.name} | grep -Eq '^(dead|failed|auto-restart)'; then
-    ${stop(unit)}
-    journalctl --sync
-    if [ "${show(unit.name, "ExecMainPID")}" = "$last" ] && { grep -qsx "$last" ${stateDirOf(unit)}/pid-before-restore ||
-      journalctl -o cat "_SYSTEMD_INVOCATION_ID=$invocation" | grep -q 'tocommit(.*) is out of range'; }; then
+for second in $(seq ${commandSeconds + runtime.backOffSeconds + staysUpSeconds}); do
+  last=$(last_start)
+  if is_down; then
+    panics=$(last_log | grep -c 'tocommit(.*) is out of range' || :)
+    ${runtime.stop}
+    if [ "$(last_start)" = "$last" ] && { [ "$panics" != 0 ] || grep -qsxF "$last" ${stateDirOf(preset)}/start-before-restore; }; then
       [ ! -e member ] || mv -T member member.${old.name}
       mv -T ${asideNameOf(old)} member
       sync .
     fi
-    ${start(unit)}
+    ${runtime.start}
     [ -e ${asideNameOf(old)} ] || exit 0
   fi
-  if systemctl is-active --quiet ${unit.name}; then ready=$((ready + 1)); else ready=0; fi
+  if is_up; then ready=$((ready + 1)); else ready=0; fi
   [ $ready -lt ${staysUpSeconds} ] || exit 0
   sleep 1
 done
-${fail(`${unit.name} does not stay up on its old data; move the leadership, and start it again`)}`;
+${fail(`${runtime.name} does not stay up on its old data; move the leadership, and start it again`)}`;
+}

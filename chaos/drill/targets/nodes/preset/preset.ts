@@ -1,24 +1,16 @@
 /*
- * The commands that `systemd: UNIT` supplies, and the test of a node that precedes them. All are scripts for `sh` as root.
+ * The commands of the preset, and the test of a node that precedes them. The runtime supplies those of the server.
+ * All are scripts for `sh` as root.
  */
 import { assert } from "../../../../../core/index.ts";
 import type { CommandName, Damage } from "../file/damages.ts";
 import type { NodeFault } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
-import { type Copy, checkData, copy, discard, recover, restore, resume, start, stop } from "./data.ts";
+import { fail, filterOf, type Leftover, needsProgram } from "../runtimes/runtime.ts";
+import { runtimeOf } from "../runtimes/runtimes.ts";
+import { type Copy, checkData, copy, discard, recover, restore } from "./data.ts";
 import { cut, delay, findDevice, findPeer, heal, leftoversOfLinks, undelay } from "./links.ts";
-import {
-  arm,
-  disarm,
-  fail,
-  type Leftover,
-  leftoversOfTimer,
-  lockedText,
-  rebootMarkOf,
-  stateDirOf,
-  type Unit,
-} from "./timer.ts";
-import { filterOf, unitChecks } from "./unit.ts";
+import { arm, disarm, leftoversOfTimer, lockedText, type Preset, rebootMarkOf, stateDirOf } from "./timer.ts";
 
 function given<Value>(value: Value | undefined): Value {
   assert(value !== undefined, "a fault has the values of its command");
@@ -30,44 +22,46 @@ const copyOf = (fault: NodeFault): Copy => ({ dataDir: given(fault.node.dataDir)
 /** ssh must have returned before the machine goes down. */
 export const rebootsAfterMs = 1_000;
 
-const scripts: { readonly [Name in CommandName]: (unit: Unit, fault: NodeFault) => string } = {
-  ...{ arm, disarm, start, stop, resume, heal, undelay },
-  // systemctl can report an error for the other processes of a unit whose main process it has just killed.
-  kill: ({ name }) => `systemctl kill --signal=KILL ${name} || ! systemctl is-active --quiet ${name}`,
-  pause: ({ name }) => `systemctl kill --signal=STOP ${name}`,
-  reboot: (unit) =>
+const scripts: { readonly [Name in CommandName]: (preset: Preset, fault: NodeFault) => string } = {
+  arm,
+  disarm,
+  heal,
+  undelay,
+  kill: ({ runtime }) => runtime.kill,
+  stop: ({ runtime }) => runtime.stop,
+  start: ({ runtime }) => runtime.start,
+  pause: ({ runtime }) => runtime.pause,
+  resume: ({ runtime }) => runtime.resume,
+  reboot: (preset) =>
     `systemd-run --quiet --on-active=${rebootsAfterMs}ms --timer-property=AccuracySec=100ms reboot -ff --no-sync
-touch ${rebootMarkOf(unit)}`,
-  cut: (unit, { node, peer }) => cut(unit, { node, peer: given(peer) }),
-  delay: (unit, { node, peer, shape }) => delay(unit, { node, peer: given(peer) }, given(shape)),
+touch ${rebootMarkOf(preset)}`,
+  cut: (preset, { node, peer }) => cut(preset, { node, peer: given(peer) }),
+  delay: (preset, { node, peer, shape }) => delay(preset, { node, peer: given(peer) }, given(shape)),
   "jump-clock": (_, { byMs }) => `date -s "${given(byMs) / 1_000} seconds"`,
-  "reset-clock": (unit) =>
-    `date -s "@$(awk '{ sum += $1 } END { printf "%.3f", sum }' ${stateDirOf(unit)}/boot-time /proc/uptime)"`,
-  copy: (unit, fault) => copy(unit, copyOf(fault)),
-  restore: (unit, fault) => restore(unit, copyOf(fault)),
-  recover: (unit, fault) => recover(unit, copyOf(fault)),
-  discard: (unit, fault) => discard(unit, copyOf(fault)),
+  "reset-clock": (preset) =>
+    `date -s "@$(awk '{ sum += $1 } END { printf "%.3f", sum }' ${stateDirOf(preset)}/boot-time /proc/uptime)"`,
+  copy: (preset, fault) => copy(preset, copyOf(fault)),
+  restore: (preset, fault) => restore(preset, copyOf(fault)),
+  recover: (preset, fault) => recover(preset, copyOf(fault)),
+  discard: (preset, fault) => discard(preset, copyOf(fault)),
 };
 
 /** Returns undefined for the repairs of copies that the operator's own command has made. */
-export function presetScript(unit: Unit, fault: NodeFault, name: CommandName): string | undefined {
+export function presetScript(preset: Preset, fault: NodeFault, name: CommandName): string | undefined {
   if (fault.copy !== undefined && fault.node.commands.copy !== undefined) return undefined;
-  const script = scripts[name](unit, fault);
+  const script = scripts[name](preset, fault);
   return script.includes("\n") ? `set -e\n${script}` : script;
 }
 
 /** All that the preset creates on a node, except copies of data. */
-export const leftoversOf = (unit: Unit): Leftover[] => [...leftoversOfLinks(unit), ...leftoversOfTimer(unit)];
+export const leftoversOf = (preset: Preset): Leftover[] => [...leftoversOfLinks(preset), ...leftoversOfTimer(preset)];
 
 /** For `systemd-run --collect` and `journalctl --output-fields`. */
 const systemdVersionMin = 236;
 
-const needsProgram = (program: string, from: string): string =>
-  `command -v ${program} >/dev/null || ${fail(`${program} is missing; install ${from} on this node`)}`;
-
 /** Returns a script that changes nothing, and fails with a remedy unless the preset can make these damages on the node. */
 export function preflightScript(node: Node, peers: readonly Node[], needed: readonly Damage[]): string {
-  const name = given(node.unit);
+  const runtime = runtimeOf(given(node.supervisor));
   const ofDamages: { readonly [Name in Damage]?: () => readonly string[] } = {
     cut: () => [
       needsProgram("nft", "nftables"),
@@ -81,7 +75,7 @@ export function preflightScript(node: Node, peers: readonly Node[], needed: read
       ...peers.map(findDevice),
       checkPeerPorts(node),
     ],
-    copy: () => [checkData({ name }, given(node.dataDir))],
+    copy: () => [checkData(runtime, given(node.dataDir))],
     "jump-clock": () => [
       `! systemctl is-active --quiet systemd-timesyncd || ${fail("systemd-timesyncd would undo a clock jump at once; stop it for the drill, or take clockAhead and clockBack out of allow")}`,
     ],
@@ -91,11 +85,11 @@ export function preflightScript(node: Node, peers: readonly Node[], needed: read
     `[ "$(id -u)" = 0 ] || ${fail("the login is not root; set sudo: true")}`,
     needsProgram("systemd-run", "systemd"),
     `version=$(systemctl --version | awk 'NR == 1 { print $2 + 0 }')`,
-    `[ "$version" -ge ${systemdVersionMin} ] || { echo "it has systemd $version, but the preset needs ${systemdVersionMin} or later; write your own commands instead of the key systemd" >&2; exit 1; }`,
+    `[ "$version" -ge ${systemdVersionMin} ] || { echo "it has systemd $version, but the preset needs ${systemdVersionMin} or later; write your own commands instead of ${runtime.keys}" >&2; exit 1; }`,
     needsProgram("flock", "util-linux"),
-    `[ ! -e ${stateDirOf({ name })} ] || ${fail(lockedText)}`,
+    `[ ! -e ${stateDirOf({ runtime })} ] || ${fail(lockedText)}`,
     checkAddress(node),
-    ...unitChecks(node, name, needed),
+    ...runtime.checks(node, needed),
     ...needed.flatMap((damage) => (damage in node.commands ? [] : (ofDamages[damage]?.() ?? []))),
   ].join("\n");
 }

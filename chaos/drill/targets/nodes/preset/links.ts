@@ -6,7 +6,8 @@ import { isIP } from "node:net";
 import { shellWord } from "../../../../../core/text.ts";
 import type { LinkShape } from "../file/damages.ts";
 import type { Node } from "../file/nodes-file.ts";
-import { fail, type Leftover, stateDirOf, type Unit } from "./timer.ts";
+import { fail, type Leftover } from "../runtimes/runtime.ts";
+import { type Preset, stateDirOf } from "./timer.ts";
 
 /** The command runs on `node`. */
 export interface Ends {
@@ -15,7 +16,7 @@ export interface Ends {
 }
 
 const handle = "fa17";
-const tableOf = ({ name }: Pick<Unit, "name">): string => `inet faultline_${name.replace(/\W/g, "_")}`;
+const tableOf = ({ runtime }: Preset): string => `inet faultline_${runtime.name.replace(/\W/g, "_")}`;
 const portsOf = ({ node, peer }: Ends): number[] => [...new Set([...node.peerPorts, ...peer.peerPorts])];
 const familyOf = ({ address }: Node): string => (isIP(address) === 6 ? "ip6" : "ip");
 
@@ -32,8 +33,8 @@ device=$(ip -o route get "$peer" | sed 's/.* dev \\([^ ]*\\).*/\\1/')
 tc qdisc show dev "$device" root | grep -Eq '^qdisc [^ ]+ (0|${handle}): ' ||
   ${fail(`its device towards ${peer.name} has a queue of yours, which a delay would replace; write the commands delay and undelay`)}`;
 
-export function cut(unit: Unit, ends: Ends): string {
-  const table = tableOf(unit);
+export function cut(preset: Preset, ends: Ends): string {
+  const table = tableOf(preset);
   const drop = (side: string): string =>
     `add rule ${table} input ${familyOf(ends.peer)} saddr $peer tcp ${side} { ${portsOf(ends).join(", ")} } drop`;
   return `${findPeer(ends.peer)}
@@ -41,13 +42,13 @@ nft "add table ${table}
   add chain ${table} input { type filter hook input priority -10; }
   ${drop("dport")}
   ${drop("sport")}"
-: >${stateDirOf(unit)}/partition`;
+: >${stateDirOf(preset)}/partition`;
 }
 
-const ownTable = (unit: Unit): Leftover => ({
-  name: `the table ${tableOf(unit)}`,
-  test: `nft list table ${tableOf(unit)} >/dev/null 2>&1`,
-  repair: `nft "add table ${tableOf(unit)}; delete table ${tableOf(unit)}"`,
+const ownTable = (preset: Preset): Leftover => ({
+  name: `the table ${tableOf(preset)}`,
+  test: `nft list table ${tableOf(preset)} >/dev/null 2>&1`,
+  repair: `nft "add table ${tableOf(preset)}; delete table ${tableOf(preset)}"`,
 });
 
 const ownQueue: Leftover = {
@@ -57,21 +58,25 @@ const ownQueue: Leftover = {
 };
 
 /** What partitions and delays create. */
-export const leftoversOfLinks = (unit: Unit): Leftover[] => [ownTable(unit), ownQueue];
+export const leftoversOfLinks = (preset: Preset): Leftover[] => [ownTable(preset), ownQueue];
 
 /** A repair begins a line of its output with this, to add a note to the result. */
 export const notePrefix = "note: ";
 
 /** A reload of the firewall or the network can end a fault early. The fault has left a file of its name. */
-const remove = (unit: Unit, fault: string, { name, test, repair }: Leftover): string =>
-  `[ ! -e ${stateDirOf(unit)}/${fault} ] || ${test} || echo "${notePrefix}its ${fault} ended early, because another program deleted ${name}"
-rm -f ${stateDirOf(unit)}/${fault}
+const remove = (preset: Preset, fault: string, { name, test, repair }: Leftover): string =>
+  `[ ! -e ${stateDirOf(preset)}/${fault} ] || ${test} || echo "${notePrefix}its ${fault} ended early, because another program deleted ${name}"
+rm -f ${stateDirOf(preset)}/${fault}
 ${repair}`;
 
-export const heal = (unit: Unit): string => remove(unit, "partition", ownTable(unit));
+export const heal = (preset: Preset): string => remove(preset, "partition", ownTable(preset));
 
 /** Other traffic stays in the first three bands. Each peer has one of the later bands. */
-export function delay(unit: Unit, ends: Ends, { delayMs, jitterMs, lossPercent, bytesPerSecond }: LinkShape): string {
+export function delay(
+  preset: Preset,
+  ends: Ends,
+  { delayMs, jitterMs, lossPercent, bytesPerSecond }: LinkShape,
+): string {
   const [family, number] = [familyOf(ends.peer), 3 + Number(ends.peer.name.slice(1))];
   const band = `${handle}:${number.toString(16)}`;
   const rate = bytesPerSecond === 0 ? "" : ` rate ${8 * bytesPerSecond}bit`;
@@ -82,10 +87,10 @@ for port in ${portsOf(ends).join(" ")}; do for side in dport sport; do
   tc filter add dev "$device" parent ${handle}: protocol ${family === "ip" ? "ip" : "ipv6"} prio ${number} u32 \\
     match ${family} dst "$peer" match ${family} $side $port 0xffff flowid ${band}
 done; done
-: >${stateDirOf(unit)}/delay`;
+: >${stateDirOf(preset)}/delay`;
 }
 
-export const undelay = (unit: Unit): string => remove(unit, "delay", ownQueue);
+export const undelay = (preset: Preset): string => remove(preset, "delay", ownQueue);
 
 /** Builds the queues of a delay in a new network namespace, if the node allows one. That loads their kernel modules. */
 export const tryQueues = `unshare --net true 2>/dev/null || exit 0
