@@ -39,7 +39,12 @@ export async function runVerb(
   try {
     prepareHelp(program, asksFullHelp(argv));
     program.parse([...argv], { from: "user" });
-    return await Reflect.apply(act, undefined, [...program.processedArgs, program.opts()]);
+    // With `--search-s 0`, a template can turn its search off. Each command sees that as an absent flag.
+    const { searchS, ...others } = program.opts();
+    return await Reflect.apply(act, undefined, [
+      ...program.processedArgs,
+      { ...others, ...(searchS > 0 && { searchS }) },
+    ]);
   } catch (error) {
     return exitCodeOf(error);
   }

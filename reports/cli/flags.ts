@@ -46,8 +46,8 @@ const rows = {
   },
   "--search-s": {
     value: "n",
-    meaning: `search for failures for n seconds, starting at --seed; the whole command, without compiling, takes at most ${marginText} longer`,
-    parse: wholeNumber({ min: 1, max: 1_000_000 }),
+    meaning: `search for failures for n seconds, starting at --seed, or 0 for no search; the whole command, without compiling, takes at most ${marginText} longer`,
+    parse: wholeNumber({ min: 0, max: 1_000_000 }),
   },
   "--search-runs": {
     value: "n",

@@ -89,6 +89,8 @@ test.each([
   ["run --seeds 1000001 true", "at most 1000000 seeds"],
   ["drill --known known", "give --excuse"],
   ["drill --shrink-s 5", "add --search-s"],
+  ["drill --search-s 0 --shrink-s 5", "add --search-s"],
+  ["sim --search-s 0 --seeds 5 --keep-going", "--keep-going applies to a search"],
   ["drill --shard 1/2", "add --seeds or --search-s"],
   ["drill --seeds 4 --jobs 2 --network netns", "give --network proxy"],
   ["drill --seeds 4 --jobs 2 --target 127.0.0.1:1", "is one cluster; leave --jobs out"],
@@ -148,6 +150,13 @@ test.each(["sim", "drill"])("%s pairs the same seeds with scenarios and shards, 
   expect(await merged()).toMatchObject({ runs: 3, missingShards: [1] });
   expect(await shard("--seeds 7..8 --shard 1/3")).toMatchObject({ code: 0, stdout: "" });
   await expectRefusal(`merge ${folder}/out --out ${folder}/all`, "differ in config");
+});
+
+test.each(["sim", "drill"])("%s runs only its seeds with --search-s 0", async (name) => {
+  const folder = temporaryFolder({ "short.ts": shortScenario("short") });
+  const flags = `--from ${folder}/short.ts --seeds 7..7 --search-s 0 --json --out ${folder}/out`;
+  const { code, stdout, stderr } = await printedFor(`${name} ${flags}`);
+  expect([code, namesOfRuns(stdout)], stderr).toEqual([0, ["short 7"]]);
 });
 
 test("a search of the simulator takes named scenarios in turn, with the seeds of its shard", async () => {

@@ -16,7 +16,7 @@ data:
   # Give each campaign a new name, so that the merge cannot find results of an earlier one.
   CAMPAIGN: first
   SEEDS: "1000000"
-  # Seconds of guided search on each shard, after its seeds. The command then takes at most a fifth of this plus 75 s longer.
+  # Seconds of guided search on each shard, after its seeds; 0 means no search. With a search, the command takes at most a fifth of this plus 75 s longer.
   SEARCH_S: "600"
   # Names or --from FILE. Empty: all built-in scenarios.
   SCENARIOS: ""
