@@ -140,6 +140,8 @@ export interface ClusterState {
   readonly commands: readonly string[];
   /** What else the drill has done or left, such as data that it has set aside. */
   readonly notes: readonly string[];
+  /** The operator's own command, if it has run. `exitCode` is null if a signal has ended it. */
+  readonly procedure?: { readonly command: string; readonly exitCode: number | null; readonly signal: string | null };
   /** Why the drill has stopped its faults, or has not repaired them. No further run may begin. */
   readonly problem?: string;
 }

@@ -56,6 +56,8 @@ export interface CampaignOrder {
   readonly verbose?: boolean | undefined;
   /** `view` describes each drill, so none gets a line when it ends. */
   readonly viewsDrills?: true;
+  /** A user's command prints to the terminal, where the progress line would erase its questions. */
+  readonly lendsTerminal?: boolean;
   /** The stream for the results in words. Findings and progress always go to standard error. */
   readonly text: "stdout" | "stderr";
   /** If it has a time limit, the stages and the shrinking share that time. */
@@ -174,6 +176,7 @@ class Campaign {
     let lastEndMs = 0;
     let notice: string | undefined;
     const timer = setInterval(() => {
+      if (this.#order.lendsTerminal && process.stderr.isTTY) return;
       const own = stage.progress?.();
       if (notice === undefined && own?.notice !== undefined) this.#progress.print([own.notice]);
       notice ??= own?.notice;

@@ -53,6 +53,8 @@ function clusterText(run: RecordedDrill): string {
 function faultsText(runs: readonly RecordedDrill[]): string {
   if (runs.some(({ impacts, operations }) => impacts === undefined && operations > 0)) return "not recorded";
   const faults = runs.flatMap(({ impacts = [] }) => impacts);
+  const [command] = runs.flatMap(({ cluster }) => cluster?.procedure?.command ?? []);
+  if (command !== undefined) return `the command ${command}, with ${amountText(faults.length, "outage")}`;
   const kinds = groupBy(faults, ({ fault }) => fault).map(([name, { length }]) => `${countText(length)} ${name}`);
   return faults.length === 0 ? "no fault" : `${amountText(faults.length, "fault")}: ${kinds.join(", ")}`;
 }

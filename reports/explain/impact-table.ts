@@ -3,6 +3,7 @@
  */
 
 import type { FaultImpact, Wait } from "../../scenarios/history/fault-impact.ts";
+import { outageFault } from "../../scenarios/history/procedure.ts";
 import { memberTitle } from "../../scenarios/history/tested.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { type Columns, countText, durationText, utcText } from "../html.ts";
@@ -42,7 +43,7 @@ const allColumns: readonly Column[] = [
   { title: "lasted", cellOf: ({ lasted }) => lasted && waitText(lasted) },
   { title: "new leader", cellOf: ({ newLeader }) => waitText(newLeader, "unchanged") },
   { title: "no writes", cellOf: ({ writeGap }) => waitText(writeGap) },
-  { title: "repair to serving", cellOf: ({ served }) => waitText(served) },
+  { title: "repair to serving", cellOf: ({ fault, served }) => (fault === outageFault ? undefined : waitText(served)) },
   { title: "failed calls", cellOf: ({ failedCalls }) => countText(failedCalls) },
 ];
 

@@ -18,6 +18,7 @@ export type Label =
   | "checks"
   | "clients"
   | "cluster"
+  | "command"
   | "commands"
   | "compose"
   | "confirm"

@@ -10,6 +10,7 @@ import { tallyOfRun } from "../../scenarios/findings/run-tally.ts";
 import { skippedOf } from "../../scenarios/findings/untested.ts";
 import { faultCountsOf, latencyOf } from "../../scenarios/history/figures.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import { commandLog } from "../../scenarios/history/procedure.ts";
 import { simulatesOwnCore, testedOf } from "../../scenarios/history/tested.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
@@ -31,6 +32,7 @@ import { readJsonFile } from "./text-file.ts";
 const resultFiles = [
   ...["junit.xml", "report.html", "report.md", "verdict.json", "shrunk.json", "shrunk-run.json"],
   ...["members", "history.jsonl", "explanation.json", "trace.json", "cluster", "drill"],
+  commandLog,
 ];
 
 /** The content of explanation.json, which a small scope has in place of a history. */

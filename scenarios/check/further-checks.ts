@@ -73,6 +73,10 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
       "On your own nodes, each repair brings its node back, and neither an untouched node nor the command steady fails.",
     addedBy: ["drill"],
   },
+  procedure: {
+    meaning: "On your own nodes, the command after -- succeeds, steady does not fail, and each node serves afterwards.",
+    addedBy: ["drill"],
+  },
   situations: {
     meaning: "The run reached each situation that its scenario requires, such as a change of the leader.",
     addedBy: ["server simulator", "drill"],

@@ -116,6 +116,8 @@ export interface FaultCycle {
   readonly slowness: number;
   /** Whether the node has not returned. The world reports that, and the final reads leave the node out. */
   isAway(name: string): boolean;
+  /** Takes the place of the plan's faults: an operator's own command, and the wait for the nodes after it. */
+  readonly procedure?: (record: (step: string) => void) => Work;
 }
 
 /** Makes the faults that need etcd's API. */

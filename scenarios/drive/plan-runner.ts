@@ -30,6 +30,8 @@ export interface PlanWorld extends FaultWorld, WriterWorld, Pick<LinkOptions, "c
   readonly isDamaged?: (name: string) => boolean;
   /** The fault phase is over, and its healing follows. A `healAll` among the faults of the plan does not end it. */
   readonly faultsEnded?: () => void;
+  /** Takes the place of the plan's faults. The fault phase ends with it. */
+  readonly procedure?: ((done: () => void) => void) | undefined;
   /** Runs after each round, and answers whether the next one may begin. Absent: it may. */
   readonly checkpoint?: ((read: CheckpointWorld["read"], answer: (isHealthy: boolean) => void) => void) | undefined;
   /** Receives the faults of the rounds that do not take place. */
@@ -124,11 +126,12 @@ export class PlanRunner {
   }
 
   begin(): void {
-    const { plan, nowMs, cycle, members } = this.#world;
+    const { plan, nowMs, cycle, members, procedure } = this.#world;
     if (plan.phases.awaitsRestarts === true) {
       const own = { later: this.#later, makeFault: this.#makePacedFault, isOver: () => this.#hasEndedFaults };
+      const makeFaults = procedure ?? ((done) => makePacedFaults(plan, { ...this.#world, ...own }, done));
       this.#inTurn((done) =>
-        makePacedFaults(plan, { ...this.#world, ...own }, () => {
+        makeFaults(() => {
           done();
           if (plan.phases.faultsMs === undefined) return;
           this.endFaults();
@@ -139,7 +142,7 @@ export class PlanRunner {
     }
     this.#carryOut(this.#schedule.wake(nowMs()));
     this.#sessions.start();
-    if (cycle === undefined || plan.faults.length === 0) return;
+    if (cycle === undefined || (plan.faults.length === 0 && procedure === undefined)) return;
     for (const { client, nextCall } of steadyClients(this.#world, members.length, cycle.slowness))
       this.#sessions.startClient(client, nextCall);
   }

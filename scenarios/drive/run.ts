@@ -13,6 +13,7 @@ import { verdictOfRun } from "../findings/run-verdict.ts";
 import { checkSituations, situationsOf } from "../findings/situations.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { HistoryEvent, HistoryMeta } from "../history/history.ts";
+import { procedureEvent } from "../history/procedure.ts";
 import { type Fault, isRepair } from "../plan/faults.ts";
 import { machineVersionOf } from "../plan/machine-version.ts";
 import type { LeftOut, Plan } from "../plan/plan.ts";
@@ -315,6 +316,9 @@ export class Run {
     const [server, table] = [this.#server, this.table];
     const members = server.calledNames ?? server.names;
     const isAudited = this.#phase === "plan";
+    const procedure = this.#cycle?.procedure;
+    const recordStep = (detail: string): void =>
+      this.record(faultEventOf(procedureEvent, { members: [], detail }, load.nowMs()));
     return waitFor((ended) => {
       const runner = new PlanRunner({
         ...{ ...load, finalReads: server.finalReads, members, later, ended, broken },
@@ -330,6 +334,7 @@ export class Run {
         takesWrite: this.#writeAtAll(members),
         skipFault: this.log.skip,
         cycle: this.#cycle,
+        procedure: procedure && ((done) => launch(procedure(recordStep), done)),
         faultsEnded: () => {
           this.#areFaultsOver = true;
           table.endPhase();

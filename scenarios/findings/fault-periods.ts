@@ -2,8 +2,10 @@
  * How long each fault lasts. A history records a fault and its repair as two events; the table of faults says which
  * repair ends which fault.
  */
+
 import type { FaultEvent, HistoryEvent } from "../history/history.ts";
 import { madeFaults } from "../history/made-faults.ts";
+import { outageFault } from "../history/procedure.ts";
 import { faultTable, isFaultName } from "../plan/faults.ts";
 
 interface NamedFault {
@@ -71,5 +73,6 @@ export function faultPeriodsOf(history: readonly HistoryEvent[]): FaultPeriod[] 
 /** Jepsen's nemesis calls its faults "start" or "start-partition", and their repairs "stop" or "stop-partition". */
 function repairOf(name: string): string | undefined {
   if (isFaultName(name)) return faultTable[name].repair;
+  if (name === outageFault) return "healAll";
   return /^start\b/.test(name) ? name.replace("start", "stop") : undefined;
 }

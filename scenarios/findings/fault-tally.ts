@@ -1,11 +1,13 @@
 /*
  * How many faults a run made, which decides whether it tested anything.
  */
+
 import type { HistoryEvent } from "../history/history.ts";
 import { madeFaults } from "../history/made-faults.ts";
+import { procedureEvent } from "../history/procedure.ts";
 import { isRepairName } from "../plan/faults.ts";
 
-const preparations: readonly string[] = ["setting", "copyDisk"];
+const preparations: readonly string[] = ["setting", "copyDisk", procedureEvent];
 const repairsOfPrograms: readonly string[] = ["reconnect", "speedUpClient", "restartProcess", "resumeProcess"];
 
 /** Repairs and preparations are no faults. An interrupt that occurred is counted by the fault that it made. */

@@ -7,6 +7,7 @@ import { refusals } from "../../core/index.ts";
 import type { FaultEvent, HistoryEvent, Operation } from "../history/history.ts";
 import { madeFaults } from "../history/made-faults.ts";
 import { unreported } from "../history/operations.ts";
+import { outageFault } from "../history/procedure.ts";
 import { countedKindOf, type Possibilities, separatesNone } from "../plan/counted-faults.ts";
 import { type CountedKind, peerPartitionText } from "../plan/fault-traits.ts";
 import { type Fault, faultTable, isFaultName, traitsOfFault } from "../plan/faults.ts";
@@ -34,7 +35,8 @@ export function tallyOfRun(run: TalliedRun): Tally | undefined {
   const replay = repeat.includes(" replay ") && { replay: repeat };
   const excusedFailures = run.excusedFailures?.map((it) => ({ ...it, ...replay }));
   // On an operator's nodes, an outage need not last from its command until that of its repair.
-  const lastedMs = (run.impacts ?? []).flatMap(({ lasted }) => (typeof lasted === "object" ? lasted.ms : []));
+  const injected = (run.impacts ?? []).filter(({ fault }) => fault !== outageFault);
+  const lastedMs = injected.flatMap(({ lasted }) => (typeof lasted === "object" ? lasted.ms : []));
   const observed = lastedMs.length > 0 && { longestOutageMs: Math.max(...lastedMs) };
   return counted && { ...counted, ...observed, excused, ...(excusedFailures && { excusedFailures }) };
 }

@@ -1,7 +1,9 @@
 /*
  * What one fault of a drill has meant for the clients. scenarios/impact/ measures it.
  */
+
 import type { HistoryEvent } from "./history.ts";
+import { outageEventOf, outageFault } from "./procedure.ts";
 
 /** "unknown": the run has no evidence. "none": there was nothing to wait for. */
 export type Wait = { readonly ms: number; readonly bound?: "atLeast" | "atMost" } | "unknown" | "none";
@@ -24,15 +26,20 @@ export interface FaultImpact {
   readonly failedCalls: number;
 }
 
-/** For a reader: moves each observed fault to its onset. The history records it later, when its effect is proven. */
+/**
+ * For a reader: moves each observed fault to its onset. The history records it later, when its effect is proven. It lacks the
+ * outages during a procedure, so these are added.
+ */
 export function withObservedOnsets(
   history: readonly HistoryEvent[],
   impacts: readonly FaultImpact[] = [],
 ): readonly HistoryEvent[] {
-  return impacts.reduce((events, { atMs, onsetMs, lasted }) => {
+  return impacts.reduce((events, { atMs, onsetMs, lasted, fault: name, nodes }) => {
+    const position = events.findIndex((it) => it.type !== "meta" && it.atMs > onsetMs);
+    if (name === outageFault)
+      return events.toSpliced(position < 0 ? events.length : position, 0, outageEventOf(nodes, atMs));
     const fault = lasted && events.filter((it) => it.type === "fault").find((it) => it.atMs === atMs);
     if (fault === undefined || onsetMs >= atMs) return events;
-    const position = events.findIndex((it) => it.type !== "meta" && it.atMs > onsetMs);
     return events.filter((it) => it !== fault).toSpliced(position, 0, { ...fault, atMs: onsetMs });
   }, history);
 }

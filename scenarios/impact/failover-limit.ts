@@ -5,6 +5,7 @@
 import { type CheckResult, resultOf, unknownResult, untestedResult, type Violation } from "../check/verdict.ts";
 import type { FaultImpact } from "../history/fault-impact.ts";
 import type { HistoryEvent } from "../history/history.ts";
+import { outageFault } from "../history/procedure.ts";
 import { acknowledgesWrite, lengthMsOf, type WriteGap } from "./attempts.ts";
 import type { MeasuredFault, Measurement } from "./impacts.ts";
 
@@ -49,7 +50,9 @@ const momentText = (impact: FaultImpact | undefined): string =>
   impact ? `after ${faultText(impact)}` : "outside the faults";
 
 const faultText = ({ fault, nodes }: FaultImpact): string =>
-  `the fault ${fault}${nodes.length === 0 ? "" : ` at ${nodes.join(", ")}`}`;
+  fault === outageFault
+    ? `the outage of ${nodes.join(", ")}`
+    : `the fault ${fault}${nodes.length === 0 ? "" : ` at ${nodes.join(", ")}`}`;
 
 function writesAround({ fromMs, toMs }: WriteGap, history: readonly HistoryEvent[]): number[] {
   const writes = history.filter((event) => event.type === "return").filter(acknowledgesWrite);

@@ -13,6 +13,7 @@ import { isUnimplemented } from "../history/call-errors.ts";
 import type { FaultImpact, Wait } from "../history/fault-impact.ts";
 import type { FaultEvent, HistoryEvent, RoleEvent } from "../history/history.ts";
 import { madeFaults } from "../history/made-faults.ts";
+import { outageEventOf } from "../history/procedure.ts";
 import { isRepair } from "../plan/faults.ts";
 import {
   type Attempt,
@@ -36,12 +37,18 @@ export interface ObservedFault {
   readonly hasEnded: boolean;
 }
 
+/** A time in which a node did not serve, during an operator's own command. */
+export interface ObservedOutage extends Omit<ObservedFault, "commandMs"> {
+  readonly node: string;
+}
+
 export interface MeasuredRun {
   readonly history: readonly HistoryEvent[];
   /** The fault log. The history has only the end of each fault's command, which can take seconds. */
   readonly outcomes: readonly Pick<Outcome, "fault" | "beganMs" | "atMs">[];
   readonly probes: readonly Attempt[];
   readonly observed?: readonly ObservedFault[];
+  readonly outages?: readonly ObservedOutage[];
 }
 
 export interface MeasuredFault {
@@ -65,10 +72,14 @@ interface Window {
   readonly repairMs: number | undefined;
   /** When the first fault after its repair began at one of its nodes. */
   readonly hitAgainMs: number;
+  /** For a window without a fault of the drill. */
+  readonly outage?: ObservedOutage;
 }
 
 /** A fault also hits the calls that began this shortly before it. */
 const inFlightMs = 250;
+/** A leader that stops in order hands its leadership over so shortly before its outage. */
+const handOverMs = 1_000;
 
 /** The load provokes these refusals on purpose. */
 const usualErrors: readonly string[] = Object.values(refusals).flatMap(({ code, text }) =>
@@ -94,11 +105,12 @@ export function measureFaults(run: MeasuredRun): Measurement {
       ? []
       : Math.min(returned.atMs, call.atMs + inFlightMs),
   );
-  const faults = windowsOf(run, finalMs ?? Infinity).map((window): MeasuredFault => {
+  const windows = [...windowsOf(run, finalMs ?? Infinity), ...windowsOfOutages(run.outages ?? [])];
+  const faults = windows.map((window): MeasuredFault => {
     const { event, fromMs, toMs } = window;
     const gaps = allGaps.filter((gap) => gap.toMs > fromMs && Math.min(gap.toMs, gap.firstTryMs + inFlightMs) <= toMs);
     const observed = { ...window, toMs: Math.min(toMs, lastMsOf(history)) };
-    const outage = outageOf(window, run.observed ?? []);
+    const outage = window.outage ?? outageOf(window, run.observed ?? []);
     const onsetMs = outage?.fromMs ?? onsetMsOf(window, gaps, attempts);
     const hasEndedEarly = outage?.hasEnded === true && outage.toMs < (window.repairMs ?? 0);
     const impact: FaultImpact = {
@@ -132,6 +144,24 @@ function windowsOf({ history, outcomes }: MeasuredRun, finalMs: number): Window[
     return {
       ...{ event, fromMs, toMs: later[0]?.fromMs ?? Infinity, hitAgainMs: again?.fromMs ?? Infinity },
       repairMs: repairedMs === undefined ? undefined : beganMsOf(repairedMs),
+    };
+  });
+}
+
+/** The drill sees no repair of such an outage. Its window lasts until the next outage that begins after its end. */
+function windowsOfOutages(outages: readonly ObservedOutage[]): Window[] {
+  const sorted = outages.toSorted((a, b) => a.fromMs - b.fromMs);
+  const beginMsOf = ({ fromMs }: ObservedOutage): number =>
+    Math.max(fromMs - handOverMs, ...sorted.flatMap((it) => (it.fromMs < fromMs ? Math.min(it.toMs, fromMs) : [])));
+  return sorted.map((outage) => {
+    const next = sorted.find(({ fromMs }) => fromMs > outage.toMs);
+    return {
+      event: outageEventOf([outage.node], outage.fromMs),
+      fromMs: beginMsOf(outage),
+      toMs: next === undefined ? Infinity : beginMsOf(next),
+      repairMs: undefined,
+      hitAgainMs: Infinity,
+      outage,
     };
   });
 }

@@ -118,6 +118,20 @@ describe("leases", () => {
     rejects("leases", granted().at(20_000).get(3, "k", 2, k2), "lease-late");
   });
 
+  test("an operator's command may stall the cluster unseen, so a lease must end in time only after the healing", () => {
+    const fault = (name: string, atMs: number): HistoryEvent => ({
+      type: "fault",
+      atMs,
+      fault: name,
+      members: [],
+      result: "done",
+      detail: "",
+    });
+    const during = (): Recorder => granted().add(fault("procedure", 1_000)).at(20_000).get(3, "k", 2, k2);
+    expect(check("leases", during())?.verdict).toBe("holds");
+    rejects("leases", during().add(fault("healAll", 21_000)).at(40_000).get(4, "k", 2, k2), "lease-late");
+  });
+
   test("a read that waited for a quorum may show the keys of a lease whose end waited as well", () => {
     const started: HistoryEvent = { type: "life", atMs: 20_100, member: "b", event: "started", detail: "" };
     const waiting = granted().at(20_000).call(3, { op: "range", key: "k" }).add(started).at(20_200);

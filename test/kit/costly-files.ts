@@ -10,6 +10,7 @@ export const costlyFiles: readonly string[] = [
   "test/chaos/ctl/as-etcd.real.test.ts",
   "test/chaos/drill/drill-command.real.test.ts",
   "test/chaos/drill/namespace-links.real.test.ts",
+  "test/chaos/drill/procedure/procedures.real.test.ts",
   "test/chaos/drill/store.real.test.ts",
   "test/chaos/member/backend-check.test.ts",
   "test/chaos/member/process.real.test.ts",

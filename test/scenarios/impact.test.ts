@@ -177,3 +177,29 @@ test("a client that hangs gives only upper bounds, and the probes give the real 
 test("the probes leave a quiet period of the load quiet", () => {
   expect(probesBeside(historyOf([kill], before))).toEqual([]);
 });
+
+test("each outage during a procedure gets the gap and the failed calls that belong to it", () => {
+  const events = [
+    role("n1", 0, "leader", 1),
+    ...puts("n3", 0, 2_000),
+    ...puts("n3", 2_100, 3_400, false),
+    role("n2", 3_450, "leader", 2),
+    ...puts("n3", 3_500, 9_000),
+  ];
+  const outages = [
+    { node: "n3", fromMs: 7_000, toMs: 8_000, hasEnded: false },
+    { node: "n1", fromMs: 2_050, toMs: 5_050, hasEnded: true },
+  ];
+  const measurement = measureFaults({ history: historyOf([], events), outcomes: [], probes: [], outages });
+  expect(measurement.faults.map(({ impact }) => impact)).toMatchObject([
+    { nodes: ["n1"], lasted: { ms: 3_000 }, newLeader: { ms: 1_400 }, writeGap: { ms: 1_500 }, failedCalls: 14 },
+    {
+      nodes: ["n3"],
+      lasted: { ms: 1_000, bound: "atLeast" },
+      newLeader: "none",
+      writeGap: { ms: 100 },
+      failedCalls: 0,
+    },
+  ]);
+  expect(checkFailoverLimit(measurement, { limitMs: 1_000, isComplete: true }).detail).toContain("the outage of n1");
+});

@@ -104,13 +104,15 @@ export async function chooseCampaign(request: Request): Promise<DrillCampaign> {
   const hasOwnPlans = target.survey !== undefined;
   if (hasOwnPlans && (from.length > 0 || names.some((name) => name !== searchedOf(target).name)))
     throw new UsageError(`${target.name} makes its own load, so it runs no scenario; leave the names and --from out`);
-  const runsAll = !hasOwnPlans && names.length + from.length === 0 && plan === undefined && flags.probe !== true;
+  const isUnnamed = names.length + from.length === 0 && plan === undefined && flags.probe !== true;
+  const runsAll = isUnnamed && !hasOwnPlans && target.procedure === undefined;
   if (runsAll && target.whyNotAll !== undefined) throw new UsageError(target.whyNotAll);
   const all = runsAll ? scenarios.filter((scenario) => whyNotDrilled(scenario, target) === undefined) : [];
+  const defaults = isUnnamed && target.procedure !== undefined ? [target.procedure.scenario] : all;
   const chosen = await chooseScenarios(
     { names, from },
     target,
-    searchS === undefined && !hasOwnPlans ? all : [searchedOf(target)],
+    searchS === undefined && !hasOwnPlans ? defaults : [searchedOf(target)],
   );
   const shard = shardOfFlags(flags);
   const choice = { ...request, ...chosen, shard, runsAll };
@@ -122,6 +124,7 @@ export async function chooseCampaign(request: Request): Promise<DrillCampaign> {
   };
   return async (options) => ({
     ...{ out, causes, json, verbose: flags.verbose, text: json ? "stderr" : "stdout", signal: options.signal },
+    lendsTerminal: target.procedure !== undefined,
     shrinking: { cause: { ms: Infinity, runs: Infinity }, totalMs: shrinkS * 1_000 },
     shard: shard && { ...shard, config: await configOf(choice), blob: join(out, shardFileOf(shard)) },
     ...(await surveyed(options)),

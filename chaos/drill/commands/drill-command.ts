@@ -25,7 +25,6 @@ import { seedsOf } from "../../../reports/cli/seeds.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
-import { refuseOwnCommand } from "../../../reports/files/scenario-file/built-in.ts";
 import { compileNode } from "../../../reports/files/scenario-file/compile-node.ts";
 import { compileStore, presentTargetOf, storePathOf } from "../../../reports/files/scenario-file/compile-store.ts";
 import { readTestFolder } from "../../../reports/files/test-folder.ts";
@@ -50,6 +49,7 @@ import { drilledWorld } from "../search/reduce.ts";
 import { loadTarget, type TargetOptions } from "../targets/parse-target.ts";
 import { probeMachine, type Target } from "../targets/target.ts";
 import { chooseCampaign, type DrillCampaign, type DrillFlags, shrinkSDefault } from "./choose-campaign.ts";
+import { checkPlanOfProcedure, procedureOf } from "./procedure-arguments.ts";
 import { drillTrial, drillTrialOnServedDisks, linesOfTrial } from "./trial.ts";
 
 /** The default of `--network` depends on the target. */
@@ -65,6 +65,7 @@ export function run(argv: readonly string[], compiler?: TargetOptions["compiler"
     .description(
       "Runs etcd, Faultline's member or any other server as real processes under faults, and checks what their clients observed.",
     )
+    .usage("[options] [scenario...]\n       faultline drill [options] --target nodes:FILE -- COMMAND [ARGUMENT...]")
     .argument("[scenario...]", "scenario names (default: all that run on real processes; see faultline list scenarios)")
     .addOption(targetFlag(drilledTargets, "(default: faultline, or the store of a simulated plan)"))
     .addOption(flag("--seed", "every chosen scenario runs with it (default: derived from the current time)"))
@@ -117,8 +118,8 @@ export function run(argv: readonly string[], compiler?: TargetOptions["compiler"
     .addOption(new Option("--needs-fault").hideHelp())
     .addHelpText("after", help);
   return runVerb(program, argv, (names: readonly string[], flags: GivenFlags) => {
-    refuseOwnCommand(argv);
-    return drill(names, { ...flags, compiler }, argv);
+    const procedure = procedureOf(argv, names, flags);
+    return drill(procedure === undefined ? names : [], { ...flags, compiler, procedure }, argv);
   });
 }
 
@@ -132,6 +133,10 @@ Search:
   Without scenario names, --search-s combines loads, faults and settings in each run. The seeds determine
   these choices; the search does not learn from the results of earlier runs.
 
+Your own procedure:
+  With nodes:FILE, a command after -- runs on this machine, under the load and the checks. The drill makes no fault, and
+  logs in to no node. The run lasts until the command has ended and the nodes serve. It fails if the command fails.
+
 Examples:
   faultline drill --search-s 600 --target etcd --accepted known-causes
   faultline drill leader-killed --target etcd@3.7.5 --seed 7
@@ -141,6 +146,7 @@ Examples:
   faultline drill leader-cut-off --tls
   faultline drill --probe --network netns --target etcd
   faultline drill leader-killed --target nodes:staging.yaml --dry-run
+  faultline drill --target nodes:staging.yaml -- ansible-playbook upgrade-etcd.yml
   faultline drill --probe --target 'command:server --listen {client-address} --data {data-dir}'
   faultline drill leader-killed --target zookeeper
   faultline drill --search-s 300 --target ./my-store.ts
@@ -152,6 +158,7 @@ Examples:
 
 async function drill(names: readonly string[], given: GivenFlags, argv: readonly string[]): Promise<number> {
   const plan = given.plan === undefined ? undefined : readPlan(given, given.plan, [...names, ...(given.from ?? [])]);
+  if (plan !== undefined) checkPlanOfProcedure(plan, given);
   const text =
     given.target ?? plan?.folder?.target ?? (plan?.store === undefined ? "faultline" : presentTargetOf(plan.store));
   const storeFiles: string[] = [];

@@ -8,8 +8,13 @@ import type { Plan, PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
 import type { Machine } from "../machine/abilities.ts";
 
+/** A program and its arguments. No shell reads them. */
+export type Words = readonly [string, ...string[]];
+
 export interface ClusterOptions {
   readonly planned: readonly PlannedMember[];
+  /** The operator's own command, which takes the place of faults. */
+  readonly procedure?: Words | undefined;
   readonly settings?: Plan["settings"];
   /** That of the plan. The target's own comes first. */
   readonly fileSystem?: Plan["fileSystem"];

@@ -24,6 +24,14 @@ const timedRules =
 export const isExplainedBySlowness = ({ rule, isLate }: Violation): boolean =>
   timedRules.test(rule) || rule.endsWith("-when-healed") || isLate === true;
 
+/** For a run in which a node was away after the healing. Wrong answers and lost writes stay violations. */
+export function withoutMissedLimits(check: CheckResult): CheckResult {
+  if (check.verdict !== "violated") return check;
+  const proven = check.violations.filter((violation) => !isExplainedBySlowness(violation));
+  if (proven[0] !== undefined) return { ...check, detail: proven[0].text, violations: proven };
+  return { ...check, verdict: "unknown", violations: [], detail: `${check.detail}; a node was away against the plan` };
+}
+
 export interface MeasuredRun extends Pick<Plan, "faults"> {
   readonly progressBoundMs: number;
   readonly samples: readonly LostSample[];

@@ -8,7 +8,7 @@ import type { Server } from "../../../scenarios/drive/server.ts";
 import { start, type Work } from "../../../scenarios/drive/work.ts";
 import { type Attempt, lengthMsOf } from "../../../scenarios/impact/attempts.ts";
 import { checkFailoverLimit } from "../../../scenarios/impact/failover-limit.ts";
-import { measureFaults, type ObservedFault } from "../../../scenarios/impact/impacts.ts";
+import { measureFaults, type ObservedFault, type ObservedOutage } from "../../../scenarios/impact/impacts.ts";
 import { Probes, type ProbeWorld } from "../../../scenarios/impact/probes.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
@@ -19,6 +19,8 @@ import type { Cluster } from "../members/cluster.ts";
 export interface NodeObservations {
   readonly reads: readonly Attempt[];
   readonly faults: readonly ObservedFault[];
+  /** Only during an operator's own command. */
+  readonly outages?: readonly ObservedOutage[];
   /** When the first node went away against the plan. Infinite if none did. */
   readonly hitMs: number;
 }
@@ -28,6 +30,8 @@ interface MeteredDrill extends Pick<ProbeWorld, "nowMs" | "later" | "slowness"> 
   readonly server: Server;
   readonly startsMembers: boolean;
   readonly failoverLimitMs?: number | undefined;
+  /** An outage can begin at any time, without a fault of the drill. */
+  readonly hasProcedure: boolean;
   readonly observed: (() => NodeObservations) | undefined;
   /** The time 0 of the history, on the clock of those observations. */
   readonly zeroMs: number;
@@ -60,9 +64,9 @@ export class ImpactMeter {
   } {
     const [{ recorder, log, isComplete }, limitMs] = [this.#run, this.#limitMs];
     const { history } = recorder;
-    const { reads, faults: observed, hitMs } = observationsOf(this.#drill);
+    const { reads, faults: observed, outages = [], hitMs } = observationsOf(this.#drill);
     const probes = [...(this.#probes?.attempts ?? []), ...reads];
-    const measured = measureFaults({ history, outcomes: log.outcomes, probes, observed });
+    const measured = measureFaults({ history, outcomes: log.outcomes, probes, observed, outages });
     const { faults, longestGap } = measured;
     return {
       figures: {
@@ -76,7 +80,7 @@ export class ImpactMeter {
 
 /** Returns them on the clock of the history. */
 function observationsOf({ observed, zeroMs }: MeteredDrill): NodeObservations {
-  const { reads = [], faults = [], hitMs = Infinity } = observed?.() ?? {};
+  const { reads = [], faults = [], outages = [], hitMs = Infinity } = observed?.() ?? {};
   return {
     reads: reads.map((it) => ({ ...it, beganMs: it.beganMs - zeroMs, endedMs: it.endedMs - zeroMs })),
     faults: faults.map((it) => ({
@@ -85,6 +89,7 @@ function observationsOf({ observed, zeroMs }: MeteredDrill): NodeObservations {
       fromMs: it.fromMs - zeroMs,
       toMs: it.toMs - zeroMs,
     })),
+    outages: outages.map((it) => ({ ...it, fromMs: it.fromMs - zeroMs, toMs: it.toMs - zeroMs })),
     hitMs: hitMs - zeroMs,
   };
 }
@@ -96,7 +101,12 @@ function probesOf({ recorder }: Run, drill: MeteredDrill): Probes {
   const audited = server.audited ?? (drill.startsMembers ? undefined : cluster.auditedBy(server.clientsOf(undefined)));
   const called = audited === undefined || audited.whyNoWrite !== undefined ? [] : (server.calledNames ?? names);
   return new Probes({
-    ...{ nowMs, later, history: recorder.history, fillsPauses: drill.failoverLimitMs !== undefined },
+    ...{
+      nowMs,
+      later,
+      history: recorder.history,
+      fillsPauses: drill.failoverLimitMs !== undefined || drill.hasProcedure,
+    },
     slowness: drill.slowness,
     hasOwnReads: drill.observed !== undefined,
     launch: (work) => start(work, () => undefined, broken),

@@ -2,6 +2,7 @@
  * Turns `--target` and the options of its members into a target: Faultline's own member, a stock etcd binary, another
  * server that a command starts, a store without etcd's API, an operator's nodes, or the endpoints of a running cluster.
  */
+
 import type { TestFolder } from "../../../scenarios/folder/folder.ts";
 import { fileSystemKinds } from "../../../scenarios/plan/hazards.ts";
 import { memberFlag } from "../../../scenarios/plan/plan-shape.ts";
@@ -11,9 +12,11 @@ import { addressOfEndpoint, endpointsOf } from "../../client/endpoints.ts";
 import { OptionError } from "../../cluster/cluster-error.ts";
 import { ownProgram } from "../../cluster/own-program.ts";
 import { etcdAt, findEtcd } from "../../cluster/stock-etcd.ts";
+import type { Words } from "../members/cluster-options.ts";
 import { folderTarget } from "./folder/folder-target.ts";
 import { readNodesFile } from "./nodes/file/nodes-file.ts";
 import { nodesTarget } from "./nodes/nodes.ts";
+import { observedFile, withProcedure } from "./nodes/procedure/procedure-target.ts";
 import { storeNodesTarget } from "./nodes/store-nodes.ts";
 import { programTarget } from "./program.ts";
 import { runningTarget } from "./running.ts";
@@ -33,6 +36,8 @@ export interface TargetOptions {
   readonly binary?: string | undefined;
   /** The folder of test commands, if the text names one. */
   readonly folder?: TestFolder | undefined;
+  /** The command after `--`. Only an operator's nodes take one. */
+  readonly procedure?: Words | undefined;
   readonly tls?: boolean;
   readonly memberFlag?: readonly string[];
   readonly release?: readonly string[];
@@ -142,10 +147,13 @@ function targetOf(text: string, options: TargetOptions): Target | Unloaded {
   refuseIf(flags.length > 0, "--member-flag cannot change a cluster that is already running");
   refuseIf(fileSystem !== undefined, "--file-system cannot change a cluster that is already running");
   if (kind === "nodes") {
-    const file = about(kind, () => readNodesFile(rest));
+    const written = about(kind, () => readNodesFile(rest));
+    const { procedure } = options;
+    const file = procedure === undefined ? written : observedFile(written);
+    const complete = (target: Target): Target => (procedure ? withProcedure(target, file, procedure) : target);
     return file.store === undefined
-      ? nodesTarget(file)
-      : { store: file.store, with: (store) => storeNodesTarget(file, store) };
+      ? complete(nodesTarget(file))
+      : { store: file.store, with: (store) => complete(storeNodesTarget(file, store)) };
   }
   const endpoints = endpointsOf(text).map((it) => (/^https:/i.test(it) ? it : (addressOfEndpoint(it) ?? it)));
   const bad = endpoints.length === 0 ? text : endpoints.find((endpoint) => addressOfEndpoint(endpoint) !== endpoint);

@@ -11,6 +11,7 @@ import type { GuidedScenario } from "../../../scenarios/generate/recipe.ts";
 import type { Tested, Variables } from "../../../scenarios/history/tested.ts";
 import type { Plan, PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { Facility, WorldProfile } from "../../../scenarios/plan/profile.ts";
+import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import type { ClusterState, RunResult } from "../../../scenarios/run.ts";
 import type { Fitting, Problem } from "../../../scenarios/server/fit-plan.ts";
 import type { FinalReads } from "../../../scenarios/session/final.ts";
@@ -18,7 +19,7 @@ import type { Trial } from "../../../scenarios/store/trial.ts";
 import type { EtcdClient } from "../../client/client.ts";
 import type { Ability, Capabilities, Machine, NetworkKind } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
-import type { ClusterOptions } from "../members/cluster-options.ts";
+import type { ClusterOptions, Words } from "../members/cluster-options.ts";
 import type { MemberProcesses } from "../members/member-processes.ts";
 import type { NodeObservations } from "../observe/impact-meter.ts";
 
@@ -55,6 +56,8 @@ export interface Target extends Fitting {
   readonly lacksSteadyLoad?: boolean;
   /** What a search runs unless the user names scenarios. Absent: `combined`, which is made for etcd's API. */
   readonly searchScenario?: GuidedScenario;
+  /** The command after `--`, and the scenario whose run has it in place of faults. */
+  readonly procedure?: { readonly command: Words; readonly scenario: Scenario };
   /** A run without faults that precedes all others, for a target whose client is the user's code. */
   readonly trial?: Trial;
   /** The lines with which a probe lists the checks, limits and exceptions of a store file. */

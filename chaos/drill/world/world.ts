@@ -88,6 +88,8 @@ export async function runDrill(options: DrillOptions): Promise<RunResult> {
     .open({
       ...options,
       planned: plan.members,
+      // The baseline run of a store has another scenario.
+      procedure: plan.scenario === target.procedure?.scenario.name ? target.procedure.command : undefined,
       settings: plan.settings,
       fileSystem: plan.fileSystem,
       users: usersOf(plan),
@@ -194,6 +196,7 @@ class DrillWorld {
         ...target,
         ...metered,
         slowness: target.foreign?.machines.cycle?.slowness,
+        hasProcedure: target.foreign?.machines.cycle?.procedure !== undefined,
         observed: target.foreign?.observed,
         zeroMs: this.#zeroMs,
       });

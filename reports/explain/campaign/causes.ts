@@ -1,6 +1,7 @@
 /*
  * Groups failed runs by their cause, so that each cause is told once.
  */
+
 import { passes } from "../../../scenarios/check/expected-violation.ts";
 import { severityOf } from "../../../scenarios/check/triggers.ts";
 import {
@@ -12,6 +13,7 @@ import {
 } from "../../../scenarios/findings/causes.ts";
 import { countsAsFault } from "../../../scenarios/findings/fault-tally.ts";
 import { commandsCheck } from "../../../scenarios/folder/run/command-check.ts";
+import { procedureEvent } from "../../../scenarios/history/procedure.ts";
 import { ranCommands, simulatesOwnCore } from "../../../scenarios/history/tested.ts";
 import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
 import { amountText, countText } from "../../html.ts";
@@ -197,7 +199,7 @@ const isViolatedWithoutFaults = ({ verdict, faultCounts, untested = [] }: Explai
   verdict === "violated" &&
   faultCounts !== undefined &&
   !untested.some(({ kind, name }) => kind === "fault" && name === "operation") &&
-  Object.keys(faultCounts).every((fault) => !countsAsFault(fault, false));
+  Object.keys(faultCounts).every((fault) => fault !== procedureEvent && !countsAsFault(fault, false));
 
 const bestOf = (group: readonly Found[]): Found =>
   group.reduce((best, found) => (isBetterExample(found.run, best.run) ? found : best));

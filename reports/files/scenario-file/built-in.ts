@@ -11,12 +11,20 @@ import { UsageError } from "../../exit-code.ts";
 
 /** For `sim` and `drill`. @throws UsageError if a command follows `--`, as it does in `faultline run` */
 export function refuseOwnCommand(argv: readonly string[]): void {
-  const word = argv.includes("--") ? argv[argv.indexOf("--") + 1] : undefined;
-  if (word === undefined || word === storeFaults.name || scenarioNamed(word) !== undefined) return;
+  const [word] = ownCommandOf(argv) ?? [];
+  if (word === undefined) return;
   throw new UsageError(
-    `"${word}" is no scenario, and only faultline run takes a command after --, for a client of etcd. ` +
+    `"${word}" is no scenario, and a command after -- needs faultline run, for a client of etcd, or faultline drill --target nodes:FILE, for a procedure on your own nodes. ` +
       "To run your own test with any server, create a folder with faultline init my-test, put your commands there, and give --target ./my-test",
   );
+}
+
+/** Returns the words after `--`, unless the first one is the name of a scenario. */
+export function ownCommandOf(argv: readonly string[]): readonly [string, ...string[]] | undefined {
+  const [word, ...rest] = argv.includes("--") ? argv.slice(argv.indexOf("--") + 1) : [];
+  return word === undefined || word === storeFaults.name || scenarioNamed(word) !== undefined
+    ? undefined
+    : [word, ...rest];
 }
 
 /**

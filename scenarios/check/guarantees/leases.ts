@@ -8,6 +8,7 @@
 import { counted } from "../../../core/text.ts";
 import { firstIndex } from "../../binary-search.ts";
 import { mayWrite, never, type Op, type Step } from "../../history/operations.ts";
+import { procedureStartMsOf } from "../../history/procedure.ts";
 import { type LeaseEvent, leaseWindow } from "../../model/lease.ts";
 import type { CheckContext } from "../context.ts";
 import { type CheckResult, resultOf, unorderedResult, type Violation, violationBy } from "../verdict.ts";
@@ -49,6 +50,8 @@ class LeaseCheck {
   readonly #unseen: readonly number[];
   /** Leader changes, faults, starts and stops. */
   readonly #restarts: readonly Restart[];
+  /** From the start of an operator's command until the healing after it, the history may lack any restart. */
+  readonly #unrecorded: { readonly fromMs: number; readonly toMs: number };
   /** Time of the first clock fault. Early ends after it prove nothing. */
   readonly #clockFaultMs: number;
   /** For each revision, the answered operation there that was called last. */
@@ -73,6 +76,7 @@ class LeaseCheck {
     });
     this.#unseen = unseen;
     this.#restarts = restartsOf(context);
+    this.#unrecorded = { fromMs: procedureStartMsOf(context.events), toMs: context.quietMs ?? Infinity };
     this.#clockFaultMs = clockFaultOf(context);
     const latest: (Op | undefined)[] = [];
     for (const op of context.history.ops) {
@@ -217,6 +221,10 @@ class LeaseCheck {
     yield violationBy("lease-late", text, ...bound.renewals.slice(-1), observer);
   }
 
+  #mayLackRestartAt(timeMs: number): boolean {
+    return timeMs >= this.#unrecorded.fromMs && timeMs < this.#unrecorded.toMs;
+  }
+
   /**
    * Returns the latest time at which the lease must have ended, given the calls and restarts up to these times. Returns
    * undefined if that is not known.
@@ -225,6 +233,7 @@ class LeaseCheck {
     operations: LeaseOperations,
     by: { readonly callsMs: number; readonly restartsMs: number },
   ): { readonly latestEndMs: number; readonly renewals: readonly Op[] } | undefined {
+    if (this.#mayLackRestartAt(by.restartsMs)) return undefined;
     if (operations.openRenewals.some((op) => op.callMs <= by.callsMs)) return undefined;
     if (operations.grants.some((op) => op.outcome !== "ok")) return undefined;
     const renewals = [...operations.grants, ...operations.renewals].filter((op) => op.callMs <= by.callsMs);
@@ -291,7 +300,7 @@ class LeaseCheck {
       for (const renewal of [...operations.grants, ...operations.renewals]) {
         if (renewal.outcome !== "ok" || renewal.ret > missing.call) continue;
         const endMs = renewal.callMs + ttlMsOf(renewal) - this.#context.options.leaseEarlySlackMs;
-        if (missing.retMs >= endMs) continue;
+        if (missing.retMs >= endMs || this.#mayLackRestartAt(missing.retMs)) continue;
         if (this.#restarts.some(({ atMs }) => atMs >= renewal.callMs && atMs <= missing.retMs)) continue;
         const text = `call ${missing.id} at ${missing.retMs} ms returned that lease ${operations.lease} does not exist; expected it to last until ${endMs} ms because of call ${renewal.id}`;
         yield violationBy("lease-early", text, renewal, missing);

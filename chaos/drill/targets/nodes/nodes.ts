@@ -152,6 +152,7 @@ function serviceOf({ nodes, electionTimeoutMs }: NodesFile, cluster: Cluster, ad
   return {
     ...{ cluster, readsNeedMajority: true, needsOnlyMajority: true, failoverMs: electionTimeoutMs },
     answersAlone: true,
+    clients: cluster.clients,
     async isAlive(node, timeoutMs) {
       // A login needs a quorum, so the request has no token, and a refusal by etcd counts as an answer.
       const client = cluster.clients[nodes.indexOf(node)];

@@ -5,10 +5,8 @@
 import { type CheckResult, resultOf, unknownResult } from "../../../../scenarios/check/verdict.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { ClusterState } from "../../../../scenarios/run.ts";
-import type { ProcessState } from "../../../cluster/process/supervisor.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
-import { isExplainedBySlowness } from "../../observe/busy-machine.ts";
-import type { Aftermath, ForeignNodes } from "../target.ts";
+import { withoutMissedLimits } from "../../observe/busy-machine.ts";
 import { repairCommandOf } from "./control/node-commands.ts";
 import { NodeCycle } from "./cycle/fault-cycle.ts";
 import { nodeMachines } from "./cycle/node-machines.ts";
@@ -17,18 +15,12 @@ import { damages } from "./file/damages.ts";
 import type { NodeFault } from "./file/node-fault.ts";
 import { apparentFaultOf } from "./observe/last-state.ts";
 import { NodeObserver } from "./observe/node-observer.ts";
-import type { Nodes } from "./observe/node-service.ts";
-
-export interface OpenNodes {
-  readonly foreign: ForeignNodes;
-  /** As the clients meet it: a node may return before its repair. */
-  stateOf(name: string): ProcessState;
-  /** The clients of the service must still be open. */
-  close(): Promise<Required<Omit<Aftermath, "otherRevisions">>>;
-}
+import type { Nodes, OpenNodes } from "./observe/node-service.ts";
+import { openProcedure } from "./procedure/open-procedure.ts";
 
 /** @throws ClusterError if a node cannot be armed; the others are disarmed then */
 export async function openNodes(nodes: Nodes, options: ClusterOptions): Promise<OpenNodes> {
+  if (options.procedure !== undefined) return openProcedure(nodes, options.procedure, options);
   const { file, control } = nodes;
   const processes = new NodeProcesses(file, options);
   try {
@@ -124,12 +116,4 @@ function checksOfHealth({ problem }: ClusterState, faults: number): CheckResult[
   const name = "cluster-health";
   if (problem !== undefined) return [unknownResult(name, faults, problem)];
   return faults === 0 ? [] : [resultOf(name, [], faults, "each node served again after its repair")];
-}
-
-/** The time limits after the healing assume that all faults have ended. Wrong answers and lost writes stay violations. */
-function withoutMissedLimits(check: CheckResult): CheckResult {
-  if (check.verdict !== "violated") return check;
-  const proven = check.violations.filter((violation) => !isExplainedBySlowness(violation));
-  if (proven[0] !== undefined) return { ...check, detail: proven[0].text, violations: proven };
-  return { ...check, verdict: "unknown", violations: [], detail: `${check.detail}; a node was away against the plan` };
 }

@@ -2,7 +2,9 @@
  * What the faults on an operator's nodes need to know about the server. nodes.ts answers for etcd's API, and store-nodes.ts
  * for a store file.
  */
+import type { ProcessState } from "../../../../cluster/process/supervisor.ts";
 import type { Cluster } from "../../../members/cluster.ts";
+import type { Aftermath, ForeignNodes } from "../../target.ts";
 import type { NodeControl } from "../control/node-control.ts";
 import type { DrilledFile } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
@@ -12,6 +14,8 @@ type Probe = (node: Node, timeoutMs: number) => Promise<boolean>;
 
 export interface NodeService {
   readonly cluster: Pick<Cluster, "leader" | "candidates" | "status">;
+  /** One for each node. Absent: the nodes lack etcd's API. */
+  readonly clients?: Cluster["clients"];
   /** The request that needs the least from its process. */
   readonly isAlive: Probe;
   /** The process answers that request also without its peers. */
@@ -33,4 +37,12 @@ export interface Nodes {
   readonly file: DrilledFile;
   readonly control: NodeControl;
   readonly service: NodeService;
+}
+
+export interface OpenNodes {
+  readonly foreign: ForeignNodes;
+  /** As the clients meet it: a node may return before its repair. */
+  stateOf(name: string): ProcessState;
+  /** The clients of the service must still be open. */
+  close(): Promise<Required<Omit<Aftermath, "otherRevisions">>>;
 }

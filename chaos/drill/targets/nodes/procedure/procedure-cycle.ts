@@ -1,0 +1,145 @@
+/*
+ * The cycle of a run around an operator's command. It makes no fault and no repair: it waits until the nodes serve, runs the
+ * command, and waits until they serve again. Any state of a node is right meanwhile.
+ */
+import { setTimeout as pause } from "node:timers/promises";
+import type { FaultResult } from "../../../../../scenarios/drive/fault-effect.ts";
+import type { FaultCycle } from "../../../../../scenarios/drive/machines.ts";
+import { atOnce, ready, Signal, type Work } from "../../../../../scenarios/drive/work.ts";
+import type { Fault } from "../../../../../scenarios/plan/faults.ts";
+import { ClusterError } from "../../../../cluster/cluster-error.ts";
+import { workOf } from "../../../load/promises.ts";
+import type { Node, NodesFile } from "../file/nodes-file.ts";
+import type { NodeObserver } from "../observe/node-observer.ts";
+import { probeMs } from "../observe/probes.ts";
+import { Steady } from "../observe/steady.ts";
+import type { CommandEnd } from "./command.ts";
+
+/** The load must have written keys before the command can lose them. */
+const warmUpMs = 2_000;
+const tellEveryMs = 15_000;
+
+export const endText = ({ exitCode, signal }: CommandEnd): string =>
+  exitCode === null ? `was ended by ${signal}` : `exited with code ${exitCode}`;
+
+interface Surroundings {
+  readonly observer: NodeObserver;
+  /** That of Ctrl-C. */
+  readonly signal: AbortSignal;
+  /** @throws ClusterError if the command cannot be started */
+  readonly runCommand: () => Promise<CommandEnd>;
+}
+
+export class ProcedureCycle implements FaultCycle {
+  readonly halt = new Signal();
+  readonly slowness: number;
+  /** Undefined until the command has exited. */
+  end: (CommandEnd & { readonly ms: number }) | undefined;
+  /** Why the command has not run. */
+  problem: string | undefined;
+  /** The first failure of the command `steady`. */
+  unsteady: string | undefined;
+  /** The nodes that did not serve at the end of the last wait. */
+  away: readonly Node[] = [];
+  /** The drill has waited for the nodes until they served, or for their whole time. */
+  isComplete = false;
+  readonly #file: NodesFile;
+  readonly #observer: NodeObserver;
+  readonly #runCommand: () => Promise<CommandEnd>;
+  readonly #steady: Steady;
+  #running: Promise<void> | undefined;
+  readonly #closing = new AbortController();
+  /** Aborted: the command must not start, and its end proves nothing. */
+  readonly #ending: AbortSignal;
+
+  constructor(file: NodesFile, { observer, signal, runCommand }: Surroundings) {
+    this.#ending = AbortSignal.any([signal, this.#closing.signal]);
+    this.#file = file;
+    this.#observer = observer;
+    this.#runCommand = runCommand;
+    this.slowness = observer.slowness;
+    this.#steady = new Steady(file, (problem) => {
+      this.unsteady = problem;
+      process.stderr.write(`faultline: ${problem}\n`);
+    });
+  }
+
+  readonly procedure = (record: (step: string) => void): Work =>
+    workOf(() => {
+      this.#running = this.#run(record);
+      return this.#running;
+    });
+
+  prepare(): Work<undefined> {
+    return ready(undefined);
+  }
+
+  carryOut(_healing: Fault, decided: FaultResult): Work<FaultResult> {
+    return ready(decided);
+  }
+
+  settle(): Work {
+    return atOnce();
+  }
+
+  isAway(name: string): boolean {
+    return this.away.some((node) => node.name === name);
+  }
+
+  /** Waits for the command, also after an interruption, and then asks each node once more. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await Promise.allSettled([this.#running]);
+    await this.#steady.close();
+    if (!this.isComplete) this.away = await this.#awayAfter(probeMs);
+  }
+
+  async #run(record: (step: string) => void): Promise<void> {
+    const { commandSeconds } = this.#file;
+    await pause(warmUpMs);
+    this.away = await this.#awayAfter(commandSeconds * 1_000);
+    const reason = this.away[0] === undefined ? this.unsteady : `${this.away[0].name} does not serve`;
+    if (this.#ending.aborted) return;
+    if (reason !== undefined) {
+      this.problem = `the command was not started, because ${reason}`;
+      return;
+    }
+    record("the command starts");
+    const beganMs = performance.now();
+    try {
+      this.end = { ...(await this.#runCommand()), ms: performance.now() - beganMs };
+    } catch (error) {
+      if (!(error instanceof ClusterError)) throw error;
+      this.problem = error.message;
+      return;
+    }
+    record(`the command ${endText(this.end)}`);
+    this.away = await this.#awayAfter(commandSeconds * 1_000);
+    if (this.#ending.aborted) return;
+    if (this.away.length === 0) await this.#steady.run();
+    this.isComplete = true;
+  }
+
+  /** Waits until all nodes serve at the same time. Only reads that begin now count. @returns those that do not serve */
+  async #awayAfter(limitMs: number): Promise<Node[]> {
+    const beganMs = performance.now();
+    const away = (): Node[] =>
+      this.#file.nodes.filter((node) => {
+        const { serves } = this.#observer.of(node);
+        return !serves.hasAnsweredSince(beganMs) || serves.outage !== undefined;
+      });
+    let tellsAtMs = beganMs + tellEveryMs;
+    await this.#observer.until((nowMs) => {
+      const leftMs = beganMs + (this.#ending.aborted ? Math.min(limitMs, probeMs) : limitMs) - nowMs;
+      if (leftMs <= 0 || away().length === 0) return true;
+      if (nowMs < tellsAtMs) return false;
+      tellsAtMs += tellEveryMs;
+      const names = away().map(({ name }) => name);
+      process.stderr.write(
+        `waiting  for ${names.join(", ")} to serve, for up to ${Math.ceil(leftMs / 1_000)} s more\n`,
+      );
+      return false;
+    });
+    return away();
+  }
+}

@@ -1,0 +1,42 @@
+/*
+ * Turns the target of a nodes file into one that runs an operator's command, and makes no fault.
+ */
+
+import { commandLog } from "../../../../../scenarios/history/procedure.ts";
+import type { Words } from "../../../members/cluster-options.ts";
+import type { Target } from "../../target.ts";
+import type { NodesFile } from "../file/nodes-file.ts";
+import { lineOf, programOf } from "./command.ts";
+import { procedureScenarioOf } from "./plan.ts";
+
+/** Returns the file without its logins, its preset and its commands, so that no step can use them. */
+export const observedFile = (file: NodesFile): NodesFile => ({
+  ...file,
+  nodes: file.nodes.map(({ ssh: _ssh, ...node }) => ({ ...node, commands: {}, supervisor: undefined })),
+});
+
+/** @param target that of `observedFile` @throws OptionError if the command's program does not exist */
+export function withProcedure(target: Target, file: NodesFile, command: Words): Target {
+  programOf(command);
+  return {
+    ...target,
+    procedure: { command, scenario: procedureScenarioOf(file.nodes.length) },
+    selection: { options: ["--", ...command], environment: {} },
+    commandLines: () => dryRunOf(file, command),
+  };
+}
+
+function dryRunOf({ path, nodes, steady, commandSeconds, failoverLimitMs }: NodesFile, procedure: Words): string[] {
+  const names = nodes.map(({ name }) => name).join(", ");
+  return [
+    `the command, on this machine in ${process.cwd()}, with its output in ${commandLog}:`,
+    `    ${lineOf(procedure)}`,
+    "",
+    ...(steady === undefined ? [] : ["steady, on this machine:", `    ${steady}`, ""]),
+    `note     the drill only calls ${names} as a client; it logs in to none, and starts none`,
+    `note     each node must serve within ${commandSeconds} s after the command`,
+    failoverLimitMs === undefined
+      ? `note     ${path} has no failover-limit, so no gap in the writes fails the run`
+      : `note     the writes may stop for at most ${failoverLimitMs} ms`,
+  ];
+}
