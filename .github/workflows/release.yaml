@@ -36,6 +36,7 @@ jobs:
           - drills
           - drill-targets
           - hosts
+          - runtimes
           - docker
           - member
           - file-steps
@@ -55,7 +56,7 @@ jobs:
         run: apt-get install -q -y python3-requests python3-redis postgresql
       - if: startsWith(matrix.part, 'arm64')
         run: apt-get install -q -y --no-install-recommends qemu-system-arm e2fsprogs kmod cpio xz-utils default-jdk-headless
-      - if: matrix.part == 'hosts' || matrix.part == 'docker'
+      - if: matrix.part == 'hosts' || matrix.part == 'runtimes' || matrix.part == 'docker'
         run: apt-get install -q -y --no-install-recommends qemu-system-x86 qemu-utils debootstrap e2fsprogs openssh-client socat
       - run: npm run test:long -- ${{ matrix.part }}
 

@@ -53,7 +53,7 @@ export function runInit(argv: readonly string[], discover: DiscoverNodes): Promi
     .option("--services", "write a test of services, whose example needs Redis")
     .option("--in-process", "write a folder with nodes in TypeScript, their store file and a test for vitest")
     .option("--nodes <login>", "write the nodes file of your etcd cluster; it only reads this one host, over ssh")
-    .option("--unit <name>", "with --nodes: the systemd unit, if the host runs several members")
+    .option("--unit <name>", "with --nodes: the unit, container or static pod, if the host runs several members")
     .addHelpText("after", examples);
   return runVerb(program, argv, (name: string, { services, inProcess, nodes: login, unit }: InitFlags) => {
     if (inProcess && (services || login !== undefined))

@@ -29,6 +29,7 @@ const patterns = {
   drills: "chaos/drill/(drill|drill-command|exercises|faults|search-command)",
   "drill-targets": "chaos/drill/(folder|nodes|local-nodes|offers|server|store)|chaos/run/.*",
   hosts: "chaos/hosts/hosts",
+  runtimes: "chaos/hosts/runtimes",
   docker: "chaos/hosts/docker",
   member: "chaos/(ctl|member|v2)/.*",
   "file-steps": "chaos/writing/.*",

@@ -5,6 +5,7 @@ import { chmodSync, existsSync, readFileSync, symlinkSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { parse } from "yaml";
+import { programNamed } from "../../../chaos/cluster/programs.ts";
 import { init } from "../../../entry/commands/real-commands.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
@@ -14,12 +15,16 @@ type Files = { readonly [path: string]: string };
 afterEach(() => void vi.unstubAllEnvs());
 
 const programs = {
-  ssh: 'cd "$(dirname "$0")"; while [ "$1" != -- ]; do shift; done; printf Welcome; sed -u "s,/proc/,proc/,g" | sh -c "$3"',
+  ssh: 'cd "$(dirname "$0")"; while [ "$1" != -- ]; do shift; done; printf Welcome; sed -uE "s,/(proc|var/log)/,\\1/,g" | sh -c "$3"',
   id: 'if [ "$1" = -u ]; then echo 1000; else echo admin; fi',
   sudo: '[ "$1" = -n ] && shift && "$@"',
   systemctl: "echo MainPID=7",
   curl: 'printf "%s\\n" "$@" >>requests; case "$*" in */members) cat members ;; *) cat range ;; esac',
   etcdctl: "exit 127",
+  nsenter: 'shift 3; "$@"',
+  docker: "case $4 in *Name*) echo /db ;; *Remove*) cat removes ;; *) cat labels ;; esac",
+  podman: 'docker "$@"',
+  readlink: `case $1 in var/log/*) cat log-link ;; *) ${programNamed("readlink")} "$@" ;; esac`,
 };
 const member = (name: string, more: object = {}) => ({
   name,
@@ -33,6 +38,29 @@ const running = (words: readonly string[], { pid = 7, group = "etcd.service" } =
   [`proc/${pid}/cgroup`]: `0::/system.slice/${group}\n`,
   [`proc/${pid}/environ`]: "HOME=/\0ETCD_NAME=m2\0ETCD_DATA_DIR=/var/lib/etcd\0",
 });
+
+const id = "c0".repeat(32);
+const dataMount = "31 30 8:2 /volumes/my\\040data /var/lib/etcd rw - ext4 /dev/sda2 rw\n";
+/** The host has the device of the volume at /srv. */
+const contained = (group: string, words: readonly string[] = ["etcd"], mounts = dataMount): Files => ({
+  ...running(words, { group }),
+  "proc/7/mountinfo": `30 1 0:50 / / rw - overlay overlay rw\n${mounts}`,
+  "proc/self/mountinfo": "20 1 8:1 / / rw - ext4 /dev/sda1 rw\n21 20 8:2 / /srv rw - ext4 /dev/sda2 rw\n",
+  removes: "false",
+  labels: "map[]",
+});
+const inDocker = contained(`docker-${id}.scope`);
+const pki = "/etc/kubernetes/pki/etcd";
+const inPod: Files = {
+  ...contained(
+    `kubepods-pod1f.slice/cri-containerd-${id}.scope`,
+    ["etcd", `--trusted-ca-file=${pki}/ca.crt`],
+    `${dataMount}32 30 8:1 ${pki} ${pki} rw - ext4 /dev/sda1 rw\n`,
+  ),
+  "proc/7/status": "PPid:\t6\n",
+  "proc/6/cmdline": "/usr/bin/containerd-shim-runc-v2\0-namespace\0k8s.io\0",
+  "log-link": "/var/log/pods/kube-system_etcd-cp1_1f/etcd/3.log",
+};
 
 async function discover(files: Files, ...flags: string[]) {
   const members = listing(member("m10"), member("m2"), member("m1"));
@@ -129,16 +157,48 @@ test("authentication adds a user, and a separate log rules out stale snapshots",
   expect(stdout).toMatch(/because authentication is on.*separate wal-dir/s);
 });
 
+test("a container gets its key, and the host's path of its volume", async () => {
+  const { file } = await discover(inDocker);
+  expect(file).toMatchObject({ docker: "db", "data-dir": "/srv/volumes/my data", allow: ["lostDisk"] });
+  expect(file).not.toHaveProperty("systemd");
+});
+
+test("a container gets the unit whose main process waits for it", async () => {
+  const { file } = await discover({
+    ...contained(`libpod-${id}.scope/container`),
+    ...running(["conmon", "-c", id], { pid: 9, group: "store.service" }),
+    "proc/9/comm": "conmon\n",
+    systemctl: "echo MainPID=9",
+    removes: "true",
+  });
+  expect(file).toMatchObject({ systemd: "store", podman: "db" });
+});
+
+test("kubeadm's static pod gets a command for its TLS files, and a suggestion for steady", async () => {
+  const members = listing(member("m2", { clientURLs: ["https://m2.invalid:2379"] }));
+  const { file, stdout, path } = await discover({ ...inPod, ...members });
+  expect(file).toMatchObject({ "static-pod": "etcd", cacert: "ca.crt", key: "healthcheck-client.key" });
+  expect(stdout).toContain(`ssh second.invalid 'sudo tar -cC ${pki} ca.crt healthcheck-client.crt`);
+  expect(parse(readFileSync(path, "utf8").replace("# steady", "steady")).steady).toMatch(/kubectl .* exit 1$/);
+});
+
 test.each<[string, Files, ...string[]]>([
+  ["the container db was started with --rm", { ...inDocker, removes: "true" }],
+  ["/var/lib/etcd of the container db is outside any volume", contained(`docker-${id}.scope`, ["etcd"], "")],
+  ["an orchestrator would replace", { ...inDocker, labels: "map[com.docker.swarm.task:]" }],
+  ["in the rootless container c0c0c0c0c0c0,", contained(`user@1000.service/libpod-${id}.scope`)],
+  ["--unit one of: db, events", { ...inDocker, ...running(["etcd"], { pid: 8, group: "events.service" }) }],
+  ["the pod db-0, which is not static", { ...inPod, "log-link": "/var/log/pods/default_db-0_1f-2e/etcd/0.log" }],
+  ["containerd is the only supported runtime", { ...inPod, "proc/6/cmdline": "conmon\0" }],
   ["(Permission denied); make", { ssh: "echo Permission denied >&2; exit 255" }],
   ["NOPASSWD", { sudo: "echo sudo: a password is required >&2; exit 1" }],
   ["give a login with a shell", { ssh: "echo menu" }],
   ["neither etcd nor Faultline's member runs", running(["etcd", "grpc-proxy"])],
   ["not as a service of systemd", running(["etcd"], { group: "docker-1.scope" })],
-  ["in the container c0c0c0c0c0c0;", running(["etcd"], { group: `libpod-${"c0".repeat(32)}.scope` })],
+  ["whose runtime is neither Docker nor Podman", contained(`nerdctl-${id}.scope`)],
   ["add --unit cron", { ...running(["etcd"], { group: "cron.service" }), systemctl: "echo MainPID=70" }],
   ["--unit one of: etcd, events", running(["etcd"], { pid: 8, group: "events.service" })],
-  ['no etcd runs in the unit "ectd"', {}, "--unit=ectd"],
+  ['no etcd runs in "ectd"', {}, "--unit=ectd"],
   ["gone.yaml does not exist", running(["etcd", "--config-file=gone.yaml"])],
   ["is not valid YAML", { ...running(["etcd", "--config-file=broken"]), broken: "[" }],
   ["initial-cluster is not set", { members: "[1]" }],

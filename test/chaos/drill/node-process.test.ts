@@ -4,6 +4,7 @@
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { NodeProcess } from "../../../chaos/drill/targets/nodes/cycle/node-process.ts";
+import { readContainerLog } from "../../../chaos/drill/targets/nodes/runtimes/contained.ts";
 import { journalOf } from "../../../chaos/drill/targets/nodes/runtimes/journal.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
@@ -56,4 +57,22 @@ test("a server that starts without a line in the journal logs elsewhere", () => 
     return server.logsElsewhere;
   };
   expect([after(stopping, true), after(starting, true), after("ready", false)]).toEqual([false, true, false]);
+});
+
+test.each<[string, string[], string[]]>([
+  ["a container's panic", [">panic: no", "exit 2"], ["crash"]],
+  ["an operator's stop of a container", ["exit 0"], ["stopped"]],
+  ["a pod's panic", [">stderr F panic: no", "exit"], ["crash"]],
+  ["a pod's exit without a sign of a bug", [">stderr F closed", "exit"], ["stopped"]],
+  ["two kills that precede their notices", ["kill", "kill", "exit", "start", "exit", "start"], []],
+  ["a crash after a kill whose notice is missing", ["kill", "start", "exit 137"], ["crash"]],
+])("the log of a runtime tells %s", (_case, steps, reasons) => {
+  const ended = vi.fn();
+  const server = new NodeProcess({ logFile: join(temporaryFolder(), "n1.log"), started: vi.fn(), ended });
+  for (const step of steps) {
+    if (step === "kill") server.expect(step);
+    else server.read(readContainerLog(step.replace(">", "2020-01-01T00:00:00Z "))?.event ?? expect.fail(step));
+  }
+  server.flush();
+  expect(ended.mock.calls.map(([end]) => end.reason)).toEqual(reasons);
 });

@@ -1,5 +1,5 @@
 /*
- * A node of the preset in a temporary folder. Its `ssh` moves /run and /proc of each script into that folder. The scripts'
+ * A node of the preset in a temporary folder. Its `ssh` moves /run, /proc and /var/log of each script into that folder. The scripts'
  * PATH has only stand-ins and utilities for files and text, so none can reach this machine's systemd, firewall or clock.
  */
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
@@ -15,7 +15,7 @@ import { temporaryFolder } from "../../kit/temporary-folder.ts";
 export type Files = { readonly [path: string]: string };
 
 const utilities =
-  "awk cat cp cut df du find flock grep head mkdir mktemp mv readlink rm rmdir sed seq setsid sh sort stat tail timeout touch tr true wc";
+  "awk cat cp cut df du find flock grep head mkdir mkfifo mktemp mv readlink rm rmdir sed seq setsid sh sort stat tail timeout touch tr true wc";
 
 /** The folder `unit` has a file for each property of the unit. Its server is the process 7. */
 const systemctl = `state() { echo $1 >unit/SubState; echo $2 >unit/MainPID; }
@@ -53,6 +53,8 @@ const standIns = {
   id: "echo 0",
   unshare: 'shift; "$@"',
   date: `case $2 in @*) echo "0 seconds" >offset ;; ?*) echo "$2" >offset ;; *) ${programNamed("date")} -d "$(cat offset)" "$1" ;; esac`,
+  docker: ". ./engine",
+  podman: ". ./engine",
   "iptables-legacy-save": "",
   "iptables-save": "",
   sleep: "",
@@ -82,6 +84,7 @@ const healthy: Files = {
   "proc/7/cgroup": "0::/system.slice/etcd.service\n",
   "proc/7/comm": "etcd\n",
   "proc/7/status": "State: S\n",
+  "proc/sys/kernel/random/boot_id": "1\n",
   "proc/uptime": "100.25 0\n",
   "it's data/member/wal/0.wal": "old",
   listeners: 'users:(("etcd",pid=7,fd=3))\n',
@@ -117,7 +120,7 @@ export function standInNode(files: Files = {}, settings: object = {}) {
     write(`bin/${name}`, `#!/bin/sh\ncd ${folder}; call="${name} $*"; echo "$call" >>calls; . ./quirk\n${script}\n`);
   write(
     "client/ssh",
-    `#!/bin/sh\ncd ${folder}; export PATH=$PWD/bin SHELL=sh; for line; do :; done; sed -uE "s,/(run|proc)/,$PWD&,g" | sh -c "$line"\n`,
+    `#!/bin/sh\ncd ${folder}; export PATH=$PWD/bin SHELL=sh; for line; do :; done; sed -uE "s,/(run|proc|var/log)/,$PWD&,g" | sh -c "$line"\n`,
   );
   vi.stubEnv("PATH", `${path("client")}${delimiter}${process.env["PATH"]}`);
   const nodes = [

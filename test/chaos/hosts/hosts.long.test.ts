@@ -6,12 +6,12 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
 import { at } from "../../../scenarios/plan/timeline.ts";
-import { buildNativeEtcd } from "../../../sim/guest/compile/build-etcd.ts";
-import { etcdSourceOf } from "../../../sim/guest/compile/sources/etcd-source.ts";
+import { manualPage } from "../../kit/readme-commands.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { begin, hostStates, lab, labFolder, labMsMax, machines, on, useLab, whyNoLab } from "./lab.ts";
 import {
+  buildLatestEtcd,
   drill,
   endpoints,
   etcdctl,
@@ -23,7 +23,6 @@ import {
   untilHealthy,
 } from "./operator.ts";
 
-const root = join(import.meta.dirname, "../../..");
 const data = "/var/lib/etcd/default";
 const nodes = machines.map((machine) => ({ endpoint: `10.0.0.${machine}:2379`, ssh: `root@10.0.0.${machine}` }));
 const timing = { "election-timeout": 3_000 };
@@ -74,7 +73,7 @@ async function change(machine: number, script: string, undo: string): Promise<vo
 
 /** Returns the nodes file in the manual that has this text. */
 function recipeWith(text: string): { readonly nodes: readonly object[] } {
-  const page = readFileSync(join(root, "entry/manual/nodes-files.md"), "utf8");
+  const page = ["nodes-files.md", "runtimes.md"].map(manualPage).join("");
   const block = page.match(/(?<=```yaml\n)[^`]*/g)?.find((it) => it.includes(text)) ?? expect.fail(`no ${text}`);
   return parse(block.replaceAll("127.0.0.1", "10.0.0.1"));
 }
@@ -84,8 +83,7 @@ const whyNot = whyNoLab();
 describe.skipIf(whyNot)(whyNot ?? "emulated hosts", { timeout: labMsMax }, () => {
   let latestEtcd = "";
   beforeAll(async () => {
-    const quiet = { signal: AbortSignal.timeout(labMsMax), onNote: () => undefined, onProgress: () => undefined };
-    latestEtcd = (await buildNativeEtcd(etcdSourceOf("v3.7.5"), quiet)).path;
+    latestEtcd = await buildLatestEtcd();
   }, labMsMax);
   useLab();
 
@@ -315,6 +313,20 @@ describe.skipIf(whyNot)(whyNot ?? "emulated hosts", { timeout: labMsMax }, () =>
     const ofFollower = [at(500).copyDisk("follower", "old"), ...restore.slice(1), at(5_000).restart("all")];
     const restored = await drill(file, ofFollower).ended;
     expect(restored).toMatchObject({ code: 0, stdout: expect.stringContaining("that crash is the known panic") });
+  });
+
+  test.each(["published", "podman"])("the guide's lines run on containers of the set-up %s", async (setUp) => {
+    await lab("install", latestEtcd, "/usr/local/bin/etcd");
+    await lab("set-up", setUp);
+    await untilHealthy();
+    const folder = temporaryFolder();
+    const init = await faultline(folder, "init", "--nodes", "admin@10.0.0.1", "staging.yaml").ended;
+    expect(init).toMatchObject({ code: 0, stderr: "" });
+    const scenarios = ["leader-killed", "leader-cut-off", "stale-snapshot-restored"];
+    const output = await faultline(folder, "drill", ...scenarios, target, "--seed=1", "--json").ended;
+    expect(runsIn(output).map((run) => failedChecksOf(run, false))).toEqual([[], [], []]);
+    expect(output.code, output.stderr).toBe(0);
+    expect((await hostStates()).join()).not.toContain("faultline");
   });
 
   test("with a start of 30 s, leader-killed keeps the quorum, and reports the gap that another writer sees", async () => {

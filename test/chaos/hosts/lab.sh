@@ -26,7 +26,8 @@ lab_make() {
     mount -t proc proc /proc
     eatmydata apt-get install -y --no-install-recommends linux-image-cloud-amd64 tiny-initramfs \
       systemd-sysv dbus openssh-server nftables iproute2 procps openssl etcd-server etcd-client \
-      sudo docker.io docker-cli docker-buildx apparmor ufw fish systemd-timesyncd zookeeperd
+      sudo docker.io docker-cli docker-buildx apparmor ufw fish systemd-timesyncd zookeeperd \
+      podman netavark crun iptables
     apt-get clean
     systemctl disable etcd docker docker.socket containerd systemd-timesyncd
     useradd --system faultline

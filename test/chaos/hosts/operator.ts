@@ -7,10 +7,12 @@ import { expect, onTestFinished } from "vitest";
 import { readProc, sendSignal } from "../../../chaos/cluster/process/process-tree.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
+import { buildNativeEtcd } from "../../../sim/guest/compile/build-etcd.ts";
+import { etcdSourceOf } from "../../../sim/guest/compile/sources/etcd-source.ts";
 import { builtProgram } from "../../kit/build.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
-import { begin, lab, machines, type Output } from "./lab.ts";
+import { begin, lab, labMsMax, machines, type Output } from "./lab.ts";
 
 /** The fields of `drill --json` that the tests read. */
 export interface PrintedRun extends Pick<RunResult, "cluster" | "impacts"> {
@@ -20,6 +22,12 @@ export interface PrintedRun extends Pick<RunResult, "cluster" | "impacts"> {
 
 export const endpoints = machines.map((machine) => `10.0.0.${machine}:2379`);
 export const target = "--target=nodes:staging.yaml";
+
+/** Returns the path of a static program, which also runs in an empty container. */
+export async function buildLatestEtcd(): Promise<string> {
+  const quiet = { signal: AbortSignal.timeout(labMsMax), onNote: () => undefined, onProgress: () => undefined };
+  return (await buildNativeEtcd(etcdSourceOf("v3.7.5"), quiet)).path;
+}
 
 export function faultline(folder: string, ...words: readonly string[]) {
   const running = begin(["run", process.execPath, builtProgram, ...words], folder);

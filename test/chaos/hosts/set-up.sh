@@ -8,6 +8,9 @@
 #   zookeeper    Debian's ZooKeeper under its init script
 #   docker       Docker on machine 1, without containers and volumes
 #   containers   etcd1 to etcd3 in Docker on machine 1, with the client ports 12379, 22379 and 32379
+#   published    /usr/local/bin/etcd in Docker on each machine, with published ports and a named volume
+#   podman       the same in Podman, under the unit that Podman generates, with a directory of the host
+#   pod          the same as kubeadm's static pod, under a kubelet without an API server; one-machine.sh copies their files
 set -eu
 [ -e /etc/ssh/lab.pub ] || { echo "This script deletes data, so it runs only on a machine of lab.sh." >&2; exit 2; }
 n=$2 units=/etc/systemd/system
@@ -17,6 +20,17 @@ set_up_nothing() {
     docker ps --all --quiet | xargs -r docker rm --force
     docker volume prune --all --force
     systemctl stop docker.socket docker containerd
+    iptables --policy FORWARD ACCEPT
+  fi
+  if [ -e $units/container-etcd.service ]; then
+    systemctl disable --quiet --now container-etcd
+    rm $units/container-etcd.service
+  fi
+  if [ -e $units/kubelet.service ]; then
+    systemctl disable --quiet --now kubelet
+    for id in $(ctr --namespace k8s.io containers list --quiet); do ctr --namespace k8s.io tasks delete --force "$id" || :; done
+    systemctl stop containerd
+    rm -rf $units/kubelet.service /var/log/pods/* /var/log/containers/*
   fi
   if grep -q ^ENABLED=yes /etc/ufw/ufw.conf; then ufw disable; fi
   if [ -e $units/zookeeper.service ]; then systemctl stop zookeeper && rm -rf $units/zookeeper.service /tmp/zookeeper; fi
@@ -128,6 +142,66 @@ set_up_containers() {
       --network etcd --ip 172.30.0.1$member --publish ${member}2379:2379 etcd /usr/bin/etcd
   done
   etcdctl --endpoints 10.0.0.1:12379,10.0.0.1:22379,10.0.0.1:32379 --command-timeout 200s endpoint health
+}
+
+# Prints the arguments of `docker run` for this machine's member.
+published() {
+  environment 10.0.0. "$n" | sed 's,^ETCD_LISTEN_PEER_URLS=.*,ETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380,; /LOG_LEVEL/d' >/etc/etcd.env
+  echo --name etcd --env-file /etc/etcd.env --publish 2379:2379 --publish 2380:2380 --volume "$1:/etcd-data" \
+    latest-etcd /usr/local/bin/etcd --data-dir /etcd-data
+}
+
+set_up_published() {
+  systemctl start docker
+  [ -n "$(docker images --quiet latest-etcd)" ] || tar -cC / usr/local/bin/etcd | docker import - latest-etcd
+  docker run --detach --restart unless-stopped $(published etcd-data)
+}
+
+set_up_podman() {
+  podman image exists latest-etcd || tar -cC / usr/local/bin/etcd | podman import - latest-etcd
+  mkdir -m 700 /var/lib/etcd/default
+  podman create $(published /var/lib/etcd/default)
+  podman generate systemd --new --name etcd >$units/container-etcd.service
+  podman rm etcd
+  start container-etcd
+}
+
+# Usage: import_image NAME CONFIG FILE...
+import_image() (
+  name=$1 config=$2
+  shift 2
+  cd "$(mktemp -d)"
+  tar -chPf layer.tar "$@"
+  printf '{"architecture":"amd64","os":"linux","config":%s,"rootfs":{"type":"layers","diff_ids":["sha256:%s"]}}' \
+    "$config" "$(sha256sum <layer.tar | cut -d ' ' -f 1)" >config.json
+  printf '[{"Config":"config.json","RepoTags":["%s"],"Layers":["layer.tar"]}]' "$name" >manifest.json
+  tar -c ./* | ctr --namespace k8s.io images import -
+  rm -r "$PWD"
+)
+
+set_up_pod() {
+  cat >/etc/containerd/config.toml <<END
+version = 2
+[plugins."io.containerd.grpc.v1.cri"]
+  sandbox_image = "localhost/pause:lab"
+  cni.bin_dir = "/usr/lib/cni"
+  containerd.runtimes.runc = { runtime_type = "io.containerd.runc.v2", options = { SystemdCgroup = true } }
+END
+  cat >$units/kubelet.service <<END
+[Unit]
+Wants=containerd.service
+After=containerd.service rc-local.service
+[Service]
+ExecStart=/usr/local/bin/kubelet --config=/var/lib/kubelet/config.yaml --node-ip=10.0.0.$n --enable-server=false \\
+  --authorization-mode=AlwaysAllow --authentication-token-webhook=false --rotate-certificates=false --resolv-conf=
+Restart=always
+[Install]
+WantedBy=multi-user.target
+END
+  systemctl start containerd
+  import_image localhost/pause:lab '{"Entrypoint":["/usr/bin/sleep","infinity"]}' /usr/bin/sleep $(ldd /usr/bin/sleep | grep -o '/[^ ]*')
+  import_image "$(sed -n 's/^ *image: //p' /etc/kubernetes/manifests/etcd.yaml)" '{"Env":["PATH=/usr/local/bin"]}' /usr/local/bin/etcd
+  start kubelet
 }
 
 "set_up_$1" </dev/null >/dev/null

@@ -6,6 +6,7 @@ import { shellWord } from "../../../../core/text.ts";
 import { isRecord } from "../../../../scenarios/shape.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import { ask, type Host } from "./host.ts";
+import type { ServerProcess } from "./server-process.ts";
 import type { PortSettings, ServerSettings } from "./server-settings.ts";
 
 export interface Address {
@@ -54,12 +55,17 @@ const askForUser = `{
 const userIsNeeded = /user name (?:is empty|not found)|etcdserver: permission denied|CommonName of client|Status: true/;
 
 /** @throws OptionError if no source names the members */
-export async function readClusterFacts(host: Host, settings: ServerSettings): Promise<ClusterFacts> {
+export async function readClusterFacts(
+  host: Host,
+  server: ServerProcess,
+  settings: ServerSettings,
+): Promise<ClusterFacts> {
+  // A container listens in its own network, where the programs of the host can reach it.
+  const shell = server.runtime.isContained ? `nsenter -t ${server.pid} -n sh` : "sh";
   const script = [
-    requestFunction,
-    `{ ${variablesOf(settings.peer)} && request GET /members; } | answer`,
-    `{ ${variablesOf(settings.client)} && ${askForUser}; } | answer`,
-  ];
+    `${variablesOf(settings.peer)} && request GET /members`,
+    `${variablesOf(settings.client)} && ${askForUser}`,
+  ].map((line) => `${shell} -c ${shellWord(`${requestFunction}\n${line}`)} | answer`);
   const [list = "", access = ""] = await ask(host, script.join("\n"));
   const current = membersIn(list);
   const members = current ?? initialMembers(settings);

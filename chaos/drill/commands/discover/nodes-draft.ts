@@ -1,16 +1,18 @@
 /*
  * Turns the findings on one host into the text of a nodes file, and into remarks for the operator.
  */
-import { counted } from "../../../../core/text.ts";
+import { posix } from "node:path";
+import { counted, shellWord } from "../../../../core/text.ts";
 import type { NodesDraft } from "../../../../reports/init/init-command.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import { type Address, type ClusterFacts, type ListedMember, urlOf } from "./cluster-facts.ts";
 import type { Host } from "./host.ts";
+import type { Runtime } from "./server-runtime.ts";
 import type { ServerSettings } from "./server-settings.ts";
 
 interface Findings extends ClusterFacts {
   readonly host: Host;
-  readonly unit: string;
+  readonly runtime: Runtime;
   readonly settings: ServerSettings;
 }
 
@@ -63,7 +65,7 @@ function votersOf({ host, members }: Findings): Voter[] {
   return voters;
 }
 
-function nodes({ host, unit, settings, members, isCurrent }: Findings, voters: readonly Voter[]): Section {
+function nodes({ host, runtime, settings, members, isCurrent }: Findings, voters: readonly Voter[]): Section {
   const { name, dataDirectory, electionTimeoutMs } = settings;
   const lineOf = (voter: Voter, position: number): string => {
     const fields = [
@@ -77,10 +79,12 @@ function nodes({ host, unit, settings, members, isCurrent }: Findings, voters: r
   const learners = members.length - voters.length;
   return {
     lines: [
-      `# The settings are those of ${quoted(host.login)}. A node can have its own systemd, sudo, data-dir and peer-ports.`,
+      `# The settings are those of ${quoted(host.login)}. A node can have its own ${Object.keys(runtime.keys).join(", ")}, sudo, data-dir and peer-ports.`,
       "nodes:",
       ...voters.map(lineOf),
-      commented(`systemd: ${quoted(unit)}`, "the unit that the drill kills, pauses and starts"),
+      ...Object.entries(runtime.keys).map(([key, value]) =>
+        commented(`${key}: ${quoted(value)}`, "the drill kills, pauses and starts this server"),
+      ),
       `sudo: ${host.needsSudo}`,
       ...(settings.walDirectory === undefined ? [`data-dir: ${quoted(dataDirectory)}`] : []),
       commented(`peer-ports: [${[...ports].join(", ")}]`, "partitions and delays affect only these ports"),
@@ -89,7 +93,7 @@ function nodes({ host, unit, settings, members, isCurrent }: Findings, voters: r
     remarks: [
       {
         label: "found",
-        text: `${counted(voters.length, "voter")}; the unit ${unit} has its data in ${quoted(dataDirectory)}`,
+        text: `${counted(voters.length, "voter")}; ${runtime.title} has its data in ${quoted(dataDirectory)}`,
       },
       ...remarkIf(learners > 0, "note", `the file leaves out ${counted(learners, "learner")}`),
       ...remarkIf(
@@ -97,7 +101,12 @@ function nodes({ host, unit, settings, members, isCurrent }: Findings, voters: r
         "check",
         "the peer port did not list the members, so they come from initial-cluster; compare them with etcdctl member list",
       ),
-      ...Object.entries({ systemd: unit, "data-dir": dataDirectory }).flatMap(([key, value]) =>
+      ...remarkIf(
+        voters.length > 1 && /\/volumes\/[\da-f]{64}\//.test(dataDirectory),
+        "check",
+        "the volume is anonymous, so its path differs on each host; give each other node its own data-dir",
+      ),
+      ...Object.entries({ ...runtime.keys, "data-dir": dataDirectory }).flatMap(([key, value]) =>
         remarkIf(
           voters.length > 1 && value.includes(name),
           "check",
@@ -108,9 +117,26 @@ function nodes({ host, unit, settings, members, isCurrent }: Findings, voters: r
   };
 }
 
+/** The folder of kubeadm's certificates for etcd. Undefined for any other server. */
+function kubeadmFolderOf({ runtime, settings }: Findings): string | undefined {
+  const { caFile } = settings.client;
+  return "static-pod" in runtime.keys && caFile?.endsWith("/etcd/ca.crt") ? posix.dirname(caFile) : undefined;
+}
+
 /** etcd requires a client certificate whenever it has a trusted CA, also without client-cert-auth. */
-function tls({ settings }: Findings, voters: readonly Voter[]): Section {
+function tls(findings: Findings, voters: readonly Voter[]): Section {
   if (voters.every(({ client }) => client.scheme === "http")) return { lines: [], remarks: [] };
+  const { host, settings } = findings;
+  const folder = kubeadmFolderOf(findings);
+  if (folder !== undefined) {
+    const names = { cacert: "ca.crt", cert: "healthcheck-client.crt", key: "healthcheck-client.key" };
+    const pack = `${host.needsSudo ? "sudo " : ""}tar -cC ${shellWord(folder)} ${Object.values(names).join(" ")}`;
+    const text = `the TLS files beside the file: ssh ${shellWord(host.login)} ${shellWord(pack)} | tar -x`;
+    return {
+      lines: Object.entries(names).map(([key, file]) => `${key}: ${file}`),
+      remarks: [{ label: "needs", text }],
+    };
+  }
   const { caFile } = settings.client;
   const files = [
     ["cacert", "ca.pem", "the certificate of the CA that signed the members' certificates"],
@@ -142,8 +168,14 @@ function user({ needsUser, settings }: Findings): Section {
   };
 }
 
+/** It reads etcd through the API server, and allows for a failover of the load balancer. */
+const kubeadmSteady =
+  "for try in 1 2 3 4; do kubectl --request-timeout=5s get namespace default && exit; sleep 2; done; exit 1";
+
 /** A restore replaces only the data directory, so a log in another place would not fit it. */
-function limits({ settings }: Findings): Section {
+function limits(findings: Findings): Section {
+  const { settings } = findings;
+  const isKubeadm = kubeadmFolderOf(findings) !== undefined;
   const canRestore = settings.walDirectory === undefined;
   const snapshots = canRestore
     ? "stale snapshots too: a drill may set one node's data aside and restore an older copy; remove lostDisk to forbid that"
@@ -155,11 +187,19 @@ function limits({ settings }: Findings): Section {
       "# lostDisk restores a stale snapshot, powerLoss reboots without a sync, and clockAhead and clockBack set the clock.",
       `allow: [${canRestore ? "lostDisk" : ""}]`,
       commented("# failover-limit: 5000", "a longer gap in the writes is a violation, in milliseconds"),
-      commented("# steady: ./check-service.sh", "runs on this machine; if it fails, the drill repairs and ends"),
+      commented(
+        `# steady: ${isKubeadm ? kubeadmSteady : "./check-service.sh"}`,
+        "runs on this machine; if it fails, the drill repairs and ends",
+      ),
     ],
     remarks: [
       { label: "allows", text: "kills, stops, pauses, partitions, and delay and loss between the peers" },
       { label: "allows", text: snapshots },
+      ...remarkIf(
+        isKubeadm,
+        "check",
+        "each API server of kubeadm fails with its local member; enable steady in the file, so that the drill notices when Kubernetes stops answering",
+      ),
     ],
   };
 }

@@ -9,6 +9,7 @@ import { messageOf, shellWord } from "../../../../core/text.ts";
 import { isRecord } from "../../../../scenarios/shape.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import { ask, type Host } from "./host.ts";
+import { readHostPaths, type ToHost } from "./host-paths.ts";
 import type { ServerProcess } from "./server-process.ts";
 
 /** The client port or the peer port. The files are absolute paths on the host. */
@@ -22,6 +23,7 @@ export interface PortSettings {
 
 export interface ServerSettings {
   readonly name: string;
+  /** On the host. */
   readonly dataDirectory: string;
   readonly walDirectory: string | undefined;
   readonly electionTimeoutMs: number;
@@ -34,9 +36,12 @@ export interface ServerSettings {
 /** Returns the value of a flag; undefined if it is absent or empty. */
 type Lookup = (flag: string) => string | undefined;
 
-/** @throws OptionError if the configuration file cannot be read */
+/** @throws OptionError if the configuration file cannot be read, or the data is in no volume */
 export async function readSettings(host: Host, server: ServerProcess): Promise<ServerSettings> {
-  const absolute = (path: string | undefined) => path && posix.resolve("/", server.directory, path);
+  const toHost: ToHost = server.runtime.isContained ? await readHostPaths(host, server.pid) : (path) => path;
+  const inServer = (path: string): string => posix.resolve("/", server.directory, path);
+  const absolute = (path: string | undefined) =>
+    path && (toHost(inServer(path)) ?? `/proc/${server.pid}/root${inServer(path)}`);
   const configFile = absolute(givenTo(server)("config-file"));
   const value = configFile === undefined ? givenTo(server) : await readConfigFile(host, configFile);
   const urls = (flag: string, port: number) => (value(flag) ?? `http://localhost:${port}`).split(",");
@@ -48,11 +53,20 @@ export async function readSettings(host: Host, server: ServerProcess): Promise<S
   const name = value("name") ?? "default";
   const electionTimeoutMs = Number(value("election-timeout") ?? 1_000);
   if (!Number.isInteger(electionTimeoutMs)) {
-    throw new OptionError(`${host.login}: the election-timeout of ${server.unit} is not a whole number; correct it`);
+    throw new OptionError(
+      `${host.login}: the election-timeout of ${server.runtime.title} is not a whole number; correct it`,
+    );
+  }
+  const dataInServer = inServer(value("data-dir") ?? `${name}.etcd`);
+  const dataDirectory = toHost(dataInServer);
+  if (dataDirectory === undefined) {
+    throw new OptionError(
+      `${host.login}: the data directory ${dataInServer} of ${server.runtime.title} is outside any volume; move it to a named volume or a directory of the host`,
+    );
   }
   return {
     name,
-    dataDirectory: posix.resolve("/", server.directory, value("data-dir") ?? `${name}.etcd`),
+    dataDirectory,
     walDirectory: absolute(value("wal-dir")),
     electionTimeoutMs,
     initialCluster: value("initial-cluster"),

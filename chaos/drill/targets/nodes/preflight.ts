@@ -41,7 +41,7 @@ export async function checkNodes(file: NodesFile, plans: readonly Plan[]): Promi
   return [
     warnings.length === 0 ? "the file is valid" : "the file has warnings",
     ...(remote.length > 0 ? ["the logins work"] : []),
-    ...(remote.some(({ supervisor }) => supervisor !== undefined) ? ["the units and programs are there"] : []),
+    ...(remote.some(({ supervisor }) => supervisor !== undefined) ? ["the servers and programs are there"] : []),
     ...(file.steady === undefined ? [] : ["steady succeeds"]),
   ];
 }

@@ -5,8 +5,8 @@
 import { appendFileSync } from "node:fs";
 import { unreachable } from "../../../../../core/index.ts";
 import { messageOf } from "../../../../../core/text.ts";
-import type { ExitStatus } from "../../../../../scenarios/drive/exit.ts";
 import { type End, endOf, killedBy } from "../../../../../scenarios/drive/process-ends.ts";
+import { showsBug } from "../../../../../scenarios/drive/process-exit.ts";
 import type { LogReader } from "../preset/server-log.ts";
 import type { ServerEvent } from "../runtimes/runtime.ts";
 
@@ -16,6 +16,9 @@ interface Listener {
   /** @param isExpected a command of the drill has caused it */
   ended(end: End, isExpected: boolean): void;
 }
+
+type Cause = "kill" | "stop";
+type ExitEvent = Extract<ServerEvent, { readonly type: "exit" }>;
 
 /** Enough for the stacks of a panic. */
 const lastLinesMax = 2_000;
@@ -34,8 +37,9 @@ export class NodeProcess implements LogReader {
   #hasRestarted = false;
   /** The log lags behind the commands, so it has its own view. */
   #inLog: "running" | "stopping" | "ended" = "running";
-  #expected: "kill" | "stop" | undefined;
-  #exit: { readonly status: ExitStatus; readonly wasAsked: boolean } | undefined;
+  /** The ends that the drill has caused, and that the log has not shown yet. */
+  #expected: Cause[] = [];
+  #exit: (ExitEvent & { readonly cause: Cause | "operator" | undefined }) | undefined;
 
   constructor(listener: Listener) {
     this.#listener = listener;
@@ -47,8 +51,8 @@ export class NodeProcess implements LogReader {
   }
 
   /** Call it before a command that ends the process, and with undefined if the process has survived it. */
-  expect(end: "kill" | "stop" | undefined): void {
-    this.#expected = end;
+  expect(end: Cause | undefined): void {
+    this.#expected = end === undefined ? [] : [...this.#expected, end];
   }
 
   /** Reports a start, unless it is known already. */
@@ -66,6 +70,7 @@ export class NodeProcess implements LogReader {
   }
 
   noteBoot(): void {
+    this.#expected = [];
     this.#inLog = "ended";
   }
 
@@ -79,14 +84,18 @@ export class NodeProcess implements LogReader {
         this.logProblem = event.reason;
         break;
       case "starting":
+        // The log has missed the exit.
+        if (!hasEnded) this.#expected.shift();
+        this.#readStart();
+        break;
       case "started":
-        if (event.type === "starting" || hasEnded || this.end !== undefined) this.#readStart();
+        if (hasEnded || this.end !== undefined) this.#readStart();
         break;
       case "stopping":
         if (!hasEnded) this.#inLog = "stopping";
         break;
       case "exit":
-        if (!hasEnded) this.#readExit(event.status, event.wasAsked === true || this.#inLog === "stopping");
+        if (!hasEnded) this.#readExit(event);
         break;
       default:
         unreachable(event);
@@ -108,13 +117,13 @@ export class NodeProcess implements LogReader {
     this.flush();
     this.#hasRestarted = true;
     this.#inLog = "running";
-    this.#expected = undefined;
     this.#lines = [];
     this.started();
   }
 
-  #readExit(status: ExitStatus, wasAsked: boolean): void {
-    if (this.#expected !== "kill") this.#exit = { status, wasAsked };
+  #readExit(exit: ExitEvent): void {
+    const cause = this.#expected.shift() ?? (this.#inLog === "stopping" ? "operator" : undefined);
+    if (cause !== "kill") this.#exit = { ...exit, cause };
     this.#inLog = "ended";
     setTimeout(this.flush, lastLinesMs).unref();
   }
@@ -122,9 +131,13 @@ export class NodeProcess implements LogReader {
   /** Reports an exit that still waits for its last lines. */
   readonly flush = (): void => {
     if (this.#exit === undefined) return;
-    const [{ status, wasAsked }, isExpected] = [this.#exit, this.#expected === "stop"];
+    const { status, mayBeAsked, cause } = this.#exit;
     this.#exit = undefined;
     const log = [...this.#lines];
-    this.ended(endOf({ status }, { ...withoutDiskFaults, log, wasAsked: wasAsked || isExpected }), isExpected);
+    const end: End =
+      mayBeAsked && !showsBug({ status, log })
+        ? { status, reason: "stopped", wasAsked: true, log }
+        : endOf({ status }, { ...withoutDiskFaults, log, wasAsked: cause !== undefined });
+    this.ended(end, cause === "stop");
   };
 }

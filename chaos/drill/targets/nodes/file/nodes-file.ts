@@ -26,7 +26,7 @@ import { OptionError } from "../../../../cluster/cluster-error.ts";
 import type { Credentials } from "../../../../cluster/credentials.ts";
 import { storeBeside } from "../../store/load-store.ts";
 import { type CommandName, type Damage, damageNames, damages, writtenCommands } from "./damages.ts";
-import type { Supervisor } from "./supervisor.ts";
+import { conflictingKeysOf, type Supervisor, supervisorKeys, supervisorOf } from "./supervisor.ts";
 
 /** A shell command for the node, or one for the drill's machine, such as that of a hypervisor. */
 type Command = string | { readonly local: string };
@@ -88,7 +88,7 @@ const ports: Shape<{ readonly [name: string]: number }> = (value, place) =>
 /** The file has these keys for all nodes, and a node can replace them. */
 const ofEachNode = {
   commands,
-  systemd: matching(/^\w[\w.@:-]*$/, "the name of one unit, such as etcd"),
+  ...supervisorKeys,
   sudo: trueOrFalse,
   "data-dir": matching(/^\/[^\0\n]+$/, "an absolute path, such as /var/lib/etcd"),
   "peer-ports": listOf(port),
@@ -154,7 +154,7 @@ export function readNodesFile(path: string): NodesFile {
   yaml.visit(document, {
     Pair(_key, { key, value }) {
       // An id such as 0123 or 12e4 must keep its spelling.
-      const isContainer = yaml.isScalar(key) && key.value === "container";
+      const isContainer = yaml.isScalar(key) && ["container", "docker", "podman"].includes(String(key.value));
       if (isContainer && yaml.isScalar(value) && typeof value.value === "number") value.value = value.source;
     },
     Alias(_key, alias) {
@@ -165,6 +165,11 @@ export function readNodesFile(path: string): NodesFile {
   refuse(file(written, ""));
   const nodes = nodesOf(written);
   if (nodes.length === 0) refuse({ place: ".nodes", problem: "is empty", remedy: "list each voter of the cluster" });
+  for (const [position, each] of written.nodes.entries()) {
+    const keys = conflictingKeysOf({ ...written, ...each });
+    const remedy = "keep one; only systemd may accompany docker or podman";
+    if (keys.length > 0) refuse({ place: `.nodes[${position}]`, problem: `it has ${keys.join(" and ")}`, remedy });
+  }
   for (const each of nodes) refuse(issueOf(each, nodes));
   const { store } = written;
   if (store !== undefined && !namesStore(store)) {
@@ -226,14 +231,15 @@ const etcdPeerPort = 2380;
 
 const nodesOf = (written: Written): Node[] =>
   written.nodes.map((each, position) => {
-    const { systemd, sudo, "data-dir": dataDir, "peer-ports": peerPorts } = { ...written, ...each };
+    const { sudo, "data-dir": dataDir, "peer-ports": peerPorts, ...keys } = { ...written, ...each };
+    const supervisor = supervisorOf(keys);
     return {
       name: `n${position + 1}`,
       address: addressOf(each).host,
       ...each,
       commands: { ...written.commands, ...each.commands },
-      supervisor: systemd === undefined ? undefined : { type: "unit", name: systemd.replace(/\.service$/, "") },
-      usesSudo: sudo ?? (systemd !== undefined && each.ssh?.startsWith("root@") !== true),
+      supervisor,
+      usesSudo: sudo ?? (supervisor !== undefined && each.ssh?.startsWith("root@") !== true),
       dataDir: dataDir?.replace(/\/+$/, ""),
       peerPorts: peerPorts ?? (written.store === undefined ? [etcdPeerPort] : []),
     };
@@ -254,7 +260,7 @@ function issueOf(own: Node, all: readonly Node[]): ValidationIssue | undefined {
   const lacksPlace = (it: Command): boolean =>
     (own.ssh === undefined && typeof it === "string") || lineOf(it).includes("{container}");
   if (own.ssh === undefined && (own.supervisor !== undefined || own.usesSudo))
-    return { place, problem: "systemd and sudo need a login", remedy: "add ssh" };
+    return { place, problem: "the preset and sudo need a login", remedy: "add ssh" };
   // A forgotten `ssh` must not stop the services of the operator's own machine.
   if (own.container === undefined && Object.values(own.commands).some(lacksPlace)) {
     return {
@@ -270,7 +276,11 @@ function issueOf(own: Node, all: readonly Node[]): ValidationIssue | undefined {
       it !== own && it.supervisor !== undefined && it.supervisor.name === own.supervisor?.name && it.ssh === own.ssh,
   );
   if (same !== undefined)
-    return { place, problem: `${same.name} has the same login and unit`, remedy: "correct ssh or systemd" };
+    return {
+      place,
+      problem: `${same.name} has the same login and server`,
+      remedy: "correct ssh, or the name of its unit or container",
+    };
   // The preset and the operator each know only their own rules, queues and copies.
   const paired: readonly Damage[] = ["cut", "delay", "copy"];
   const unpaired = paired.find((name) => own.supervisor !== undefined && !has(name) && has(damages[name].repair));

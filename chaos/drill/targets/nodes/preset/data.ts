@@ -16,14 +16,17 @@ const asideNameOf = ({ name }: Copy): string => `member.before-${name}`;
 /** Where a restore leaves the data that the node had. */
 export const asidePathOf = (copy: Copy): string => `${copy.dataDir}/${asideNameOf(copy)}`;
 
-/** Enters the data directory. It demands twice the size of the data, so that the server can still write after the copy. */
+/**
+ * Enters the data directory, which a container knows under another path. It demands twice the size of the data, so that the
+ * server can still write after the copy.
+ */
 export const checkData = (
   runtime: Runtime,
   dataDir: string,
 ): string => `cd ${shellWord(dataDir)} || ${fail(`${dataDir} is no directory; correct data-dir`)}
 ${runtime.findProcesses}
-for process in $processes; do readlink $process/fd/* || :; done |
-  grep -qF "$(pwd -P)/member/wal" ||
+for process in $processes; do stat -L -c %d:%i $process/fd/* 2>/dev/null || :; done |
+  grep -qxF "$(stat -L -c %d:%i member/wal member/wal/* 2>/dev/null)" ||
   ${fail(`${runtime.name} has no log open below ${dataDir}/member/wal; correct data-dir, or write the commands copy and restore`)}
 [ "$(stat -c %m . member member/* | sort -u | wc -l)" = 1 ] && [ -z "$(find member -type l)" ] ||
   ${fail(`${dataDir}/member has a mount or a symbolic link; write the commands copy and restore`)}

@@ -37,9 +37,11 @@ export function cut(preset: Preset, ends: Ends): string {
   const table = tableOf(preset);
   const drop = (side: string): string =>
     `add rule ${table} input ${familyOf(ends.peer)} saddr $peer tcp ${side} { ${portsOf(ends).join(", ")} } drop`;
+  // The packets for a published port are forwarded, and only the first hook sees them before their ports change.
+  const hook = preset.runtime.isForwarded ? "prerouting priority -300" : "input priority -10";
   return `${findPeer(ends.peer)}
 nft "add table ${table}
-  add chain ${table} input { type filter hook input priority -10; }
+  add chain ${table} input { type filter hook ${hook}; }
   ${drop("dport")}
   ${drop("sport")}"
 : >${stateDirOf(preset)}/partition`;

@@ -7,7 +7,7 @@
 import { shellWord } from "../../../../../core/text.ts";
 import type { ExitStatus } from "../../../../../scenarios/drive/exit.ts";
 import type { Damage } from "../file/damages.ts";
-import type { Node } from "../file/nodes-file.ts";
+import { addressOf, type Node } from "../file/nodes-file.ts";
 
 export interface Runtime {
   /** It is part of the names of the lock, the timer and the table, and needs no quotes. */
@@ -77,8 +77,8 @@ export type ServerEvent =
   | { readonly type: "line"; readonly text: string }
   /** `started` may follow `starting`, or come alone. */
   | { readonly type: "starting" | "started" | "stopping" }
-  /** `wasAsked`: the source shows no `stopping`, and the exit may be that of an orderly stop. */
-  | { readonly type: "exit"; readonly status: ExitStatus; readonly wasAsked?: boolean }
+  /** `mayBeAsked`: the source shows no `stopping`, and the exit may be that of an orderly stop. */
+  | { readonly type: "exit"; readonly status: ExitStatus; readonly mayBeAsked?: boolean }
   /** Lines are missing. */
   | { readonly type: "gap"; readonly reason: string };
 
@@ -87,6 +87,8 @@ export const fail = (text: string): string => `{ echo ${shellWord(text)} >&2; ex
 
 export const needsProgram = (program: string, from: string): string =>
   `command -v ${program} >/dev/null || ${fail(`${program} is missing; install ${from} on this node`)}`;
+
+export const portsOf = (node: Node): number[] => [addressOf(node).port, ...node.peerPorts];
 
 /** A filter of ss. */
 export const filterOf = (ports: readonly number[]): string =>

@@ -2,9 +2,9 @@
  * The runtime of a server that runs in a unit of systemd.
  */
 import type { Damage } from "../file/damages.ts";
-import { addressOf, type Node } from "../file/nodes-file.ts";
+import type { Node } from "../file/nodes-file.ts";
 import { journalOf } from "./journal.ts";
-import { fail, findListeners, pausedFacts, presetMakes, type Runtime } from "./runtime.ts";
+import { fail, findListeners, pausedFacts, portsOf, presetMakes, type Runtime } from "./runtime.ts";
 
 /** Expands to a property of the unit. */
 const show = (unit: string, property: string): string => `$(systemctl show --value -p ${property} ${unit})`;
@@ -12,8 +12,11 @@ const show = (unit: string, property: string): string => `$(systemctl show --val
 /** Expands to the folders below /proc of the unit's processes. */
 const processesOf = (unit: string): string => `$(grep -lsF /${unit}.service /proc/[0-9]*/cgroup | sed 's,/cgroup$,,')`;
 
-/** @param unit without ".service" */
-export const unitRuntime = (unit: string): Runtime => ({
+/**
+ * @param unit without ".service"
+ * @param runsContainer its main process only waits for the server, and passes the exit code on
+ */
+export const unitRuntime = (unit: string, { runsContainer = false } = {}): Runtime => ({
   name: unit,
   title: `the unit ${unit}`,
   keys: "systemd",
@@ -33,40 +36,40 @@ export const unitRuntime = (unit: string): Runtime => ({
   isUp: `systemctl is-active --quiet ${unit}`,
   printLastStart: `systemctl show --value -p ExecMainPID ${unit}`,
   printLastLog: `journalctl --sync; journalctl -o cat "_SYSTEMD_INVOCATION_ID=${show(unit, "InvocationID")}"`,
-  hold: dropInOf(unit),
-  facts: unitFacts(unit, `processes=${processesOf(unit)}`),
+  hold: dropInOf(unit, runsContainer),
+  facts: unitFacts(unit),
   log: journalOf(unit),
-  checks: (node, needed) => unitChecks(node, unit, needed),
+  checks: (node, needed) => unitChecks(node, unit, needed, runsContainer),
 });
 
 /**
  * The drop-in keeps systemd from restarting a killed server at once, and leaves its reaction to crashes as it is. Its
  * removal starts a server that the kernel has killed meanwhile.
  */
-function dropInOf(unit: string): NonNullable<Runtime["hold"]> {
+function dropInOf(unit: string, runsContainer: boolean): NonNullable<Runtime["hold"]> {
   const folder = `/run/systemd/system/${unit}.service.d`;
   const file = `${folder}/zz-faultline-drill.conf`;
   return {
     make: `mkdir -p ${folder}
-printf '[Service]\\nRestartPreventExitStatus=SIGKILL\\n' >${file}
+printf '[Service]\\nRestartPreventExitStatus=SIGKILL${runsContainer ? " 137" : ""}\\n' >${file}
 systemctl daemon-reload`,
     undo: `rm -f ${file}
 rmdir ${folder} 2>/dev/null
 systemctl daemon-reload || code=1
-if systemctl is-failed --quiet ${unit} && [ "${show(unit, "ExecMainStatus")}" = 9 ]; then
+if systemctl is-failed --quiet ${unit} && [ "${show(unit, "ExecMainStatus")}" = ${runsContainer ? 137 : 9} ]; then
   systemctl start --no-block ${unit} || code=1
 fi`,
     leftover: { name: file, test: `[ -e ${file} ]`, repair: `rm ${file} && systemctl daemon-reload` },
   };
 }
 
-const unitFacts = (unit: string, findProcesses: string): string =>
+const unitFacts = (unit: string): string =>
   `facts=$(systemctl show -p Restart,RestartPreventExitStatus,UnitFileState,SubState ${unit}) || exit
 printf '%s\\n' "$facts" | sed -nE '/^SubState=/!s/^/policy /p; s/^SubState=(dead|failed|exited|auto-restart)/process the unit ${unit} has the state \\1/p'
-${findProcesses}
+processes=${processesOf(unit)}
 ${pausedFacts(unit)}`;
 
-function unitChecks(node: Node, unit: string, needed: readonly Damage[]): string[] {
+function unitChecks(node: Node, unit: string, needed: readonly Damage[], runsContainer: boolean): string[] {
   const { commands } = node;
   const expect = (property: string, value: string, otherwise: string): string =>
     `[ "${show(unit, property)}" = ${value} ] || ${fail(otherwise)}`;
@@ -77,7 +80,7 @@ function unitChecks(node: Node, unit: string, needed: readonly Damage[]): string
   return [
     expect("LoadState", "loaded", `it has no unit ${unit}; correct systemd in the nodes file`),
     expect("Id", `${unit}.service`, `${unit} is only an alias; set systemd to the name that systemctl status prints`),
-    (!("kill" in commands) || makes("pause", "copy")) && checkServer(node, unit),
+    !runsContainer && (!("kill" in commands) || makes("pause", "copy")) && checkServer(node, unit),
     expect("SubState", "running", `the unit ${unit} does not run; start it, or correct systemd in the nodes file`),
     expect(
       "NeedDaemonReload",
@@ -121,7 +124,7 @@ const containerTools = "conmon|podman|docker|docker-compose|docker-proxy|nerdctl
  * process listens, and only a container's tool in the unit is a sign.
  */
 function checkServer(node: Node, unit: string): string {
-  const ports = [addressOf(node).port, ...node.peerPorts];
+  const ports = portsOf(node);
   const server = `the server on port ${ports.join(" or ")}`;
   return `is_tool() { grep -Eqsx '${containerTools}' $1/comm; }
 ${findListeners(ports)}
@@ -134,7 +137,7 @@ for process in $listeners; do is_tool $process || ! grep -qsF /${unit}.service $
   } print "of " $1, $2, $3, $4 }')
   else container=$(grep -Eos '[0-9a-f]{64}' $process/cgroup | cut -c 1-12 | head -n 1)
   fi
-  [ -z "$container" ] || { echo "${server} runs in the container $container, which a signal to the unit ${unit} would miss; write your own commands, as in \\"Containers\\" in nodes-files.md" >&2; exit 1; }
+  [ -z "$container" ] || { echo "${server} runs in the container $container, which a signal to the unit ${unit} would miss; add the key docker or podman with its name, or run faultline init --nodes" >&2; exit 1; }
 done
 [ -n "$inside" ] || [ -z "$listeners" ] ||
   ${fail(`${server} is no process of the unit ${unit}; correct systemd in the nodes file`)}`;

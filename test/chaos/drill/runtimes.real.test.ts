@@ -1,0 +1,204 @@
+/*
+ * Runs the scripts for containers and static pods on a stand-in for a node. Their signals are real, and reach processes
+ * that the test has started. test/chaos/hosts runs them on the real runtimes.
+ */
+import { spawn } from "node:child_process";
+import { appendFileSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { readProc } from "../../../chaos/cluster/process/process-tree.ts";
+import { commandOn, runCommand } from "../../../chaos/drill/targets/nodes/control/node-commands.ts";
+import { NodeProcesses } from "../../../chaos/drill/targets/nodes/cycle/node-processes.ts";
+import type { Damage } from "../../../chaos/drill/targets/nodes/file/damages.ts";
+import { preflightScript } from "../../../chaos/drill/targets/nodes/preset/preset.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
+import { type Files, standInNode } from "./stand-in-node.ts";
+
+const id = "c0".repeat(32);
+const logs = "var/log/pods/kube-system_etcd-cp1_1f/etcd";
+const time = "2020-01-01T00:00:00Z";
+const volume = "31 30 8:1 /srv /data rw - ext4 /dev/sda1 rw\n";
+
+/** The folder `container` has its properties. */
+const engine = `case $* in
+  ps*) ! grep -q running container/State.Status || echo ${id} ;;
+  *policy*) echo policy always ;;
+  "container inspect"*) cat container/$(echo "$4" | tr -d '{}' | sed 's/^[^.]*[.]//') ;;
+  kill* | stop*) echo exited >container/State.Status ;;
+  start*) echo running >container/State.Status ;;
+  port*) cat container/ports ;;
+  events*) exec tail -f container/events ;;
+  logs*) cat container/log && : >container/log ;;
+esac`;
+
+function startProcess(): number {
+  const child = spawn("sleep", ["3600"], { stdio: "ignore" });
+  onTestFinished(() => void child.kill("SIGKILL"));
+  return Number(child.pid);
+}
+
+const stateOf = (pid: number): string => /State:\s(\w)/.exec(readProc(pid, "status") ?? "")?.[1] ?? "gone";
+const untilState = (pid: number, state: string) => waitUntil(() => stateOf(pid) === state, `the state ${state}`);
+
+type Kind = "docker" | "unit" | "pod";
+const keysOf = {
+  docker: { systemd: undefined, docker: "db" },
+  unit: { podman: "db" },
+  pod: { systemd: undefined, "static-pod": "etcd" },
+};
+
+/** @param changes may name the folders of the server and of its parent as SERVER and PARENT */
+function nodeWith(kind: Kind, changes: Files = {}) {
+  const server = startProcess();
+  const parent = startProcess();
+  const group = { docker: `docker-${id}`, unit: `libpod-${id}`, pod: `pod1f.slice/cri-containerd-${id}` }[kind];
+  const files: Files = {
+    engine,
+    "container/State.Status": "running",
+    "container/State.StartedAt": time,
+    "container/Config.Labels": "map[]",
+    "container/HostConfig.AutoRemove": "false",
+    "container/HostConfig.RestartPolicy.Name": "no",
+    "container/ports": "2379/tcp -> 0.0.0.0:2379",
+    "container/events": "",
+    "container/log": "",
+    "SERVER/cgroup": `0::/${group}.scope\n`,
+    "SERVER/exe": "",
+    "SERVER/status": `PPid:\t${parent}\n`,
+    "SERVER/fdinfo/3": "mnt_id:\t31\n",
+    "SERVER/mountinfo": volume,
+    "PARENT/comm": { docker: "runc\n", unit: "conmon\n", pod: "containerd-shim\n" }[kind],
+    "PARENT/cmdline": `k8s.io\0${id}\0`,
+    "PARENT/cgroup": "0::/system.slice/etcd.service\n",
+    "proc/8/comm": "kubelet\n",
+    [`${logs}/0.log`]: `${time} stderr F earlier\n`,
+    listeners: kind === "pod" ? `pid=${server}` : "",
+    quirk: `case $call in "systemctl show -p MainPID"*) echo MainPID=${parent}; exit ;; esac`,
+    ...changes,
+  };
+  const placed = Object.entries(files).map(([name, text]) => [
+    name.replace("SERVER", `proc/${server}`).replace("PARENT", `proc/${parent}`),
+    text,
+  ]);
+  const standIn = standInNode(Object.fromEntries(placed), keysOf[kind]);
+  const { file, node, peer, control, path } = standIn;
+  for (const name of [`proc/${server}/fd`, "var/log/containers"]) mkdirSync(path(name));
+  symlinkSync(path("it's data/member/wal/0.wal"), path(`proc/${server}/fd/3`));
+  symlinkSync(path(`${logs}/0.log`), path(`var/log/containers/etcd-cp1_kube-system_etcd-${id}.log`));
+  const run = (script: string) => runCommand(commandOn(file, node, { script }), 240);
+  return {
+    ...standIn,
+    server,
+    parent,
+    make: (...some: Damage[]) => control.make(some.map((damage) => ({ node, damage, peer, copy: "copy" }))),
+    check: (...needed: Damage[]) => run(preflightScript(node, [peer], needed)),
+    fireTimer: () => run("sh faultline-drill-*.timer"),
+  };
+}
+
+describe.skipIf(process.platform !== "linux")("the runtimes, whose scripts need Linux's utilities", () => {
+  test.each<Kind>(["docker", "unit", "pod"])(
+    "%s: a pause reaches only the server, and the timer ends it",
+    async (kind) => {
+      const { check, make, fireTimer, server, parent, read } = nodeWith(kind);
+      await check("kill", "stop", "pause", "copy", "restore");
+      await make("arm", "copy", "pause");
+      await untilState(server, "T");
+      expect([stateOf(parent), read("it's data/member.copy/wal/0.wal")]).toEqual(["S", "old"]);
+      await fireTimer();
+      await untilState(server, "S");
+      expect(read("it's data/member.copy")).toBeUndefined();
+    },
+  );
+
+  test.each<[Kind, string]>([
+    ["docker", "prerouting"],
+    ["unit", "prerouting"],
+    ["pod", "input"],
+  ])("%s: a partition uses the hook %s", async (kind, hook) => {
+    const { make, read } = nodeWith(kind);
+    await make("arm", "cut");
+    expect(read("table")).toContain(`hook ${hook} `);
+  });
+
+  test("the timer gives a container that has not started its present data, and starts it", async () => {
+    const { make, write, fireTimer, read } = nodeWith("docker");
+    await make("arm", "copy");
+    write("it's data/member/wal/0.wal", "new");
+    await make("kill", "restore");
+    const state = () => ["container/State.Status", "it's data/member/wal/0.wal"].map(read);
+    expect(state()).toEqual(["exited", "old"]);
+    await fireTimer();
+    expect(state()).toEqual(["running", "new"]);
+  });
+
+  test("the unit of a container does not restart it after the exit code of a kill", async () => {
+    const { make, read } = nodeWith("unit");
+    await make("arm", "kill");
+    expect(["unit/RestartPreventExitStatus", "container/State.Status"].map(read)).toEqual(["SIGKILL 137", "exited"]);
+  });
+
+  test("the shim of a killed pod is paused until the repair", async () => {
+    const { make, fireTimer, server, parent } = nodeWith("pod");
+    await make("arm", "kill");
+    await Promise.all([untilState(server, "gone"), untilState(parent, "T")]);
+    await fireTimer();
+    await untilState(parent, "S");
+  });
+
+  const ownFiles = { "SERVER/mountinfo": "31 1 0:50 / / rw - overlay overlay rw\n" };
+
+  test.each<[Kind, string, Files]>([
+    ["docker", "runs no container db", { "container/State.Status": "exited" }],
+    ["docker", "is not the server on port 2379 or 2380", { "container/ports": "80/tcp -> 0.0.0.0:12379" }],
+    ["docker", "started with --rm", { "container/HostConfig.AutoRemove": "true" }],
+    ["docker", "an orchestrator", { "container/Config.Labels": "map[com.docker.swarm.task:]" }],
+    ["docker", "add systemd: etcd", { "PARENT/comm": "conmon\n" }],
+    ["docker", "would not start after a reboot", {}],
+    ["docker", "outside any lasting volume", ownFiles],
+    ["unit", "outside any lasting volume", { "SERVER/mountinfo": volume.replace("/srv", `/volumes/${id}/_data`) }],
+    ["unit", "does not wait for the container", { "PARENT/comm": "sleep\n" }],
+    ["pod", "outside any lasting volume", ownFiles],
+    ["pod", "no static pod runs", { "SERVER/cgroup": "0::/\n" }],
+    ["pod", "does not run on containerd", { "PARENT/comm": "conmon\n" }],
+    ["pod", "no kubelet runs", { "proc/8/comm": "sleep\n" }],
+    ["pod", "is not the server on the host's port", { listeners: "" }],
+  ])("%s: the preflight says %j", async (kind, reason, changes) => {
+    const checking = nodeWith(kind, changes).check("kill", "reboot");
+    await expect(checking).rejects.toMatchObject({ reason: expect.stringContaining(reason) });
+  });
+
+  /** Follows the node's log. `ends` has the reason and the last lines of each exit. */
+  async function follow({ file, path }: ReturnType<typeof nodeWith>) {
+    const processes = new NodeProcesses(file, { logFileOf: path });
+    const ends: string[] = [];
+    processes.onSurprise = (_, { reason, log }) => ends.push(`${reason}: ${log.join()}`);
+    onTestFinished(async () => void (await processes.close()));
+    await processes.opened();
+    return { processes, ends };
+  }
+
+  test("the log of a container has the lines before each exit, and those at the end", async () => {
+    const standIn = nodeWith("docker", {
+      "container/events": "db1 die 1000000000000000001 1\ndb die 1000000000000000002 2\ndb start 1000000000000000003\n",
+      "container/log": `${time} panic: no\n`,
+    });
+    const { processes, ends } = await follow(standIn);
+    await waitUntil(() => ends.length > 0, "the exit");
+    standIn.write("container/log", `${time} ready\n`);
+    expect(await processes.close()).toEqual([expect.objectContaining({ reason: expect.stringContaining("n2") })]);
+    expect([ends, standIn.read("n1")]).toEqual([["crash: panic: no"], "panic: no\nready"]);
+    expect(standIn.read("calls")).toMatch(/--until 1000000000.000000002 db.*--since 1000000000.000000002 db/s);
+  });
+
+  test("the log of a pod continues in the file of its next incarnation", async () => {
+    const standIn = nodeWith("pod");
+    const { path, write, read, server } = standIn;
+    const { ends } = await follow(standIn);
+    appendFileSync(path(`${logs}/0.log`), `${time} stderr F panic: no\n`);
+    rmSync(path(`proc/${server}/exe`));
+    await waitUntil(() => ends.length > 0, "the exit");
+    write(`${logs}/1.log`, `${time} stderr F ready\n`);
+    await waitUntil(() => read("n1") === "panic: no\nready", "the next line");
+    expect(ends).toEqual(["crash: panic: no"]);
+  });
+});
