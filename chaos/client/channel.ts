@@ -1,21 +1,26 @@
 /*
  * The gRPC channel of a client. It replaces a connection whose calls keep timing out, for example because a firewall has
- * forgotten it, or because its handshake hangs. grpc-js would keep such a connection.
+ * forgotten it, or because its handshake hangs. grpc-js would keep such a connection. If an earlier attempt was refused,
+ * the calls fail at once during that handshake. Podman causes this: it holds a published port before the server listens.
  *
  * The new connection takes over only when the server has answered on it. So a paused server still finds all calls on the
  * old one when it resumes, which is how a drill finds stale reads. No call is ever ended or repeated.
  */
 import type { EventEmitter } from "node:events";
-import { type Client, type StatusObject, status } from "@grpc/grpc-js";
+import { type Client, connectivityState, type StatusObject, status } from "@grpc/grpc-js";
 
-/** A new connection is tried after this many timeouts in a row, which must also span this time. */
+/** A new connection is tried after this many timeouts or unsent calls in a row, which must also span this time. */
 export const silenceMin = { timeouts: 3, ms: 3_000 } as const;
-const connectMs = 10_000;
+/** The time for a new connection. A failed one keeps trying meanwhile, so its replacement can be given up sooner. */
+const connectMs = { silent: 10_000, failed: 2_000 };
 
 interface Connection {
   readonly client: Client;
   openCalls: number;
 }
+
+const hasFailed = ({ client }: Connection): boolean =>
+  client.getChannel().getConnectivityState(false) === connectivityState.TRANSIENT_FAILURE;
 
 /** Gives each call the current connection. */
 export class Channel {
@@ -41,7 +46,8 @@ export class Channel {
     return call.once("status", ({ code }: StatusObject) => {
       connection.openCalls -= 1;
       if (connection !== this.#current) this.#closeIfUnused(connection);
-      else if (code === status.DEADLINE_EXCEEDED) this.#noteTimeout();
+      else if (code === status.DEADLINE_EXCEEDED) this.#noteTimeout(connectMs.silent);
+      else if (code === status.UNAVAILABLE && hasFailed(connection)) this.#noteTimeout(connectMs.failed);
       else if (code !== status.CANCELLED) this.#silence = undefined;
     });
   }
@@ -58,19 +64,19 @@ export class Channel {
     this.#open.clear();
   }
 
-  #noteTimeout(): void {
+  #noteTimeout(withinMs: number): void {
     const nowMs = performance.now();
     this.#silence ??= { sinceMs: nowMs, timeouts: 0 };
     this.#silence.timeouts += 1;
     const isSilent = this.#silence.timeouts >= silenceMin.timeouts && nowMs - this.#silence.sinceMs >= silenceMin.ms;
-    if (isSilent && !this.#isReplacing && this.#open.has(this.#current)) this.#replace();
+    if (isSilent && !this.#isReplacing && this.#open.has(this.#current)) this.#replace(withinMs);
   }
 
-  #replace(): void {
+  #replace(withinMs: number): void {
     const old = this.#current;
     const fresh = this.#add();
     this.#isReplacing = true;
-    fresh.client.waitForReady(Date.now() + connectMs, (error) => {
+    fresh.client.waitForReady(Date.now() + withinMs, (error) => {
       this.#isReplacing = false;
       const takesOver = error === undefined && this.#silence !== undefined;
       if (takesOver) {

@@ -97,6 +97,24 @@ test("a connection whose calls keep timing out is replaced, and stays open until
   await waitUntil(() => seen.sockets[0]?.destroyed === true, "the first connection is closed");
 });
 
+test("a handshake that hangs after a failed one is replaced", async () => {
+  const { seen, call } = await connectedClient();
+  seen.isPaused = true;
+  for (const count of [1, 2]) {
+    seen.sockets.at(-1)?.resetAndDestroy();
+    await waitUntil(() => {
+      void call();
+      return seen.sockets.length > count;
+    }, "a further connection");
+  }
+  seen.isPaused = false;
+  await waitUntil(async () => {
+    vi.advanceTimersByTime(silenceMin.ms);
+    return (await call()) === "bytes";
+  }, "an answer");
+  expect(seen.sockets).toHaveLength(4);
+});
+
 test("the calls stay on their connection while the server answers no new one, as during a pause", async () => {
   const { seen, call, timeOut } = await connectedClient();
   seen.isPaused = true;
