@@ -46,13 +46,11 @@ interface Written {
 
 /** Moves the keys of the machine's runtime to n1, and gives the local members their commands. */
 function withLocalMembers({ nodes, systemd, docker, podman, "static-pod": pod, sudo, ...others }: Written): object {
-  const locals = nodes
-    .slice(1)
-    .map(({ endpoint }, position) => ({
-      endpoint,
-      container: `${position + 2}`,
-      commands: { ...commands, ...unused },
-    }));
+  const locals = nodes.slice(1).map(({ endpoint }, position) => ({
+    endpoint,
+    container: `${position + 2}`,
+    commands: { ...commands, ...unused },
+  }));
   return { ...others, nodes: [{ ...nodes[0], systemd, docker, podman, "static-pod": pod, sudo }, ...locals] };
 }
 

@@ -144,10 +144,10 @@ set_up_containers() {
   etcdctl --endpoints 10.0.0.1:12379,10.0.0.1:22379,10.0.0.1:32379 --command-timeout 200s endpoint health
 }
 
-# Prints the arguments of `docker run` for this machine's member.
+# Prints the arguments of `docker run` for this machine's member. With these long elections, a stop can take over 10 s.
 published() {
   environment 10.0.0. "$n" | sed 's,^ETCD_LISTEN_PEER_URLS=.*,ETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380,; /LOG_LEVEL/d' >/etc/etcd.env
-  echo --name etcd --env-file /etc/etcd.env --publish 2379:2379 --publish 2380:2380 --volume "$1:/etcd-data" \
+  echo --name etcd --stop-timeout 60 --env-file /etc/etcd.env --publish 2379:2379 --publish 2380:2380 --volume "$1:/etcd-data" \
     latest-etcd /usr/local/bin/etcd --data-dir /etcd-data
 }
 

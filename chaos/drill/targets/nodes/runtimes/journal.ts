@@ -23,7 +23,8 @@ function read(line: string): LogEntry | undefined {
   // The journal gives a message with unprintable bytes as a list of numbers.
   const message = Array.isArray(text) ? Buffer.from(text).toString() : text;
   if (typeof message !== "string") return { cursor };
-  return { cursor, event: pid === "1" ? eventIn(message) : { type: "line", text: message } };
+  // Podman logs each line with its line break.
+  return { cursor, event: pid === "1" ? eventIn(message) : { type: "line", text: message.replace(/\n$/, "") } };
 }
 
 function eventIn(notice: string): ServerEvent | undefined {
