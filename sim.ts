@@ -4,6 +4,7 @@
  */
 
 import type { RunScenarioOptions, ScenarioRun } from "./entry/scenario/types.ts";
+import { currentTest, type TestName } from "./reports/explain/program/current-test.ts";
 import type { Scenario } from "./scenarios/plan/scenario.ts";
 import type { SimulateOptions } from "./sim/program/options.ts";
 import type { Environment, SimulatedRun, SimulatedRuns } from "./sim/program/run-campaign.ts";
@@ -32,13 +33,16 @@ export type {
 } from "./sim/program/simulation.ts";
 export type { Program, RunScenarioOptions, ScenarioRun, SimulatedRun, SimulatedRuns, SimulateOptions };
 
-async function load(): Promise<typeof simulate> {
+type SimulateAs = (test: TestName) => typeof simulate;
+
+async function load(): Promise<SimulateAs> {
   const [{ simulateIn }, { withServices }, { etcdVersion, storageVersionOf }] = await Promise.all([
     import("./sim/program/simulate.ts"),
     import("./chaos/program/proxy/services.ts"),
     import("./chaos/member/version.ts"),
   ]);
-  const environment: Environment = {
+  const reports = () => import("./reports/files/program-failure.ts");
+  const environmentOf = (test: TestName): Environment => ({
     release: { version: etcdVersion, storageVersion: storageVersionOf(undefined) },
     withServices,
     async realWorld(settings) {
@@ -50,14 +54,15 @@ async function load(): Promise<typeof simulate> {
       checkUsers(users);
       return requestsFor(users);
     },
-    explain: async (failure, out) => (await import("./reports/files/program-failure.ts")).explain(failure, out),
-    writeReport: async (run, place) => (await import("./reports/files/program-failure.ts")).writeReport(run, place),
+    explain: async (failure, out) => (await reports()).explain(failure, out, test),
+    repeatOf: async ({ run, selection }) => (await reports()).repeatOf(run, selection, test),
+    writeReport: async (run, place) => (await reports()).writeReport(run, { ...place, test }),
     linesOfUntested: async (untested) => (await import("./reports/explain/untested-text.ts")).linesOfUntested(untested),
-  };
-  return (options, program) => simulateIn(environment, options, program);
+  });
+  return (test) => (options, program) => simulateIn(environmentOf(test), options, program);
 }
 
-let loading: Promise<typeof simulate> | undefined;
+let loading: Promise<SimulateAs> | undefined;
 
 /**
  * Runs the program once for each seed against a new cluster, and checks the history of its calls. Time is virtual, and
@@ -79,8 +84,9 @@ export async function simulate<Result, Fixture = unknown>(
   options: SimulateOptions<Fixture>,
   program: Program<Result, Fixture>,
 ): Promise<SimulatedRuns<Result>> {
+  const test = currentTest(options?.signal);
   loading ??= load();
-  return (await loading)(options, program);
+  return (await loading)(test)(options, program);
 }
 
 /**

@@ -65,11 +65,13 @@ async function simulated(
 ): Promise<ScenarioRun> {
   const run = store === undefined ? runPlan(plan) : await store.run(plan);
   if (!hasFailed(run)) return resultOf(run, undefined);
-  if (plan.scenario === store?.searched.name && run.verdict === "violated")
-    return resultOf(
-      run,
-      await runPlanCommand(["replay", "--out", out, "--shrink-runs", `${shrinkRuns}`], plan, signal),
-    );
+  if (plan.scenario === store?.searched.name && run.verdict === "violated") {
+    // A test runner may end the test before shrinking is done.
+    const [violation] = run.checks.flatMap(({ violations }) => violations);
+    process.stderr.write(`faultline: seed ${run.seed} fails, and is now being shrunk: ${violation?.text}\n`);
+    const words = ["replay", "--out", out, "--shrink-runs", `${shrinkRuns}`];
+    return resultOf(run, await runPlanCommand(words, plan, signal));
+  }
   const repeat = faultlineLine(["replay", join(out, `${runNameOf(run)}-replay`, "plan.json")]);
   return resultOf(run, await runPlanCommand(["replay", "--out", out, "--repeat-as", repeat], plan, signal));
 }

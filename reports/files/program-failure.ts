@@ -14,7 +14,7 @@ import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 import { assignments } from "../command-line.ts";
 import { UsageError } from "../exit-code.ts";
 import { linesOfSteps, withShortLeases } from "../explain/explanation.ts";
-import { currentTest, type TestName } from "../explain/program/current-test.ts";
+import type { TestName } from "../explain/program/current-test.ts";
 import { eventSteps, nearbySteps, untilQuoted } from "../explain/program/event-steps.ts";
 import { faultSteps } from "../explain/program/fault-steps.ts";
 import { concernSteps, operationSteps } from "../explain/program/operation-steps.ts";
@@ -41,7 +41,7 @@ export type { TestName };
 export function explain(
   failure: ProgramFailure,
   out: string,
-  given: TestName = currentTest(),
+  given: TestName,
   replaced?: string,
 ): { readonly message: string; readonly report: string | undefined } {
   const { run, selection, text } = failure;
@@ -75,12 +75,12 @@ export function explain(
 interface ReportPlace {
   readonly selection: string;
   readonly out: string;
-  readonly test?: TestName;
+  readonly test: TestName;
   readonly replaced?: string | undefined;
 }
 
 /** Writes the directory of a run below `out`, and returns the path of its page. */
-export function writeReport(run: RunResult, { selection, out, test = currentTest(), replaced }: ReportPlace): string {
+export function writeReport(run: RunResult, { selection, out, test, replaced }: ReportPlace): string {
   const command = repeatOf(run, selection, test);
   const first = reportPathOf(out, { name: test.name, command }, selection.replace(/:.*/, ""));
   let path = replaced === undefined ? first : dirname(replaced);
@@ -104,7 +104,8 @@ export function reportPathOf(out: string, { name, command }: TestName, last: str
   return resolve(out, fileNameOf(`${name.slice(0, 60)} ${hash} ${last}`));
 }
 
-const repeatOf = ({ tested }: RunResult, selection: string, { command }: TestName): string =>
+/** The command that repeats the run. */
+export const repeatOf = ({ tested }: RunResult, selection: string, { command }: TestName): string =>
   `${assignments({ [seedVariable]: selection, ...tested?.environment })}${command}`;
 
 /** The concern of a failure is its own rule, or a likely cause of the program's error. */

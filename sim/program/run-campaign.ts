@@ -67,6 +67,8 @@ export interface Environment {
     failure: ProgramFailure,
     out: string,
   ) => Promise<{ readonly message: string; readonly report: string | undefined }>;
+  /** Returns the command that repeats the failed run. */
+  readonly repeatOf: (failure: ProgramFailure) => Promise<string>;
   /** Writes the report of a run that has passed, and returns its path. */
   readonly writeReport: (
     run: RunResult,
@@ -125,9 +127,11 @@ export class SimulationRunner<Result> {
 
   /** @throws SimulationFailure, or MisuseError also if the verdict is unknown */
   async run(): Promise<SimulatedRuns<Result>> {
+    const { signal } = this.#options.settings;
     for (const stage of this.#campaign.stages()) {
+      if (stage.goal === "shrinking") await this.#announce();
       await this.#runStage(stage).catch((error: unknown) => {
-        if (stage.goal === "verdict" || this.#options.settings.signal?.aborted) throw error;
+        if (stage.goal === "verdict") throw error;
         say(`${stage.goal} ended early: ${messageOf(error)}`);
       });
     }
@@ -136,6 +140,7 @@ export class SimulationRunner<Result> {
     const judgement = judge({ runs: failure === undefined ? runs : [...runs, failure.run], ...work });
     const { verdict, untested } = judgement;
     if (failure !== undefined) throw await this.#errorOf(failure);
+    signal?.throwIfAborted();
     if (verdict !== "holds") {
       const [first] = untested.filter(({ isRequired }) => isRequired);
       const reason = `the verdict is unknown: ${judgement.problems[0]?.text ?? first?.reason}`;
@@ -144,6 +149,14 @@ export class SimulationRunner<Result> {
     }
     // Not enumerable, so that the result still equals a plain list of its runs.
     return Object.defineProperty(Object.assign(runs, { untested }), "untested", { enumerable: false });
+  }
+
+  /** A test runner may end the test, or the whole process, before shrinking is done. */
+  async #announce(): Promise<void> {
+    const { failure } = this.#campaign;
+    assert(failure !== undefined, "only a failure is shrunk");
+    const repeat = await this.#options.environment.repeatOf(failure);
+    say(`seed ${failure.run.seed} fails, and is now being shrunk: ${failure.text}\nrepeat  ${repeat}`);
   }
 
   async #runStage({ tasks }: Stage): Promise<void> {
@@ -174,9 +187,9 @@ export class SimulationRunner<Result> {
     const done = await asOnlyRun(() =>
       real === undefined ? runSimulated(trial, release) : runReal(trial, real.world),
     );
-    signal?.throwIfAborted();
     const error = "error" in done.outcome ? done.outcome.error : undefined;
-    if (error instanceof HostError) throw error;
+    // A run that has ended before the abort still counts.
+    if (error instanceof HostError || (signal?.aborted && error === signal.reason)) throw error;
     this.#requests.set(done.run.history, request);
     if (!(error instanceof UnbuiltPackage)) return done;
     await compilePackage(error.path, signal);
@@ -219,12 +232,18 @@ export class SimulationRunner<Result> {
 
   async #errorOf(failure: ProgramFailure & Failure): Promise<SimulationFailure> {
     const { run, faults, cause } = failure;
-    const places = await this.#placesOf(failure);
+    const { signal } = this.#options.settings;
+    const places = await this.#placesOf(failure).catch((error: unknown) => {
+      if (!signal?.aborted) say(`the lines of the calls are not known: ${messageOf(error)}`);
+      return undefined;
+    });
     const { message, report } = await this.#options.environment.explain(
       { ...failure, places, property: this.#options.property },
       this.#options.settings.out,
     );
     this.#discard(run);
+    // After a timeout, a test runner ignores what the test throws.
+    if (signal?.aborted) say(message);
     return new SimulationFailure(message, { seed: run.seed, faults, report, cause });
   }
 

@@ -49,3 +49,23 @@ test("a program that outlasts faults which find nothing to hit passes with a war
   expect(await simulate(options, ({ sleep }) => sleep(600))).toHaveLength(2);
   expect(write).toHaveBeenCalledWith(expect.stringContaining("warning: the verdict is unknown: faults were requested"));
 });
+
+test.each([2, 4])("an abort in run %i, during shrinking, leaves the smallest failure so far", async (last) => {
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
+  const stop = new AbortController();
+  const printed: number[] = [];
+  const faults = [1, 2, 3, 4, 5, 6, 7, 8].map((step) => at(step * 10).clockJump("n1", 5));
+  const failure = await failureOf({ members: 1, faults, signal: stop.signal }, async ({ sleep }) => {
+    if (printed.push(write.mock.calls.length) === last) stop.abort();
+    await sleep(100);
+    throw new Error("a real bug");
+  });
+  expect(printed.slice(0, 2)).toEqual([0, 1]);
+  expect(write.mock.calls[0]?.[0]).toMatch(
+    /a real bug\nrepeat {2}FAULTLINE_SEED=1 npx vitest run \S+failure.test.ts -t /,
+  );
+  expect(failure).toMatchObject({ seed: 1, cause: new Error("a real bug"), report: expect.stringMatching(/html$/) });
+  expect(failure.faults.length < faults.length).toBe(last > 2);
+  expect(write).toHaveBeenLastCalledWith(`simulate: ${failure.message}\n`);
+});
