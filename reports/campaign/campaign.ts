@@ -174,13 +174,24 @@ class Campaign {
     const spent = (): Budget => ({ ms: performance.now() - before.ms, runs: this.#counts.done - before.runs });
     let hasFound = false;
     let lastEndMs = 0;
+    let start: Budget | undefined;
     let notice: string | undefined;
     const timer = setInterval(() => {
       if (this.#order.lendsTerminal && process.stderr.isTTY) return;
       const own = stage.progress?.();
+      // A folder knows its points once its services have started, and its runs without faults have ended.
+      if (own !== undefined) start ??= spent();
       if (notice === undefined && own?.notice !== undefined) this.#progress.print([own.notice]);
       notice ??= own?.notice;
-      this.#progress.show(progressText(budget, { ...spent(), lastEndMs }, this.#counts, this.#order.activity?.(), own));
+      this.#progress.show(
+        progressText(
+          budget,
+          { ...spent(), lastEndMs, ...(start && { start }) },
+          this.#counts,
+          this.#order.activity?.(),
+          own,
+        ),
+      );
     }, 250).unref();
     try {
       await stage.run({
@@ -293,11 +304,11 @@ class Campaign {
 
 /**
  * For example "12 of 50 runs, 1 failed, about 40.0 s left". All counts include the earlier stages. The pace is that of the
- * ended runs, so the time left falls during a long run.
+ * ended runs, so the time left falls during a long run. It leaves out the `start`, which precedes the first fault.
  */
 export function progressText(
   budget: Budget,
-  spent: Budget & { readonly lastEndMs: number },
+  spent: Budget & { readonly lastEndMs: number; readonly start?: Budget },
   { done, failed, undecided }: { readonly done: number; readonly failed: number; readonly undecided: number },
   activity: string | undefined,
   own: StageProgress | undefined,
@@ -305,9 +316,13 @@ export function progressText(
   const runs = Number.isFinite(budget.runs)
     ? `${countText(done)} of ${amountText(done - spent.runs + budget.runs, "run")}`
     : amountText(done, "run");
+  const { start = { ms: 0, runs: 0 }, lastEndMs } = spent;
+  const paceMs = (lastEndMs - start.ms) / (spent.runs - start.runs);
   const leftMs = Math.min(
     budget.ms - spent.ms,
-    spent.lastEndMs === 0 ? Infinity : (budget.runs * spent.lastEndMs) / spent.runs - spent.ms,
+    lastEndMs <= start.ms || spent.runs === start.runs
+      ? Infinity
+      : (budget.runs - spent.runs) * paceMs - (spent.ms - lastEndMs),
     own?.leftMs ?? Infinity,
   );
   const time =

@@ -11,12 +11,16 @@ type Result = Pick<Tally, "excusedFailures">;
 
 const shownMax = 5;
 
-/** Each failure with its count and its replay. */
+/** Each failure with its count, its fault and its replay. */
 export function linesOfExcusedFailures({ excusedFailures = [] }: Result): Line[] {
-  const blocks = excusedFailures.map(({ test, error, runs, replay }) => [
-    ...row("excused", `in ${amountText(runs, "run")}, ${testNameText(test)}: ${error}`),
-    ...indented(row("repeat", replay)),
-  ]);
+  const blocks = excusedFailures.map(({ test, location, error, fault, runs, replay }) => {
+    const subject = `${testNameText(test)}${location ? ` at ${location}` : ""}`;
+    const when = fault ? `; ${runs > 1 ? "for example " : ""}${fault}` : "";
+    return [
+      ...row("excused", `in ${amountText(runs, "run")}, ${subject}: ${error}${when}`),
+      ...indented(row("repeat", replay)),
+    ];
+  });
   const rest = blocks.splice(shownMax);
   return [
     ...blocks.flat(),

@@ -8,6 +8,10 @@ import { compareText } from "../history/operations.ts";
 export interface ExcusedFailure {
   /** One error that is no assertion stands for all tests that have it. */
   readonly test: string;
+  /** The file and the line, if the test runner has printed them. */
+  readonly location?: string;
+  /** The fault of one of the runs, and the first request that it has broken. `replay` repeats that run. */
+  readonly fault?: string;
   readonly error: string;
   readonly isAssertion: boolean;
   /** Its excuse, as in the field `excused`. */
@@ -20,11 +24,11 @@ export interface ExcusedFailure {
 }
 
 /** Leaves out generated names, times and addresses. Small numbers stay, because a 404 is no 503. */
-export function keyOfExcused({ test, error, isAssertion, isUnjudged }: ExcusedFailure): string {
+export function keyOfExcused({ test, location = "", error, isAssertion, isUnjudged }: ExcusedFailure): string {
   const words = error.replace(/\w+(?:[.:-]\w+)*/g, (word) =>
     word.length > 3 && /\d/.test(word) && !/^\D+\d{3}$/.test(word) ? "" : word,
   );
-  return [isAssertion ? test : "", words, isUnjudged].join("\n");
+  return [isAssertion ? `${test} ${location}` : "", words, isUnjudged].join("\n");
 }
 
 /** Adds up equal failures. Assertions come first. Then rare failures do, because most faults cause the same honest error. */

@@ -37,3 +37,10 @@ test("the time left falls during a long run", () => {
     "1 of 3 runs, 0 failed, after 1 m 01 s",
   ]);
 });
+
+test("the time left leaves out the start of a search", () => {
+  const spent = { ms: 320_000, runs: 3, lastEndMs: 320_000, start: { ms: 200_000, runs: 0 } };
+  expect(
+    progressText({ ms: Infinity, runs: 30 }, spent, { done: 3, failed: 0, undecided: 0 }, undefined, undefined),
+  ).toBe("3 of 30 runs, 0 failed, about 18 m 00 s left");
+});

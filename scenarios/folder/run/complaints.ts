@@ -14,6 +14,8 @@ export interface Complaint {
   readonly message: string;
   /** Equal for the same assertion with other values. */
   readonly identity: string;
+  /** The output about it, with its stack. */
+  readonly section?: readonly string[];
   /** A test runner has reported it. */
   readonly test?: {
     readonly name: string;
@@ -125,7 +127,7 @@ const ofPytest: Reader = (lines) =>
     // Of chained exceptions, only the last one has reached the test.
     const last = body.findLastIndex((line, at) => /^E(?: |$)/.test(line) && !/^E(?: |$)/.test(body[at - 1] ?? ""));
     const test = { name, error, lines: matchesIn(body.slice(last, last + messageLinesMax), /^E (.*)/) };
-    return { message: `${name}: ${error}`, identity: exactIdentityOf(parts.join(": ")), test };
+    return { message: `${name}: ${error}`, identity: exactIdentityOf(parts.join(": ")), section: body, test };
   });
 
 const ofTest = (name: string, error: string, lines?: readonly string[]): Complaint => ({
@@ -167,7 +169,8 @@ const ofTap: Reader = (lines) =>
       .slice(0, 1)
       .map((it) => `${it}:`);
     const message = ofNode === undefined ? diagnosticsIn(body) : block;
-    return ofTest(name, ofNode ?? ofBats, [...kind, ...(message.length > 0 ? message : [ofNode ?? ofBats])]);
+    const whole = [...kind, ...(message.length > 0 ? message : [ofNode ?? ofBats])];
+    return { ...ofTest(name, ofNode ?? ofBats, whole), section: body };
   });
 
 /** Bats and Test::More begin their comments with the place, the code or the name of the test. */
@@ -207,15 +210,16 @@ const ofOtherRunners: Reader = (lines) => {
     const levels = /^((?: {7,}.*\n)* {7,}.*):\n/.exec(body.join("\n"))?.[1];
     const whole = errorIn(body);
     const own = levels === undefined ? whole : errorIn(body.slice(levels.split("\n").length));
-    return { ...whole, name, levels: levels?.replace(/\s+/g, " ") ?? "", own };
+    return { ...whole, name, body, levels: levels?.replace(/\s+/g, " ") ?? "", own };
   });
   return sections
     .filter(({ name, error }) => error !== undefined || sections.every((it) => it.name !== name || !it.error))
-    .map(({ name, levels, error = "failed", own: { error: own = "failed", rest }, place }) => {
+    .map(({ name, body, levels, error = "failed", own: { error: own = "failed", rest }, place }) => {
       const { message, identity } = ofTest(name, error);
       return {
         message,
         identity: `${identity}${place}`,
+        section: body,
         test: { name: name + levels, error: own, lines: [own, ...rest] },
       };
     });
@@ -237,7 +241,8 @@ const ofExceptions: Reader = (lines) => {
   const isFinal = entry === entries.at(-1) || entry.exception?.ends === "process";
   const own = { message: entry.message, identity: `${wordsOf(entry.message)}${placeOf(entry)}` };
   const all = [own, ...(isFinal ? [] : ofLastLine(lines))];
-  return [{ message: all.map((it) => it.message).join("; "), identity: all.map((it) => it.identity).join("; ") }];
+  const message = all.map((it) => it.message).join("; ");
+  return [{ message, identity: all.map((it) => it.identity).join("; "), section: entry.lines }];
 };
 
 /** Two assertions can have the same message. Python quotes the statement, which outlasts an edit of its file. */

@@ -5,12 +5,14 @@
 
 import { exactIdentityOf, printable } from "../../log/identity.ts";
 import { type Complaint, complaintsIn, failedGoTestsIn, linesAfter } from "./complaints.ts";
+import { locationIn } from "./test-location.ts";
 
 /** Go prints the text of t.Log and that of t.Error in the same form. */
 export interface GoMessage {
   /** Its place and its first word. All messages of a helper have the place of its caller. */
   readonly source: string;
   readonly text: string;
+  readonly location?: string | undefined;
 }
 
 /** One failed test, or the whole output of an unknown test runner. */
@@ -22,6 +24,8 @@ export interface TestError {
   readonly summary: string;
   /** All lines of its message, as one line. */
   readonly error: string;
+  /** The file and the line of the test. In Go, each message has its own. */
+  readonly location?: string | undefined;
   /** Only for Go: the parts of that error. */
   readonly messages?: readonly GoMessage[];
 }
@@ -45,15 +49,16 @@ export function testErrorsIn(lines: readonly string[]): TestError[] {
   const ofGo = goErrorsIn(lines, complaints);
   if (ofGo.length > 0) return ofGo;
   const ofTests = complaints.filter(({ test }) => test !== undefined && !ofGroup.test(test.error));
-  return (ofTests.length > 0 ? ofTests : complaints).map(({ test, identity, message }) => {
+  return (ofTests.length > 0 ? ofTests : complaints).map(({ test, identity, message, section }) => {
+    const location = locationIn(section ?? [message]);
     if (test) {
       const error = oneLine(test.lines ?? [test.error]);
       // After "Expected values to be strictly equal:", the values are in the next lines.
       const summary = test.error.endsWith(":") ? error.slice(0, summaryLengthMax) : test.error;
-      return { name: test.name, identity: test.name, summary, error };
+      return { name: test.name, identity: test.name, summary, error, location };
     }
     const summary = complaintsIn(lines.filter((line) => !ofLauncher.test(line))).at(-1)?.message ?? message;
-    return { name: undefined, identity, summary, error: oneLine([summary]) };
+    return { name: undefined, identity, summary, error: oneLine([summary]), location };
   });
 }
 
@@ -84,6 +89,12 @@ export function goMessagesIn(lines: readonly string[]): GoMessage[] {
     const rest = linesAfter(lines, position);
     const end = rest.findIndex((it) => start.test(it) || !/^\s/.test(it));
     const text = oneLine([first, ...(end < 0 ? rest : rest.slice(0, end))]);
-    return { source: `${place} ${/^[a-z]*/i.exec(first)?.[0]}`, text };
+    const location = locationIn(
+      lines
+        .slice(0, position + 1)
+        .filter((it) => /^\s+\S+\.go:\d+:/.test(it))
+        .slice(-1),
+    );
+    return { source: `${place} ${/^[a-z]*/i.exec(first)?.[0]}`, text, location };
   });
 }

@@ -8,6 +8,7 @@ import type { LoggedRequest } from "../requests/requests.ts";
 import { brokenAssertion } from "../run/contract.ts";
 import type { FailedTest, SuitePass } from "../run/suite-pass.ts";
 import { noMessage } from "../run/test-errors.ts";
+import { outcomeText } from "./evidence.ts";
 
 const errorLengthMax = 300;
 
@@ -44,8 +45,14 @@ export function excusedFailureOf(
     usual.some(({ requests }) => requests.some((it) => it.peer === peer && it.status !== undefined));
   // In Go and in scripts, an assertion is a sentence of the test's author, which names no exception.
   const isOwnSentence = !isOfNetwork && !/(?:Error|Exception)\b/.test(first);
+  const location = failed.messages?.[0]?.location ?? failed.location;
+  const [request] = broken;
+  const effect = request && `when ${request.label || "a request"} got ${outcomeText(request)}`;
+  const fault = [failed.violation.trigger, effect].filter(Boolean).join(", ");
   return {
     test: title,
+    ...(location && { location }),
+    ...(fault && { fault }),
     error: error.length > errorLengthMax ? `${error.slice(0, errorLengthMax)}…` : error,
     // Jest names the call instead of the class of its error.
     isAssertion: brokenAssertion.test(first) || /^expect/i.test(first) || isOwnSentence,

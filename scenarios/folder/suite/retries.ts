@@ -54,7 +54,9 @@ export function withoutRetries(requests: Requests, broken: Requests, usual: Usua
     if (retry === undefined || !hasAnswer(retry) || !key?.startsWith(keyOf(request) ?? "")) return requests;
     const countIn = (all: Requests): number => all.filter((it) => keyOf(it) === key).length;
     if (countIn(later) < countIn(usual.first.slice(kept.length))) return requests;
-    if (!onlyRepeats(later.slice(0, later.indexOf(retry)), request, kept)) return requests;
+    const at = later.indexOf(retry);
+    const around = { earlier: kept, later: later.slice(at + 1), usuallyLater: usual.first.slice(kept.length + 1) };
+    if (!onlyPrepares(later.slice(0, at), request, around)) return requests;
     kept.push({ ...retry, fromMs: request.fromMs, retryMs: retry.fromMs });
     next = requests.indexOf(retry) + 1;
   }
@@ -97,13 +99,29 @@ export function delaysAmong(requests: Requests, broken: Requests, usual: Request
   return delays.sort((a, b) => a.toMs - a.request.fromMs - (b.toMs - b.request.fromMs)).reverse();
 }
 
-/** Before its retry, a client may repeat the handshake of the failed connection, and the start of its transaction. */
-function onlyRepeats(between: Requests, failed: LoggedRequest, earlier: Requests): boolean {
+/**
+ * Whether the requests between two attempts only prepare the second one. A client may repeat the handshake of the failed
+ * connection, and the start of its transaction. It may also add a request, such as a ping or a read. One that replaces a
+ * later request of the usual run is no addition: it shows that the test has gone on, for example to its clean-up.
+ */
+function onlyPrepares(between: Requests, failed: LoggedRequest, { earlier, later, usuallyLater }: Around): boolean {
   const last = between.findLastIndex((it, position) => keyOf(it) !== keyOf(earlier.at(position - between.length)));
   const opening = earlier.filter(({ connection }) => connection === failed.connection);
-  return between
-    .slice(0, last + 1)
-    .every(({ connection, label }, position) => connection !== failed.connection && label === opening[position]?.label);
+  return between.slice(0, last + 1).every((request) => {
+    if (request.connection !== failed.connection && request.label === opening[0]?.label) {
+      opening.shift();
+      return true;
+    }
+    const countIn = (all: Requests): number => all.filter((it) => kindOf(it) === kindOf(request)).length;
+    return hasAnswer(request) && countIn(later) >= countIn(usuallyLater);
+  });
+}
+
+/** The requests before the first attempt, those after the last one, and those that follow it without faults. */
+interface Around {
+  readonly earlier: Requests;
+  readonly later: Requests;
+  readonly usuallyLater: Requests;
 }
 
 function goesOnAsUsual(requests: Requests, usual: UsualRequests): boolean {

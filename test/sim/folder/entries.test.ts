@@ -31,7 +31,7 @@ test.for(Object.entries(stacks))(
   ([, stack]) => {
     const message = "cannot read the index";
     const lines = [message, ...Array<string>(6).fill(stack)].join("\n").split("\n");
-    expect(complaintsIn(lines)).toEqual([{ message, identity: message }]);
+    expect(complaintsIn(lines)).toMatchObject([{ message, identity: message }]);
     expect(excerptOf(lines)).toContain(message);
     expect(crashReasonIn(lines)).toBe(message);
   },

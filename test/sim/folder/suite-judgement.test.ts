@@ -55,6 +55,18 @@ describe("a failed request", () => {
       "hello=# del=1 begin=ok add=ok commit=ok get=5",
       "hello=# del=1 begin=ok add=ok commit=reset hello=# begin=ok add=ok commit=ok get=10",
     ],
+    ["after a ping", "incr=1", "incr=reset ping=pong incr=2"],
+    [
+      "after a ping that the next test sends too",
+      "incr=1 ping=pong two=2",
+      "incr=reset ping=pong incr=2 ping=pong two=2",
+    ],
+    ["after a read", "add=ok get=5", "add=reset get=5 add=ok get=10"],
+    [
+      "with its transaction, on a connection that was checked",
+      "hello=# begin=ok add=ok commit=ok get=5",
+      "hello=# begin=ok add=ok commit=reset ping=pong hello=# version=1 begin=ok add=ok commit=ok get=10",
+    ],
     ["with the usual answers", "set=ok get=1", "set=ok get=reset get=1"],
   ])("excuses nothing if it was repeated %s", (_, usual, got) => expect(keepsExcuse(usual, got)).toBe(false));
 
@@ -65,6 +77,12 @@ describe("a failed request", () => {
     ["the next test repeats its handshake", "hello=# use=ok one=1 two=2", "hello=reset hello=# use=ok two=2"],
     ["the next test prepares its statement", "del=1 parse=ok one=1 two=2", "del=1 parse=reset parse=ok two=2"],
     ["a clean-up repeats it", "set=ok del=1 keys=none", "set=ok del=reset keys=some del=0"],
+    [
+      "a clean-up repeats it before the next test",
+      "del=1 keys=none two=2 keys=none",
+      "del=reset keys=some del=0 two=2 keys=none",
+    ],
+    ["the ping before its repetition has timed out", "incr=1", "incr=reset ping=timeout incr=2"],
     ["another one was not repeated", "incr=1 get=1", "incr=reset incr=2 get=reset"],
   ])("keeps its excuse if %s", (_, usual, got) => expect(keepsExcuse(usual, got)).toBe(true));
 });
@@ -114,6 +132,49 @@ test.each([
   ["TAP", "not ok 1 adds\n  ---\n  message: refused\n  ...\n# next title\n1..1", "message: refused"],
 ])("the error of a test of %s is its whole message, without code and logs", (_, output, error) => {
   expect(failedIn(output).map((it) => it.error)).toEqual([error]);
+});
+
+test.each([
+  [
+    "add_test.go:12",
+    "--- FAIL: TestA (0s)\n    add_test.go:12: \n   \tError Trace:\t/a/add_test.go:12\n   \tError:  \tShould be true\nFAIL",
+  ],
+  ["a_test.go:7", "--- FAIL: TestA (0s)\n    a_test.go:7: got 1\n    a_test.go:9: got 2\nFAIL"],
+  [
+    "test_a.py:4",
+    "___ test_a ___\napp.py:9: OSError\n>   assert a\nE   assert False\n\ntests/test_a.py:4: AssertionError\n1 failed",
+  ],
+  [
+    "t.py:3",
+    'FAIL: test_a (t.T.test_a)\nTraceback (most recent call last):\n  File "/a/t.py", line 3, in test_a\n    f()\nAssertionError: no\nFAILED (failures=1)',
+  ],
+  [
+    "a.test.js:8",
+    "  ● adds\n\n    expect(x) at db.io:80\n      at f (node_modules/x/test.js:1:1)\n      at g (/a/a.test.js:8:3)\nTests: 1 failed",
+  ],
+  ["a.test.ts:5", " FAIL  a.test.ts > adds\nAssertionError: no\n ❯ a.test.ts:5:9\n Tests  1 failed"],
+  [
+    "a.mjs:6",
+    "not ok 1 - adds\n  ---\n  location: '/a/a.mjs:2:1'\n  error: 'no'\n  stack: |-\n    f (file:///a/a.mjs:6:3)\n  ...\n1..1",
+  ],
+  ["a.bats:2", "not ok 1 adds\n# (in test file a.bats, line 2)\n#   `add 5' failed\n1..1"],
+  [
+    "lib.rs:4",
+    "---- adds stdout ----\nthread 'adds' panicked at src/lib.rs:4:5:\nassertion failed: ok\ntest result: FAILED",
+  ],
+  [undefined, "got 0, want 5"],
+])("an excused assertion has the location %s and its broken request", (location, output) => {
+  const [failure] = rulingOf(output, {}).excusedFailures;
+  expect([failure?.location, failure?.fault]).toEqual([location, "when get got a connection error"]);
+});
+
+test("equal assertions in two lines of a test are listed apart, each with its fault", () => {
+  const usual = { test: "TestAdd", error: "Should be true", isAssertion: true, by: "", isUnjudged: true, runs: 1 };
+  const all = ["a.go:1", "a.go:2", "a.go:2"].map((location) => ({ ...usual, location, fault: "after a kill" }));
+  expect(shown(linesOfExcusedFailures({ excusedFailures: sumExcusedFailures(all) }))).toEqual([
+    "excused  in 1 run, TestAdd at a.go:1: Should be true; after a kill",
+    "excused  in 2 runs, TestAdd at a.go:2: Should be true; for example after a kill",
+  ]);
 });
 
 test("a finding quotes a name that is a sentence, and has the values that follow a colon", () => {
