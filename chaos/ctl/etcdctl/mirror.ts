@@ -2,8 +2,10 @@
  * The command make-mirror. It copies the keys of one cluster to another, then follows the changes. All changes of one
  * revision are written in one transaction, up to --max-txn-ops.
  */
+
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { ServiceError } from "@grpc/grpc-js";
+import { Option } from "commander";
 import {
   KV,
   type RequestOpSchema,
@@ -13,7 +15,7 @@ import {
   WatchResponseSchema,
 } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type Event, Event_EventType as EventType } from "../../../core/wire/gen/mvccpb/kv_pb.ts";
-import { CtlError, ctlExit } from "../failure.ts";
+import { badArguments, CtlError, ctlExit } from "../failure.ts";
 import { bytesOf, rawText } from "../raw-text.ts";
 import { switchOf } from "./arguments.ts";
 import type { CtlCommand } from "./command.ts";
@@ -25,8 +27,8 @@ import { Session, streamErrorText } from "./session.ts";
 interface MirrorFlags {
   readonly prefix: string;
   readonly rev: string;
-  /** commander sets an option to `false` for its "--no-" flag. */
-  readonly destPrefix: string | false;
+  readonly destPrefix: string;
+  readonly noDestPrefix?: true;
   readonly maxTxnOps: string;
   readonly destCacert?: string;
   readonly destCert?: string;
@@ -47,7 +49,8 @@ export function addMirrorVerb(program: CtlCommand): void {
     .option("--prefix <prefix>", "copy only keys with this prefix", "")
     .option("--rev <revision>", "copy only changes from this revision on; 0: copy all current keys first", "0")
     .option("--dest-prefix <prefix>", "replace the prefix by this one at the destination", "")
-    .option("--no-dest-prefix", "remove the prefix at the destination")
+    // As a negation, it would share its value with --dest-prefix, and the last of both would win.
+    .addOption(Object.assign(new Option("--no-dest-prefix", "remove the prefix at the destination"), { negate: false }))
     .option("--max-txn-ops <n>", "maximum number of operations in one transaction", "128")
     .option("--dest-cacert <file>", "PEM file with the certificate authority of the destination")
     .option("--dest-cert <file>", "PEM file with the client certificate for the destination")
@@ -56,6 +59,8 @@ export function addMirrorVerb(program: CtlCommand): void {
     .option("--dest-user <user>", "user name at the destination, or name:password")
     .option("--dest-password <password>", "password of the user at the destination")
     .withSession(async (source, destination: string, flags: MirrorFlags) => {
+      if (flags.noDestPrefix && flags.destPrefix !== "")
+        throw badArguments("`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one");
       const tls = {
         cacert: flags.destCacert,
         cert: flags.destCert,
@@ -99,7 +104,7 @@ class Mirror {
     this.#source = source;
     this.#target = target;
     this.#prefix = bytesOf(flags.prefix);
-    this.#targetPrefix = bytesOf(flags.destPrefix === false ? "" : flags.destPrefix || flags.prefix);
+    this.#targetPrefix = bytesOf(flags.noDestPrefix ? "" : flags.destPrefix || flags.prefix);
     this.#operationsMax = Math.max(1, Number(countFrom("number of operations", flags.maxTxnOps)));
     this.#startRevision = countFrom("revision", flags.rev);
   }

@@ -85,6 +85,14 @@ test("make-mirror accepts --dest-insecure-transport", async () => {
   expect(stderr).toContain('invalid argument "maybe" for "--dest-insecure-transport"');
 });
 
+test.each(["--no-dest-prefix --dest-prefix b/", "--dest-prefix b/ --no-dest-prefix"])(
+  "make-mirror refuses %s",
+  async (flags) => {
+    const printed = await ctlAt(cluster.endpoints, `make-mirror --prefix app/ ${flags} ${cluster.endpoints}`);
+    expect(printed).toMatchObject({ code: 128, stderr: expect.stringContaining("cannot be set at the same time") });
+  },
+);
+
 test("a snapshot is restored from a data directory, under each name of its backend", async () => {
   await printed("put unsaved 1");
   const utl = (typed: string) => printedBy(() => etcdutl(typed.split(" ")));

@@ -66,6 +66,11 @@ test.each([
   expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining(message) });
 });
 
+test("a container can have a number", () => {
+  const file = write("number.yaml", "nodes: [{ endpoint: 127.0.0.1:1, container: 101 }]");
+  expect(readNodesFile(file).nodes).toMatchObject([{ container: "101" }]);
+});
+
 function threeNodes(settings: object) {
   const nodes = ["a", "b", "c"].map((host) => ({ endpoint: `${host}.invalid:2379`, ssh: `admin@${host}.invalid` }));
   return readNodesFile(write("three.json", JSON.stringify({ nodes, ...settings })));
