@@ -67,6 +67,13 @@ export const latencyText = (ms: number): string => (ms < 10 ? `${ms.toFixed(1)} 
 /** A time of the history, in whole milliseconds as the simulator records it: 1.250 s. */
 export const secondsText = (ms: number): string => `${(Math.floor(ms) / 1_000).toFixed(3)} s`;
 
+/** As {@link secondsText}. A file whose times have no unit shows its own, and its change log follows the last of them. */
+export function historyTimeText(atMs: number, ownTimes: readonly number[] | undefined): string {
+  if (ownTimes === undefined) return secondsText(atMs);
+  const time = ownTimes[Math.floor(atMs)];
+  return time === undefined ? "end" : `${Number(time)}`;
+}
+
 /** A time of a history as "2026-03-01 14:03:22.150". @param startedAt its time 0, in ISO 8601 */
 export const utcText = (startedAt: string, atMs = 0): string =>
   new Date(Date.parse(startedAt) + atMs).toISOString().slice(0, -1).replace("T", " ");

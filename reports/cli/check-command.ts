@@ -14,7 +14,7 @@ import { testedText } from "../../scenarios/history/tested.ts";
 import { toolVersion } from "../../scenarios/version.ts";
 import { type LevelName, levelNames } from "../../scenarios/workload/transactions/isolation/levels.ts";
 import { UsageError } from "../exit-code.ts";
-import { linesOfAccount, linesOfResets } from "../explain/account-text.ts";
+import { callCountOf, linesOfAccount, linesOfResets } from "../explain/account-text.ts";
 import { violationOf } from "../explain/explanation.ts";
 import { linesOfChecks } from "../explain/failure-text.ts";
 import { linesOfHeldInRun } from "../explain/held-text.ts";
@@ -24,7 +24,7 @@ import { exitCodeOfVerdict } from "../explain/verdict.ts";
 import { checkHistory, type HistoryVerdict, otherFormatsSteps } from "../files/history/check-history.ts";
 import { formatOf, type History, readHistory, workloadOf } from "../files/history/read-history.ts";
 import { replaceTextFile, requireOutputFile } from "../files/output.ts";
-import { durationText } from "../html.ts";
+import { amountText, durationText } from "../html.ts";
 import { newCommand, runVerb, wholeNumber } from "./command.ts";
 import { flag } from "./flags.ts";
 
@@ -176,7 +176,7 @@ function linesOfHistory(result: HistoryVerdict, { contents }: History): Line[] {
       ...row("expected", expectationText(result)),
       ...row("note", verdict === "unknown" && `unknown is not a pass${remedy}`),
     ],
-    verdict: `${verdict.padEnd(8)} ${result.history}: ${counted(result.operations, "operation")}, ${durationText(result.wallMs)}`,
+    verdict: `${verdict.padEnd(8)} ${result.history}: ${amountText(callCountOf(account, result.operations), "call")}, ${durationText(result.wallMs)}`,
     // The page can take long, and its line goes to standard error.
     page: undefined,
   });

@@ -6,7 +6,7 @@
 import { ActiveFaults } from "../../scenarios/findings/fault-periods.ts";
 import { roleText } from "../../scenarios/history/beliefs.ts";
 import type { Belief } from "../../scenarios/history/trace.ts";
-import { secondsText } from "../html.ts";
+import { historyTimeText } from "../html.ts";
 import type { RunEvent } from "./events.ts";
 import { clientOf, type Selection } from "./select.ts";
 
@@ -84,8 +84,8 @@ export function diagramOf(events: readonly RunEvent[], { shown, evidence, stepNu
 }
 
 /** "1.250 s" or "step 3"; empty if the event has neither. */
-export function whenOf({ atMs, planStep }: Pick<RunEvent, "atMs" | "planStep">): string {
-  if (atMs !== undefined) return secondsText(atMs);
+export function whenOf({ atMs, planStep }: Pick<RunEvent, "atMs" | "planStep">, ownTimes?: readonly number[]): string {
+  if (atMs !== undefined) return historyTimeText(atMs, ownTimes);
   return planStep === undefined ? "" : `step ${planStep}`;
 }
 

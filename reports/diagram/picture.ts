@@ -8,6 +8,7 @@ import { accountOfRun } from "../../scenarios/findings/account.ts";
 import { ranCommands } from "../../scenarios/history/tested.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
+import { callCountOf } from "../explain/account-text.ts";
 import { shownCheckName, shownChecksOf } from "../explain/check-names.ts";
 import {
   type ExplainableRun,
@@ -21,6 +22,7 @@ import {
 import { groupBy } from "../explain/groups.ts";
 import { titlesIn } from "../explain/history/node-titles.ts";
 import { type ShownEvent, shownHistoryOf } from "../explain/history/shown-history.ts";
+import { ownTimesOf } from "../explain/history/summary.ts";
 import { amountText } from "../html.ts";
 import { type Child, element, type Markup } from "../markup.ts";
 import { type Diagram, diagramOf, type Row, whenOf } from "./diagram.ts";
@@ -85,7 +87,9 @@ function outcomeOf(run: PicturedRun): Pick<Explanation, "name" | "sentence"> {
     const name = end.length > 0 ? "the run ended early" : "undecided";
     return { name, sentence: `${reasons.join(" ")} An undecided check counts as failed.` };
   }
-  const work = ranCommands(run) ? "The run" : amountText(operations, scope === undefined ? "call" : "step");
+  const work = ranCommands(run)
+    ? "The run"
+    : amountText(callCountOf(accountOfRun(run).account, operations), scope === undefined ? "call" : "step");
   const end = limit === undefined ? "" : ` The run ended early, at a limit: ${limit}.`;
   const unanswered = accountOfRun(run).untested.flatMap(({ kind, name }) => (kind === "call" ? name : []));
   const gap = unanswered.length === 0 ? "" : ` These calls never succeeded: ${unanswered.join(", ")}.`;
@@ -114,8 +118,10 @@ export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {
       ? machineDiagram(onMachines(events, steps), explanation)
       : fittingDiagram(events, { violation, explanation, required }, rowsMax);
   const titleOf = titlesIn(run.history);
+  const ownTimes = ownTimesOf(history);
   const diagram = {
     ...fitted,
+    rows: fitted.rows.map((row) => (ownTimes ? { ...row, when: whenOf(row.event, ownTimes) } : row)),
     lanes: fitted.lanes.map((lane) => ({
       ...lane,
       title: isOfCommand && lane.isMember ? "the machine" : titleOf(lane.name),
@@ -133,7 +139,8 @@ export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {
   );
   const order = violation?.order;
   const beside = [
-    (steps.length > 0 || order === undefined) && stepList(steps, ranCommands(run) ? new Set() : foldedSteps(steps)),
+    (steps.length > 0 || order === undefined) &&
+      stepList(steps, ranCommands(run) ? new Set() : foldedSteps(steps), ownTimes),
     order && orderList(order, steps.length, violation?.calls ?? []),
   ];
   return element("div", { class: "picture" }, figure, explanation !== undefined && element("aside", {}, beside));
@@ -268,7 +275,11 @@ function foldedSteps(steps: readonly StoryStep[]): ReadonlySet<number> {
 }
 
 /** The headline has told the error already. */
-function stepList(steps: readonly StoryStep[], folded: ReadonlySet<number>): Child {
+function stepList(
+  steps: readonly StoryStep[],
+  folded: ReadonlySet<number>,
+  ownTimes: readonly number[] | undefined,
+): Child {
   const items = steps.map(
     (step, position) =>
       step.kind !== "error" &&
@@ -279,7 +290,8 @@ function stepList(steps: readonly StoryStep[], folded: ReadonlySet<number>): Chi
         element(
           "div",
           {},
-          step.atMs !== undefined && element("span", { class: "quiet" }, `${whenOf(step)} `),
+          step.atMs !== undefined &&
+            element("span", { class: "quiet" }, `${ownTimes ? "at " : ""}${whenOf(step, ownTimes)} `),
           step.isExtra && element("b", { class: "plus" }, "+ "),
           step.text,
           step.beliefs !== steps[position - 1]?.beliefs &&

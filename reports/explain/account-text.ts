@@ -165,20 +165,27 @@ export function linesOfResets(account: Account): Line[] {
 export const skippedText = ({ skipped }: Account): string =>
   `${countText(skipped.reduce((sum, { count }) => sum + count, 0))} skipped or without effect`;
 
+/** The one total of a result. A watch is no call. @param recorded applies if the calls were not counted by kind */
+export function callCountOf(counted: Pick<Account, "calls"> | undefined, recorded: number): number {
+  const { watch: _, ...calls } = counted?.calls ?? {};
+  return totalOf(sumCounts(Object.values(calls))) || recorded;
+}
+
 /** A kind without any success also has an entry among the gaps. */
-function linesOfCalls({ calls }: Account): Line[] {
+function linesOfCalls({ calls: { watch, ...calls } }: Account): Line[] {
   const all = Object.values(calls);
-  if (all.length === 0) return [];
+  if (all.length === 0 && watch === undefined) return [];
   const { ok = 0, failed = 0, unknown = 0 } = sumCounts(all);
   const sums = [
     `${countText(ok)} answered`,
     ...(failed > 0 ? [`${countText(failed)} refused`] : []),
     ...(unknown > 0 ? [`${countText(unknown)} with an unknown outcome`] : []),
   ];
-  const watches = totalOf(calls["watch"] ?? {});
-  const operations = amountText(ok + failed + unknown - watches, "operation");
-  const parts = watches > 0 ? ` (${operations} and ${countText(watches)} ${watches === 1 ? "watch" : "watches"})` : "";
-  return [...row("calls", sums.join(", ") + parts), ...details(row("", outcomeTexts(calls, "calls").join("; ")))];
+  return [
+    ...row("calls", `${countText(ok + failed + unknown)} in all: ${sums.join(", ")}`),
+    ...details(row("", outcomeTexts(calls, "calls").join("; "))),
+    ...details(row("", watch && `besides these calls: ${outcomeTexts({ watch }, "calls").join()}`)),
+  ];
 }
 
 /** In a search of points, a correct command can fail in every counted run. */

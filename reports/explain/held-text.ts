@@ -37,11 +37,15 @@ export const rankedChecks = (runsByCheck: Counts): [name: string, runs: number][
 export function linesOfHeldInRun(checks: readonly CheckResult[], operations = 0): Line[] {
   const [first, ...others] = heldChecksOf(checks);
   const evidenceOf = ({ name, detail }: CheckResult): string => `${name}: ${shortened(detail)}`;
-  const isPart = first?.name === "linearizable" && first.method === "witness" && first.judged < operations;
+  const whole = first ? evidenceOf(first) : "";
+  // A result has one count of calls, so that of the ordered ones is a detail.
+  const plain = whole.replace(/(?<=^linearizable: )\d+ operations? fits?/, "the calls fit");
+  const isPart = first?.method === "witness" && first.judged < operations;
   const rest = isPart ? "; the other calls were refused, got no answer, or need not be linearizable" : "";
   return [
-    ...row("held", first && evidenceOf(first) + rest),
+    ...row("held", plain),
     ...row("", others.length > 0 && `also ${others.map(({ name }) => name).join(", ")}`),
+    ...details(row("", plain !== whole && whole + rest)),
     ...details(others.flatMap((check) => row("", evidenceOf(check)))),
   ];
 }

@@ -24,6 +24,7 @@ import { type TitleOf, titlesIn } from "./history/node-titles.ts";
 import { type OperationPair, pairOperations } from "./history/pairs.ts";
 import { withCredibleTerms } from "./history/polled-roles.ts";
 import { electionSteps, statesAt } from "./history/role-steps.ts";
+import { ownTimesOf } from "./history/summary.ts";
 import { effectsOfUnknownCalls } from "./history/unknown-outcomes.ts";
 
 const evidenceMax = 8;
@@ -54,7 +55,8 @@ export function storyOfHistory(
   if (refused !== undefined) effects.set(refused.write, `but it took effect: call ${refused.read} saw its value`);
   if (violation.handledCall !== undefined) effects.set(violation.handledCall, "because this call broke the rule");
   const titleOf = titlesIn(history);
-  const stepOf = (pair: OperationPair): TimedStep => callStep(pair, titleOf, effects.get(pair.call.id));
+  const hasUnit = ownTimesOf(history) === undefined;
+  const stepOf = (pair: OperationPair): TimedStep => callStep(pair, titleOf, effects.get(pair.call.id), hasUnit);
   const finalRead = finalReadOf(history, pairs, violation);
   const calls = [...violation.calls, violation.losses?.lastCall, finalRead?.call.id, refused?.write];
   const handled = pairs.find(({ call }) => call.id === violation.handledCall);
@@ -278,8 +280,13 @@ function compactionBehind(violation: Violation, pairs: readonly OperationPair[])
 const revisionNamedBy = ({ revision }: Violation): number => revision ?? Number.POSITIVE_INFINITY;
 
 /** @param remark such as the proof that the call took effect in spite of its error */
-function callStep({ call, returned }: OperationPair, titleOf: TitleOf, remark: string | undefined): TimedStep {
-  const tookMs = (returned ?? call).atMs - call.atMs;
+function callStep(
+  { call, returned }: OperationPair,
+  titleOf: TitleOf,
+  remark: string | undefined,
+  hasUnit = true,
+): TimedStep {
+  const tookMs = hasUnit ? (returned ?? call).atMs - call.atMs : 0;
   const caller = `call ${call.id}${call.user === undefined ? "" : ` of ${call.user}`}`;
   const answering = returned?.answeredBy === undefined ? "" : `, answered by ${titleOf(returned.answeredBy)}`;
   const place = call.member === "" ? "" : ` at ${titleOf(call.member)}${answering}`;

@@ -6,6 +6,7 @@ import { asPassed, verdictForCommand } from "../../scenarios/check/expected-viol
 import type { VerdictWord } from "../../scenarios/check/verdict.ts";
 import { accountOfRun } from "../../scenarios/findings/account.ts";
 import type { Judgement } from "../../scenarios/findings/judgement.ts";
+import { tallyOfRun } from "../../scenarios/findings/run-tally.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import { isOwnTarget, ranCommands, ranOnNodes, testedOf } from "../../scenarios/history/tested.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
@@ -14,6 +15,7 @@ import { namesStore } from "../../scenarios/store/store-name.ts";
 import { toolVersion } from "../../scenarios/version.ts";
 import { exitCodes } from "../exit-code.ts";
 import { amountText, durationText } from "../html.ts";
+import { callCountOf } from "./account-text.ts";
 import { countOfDoubts } from "./doubt-text.ts";
 import { unjudgedText } from "./excused-text.ts";
 import { row } from "./screen.ts";
@@ -122,7 +124,7 @@ export function headlineOf(run: Omit<RunResult, "plan" | "history">, word: strin
   const { origin = `seed ${run.seed}` } = run;
   const size = ranCommands(run)
     ? ""
-    : `${amountText(run.operations, run.scope === undefined ? "operation" : "step")}, `;
+    : `${amountText(callCountOf(tallyOfRun(run), run.operations), run.scope === undefined ? "call" : "step")}, `;
   const gap =
     run.unavailableMs === undefined
       ? ""

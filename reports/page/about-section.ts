@@ -1,11 +1,13 @@
 /*
  * The last sections of a page: the figures and commands of the whole run, its plan, and the events of a small scope.
  */
+import { tallyOfRun } from "../../scenarios/findings/run-tally.ts";
 import { ranCommands } from "../../scenarios/history/tested.ts";
 import { machinesText } from "../../scenarios/plan/hazards.ts";
 import type { Trace } from "../../scenarios/run.ts";
 import { toolVersion } from "../../scenarios/version.ts";
 import type { PicturedRun } from "../diagram/picture.ts";
+import { callCountOf } from "../explain/account-text.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { amountText, countText, durationText, escapeHtml, htmlTable } from "../html.ts";
 import { commandBox } from "./notes.ts";
@@ -30,7 +32,10 @@ export function aboutSection(run: PicturedRun): string {
 function factsOf(run: PicturedRun): readonly (readonly [name: string, value: string | undefined])[] {
   const { unavailableMs, simulatedMs, events } = run;
   return [
-    [run.scope === undefined ? "calls" : "steps", ranCommands(run) ? undefined : countText(run.operations)],
+    [
+      run.scope === undefined ? "calls" : "steps",
+      ranCommands(run) ? undefined : countText(callCountOf(tallyOfRun(run), run.operations)),
+    ],
     ["simulated time", simulatedMs === undefined ? undefined : durationText(simulatedMs)],
     ["events", events === undefined ? undefined : countText(events)],
     ["took", durationText(run.wallMs)],

@@ -2,6 +2,7 @@
  * The checks of a run, each told once: violated ones with their evidence, undecided ones grouped by their reason, and
  * those that hold in one table.
  */
+
 import { counted } from "../../core/text.ts";
 import { allChecks } from "../../scenarios/check/all.ts";
 import { type CheckResult, hasEvidence, type Violation } from "../../scenarios/check/verdict.ts";
@@ -9,7 +10,8 @@ import { returnText, watchText } from "../../scenarios/history/operation-text.ts
 import { groupBy } from "../explain/groups.ts";
 import { pairOperations } from "../explain/history/pairs.ts";
 import { callerOf, type ShownEvent, watcherOf } from "../explain/history/shown-history.ts";
-import { amountText, countText, escapeHtml, htmlTable, secondsText } from "../html.ts";
+import { ownTimesOf } from "../explain/history/summary.ts";
+import { amountText, countText, escapeHtml, historyTimeText, htmlTable } from "../html.ts";
 
 /** The page says how many it leaves out. */
 const violationsShownMax = 20;
@@ -78,8 +80,8 @@ function violationBlock({ rule, text, calls, watches }: Violation, history: read
       linkTo(`call-${call.id}`, `call ${call.id}`),
       escapeHtml(callerOf(call)),
       escapeHtml(call.member),
-      secondsText(call.atMs),
-      returned === undefined ? "–" : secondsText(returned.atMs),
+      historyTimeText(call.atMs, ownTimesOf(history)),
+      returned === undefined ? "–" : historyTimeText(returned.atMs, ownTimesOf(history)),
       escapeHtml(call.request),
       escapeHtml(returned?.answer ?? returnText(undefined)),
     ]),
@@ -87,7 +89,7 @@ function violationBlock({ rule, text, calls, watches }: Violation, history: read
       linkTo(`watch-${open.watch}`, `watch ${open.watch}`),
       escapeHtml(watcherOf(open)),
       escapeHtml(open.member),
-      secondsText(open.atMs),
+      historyTimeText(open.atMs, ownTimesOf(history)),
       "",
       escapeHtml(watchText(open)),
       "",

@@ -8,6 +8,7 @@
  *
  * Source: etcd v3 API, Watch; etcd's API guarantees page.
  */
+
 import {
   allowsEarlyProgress,
   type HistoryEvent,
@@ -17,6 +18,7 @@ import {
 import { kvText } from "../history/operation-text.ts";
 import { type CompactHistory, never, type Watch, type WatchReplyAt } from "../history/operations.ts";
 import { isOwnTarget } from "../history/tested.ts";
+import { quoteKey } from "../workload/texts.ts";
 import { sameKv } from "./order/key-values.ts";
 import { isInside, type LogChange, type LogEntry, type RevisionLog } from "./revision-log.ts";
 import { firstOfEachRule, type Violation } from "./verdict.ts";
@@ -253,7 +255,7 @@ class WatchReader {
     const entry = this.#log.entries[revision];
     for (const event of group) {
       if (!isInside(event.kv.key, this.#request)) {
-        this.#wrong("watch-range", `received key ${JSON.stringify(event.kv.key)}, which is outside its range`, entry);
+        this.#wrong("watch-range", `received key ${quoteKey(event.kv.key)}, which is outside its range`, entry);
       }
       const { noPut, noDelete } = this.#request;
       if ((noPut && event.type === "put") || (noDelete && event.type === "delete")) {
@@ -307,7 +309,7 @@ class WatchReader {
         : event.type === "put" && sameKv(event.kv, change.kv);
     if (!same) {
       const put = event.type === "put" ? event.kv : undefined;
-      const actual = put === undefined ? `delete ${JSON.stringify(event.kv.key)}` : kvText(put, change.kv);
+      const actual = put === undefined ? `delete ${quoteKey(event.kv.key)}` : kvText(put, change.kv);
       this.#wrong(
         "watch-content",
         `received ${actual} at revision ${revision}; expected ${changeText(change, put)}`,
@@ -415,4 +417,4 @@ class WatchReader {
 const missedOf = ({ kv }: LogChange) => ({ type: kv === undefined ? "delete" : "put" }) as const;
 
 const changeText = (change: LogChange, other?: HistoryKeyValue): string =>
-  change.kv === undefined ? `delete ${JSON.stringify(change.key)}` : kvText(change.kv, other);
+  change.kv === undefined ? `delete ${quoteKey(change.key)}` : kvText(change.kv, other);

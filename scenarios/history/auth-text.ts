@@ -1,7 +1,9 @@
 /*
  * Describes changes of users and roles, for verdicts and reports.
  */
+
 import { unreachable } from "../../core/index.ts";
+import { quoteKey } from "../workload/texts.ts";
 import type { AuthOperation } from "./history.ts";
 
 /** Describes a change of users, roles or authentication. */
@@ -27,4 +29,4 @@ export function authText(change: AuthOperation): string {
 }
 
 const rangeText = ({ key, rangeEnd }: { readonly key: string; readonly rangeEnd?: string }): string =>
-  rangeEnd === undefined ? JSON.stringify(key) : `[${JSON.stringify(key)}, ${JSON.stringify(rangeEnd)})`;
+  rangeEnd === undefined ? quoteKey(key) : `[${quoteKey(key)}, ${quoteKey(rangeEnd)})`;

@@ -67,7 +67,8 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
           malformed ??= `the return of call ${event.id} has no open call`;
           break;
         }
-        op.retMs = event.atMs;
+        // The positions of times without a unit are no milliseconds.
+        op.retMs = meta?.ownTimes === undefined ? event.atMs : 0;
         op.outcome = event.outcome;
         if (event.outcome !== "unknown") op.ret = at;
         if (event.outcome === "failed") op.error = event.error;

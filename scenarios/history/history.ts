@@ -29,6 +29,8 @@ export interface HistoryMeta {
   readonly groups?: readonly string[];
   /** Revision of the store before the first operation; normally 1. */
   readonly startRevision: number;
+  /** Only after reading a file whose times have no unit: its distinct times. Each `atMs` is a position in this list. */
+  readonly ownTimes?: readonly number[];
 }
 
 export type {

@@ -5,7 +5,7 @@
 import { firstWords } from "../../core/text.ts";
 import { storeWorkloadOf } from "../workload/index.ts";
 import { staleCompare } from "../workload/registers/calls.ts";
-import { listShownMax, quoteBytes } from "../workload/texts.ts";
+import { characterStart, listShownMax, quoteBytes } from "../workload/texts.ts";
 import { authText } from "./auth-text.ts";
 import type {
   CompareOperation,
@@ -130,7 +130,8 @@ function valueBeside(value: string, other: string): string {
   if (value === other || text !== quoteBytes(other)) return text;
   let same = 0;
   while (value[same] === other[same]) same++;
-  return `${text} with ${quoteBytes(value.slice(same, same + 16))} at byte ${same}`;
+  const from = characterStart(value, same);
+  return `${text} with ${quoteBytes(value.slice(from, characterStart(value, from + 16)))} at byte ${from}`;
 }
 
 /** Joins the first few texts, and counts the others. */

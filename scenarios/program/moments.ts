@@ -2,9 +2,11 @@
  * Keeps the faults that wait for a message, and finds the message for each. The networks of the clients report their
  * messages here. A message is decoded only while a fault waits for its call.
  */
+
 import { textOfBytes, utf8Encode } from "../../core/index.ts";
 import { callsByPath, streamCalls } from "../../core/wire/calls.ts";
 import type { Operation } from "../history/history.ts";
+import { quoteKey } from "../workload/texts.ts";
 import { operationOf } from "./calls/operation-of-request.ts";
 import { type MessageKind, type MessageMoment, type MomentCall, momentCalls } from "./faults.ts";
 
@@ -122,7 +124,7 @@ function matches(when: MessageMoment, { side, kind, call, client, use, keys }: M
 
 /** For example `just before the reply to w1's txn on "claim/3"`. */
 export function momentText({ side, kind, call, client, keys: [key] }: Message): string {
-  const of = `${client}'s ${call}${key === undefined ? "" : ` on ${JSON.stringify(key)}`}`;
+  const of = `${client}'s ${call}${key === undefined ? "" : ` on ${quoteKey(key)}`}`;
   return `just ${side} ${{ request: "the request of", reply: "the reply to", event: "an event of" }[kind]} ${of}`;
 }
 

@@ -4,21 +4,54 @@
 
 export const listShownMax = 6;
 
+/** A well-formed character of UTF-8 outside ASCII (RFC 3629 §4), or else one character that may need an escape. */
+const special =
+  /[\xc2-\xdf][\x80-\xbf]|(?!\xe0[\x80-\x9f]|\xed[\xa0-\xbf])[\xe0-\xef][\x80-\xbf]{2}|(?!\xf0[\x80-\x8f]|\xf4[\x90-\xbf])[\xf0-\xf4][\x80-\xbf]{3}|[^ -~]|["\\]/gu;
+/** Controls, and characters that look like a space or like nothing. */
+const unprintable = /[\p{Cc}\p{Cf}\p{Cs}\p{Co}\p{Z}]/u;
+
+const hexOf = (bytes: string, prefix: string): string =>
+  Array.from(bytes, (byte) => prefix + byte.charCodeAt(0).toString(16).padStart(2, "0")).join("");
+
 /**
- * A key or value in quotes. Printable ASCII stays as it is, other bytes become \x1f.
+ * A key, a value or a message in quotes. Printable UTF-8 appears as it was written, and other bytes become \x1f.
  *
- * @param bytes text with one character for each byte
- * @param shownMax longer ones are cut, and their length is added
+ * @param bytes text with one character for each byte. A character that is no byte stands for itself
+ * @param shownMax longer ones are cut before a whole character, and their length is added
+ * @param length that of the whole, if `bytes` is only its beginning
  */
-export function quoteBytes(bytes: string, shownMax = 64): string {
-  const shown = bytes.length > shownMax ? bytes.slice(0, shownMax) : bytes;
-  const escaped = shown.replace(/[^ -~]|["\\]/g, (character) =>
-    character === '"' || character === "\\"
-      ? `\\${character}`
-      : `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`,
-  );
-  return bytes.length > shownMax ? `"${escaped}…" (${bytes.length} bytes)` : `"${escaped}"`;
+export function quoteBytes(bytes: string, shownMax = 64, length = bytes.length): string {
+  const shown = length > shownMax ? bytes.slice(0, characterStart(bytes, shownMax)) : bytes;
+  const escaped = shown.replace(special, (found) => {
+    if (found === '"' || found === "\\") return `\\${found}`;
+    if (found > "\xff") return unprintable.test(found) ? hexOf(utf8Of(found), "\\x") : found;
+    const character = found.length === 1 ? undefined : decodeURIComponent(hexOf(found, "%"));
+    return character === undefined || unprintable.test(character) ? hexOf(found, "\\x") : character;
+  });
+  return length > shownMax ? `"${escaped}…" (${length} bytes)` : `"${escaped}"`;
 }
+
+/** As {@link quoteBytes}, without a cut. Keys often differ only at their end. */
+export const quoteKey = (bytes: string): string => quoteBytes(bytes, Number.POSITIVE_INFINITY);
+
+/** As {@link quoteBytes}, for a string of JavaScript. */
+export const quoteText = (text: string): string => quoteBytes(utf8Of(text));
+
+/** The position of the first byte of the character to which this byte belongs. */
+export const characterStart = (bytes: string, position: number): number =>
+  position -
+  (/[\x80-\xbf]/.test(bytes[position] ?? "")
+    ? (/[\xc2-\xf4][\x80-\xbf]{0,2}$/.exec(bytes.slice(Math.max(0, position - 3), position))?.[0].length ?? 0)
+    : 0);
+
+/** Returns one character for each byte of the text's UTF-8. A lone surrogate keeps its code, so that two texts stay apart. */
+export const utf8Of = (text: string): string =>
+  text.replace(/\P{ASCII}/gu, (character) => {
+    const code = character.codePointAt(0) ?? 0;
+    const following = code < 0x800 ? [0] : code < 0x10000 ? [6, 0] : [12, 6, 0];
+    const first = ((0xff80 >> following.length) & 0xff) | (code >> (6 * following.length));
+    return String.fromCharCode(first, ...following.map((shift) => 0x80 | ((code >> shift) & 63)));
+  });
 
 /**
  * The texts of a list's items, with "…" for each gap. A long list shows its end, where two reads usually differ, and the
@@ -35,6 +68,6 @@ export function excerptOf<Item>(
 }
 
 export function itemsText(items: readonly string[], positions?: readonly number[]): string {
-  const text = excerptOf(items, quoteBytes, positions).join(", ");
+  const text = excerptOf(items, quoteText, positions).join(", ");
   return items.length > listShownMax ? `${items.length} items: ${text}` : text || "no items";
 }

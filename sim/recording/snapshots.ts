@@ -2,6 +2,7 @@
  * The parts of a member's snapshot that the scopes share: its Raft state, its log, and the keys of a backend. Reading
  * them changes nothing, so a replay can continue afterwards.
  */
+
 import {
   type BackendReader,
   decodeCommand,
@@ -17,6 +18,7 @@ import {
   textOfBytes,
 } from "../../core/index.ts";
 import type { EntrySnapshot, Fact } from "../../scenarios/history/trace.ts";
+import { quoteBytes } from "../../scenarios/workload/texts.ts";
 import type { EntryText } from "./message-label.ts";
 
 /** A snapshot has the last entries of a log and the first keys of a store. */
@@ -85,7 +87,7 @@ export function keysOf(backend: BackendReader): Fact[] {
 }
 
 const quoted = (bytes: Uint8Array, lengthMax = bytesShownMax): string =>
-  `${JSON.stringify(textOfBytes(bytes.subarray(0, lengthMax)))}${bytes.length > lengthMax ? "…" : ""}`;
+  quoteBytes(textOfBytes(bytes.subarray(0, lengthMax + 1)), lengthMax, bytes.length);
 
 /** The entries of a whole member. */
 export const commandText: EntryText = ({ kind, data }) => {

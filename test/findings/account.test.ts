@@ -241,7 +241,7 @@ async function checked(...lines: string[]): Promise<string> {
 test("check lists a kind of call that never succeeded as not tested", async () => {
   const text = await checked("0 :ok :read 1", "1 :invoke :cas [1 2]", "1 :info :cas [1 2]", "2 :invoke :cas [1 3]");
   expect(text).toContain(
-    "calls    2 answered, 2 with an unknown outcome\n         cas 0 ok, 2 unknown; read 1 ok; write 1 ok",
+    "calls    4 in all: 2 answered, 2 with an unknown outcome\n         cas 0 ok, 2 unknown; read 1 ok; write 1 ok",
   );
   expect(text).toContain("untested call cas: it never succeeded in 2 calls");
 });

@@ -62,7 +62,7 @@ describe("JUnit", () => {
     expect(escapeXml("\u0000\ud800😀")).toBe("\ufffd\ufffd😀");
   });
 
-  test("keys are shown as printable ASCII, and long ones are cut and show their length", () => {
+  test("other bytes than printable UTF-8 are escaped, and long keys are cut and show their length", () => {
     expect(quoteBytes('a"\\\x00\xff')).toBe('"a\\"\\\\\\x00\\xff"');
     expect(quoteBytes("x".repeat(100), 4)).toBe('"xxxx…" (100 bytes)');
   });

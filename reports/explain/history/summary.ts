@@ -33,3 +33,7 @@ export function figuresOf(pairs: readonly ShownPair[]): OperationFigures[] {
 /** The time of the latest event. */
 export const endMsOf = (history: readonly (HistoryEvent | ShownEvent)[]): number =>
   history.reduce((latest, event) => (event.type === "meta" ? latest : Math.max(latest, event.atMs)), 0);
+
+/** Undefined if the times of the history are milliseconds. */
+export const ownTimesOf = ([first]: readonly (HistoryEvent | ShownEvent)[]): readonly number[] | undefined =>
+  first?.type === "meta" ? first.ownTimes : undefined;

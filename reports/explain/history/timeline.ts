@@ -15,7 +15,7 @@ import { groupBy } from "../groups.ts";
 import { type MemberLane, memberLanes } from "./members.ts";
 import { pairOperations, type ShownPair } from "./pairs.ts";
 import { programText, type ShownEvent, watcherOf, watchReplyText } from "./shown-history.ts";
-import { endMsOf } from "./summary.ts";
+import { endMsOf, ownTimesOf } from "./summary.ts";
 
 /** 0 accepted, 1 refused without effect, 2 unknown, 3 no answer before the run ended. */
 export type OutcomeNumber = 0 | 1 | 2 | 3;
@@ -61,6 +61,7 @@ export interface ProcessLane {
   readonly events: readonly { readonly atMs: number; readonly text: string; readonly isOfState: boolean }[];
 }
 export interface Timeline {
+  readonly ownTimes?: readonly number[] | undefined;
   readonly endMs: number;
   readonly members: readonly MemberLane[];
   readonly faults: readonly (FaultEvent & { readonly isRepair?: true })[];
@@ -101,6 +102,7 @@ export function timelineOf(
             position % every === 0 || evidence.calls.has(call.id) || returned?.outcome !== "ok",
         );
   return {
+    ownTimes: ownTimesOf(history),
     endMs,
     members: memberLanes(history, endMs),
     faults: faultEventsOf(history).map((event) => (isRepairName(event.fault) ? { ...event, isRepair: true } : event)),

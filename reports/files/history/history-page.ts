@@ -10,6 +10,7 @@ import { firstViolationOf } from "../../explain/explanation.ts";
 import { shownEventsOfJepsen } from "../../explain/history/jepsen-events.ts";
 import { pairOperations } from "../../explain/history/pairs.ts";
 import { callerOf, type ShownEvent, shownHistoryOf, storeLane } from "../../explain/history/shown-history.ts";
+import { ownTimesOf } from "../../explain/history/summary.ts";
 import { pageOf } from "../../page/page.ts";
 import { type HistoryVerdict, tallyOfFile } from "./check-history.ts";
 import type { History } from "./read-history.ts";
@@ -33,11 +34,14 @@ export function pageOfHistory(read: History, checked: HistoryVerdict, argv: read
     wallMs,
     repeat,
   } as const;
-  const file = { origin: `${name} · ${format}`, lacks: missing, hasTimes: format !== "calls" };
+  const file = { origin: `${name} · ${format}`, lacks: missing, hasTimes: true };
   if (contents.type === "events") {
     const history = contents.events;
     const shownHistory = shownHistoryOf(format === "faultline" ? history : history.map(atStore));
-    return pageOf({ ...run, history, shownHistory }, { file });
+    return pageOf(
+      { ...run, history, shownHistory },
+      { file: { ...file, hasTimes: ownTimesOf(history) === undefined } },
+    );
   }
   const shownHistory = shownEventsOfJepsen(contents.calls);
   const untimed = { ...file, lacks: [...missing, "times: each event counts as one millisecond"], hasTimes: false };

@@ -2,12 +2,12 @@
  * Converts operations of other formats to history events: one register or map, no members, mostly no revisions. Values
  * that a format does not record are `unreported` and never compared.
  */
-import type { HistoryEvent, Operation, OperationAnswer } from "../../history/history.ts";
+import type { HistoryEvent, HistoryMeta, Operation, OperationAnswer } from "../../history/history.ts";
 import { unreported } from "../../history/operations.ts";
 
 export { compareAndSetAnswer, foundAnswer } from "../../workload/registers/calls.ts";
 
-export const foreignMeta = (target: string, startRevision: number): HistoryEvent => ({
+export const foreignMeta = (target: string, startRevision: number): HistoryMeta => ({
   type: "meta",
   format: 1,
   scenario: "",
@@ -17,6 +17,25 @@ export const foreignMeta = (target: string, startRevision: number): HistoryEvent
   members: [],
   startRevision,
 });
+
+/** An event with its time in the unit of its file. */
+export interface TimedEvent {
+  readonly time: number;
+  readonly event: HistoryEvent;
+}
+
+/** Sorts the events, and numbers their times. Calls come before returns of the same time, so that they are concurrent. */
+export function inOwnTimes(meta: HistoryMeta, timed: TimedEvent[]): [HistoryMeta, ...HistoryEvent[]] {
+  const rankOf = ({ type }: HistoryEvent): number => (type === "call" ? 0 : 1);
+  const ownTimes: number[] = [];
+  const events = timed
+    .sort((a, b) => a.time - b.time || rankOf(a.event) - rankOf(b.event))
+    .map(({ time, event }) => {
+      if (time !== ownTimes.at(-1)) ownTimes.push(time);
+      return { ...event, atMs: ownTimes.length - 1 };
+    });
+  return [{ ...meta, ownTimes }, ...events];
+}
 
 export const foreignCall = (id: number, client: number, operation: Operation): HistoryEvent => ({
   type: "call",

@@ -3,11 +3,13 @@
  * and optionally the change log of the store. Times are only compared, and equal times are concurrent. The change log
  * becomes a watch of all keys that delivered its events after the run. The `expect` field of the header is ignored.
  */
+
 import type { HistoryEvent, HistoryKeyValue, Operation, OperationAnswer } from "../../history/history.ts";
 import { unreported } from "../../history/operations.ts";
 import type { Fields } from "../../history/text/json-records.ts";
 import { FormatError } from "../../history/text/records.ts";
 import { describeValue } from "../../shape.ts";
+import { utf8Of } from "../../workload/texts.ts";
 import {
   compareAndSet,
   compareAndSetAnswer,
@@ -16,14 +18,14 @@ import {
   foreignFailure,
   foreignMeta,
   foundAnswer,
+  inOwnTimes,
+  type TimedEvent,
 } from "./foreign.ts";
 
 export class KvJsonl {
   #startRevision: number | undefined;
   #isRevisioned = false;
-  readonly #events: HistoryEvent[] = [];
-  /** For each event, its time. */
-  readonly #times: number[] = [];
+  readonly #events: TimedEvent[] = [];
   readonly #log: HistoryEvent[] = [];
 
   /** @throws FormatError */
@@ -38,25 +40,27 @@ export class KvJsonl {
         line,
         `the header {"type": "meta", "format": 1} first; histories.md in the manual lists all fields`,
       );
-    else if (type === "event") this.#log.push(logEvent(read, this.#log.length + 1));
+    else if (type === "event") this.#log.push(logEvent(read));
     else if (type === undefined) this.#addOperation(read);
     else throw new FormatError(line, `an operation or "type": "event", got ${describeValue(type)}`);
   }
 
-  /** Calls come before returns of the same time, so that they are concurrent. */
   events(): HistoryEvent[] {
-    const [events, times] = [this.#events, this.#times];
-    const rank = (index: number): number => (events[index]?.type === "call" ? 0 : 1);
-    const order = times.map((_, index) => index);
-    order.sort((a, b) => (times[a] as number) - (times[b] as number) || rank(a) - rank(b));
-    const sorted = order.map((index) => events[index] as HistoryEvent);
+    const events = inOwnTimes(foreignMeta("kv-jsonl", this.#startRevision ?? 1), this.#events);
     // Without revisions in the answers, the revisions of the log have nothing to be compared with.
-    const log = this.#isRevisioned && this.#log.length > 0 ? [logOpen].concat(this.#log) : [];
-    return [foreignMeta("kv-jsonl", this.#startRevision ?? 1)].concat(sorted, log);
+    if (!this.#isRevisioned || this.#log.length === 0) return events;
+    const endMs = events[0].ownTimes?.length ?? 0;
+    const log = this.#log.map((event, position, { length }) => ({ ...event, atMs: endMs + position / length }));
+    return [...events, logOpen, ...log];
   }
 
   #addOperation(read: LineReader): void {
-    const [id, client, call, key] = [read.number("id"), read.number("client"), read.number("call"), read.text("key")];
+    const [id, client, call, key] = [
+      read.number("id"),
+      read.number("client"),
+      read.number("call"),
+      utf8Of(read.text("key")),
+    ];
     this.#at(call, foreignCall(id, client, operationOf(read, key)));
     this.#isRevisioned ||= typeof read.fields["rev"] === "number";
     const status = read.text("status");
@@ -74,8 +78,7 @@ export class KvJsonl {
   }
 
   #at(time: number, event: HistoryEvent): void {
-    this.#times.push(time);
-    this.#events.push(event);
+    this.#events.push({ time, event });
   }
 }
 
@@ -85,10 +88,14 @@ function operationOf(read: LineReader, key: string): Operation {
     case "get":
       return { op: "range", key };
     case "put":
-      return { op: "put", key, value: read.text("value") };
+      return { op: "put", key, value: utf8Of(read.text("value")) };
     case "cas": {
       const expected = read.fields["expect"];
-      return compareAndSet(key, expected === null ? undefined : read.text("expect"), read.text("value"));
+      return compareAndSet(
+        key,
+        expected === null ? undefined : utf8Of(read.text("expect")),
+        utf8Of(read.text("value")),
+      );
     }
     case "delete":
       return { op: "deleteRange", key };
@@ -104,7 +111,7 @@ function answerOf(read: LineReader, key: string): OperationAnswer {
       const mod = read.fields["mod"] === undefined ? unreported : read.number("mod");
       if (out !== null && typeof out !== "string")
         throw new FormatError(read.line, `"out" of a get to be a string or null`);
-      return foundAnswer(key, out ?? undefined, mod);
+      return foundAnswer(key, out === null ? undefined : utf8Of(out), mod);
     }
     case "cas":
       if (typeof out !== "boolean") throw new FormatError(read.line, `"out" of a cas to be true or false`);
@@ -133,13 +140,13 @@ const logOpen: HistoryEvent = {
   progressNotify: false,
 };
 
-function logEvent(read: LineReader, atMs: number): HistoryEvent {
+function logEvent(read: LineReader): HistoryEvent {
   const revision = read.number("rev");
   const value = read.fields["value"];
   if (value !== null && typeof value !== "string") throw new FormatError(read.line, `"value" to be a string or null`);
   const kv: HistoryKeyValue = {
-    key: read.text("key"),
-    value: value ?? "",
+    key: utf8Of(read.text("key")),
+    value: utf8Of(value ?? ""),
     createRevision: value === null ? 0 : unreported,
     modRevision: revision,
     version: value === null ? 0 : unreported,
@@ -148,7 +155,7 @@ function logEvent(read: LineReader, atMs: number): HistoryEvent {
   return {
     type: "watchReply",
     watch: 1,
-    atMs,
+    atMs: 0,
     revision,
     created: false,
     canceled: false,

@@ -6,7 +6,7 @@ import type { HistoryEvent } from "../../history/history.ts";
 import type { Fields } from "../../history/text/json-records.ts";
 import { FormatError } from "../../history/text/records.ts";
 import { describeValue } from "../../shape.ts";
-import { foreignAnswer, foreignCall, foreignFailure, foreignMeta } from "./foreign.ts";
+import { foreignAnswer, foreignCall, foreignFailure, foreignMeta, inOwnTimes, type TimedEvent } from "./foreign.ts";
 import { LineReader } from "./kv-jsonl.ts";
 
 /** One call that a client has made, for `checkHistory` with a model. */
@@ -34,7 +34,7 @@ export const isModelCall = (first: Fields): boolean =>
 
 /** The id of a call is its line. */
 export class ModelCalls {
-  readonly #events: { readonly time: number; readonly event: HistoryEvent }[] = [];
+  readonly #events: TimedEvent[] = [];
   #lastId = 0;
   #hasKeys: boolean | undefined;
 
@@ -73,11 +73,8 @@ export class ModelCalls {
     this.#at(ret, foreignAnswer(id, client, { op: "invoke", output, writes: true }));
   }
 
-  /** The unit of the times is unknown, so each event counts as one millisecond. */
   events(): HistoryEvent[] {
-    const rankOf = ({ type }: HistoryEvent): number => (type === "call" ? 0 : 1);
-    const sorted = this.#events.toSorted((a, b) => a.time - b.time || rankOf(a.event) - rankOf(b.event));
-    return [foreignMeta("calls", 1), ...sorted.map(({ event }, atMs) => ({ ...event, atMs }))];
+    return inOwnTimes(foreignMeta("calls", 1), this.#events);
   }
 
   #at(time: number, event: HistoryEvent): void {

@@ -2,6 +2,7 @@
  * Checks that every acknowledged write is in the last read of its key, unless a later write replaced it. The
  * linearizability check also detects a lost write; this one names it.
  */
+
 import { assert } from "../../../core/index.ts";
 import { counted } from "../../../core/text.ts";
 import type { HistoryKeyValue, OperationAnswer } from "../../history/history.ts";
@@ -15,6 +16,7 @@ import {
   type Op,
   type Step,
 } from "../../history/operations.ts";
+import { quoteBytes, quoteKey } from "../../workload/texts.ts";
 import type { CheckContext } from "../context.ts";
 import type { CheckResult, Violation } from "../verdict.ts";
 import { resultOfLostWrites } from "./lost-writes.ts";
@@ -72,9 +74,9 @@ export function checkDurable(context: CheckContext): CheckResult {
 function lostWrite(history: CompactHistory, key: number, write: LastWrite, read: FinalRead): Violation | undefined {
   const { revision } = write.op;
   const shown = read.kv;
-  const what = write.value === undefined ? "delete" : `value ${JSON.stringify(write.value)}`;
+  const what = write.value === undefined ? "delete" : `value ${quoteBytes(write.value)}`;
   const calls = [write.op.id, read.op.id];
-  const name = JSON.stringify(history.keys[key]);
+  const name = quoteKey(history.keys[key] ?? "");
   const lost = (actual: string): Violation => ({
     rule: "lost-write",
     text: `the ${what} of ${name} by ${opText(write.op)} was acknowledged at revision ${revision} and is lost: ${opText(read.op)} at revision ${read.op.revision} shows ${actual}`,

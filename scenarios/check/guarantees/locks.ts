@@ -5,10 +5,12 @@
  * If a client learns that a key holds the lock, no later revision may show an older key as the holder. Otherwise two
  * clients held the lock at once. Needs no verified order, because revisions order the observations.
  */
+
 import { counted } from "../../../core/text.ts";
 import type { HistoryKeyValue } from "../../history/history.ts";
 import { opText } from "../../history/operation-text.ts";
 import type { Op, Step } from "../../history/operations.ts";
+import { quoteKey } from "../../workload/texts.ts";
 import type { CheckContext } from "../context.ts";
 import { type CheckResult, resultOf, type Violation, violationBy } from "../verdict.ts";
 
@@ -34,7 +36,7 @@ export function checkLocks(context: CheckContext): CheckResult {
     const holder = holders.get(observation.lock);
     // An older key still exists at a later revision, so the previous holder did not hold the lock.
     if (holder !== undefined && observation.createRevision < holder.createRevision) {
-      const text = `lock ${JSON.stringify(observation.lock)}: ${opText(holder.op)} shows at revision ${holder.revision} that the key created at ${holder.createRevision} holds it, and ${opText(observation.op)} shows at revision ${observation.revision} that the older key created at ${observation.createRevision} does`;
+      const text = `lock ${quoteKey(observation.lock)}: ${opText(holder.op)} shows at revision ${holder.revision} that the key created at ${holder.createRevision} holds it, and ${opText(observation.op)} shows at revision ${observation.revision} that the older key created at ${observation.createRevision} does`;
       violations.push(violationBy("two-holders", text, holder.op, observation.op));
     }
     if (observation.oldest && (holder === undefined || observation.createRevision > holder.createRevision)) {

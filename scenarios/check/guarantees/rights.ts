@@ -12,6 +12,7 @@ import {
   unanswered,
   type Window,
 } from "../../model/rights.ts";
+import { quoteKey } from "../../workload/texts.ts";
 import type { CheckContext } from "../context.ts";
 import { type CheckResult, resultOf, type Violation, violationBy } from "../verdict.ts";
 
@@ -84,8 +85,8 @@ function wrong(rule: string, op: Op, what: string, need?: RequiredRight): Violat
 }
 
 function stretchText({ from, to }: KeyInterval): string {
-  if (to === `${from}\0`) return JSON.stringify(from);
-  return `[${JSON.stringify(from)}, ${to === undefined ? "…" : JSON.stringify(to)})`;
+  if (to === `${from}\0`) return quoteKey(from);
+  return `[${quoteKey(from)}, ${to === undefined ? "…" : quoteKey(to)})`;
 }
 
 /** Finds a call that was accepted with a token from before a password change that was complete when the call began. */

@@ -4,9 +4,11 @@
  * `:fail` means that the operation did not happen, whatever the reason was. So a failed cas says nothing about the value.
  * After `:info`, or without a return, the outcome is unknown.
  */
+
 import { shellWord } from "../../../core/text.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { shorten } from "../../history/text/records.ts";
+import { utf8Of } from "../../workload/texts.ts";
 import { checkIndependentKeys, type RecordedKey } from "../order/search/independent-keys.ts";
 import { anyValue, type Change, type Condition, type KeyValue, noChange } from "../order/search/key-operation.ts";
 import { type DescribedOperation, valueText } from "../order/search/one-key.ts";
@@ -92,7 +94,7 @@ class Registers {
         operations: () => group.filter(matters).map((index) => new RegisterOperation(this, index)),
       }),
     );
-    const textOf = (value: KeyValue): string => (typeof value === "number" ? this.#textOf(value) : valueText(value));
+    const textOf = (value: KeyValue): string => (typeof value === "number" ? this.#textOf(value) : stringText(value));
     return checkIndependentKeys({ initial: this.#keyValueOf(initial), keys, textOf }, stepsMax);
   }
 
@@ -134,7 +136,7 @@ class Registers {
 
   describe(index: number): string {
     const { calls } = this;
-    const answer = this.#isText ? valueText(this.#keyValueOf(calls.answer(index))) : this.#textOf(calls.answer(index));
+    const answer = this.#isText ? stringText(this.#keyValueOf(calls.answer(index))) : this.#textOf(calls.answer(index));
     const what = this.#isRead(index) ? `→ ${answer}` : this.#textOf(calls.written(index));
     return `${calls.name(index)} ${what} (${calls.place(index)})`;
   }
@@ -193,3 +195,5 @@ class RegisterOperation implements DescribedOperation {
     return this.#registers.describe(this.#index);
   }
 }
+
+const stringText = (value: KeyValue): string => valueText(typeof value === "string" ? utf8Of(value) : value);

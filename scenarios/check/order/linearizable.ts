@@ -14,6 +14,7 @@ import { unreachable } from "../../../core/index.ts";
 import { counted } from "../../../core/text.ts";
 import { opText } from "../../history/operation-text.ts";
 import { type CompactHistory, mayWrite, type Op, type Step, type WatchReplyAt } from "../../history/operations.ts";
+import { quoteBytes, quoteKey } from "../../workload/texts.ts";
 import { explainingStepsMax, type VerdictWord, type Violation } from "../verdict.ts";
 import { otherClient } from "./replay-store.ts";
 import { longestOrder } from "./revisions/longest-order.ts";
@@ -241,7 +242,7 @@ function withoutWriter(history: CompactHistory, revision: number): string {
   const fact = facts[0];
   if (fact === undefined) return `revision ${revision} exists, but no operation can have written it`;
   const key = fact.kv?.key ?? history.keys[fact.key] ?? "?";
-  const what = fact.kv === undefined ? "deleted" : `put ${JSON.stringify(fact.kv.value)} at`;
+  const what = fact.kv === undefined ? "deleted" : `put ${quoteBytes(fact.kv.value)} at`;
   const refused = history.ops.find(
     (op) => op.outcome === "failed" && mayWrite(op.step) && fact.kv !== undefined && puts(op.step, fact.kv.value),
   );
@@ -249,7 +250,7 @@ function withoutWriter(history: CompactHistory, revision: number): string {
     refused === undefined
       ? "no operation without a reply can have done that"
       : `only ${opText(refused)} would have done that, and it was refused`;
-  return `revision ${revision} ${what} ${JSON.stringify(key)} (observed by ${fact.source}), but ${hint}`;
+  return `revision ${revision} ${what} ${quoteKey(key)} (observed by ${fact.source}), but ${hint}`;
 }
 
 const puts = (step: Step, value: string): boolean =>

@@ -3,7 +3,7 @@
  * and the checks use this.
  */
 import { describeValue } from "../../shape.ts";
-import { quoteBytes } from "../texts.ts";
+import { quoteText } from "../texts.ts";
 import type { Call, Calls } from "../workload.ts";
 
 /** What a store promises for a read of a list. */
@@ -66,7 +66,7 @@ export function acknowledgedWithout(
 }
 
 export const requestText = (request: ListRequest): string =>
-  `${request.op === "append" ? `append ${quoteBytes(request.item)} to` : "read all of"} ${quoteBytes(request.list)}`;
+  `${request.op === "append" ? `append ${quoteText(request.item)} to` : "read all of"} ${quoteText(request.list)}`;
 
 /** Returns a copy, because the file may change its array later. */
 export function itemsOf(result: unknown): string[] {

@@ -4,7 +4,7 @@
  */
 
 import { counted } from "../../../core/text.ts";
-import { quoteBytes } from "../texts.ts";
+import { quoteText } from "../texts.ts";
 import type { Anomaly } from "../workload.ts";
 import { type ListCall, type ListCalls, type ListHistory, type ListRead, listCallsOf } from "./calls.ts";
 
@@ -54,7 +54,7 @@ export function checkLists(history: ListHistory) {
 }
 
 const readText = (op: ListCall): string => `${op.text()} at ${op.member}`;
-const itemText = ({ request }: ListCall): string => quoteBytes(request.op === "append" ? request.item : "");
+const itemText = ({ request }: ListCall): string => quoteText(request.op === "append" ? request.item : "");
 
 function checkItems(read: ListRead, { appends }: ListCalls, report: Report): Read {
   const { op, items, asked } = read;
@@ -62,7 +62,7 @@ function checkItems(read: ListRead, { appends }: ListCalls, report: Report): Rea
   for (const item of items) {
     const append = appends.get(item);
     const wrong = (rule: string, remark: string, ...earlier: ListCall[]): void =>
-      report(rule, item, `${readText(op)} returns ${quoteBytes(item)}${remark}`, earlier, op);
+      report(rule, item, `${readText(op)} returns ${quoteText(item)}${remark}`, earlier, op);
     if (append === undefined || append.call > op.ret) {
       wrong("invented-item", ", which no earlier call has appended to that list");
     } else if (append.outcome === "failed") {

@@ -9,7 +9,7 @@
 import { counted } from "../../../core/text.ts";
 import { aFunction, byTag, listOf, name, namedOf, objectOf, text, trueOrFalse, wholeNumber } from "../../shape.ts";
 import { anyJson, jsonOf, shownJson } from "../json.ts";
-import { quoteBytes } from "../texts.ts";
+import { quoteText } from "../texts.ts";
 import type { Anomaly, Awaitable, Call, Calls, Judgement, Offer, StoreWorkload } from "../workload.ts";
 import { wayOf } from "../workload.ts";
 import { type CallFacts, callPlanner } from "./planner.ts";
@@ -192,8 +192,8 @@ export const model = {
   writes: (item) => item.op === "invoke" && item.writes,
   requestText: (request) =>
     request.op === "invoke"
-      ? `${request.name}(${request.input === null ? "" : shownJson(request.input)})${request.key && ` on ${quoteBytes(request.key)}`}`
-      : `check the ${counted(request.calls.length, "call")} of ${quoteBytes(request.key)}`,
+      ? `${request.name}(${request.input === null ? "" : shownJson(request.input)})${request.key && ` on ${quoteText(request.key)}`}`
+      : `check the ${counted(request.calls.length, "call")} of ${quoteText(request.key)}`,
   answerText: (answer) => (answer.op === "invoke" ? shownJson(answer.output) : answer.verdict),
   texts: {
     meaning:
@@ -245,7 +245,7 @@ function checkModel(history: ModelHistory): Judgement {
   const reason = wasSearched
     ? "their search reached its limit; an output may be wrong, or too many calls overlap; give each key an object of its own, or add a call that reads the whole state"
     : "the run ended before their search";
-  const detail = `the calls of ${quoteBytes(open)} are not checked: ${reason}`;
+  const detail = `the calls of ${quoteText(open)} are not checked: ${reason}`;
   return { anomalies, judged, detail, isUndecided: true };
 }
 

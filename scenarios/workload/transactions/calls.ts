@@ -1,7 +1,7 @@
 /*
  * The calls of transactions, as plans and histories record them, and their form for the check of isolation.
  */
-import { itemsText, quoteBytes } from "../texts.ts";
+import { itemsText, quoteText } from "../texts.ts";
 import type { Call, Calls } from "../workload.ts";
 import type { IsolationLevel } from "./isolation/levels.ts";
 import { type TransactionHistory, TransactionTable } from "./isolation/table.ts";
@@ -34,7 +34,7 @@ export type TransactionCall = Call<TransactionRequest, TransactionAnswer>;
 export type TransactionCalls = Calls<TransactionRequest, TransactionAnswer>;
 
 export const stepText = (step: TransactionStep): string =>
-  `${step.op === "read" ? "read" : `append ${quoteBytes(step.item)} to`} ${quoteBytes(step.key)}`;
+  `${step.op === "read" ? "read" : `append ${quoteText(step.item)} to`} ${quoteText(step.key)}`;
 
 export const listText = (items: readonly string[], positions?: readonly number[]): string =>
   items.length === 0 ? "[]" : `[${itemsText(items, positions)}]`;
@@ -78,6 +78,6 @@ class Numbering {
   }
 
   textOf(number: number): string {
-    return quoteBytes(this.#texts[number] ?? "");
+    return quoteText(this.#texts[number] ?? "");
   }
 }

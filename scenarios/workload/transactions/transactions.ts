@@ -8,7 +8,7 @@ import { groupMap } from "../../grouping.ts";
 import { byTag, describeValue, either, listOf, name, objectOf, oneOfTexts, text, wholeNumber } from "../../shape.ts";
 import { namedValue, sizeOfValue, wholeValue } from "../large-values.ts";
 import { itemsOf } from "../lists/calls.ts";
-import { quoteBytes } from "../texts.ts";
+import { quoteText } from "../texts.ts";
 import {
   type Awaitable,
   type FinalWrites,
@@ -285,7 +285,7 @@ function finalWritesOf(history: TransactionCalls): FinalWrites {
   const found = judged
     .filter(({ isKept }) => !isKept)
     .map(({ call: write, key, item, read }) => {
-      const text = `${write.text()} was acknowledged by ${write.member} and is lost: the final read of ${quoteBytes(key)} in call ${read.id} lacks ${quoteBytes(item)}`;
+      const text = `${write.text()} was acknowledged by ${write.member} and is lost: the final read of ${quoteText(key)} in call ${read.id} lacks ${quoteText(item)}`;
       return { write, violation: { rule: "lost-item", text, calls: [write.id, read.id] } };
     });
   const kept = [...new Set(judged.filter(({ isKept }) => isKept).map(({ call }) => call))];

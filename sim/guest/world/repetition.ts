@@ -1,7 +1,9 @@
 /*
  * Compares two runs of one plan by their effects: the bytes that are sent, the calls to the disks, and the lines of the logs.
  */
+
 import { type CheckResult, resultOf, unknownResult } from "../../../scenarios/check/verdict.ts";
+import { quoteBytes } from "../../../scenarios/workload/texts.ts";
 
 /** The check that `--verify` adds. */
 export const repeatableCheck = "repeatable";
@@ -70,9 +72,7 @@ function effectText(effect: Effect | undefined, from: number): string {
   return `${text}${from === 0 ? "" : `, from byte ${from}:`} ${bytesText(bytes.subarray(from), shownBytes.max)}`;
 }
 
-/** Quotes the first bytes. Those that are not printable become escapes. */
+/** Quotes the first bytes. */
 export function bytesText(bytes: Uint8Array, countMax: number): string {
-  const text = JSON.stringify(Buffer.from(bytes.subarray(0, countMax)).toString("latin1"));
-  const escaped = text.replace(/\\u00(..)|[\x7f-\xff]/g, (all, hex) => `\\x${hex ?? all.charCodeAt(0).toString(16)}`);
-  return bytes.length > countMax ? `${escaped}… (${bytes.length} bytes)` : escaped;
+  return quoteBytes(Buffer.from(bytes.subarray(0, countMax + 1)).toString("latin1"), countMax, bytes.length);
 }

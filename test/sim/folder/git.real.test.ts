@@ -28,7 +28,7 @@ describe.skipIf(lack)(`git${lack ? ` (${lack})` : ""}`, () => {
     ]);
     const plan = `${/\S+shrunk\.json/.exec(found.stderr)}`;
     const page = readFileSync(join(plan, "../report.html"), "utf8");
-    expect(`${found.stderr}${page}`.match(/0 operations|version unknown|id="latency"|<dt>calls/g)).toBeNull();
+    expect(`${found.stderr}${page}`.match(/: 0 calls|version unknown|id="latency"|<dt>calls/g)).toBeNull();
     const replayed = await faultline("replay", plan, "--out", out);
     expect([replayed.stderr, replayed.code]).toEqual([
       expect.stringContaining(`digest   ${JSON.parse(readFileSync(plan, "utf8")).digest}`),

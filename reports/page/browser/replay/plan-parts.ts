@@ -10,6 +10,7 @@ import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { plannedOperationText } from "../../../../scenarios/plan/planned-text.ts";
 import type { SmallScopeName, StepPlan } from "../../../../scenarios/plan/step-plan.ts";
 import type { ReplayedRun } from "../../../../scenarios/replay.ts";
+import { quoteKey } from "../../../../scenarios/workload/texts.ts";
 
 export interface PlanPart {
   readonly text: string;
@@ -101,7 +102,7 @@ function timedParts(plan: Plan): PlanPart[] {
       })),
     ),
     ...watches.map((watch) => ({
-      text: `watcher ${watch.client}: watch ${JSON.stringify(watch.key)}`,
+      text: `watcher ${watch.client}: watch ${quoteKey(watch.key)}`,
       isFault: false,
       at: watch.atMs,
       movedTo: (at?: number) => ({ ...plan, watches: moved(watches, watch, at) }),

@@ -1,6 +1,7 @@
 /*
  * The two strips above the rows: the whole run with its calls and faults, and the time axis of the visible part.
  */
+import { historyTimeText } from "../../../html.ts";
 import { type Colours, outcomeTones, type Painting, prepareCanvas } from "./canvas.ts";
 import type { PageData } from "./data.ts";
 import { leftPx, type View } from "./view.ts";
@@ -15,7 +16,9 @@ interface Ticks {
 
 /** Round times about 110 pixels apart. */
 export function ticksOf(view: View): Ticks {
-  const roughMs = view.spanMs / Math.max(2, (view.widthPx - leftPx) / 110);
+  const { ownTimes } = view.data;
+  const apartPx = ownTimes === undefined ? 110 : Math.max(110, 9 * `${ownTimes.at(-1)}`.length);
+  const roughMs = Math.max(ownTimes ? 1 : 0, view.spanMs / Math.max(2, (view.widthPx - leftPx) / apartPx));
   const power = 10 ** Math.floor(Math.log10(roughMs));
   const stepMs = ([1, 2, 5].find((factor) => factor * power >= roughMs) ?? 10) * power;
   const times: number[] = [];
@@ -25,6 +28,7 @@ export function ticksOf(view: View): Ticks {
 
 /** A time with as many digits as the ticks of the view need. */
 export function tickText(ms: number, view: View): string {
+  if (view.data.ownTimes !== undefined) return historyTimeText(ms, view.data.ownTimes);
   const { stepMs } = ticksOf(view);
   if (view.data.endMs < 1_000 || stepMs < 1) return `${ms.toFixed(stepMs < 1 ? 2 : 0)} ms`;
   const digits = stepMs >= 1_000 ? 0 : stepMs >= 100 ? 1 : stepMs >= 10 ? 2 : 3;

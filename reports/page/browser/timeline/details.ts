@@ -2,7 +2,7 @@
  * Finds the item at a position of the timeline, and writes its details as text. Nothing here is ever set as markup,
  * because keys and values may contain anything.
  */
-import { faultLabel, secondsText } from "../../../html.ts";
+import { faultLabel, historyTimeText } from "../../../html.ts";
 import { type Child, element } from "../../../markup.ts";
 import { fill } from "../dom.ts";
 import { type Activity, spansWithin } from "./data.ts";
@@ -85,13 +85,14 @@ const quiet = (text: string): Child => element("div", { class: "quiet" }, text);
 const outcomeTexts = ["accepted", "refused, no effect", "unknown: it may or may not have taken effect", "no answer"];
 const evidenceLine = strong("evidence of a violation");
 
-function linesOf(item: Item): Child[] {
+function linesOf(item: Item, { data: { ownTimes } }: View): Child[] {
+  const timeText = (ms: number): string => historyTimeText(ms, ownTimes);
   switch (item.kind) {
     case "fault": {
       const { members, atMs, result, detail } = item.fault;
       return [
         strong(`${faultLabel(item.fault)} ${members.join(", ")}`),
-        quiet(`at ${secondsText(atMs)} · ${result}`),
+        quiet(`at ${timeText(atMs)} · ${result}`),
         plain(detail),
       ];
     }
@@ -99,14 +100,14 @@ function linesOf(item: Item): Child[] {
       const { state, term, fromMs, toMs } = item.span;
       return [
         strong(`${item.name}: ${state}${term > 0 ? `, term ${term}` : ""}`),
-        quiet(`${secondsText(fromMs)} – ${secondsText(toMs)}`),
+        quiet(`${timeText(fromMs)} – ${timeText(toMs)}`),
       ];
     }
     case "process":
-      return [strong(item.name), plain(item.text), quiet(secondsText(item.atMs))];
+      return [strong(item.name), plain(item.text), quiet(timeText(item.atMs))];
     case "call": {
       const { id, fromMs, toMs, outcome, client, member, request, answer, isEvidence } = item.operation;
-      const time = `${secondsText(fromMs)} – ${secondsText(toMs)} (${(toMs - fromMs).toFixed(1)} ms)`;
+      const time = `${timeText(fromMs)} – ${timeText(toMs)}${ownTimes ? "" : ` (${(toMs - fromMs).toFixed(1)} ms)`}`;
       return [
         strong(`call ${id}: ${request}`),
         plain(`→ ${answer}`),
@@ -116,12 +117,12 @@ function linesOf(item: Item): Child[] {
     }
     case "watch": {
       const { id, fromMs, toMs, client, member, request, end, isEvidence } = item.watch;
-      const time = `${secondsText(fromMs)} – ${secondsText(toMs)}`;
+      const time = `${timeText(fromMs)} – ${timeText(toMs)}`;
       return [
         strong(`watch ${id}`),
         plain(request),
         quiet(`client ${client} at member ${member} · ${time} · ${end}`),
-        item.reply && plain(`${secondsText(item.reply.atMs)}: ${item.reply.text}`),
+        item.reply && plain(`${timeText(item.reply.atMs)}: ${item.reply.text}`),
         isEvidence && evidenceLine,
       ];
     }
@@ -130,6 +131,6 @@ function linesOf(item: Item): Child[] {
   }
 }
 
-export function showDetails(place: HTMLElement, item: Item): void {
-  fill(place, linesOf(item));
+export function showDetails(place: HTMLElement, item: Item, view: View): void {
+  fill(place, linesOf(item, view));
 }

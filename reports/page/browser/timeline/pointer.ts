@@ -42,7 +42,7 @@ function listenToRows({ lanes, tip }: Elements, view: View, layout: () => Layout
     if (drag === undefined) {
       const item = itemOf(event);
       if (item === undefined) hideTip();
-      else showTip(tip, item, event);
+      else showTip(tip, item, view, event);
       return;
     }
     const byPx = event.clientX - drag.x;
@@ -78,8 +78,8 @@ function listenToRows({ lanes, tip }: Elements, view: View, layout: () => Layout
 }
 
 /** Shows the details beside the pointer, inside the window. */
-function showTip(tip: HTMLElement, item: Item, { clientX, clientY }: MouseEvent): void {
-  showDetails(tip, item);
+function showTip(tip: HTMLElement, item: Item, view: View, { clientX, clientY }: MouseEvent): void {
+  showDetails(tip, item, view);
   tip.style.display = "block";
   const { width, height } = tip.getBoundingClientRect();
   const isBelow = clientY + 18 + height <= innerHeight;

@@ -40,7 +40,7 @@ export function showTimeline(timeline: Timeline): void {
     drawOverview(elements.overview, view, colours, counts);
     drawRows(elements.lanes, view, colours, layout);
     charts?.draw(colours);
-    if (view.selected !== undefined) showDetails(elements.picked, view.selected);
+    if (view.selected !== undefined) showDetails(elements.picked, view.selected, view);
     else elements.picked.textContent = "Click a call, watch, member or fault to keep its details here.";
   };
   const resize = (): void => {

@@ -9,6 +9,7 @@
 import { compileHistory } from "../../../history/compile-history.ts";
 import { kvText, operationText } from "../../../history/operation-text.ts";
 import { answerWrote, type CompactHistory, never, type Op } from "../../../history/operations.ts";
+import { quoteKey } from "../../../workload/texts.ts";
 import { type CallText, type LongestOrder, orderShownMax, type Violation } from "../../verdict.ts";
 import { otherClient, ReplayStore } from "../replay-store.ts";
 import type { Order } from "../verify-order.ts";
@@ -160,7 +161,7 @@ class LegalOrder {
     const keys = new Set(rejected.flatMap(({ step }) => (step.high === step.low + 1 ? step.low : [])));
     const records = [...keys].slice(0, keysShownMax).map((key) => {
       const record = this.#store.record(key);
-      return record === undefined ? `${JSON.stringify(this.#history.keys[key])} is absent` : kvText(record);
+      return record === undefined ? `${quoteKey(this.#history.keys[key] ?? "")} is absent` : kvText(record);
     });
     return {
       length: this.#entries.length,

@@ -1,6 +1,7 @@
 /*
  * Reduces an operation of the store to a condition and a change of one key, where this is exact.
  */
+
 import { unreachable } from "../../../../core/index.ts";
 import type { OperationAnswer } from "../../../history/history.ts";
 import {
@@ -11,6 +12,7 @@ import {
   type Step,
   unreported,
 } from "../../../history/operations.ts";
+import { quoteKey } from "../../../workload/texts.ts";
 import { anyValue, type Change, type Condition, type KeyValue, noChange } from "./key-operation.ts";
 import { valueText } from "./one-key.ts";
 
@@ -24,7 +26,7 @@ export interface Reduced {
 /** @returns undefined if the operation concerns several keys, leases, revisions or an order of values */
 export function reduce(op: Op): Reduced | undefined {
   const { step, answer } = op;
-  const key = JSON.stringify(step.source.op === "txn" ? step.source.compares[0]?.key : keyOf(step));
+  const key = quoteKey((step.source.op === "txn" ? step.source.compares[0]?.key : keyOf(step)) ?? "");
   switch (step.kind) {
     case "range": {
       if (!step.plain || answer?.op !== "range" || answer.kvs.length !== answer.count || answer.count > 1) {

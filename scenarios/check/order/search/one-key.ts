@@ -2,8 +2,10 @@
  * The operations on one key of an independent register or text: their search, the verification of the order, and the
  * description of a contradiction.
  */
+
 import { counted } from "../../../../core/text.ts";
 import { never } from "../../../history/operations.ts";
+import { characterStart, quoteKey } from "../../../workload/texts.ts";
 import { type LongestOrder, orderShownMax, type Violation } from "../../verdict.ts";
 import { CompiledKey } from "./compiled-key.ts";
 import { smallestEvidence } from "./evidence.ts";
@@ -131,9 +133,10 @@ export class OneKey implements Part {
   }
 }
 
-/** Describes a value that an operation found or wrote. The end of a long text usually tells more than its middle. */
+/** Describes the bytes that an operation found or wrote. The end of a long text usually tells more than its middle. */
 export function valueText(value: KeyValue): string {
   if (value === undefined) return "nothing";
   const text = String(value);
-  return JSON.stringify(text.length > 60 ? `${text.slice(0, 20)}…${text.slice(-36)}` : text);
+  if (text.length <= 60) return quoteKey(text);
+  return quoteKey(`${text.slice(0, characterStart(text, 20))}…${text.slice(characterStart(text, text.length - 36))}`);
 }

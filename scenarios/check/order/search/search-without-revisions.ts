@@ -12,6 +12,7 @@ import {
   never,
   type Op,
 } from "../../../history/operations.ts";
+import { quoteKey } from "../../../workload/texts.ts";
 import type { CallText, LongestOrder, Violation } from "../../verdict.ts";
 import { KeyGroups } from "../key-groups.ts";
 import type { Order } from "../verify-order.ts";
@@ -78,7 +79,7 @@ class Group implements Part {
   }
 
   get where(): string {
-    return this.#key === undefined ? "the operations" : `the operations on ${JSON.stringify(this.#key)}`;
+    return this.#key === undefined ? "the operations" : `the operations on ${quoteKey(this.#key)}`;
   }
 
   /** Call after all moves are added. An unanswered read can connect keys that no other operation does. */
@@ -92,7 +93,7 @@ class Group implements Part {
       const { call, ret } = search;
       operations.push({ id: op.id, call, ret, before, change, text: `${text} (call ${op.id})` });
     }
-    this.#oneKey = new OneKey(JSON.stringify(this.#key ?? ""), operations, { initial: undefined, textOf: valueText });
+    this.#oneKey = new OneKey(quoteKey(this.#key ?? ""), operations, { initial: undefined, textOf: valueText });
   }
 
   search(limits: SearchLimits): SearchResult {
