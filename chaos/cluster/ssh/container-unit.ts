@@ -5,15 +5,35 @@
 
 /**
  * Defines the shell function `unit_of_container ID NAME`, which prints that unit without ".service", or nothing. The unit's
- * main process is Podman's monitor, or a client that waits for the container.
+ * main process is Podman's monitor, a client that waits for the container, or a script that waits for that client.
  */
 export const unitOfContainer = `unit_of_container() {
   for tool in $(grep -lsxE 'conmon|podman|docker' /proc/[0-9]*/comm | sed 's,/comm$,,'); do
     words=$(tr '\\0' '\\n' <$tool/cmdline) || continue
     printf '%s\\n' "$words" | grep -qxFe "$1" -e "$2" -e "--name=$2" || continue
     grep -qsx conmon $tool/comm || printf '%s\\n' "$words" | grep -qxE 'run|start' || continue
+    parent=$(grep -s ^PPid: $tool/status | cut -f 2)
     for owner in $(sed -nE 's,.*/([^/]+)\\.service(/.*)?$,\\1,p' $tool/cgroup | head -n 1); do
-      if systemctl show -p MainPID -- "$owner.service" | grep -qx "MainPID=\${tool##*/}"; then echo "$owner"; return; fi
+      if systemctl show -p MainPID -- "$owner.service" | grep -qxE "MainPID=(\${tool##*/}|\${parent:-none})"; then echo "$owner"; return; fi
     done
   done 2>/dev/null
 }`;
+
+/**
+ * Returns a command that succeeds if `compose up` waits for the container in the foreground. A kill would end that command,
+ * and a unit around it would then run `compose down`, which deletes the container.
+ *
+ * @param printProject prints the directory of the container's project
+ */
+export const isUnderComposeUp = (printProject: string): string => `(
+  project=$(${printProject})
+  case $project in /*) ;; *) exit 1 ;; esac
+  for tool in $(grep -lsxE '(docker|podman)-compose' /proc/[0-9]*/comm | sed 's,/comm$,,'); do
+    tr '\\0' '\\n' <$tool/cmdline | grep -qx up || continue
+    if [ "$(readlink $tool/cwd)" = "$project" ] || grep -qF "$project" $tool/cmdline; then exit 0; fi
+  done
+  exit 1
+)`;
+
+export const projectTemplate = '{{index .Config.Labels "com.docker.compose.project.working_dir"}}';
+export const composeRemedy = "start it with up --detach, or write your own commands";

@@ -22,7 +22,7 @@ const programs = {
   curl: 'printf "%s\\n" "$@" >>requests; case "$*" in */members) cat members ;; *) cat range ;; esac',
   etcdctl: "exit 127",
   nsenter: 'shift 3; "$@"',
-  docker: "case $4 in *Name*) echo /db ;; *Remove*) cat removes ;; *) cat labels ;; esac",
+  docker: "case $4 in *Name*) echo /db ;; *Remove*) cat removes ;; *compose*) echo /srv/db ;; *) cat labels ;; esac",
   podman: 'docker "$@"',
   readlink: `case $1 in var/log/*) cat log-link ;; *) ${programNamed("readlink")} "$@" ;; esac`,
 };
@@ -185,6 +185,7 @@ test("kubeadm's static pod gets a command for its TLS files, and a suggestion fo
 test.each<[string, Files, ...string[]]>([
   ["the container db was started with --rm", { ...inDocker, removes: "true" }],
   ["/var/lib/etcd of the container db is outside any volume", contained(`docker-${id}.scope`, ["etcd"], "")],
+  ["up --detach", { ...inDocker, "proc/9/comm": "docker-compose", "proc/9/cmdline": "-f\0/srv/db/a.yaml\0up\0" }],
   ["an orchestrator would replace", { ...inDocker, labels: "map[com.docker.swarm.task:]" }],
   ["in the rootless container c0c0c0c0c0c0,", contained(`user@1000.service/libpod-${id}.scope`)],
   ["--unit one of: db, events", { ...inDocker, ...running(["etcd"], { pid: 8, group: "events.service" }) }],

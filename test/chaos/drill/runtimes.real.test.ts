@@ -21,6 +21,7 @@ const volume = "31 30 8:1 /srv /data rw - ext4 /dev/sda1 rw\n";
 /** The folder `container` has its properties. */
 const engine = `case $* in
   ps*) ! grep -q running container/State.Status || echo ${id} ;;
+  *compose*) cat container/project ;;
   *policy*) echo policy always ;;
   "container inspect"*) cat container/$(echo "$4" | tr -d '{}' | sed 's/^[^.]*[.]//') ;;
   kill* | stop*) echo exited >container/State.Status ;;
@@ -59,6 +60,7 @@ function nodeWith(kind: Kind, changes: Files = {}) {
     "container/HostConfig.AutoRemove": "false",
     "container/HostConfig.RestartPolicy.Name": "no",
     "container/ports": "2379/tcp -> 0.0.0.0:2379",
+    "container/project": "",
     "container/events": "",
     "container/log": "",
     "SERVER/cgroup": `0::/${group}.scope\n`,
@@ -145,6 +147,18 @@ describe.skipIf(process.platform !== "linux")("the runtimes, whose scripts need 
     await untilState(parent, "S");
   });
 
+  const clientOfScript = {
+    "proc/9/comm": "docker\n",
+    "proc/9/cmdline": "docker\0run\0--name=db\0",
+    "proc/9/cgroup": "0::/system.slice/etcd.service\n",
+    "proc/9/status": "PPid:\t10\n",
+    quirk: 'case $call in "systemctl show -p MainPID"*) echo MainPID=10; exit ;; esac',
+  };
+  const composeUp = {
+    "container/project": "/srv/db",
+    "proc/9/comm": "docker-compose\n",
+    "proc/9/cmdline": "docker-compose\0-f\0/srv/db/compose.yaml\0up\0",
+  };
   const ownFiles = { "SERVER/mountinfo": "31 1 0:50 / / rw - overlay overlay rw\n" };
 
   test.each<[Kind, string, Files]>([
@@ -153,6 +167,8 @@ describe.skipIf(process.platform !== "linux")("the runtimes, whose scripts need 
     ["docker", "started with --rm", { "container/HostConfig.AutoRemove": "true" }],
     ["docker", "an orchestrator", { "container/Config.Labels": "map[com.docker.swarm.task:]" }],
     ["docker", "add systemd: etcd", { "PARENT/comm": "conmon\n" }],
+    ["docker", "add systemd: etcd", clientOfScript],
+    ["docker", "compose up waits", composeUp],
     ["docker", "would not start after a reboot", {}],
     ["docker", "outside any lasting volume", ownFiles],
     ["unit", "outside any lasting volume", { "SERVER/mountinfo": volume.replace("/srv", `/volumes/${id}/_data`) }],

@@ -56,6 +56,7 @@ etcd:
       - { name: initial-cluster, value: "$(cluster_of https)" }
       - { name: election-timeout, value: "3000" }
       - { name: heartbeat-interval, value: "500" }
+      - { name: log-level, value: error }
 END
     kubeadm_phase $n certs all
   done

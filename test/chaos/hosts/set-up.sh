@@ -146,7 +146,7 @@ set_up_containers() {
 
 # Prints the arguments of `docker run` for this machine's member. With these long elections, a stop can take over 10 s.
 published() {
-  environment 10.0.0. "$n" | sed 's,^ETCD_LISTEN_PEER_URLS=.*,ETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380,; /LOG_LEVEL/d' >/etc/etcd.env
+  environment 10.0.0. "$n" | sed 's,^ETCD_LISTEN_PEER_URLS=.*,ETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380,' >/etc/etcd.env
   echo --name etcd --stop-timeout 60 --env-file /etc/etcd.env --publish 2379:2379 --publish 2380:2380 --volume "$1:/etcd-data" \
     latest-etcd /usr/local/bin/etcd --data-dir /etcd-data
 }

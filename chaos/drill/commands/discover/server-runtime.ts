@@ -1,7 +1,12 @@
 /*
  * Finds out what runs a server: a unit of systemd, a container of Docker or Podman, or a static pod.
  */
-import { unitOfContainer } from "../../../cluster/ssh/container-unit.ts";
+import {
+  composeRemedy,
+  isUnderComposeUp,
+  projectTemplate,
+  unitOfContainer,
+} from "../../../cluster/ssh/container-unit.ts";
 import { ask, type Host } from "./host.ts";
 
 export interface ScannedProcess {
@@ -51,18 +56,20 @@ export async function runtimeOf(host: Host, { pid, unit, cgroup }: ScannedProces
 
 async function containerOf(host: Host, engine: string, id: string): Promise<Runtime> {
   const inspect = (template: string): string => `${engine} container inspect -f '${template}' ${id}`;
-  const [name = "", unit = "", isRemoved, labels = ""] = await ask(
+  const [name = "", unit = "", isRemoved, labels = "", composes] = await ask(
     host,
     `${unitOfContainer}
 name=$(${inspect("{{.Name}}")}) || exit
 echo "\${name#/}" | answer
 unit_of_container ${id} "\${name#/}" | answer
 ${inspect("{{.HostConfig.AutoRemove}}")} | answer
-${inspect("{{.Config.Labels}}")} | answer`,
+${inspect("{{.Config.Labels}}")} | answer
+{ ${isUnderComposeUp(inspect(projectTemplate))} && echo yes; } | answer`,
   );
   const title = `the container ${name}`;
   if (/com\.docker\.swarm\.task|com\.hashicorp\.nomad/.test(labels))
     return unsupported(`in ${title}, which an orchestrator would replace`);
+  if (composes === "yes") return unsupported(`in ${title}, whose compose up would end at a kill`, composeRemedy);
   if (unit !== "") {
     const keys = { systemd: unit, [engine]: name };
     return { title: `${title} in the unit ${unit}`, keys, names: [unit, name], isContained: true };

@@ -2,7 +2,12 @@
  * The runtime of a server in a container of Docker or Podman. Either the engine starts it, or a unit of systemd does.
  */
 import { shellWord } from "../../../../../core/text.ts";
-import { unitOfContainer } from "../../../../cluster/ssh/container-unit.ts";
+import {
+  composeRemedy,
+  isUnderComposeUp,
+  projectTemplate,
+  unitOfContainer,
+} from "../../../../cluster/ssh/container-unit.ts";
 import type { Damage } from "../file/damages.ts";
 import type { Node } from "../file/nodes-file.ts";
 import type { Engine } from "../file/supervisor.ts";
@@ -122,6 +127,8 @@ function engineChecks(container: Container, node: Node, needed: readonly Damage[
     `[ -z "$unit" ] || { echo "the unit $unit runs the container ${name}; add systemd: $unit to the nodes file" >&2; exit 1; }`,
     `! ${has("{{.Config.Labels}}", "com.docker.swarm.task|com.hashicorp.nomad|io.kubernetes.pod")} ||
   ${fail(`an orchestrator would replace the container ${name}; write your own commands instead of the key ${engine}`)}`,
+    ends &&
+      `! ${isUnderComposeUp(inspect(container, projectTemplate))} || ${fail(`compose up waits for the container ${name}, and would end at a kill; ${composeRemedy}`)}`,
     ends &&
       `! ${has("{{.HostConfig.AutoRemove}}", "true")} ||
   ${fail(`the container ${name} was started with --rm, so a kill would delete it; create it again without --rm`)}`,
