@@ -4,7 +4,7 @@
 
 import { execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
@@ -72,7 +72,7 @@ done`;
 const eachOutage = names.map((name) => `outage ${name}`);
 
 test("a rolling restart holds, with a row for each outage and the command's output", async () => {
-  const { cwd, ended } = await drill(`${rollingRestart}; echo done >&2`);
+  const { cwd, ended } = await drill(`${rollingRestart}; echo done >/dev/stderr`);
   const { code, stderr, run, failed, outages } = await ended;
   expect({ code, failed }, stderr).toEqual({ code: 0, failed: [] });
   expect(outages).toEqual(expect.arrayContaining(eachOutage));
@@ -158,4 +158,16 @@ test("Ctrl-C reaches the command, waits for its end, checks the history, and sta
   expect(run.checks).toContainEqual(expect.objectContaining({ name: "linearizable", verdict: "holds" }));
   expect(run.cluster).toMatchObject({ procedure: { exitCode: 9 }, nodes: [{}, {}, { serves: false }] });
   expect(code).toBe(130);
+});
+
+test("the command and its log go on after the drill is killed", async () => {
+  const script = `touch started; until [ -e killed ]; do sleep 0.1; done; echo late`;
+  const { cwd, child, ended } = await drill(script);
+  await waitUntil(() => existsSync(join(cwd, "started")) || child.exitCode !== null, "the start of the command");
+  child.kill("SIGKILL");
+  await expect(ended).rejects.toThrow();
+  writeFileSync(join(cwd, "killed"), "");
+  const run = readdirSync(join(cwd, "reports/out")).find((name) => name.startsWith("procedure-"));
+  const log = join(cwd, "reports/out", run ?? expect.fail("no run directory"), "command.log");
+  await waitUntil(() => readFileSync(log, "utf8") === "late\n", "the last line of the command");
 });

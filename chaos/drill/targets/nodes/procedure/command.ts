@@ -1,16 +1,15 @@
 /*
- * Runs the operator's command on the drill's machine. The command writes directly into its log, which the drill copies to
- * the terminal. With a pipe, the death of the drill would end an upgrade halfway, or a server that the command has started.
+ * Runs the operator's command on the drill's machine.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
-import { closeSync, openSync, readSync } from "node:fs";
 import { messageOf, shellWord } from "../../../../../core/text.ts";
 import { isExecutable } from "../../../../../reports/paths.ts";
 import { ClusterError, OptionError } from "../../../../cluster/cluster-error.ts";
 import { sendSignal } from "../../../../cluster/process/process-tree.ts";
 import { programNamed } from "../../../../cluster/programs.ts";
 import type { Words } from "../../../members/cluster-options.ts";
+import { type CommandOutput, openOutput } from "./command-output.ts";
 
 export interface CommandEnd {
   /** null: a signal has ended it. */
@@ -18,8 +17,6 @@ export interface CommandEnd {
   readonly signal: string | null;
 }
 
-const copyEveryMs = 100;
-const copyBytes = 65_536;
 const endingSignals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 export const lineOf = (words: Words): string => words.map(shellWord).join(" ");
@@ -49,13 +46,12 @@ export async function runCommand(words: Words, logFile: string): Promise<Command
     if (child?.pid === undefined || (sharesTerminal && signal !== "SIGTERM")) return;
     sendSignal(sharesTerminal ? child.pid : -child.pid, signal);
   };
-  let closeLog: (() => void) | undefined;
+  let output: CommandOutput | undefined;
   for (const signal of endingSignals) process.on(signal, forward);
   try {
-    const log = openSync(logFile, "a+");
-    closeLog = copyToTerminal(log);
+    output = openOutput(logFile);
     const started = spawn(programOf(words), words.slice(1), {
-      stdio: ["inherit", log, log],
+      stdio: ["inherit", output.pipe, output.pipe],
       detached: !sharesTerminal,
     });
     child = started;
@@ -66,24 +62,6 @@ export async function runCommand(words: Words, logFile: string): Promise<Command
     throw new ClusterError(`the command could not be started: ${messageOf(error)}`);
   } finally {
     for (const signal of endingSignals) process.off(signal, forward);
-    closeLog?.();
+    await output?.close();
   }
-}
-
-/** Returns the function that copies the rest, and closes the log. */
-function copyToTerminal(log: number): () => void {
-  let position = 0;
-  const copy = (): void => {
-    for (let length = copyBytes; length === copyBytes; position += length) {
-      const bytes = Buffer.allocUnsafe(copyBytes);
-      length = readSync(log, bytes, 0, copyBytes, position);
-      if (length > 0) process.stderr.write(bytes.subarray(0, length));
-    }
-  };
-  const timer = setInterval(copy, copyEveryMs);
-  return () => {
-    clearInterval(timer);
-    copy();
-    closeSync(log);
-  };
 }
