@@ -127,7 +127,7 @@ export class ProgramRun<Result> {
     const { limitMs, signal } = this.#trial;
     signal?.throwIfAborted();
     this.#restoreHandlers = catchUncaught((error) => (currentIncarnation()?.crash ?? this.fail)(error), isOfRun);
-    signal?.addEventListener("abort", this.fail);
+    signal?.addEventListener("abort", this.#abort);
     const remedy = "end its loops, give its calls a deadline, import its modules before simulate(), or raise limitMs";
     setTimeout(() => this.fail(new Error(`the program did not end within ${limitMs} ms; ${remedy}`)), limitMs);
     this.#run().catch(this.fail);
@@ -143,10 +143,11 @@ export class ProgramRun<Result> {
   }
 
   readonly fail = (error: unknown): void => this.#end({ error });
+  readonly #abort = (): void => this.fail(this.#trial.signal?.reason);
 
   /** Call this when no code of the program can run any more. */
   close(): void {
-    this.#trial.signal?.removeEventListener("abort", this.fail);
+    this.#trial.signal?.removeEventListener("abort", this.#abort);
     this.#restoreHandlers();
     this.#processes.close();
     this.#clients.close();

@@ -66,6 +66,8 @@ test.each([2, 4])("an abort in run %i, during shrinking, leaves the smallest fai
     /a real bug\nrepeat {2}FAULTLINE_SEED=1 npx vitest run \S+failure.test.ts -t /,
   );
   expect(failure).toMatchObject({ seed: 1, cause: new Error("a real bug"), report: expect.stringMatching(/html$/) });
+  expect(failure.message).toContain("Seed 1 fails");
+  expect(printed).toHaveLength(last);
   expect(failure.faults.length < faults.length).toBe(last > 2);
   expect(write).toHaveBeenLastCalledWith(`simulate: ${failure.message}\n`);
 });
