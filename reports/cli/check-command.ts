@@ -18,6 +18,7 @@ import { callCountOf, linesOfAccount, linesOfResets } from "../explain/account-t
 import { violationOf } from "../explain/explanation.ts";
 import { linesOfChecks } from "../explain/failure-text.ts";
 import { linesOfHeldInRun } from "../explain/held-text.ts";
+import { ownTimesOf } from "../explain/history/summary.ts";
 import { details, firstRows, indented, type Line, linesOfScreen, row, shown } from "../explain/screen.ts";
 import { linesOfGaps, untoldOf } from "../explain/untested-text.ts";
 import { exitCodeOfVerdict } from "../explain/verdict.ts";
@@ -145,7 +146,8 @@ async function writePage(
 
 function linesOfHistory(result: HistoryVerdict, { contents }: History): Line[] {
   const { verdict, checks, account, workload, otherLines = 0 } = result;
-  const told = violationOf({ checks, history: contents.type === "events" ? contents.events : [] });
+  const history = contents.type === "events" ? contents.events : [];
+  const told = violationOf({ checks, history });
   // The detail of the check has the whole message, with its remarks about the format.
   const sentence = checks.find(({ name }) => name === told?.check)?.detail;
   const further = checks.flatMap(({ violations }) => violations.slice(1)).map(({ rule, text }) => `${rule}: ${text}`);
@@ -160,7 +162,10 @@ function linesOfHistory(result: HistoryVerdict, { contents }: History): Line[] {
         ? []
         : [
             [
-              ...linesOfChecks(result, told && { ...told, sentence: sentence ?? told.sentence }),
+              ...linesOfChecks(
+                result,
+                told && { ...told, sentence: sentence ?? told.sentence, ownTimes: ownTimesOf(history) },
+              ),
               ...indented([...argument, ...firstRows("also", further, 2)]),
             ],
           ],

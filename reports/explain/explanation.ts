@@ -16,7 +16,7 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import { failedTestsIn } from "../../scenarios/program/go/go-tests.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, RunSummary, StoryStep } from "../../scenarios/run.ts";
-import { countText, secondsText } from "../html.ts";
+import { countText, historyTimeText } from "../html.ts";
 import { adviceOf } from "./advice.ts";
 import { withCommandNames, withEvidenceOfFiles, withoutNode } from "./crash-steps.ts";
 import { divergenceText } from "./divergence.ts";
@@ -266,10 +266,10 @@ function oneLineOf(text: string, lengthMax: number): string {
 export const withShortLeases = (text: string): string => text.replace(/(?<=lease )\d{8,}(?=\d{4}\b)/g, "…");
 
 /** Steps for a terminal. An arrow marks the evidence. The beliefs of the members follow a step if they have changed. */
-export function linesOfSteps(steps: readonly StoryStep[]): string[] {
+export function linesOfSteps(steps: readonly StoryStep[], ownTimes?: readonly number[]): string[] {
   let told: string | undefined;
   return steps.flatMap(({ atMs, planStep, kind, text, beliefs, isEvidence, isExtra }) => {
-    const moment = atMs === undefined ? `${planStep ?? ""}` : secondsText(atMs);
+    const moment = atMs === undefined ? `${planStep ?? ""}` : historyTimeText(atMs, ownTimes);
     const line = `${moment.padStart(10)} ${isEvidence ? ">" : isExtra ? "+" : " "}${kind.padEnd(6)} ${text}`;
     if (beliefs === undefined || beliefs === told) return [line];
     told = beliefs;

@@ -24,7 +24,10 @@ import { repeatLine, slipText } from "./repeat-line.ts";
 import { details, firstRows, indented, type Line, row } from "./screen.ts";
 import { findingOf } from "./verdict.ts";
 
-type Told = Omit<Explanation, "repeat">;
+type Told = Omit<Explanation, "repeat"> & {
+  /** Those of a file whose times have no unit. */
+  readonly ownTimes?: readonly number[] | undefined;
+};
 
 /** For a run that does not hold. @param others lines about the other runs with this failure */
 export function linesOfFinding(
@@ -84,12 +87,12 @@ export function linesOfChecks(
 
 /** The message and the steps, indented. */
 export const linesOfExplanation = (
-  { check, rule, sentence, origin, advice, steps }: Told,
+  { check, rule, sentence, origin, advice, steps, ownTimes }: Told,
   run: OfScenario = {},
 ): string[] => [
   `  violated ${shownCheckName(check, run)}${rule === check ? "" : ` (${rule})`}: ${sentence}`,
   ...row(origin === extraLegend ? "" : "origin", origin).map((line) => `  ${line}`),
-  ...linesOfSteps(steps),
+  ...linesOfSteps(steps, ownTimes),
   ...row("advice", advice).map((line) => `  ${line}`),
 ];
 

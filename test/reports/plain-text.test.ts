@@ -1,7 +1,9 @@
 /*
  * Results show keys, values and times as the user has written them.
  */
+
 import { expect, test } from "vitest";
+import { runCheck } from "../../reports/cli/check-command.ts";
 import { shownHistoryOf } from "../../reports/explain/history/shown-history.ts";
 import { timelineOf } from "../../reports/explain/history/timeline.ts";
 import { checkHistory } from "../../reports/files/history/check-history.ts";
@@ -9,6 +11,7 @@ import { pageOfHistory } from "../../reports/files/history/history-page.ts";
 import { readHistory } from "../../reports/files/history/read-history.ts";
 import { momentText } from "../../scenarios/program/moments.ts";
 import { quoteBytes, quoteText, utf8Of } from "../../scenarios/workload/texts.ts";
+import { printedBy } from "../kit/printed.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 
 test.each([
@@ -54,6 +57,8 @@ test.each([1, 1_700_000_000_000_001])(
     const events = history.contents.type === "events" ? history.contents.events : [];
     const text = verdict.checks.map(({ detail }) => detail).join();
     expect(text).toMatch(/заказ.*café/);
+    const { stdout } = await printedBy(() => runCheck([`${folder}/h.jsonl`]));
+    expect(stdout).toContain(`${first + 876} >call   call 2: get "заказ"`);
     const page = pageOfHistory(history, verdict, []);
     expect(page).toContain(`>at ${first + 876} </span>call 2`);
     expect(page).not.toMatch(/\d\.\d{3} s<|\\x[\da-f]{2}&quot;/);
