@@ -133,6 +133,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   failover: versusEtcd("failover.ts", "--freezes", "0"),
   snapshot: versusEtcd("snapshot.ts"),
   simulator: only(/, process/, costs("cost/scopes.ts", "mixed-everything")),
+  "runs of clusters": costs("cluster-runs.ts"),
   "etcd in the simulator": costs("simulated-etcd.ts"),
   "native servers": costs("native-servers.ts"),
   "TypeScript nodes": costs("typescript-nodes.ts"),

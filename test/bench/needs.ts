@@ -45,6 +45,7 @@ const needs: { readonly [file: string]: readonly Need[] } = {
   "api-v2.ts": [etcd],
   "catch-up.ts": [etcd],
   "checking.ts": [],
+  "cluster-runs.ts": [],
   "commands.ts": [etcd, etcdctl],
   "containers.ts": [python, debian("umoci")],
   "crash.ts": [debian("sed"), debian("git")],
