@@ -124,18 +124,20 @@ describe.skipIf(whyNot)(whyNot ?? "runtimes on an emulated host", { timeout: lab
           at(2_000).resume("n1"),
           at(3_000).isolate("n1"),
           at(4_000).healNetwork(),
-          at(5_000).slowLinks("n1", { delayMs: 100 }),
-          at(6_000).healNetwork(),
-          at(7_000).terminate("n1"),
-          at(8_000).restart("n1"),
-          at(9_000).restoreDisk("old"),
-          at(10_000).restart("n1"),
+          // The local members have their own command for a delay, so it counts only if a client notices it.
+          at(5_000).slowLinks("n1", { delayMs: 700 }),
+          at(10_000).healNetwork(),
+          at(11_000).terminate("n1"),
+          at(12_000).restart("n1"),
+          at(13_000).restoreDisk("old"),
+          at(14_000).restart("n1"),
         ];
         const output = await drill(file, faults).ended;
         const [run] = runsIn(output);
-        expect(run?.impacts?.map(({ fault }) => fault)).toEqual(
-          expect.arrayContaining(["pause", "isolate", "slowLinks", "terminate", "restoreDisk"]),
-        );
+        expect(
+          run?.impacts?.map(({ fault }) => fault),
+          output.stderr,
+        ).toEqual(expect.arrayContaining(["pause", "isolate", "slowLinks", "terminate", "restoreDisk"]));
         expect(run?.checks.filter(({ verdict }) => verdict !== "holds")).toEqual([]);
         expect(output).toMatchObject({ code: 0, stdout: expect.stringContaining("that crash is the known panic") });
         expect(await on(1, leftovers)).toBe("");
