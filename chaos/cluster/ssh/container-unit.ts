@@ -5,7 +5,8 @@
 
 /**
  * Defines the shell function `unit_of_container ID NAME`, which prints that unit without ".service", or nothing. The unit's
- * main process is Podman's monitor, a client that waits for the container, or a script that waits for that client.
+ * main process is Podman's monitor, a client that waits for the container, or a shell script that waits for that client.
+ * Another parent, such as supervisord, may run further programs, which a stop of its unit would end.
  */
 export const unitOfContainer = `unit_of_container() {
   for tool in $(grep -lsxE 'conmon|podman|docker' /proc/[0-9]*/comm | sed 's,/comm$,,'); do
@@ -13,6 +14,7 @@ export const unitOfContainer = `unit_of_container() {
     printf '%s\\n' "$words" | grep -qxFe "$1" -e "$2" -e "--name=$2" || continue
     grep -qsx conmon $tool/comm || printf '%s\\n' "$words" | grep -qxE 'run|start' || continue
     parent=$(grep -s ^PPid: $tool/status | cut -f 2)
+    tr '\\0' '\\n' </proc/$parent/cmdline | head -n 1 | grep -Eqx '(.*/)?(ba|da|a|k|z)?sh' || parent=
     for owner in $(sed -nE 's,.*/([^/]+)\\.service(/.*)?$,\\1,p' $tool/cgroup | head -n 1); do
       if systemctl show -p MainPID -- "$owner.service" | grep -qxE "MainPID=(\${tool##*/}|\${parent:-none})"; then echo "$owner"; return; fi
     done

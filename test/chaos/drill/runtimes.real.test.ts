@@ -152,6 +152,7 @@ describe.skipIf(process.platform !== "linux")("the runtimes, whose scripts need 
     "proc/9/cmdline": "docker\0run\0--name=db\0",
     "proc/9/cgroup": "0::/system.slice/etcd.service\n",
     "proc/9/status": "PPid:\t10\n",
+    "proc/10/cmdline": "/bin/bash\0/usr/local/bin/etcd\0",
     quirk: 'case $call in "systemctl show -p MainPID"*) echo MainPID=10; exit ;; esac',
   };
   const composeUp = {
@@ -173,6 +174,7 @@ describe.skipIf(process.platform !== "linux")("the runtimes, whose scripts need 
     ["docker", "outside any lasting volume", ownFiles],
     ["unit", "outside any lasting volume", { "SERVER/mountinfo": volume.replace("/srv", `/volumes/${id}/_data`) }],
     ["unit", "does not wait for the container", { "PARENT/comm": "sleep\n" }],
+    ["unit", "does not wait for the container", { ...clientOfScript, "proc/10/cmdline": "python3\0supervisord\0" }],
     ["pod", "outside any lasting volume", ownFiles],
     ["pod", "no static pod runs", { "SERVER/cgroup": "0::/\n" }],
     ["pod", "does not run on containerd", { "PARENT/comm": "conmon\n" }],
