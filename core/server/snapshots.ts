@@ -145,6 +145,7 @@ export class Snapshots {
     const { messages, aborted } = this.#out.tick(this.#raft.term, delivering);
     for (const message of messages) this.#outbox.send(message);
     for (const to of aborted) this.#raft.snapshotAborted(to);
+    this.#in.dropObsolete(this.#raft);
   }
 
   // ---- receiving ---------------------------------------------------------------------------------------------

@@ -306,9 +306,22 @@ export class SnapshotInbox {
     this.#checksum = options.checksum;
   }
 
-  /** The sender of the current snapshot; undefined if there is none, or all of it has arrived. */
+  /** The sender of the current snapshot; undefined if there is none, all of it has arrived, or it is obsolete. */
   get from(): MemberId | undefined {
-    return this.#reception === undefined || this.#reception.complete ? undefined : this.#reception.first.from;
+    return this.#reception?.install === undefined || this.#reception.complete ? undefined : this.#reception.first.from;
+  }
+
+  /**
+   * Frees the part of a snapshot whose remaining chunks Raft refuses. A later leader may send entries instead of another
+   * snapshot, so nothing else would free it. The transfer stays known, so that older ones are still ignored.
+   */
+  dropObsolete({ term, commitIndex }: { readonly term: Term; readonly commitIndex: LogIndex }): void {
+    const reception = this.#reception;
+    if (reception?.install === undefined || reception.complete) return;
+    if (reception.first.term >= term && reception.first.snapshotIndex > commitIndex) return;
+    reception.install.abort();
+    reception.install = undefined;
+    reception.ahead = [];
   }
 
   /**

@@ -136,8 +136,8 @@ test("a leader ignores the confirmation of a read round that it never began", ()
 });
 
 /** A follower receives a snapshot over slow links, so that the transfer takes a while. */
-function clusterAmidSnapshot(): { readonly made: TestCluster; readonly behind: TestMember } {
-  const config = { snapshotEntries: 20, snapshotCatchUpEntries: 5, snapshotChunkBytes: 200 };
+function clusterAmidSnapshot(preVote = true): { readonly made: TestCluster; readonly behind: TestMember } {
+  const config = { snapshotEntries: 20, snapshotCatchUpEntries: 5, snapshotChunkBytes: 200, preVote };
   const made = new TestCluster({ size: 3, config });
   made.elect();
   const [behind] = made.followers;
@@ -152,6 +152,16 @@ function clusterAmidSnapshot(): { readonly made: TestCluster; readonly behind: T
   }
   return { made, behind };
 }
+
+test("a member drops the part of a snapshot that a leader of a past term has sent", () => {
+  const { made, behind } = clusterAmidSnapshot(false);
+  const { term } = behind.running.raft;
+  made.links = undefined;
+  behind.isCutOff = true;
+  made.pass(3_000);
+  expect(behind.running.raft.term).toBeGreaterThan(term);
+  expect(behind.running.counts.snapshotFrom).toBeUndefined();
+});
 
 test("a forwarded proposal that is not a command is dropped and reported, and enters no log", () => {
   const made = cluster();
