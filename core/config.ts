@@ -29,6 +29,7 @@ export interface MemberConfig {
   readonly answerBytesPerStepMax: number;
   readonly readEntriesPerStepMax: number;
   readonly keysPerStepMax: number;
+  readonly thresholdMax: number;
   readonly proposalsMax: number;
   readonly streamRequestsMax: number;
   readonly streamsMax: number;
@@ -233,6 +234,12 @@ export const memberConfigFields = {
     1_000,
     [1, 1_000_000],
     "Keys that writes change or read in one step; each entry and each 4 KiB count as one more. At the limit they continue in the next step. So do the events of a revision, the key list of a lease, and hashes that members compare.",
+  ),
+  thresholdMax: count(
+    "count",
+    1024 * mib,
+    [2, 1024 * mib],
+    "Upper bound for the fixed sizes at which the core takes another path, such as the keys in a block of the index. Simulations lower it, to reach these paths with little data.",
   ),
   proposalsMax: count(
     "count",

@@ -74,6 +74,7 @@ export { isReadOnlyTxn } from "./server/reads.ts";
 export { finish, type Sliced } from "./sliced.ts";
 export { type MemberStart, type MemberStarted, startMember } from "./start.ts";
 export { readLog } from "./storage/log-reader.ts";
+export { parseSegmentName } from "./storage/log-record.ts";
 export type { DoubtfulBytes } from "./storage/log-store.ts";
 export { frameEnd, hasEmptySector } from "./storage/record.ts";
 export { installedAtName } from "./storage/snapshot.ts";

@@ -98,12 +98,17 @@ export class SlicedQueue {
 export const restOfStep = Number.POSITIVE_INFINITY;
 
 /** Items in one piece of {@link sortSliced}. */
-const itemsPerPiece = 512;
+const itemsPerPieceMax = 512;
 /** Comparing two items takes about this part of the time that reading an entry takes. */
 const costPerItem = 1 / 32;
 
 /** Returns the items in the order of `compare`; equal items keep their order. May sort the list in place. */
-export function* sortSliced<Item>(items: Item[], compare: (a: Item, b: Item) => number): Sliced<Item[]> {
+export function* sortSliced<Item>(
+  items: Item[],
+  compare: (a: Item, b: Item) => number,
+  thresholdMax: number,
+): Sliced<Item[]> {
+  const itemsPerPiece = Math.min(itemsPerPieceMax, thresholdMax);
   if (items.length <= itemsPerPiece) return items.sort(compare);
   let runs: Item[][] = [];
   for (let from = 0; from < items.length; from += itemsPerPiece) {
@@ -137,7 +142,7 @@ function* mergeSliced<Item>(
       merged.push(b);
       right += 1;
     }
-    if (merged.length % itemsPerPiece === 0) yield itemsPerPiece * costPerItem;
+    if (merged.length % itemsPerPieceMax === 0) yield itemsPerPieceMax * costPerItem;
   }
   for (; left < first.length; left++) merged.push(first[left] as Item);
   for (; right < second.length; right++) merged.push(second[right] as Item);

@@ -29,7 +29,7 @@ import { type Expiry, ExpiryQueue } from "./expiry-queue.ts";
 import { decodeLease, encodeLease } from "./lease-record.ts";
 
 /** Leases or attachments in one piece of a load. */
-const loadedPerPiece = 256;
+const loadedPerPieceMax = 256;
 
 /** Time after which an expired lease is reported again, in case its revoke was lost. */
 export const revokeRetryMs = 3_000;
@@ -91,6 +91,7 @@ export class Lessor {
     this.demote();
     this.#leases.clear();
     this.#leaseOfKey.clear();
+    const loadedPerPiece = Math.min(loadedPerPieceMax, this.#config.thresholdMax);
     yield* scanSliced(this.#backend, { bucket: "lease", costPerPiece: loadedPerPiece }, (_key, value) => {
       const { leaseId, ttlSeconds, remainingTtlSeconds } = decodeLease(value);
       this.#leases.set(leaseId, newLease(leaseId, ttlSeconds, remainingTtlSeconds));
@@ -142,7 +143,7 @@ export class Lessor {
 
   /** The keys that are attached now, in byte order. A revoke deletes them in this order. */
   sortedKeysOf(leaseId: LeaseId): Sliced<string[]> {
-    return sortSliced(this.keysOf(leaseId), compareTexts);
+    return sortSliced(this.keysOf(leaseId), compareTexts, this.#config.thresholdMax);
   }
 
   /** Removes an existing lease. Its keys must be deleted before. */

@@ -33,14 +33,14 @@ interface KeyCursor {
 export function changeLocations(
   index: TreeIndex,
   interval: KeyInterval,
-  from: number,
+  { from, thresholdMax }: { readonly from: number; readonly thresholdMax: number },
 ): { readonly locations: readonly ChangeLocation[]; readonly end: number | undefined } | undefined {
   const cursors: KeyCursor[] = [];
   const scan = index.scan(interval);
   let keys = 0;
   for (let key = scan.next(); key !== undefined; key = scan.next()) {
     keys += 1;
-    if (keys > keysMax) return undefined;
+    if (keys > Math.min(keysMax, thresholdMax)) return undefined;
     const position = key.findAt(from - 1) + 1;
     if (position <= key.newest) cursors.push({ key, position, main: key.mainAt(position), sub: key.subAt(position) });
   }
@@ -48,7 +48,7 @@ export function changeLocations(
   const locations: ChangeLocation[] = [];
   for (let cursor = cursors[0]; cursor !== undefined; cursor = cursors[0]) {
     const { key, position, main, sub } = cursor;
-    if (locations.length >= changesMax && main !== locations[locations.length - 1]?.main)
+    if (locations.length >= Math.min(changesMax, thresholdMax) && main !== locations[locations.length - 1]?.main)
       return { locations, end: main };
     locations.push({ main, sub, isTombstone: key.isTombstoneAt(position) });
     advance(cursors, cursor);

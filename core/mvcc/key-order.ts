@@ -28,9 +28,10 @@ interface Part {
  * Returns the same keys in ascending order. No two keys may be equal. Keys that are already in order are returned after
  * one check.
  */
-export function* inOrder(keys: readonly KeyIndex[]): Sliced<readonly KeyIndex[]> {
+export function* inOrder(keys: readonly KeyIndex[], thresholdMax = roundKeysMin): Sliced<readonly KeyIndex[]> {
   if (yield* ascend(keys)) return keys;
-  return keys.length < roundKeysMin ? keys.toSorted(compareKeys) : yield* new KeySorter(keys).sorted();
+  const keysMin = Math.min(roundKeysMin, thresholdMax);
+  return keys.length < keysMin ? keys.toSorted(compareKeys) : yield* new KeySorter(keys).sorted(keysMin);
 }
 
 const compareKeys = (a: KeyIndex, b: KeyIndex): number => (a.text < b.text ? -1 : 1);
@@ -60,10 +61,11 @@ class KeySorter {
     this.#otherNumbers = new Float64Array(keys.length);
   }
 
-  *sorted(): Sliced<readonly KeyIndex[]> {
+  /** @param keysMin smaller parts are sorted by comparisons */
+  *sorted(keysMin: number): Sliced<readonly KeyIndex[]> {
     const parts: Part[] = [{ from: 0, to: this.#keys.length, depth: 0 }];
     for (let part = parts.pop(); part !== undefined; part = parts.pop()) {
-      if (part.to - part.from < roundKeysMin) yield* this.#compare(part);
+      if (part.to - part.from < keysMin) yield* this.#compare(part);
       else yield* this.#round(part, parts);
     }
     return this.#keys;

@@ -13,7 +13,11 @@ const surplusBytesMin = 16 * 1024 * 1024;
 /** A key-value that may not get into the answer keeps this much of its value. The rest is read when it is needed. */
 const excerptBytesMax = 1_024;
 
-export type ValueOrder = (a: Excerpt, b: Excerpt) => number;
+/** What a sort needs from the store. */
+export interface Sorting {
+  readonly byValue: (a: Excerpt, b: Excerpt) => number;
+  readonly thresholdMax: number;
+}
 
 /** Number of key-values, in key order, that the answer needs; Infinity: all. */
 export function fetchLimit(request: RangeRequest): number {
@@ -31,15 +35,26 @@ export function isAnsweredWhole(request: RangeRequest, fetchedCount: number): bo
 }
 
 /** Returns what the request must keep of a lent key-value; undefined when the filters exclude it. */
-export function selected(request: RangeRequest, lent: KeyValue, values: StoredValues): Excerpt | undefined {
+export function selected(
+  request: RangeRequest,
+  lent: KeyValue,
+  values: StoredValues,
+  thresholdMax: number,
+): Excerpt | undefined {
   if (isFiltered(request) && !passes(request, lent)) return undefined;
   // A sort by value still needs the values. Otherwise etcd reads only its index, which has no leases.
   const needsValue = !request.keysOnly || request.sortTarget === "value";
-  return needsValue ? values.excerpt(lent, excerptBytesMax) : values.excerpt(withoutValue(lent, noLease), 0);
+  return needsValue
+    ? values.excerpt(lent, Math.min(excerptBytesMax, thresholdMax))
+    : values.excerpt(withoutValue(lent, noLease), 0);
 }
 
 /** Sorts the {@link selected} key-values, which are in key order. Equal ones stay in key order, in both directions. */
-export function* sortRange(request: RangeRequest, keyValues: Excerpt[], byValue: ValueOrder): Sliced<Excerpt[]> {
+export function* sortRange(
+  request: RangeRequest,
+  keyValues: Excerpt[],
+  { byValue, thresholdMax }: Sorting,
+): Sliced<Excerpt[]> {
   const { sortTarget } = request;
   const descending = request.sortOrder === "descend";
   if (sortTarget === "key") return descending ? keyValues.reverse() : keyValues;
@@ -53,7 +68,7 @@ export function* sortRange(request: RangeRequest, keyValues: Excerpt[], byValue:
         : sortTarget === "mod"
           ? (a: KeyValue, b: KeyValue) => sign * (a.modRevision - b.modRevision)
           : (a: KeyValue, b: KeyValue) => sign * byValue(a, b);
-  return yield* sortSliced(keyValues, compare);
+  return yield* sortSliced(keyValues, compare, thresholdMax);
 }
 
 /**
@@ -65,17 +80,18 @@ export function* sortRange(request: RangeRequest, keyValues: Excerpt[], byValue:
 export function hasSurplus(
   request: RangeRequest,
   fetched: { readonly count: number; readonly bytes: number },
+  thresholdMax: number,
 ): boolean {
   if (request.limit <= 0 || fetched.count <= 2 * (request.limit + 1)) return false;
-  return fetched.count > surplusCountMin || fetched.bytes > surplusBytesMin;
+  return fetched.count > Math.min(surplusCountMin, thresholdMax) || fetched.bytes > surplusBytesMin;
 }
 
 /**
  * Keeps the key-values that can still be in the answer, and one more to show that there are more. Further key-values with
  * higher keys may be added to the result before {@link sortRange}.
  */
-export function* withoutSurplus(request: RangeRequest, keyValues: Excerpt[], byValue: ValueOrder): Sliced<Excerpt[]> {
-  const kept = (yield* sortRange(request, keyValues, byValue)).slice(0, request.limit + 1);
+export function* withoutSurplus(request: RangeRequest, keyValues: Excerpt[], sorting: Sorting): Sliced<Excerpt[]> {
+  const kept = (yield* sortRange(request, keyValues, sorting)).slice(0, request.limit + 1);
   return request.sortTarget === "key" && request.sortOrder === "descend" ? kept.reverse() : kept;
 }
 

@@ -5,26 +5,33 @@
  */
 import type { KeyValue } from "../request.ts";
 
-/** A power of two. Together with {@link cachedBytesMax} it bounds the size of the cache. */
-const slots = 256;
-const slotMask = slots - 1;
+/** Together with {@link cachedBytesMax} it bounds the size of the cache. */
+const slotsMax = 256;
 /** Larger key-values are decoded at each read. */
 export const cachedBytesMax = 1_024;
 
 export class RecentReads {
-  readonly #keyValues: (KeyValue | undefined)[] = new Array(slots).fill(undefined);
-  readonly #subRevisions: number[] = new Array(slots).fill(0);
+  readonly #keyValues: (KeyValue | undefined)[];
+  readonly #subRevisions: number[];
+  readonly #slotMask: number;
+
+  constructor(thresholdMax: number) {
+    const slots = 1 << Math.floor(Math.log2(Math.min(slotsMax, thresholdMax)));
+    this.#keyValues = new Array(slots).fill(undefined);
+    this.#subRevisions = new Array(slots).fill(0);
+    this.#slotMask = slots - 1;
+  }
 
   /** The key-value put at that revision, if it is in the cache. */
   find(mainRevision: number, subRevision: number): KeyValue | undefined {
-    const slot = (mainRevision + subRevision) & slotMask;
+    const slot = (mainRevision + subRevision) & this.#slotMask;
     const cached = this.#keyValues[slot];
     return cached?.modRevision === mainRevision && this.#subRevisions[slot] === subRevision ? cached : undefined;
   }
 
   add(keyValue: KeyValue, subRevision: number, storedBytes: number): void {
     if (storedBytes > cachedBytesMax) return;
-    const slot = (keyValue.modRevision + subRevision) & slotMask;
+    const slot = (keyValue.modRevision + subRevision) & this.#slotMask;
     this.#keyValues[slot] = keyValue;
     this.#subRevisions[slot] = subRevision;
   }

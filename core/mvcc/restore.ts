@@ -37,7 +37,11 @@ export function newestRevision(backend: BackendReader): number {
 }
 
 /** @param index must be empty; receives every stored key */
-export function* restoreKeys(backend: BackendReader, index: TreeIndex, costPerPiece: number): Sliced<RestoredKeys> {
+export function* restoreKeys(
+  backend: BackendReader,
+  index: TreeIndex,
+  { costPerPiece, thresholdMax }: { readonly costPerPiece: number; readonly thresholdMax: number },
+): Sliced<RestoredKeys> {
   const table = new KeyTable();
   const fields = new StoredFields();
   const leases = new LargeMap<string, LeaseId>();
@@ -58,6 +62,6 @@ export function* restoreKeys(backend: BackendReader, index: TreeIndex, costPerPi
     if (fields.lease !== noLease) leases.set(key.text, fields.lease);
     else if (leases.size > 0) leases.delete(key.text);
   });
-  yield* index.load(yield* inOrder(table.keys));
+  yield* index.load(yield* inOrder(table.keys, thresholdMax));
   return { liveKeys, leases };
 }

@@ -60,7 +60,8 @@ export class Store implements HistorySource {
   readonly #backend: Backend;
   readonly #piecePlan: { readonly entriesMax: number; readonly everyTicks: number };
   #ticksToPiece = 0;
-  readonly #index = new TreeIndex();
+  readonly #thresholdMax: number;
+  readonly #index: TreeIndex;
   readonly #slab = new ByteSlab();
   readonly #running = new RunningHash();
   readonly #values: StoredValues;
@@ -87,11 +88,18 @@ export class Store implements HistorySource {
     backend: Backend,
     config: Pick<
       MemberConfig,
-      "compactionEntriesPerTickMax" | "compactionPauseMs" | "compactHashCheckMs" | "tickMs" | "readEntriesPerStepMax"
+      | "compactionEntriesPerTickMax"
+      | "compactionPauseMs"
+      | "compactHashCheckMs"
+      | "tickMs"
+      | "readEntriesPerStepMax"
+      | "thresholdMax"
     >,
   ) {
     this.#backend = backend;
-    this.#values = new StoredValues(backend);
+    this.#thresholdMax = config.thresholdMax;
+    this.#index = new TreeIndex(config.thresholdMax);
+    this.#values = new StoredValues(backend, config.thresholdMax);
     this.#entriesPerPiece = Math.min(entriesPerPieceMax, config.readEntriesPerStepMax);
     const { compactionEntriesPerTickMax: entriesMax, compactionPauseMs, compactHashCheckMs, tickMs } = config;
     this.#piecePlan = { entriesMax, everyTicks: Math.max(1, Math.ceil(compactionPauseMs / tickMs)) };
@@ -119,7 +127,10 @@ export class Store implements HistorySource {
     removeUnfinished(this.#backend);
     this.#compacted = this.#compaction.reload();
     this.#current = revisionOf(Math.max(firstRevision, newestRevision(this.#backend), this.#compacted));
-    const { liveKeys, leases } = yield* restoreKeys(this.#backend, this.#index, costPerPiece);
+    const { liveKeys, leases } = yield* restoreKeys(this.#backend, this.#index, {
+      costPerPiece,
+      thresholdMax: this.#thresholdMax,
+    });
     this.#liveKeys = liveKeys;
     this.#isLoading = false;
     return leases;
@@ -206,7 +217,7 @@ export class Store implements HistorySource {
     if (key === undefined || position < 0 || key.isTombstoneAt(position)) return answerRange(request, [], 0);
     if (request.countOnly) return answerRange(request, [], 1);
     if (isAnsweredWhole(request, 0)) return answerRange(request, [this.#values.read(key, position)], 1);
-    const kept = selected(request, this.#values.lend(key, position), this.#values);
+    const kept = selected(request, this.#values.lend(key, position), this.#values, this.#thresholdMax);
     return finish(this.#withWholeValues(answerRange(request, kept === undefined ? [] : [kept], 1), at));
   }
 
@@ -217,7 +228,8 @@ export class Store implements HistorySource {
   *rangeAt(request: RangeRequest, at: number): Sliced<RangeAnswer> {
     if (isSingleKey(request)) return this.#rangeOfKey(request, at);
     const limit = fetchLimit(request);
-    const byValue = (a: Excerpt, b: Excerpt): number => this.#compareValues(a, b, at);
+    const thresholdMax = this.#thresholdMax;
+    const sorting = { byValue: (a: Excerpt, b: Excerpt): number => this.#compareValues(a, b, at), thresholdMax };
     let fetched: Excerpt[] = [];
     let count = 0;
     let cost = 0;
@@ -242,16 +254,16 @@ export class Store implements HistorySource {
       const isWhole = isAnsweredWhole(request, fetched.length);
       const keyValue = isWhole ? this.#values.read(key, position) : this.#values.lend(key, position);
       cost += costOf(1, keyValue.key.length + keyValue.value.length);
-      const kept = isWhole ? keyValue : selected(request, keyValue, this.#values);
+      const kept = isWhole ? keyValue : selected(request, keyValue, this.#values, thresholdMax);
       if (kept === undefined) continue;
       fetched.push(kept);
       bytes += kept.key.length + kept.value.length;
-      if (hasSurplus(request, { count: fetched.length, bytes })) {
-        fetched = yield* withoutSurplus(request, fetched, byValue);
+      if (hasSurplus(request, { count: fetched.length, bytes }, thresholdMax)) {
+        fetched = yield* withoutSurplus(request, fetched, sorting);
         bytes = 0;
       }
     }
-    return yield* this.#withWholeValues(answerRange(request, yield* sortRange(request, fetched, byValue), count), at);
+    return yield* this.#withWholeValues(answerRange(request, yield* sortRange(request, fetched, sorting), count), at);
   }
 
   /** Reads the values of which the answer has only an excerpt. */
@@ -341,10 +353,11 @@ export class Store implements HistorySource {
     let next = this.#current + 1;
     let seen = 0;
     let before = { seen, changes: 0 };
+    const seenMax = Math.min(historyChangesMax, this.#thresholdMax);
     this.#backend.scan("key", { from: encodeRevision(from, 0, false), to: undefined }, (key, value) => {
       const keyMain = mainRevisionOf(key);
       if (keyMain !== main) {
-        if (keyMain > this.#current || revisions === revisionsMax || bytes >= bytesMax || seen >= historyChangesMax) {
+        if (keyMain > this.#current || revisions === revisionsMax || bytes >= bytesMax || seen >= seenMax) {
           next = keyMain;
           return false;
         }
@@ -385,7 +398,7 @@ export class Store implements HistorySource {
 
   changesOf(keys: KeyInterval, from: Revision, revisionsMax: number, bytesMax: number): History | undefined {
     this.#checkHistoryFrom(from);
-    const found = changeLocations(this.#index, keys, from);
+    const found = changeLocations(this.#index, keys, { from, thresholdMax: this.#thresholdMax });
     if (found === undefined) return undefined;
     const changes: Change[] = [];
     let revisions = 0;

@@ -20,14 +20,15 @@ export interface Excerpt extends KeyValue {
 
 export class StoredValues {
   readonly #backend: Pick<Backend, "get" | "getLent">;
-  readonly #recent = new RecentReads();
+  readonly #recent: RecentReads;
   /** Apart, because a key in an answer would otherwise keep the values beside it in memory. */
   readonly #slabs = { cached: new ByteSlab(), excerpts: new ByteSlab() };
   /** Holds one value while another one is lent. It has the size of the largest value that was compared. */
   #compared = emptyBytes;
 
-  constructor(backend: Pick<Backend, "get" | "getLent">) {
+  constructor(backend: Pick<Backend, "get" | "getLent">, thresholdMax: number) {
     this.#backend = backend;
+    this.#recent = new RecentReads(thresholdMax);
   }
 
   /** Call it when the whole store is replaced. */

@@ -14,6 +14,8 @@ import type { KeyIndex } from "./key-index.ts";
 
 /** A larger block is split in two. */
 const blockKeysMax = 256;
+/** Keeps the Map below 60 MB. */
+const mappedKeysMax = 2 ** 20;
 
 /** Keys with from ≤ key < to; `to` undefined: no upper end. The interval is empty when to ≤ from. */
 export interface KeyInterval {
@@ -44,10 +46,11 @@ export class TreeIndex {
   /** Number of times that keys were added or removed, so that a scan notices it. */
   readonly #changes = { count: 0 };
   readonly #mappedKeysMax: number;
+  readonly #blockKeysMax: number;
 
-  /** The default keeps the Map below 60 MB. */
-  constructor(mappedKeysMax = 2 ** 20) {
-    this.#mappedKeysMax = mappedKeysMax;
+  constructor(thresholdMax = mappedKeysMax) {
+    this.#mappedKeysMax = Math.min(mappedKeysMax, thresholdMax);
+    this.#blockKeysMax = Math.min(blockKeysMax, Math.max(2, thresholdMax));
   }
 
   get size(): number {
@@ -76,8 +79,8 @@ export class TreeIndex {
       }
     });
     this.#blocks.length = 0;
-    for (let from = 0; from < keys.length; from += blockKeysMax)
-      this.#blocks.push(keys.slice(from, from + blockKeysMax));
+    for (let from = 0; from < keys.length; from += this.#blockKeysMax)
+      this.#blocks.push(keys.slice(from, from + this.#blockKeysMax));
     this.#notInMap = keys.length;
   }
 
@@ -92,11 +95,11 @@ export class TreeIndex {
     this.#maybeMap(key);
     if (position === block.length) block.push(key);
     else block.splice(position, 0, key);
-    if (block.length > blockKeysMax) {
+    if (block.length > this.#blockKeysMax) {
       // With ascending keys, a split in the middle would leave half-full blocks. So a block that grew at its end is
       // split there.
       const appended = position === block.length - 1;
-      this.#blocks.splice(blockNumber + 1, 0, block.splice(appended ? blockKeysMax : blockKeysMax >> 1));
+      this.#blocks.splice(blockNumber + 1, 0, block.splice(appended ? this.#blockKeysMax : this.#blockKeysMax >> 1));
     }
   }
 

@@ -7,7 +7,7 @@ import { reached } from "../coverage/reached.ts";
 import type { MemberId } from "../ids.ts";
 
 /** A message that arrives later than this many newer ones of its sender is dropped as a duplicate. */
-const windowSize = 4_096;
+const windowSizeMax = 4_096;
 
 interface Sender {
   readonly id: MemberId;
@@ -21,6 +21,11 @@ interface Sender {
 export class DuplicateFilter {
   /** One for each member that forwarded a proposal in this term. */
   private readonly senders: Sender[] = [];
+  private readonly windowSize: number;
+
+  constructor(thresholdMax = windowSizeMax) {
+    this.windowSize = Math.min(windowSizeMax, thresholdMax);
+  }
 
   /**
    * Returns true for a new message; false for a duplicate, for one of an earlier incarnation, and for one that is too
@@ -29,6 +34,7 @@ export class DuplicateFilter {
   take(message: { readonly from: MemberId; readonly incarnation: number; readonly sequence: number }): boolean {
     const sender = this.senderOf(message.from, message.incarnation);
     const { incarnation, sequence } = message;
+    const { windowSize } = this;
     reached("proposal/of-previous-incarnation", incarnation < sender.incarnation);
     if (incarnation < sender.incarnation) return false;
     if (incarnation > sender.incarnation) {
@@ -52,7 +58,7 @@ export class DuplicateFilter {
 
   private senderOf(id: MemberId, incarnation: number): Sender {
     for (const sender of this.senders) if (sender.id === id) return sender;
-    const sender = { id, incarnation, highest: 0, seen: new Uint8Array(windowSize) };
+    const sender = { id, incarnation, highest: 0, seen: new Uint8Array(this.windowSize) };
     this.senders.push(sender);
     return sender;
   }

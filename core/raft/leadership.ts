@@ -29,7 +29,7 @@ export class Leadership {
   readonly reads: LeaderReads;
   /** Present only if lease reads are enabled. */
   readonly readLease: ReadLease | undefined;
-  readonly forwarded = new DuplicateFilter();
+  readonly forwarded: DuplicateFilter;
   /** Index of the empty entry with which this leader began. All later entries have its term. */
   readonly startIndex: LogIndex;
   /** Bytes of the uncommitted entries in the log. */
@@ -68,6 +68,7 @@ export class Leadership {
   constructor(options: LeadershipOptions) {
     const { appendsInFlightMax, appendsInFlightBytesMax } = options.config;
     this.inFlight = { countMax: appendsInFlightMax, bytesMax: appendsInFlightBytesMax };
+    this.forwarded = new DuplicateFilter(options.config.thresholdMax);
     this.readLease = options.config.leaseReads ? new ReadLease(options.config) : undefined;
     this.startIndex = indexOf(options.lastIndex + 1);
     // A previous leader may have appended a change anywhere in the log.

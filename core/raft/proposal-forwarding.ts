@@ -53,7 +53,8 @@ export class ProposalForwarding {
     const bytes = commands.reduce((sum, command) => sum + command.length, 0);
     const isOpen = openBatch !== undefined && openBatch.message === state.lastOnTerm;
     const last = openBatch?.message;
-    if (isOpen && last?.to === to && last.term === state.term && openBatch.bytes + bytes <= forwardBytesMax) {
+    const bytesMax = Math.min(forwardBytesMax, state.config.thresholdMax);
+    if (isOpen && last?.to === to && last.term === state.term && openBatch.bytes + bytes <= bytesMax) {
       openBatch.bytes += bytes;
       openBatch.commands.push(...commands);
       return;

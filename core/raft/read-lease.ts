@@ -35,6 +35,7 @@ export class ReadLease {
   readonly #ms: number;
   readonly #ticks: number;
   readonly #tickMs: number;
+  readonly #roundsMax: number;
   /** Oldest first, in order of rounds, at most roundsMax. */
   readonly #sent: SentRound[] = [];
   /** The round with which the lease began; undefined without a lease. */
@@ -45,6 +46,7 @@ export class ReadLease {
 
   constructor(config: MemberConfig) {
     this.#tickMs = config.tickMs;
+    this.#roundsMax = Math.min(roundsMax, config.thresholdMax);
     this.#ticks = config.electionTicks - config.leaseAllowanceTicks;
     this.#ms = this.#ticks * config.tickMs;
   }
@@ -58,7 +60,7 @@ export class ReadLease {
 
   /** Heartbeats of that round were sent. */
   sent(round: number, nowMs: number): void {
-    if (this.#sent.length >= roundsMax) this.#sent.shift();
+    if (this.#sent.length >= this.#roundsMax) this.#sent.shift();
     this.#sent.push({ round, sentMs: nowMs, sentTick: this.#tick });
   }
 

@@ -26,7 +26,7 @@ test.each([...orders, { minModRevision: 3 }])("the answer is the beginning of th
 
 test("many key-values and large ones are reduced, but only with a limit", () => {
   const limited = rangeOf("k", "l", { limit: 1 });
-  expect(hasSurplus(limited, { count: 5_000, bytes: 5_000 })).toBe(true);
-  expect(hasSurplus(limited, { count: 20, bytes: 20_000_000 })).toBe(true);
-  expect(hasSurplus(rangeOf("k", "l"), { count: 5_000, bytes: 20_000_000 })).toBe(false);
+  expect(hasSurplus(limited, { count: 5_000, bytes: 5_000 }, Number.POSITIVE_INFINITY)).toBe(true);
+  expect(hasSurplus(limited, { count: 20, bytes: 20_000_000 }, Number.POSITIVE_INFINITY)).toBe(true);
+  expect(hasSurplus(rangeOf("k", "l"), { count: 5_000, bytes: 20_000_000 }, Number.POSITIVE_INFINITY)).toBe(false);
 });

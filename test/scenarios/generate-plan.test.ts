@@ -191,6 +191,8 @@ describe("over some seeds mixed-everything", () => {
       // Tokens are signed by the world, which has no keys here.
       "simpleTokens",
       "streamRequestsMax",
+      // The small scopes set it.
+      "thresholdMax",
       "watchesMax",
       "watchesPerStreamMax",
     ]);

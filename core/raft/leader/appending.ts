@@ -65,7 +65,8 @@ export function proposeConfigurationAsLeader(
   leadership: Leadership,
   command: Uint8Array,
 ): "appended" | "waiting" | "dropped" {
-  if (leadership.configurationsWaiting.length >= configurationsWaitingMax) return "dropped";
+  if (leadership.configurationsWaiting.length >= Math.min(configurationsWaitingMax, state.config.thresholdMax))
+    return "dropped";
   leadership.configurationsWaiting.push(command);
   maybeAppendConfiguration(state, leadership);
   reached("membership/change-waited", leadership.configurationsWaiting.length > 0);

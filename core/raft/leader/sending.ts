@@ -123,7 +123,7 @@ function sendAppend(state: RaftState, leadership: Leadership, progress: Progress
   }
   const lastIndex = withEntries ? log.lastIndex : prevIndex;
   let entries = log.slice(progress.nextIndex, lastIndex, state.config.appendBytesMax);
-  if (progress.state === "probe" && bytesOf(entries) > probeBytesMax) entries = [];
+  if (progress.state === "probe" && bytesOf(entries) > Math.min(probeBytesMax, state.config.thresholdMax)) entries = [];
   const commitIndex = log.commitIndex;
   const lastSent = indexOf(prevIndex + entries.length);
   state.messages.push({

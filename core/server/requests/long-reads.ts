@@ -45,6 +45,7 @@ export class LongReads {
   readonly #config: MemberConfig;
   /** In the order of their next slices. Those that began in this step are last. */
   #running: Running[] = [];
+  readonly #places: number;
   #begunInStep = 0;
   /** Oldest first. */
   readonly #waiting = new Map<RequestId, LongReadRequest>();
@@ -55,6 +56,7 @@ export class LongReads {
     this.#machine = options.machine;
     this.#outbox = options.outbox;
     this.#config = options.config;
+    this.#places = Math.min(runningMax, options.config.thresholdMax);
   }
 
   /** True when a further step would read on. */
@@ -82,7 +84,7 @@ export class LongReads {
     const running: Running = { requests: [request], read: begun.read, hash };
     if (this.#advance(running)) return;
     reached("read/took-several-steps");
-    if (hash !== undefined || this.#running.filter((other) => other.hash === undefined).length < runningMax) {
+    if (hash !== undefined || this.#running.filter((other) => other.hash === undefined).length < this.#places) {
       this.#running.push(running);
       this.#begunInStep += 1;
     } else {
@@ -114,7 +116,7 @@ export class LongReads {
     const running = this.#running.filter(({ hash }) => hash === undefined).length;
     const isHashing = this.#running.length > running;
     const ready: LongReadRequest[] = [];
-    let places = runningMax - running;
+    let places = this.#places - running;
     for (const request of this.#waiting.values()) {
       const isHash = request.request.type === "hashKv";
       if (isHash ? isHashing : places === 0) continue;
