@@ -34,7 +34,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "an account was overdrawn": "bank-negative",
   "a later call saw an older store": "real-time",
   "a client got a wrong answer": `wrong-answer serializable-state no-order wrong-validation response-malformed
-    stream-admitted-wrongly`,
+    stream-admitted-wrongly request-admitted-wrongly`,
   "a client got a wrong revision": "wrong-revision revision-before-start",
   "a member stores wrong data":
     "wrong-state damaged-entry-accepted snapshot-differs snapshot-mislabelled snapshot-misplaced",
@@ -60,7 +60,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "a call was wrongly allowed or refused": "wrong-permission wrong-identity wrong-quota",
   "members disagree": `replica-hash hashes-differ revision-differs state-differs users-differ logs-differ
     committed-differs`,
-  "a corruption alarm is wrong or missing": "corruption-alarm alarm-overdue",
+  "a corruption alarm is wrong or missing": "corruption-alarm alarm-overdue corruption-missed",
   "split brain": "two-leaders",
   "two leaders can accept writes": `voted-twice vote-not-durable term-not-durable term-fell elected-without-quorum
     candidate-without-vote candidate-with-old-configuration two-changes-at-once leader-without-quorum vote-during-lease
@@ -73,7 +73,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "a node does not serve after healing": `final-read-missing final-reads replica-behind learner-behind hello-unanswered
     member-not-asked loss-imagined`,
   "a call is never answered": `read-unanswered write-unanswered stream-request-unanswered response-stuck work-never-ends
-    write-sent-to-lost-leader writes-not-forwarded`,
+    write-sent-to-lost-leader writes-not-forwarded never-answered`,
   "writes pause without need": `leader-disturbed leader-gives-up campaign-late vote-refused voter-ignored transfer-failed
     successor-is-behind quorum-not-used waits-for-one-disk`,
   "a failover takes too long": "failover-limit",
@@ -82,6 +82,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "an upgrade or a downgrade goes wrong": "version-too-high version-overdue release-overdue",
   "a member can exhaust its memory or its links": `message-bytes window-exceeded uncommitted-bytes-exceeded
     snapshot-floods-link watch-limit-exceeded`,
+  "a member never finishes its background work": "never-rests",
   "a node exceeds a budget": "too-many-events too-much-output too-much-disk too-much-memory too-many-threads",
   "a node leaks resources": "goroutine-leak file-leak socket-leak gauge-leak memory-leak",
   "a node crashed": "member-stopped members-stay-up correct-member-ended exception assertion",
@@ -89,7 +90,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "a node did not shut down in order": "shutdown-error shutdown-late",
   "a node hit an internal error": "survived-panic sanitizer-report",
   "members lose messages without a fault": "peer-frame-rejected connections-break",
-  "history was compacted too early": "retention-broken",
+  "history was compacted too early": "retention-broken compacted-too-early",
   "a fault did not reach its node": "faults-take-effect",
   "the drill has stopped to protect the cluster": "cluster-health",
   "the procedure failed": "procedure procedure-failed",

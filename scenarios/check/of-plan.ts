@@ -7,10 +7,26 @@ import { type CheckOptions, checksByNames } from "./all.ts";
 import type { Check } from "./verdict.ts";
 
 /** @throws if the plan names an unknown check */
-export function checksOfPlan(plan: Plan): readonly Check[] {
-  const checks = checksByNames(plan.checks, checkOptionsOf(plan));
-  if (checks === undefined) throw new Error(`the plan names a check that does not exist: ${plan.checks.join(" ")}`);
+export function checksOfPlan(plan: Plan, names: readonly string[] = plan.checks): readonly Check[] {
+  const checks = checksByNames(names, checkOptionsOf(plan));
+  if (checks === undefined) throw new Error(`the plan names a check that does not exist: ${names.join(" ")}`);
   return checks;
+}
+
+/**
+ * The checks that the settings of the members call for, and that the plan does not name. Each assumes that the history has
+ * all automatic compactions and alarms, and that clients raise no alarm.
+ */
+export function checksOfSettings({ members, checks, faults }: Plan): readonly string[] {
+  const isSet = (field: keyof MemberConfig): boolean => members.some(({ config }) => Boolean(config[field]));
+  // Both checks follow the replies to writes, which a flipped bit makes wrong.
+  if (!checks.includes("linearizable") || faults.some(({ fault }) => fault.fault === "flipValue")) return [];
+  // A fast clock ends a period early.
+  const measuresPeriods = members.every(({ clockDriftPpm }) => clockDriftPpm === 0);
+  const compacts = isSet("autoCompactionPeriodMs") ? measuresPeriods : isSet("autoCompactionRevisions");
+  const compares = isSet("corruptCheckMs") || isSet("compactHashCheckMs");
+  const due = [...(compacts ? ["retention"] : []), ...(compares ? ["corruption"] : [])];
+  return due.filter((name) => !checks.some((named) => named === name));
 }
 
 /** Derives the slowest election timeout, the time limit for progress and the largest clock drift. */

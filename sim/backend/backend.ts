@@ -53,6 +53,7 @@ export class SimBackend implements Backend {
   #commits: number[] = [];
   #durableCommits = 0;
   #install: SimInstall | undefined;
+  readonly #views = new Set<SimView>();
   #usedBytes = 0;
   #allocatedPages = 4;
   readonly #lender = new Lender();
@@ -84,7 +85,9 @@ export class SimBackend implements Backend {
   }
 
   openView(): BackendView {
-    return new SimView(snapshotOf(this.#contents));
+    const view: SimView = new SimView(snapshotOf(this.#contents), () => this.#views.delete(view));
+    this.#views.add(view);
+    return view;
   }
 
   beginInstall(): BackendInstall {
@@ -123,6 +126,11 @@ export class SimBackend implements Backend {
 
   summaryOf(bucket: Bucket): BucketSummary {
     return this.#contents[bucket].summarize();
+  }
+
+  /** The views and installations that the current process has not ended. A real backend cannot free their space. */
+  get openHandles(): number {
+    return this.#views.size + Number(this.#install?.isOpen === true);
   }
 
   get lastCommit(): number {
@@ -223,6 +231,7 @@ export class SimBackend implements Backend {
   #fallBackTo(commits: number): void {
     this.#install?.abort();
     this.#install = undefined;
+    this.#views.clear();
     const length = commits === 0 ? 0 : (this.#commits[commits - 1] as number);
     for (let position = this.#undo.length - 1; position >= length; position--) {
       const undo = this.#undo[position] as Undo;
@@ -237,9 +246,11 @@ export class SimBackend implements Backend {
 class SimView implements BackendView {
   readonly #lender = new Lender();
   #contents: Contents | undefined;
+  readonly #closed: () => void;
 
-  constructor(contents: Contents) {
+  constructor(contents: Contents, closed: () => void) {
     this.#contents = contents;
+    this.#closed = closed;
   }
 
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
@@ -257,6 +268,7 @@ class SimView implements BackendView {
   }
 
   close(): void {
+    this.#closed();
     this.#contents = undefined;
   }
 }
@@ -267,6 +279,10 @@ class SimInstall implements BackendInstall {
 
   constructor(finished: (contents: Contents) => void) {
     this.#finished = finished;
+  }
+
+  get isOpen(): boolean {
+    return this.#contents !== undefined;
   }
 
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void {

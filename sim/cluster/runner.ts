@@ -4,7 +4,8 @@
  */
 
 import { withFields } from "../../core/index.ts";
-import { checkRun } from "../../scenarios/check/check-run.ts";
+import { checkRun, runBudget } from "../../scenarios/check/check-run.ts";
+import { checksOfPlan, checksOfSettings } from "../../scenarios/check/of-plan.ts";
 import { type CheckResult, resultOfRule } from "../../scenarios/check/verdict.ts";
 import { withdrawalsOfVoidFaults } from "../../scenarios/drive/observed-effect.ts";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
@@ -77,12 +78,16 @@ export function endedRunOf(world: World, how: { readonly startedMs: number }): E
   return { result, needsChecks };
 }
 
-/** Adds the verdicts of the checks that the plan names. */
+/** Adds the verdicts of the checks that the plan names, or that its settings call for. */
 export function checkHistory({ result, needsChecks }: EndedRun): RunResult {
   if (!needsChecks) return result;
   const startedMs = performance.now();
   const { history, plan } = result;
-  const checks = [...result.checks, ...checkRun(history, plan)];
+  // The plan does not promise an occasion for the checks of its settings, so only their violations count.
+  const ofSettings = checksOfPlan(plan, checksOfSettings(plan))
+    .map((check) => check.check(history, runBudget))
+    .filter(({ verdict }) => verdict === "violated");
+  const checks = [...result.checks, ...checkRun(history, plan), ...ofSettings];
   const wallMs = result.wallMs + Math.round(performance.now() - startedMs);
   const judged = verdictOfRun({ checks, history, plan });
   const isSample = testedTooLittle(judged) && !plan.isWritten;

@@ -24,6 +24,7 @@ import { Call } from "./rules/call.ts";
 import { Exchange, isTransient, type Login, type Presented } from "./rules/exchange.ts";
 import { fail } from "./rules/failure.ts";
 import { LeasePromises } from "./rules/lease-promises.ts";
+import { Retention } from "./rules/retention.ts";
 import { KeepAliveStream, type Stream, WatchStream } from "./rules/streams.ts";
 import { serverOperationText } from "./story.ts";
 
@@ -33,6 +34,7 @@ export interface SentCall {
   readonly sent: Sent;
   /** True once it has an answer, or a refusal that is not transient. */
   isDecided: boolean;
+  isAccepted: boolean;
 }
 
 interface OpenCall {
@@ -49,9 +51,12 @@ export class Clients {
   readonly #log: FollowedLog;
   readonly #trace: WorldStart<unknown>["trace"];
   readonly #promises = new LeasePromises();
+  readonly #retention = new Retention();
   readonly #logins = new Map<string, Login>();
   #open: OpenCall[] = [];
   #streams: { readonly id: number; readonly stream: Stream }[] = [];
+  /** The replies of a step may still follow the close, so these streams stay in the list. */
+  readonly #closed = new Set<Stream>();
   #newestIndex = 0;
 
   constructor(cluster: ServerCluster, log: FollowedLog, trace: WorldStart<unknown>["trace"]) {
@@ -65,7 +70,13 @@ export class Clients {
   get watchesBehind(): readonly Exchange[] {
     return this.#streams
       .filter(({ stream }) => stream instanceof WatchStream && stream.exchange.isConnected && stream.isBehind)
+      .filter(({ stream }) => !this.#closed.has(stream))
       .map(({ stream }) => stream.exchange);
+  }
+
+  /** An open call that its member must still answer or refuse. */
+  get owedCall(): Call | undefined {
+    return this.#open.find(({ call }) => call.isOwed)?.call;
   }
 
   /** @returns whether the call still waits for its reply */
@@ -74,7 +85,12 @@ export class Clients {
     const call = new Call(exchange, sent, this.#log);
     host.lastRequestId += 1;
     const processes = this.#cluster.hosts.map(({ processNumber }) => processNumber);
-    const open = { id: host.lastRequestId, call, processes, record: { sender, sent, isDecided: false } };
+    const open = {
+      id: host.lastRequestId,
+      call,
+      processes,
+      record: { sender, sent, isDecided: false, isAccepted: false },
+    };
     this.#open.push(open);
     this.calls.push(open.record);
     const { credential } = exchange.presented;
@@ -112,6 +128,15 @@ export class Clients {
     }
   }
 
+  closeStreams(): void {
+    for (const { id, stream } of this.#streams) {
+      const { host, isConnected } = stream.exchange;
+      if (!isConnected || this.#closed.has(stream)) continue;
+      this.#closed.add(stream);
+      host.step({ type: "streamClosed", nowMs: host.nowMs, streamId: streamIdOf(id) });
+    }
+  }
+
   #openStream(stream: Stream, step: WatchStep | KeepAliveStep, requests: readonly StreamRequest[]): () => boolean {
     const { host, presented } = stream.exchange;
     host.lastStreamId += 1;
@@ -139,12 +164,13 @@ export class Clients {
     return new Exchange({ host, presented, sentMs: this.#cluster.nowMs, newestIndex: this.#newestIndex }, this.#log);
   }
 
-  /** A user without a login presents a certificate. */
+  /** A user without a login presents a certificate. Without `simpleTokens`, all tokens are signed. */
   #presentedBy({ user, token }: Caller): Presented {
     if (user === undefined) return { credential: undefined };
     if (token === "unknown") return { credential: { type: "token", token: "unknown.1" } };
     const login = token === undefined ? undefined : this.#logins.get(user);
-    if (login !== undefined && token === "simple") return { credential: { type: "token", token: login.token }, login };
+    if (login !== undefined && login.token !== "" && token === "simple")
+      return { credential: { type: "token", token: login.token }, login };
     const credential: Credential =
       login === undefined ? { type: "certificate", user } : { type: "signed", user, authRevision: login.authRevision };
     return { credential };
@@ -158,6 +184,7 @@ export class Clients {
         this.#trace?.(`entry ${entry.index} is committed: ${serverOperationText(entry.command)}`);
         this.#promises.checkExpiry(entry, this.#log, nowMs);
       }
+      this.#retention.noteRevision(this.#log.lastState.kv.revision, nowMs);
     }
     this.#newestIndex = Math.max(this.#newestIndex, member.appliedIndex);
     const isHere = ({ host: other, isConnected }: Exchange): boolean => other === host && isConnected;
@@ -168,6 +195,8 @@ export class Clients {
       if (output.type === "reply") {
         const open = this.#open.find(({ id, call }) => id === output.requestId && isHere(call.exchange));
         if (open !== undefined) this.#checkReply(open, output.reply, step);
+      } else if (output.type === "event") {
+        if (output.event.type === "autoCompaction") this.#retention.check(step, output.event, nowMs);
       } else if (output.type === "streamReply" || output.type === "streamEnded") {
         const open = this.#streams.find(({ id, stream }) => id === output.streamId && isHere(stream.exchange));
         if (open === undefined) fail(host.name, "wrong-reply", `it uses stream ${output.streamId}, which is not open`);
@@ -193,6 +222,7 @@ export class Clients {
     this.#open = this.#open.filter((other) => other !== open);
     const entry = call.check(reply, step);
     record.isDecided = reply.ok || !isTransient(reply.refusal);
+    record.isAccepted = reply.ok;
     if (!reply.ok || entry === undefined) return;
     const { answer } = reply;
     if (answer.type === "leaseGrant") {

@@ -40,6 +40,8 @@ interface Starts {
 
 export class ServerCluster extends World {
   onStep: ((step: MemberStep) => void) | undefined;
+  /** The member that must stop, because its data differs from that of the others. */
+  inconsistent: MemberHost | undefined;
   readonly #starts: Starts;
 
   constructor(setup: ServerSetup, seed: number) {
@@ -64,6 +66,16 @@ export class ServerCluster extends World {
     if (this.onStep === undefined) return;
     const member = this.#starts.members.get(host.name);
     if (member !== undefined) this.onStep({ host, member, sole, outputs });
+  }
+
+  /** The process that runs on that machine. */
+  memberOf(host: MemberHost): Member | undefined {
+    return host.isUp ? this.#starts.members.get(host.name) : undefined;
+  }
+
+  override memberFailed(host: MemberHost, rule: string, reason: string, message?: string): void {
+    if (host !== this.inconsistent || !reason.includes("data inconsistency"))
+      super.memberFailed(host, rule, reason, message);
   }
 
   /** Starts a stopped member as the sole member of its cluster. */

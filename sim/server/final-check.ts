@@ -1,37 +1,22 @@
 /*
  * Ends the faults. Every member must then decide the calls that it had left open, and show all replicated state.
  *
- * A member may lose or refuse any single call, so a call counts as never answered only after many attempts without a
- * fault. This finds a limit that is used up for good, for example by calls whose clients gave up.
+ * This finds a limit that is used up for good, for example by calls whose clients gave up.
  */
 import { statusTopics } from "../../scenarios/history/history.ts";
 import { allKeys } from "../../scenarios/model/kv.ts";
 import type { MemberHost } from "../cluster/machine/member-host.ts";
-import type { Clients, SentCall } from "./clients.ts";
-import type { ServerCluster } from "./cluster.ts";
-import type { FollowedLog } from "./followed-log.ts";
-import { memberNames, type ServerSetup } from "./plan.ts";
+import { awaitAgreement, decide, type EndedRun, lastPut, recoveryMs } from "./ended-run.ts";
+import { memberNames } from "./plan.ts";
 import type { Sent } from "./requests.ts";
 import { fail } from "./rules/failure.ts";
 import { serverOperationText } from "./story.ts";
-
-interface EndedRun {
-  readonly cluster: ServerCluster;
-  readonly clients: Clients;
-  readonly log: FollowedLog;
-  readonly setup: ServerSetup;
-  readonly seed: number;
-}
-
-const attemptsMax = 12;
-/** Enough for many elections. */
-const recoveryMs = 30_000;
 
 export function runFinalCheck(run: EndedRun): void {
   const { cluster, clients, setup } = run;
   // A leadership transfer may always time out.
   const undecided = clients.calls.filter(({ isDecided, sent }) => !isDecided && sent.op !== "moveLeader");
-  clients.abandon();
+  if (setup.finalCheck !== "awaitCalls") clients.abandon();
   cluster.makeFault({ fault: "healNetwork" });
   for (const { name } of cluster.hosts) cluster.makeFault({ fault: "slowDisk", target: name, byMs: 0 });
   const survivor = setup.finalCheck === "forceNewCluster" ? survivorOf(run) : undefined;
@@ -41,6 +26,7 @@ export function runFinalCheck(run: EndedRun): void {
     cluster.makeFault({ fault: "restart", target: "all" });
   }
   awaitAgreement(run);
+  if (setup.finalCheck === "awaitCalls") awaitOpenCalls(run);
   const byKind = new Map(undecided.map((call) => [`${call.sender.member} ${call.sent.op}`, call]));
   for (const call of byKind.values()) decide(run, call);
   for (const [slot, member] of memberNames.entries()) {
@@ -53,10 +39,7 @@ export function runFinalCheck(run: EndedRun): void {
   cluster.throwIfBroken();
 }
 
-const someReads: readonly Sent[] = [
-  { op: "put", key: "last", value: "v" },
-  { op: "range", ...allKeys },
-];
+const someReads: readonly Sent[] = [lastPut, { op: "range", ...allKeys }];
 const allReads: readonly Sent[] = [...someReads, ...statusTopics.map((at): Sent => ({ op: "look", at }))];
 
 /** A member whose disk has all committed entries. Any other one would lose writes, as the operator knows. */
@@ -81,29 +64,13 @@ function continueAlone(run: EndedRun, survivor: MemberHost): void {
   survivor.start();
 }
 
-/** Waits until all running members follow a leader and have applied its log, and their watches have all events. */
-function awaitAgreement({ cluster, clients, log }: EndedRun): void {
-  const isBehind = ({ member }: MemberHost): boolean =>
-    member !== undefined &&
-    (member.raft.leaderId === undefined || member.appliedIndex < Math.max(log.lastIndex, member.raft.lastIndex));
-  if (cluster.runUntil(() => !cluster.hosts.some(isBehind) && clients.watchesBehind.length === 0, recoveryMs)) return;
-  const [behind, watch] = [cluster.hosts.find(isBehind), clients.watchesBehind[0]];
-  const late = `${recoveryMs} ms after the last fault`;
-  if (behind !== undefined) fail(behind.name, "never-answered", `it lacks a leader or committed entries ${late}`);
-  fail(watch?.host.name ?? "", "wrong-event", `a watch still lacks events ${late}`);
-}
-
-function decide({ cluster, clients }: EndedRun, { sender, sent }: Pick<SentCall, "sender" | "sent">): void {
-  const host = cluster.hosts.find(({ name, isUp }) => name === sender.member && isUp);
-  if (host === undefined) return;
-  const { requestTimeoutMs } = host.config;
-  for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    const isWaiting = clients.call(host, sender, sent);
-    cluster.runUntil(() => !isWaiting(), (attempt + 1) * requestTimeoutMs);
-    if (clients.calls.at(-1)?.isDecided === true) return;
-    clients.abandon();
-    cluster.wait(requestTimeoutMs / 3);
+/** A member must end each call, at least with a timeout. */
+function awaitOpenCalls({ cluster, clients }: EndedRun): void {
+  cluster.runUntil(() => clients.owedCall === undefined, recoveryMs);
+  const call = clients.owedCall;
+  if (call !== undefined) {
+    const text = `${serverOperationText(call.sent)}: no reply ${recoveryMs} ms after the last fault`;
+    fail(call.exchange.host.name, "never-answered", text);
   }
-  const text = `${serverOperationText(sent)}: none of ${attemptsMax} attempts gets a decision in a cluster that works`;
-  fail(host.name, "never-answered", text);
+  clients.abandon();
 }

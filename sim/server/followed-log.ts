@@ -51,6 +51,8 @@ export class FollowedLog {
   readonly observed = new ObservedState();
   /** The entries that have a command. */
   readonly entries: Followed[] = [];
+  /** Set once a fault has changed stored data. */
+  allowsCorruptAlarm = false;
   /** By index. */
   readonly #states: ModelState[];
   readonly #proposals = new Map<string, Proposals>();
@@ -103,7 +105,7 @@ export class FollowedLog {
   #execute({ index, data }: Entry): ModelState {
     const { id, identity = anonymous, request } = decodeCommand(data);
     const proposals = identity.type === "member" ? undefined : this.#proposalsOf(id.origin, request);
-    const known = proposals?.command ?? ownCommandOf(request, identity);
+    const known = proposals?.command ?? ownCommandOf(request, identity) ?? this.#alarmOf(request);
     const name = `n${id.origin}`;
     if (known === undefined)
       fail(name, "entry-without-call", `entry ${index} is a ${request.type} that no client has sent to it`);
@@ -121,6 +123,13 @@ export class FollowedLog {
     if (outcome.answer !== undefined && isDataCommand(command))
       this.observed.learn(command, outcome.answer, outcome.state.kv.revision);
     return outcome.state;
+  }
+
+  #alarmOf(request: CommandRequest): Command | undefined {
+    if (!this.allowsCorruptAlarm || request.type !== "alarm" || request.alarm !== "corrupt") return undefined;
+    return request.action === "activate"
+      ? { op: "alarm", action: "activate", id: Number(request.memberId), alarm: "corrupt" }
+      : undefined;
   }
 
   #proposalsOf(origin: MemberId, request: CommandRequest): Proposals | undefined {
@@ -147,9 +156,11 @@ export const isCheckedOnArrival = ({ op }: Command): boolean =>
 /** The member chooses the time of a lease, so that time does not tell the call of an entry. */
 function keyOf(origin: MemberId, logged: CommandRequest): string {
   const request = logged.type === "leaseGrant" ? { ...logged, ttlSeconds: 0 } : logged;
-  const id = { origin: idOfMember(1), incarnation: 1, sequence: 1 };
-  return `${origin} ${textOfBytes(encodeCommand({ id, request }))}`;
+  return `${origin} ${textOfBytes(bytesOfRequest(request))}`;
 }
+
+export const bytesOfRequest = (request: CommandRequest): Uint8Array =>
+  encodeCommand({ id: { origin: idOfMember(1), incarnation: 1, sequence: 1 }, request });
 
 /** The commands that a member proposes without a client's write. */
 function ownCommandOf(request: CommandRequest, identity: Identity): Command | undefined {
@@ -182,7 +193,7 @@ function ownCommandOf(request: CommandRequest, identity: Identity): Command | un
       return { op: "checkpoint", leases };
     }
     default:
-      // No fault of this scope justifies an alarm, and no member changes its release.
+      // No step justifies an alarm, and no member changes its release.
       return undefined;
   }
 }

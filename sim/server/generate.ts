@@ -23,23 +23,35 @@ import {
 export function generateSetup(random: Random): ServerSetup {
   const percent = oneOf(random, [15, 30, 50]);
   const chosen = Object.entries(settingValues).filter(([field]) =>
-    withProbability(random, frequentSettings.includes(field) ? 50 : field === "txnOperationsMax" ? 5 : percent),
+    withProbability(random, settingPercents[field] ?? percent),
   );
   return {
     members: oneOf(random, [1, 2, 3, 3, 3]),
     settings: Object.fromEntries(chosen.map(([field, values]) => [field, oneOf<number | boolean>(random, values)])),
-    finalCheck: oneOf(random, ["heal", "heal", "heal", "heal", "restartAll", "forceNewCluster"]),
+    finalCheck: oneOf(random, ["heal", "heal", "awaitCalls", "awaitCalls", "restartAll", "forceNewCluster"]),
   };
 }
 
-/** Whole paths of core run only with these settings. */
-const frequentSettings = ["keysPerStepMax", "snapshotEntries", "strictReconfig"];
+/** Whole paths of core run only with the frequent settings. The rare ones refuse many calls, or undo what steps build up. */
+const settingPercents: { readonly [field: string]: number } = {
+  keysPerStepMax: 50,
+  snapshotEntries: 50,
+  segmentBytesMax: 50,
+  strictReconfig: 50,
+  versionCheckMs: 40,
+  txnOperationsMax: 5,
+  requestBytesMax: 10,
+  simpleTokens: 10,
+  promoteLearners: 15,
+  autoCompactionPeriodMs: 12,
+};
 
 interface WorldView extends MixView {
   readonly members: number;
   state(): ModelState;
   /** The slot of a leader; −1 without one. */
   leader(): number;
+  hasLeader(member: MemberName): boolean;
 }
 
 class ServerChoices extends Choices {
@@ -103,9 +115,11 @@ const callsOf = (action: (choose: Choices) => Iterable<StoreStep>) =>
 
 function read(choose: ServerChoices): Operation {
   const operation = choose.percent(25) ? operations.filteredRange(choose) : operations.read(choose);
-  if (operation.op === "filteredRange" && choose.percent(60)) return { ...operation, op: "loggedRange" };
+  if (operation.op === "filteredRange" && operation.pageBytesMax === undefined && choose.percent(50))
+    return { ...operation, op: "loggedRange" };
   const maybeLocal = <Part extends { readonly op: string }>(part: Part): Part =>
     part.op === "range" && choose.percent(40) ? { ...part, serializable: true } : part;
+  if (operation.op === "filteredRange") return { ...operation, range: maybeLocal(operation.range) };
   if (operation.op !== "txn") return maybeLocal(operation);
   return { ...operation, success: operation.success.map(maybeLocal), failure: operation.failure.map(maybeLocal) };
 }
@@ -224,7 +238,7 @@ function* impatience(choose: ServerChoices, other: () => Steps): Steps {
   for (let left = 2; left > 0; left--)
     for (const step of other()) yield "member" in step ? { ...step, overlaps: true } : step;
   if (choose.percent(60)) yield wait(choose, 1, 4, 50);
-  yield { step: "abandon" };
+  yield { step: choose.percent(75) ? "abandon" : "closeStreams" };
 }
 
 // biome-ignore format: the weights of a feature stay together
@@ -256,5 +270,11 @@ const features: readonly Feature<ServerChoices, ServerStep>[] = [
   { percent: 8, actions: [[1, crashOfAll]] },
 ];
 
-export const generateSteps = (random: Random, world: WorldView): Steps =>
-  featureSteps(new ServerChoices(random, world), features, { ...world, steps: between(random, { min: 20, max: 50 }) });
+export function* generateSteps(random: Random, world: WorldView): Steps {
+  const choose = new ServerChoices(random, world);
+  for (const step of featureSteps(choose, features, { ...world, steps: between(random, { min: 20, max: 50 }) })) {
+    // The option has an effect only at a member without a leader.
+    const requiresLeader = "member" in step && !world.hasLeader(step.member) && choose.percent(25);
+    yield requiresLeader ? { ...step, requireLeader: true } : step;
+  }
+}

@@ -5,7 +5,17 @@
 import { type MemberConfig, memberConfigFields } from "../../core/index.ts";
 import { type FaultOf, faultShapes } from "../../scenarios/plan/faults.ts";
 import { lease } from "../../scenarios/plan/plan-shape.ts";
-import { byTag, bytes, listOf, name, objectOf, oneOfTexts, trueOrFalse, wholeNumber } from "../../scenarios/shape.ts";
+import {
+  byTag,
+  bytes,
+  listOf,
+  name,
+  objectOf,
+  oneOfTexts,
+  type Shape,
+  trueOrFalse,
+  wholeNumber,
+} from "../../scenarios/shape.ts";
 import type { FilteredRange } from "../store/operations.ts";
 import type { StepOperation } from "../store/plan.ts";
 import { filteredRangeFields, operationShapeWith } from "../store/plan-shape.ts";
@@ -25,7 +35,7 @@ export const settingValues = {
   snapshotEntries: [2, 6],
   snapshotChunkBytes: [256],
   compactionEntriesPerTickMax: [2, 5],
-  autoCompactionRevisions: [3],
+  autoCompactionRevisions: [1, 3],
   corruptCheckMs: [300],
   compactHashCheckMs: [300],
   leaseTtlMaxSeconds: [30],
@@ -37,9 +47,36 @@ export const settingValues = {
   priorityRevokes: [true],
   leaseReads: [true],
   preVote: [false],
+  soleVoterAtOnce: [false],
+  promoteLearners: [true],
+  simpleTokens: [false],
+  learnersMax: [1],
+  thresholdMax: [2, 3, 40],
+  segmentBytesMax: [1_024],
+  snapshotCatchUpEntries: [1, 4],
+  appendBytesMax: [0, 100],
+  appendsInFlightMax: [1, 2],
+  streamRequestsMax: [1, 2],
+  requestBytesMax: [400, 2_000],
+  requestTimeoutMs: [900, 3_000],
+  readRetryMs: [100, 1_000],
+  leaseCheckMs: [100, 900],
+  autoCompactionPeriodMs: [450, 1_000],
+  autoCompactionCheckMs: [150, 900],
+  versionCheckMs: [150, 600],
 } as const satisfies { readonly [Field in keyof MemberConfig]?: readonly MemberConfig[Field][] };
 
-export const finalChecks = ["heal", "restartAll", "forceNewCluster"] as const;
+/** The rules assume that these settings leave room for the members' own work, so a plan must stay within their values. */
+const boundedSettings: readonly string[] = [
+  "requestBytesMax",
+  "requestTimeoutMs",
+  "readRetryMs",
+  "leaseCheckMs",
+  "autoCompactionPeriodMs",
+  "autoCompactionCheckMs",
+] satisfies (keyof typeof settingValues)[];
+
+export const finalChecks = ["heal", "awaitCalls", "restartAll", "forceNewCluster"] as const;
 
 export interface ServerSetup {
   readonly members: number;
@@ -109,11 +146,19 @@ export type ServerStep =
   | { readonly step: "wait"; readonly ms: number }
   /** The clients of all unanswered calls give up. */
   | { readonly step: "abandon" }
+  /** The clients close all their streams. */
+  | { readonly step: "closeStreams" }
   | { readonly step: "fault"; readonly fault: ServerFault };
 
-const settingShapes = Object.entries(memberConfigFields).flatMap(([field, known]) =>
-  field in settingValues ? [[field, known.kind === "number" ? wholeNumber(known) : trueOrFalse]] : [],
-);
+const settingShapes = Object.entries(memberConfigFields).flatMap(([field, known]): [string, Shape][] => {
+  const values = Object.entries(settingValues)
+    .find(([varied]) => varied === field)?.[1]
+    .map(Number);
+  if (values === undefined) return [];
+  if (known.kind === "switch") return [[field, trueOrFalse]];
+  const bounds = boundedSettings.includes(field) ? { min: Math.min(...values), max: Math.max(...values) } : known;
+  return [[field, wholeNumber(bounds)]];
+});
 
 export const setupShape = objectOf({
   members: wholeNumber({ min: 1, max: memberNames.length }),
@@ -144,5 +189,6 @@ export const stepShape = byTag("step", {
   keepAlive: objectOf({ ...ofMember, leases: listOf(lease) }, sender),
   wait: objectOf({ step: name, ms: wholeNumber({ min: 1, max: 60_000 }) }),
   abandon: objectOf({ step: name }),
+  closeStreams: objectOf({ step: name }),
   fault: objectOf({ step: name, fault: byTag("fault", Object.fromEntries(faults)) }),
 });

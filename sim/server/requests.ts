@@ -91,13 +91,14 @@ export function writeOf(sent: Sent, config: MemberConfig): Write | undefined {
     }
     case "txn":
       return [...sent.success, ...sent.failure].every(({ op }) => op === "range") ? undefined : plain(sent);
+    case "changeMembers":
+      return plain({ ...sent, learnersMax: config.learnersMax });
     case "put":
     case "deleteRange":
     case "compact":
     case "leaseRevoke":
     case "auth":
     case "alarm":
-    case "changeMembers":
     case "moveMember":
     case "downgrade":
     case "endDowngrade":

@@ -15,16 +15,18 @@ export function setupText({ members, settings }: ServerSetup): string {
 
 const finalTexts: { readonly [Check in ServerSetup["finalCheck"]]: string } = {
   heal: "the faults end",
+  awaitCalls: "the faults end, and clients wait for their replies",
   restartAll: "all members lose power and restart",
   forceNewCluster: "all members lose power, and one continues with force-new-cluster",
 };
 
 export const finishText = ({ finalCheck }: ServerSetup): string =>
-  `${finalTexts[finalCheck]}; clients repeat their open calls and read all state`;
+  `${finalTexts[finalCheck]}; clients repeat their open calls and read all state, and the cluster comes to rest`;
 
 export function tell(step: ServerStep): Pick<StoryStep, "kind" | "text"> {
   if (step.step === "wait") return { kind: "step", text: `${step.ms} ms pass` };
   if (step.step === "abandon") return { kind: "call", text: "the clients of all open calls give up" };
+  if (step.step === "closeStreams") return { kind: "call", text: "the clients close their streams" };
   if (step.step === "fault") return { kind: "fault", text: faultText(step.fault) };
   const options = `${step.requireLeader ? ", only with a leader" : ""}${step.overlaps ? ", without waiting" : ""}`;
   const text = `${callerText(step)} at ${step.member}: ${requestText(step)}${options}`;

@@ -23,6 +23,7 @@ import {
   type WatchStep,
 } from "./plan.ts";
 import type { Sent } from "./requests.ts";
+import { runRestCheck } from "./rest-check.ts";
 
 /** Enough for a reply in a cluster that works, also after a password check. */
 const replyMs = 200;
@@ -34,6 +35,8 @@ export class ServerWorld implements StepWorld<ServerStep> {
   readonly #log: FollowedLog;
   readonly #clients: Clients;
   #performed = 0;
+  /** The digest ends before the check of the rest, so that the digest of a plan does not depend on that check. */
+  #finalDigest: number | undefined;
 
   constructor(start: WorldStart<ServerSetup>) {
     const { setup, seed, trace } = start;
@@ -49,7 +52,7 @@ export class ServerWorld implements StepWorld<ServerStep> {
   }
 
   get digest(): number {
-    return this.#cluster.digest.word;
+    return this.#finalDigest ?? this.#cluster.digest.word;
   }
 
   get beliefs(): string {
@@ -68,6 +71,8 @@ export class ServerWorld implements StepWorld<ServerStep> {
       seed,
       performed: this.#performed,
       state: () => this.#log.lastState,
+      hasLeader: (name) =>
+        this.#cluster.hosts.some((host) => host.name === name && host.member?.raft.leaderId !== undefined),
       leader: () => this.#cluster.hosts.findIndex(({ member }) => member?.raft.role === "leader"),
     });
   }
@@ -76,6 +81,7 @@ export class ServerWorld implements StepWorld<ServerStep> {
     this.#performed += 1;
     if (step.step === "wait") this.#cluster.wait(step.ms);
     else if (step.step === "abandon") this.#clients.abandon();
+    else if (step.step === "closeStreams") this.#clients.closeStreams();
     else if (step.step === "fault") this.#cluster.makeFault(step.fault);
     else {
       const host = this.#cluster.hosts.find(({ name, isUp }) => name === step.member && isUp);
@@ -87,7 +93,10 @@ export class ServerWorld implements StepWorld<ServerStep> {
 
   finish(): void {
     const { setup, seed } = this.#start;
-    runFinalCheck({ cluster: this.#cluster, clients: this.#clients, log: this.#log, setup, seed });
+    const run = { cluster: this.#cluster, clients: this.#clients, log: this.#log, setup, seed };
+    runFinalCheck(run);
+    this.#finalDigest = this.digest;
+    runRestCheck(run);
   }
 
   snapshots(): readonly MemberSnapshot[] {

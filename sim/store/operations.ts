@@ -26,6 +26,8 @@ export type MemberListChange =
   | {
       readonly op: "changeMembers";
       readonly changes: readonly { readonly change: (typeof memberChangeKinds)[number]; readonly id: number }[];
+      /** The setting of the member that proposes the change. Absent: that of the model. */
+      readonly learnersMax?: number;
     }
   /** Sets the peer URL to that host. A member is added with the host that has the number of its id. */
   | { readonly op: "moveMember"; readonly id: number; readonly host: number }
@@ -61,7 +63,16 @@ export interface FilteredRange {
   readonly op: "filteredRange";
   readonly range: RangeOperation;
   readonly filter: RevisionFilter;
+  /** Reads one page of a RangeStream. See {@link isPage}. */
+  readonly pageBytesMax?: number;
 }
+
+/** A page has a limit, and no order or filter. Any other range ignores `pageBytesMax`. */
+export const isPage = (read: FilteredRange): read is FilteredRange & { readonly pageBytesMax: number } => {
+  const { limit = 0, sortOrder, sortTarget, countOnly } = read.range;
+  const isPlain = (sortOrder ?? sortTarget ?? countOnly) === undefined && Object.keys(read.filter).length === 0;
+  return read.pageBytesMax !== undefined && limit > 0 && isPlain;
+};
 
 export type KeyRead = OperationOf<"range" | "txn" | "hashKv"> | FilteredRange;
 

@@ -62,7 +62,7 @@ const operations: Fields = {
     deleteRole: objectOf({ op, change: name, role: name }),
   }),
   fill: objectOf({ op, prefix: bytes, keys: wholeNumber({ min: 1, max: 5_000 }), value: bytes }, { lease }),
-  filteredRange: objectOf(filteredRangeFields),
+  filteredRange: objectOf(filteredRangeFields, { pageBytesMax: positive }),
   userGet: objectOf({ op, user: name }),
   roleGet: objectOf({ op, role: name }),
   alarm: objectOf({
@@ -116,7 +116,7 @@ export const stepShape = byTag("step", {
       rangeEnd: bytes,
       id: positive,
       revisionBack: wholeNumber({ min: -1_000_000_000, max: 1_000_000_000 }),
-      ...allOf(["prevKv", "noPut", "noDelete", "progressNotify"], trueOrFalse),
+      ...allOf(["prevKv", "noPut", "noDelete", "progressNotify", "wantsOneEvent"], trueOrFalse),
       ...caller,
     },
   ),

@@ -20,6 +20,7 @@ export type MemberName = (typeof memberNames)[number];
 /** The settings that a plan may change, with values at which a short run reaches the limit. */
 export const smallLimits = {
   keysPerStepMax: [1, 2, 3, 8],
+  thresholdMax: [2, 2, 3, 5],
   readEntriesPerStepMax: [1, 1, 2, 5],
   compactionEntriesPerTickMax: [1, 2, 5],
   compactionPauseMs: [200],
@@ -36,6 +37,7 @@ export const smallLimits = {
   watchersPerCatchUpMax: [1, 2],
   watchBytesPerCatchUpMax: [1, 60],
   watchVainReadsPerCatchUpMax: [1, 4],
+  watchCatchUpMs: [1, 200],
   watchProgressMs: [100, 1_000],
   leaseRevokesPerCheckMax: [1, 2],
   leaseCheckpointMs: [500, 1_000, 3_000],
@@ -104,6 +106,7 @@ export interface WatchOptions {
   readonly noPut?: boolean;
   readonly noDelete?: boolean;
   readonly progressNotify?: boolean;
+  readonly wantsOneEvent?: boolean;
 }
 
 /** The first watch opens its stream. The client receives each reply at once, except between `stall` and `resume`. */

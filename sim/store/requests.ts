@@ -13,8 +13,8 @@ import {
 } from "../../core/index.ts";
 import type { AuthChange, CommandRequest } from "../../core/store-only.ts";
 import { type AuthChangeRequest, authRequestOf, requestOf } from "../../scenarios/session/convert.ts";
-import { initialCluster, type ListedMember, learnersMax } from "./model/cluster.ts";
-import type { Command, KeyRead, Query, UserChange } from "./operations.ts";
+import { initialCluster, type ListedMember, learnersMax as learnersMaxOfModel } from "./model/cluster.ts";
+import { type Command, isPage, type KeyRead, type Query, type UserChange } from "./operations.ts";
 
 export const idOfMember = (id: number): MemberId => memberIdOf(BigInt(id));
 export const idOfLease = (lease: string): LeaseId => leaseIdOf(BigInt(lease));
@@ -35,7 +35,10 @@ export const recordOf = ({ id, host, name, isLearner, wasDemoted }: ListedMember
 export const initialRecords = initialCluster.members.map(recordOf);
 
 export function readRequestOf(read: KeyRead | Exclude<Query, { op: "leaseKeepAlive" }>): Request {
-  if (read.op === "filteredRange") return { ...requestOf(read.range), ...read.filter };
+  if (read.op === "filteredRange") {
+    const request = { ...requestOf(read.range), ...read.filter };
+    return request.type === "range" && isPage(read) ? { ...request, pageBytesMax: read.pageBytesMax } : request;
+  }
   if (read.op === "userGet") return { type: "userGet", name: read.user };
   return read.op === "roleGet" ? { type: "roleGet", role: read.role } : requestOf(read);
 }
@@ -114,7 +117,8 @@ function authChangeOf(operation: UserChange): AuthChange {
   return { ...rest, passwordHash };
 }
 
-function memberRequestOf({ changes }: Extract<Command, { op: "changeMembers" }>): CommandRequest {
+function memberRequestOf(command: Extract<Command, { op: "changeMembers" }>): CommandRequest {
+  const { changes, learnersMax = learnersMaxOfModel } = command;
   const idsOf = (kind: string) => changes.filter(({ change }) => change === kind).map(({ id }) => idOfMember(id));
   const [remove, promote, demote] = [idsOf("remove"), idsOf("promote"), idsOf("demote")];
   const add = changes

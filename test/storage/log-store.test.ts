@@ -40,6 +40,13 @@ describe("log store", () => {
     expect(recovered(disk.segments, 1024)).toEqual(new ModelLog().content);
   });
 
+  it("recovery refuses a segment with valid checksums whose name has another first index", () => {
+    const { store, disk } = newLog();
+    disk.carryOut(store.append({ hardState: hardState(1, 0xa1, 0), entries: [entry(1, 1)] }));
+    const renamed = disk.segments.map((segment) => ({ ...segment, name: "0000000000000000-0000000000000002.wal" }));
+    expect(recoverLog(renamed, config)).toMatchObject({ ok: false, reason: expect.stringContaining("it was renamed") });
+  });
+
   it("an entry that is written again removes the old one at its index and all later ones", () => {
     const { store, disk } = newLog();
     disk.carryOut(store.append({ hardState: undefined, entries: entriesFrom(1, 9, 1) }));

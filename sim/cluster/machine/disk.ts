@@ -118,6 +118,10 @@ export class SimDisk {
     return names.map((name) => ({ name, bytes: join(segments.get(name) as Segment) }));
   }
 
+  get segmentNames(): readonly string[] {
+    return [...this.#sizes.keys()];
+  }
+
   /** Bytes of that segment; 0 when there is none. */
   sizeOf(segment: string): number {
     return this.#sizes.get(segment) ?? 0;

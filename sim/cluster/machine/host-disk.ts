@@ -68,6 +68,10 @@ export class HostDisk {
     this.#stepsToCommit = this.#commitInterval;
   }
 
+  get segmentNames(): readonly string[] {
+    return this.#disk.segmentNames;
+  }
+
   get backend(): SimBackend {
     return this.#backend;
   }

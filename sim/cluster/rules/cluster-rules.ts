@@ -84,5 +84,6 @@ export class ClusterRules {
     rules.requests.afterStep(sole, outputs);
     rules.streams.afterStep(inputs, outputs);
     if (sole?.type === "streamOpened") rules.streams.checkAdmission(sole);
+    else if (sole?.type === "clientRequest" && sole.requireLeader) rules.outputs.checkRequiredLeader(sole, outputs);
   }
 }

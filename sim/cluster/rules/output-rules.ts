@@ -68,6 +68,18 @@ export class OutputRules {
     );
   }
 
+  /** Call it if the request was the only work of the step. A learner has another reason to refuse it. */
+  checkRequiredLeader(
+    { request, requestId }: Extract<Input, { type: "clientRequest" }>,
+    outputs: readonly Output[],
+  ): void {
+    const { member, fail } = this.#watched;
+    if (member.raft.leaderId !== undefined) return;
+    if (outputs.some((output) => output.type === "reply" && output.requestId === requestId && !output.reply.ok)) return;
+    const text = `it admitted a ${request.type} request that requires a leader, although it knows none`;
+    fail("request-admitted-wrongly", text, requestId);
+  }
+
   #hasOtherVoters(): boolean {
     return this.#watched.member.raft.configuration.voters.length > 1;
   }

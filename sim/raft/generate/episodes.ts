@@ -24,6 +24,30 @@ export function* restart(choose: Choices, member = choose.oftenLeading()): Itera
   yield { step: "start", member };
 }
 
+/**
+ * A member begins several writes, which span segments, and loses power before any of them is durable. Half of these
+ * writes are the first of their incarnation, so that only the opened log says what is durable.
+ */
+export function* crashAmongSegments(choose: Choices): Iterable<RaftStep> {
+  yield* elect(choose);
+  const member = choose.oftenLeading();
+  if (choose.below(2) === 0) {
+    yield* restart(choose, member);
+    yield* connectAll(choose, member);
+    // Stops as soon as the member takes entries again, because a further round would finish its first write.
+    for (let rounds = 0; rounds < 3 && choose.cluster.leader !== undefined; rounds++) {
+      if (choose.find(({ name, raft }) => name === member && raft?.leaderId !== undefined)) break;
+      yield { step: "run", ticks: 1 };
+    }
+  }
+  for (let writes = 2 + choose.below(4); writes > 0; writes--) {
+    yield choose.below(6) === 0 ? { step: "compact", member } : choose.write(choose.leading());
+    yield* deliverAll(choose, member);
+  }
+  for (let probes = 0; probes < 3; probes++) yield { step: "probeCrash", member, seed: choose.seed() };
+  if (choose.below(2) === 0) yield* restart(choose, member);
+}
+
 /** The member connects to the others, as a real one does when it starts. */
 export function* connectAll({ cluster }: Choices, member: string): Iterable<RaftStep> {
   for (const { name, process } of cluster.members)

@@ -12,6 +12,7 @@ export function generateSetup(random: Random): RaftSetup {
   const learners = voters < 5 ? oneOf(random, [0, 0, 1]) : 0;
   const leaseReads = withProbability(random, 15);
   const clocks = leaseReads || withProbability(random, 5);
+  const electionTicks = clocks ? oneOf(random, [3, 4, 6]) : oneOf(random, [2, 3, 5]);
   return {
     voters,
     learners,
@@ -19,11 +20,11 @@ export function generateSetup(random: Random): RaftSetup {
     slowDisks: withProbability(random, 60),
     clocks,
     recovery: withProbability(random, voters === 1 ? 90 : 50),
-    logFormat: withProbability(random, 15),
+    logFormat: withProbability(random, 30),
     finalCheck: oneOf(random, finalChecks),
     config: {
       tickMs: oneOf(random, [100, 400, 400]),
-      electionTicks: clocks ? oneOf(random, [3, 4, 6]) : oneOf(random, [2, 3, 5]),
+      electionTicks,
       preVote: withProbability(random, 50),
       checkQuorum: leaseReads || withProbability(random, 60),
       leaseReads,
@@ -37,6 +38,8 @@ export function generateSetup(random: Random): RaftSetup {
       snapshotCatchUpEntries: oneOf(random, [0, 0, 1, 3]),
       snapshotChunkBytes: oneOf(random, [8, 32, 100, 100]),
       segmentBytesMax: oneOf(random, [200, 200, 400, 2_000]),
+      ...(withProbability(random, 20) && { thresholdMax: oneOf(random, [2, 3, 40]) }),
+      ...(leaseReads && electionTicks > 4 && { leaseAllowanceTicks: oneOf(random, [2, 3]) }),
     },
   };
 }

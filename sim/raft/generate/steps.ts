@@ -9,6 +9,7 @@ import type { RaftCluster } from "../world/cluster.ts";
 import { Choices } from "./choices.ts";
 import { reactTo } from "./critical-moments.ts";
 import {
+  crashAmongSegments,
   deposeInOneStep,
   type Episode,
   elect,
@@ -30,6 +31,7 @@ export function* generateSteps(cluster: RaftCluster, random: Random, hasEnded: (
   const episodes: Weighted<Episode>[] = [
     { item: restart, weight: oneOf(random, [0, 0, 1, 2]) },
     { item: fallBehind, weight: setup.logFormat ? 2 : oneOf(random, [0, 1]) },
+    { item: crashAmongSegments, weight: setup.logFormat && setup.slowDisks ? oneOf(random, [1, 3]) : 0 },
     { item: deposeInOneStep, weight: oneOf(random, [0, 0, 1]) },
     { item: missChanges, weight: setup.spares > 0 ? oneOf(random, [0, 1]) : 0 },
     { item: loseState, weight: setup.recovery ? oneOf(random, [0, 1, 1]) : 0 },

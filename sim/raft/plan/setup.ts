@@ -52,7 +52,11 @@ const fieldsShape = objectOf({
   /** Core's log store writes and reads bytes; false: only a model of the log exists, which is faster. */
   logFormat: trueOrFalse,
   finalCheck: oneOfTexts(finalChecks),
-  config: objectOf(configFields, { distrustDisk: trueOrFalse }),
+  config: objectOf(configFields, {
+    distrustDisk: trueOrFalse,
+    leaseAllowanceTicks: atLeast(2),
+    thresholdMax: atLeast(2),
+  }),
 });
 export type RaftSetup = ValueOf<typeof fieldsShape>;
 const hasValidFields = (value: unknown): value is RaftSetup => fieldsShape(value, "") === undefined;
@@ -69,6 +73,10 @@ export const setupShape: Shape = (setup, place) => {
   }
   if (config.leaseReads && !(clocks && config.checkQuorum)) {
     return { place: `${place}.config.leaseReads`, problem: "needs clocks and checkQuorum", remedy: "set both to true" };
+  }
+  if (config.leaseAllowanceTicks !== undefined && config.leaseAllowanceTicks >= config.electionTicks) {
+    const remedy = "write less than electionTicks";
+    return { place: `${place}.config.leaseAllowanceTicks`, problem: "leaves no time for a lease", remedy };
   }
   // A member whose clock is fast may tick twice between two heartbeats.
   if (clocks && config.electionTicks < 3) {

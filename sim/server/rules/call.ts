@@ -15,6 +15,7 @@ import { fieldsOfAnswer } from "../../store/rules/answers.ts";
 import { show } from "../../store/rules/expect.ts";
 import type { MemberStep } from "../cluster.ts";
 import {
+  bytesOfRequest,
   checkProposals,
   type Followed,
   type FollowedLog,
@@ -37,6 +38,9 @@ const refusalsBySituation: { readonly [Op in Sent["op"]]?: readonly RefusalName[
   moveLeader: ["notLeader", "badLeaderTransferee"],
 };
 
+/** An entry also has the caller, and the hash of a password. */
+const entryBytesSlack = 100;
+
 export class Call {
   readonly exchange: Exchange;
   readonly sent: Sent;
@@ -44,6 +48,8 @@ export class Call {
   /** undefined: the call is no write. */
   readonly #command: Command | undefined;
   readonly #proposals: Proposals | undefined;
+  /** About the size of its entry. */
+  readonly #entryBytes: number;
   /** Later entries may belong to this call. */
   readonly #committedBefore: number;
 
@@ -54,7 +60,14 @@ export class Call {
     this.#log = log;
     this.#command = write?.command;
     this.#proposals = write && log.expect(exchange.host.memberId, write);
+    this.#entryBytes = write === undefined ? 0 : bytesOfRequest(write.logged).length;
     this.#committedBefore = log.lastIndex;
+  }
+
+  /** Whether a reply must come. A membership change has no timeout, and the reply to a committed write may be lost. */
+  get isOwed(): boolean {
+    if (!this.exchange.isConnected || this.sent.op === "changeMembers" || this.sent.op === "moveMember") return false;
+    return this.#proposals?.entries.some(({ index }) => index > this.#committedBefore) !== true;
   }
 
   /** Returns the entry whose outcome the reply is, if there is one. */
@@ -131,6 +144,9 @@ export class Call {
     const early = indexes.flatMap((index) => this.#withoutEntry(command, index).map((each): Allowed => [each]));
     const isTooLong = command.op === "leaseGrant" && command.ttlSeconds > exchange.host.config.leaseTtlMaxSeconds;
     if (isTooLong) return [...early, ["leaseTtlTooLarge"]];
+    const surplusBytes = this.#entryBytes - exchange.host.config.requestBytesMax;
+    if (surplusBytes > -entryBytesSlack) early.push(["requestTooLarge"]);
+    if (surplusBytes > entryBytesSlack) return early;
     const mayPropose = ({ identity }: Followed, index: number): boolean =>
       firstDifference(exchange.identityAt(index), identity) === undefined &&
       (!isCheckedOnArrival(command) || exchange.accessAt(index, command) === "allowed");

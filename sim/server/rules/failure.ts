@@ -13,8 +13,14 @@ export type Rule =
   | "wrong-event"
   // The leader revokes a lease within the time that it has promised. It may grant more time than was requested.
   | "lease-ends-early"
-  // A member does not catch up after the faults, or twelve attempts of a call get no decision.
+  // A member does not catch up after the faults, or a call gets no reply, or twelve attempts of it get no decision.
   | "never-answered"
+  // Without faults and calls, a member keeps work open, or its log or its history exceeds a setting.
+  | "never-rests"
+  // An automatic compaction removes history that its retention protects.
+  | "compacted-too-early"
+  // The members compare their hashes, but miss a flipped bit, or blame another member for it.
+  | "corruption-missed"
   // Force-new-cluster leaves other members in the list.
   | "wrong-state";
 

@@ -59,6 +59,7 @@ export function* watches(choose: Choices, member = choose.member()): Iterable<St
     if (choose.percent(15)) step.noPut = true;
     if (choose.percent(15)) step.noDelete = true;
     if (choose.percent(25)) step.progressNotify = true;
+    if (choose.percent(10)) step.wantsOneEvent = true;
     yield step;
   } while (choose.percent(40));
 }

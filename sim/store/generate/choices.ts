@@ -1,6 +1,7 @@
 /*
  * The random values from which operations and steps are built. A run uses only a few keys, leases and users, so that
- * its operations affect each other. Ranges begin and end at these keys.
+ * its operations affect each other. Ranges begin and end at these keys. A key, a range or a revision often repeats the
+ * previous one, because many paths of core run only for two requests with the same argument.
  */
 import type { Random } from "../../../core/index.ts";
 import { allKeys } from "../../../scenarios/model/kv.ts";
@@ -21,6 +22,8 @@ export type Draft<Value> = { -readonly [Field in keyof Value]: Value[Field] };
 const borderKeys = ["\0", "a", "a\0", "a1", "a\xff", "b", "b2", "c", "\x80", "\xff", "\xff\xff"];
 const plainKeys = ["a", "b", "c", "d", "e", "f", "g", "h"];
 
+type Keys = { readonly key: string; readonly rangeEnd?: string };
+
 export class Choices {
   readonly random: Random;
   readonly #world: WorldView;
@@ -29,6 +32,8 @@ export class Choices {
   readonly #favourite: MemberName;
   readonly #tokenPercent: number;
   readonly #largeValuePercent: number;
+  readonly #repeatPercent: number;
+  readonly #last: { key?: string; range?: Keys; revision?: number } = {};
 
   constructor(random: Random, world: WorldView) {
     this.random = random;
@@ -42,6 +47,7 @@ export class Choices {
     this.#favourite = oneOf(random, ["n1", "n2"]);
     this.#tokenPercent = oneOf(random, [0, 50, 90]);
     this.#largeValuePercent = this.percent(10) ? 10 : 0;
+    this.#repeatPercent = oneOf(random, [0, 20, 45]);
   }
 
   get state(): ModelState {
@@ -70,15 +76,29 @@ export class Choices {
   }
 
   key(): string {
+    this.#last.key = this.#maybe(this.#last.key) ?? this.#anyKey();
+    return this.#last.key;
+  }
+
+  #anyKey(): string {
     return (this.percent(15) ? this.anyOf(this.state.kv.changes)?.key : undefined) ?? this.anyOf(this.#keys) ?? "a";
   }
 
+  #maybe<Value>(last: Value | undefined): Value | undefined {
+    return this.percent(this.#repeatPercent) ? last : undefined;
+  }
+
   /** One key, all keys, the keys from one on, or the keys between two. A few ranges are empty. */
-  range(singlePercent: number): { readonly key: string; readonly rangeEnd?: string } {
+  range(singlePercent: number): Keys {
+    if (this.percent(singlePercent)) return { key: this.key() };
+    this.#last.range = this.#maybe(this.#last.range) ?? this.#interval();
+    return this.#last.range;
+  }
+
+  #interval(): Keys {
     const key = this.key();
-    if (this.percent(singlePercent)) return { key };
     if (this.percent(50)) return this.percent(50) ? allKeys : { key, rangeEnd: "\0" };
-    const other = this.key();
+    const other = this.#anyKey();
     if (key < other || this.percent(8)) return { key, rangeEnd: other };
     return { key: other, rangeEnd: key === other ? `${key}\xff` : key };
   }
@@ -90,6 +110,13 @@ export class Choices {
 
   /** A distance from the current revision. It often leads to the compact revision or a neighbour of it. */
   revisionBack(): number {
+    const { revision } = this.state.kv;
+    this.#last.revision = this.#maybe(this.#last.revision) ?? revision - this.#anyRevisionBack();
+    // A restore may have lowered the revision.
+    return Math.max(0, revision - this.#last.revision);
+  }
+
+  #anyRevisionBack(): number {
     const { revision, compactRevision } = this.state.kv;
     const readable = revision - compactRevision;
     if (this.percent(35)) return Math.max(0, readable + oneOf(this.random, [-1, 0, 0, 0, 1]));

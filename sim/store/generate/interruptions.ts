@@ -5,7 +5,17 @@
 import { allKeys } from "../../../scenarios/model/kv.ts";
 import { oneOf } from "../../../scenarios/random-values.ts";
 import type { MemberName, StepOperation, StoreStep } from "../plan.ts";
-import { callOf, compaction, crash, longTick, restore, tick, watches, writes } from "./actions.ts";
+import {
+  callOf,
+  compaction,
+  crash,
+  enableAuthentication,
+  longTick,
+  restore,
+  tick,
+  watches,
+  writes,
+} from "./actions.ts";
 import type { Choices } from "./choices.ts";
 import * as operations from "./operations.ts";
 
@@ -17,7 +27,8 @@ type Steps = (choose: Choices, member: MemberName) => Iterable<StoreStep>;
 
 const call =
   (operation: (choose: Choices) => StepOperation): Steps =>
-  (choose, member) => [callOf(choose, operation(choose), 100, member)];
+  // A change of permissions does not concern root.
+  (choose, member) => [callOf(choose, operation(choose), 65, member)];
 
 const longOperations: readonly [Steps, ...Steps[]] = [
   call((choose) => operations.fill(choose, 8, "k")),
@@ -26,11 +37,15 @@ const longOperations: readonly [Steps, ...Steps[]] = [
   call((choose) => ({
     op: "txn",
     compares: [{ target: "version", result: "greater", operand: 0, ...filled }],
-    success: [{ op: "deleteRange", ...filled }, operations.put(choose), { op: "range", ...allKeys }],
+    success: [
+      { op: "deleteRange", ...filled, prevKv: choose.percent(50) },
+      operations.put(choose),
+      { op: "range", ...allKeys },
+    ],
     failure: [],
   })),
   call((choose) => ({ ...operations.currentRange(choose), ...allKeys })),
-  call((choose) => ({ op: "range", ...allKeys, revisionBack: choose.revisionBack() })),
+  call((choose) => ({ ...operations.currentRange(choose), ...allKeys, revisionBack: choose.revisionBack() })),
   call((choose) => {
     const range = () => ({ ...operations.currentRange(choose), ...allKeys });
     const compares = choose.listOf(1, () => ({ target: "version", result: "greater", operand: 0, ...filled }) as const);
@@ -44,7 +59,8 @@ const longOperations: readonly [Steps, ...Steps[]] = [
   call(() => ({ op: "leaseTimeToLive", lease, keys: true })),
   (choose, member) => [callOf(choose, { op: "compact", revisionBack: choose.random.below(2) }, 100, member), tick],
   (choose, member) => {
-    const options = { revisionBack: choose.revisionBack(), prevKv: choose.percent(50) };
+    const filter = choose.percent(30) ? oneOf(choose.random, [{ noPut: true }, { noDelete: true }]) : undefined;
+    const options = { revisionBack: choose.revisionBack(), prevKv: choose.percent(50), ...filter };
     return [{ step: "watch", member, stream: 1, ...allKeys, ...options, ...choose.caller(100) }, tick];
   },
 ];
@@ -63,9 +79,16 @@ const interruptions: readonly [Steps, ...Steps[]] = [
   (choose, member) => [{ step: "pace", member, pace: "cutOff" }, ...writes(choose), { step: "snapshot", member }],
   (_choose, member) => [{ step: "snapshot", member: peerOf(member) }],
   (choose) => [{ step: "lead", member: choose.member() }],
-  (_choose, member) => [{ step: "abandonRead", member }],
-  (_choose, member) => [{ step: "progress", member, stream: 1 }],
-  (choose) => [callOf(choose, operations.userChange(choose), 100)],
+  // These three need a read, a watch or a user. Most long operations bring none.
+  (choose, member) => [callOf(choose, { op: "range", ...allKeys }, 100, member), { step: "abandonRead", member }],
+  (choose, member) => [
+    { step: "watch", member, stream: 1, ...filled, ...choose.caller(100) },
+    { step: "progress", member, stream: 1 },
+  ],
+  function* (choose) {
+    if (choose.state.auth.enabled) yield callOf(choose, operations.userChange(choose), 100);
+    else yield* enableAuthentication(choose);
+  },
 ];
 
 export function* interruptedOperation(choose: Choices): Iterable<StoreStep> {

@@ -25,10 +25,12 @@ import type { Choices, Draft } from "./choices.ts";
 
 export function put(choose: Choices): PutOperation {
   const key = choose.key();
-  const operation: Draft<PutOperation> = choose.percent(4)
+  // These two options are refused for a missing key, and `ignoreLease` has no effect on a key without a lease.
+  const [stored] = contents(choose.state.kv, { key });
+  const operation: Draft<PutOperation> = choose.percent(stored === undefined ? 3 : 8)
     ? { op: "put", key, value: "", ignoreValue: true }
     : { op: "put", key, value: choose.value() };
-  if (choose.percent(4)) operation.ignoreLease = true;
+  if (choose.percent((stored?.lease ?? "0") === "0" ? 3 : 20)) operation.ignoreLease = true;
   else if (choose.percent(choose.state.leases.size > 0 ? 55 : 1)) operation.lease = choose.lease();
   if (choose.percent(25)) operation.prevKv = true;
   return operation;
@@ -71,15 +73,23 @@ export function read(choose: Choices): StepOperation {
   if (choose.percent(60)) return range(choose);
   if (choose.percent(35)) return txnOf(choose, () => range(choose));
   if (choose.percent(60)) return { op: "hashKv", revision: choose.percent(60) ? 0 : choose.revision() };
-  return filteredRange(choose);
+  return choose.percent(75) ? filteredRange(choose) : page(choose);
 }
+
+function page(choose: Choices): FilteredRange {
+  const limit = 1 + choose.random.below(5);
+  const range = { op: "range", ...choose.range(0), limit, keysOnly: choose.percent(20), ...maybePast(choose) } as const;
+  return { op: "filteredRange", range, filter: {}, pageBytesMax: oneOf(choose.random, [1, 8, 1_000]) };
+}
+
+const maybePast = (choose: Choices) => (choose.percent(25) ? { revision: choose.revision() } : undefined);
 
 export function filteredRange(choose: Choices): FilteredRange {
   const bound = () =>
     oneOf(choose.random, ["minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"]);
   return {
     op: "filteredRange",
-    range: currentRange(choose),
+    range: { ...currentRange(choose), ...maybePast(choose) },
     filter: { [bound()]: choose.revision(), [bound()]: choose.revision() },
   };
 }

@@ -21,6 +21,7 @@ const limits = Object.entries(smallLimits);
 const frequentLimits = [
   "keysPerStepMax",
   "readEntriesPerStepMax",
+  "thresholdMax",
   "watchRevisionsPerReplyMax",
   "leaseCheckpointMs",
   "watchRepliesMax",

@@ -58,7 +58,7 @@ export function applyClusterChange(
 ): ClusterState | RefusalName {
   switch (command.op) {
     case "changeMembers":
-      return changeMembers(state, command.changes);
+      return changeMembers(state, command.changes, command.learnersMax ?? learnersMax);
     case "leaveJoint":
       return leaveJoint(state);
     case "moveMember":
@@ -83,7 +83,7 @@ export function applyClusterChange(
   }
 }
 
-function changeMembers(state: ClusterState, changes: Changes): ClusterState | RefusalName {
+function changeMembers(state: ClusterState, changes: Changes, limit: number): ClusterState | RefusalName {
   const refusal = refusalOfChanges(state, changes);
   if (refusal !== undefined) return refusal;
   let next: ClusterState = { ...state, outgoing: incoming(state).voters };
@@ -95,7 +95,7 @@ function changeMembers(state: ClusterState, changes: Changes): ClusterState | Re
   }
   const { voters, learners } = incoming(next);
   if (voters.length === 0) return "notEnoughStarted";
-  if (learners.length > learnersMax) return "tooManyLearners";
+  if (learners.length > limit) return "tooManyLearners";
   const isSimple = changes.length === 1 && changes[0]?.change !== "demote";
   return isSimple || voters.join() === next.outgoing.join() ? leaveJoint(next) : next;
 }

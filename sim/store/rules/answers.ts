@@ -13,7 +13,7 @@ import type { Committed } from "../committed-log.ts";
 import { type MemberView, replyOf } from "../context.ts";
 import { LeaseGrant } from "../model/lease-grant.ts";
 import { isDataCommand, type ModelState } from "../model/state.ts";
-import type { Command, FilteredRange, KeyRead } from "../operations.ts";
+import { type Command, type FilteredRange, isPage, type KeyRead } from "../operations.ts";
 import { idOfMember, recordOf } from "../requests.ts";
 import { storeOperationText } from "../story.ts";
 import { expectSame, expectSameHash, show } from "./expect.ts";
@@ -139,7 +139,9 @@ export function withoutUnreadLeases<Body extends OperationAnswer>(
 }
 
 /** The filter applies before the limit, and does not change the count. */
-export function readFiltered(kv: KvState, { range, filter }: FilteredRange): KvResult {
+export function readFiltered(kv: KvState, read: FilteredRange): KvResult {
+  const { range, filter } = read;
+  if (isPage(read)) return firstPage(applyKv(kv, range), read.pageBytesMax);
   if (Object.values(filter).every((bound) => bound === 0)) return applyKv(kv, range);
   const all = applyKv(kv, { ...range, limit: 0 });
   if (!all.ok || all.answer.op !== "range") return all;
@@ -150,6 +152,18 @@ export function readFiltered(kv: KvState, { range, filter }: FilteredRange): KvR
   const kvs = all.answer.kvs.filter(passes);
   const limit = range.limit || kvs.length;
   return { ...all, answer: { ...all.answer, kvs: kvs.slice(0, limit), more: kvs.length > limit } };
+}
+
+/** A page ends after the key-value with which it reaches its size, and counts only its own keys. */
+function firstPage(whole: KvResult, bytesMax: number): KvResult {
+  if (!whole.ok || whole.answer.op !== "range") return whole;
+  let bytes = 0;
+  const kvs = whole.answer.kvs.filter(({ key, value }) => {
+    const fits = bytes < bytesMax;
+    bytes += key.length + value.length;
+    return fits;
+  });
+  return { ...whole, answer: { ...whole.answer, kvs, count: kvs.length, more: kvs.length < whole.answer.count } };
 }
 
 function checkHash(member: MemberView, revision: number, kv: KvState, result: Result): void {

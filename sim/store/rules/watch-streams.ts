@@ -179,6 +179,7 @@ export class WatchStreams {
         progressNotify,
         watchId,
         fragment: false,
+        ...(options.wantsOneEvent === true && { wantsOneEvent: true }),
       },
       [{ id, created: true, canceled: refusal !== undefined, cancelReason }],
     );

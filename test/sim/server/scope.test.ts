@@ -1,6 +1,11 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { afterEach, expect, test, vi } from "vitest";
 import { type Reply, revisionOf } from "../../../core/index.ts";
+import { AutoCompaction } from "../../../core/server/leader/auto-compaction.ts";
+import { CorruptionCheck } from "../../../core/server/leader/corruption.ts";
+import { StreamRequestHandler } from "../../../core/server/requests/stream-request-handler.ts";
+import { Snapshots } from "../../../core/server/snapshots.ts";
+import { LogStore } from "../../../core/storage/log-store.ts";
 import { Outbox } from "../../../core/store-only.ts";
 import { stepPlanFormat, stepPlanVersion } from "../../../scenarios/plan/step-plan.ts";
 import { scopes } from "../../../sim/scopes.ts";
@@ -46,9 +51,12 @@ test.each(readdirSync(plans))("the earlier failure %s does not return", (name) =
   expect(runSteps(serverScope, JSON.parse(readFileSync(new URL(name, plans), "utf8"))).broken).toBeUndefined();
 });
 
-test.each(["heal", "restartAll", "forceNewCluster"] as const)("a write survives the final check %s", (finalCheck) => {
-  expect(ruleOf([put], { finalCheck })).toBeUndefined();
-});
+test.each(["heal", "awaitCalls", "restartAll", "forceNewCluster"] as const)(
+  "a write survives the final check %s",
+  (finalCheck) => {
+    expect(ruleOf([put], { finalCheck })).toBeUndefined();
+  },
+);
 
 test("a write that is acknowledged with another revision than that of its entry is reported", () => {
   replaceReplies((reply) => ({
@@ -73,3 +81,71 @@ test("a kind of call that always times out is reported, but a single timeout is 
   replaceReplies((reply) => (reply.answer.type === "hashKv" ? { ok: false, refusal: "timedOut" } : reply));
   expect(ruleOf([call({ op: "hashKv", revision: 0 })])).toBe("never-answered");
 });
+
+/** The plan holds, and breaks the rule once `plant` has changed the core. */
+function expectFound(rule: string, steps: readonly ServerStep[], changes: Partial<ServerSetup>, plant: () => void) {
+  expect(ruleOf(steps, changes)).toBeUndefined();
+  plant();
+  expect(ruleOf(steps, changes)).toBe(rule);
+}
+
+const puts = Array.from({ length: 6 }, () => put);
+
+test("a log that is never compacted is reported", () => {
+  expectFound("never-rests", puts, { settings: { snapshotEntries: 2 } }, () =>
+    vi.spyOn(Snapshots.prototype, "maybeCompactLog").mockReturnValue(),
+  );
+});
+
+test("segments that are never removed are reported", () => {
+  const large = call({ op: "put", key: "a", value: "v".repeat(1_100) });
+  const steps = Array.from({ length: 6 }, () => large);
+  expectFound("never-rests", steps, { settings: { snapshotEntries: 2, segmentBytesMax: 1_024 } }, () =>
+    vi.spyOn(LogStore.prototype, "compact").mockReturnValue([]),
+  );
+});
+
+const retentions = [{ autoCompactionRevisions: 3 }, { autoCompactionPeriodMs: 1_000 }];
+
+test.each(retentions)("history that outlives %o is reported", (settings) => {
+  expectFound("never-rests", puts, { settings }, () =>
+    vi.spyOn(AutoCompaction.prototype, "tick").mockReturnValue(undefined),
+  );
+});
+
+test.each(retentions)("history that is compacted despite %o is reported", (settings) => {
+  const { tick } = AutoCompaction.prototype;
+  const steps = puts.flatMap((step): ServerStep[] => [step, { step: "wait", ms: 300 }]);
+  expectFound("compacted-too-early", steps, { settings }, () =>
+    vi.spyOn(AutoCompaction.prototype, "tick").mockImplementation(function (this: AutoCompaction, view) {
+      const wanted = tick.call(this, view);
+      return wanted && { ...wanted, revision: view.currentRevision };
+    }),
+  );
+});
+
+test("a stream that stays open after its close is reported", () => {
+  expectFound("never-rests", [{ step: "watch", member: "n1", key: "a" }], {}, () =>
+    vi.spyOn(StreamRequestHandler.prototype, "close").mockReturnValue(),
+  );
+});
+
+test("a single read without any reply is reported if its client waits", () => {
+  const { push } = Outbox.prototype;
+  let losses = 1;
+  expectFound("never-answered", [call({ op: "hashKv", revision: 0 })], { finalCheck: "awaitCalls" }, () =>
+    vi.spyOn(Outbox.prototype, "push").mockImplementation(function (this: Outbox, output) {
+      const isHash = output.type === "reply" && output.reply.ok && output.reply.answer.type === "hashKv";
+      if (!isHash || losses-- <= 0) push.call(this, output);
+    }),
+  );
+});
+
+test.each([{ corruptCheckMs: 300 }, { compactHashCheckMs: 300 }, { initialCorruptCheck: true }])(
+  "members with %o that ignore hash messages are reported",
+  (settings) => {
+    expectFound("corruption-missed", [put], { settings }, () =>
+      vi.spyOn(CorruptionCheck.prototype, "handle").mockReturnValue(undefined),
+    );
+  },
+);
