@@ -117,12 +117,28 @@ export class RecoveryRules {
       if (member.isInDoubt && !isSoleVoter(this.#configuration(), member.id))
         fail("doubt-ignored", member, "trusts a disk that may be an old copy, only because no answer reveals a loss");
       this.#checkEndOfChecking();
+      this.#checkLimitOfSoleVoter();
     } else if (!this.#isRegistered())
       fail("recovered-early", member, "counts again before enough voters have registered it twice");
     else if (this.#hasMostCompleteLog()) this.#checkLimits(member.id);
     else if (raft.termAt(raft.stableIndex) !== raft.term)
       fail("recovered-early", member, "counts again before an entry of its leader's term is durable");
     else if (raft.leaderId !== undefined) this.#checkLimits(raft.leaderId);
+  }
+
+  /**
+   * Only the answers of other members make it the sole voter, and no member that it added later has answered. Its doubt then
+   * ends, although it lacks what it has committed since (core/raft/recovery/README.md, "Limits").
+   */
+  #checkLimitOfSoleVoter(): void {
+    const { member, raft, history } = this.#subject;
+    const { index } = history.state;
+    const isSoleByAnswers =
+      isSoleVoter(this.#configuration(), member.id) && !isSoleVoter(raft.configuration, member.id);
+    if (member.isInDoubt && isSoleByAnswers && !member.disk.holds(index, history.committedTerms[index]))
+      throw new LimitReached(
+        "an old copy is from a time when its member was the sole voter, and no later voter answers",
+      );
   }
 
   /** @param knownTerm the term of this member before it received the request for its vote */

@@ -69,6 +69,8 @@ const plans = new URL("plans/", import.meta.url);
 const planNamed = (name: string) => JSON.parse(readFileSync(new URL(name, plans), "utf8"));
 const limitsOfPlans: { readonly [name: string]: string } = {
   "doubting-member-was-the-sole-voter.json": "too many voters have old copies of their disks",
+  "former-voter-answers-for-a-sole-voter.json":
+    "an old copy is from a time when its member was the sole voter, and no later voter answers",
   "election-is-on-no-disk.json": "too many voters have old copies of their disks",
   "reported-log-exists-nowhere.json":
     "a majority has lost state, and a log that one of them had reported exists nowhere",
