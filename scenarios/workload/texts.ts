@@ -14,7 +14,7 @@ const hexOf = (bytes: string, prefix: string): string =>
   Array.from(bytes, (byte) => prefix + byte.charCodeAt(0).toString(16).padStart(2, "0")).join("");
 
 /**
- * A key, a value or a message in quotes. Printable UTF-8 appears as it was written, and other bytes become \x1f.
+ * A key, a value or a message in quotes. Printable UTF-8 appears as it was written, and other bytes become \n or \x1f.
  *
  * @param bytes text with one character for each byte. A character that is no byte stands for itself
  * @param shownMax longer ones are cut before a whole character, and their length is added
@@ -23,7 +23,7 @@ const hexOf = (bytes: string, prefix: string): string =>
 export function quoteBytes(bytes: string, shownMax = 64, length = bytes.length): string {
   const shown = length > shownMax ? bytes.slice(0, characterStart(bytes, shownMax)) : bytes;
   const escaped = shown.replace(special, (found) => {
-    if (found === '"' || found === "\\") return `\\${found}`;
+    if (/["\\\n\r\t]/.test(found)) return JSON.stringify(found).slice(1, -1);
     if (found > "\xff") return unprintable.test(found) ? hexOf(utf8Of(found), "\\x") : found;
     const character = found.length === 1 ? undefined : decodeURIComponent(hexOf(found, "%"));
     return character === undefined || unprintable.test(character) ? hexOf(found, "\\x") : character;
