@@ -11,7 +11,7 @@ import { type Client, connectivityState, type StatusObject, status } from "@grpc
 
 /** A new connection is tried after this many timeouts or unsent calls in a row, which must also span this time. */
 export const silenceMin = { timeouts: 3, ms: 3_000 } as const;
-/** The time for a new connection. A failed one keeps trying meanwhile, so its replacement can be given up sooner. */
+/** The time limit of a replacement. It is shorter for a failed connection, which keeps connecting by itself. */
 const connectMs = { silent: 10_000, failed: 2_000 };
 
 interface Connection {

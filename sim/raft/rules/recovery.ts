@@ -127,8 +127,8 @@ export class RecoveryRules {
   }
 
   /**
-   * Only the answers of other members make it the sole voter, and no member that it added later has answered. Its doubt then
-   * ends, although it lacks what it has committed since (core/raft/recovery/README.md, "Limits").
+   * Ends the run if answers have told a member in doubt that it is the sole voter, and no voter that it added later has
+   * answered. The member then trusts a disk that lacks committed entries (core/raft/recovery/README.md, "Limits").
    */
   #checkLimitOfSoleVoter(): void {
     const { member, raft, history } = this.#subject;

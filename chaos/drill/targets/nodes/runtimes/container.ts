@@ -46,8 +46,8 @@ const findProcesses = ({ engine, name }: Container): string =>
 processes=$(grep -lsE "(docker|libpod|libpod-payload)[-/]\${id:-none}" /proc/[0-9]*/cgroup | sed 's,/cgroup$,,')`;
 
 /**
- * Any signal through the engine turns off the restart policy until the next start. That keeps a killed server down, but it
- * would outlast a pause.
+ * Any signal through the engine turns off the restart policy until the next start. That keeps a killed server down. No start
+ * follows a pause, so a pause signals the processes directly.
  */
 const signalsOf = (container: Container) => ({
   isForwarded: true,
@@ -103,7 +103,7 @@ export function containerInUnit(container: Container, unit: string): Runtime {
   };
 }
 
-/** They leave the unit that runs the container in `$unit`. */
+/** The checks also set `$unit` to the unit that runs the container, if there is one. */
 function containerChecks(container: Container, node: Node, isReplaced: boolean): string[] {
   const { engine, name } = container;
   const ports = portsOf(node);
