@@ -126,6 +126,13 @@ test("an error about the directory of excused causes names the flag that the use
   await expectRefusal(`drill --search-s 5 --known ${file}`, `--known ${file}`);
 });
 
+test("a drill warns that --known accepts new failures, and names --excuse", async () => {
+  // The scenario is refused after the warning, so no search runs.
+  const printed = (flag: string) => printedFor(`drill no-such-scenario --search-s 5 ${flag} ${temporaryFolder({})}`);
+  expect((await printed("--known")).stderr).toMatch(/^warning .*--known accepts each new failure.*write --excuse \//m);
+  expect((await printed("--excuse")).stderr).not.toContain("warning");
+});
+
 const shortScenario = (name: string) => `import { workload } from "faultline";
   export default { name: "${name}", why: "Short.", cluster: { voters: 1 }, durationMs: 300,
     workload: workload({ operations: { put: 1 } }), faults: [] };`;

@@ -23,6 +23,7 @@ import {
 } from "../../../reports/cli/flags.ts";
 import { seedsOf } from "../../../reports/cli/seeds.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
+import { row } from "../../../reports/explain/screen.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
 import { compileNode } from "../../../reports/files/scenario-file/compile-node.ts";
@@ -77,7 +78,9 @@ export function run(argv: readonly string[], compiler?: TargetOptions["compiler"
     .addOption(flag("--excuse", "a new signature fails the command once, and is added"))
     .addOption(flag("--accepted").conflicts("known"))
     .addOption(
-      new Option("--known <dir>", "with --search-s: the earlier name of --excuse").conflicts("excuse").hideHelp(),
+      new Option("--known <dir>", "with --search-s: the same as --excuse, so it accepts each new failure")
+        .conflicts("excuse")
+        .hideHelp(),
     )
     .addOption(
       flag(
@@ -189,11 +192,23 @@ async function drill(names: readonly string[], given: GivenFlags, argv: readonly
     throw new UsageError(`--network "${network}" is unknown; use proxy, netns or auto`);
   }
   checkCombination(flags, target);
+  // A drill that has started itself again in its namespaces has already warned.
+  if (flags.known !== undefined && !isInside()) warnOfKnown(flags.known);
   const campaign = await chooseCampaign({ argv, names, flags, seeds, target, plan, storeFiles });
   await target.build?.();
   const chosen = await chooseNetwork(network, target);
   if ("exitCode" in chosen) return chosen.exitCode;
   return runDrills(campaign, target, chosen.network, { ...flags, seed });
+}
+
+/** In `faultline sim`, `--known` has the opposite meaning. */
+function warnOfKnown(directory: string): void {
+  const path = shellWord(directory);
+  const lines = row(
+    "warning",
+    `in a drill, --known accepts each new failure: it fails once, and a retry passes. If you want that, write --excuse ${path}. In CI, write --accepted ${path}`,
+  );
+  for (const line of lines) process.stderr.write(`${line}\n`);
 }
 
 const jobsMax = 16;
@@ -207,8 +222,10 @@ function checkCombination(flags: DrillFlags, target: Target): void {
   };
   if (searchS === undefined) {
     refuseKeepGoing(flags);
-    // In `faultline sim`, --known has the opposite meaning.
-    refuseIf(flags.known !== undefined, "--known is the earlier name of --excuse in a search: give --excuse");
+    refuseIf(
+      flags.known !== undefined,
+      "in a drill, --known accepts each new failure, and needs --search-s: give --excuse, or --accepted in CI",
+    );
     refuseIf(shrinkS > 0, "a drill shrinks only the findings of a search: add --search-s, or leave --shrink-s out");
     // The default seed differs between machines.
     refuseIf(
