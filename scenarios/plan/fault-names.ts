@@ -72,7 +72,7 @@ const localNames = {
     ...{ clockAhead: bothJumps, clockBack: bothJumps },
   },
   /** `allow` in a nodes file. */
-  nodes: {},
+  allow: {},
 } as const satisfies { readonly [place: string]: Meanings };
 
 /** Where a user writes the name of a fault. */
@@ -121,7 +121,7 @@ const ofEachDrill: readonly CountedKind[] = ["kill", "shutDown", "pause", "parti
 
 /** The faults that the preset of a nodes file makes only with an entry in `allow`. */
 export const nodesMenu: FaultMenu = {
-  place: "nodes",
+  place: "allow",
   kinds: ["lostDisk", "powerLoss", "clockAhead", "clockBack"],
   // An operator would take `allow: [kill]` for a list that forbids partitions.
   whyNot: (kind) =>

@@ -200,7 +200,7 @@ export function readNodesFile(path: string): NodesFile {
     credentials: { caFile: beside(written.cacert), certFile: beside(written.cert), keyFile: beside(written.key), user },
     commandSeconds: written["command-timeout"] ?? standardCommandSeconds,
     electionTimeoutMs: written["election-timeout"] ?? 1_000,
-    allowed: (written.allow ?? []).flatMap((name) => kindsNamed(name, "nodes")),
+    allowed: (written.allow ?? []).flatMap((name) => kindsNamed(name, "allow")),
     keepsQuorum: written["keep-quorum"] ?? false,
     failoverLimitMs: written["failover-limit"],
     steady: written.steady,
