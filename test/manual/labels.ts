@@ -6,7 +6,7 @@ import type { Label } from "../../reports/explain/screen.ts";
 export const labelMeanings: { readonly [Name in Label]: string } = {
   world: "The kind of run.",
   tested: "The tested program.",
-  date: "The simulated [date](folders.md#the-date-of-crash-and-test) at which the runs of a test folder begin, or the start of a drill on your own nodes.",
+  date: "The simulated [date](crash-and-test.md#the-date-of-crash-and-test) at which the runs of a test folder begin, or the start of a drill on your own nodes.",
   cluster: "The server, its version and the members of [your own nodes](your-nodes.md#read-the-result).",
   made: "The faults that the drill has made on them, or your own command.",
   lost: "The acknowledged writes that they have lost.",

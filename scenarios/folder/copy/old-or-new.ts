@@ -1,6 +1,6 @@
 /*
  * The two rules for a copy that has no check of its own: each file is old or new, and exit code 0 means the right
- * result. entry/manual/folders.md has their exceptions.
+ * result. entry/manual/crash-and-test.md has their exceptions.
  */
 
 import { counted } from "../../../core/text.ts";
