@@ -11,7 +11,11 @@ import { escapeControls } from "./reports/terminal.ts";
 
 interface Command {
   readonly name: string;
-  readonly group: "Run Faultline's etcd-compatible store" | "Test" | "Look at results";
+  readonly group:
+    | "Simulate, replay, drill and check"
+    | "Test your own software"
+    | "Work with results"
+    | "Run Faultline's etcd-compatible store";
   readonly purpose: string;
   /** Only the full help lists it, because it tests Faultline itself. */
   readonly isRare?: true;
@@ -30,88 +34,88 @@ async function member() {
 
 const commands: readonly Command[] = [
   {
+    name: "sim",
+    group: "Simulate, replay, drill and check",
+    purpose: "run property tests in the simulator, where a seed repeats exactly",
+    run: async (argv) => (await simulator()).sim(argv),
+  },
+  {
+    name: "replay",
+    group: "Simulate, replay, drill and check",
+    purpose: "run the plan of an earlier run again",
+    run: async (argv) => (await simulator()).replay(argv),
+  },
+  {
+    name: "drill",
+    group: "Simulate, replay, drill and check",
+    purpose: "inject faults into real processes or your own nodes: etcd, any other store, or services",
+    run: async (argv) => (await real()).drill(argv),
+  },
+  {
+    name: "check",
+    group: "Simulate, replay, drill and check",
+    purpose: "check a recorded history for linearizability, and write a report",
+    run: async (argv) => (await results()).check(argv),
+  },
+  {
     name: "all",
-    group: "Test",
+    group: "Simulate, replay, drill and check",
     purpose: "simulate every scenario, drill three on real processes, and write one report",
     isRare: true,
     run: async (argv) => (await real()).all(argv),
   },
   {
-    name: "crash",
-    group: "Test",
-    purpose: "test whether a crash or a disk error lets one command damage your files",
-    run: async (argv) => (await simulator()).crash(argv),
-  },
-  {
-    name: "test",
-    group: "Test",
-    purpose: "run your integration tests while faults hit the services of a compose file or a Procfile",
-    run: async (argv) => (await simulator()).test(argv),
-  },
-  {
-    name: "init",
-    group: "Test",
-    purpose: "write a first crash test, test of services, store file or nodes file",
-    run: async (argv) => (await real()).init(argv),
-  },
-  {
-    name: "sim",
-    group: "Test",
-    purpose: "test your services, your server or etcd in the simulator, where a seed repeats exactly",
-    run: async (argv) => (await simulator()).sim(argv),
-  },
-  {
-    name: "drill",
-    group: "Test",
-    purpose: "test your services, etcd or any other store on real processes",
-    run: async (argv) => (await real()).drill(argv),
-  },
-  {
-    name: "run",
-    group: "Test",
-    purpose: "test your client of etcd under faults: a Go package, or a command in any language",
-    run: async (argv) => (await real()).run(argv),
-  },
-  {
-    name: "replay",
-    group: "Test",
-    purpose: "run the plan of an earlier run again",
-    run: async (argv) => (await simulator()).replay(argv),
-  },
-  {
-    name: "shrink",
-    group: "Test",
-    purpose: "find a smaller plan that fails in the same way",
-    run: async (argv) => (await simulator()).shrink(argv),
-  },
-  {
     name: "bugs",
-    group: "Test",
+    group: "Simulate, replay, drill and check",
     purpose: "plant known bugs and test whether the search finds them",
     isRare: true,
     run: async (argv) => (await simulator()).bugs(argv),
   },
   {
-    name: "check",
-    group: "Look at results",
-    purpose: "check a recorded history, for example for linearizability",
-    run: async (argv) => (await results()).check(argv),
+    name: "init",
+    group: "Test your own software",
+    purpose: "write a first test of TypeScript nodes, a server, services or a program, or a nodes file",
+    run: async (argv) => (await real()).init(argv),
+  },
+  {
+    name: "run",
+    group: "Test your own software",
+    purpose: "test your client of etcd under faults: a Go package, or a command in any language",
+    run: async (argv) => (await real()).run(argv),
+  },
+  {
+    name: "crash",
+    group: "Test your own software",
+    purpose: "test whether a crash or a disk error lets one command damage your files",
+    run: async (argv) => (await simulator()).crash(argv),
+  },
+  {
+    name: "test",
+    group: "Test your own software",
+    purpose: "run your integration tests while faults hit the services of a compose file or a Procfile",
+    run: async (argv) => (await simulator()).test(argv),
+  },
+  {
+    name: "shrink",
+    group: "Work with results",
+    purpose: "find a smaller plan that fails in the same way",
+    run: async (argv) => (await simulator()).shrink(argv),
   },
   {
     name: "report",
-    group: "Look at results",
+    group: "Work with results",
     purpose: "write the report of a run again",
     run: async (argv) => (await results()).report(argv),
   },
   {
     name: "merge",
-    group: "Look at results",
+    group: "Work with results",
     purpose: "merge the results of several machines into one report",
     run: async (argv) => (await results()).merge(argv),
   },
   {
     name: "list",
-    group: "Look at results",
+    group: "Work with results",
     purpose: "list scenarios, faults, checks and planted bugs",
     run: async (argv) => (await simulator()).list(argv),
   },
@@ -143,21 +147,24 @@ const commands: readonly Command[] = [
   },
 ];
 
-const storeExamples = [
-  ["faultline sim --seeds 100", "run property tests, for example in CI"],
-  ["faultline sim leader-killed --seed 17", "replay a run from its seed"],
+/** The README and the index of the manual have the same order. */
+const firstExamples = [
+  ["faultline sim --seeds 100", "run property tests in CI"],
+  ["faultline sim leader-killed --seed 17", "replay a seed"],
+  ["faultline drill leader-killed", "drill real processes on this machine"],
+  ["faultline init --nodes admin@etcd1 staging.yaml", "describe your own cluster for a drill"],
   ["faultline check history.jsonl --report page.html", "write a linearizability report"],
-  ["faultline drill stale-snapshot-restored", "run a chaos drill on real processes"],
-  ["faultline etcd", "start a member on localhost:2379"],
+  ["faultline init --in-process register", "test your own nodes in TypeScript"],
 ];
 
-const userExamples = [
-  ["faultline crash -- prettier --write .", "crash-test a command on a copy of your files"],
-  ["faultline test -- pytest tests/e2e", "run a test suite while faults hit its services"],
-  ["faultline sim --target ./test", "test services or a compose file with your own scripts"],
+const furtherExamples = [
   ["faultline sim --search-s 300 --target ./kv.ts", "search for bugs in the server that this file describes"],
   ["faultline drill --search-s 300 --target redis", "search for bugs in an installed store"],
   ["faultline run --checks all -- ./cmd/worker", "test a Go program that uses etcd"],
+  ["faultline crash -- prettier --write .", "crash-test a command on a copy of your files"],
+  ["faultline test -- pytest tests/e2e", "run a test suite while faults hit its services"],
+  ["faultline sim --target ./test", "test services or a compose file with your own scripts"],
+  ["faultline etcd", "start a member on localhost:2379"],
 ];
 
 function usage(isFull = false): string {
@@ -171,13 +178,13 @@ function usage(isFull = false): string {
     "",
     "Faultline finds bugs in distributed systems with a deterministic simulator and chaos drills,",
     "and includes an etcd-compatible store that runs in both.",
+    "",
+    "Start here:",
+    ...tableLines(firstExamples).map((line) => `  ${line}`),
     ...lines,
     "",
-    "Examples with Faultline's store:",
-    ...tableLines(storeExamples).map((line) => `  ${line}`),
-    "",
-    "Examples with your software:",
-    ...tableLines(userExamples).map((line) => `  ${line}`),
+    "Further examples:",
+    ...tableLines(furtherExamples).map((line) => `  ${line}`),
     "",
     "faultline COMMAND --help shows the options of a command, and faultline --version the version.",
     "--help-all also shows the commands and options that few users need.",

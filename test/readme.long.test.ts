@@ -1,24 +1,22 @@
 /*
- * Runs the drills and the searches of the project's README.
+ * Runs the first screen of the project's README.
  */
-import { test } from "vitest";
-import { expectToWork, shells, takesLong } from "./kit/readme-commands.ts";
-import { whyNotNative } from "./sim/native/native.ts";
-import { root } from "./tidy/sources.ts";
+import { expect, test } from "vitest";
+import { expectToWork, firstUses, shells } from "./kit/readme-commands.ts";
 
-/** The examples are in the checkout. */
-const inAnyFolder = (command: string): string => command.replace(" ./sim/", ` ${root}/sim/`);
+const typed = (text: string) => ({ text, output: [] });
 
-for (const { typed, commands } of shells.filter((shell) => takesLong(shell.typed))) {
-  test(`works as typed: ${typed}`, async ({ skip }) => {
-    const whyNot = typed.includes("--target") ? whyNotNative() : undefined;
-    skip(whyNot !== undefined, whyNot);
-    await expectToWork(commands.map((command) => ({ ...command, text: inAnyFolder(command.text) })));
-  });
-}
-
-test("the command of npm start simulates and drills", () =>
+test("the commands of the first table work as typed", () =>
   expectToWork([
-    { text: "set -o pipefail; npx faultline all --seeds 2 2>&1 | tee result.txt", output: ["held     linearizable"] },
-    { text: "grep -E '^drill +stale-snapshot-restored +holds +1 lostDisk' result.txt", output: [] },
+    typed("npx faultline sim leader-killed --seed 1 --out out && cp out/leader-killed-1/history.jsonl ."),
+    ...firstUses.map((command) => typed(`npx faultline ${command}`)),
   ]));
+
+test("the command of npm start prints the lines that the README shows", async () => {
+  const shown = shells.flatMap(({ commands }) => commands).find(({ text }) => text.endsWith("npm start"))?.output ?? [];
+  expect(shown).not.toEqual([]);
+  await expectToWork([
+    typed("set -o pipefail; npx faultline all 2>&1 | tee result.txt"),
+    ...shown.map((line) => typed(`grep -F '${line.replace(/ *…$/, "")}' result.txt`)),
+  ]);
+});

@@ -4,14 +4,14 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { expectToWork, shells, takesLong } from "./kit/readme-commands.ts";
+import { expectToWork, shells } from "./kit/readme-commands.ts";
 import { root } from "./tidy/sources.ts";
 
 const ofNpm = shells.filter(({ typed }) => typed.startsWith("npm "));
-const short = shells.filter((shell) => !ofNpm.includes(shell) && !takesLong(shell.typed));
+const short = shells.filter((shell) => !ofNpm.includes(shell));
 
 test("the README shows commands of every kind", () => {
-  expect([ofNpm, short, shells.filter(({ typed }) => takesLong(typed))]).not.toContainEqual([]);
+  expect([ofNpm, short]).not.toContainEqual([]);
 });
 
 // Running them here would start this test again; CI runs them on a clean clone.

@@ -46,8 +46,14 @@ const needsNodes = ({ text }: Command): boolean => text.includes("staging.yaml")
 
 /** The blocks of the README. The commands of each share a shell. */
 export const shells = [...readme.matchAll(/^```console\n([\s\S]*?)^```/gm)]
-  .map(([, block = ""]) => commandsOf(block).filter((command) => !needsNodes(command)))
+  .map(([, block = ""]) => commandsOf(block))
+  .filter((commands) => !commands.some(needsNodes))
   .map((commands) => ({ commands, typed: commands.map(({ text }) => text).join("; ") }));
+
+/** The commands in the README's first table, without `npx faultline`. */
+export const firstUses: readonly string[] = [
+  ...readme.slice(0, readme.indexOf("\n## ")).matchAll(/\| `(.+)` \|$/gm),
+].map(([, command = ""]) => command);
 
 /** Returns the text of a page in entry/manual. */
 export const manualPage = (name: string): string => readFileSync(join(root, "entry/manual", name), "utf8");
@@ -62,9 +68,6 @@ export function firstExampleOf(page: string): ShellExample {
   const files = [...above.matchAll(/^```\w+\n(?:\/\/|#) (\S+)\n(.*?)^```/gms)].map(([, path, text]) => [path, text]);
   return { files: Object.fromEntries(files), commands: commandsOf(block) };
 }
-
-/** Searches and drills. */
-export const takesLong = (typed: string): boolean => /--target|faultline drill/.test(typed);
 
 async function environmentOf(folder: string): Promise<NodeJS.ProcessEnv> {
   const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);

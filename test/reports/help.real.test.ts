@@ -10,6 +10,7 @@ import { check, merge, report } from "../../reports/commands.ts";
 import { bugs, crash, list, replay, shrink, sim, test as suite } from "../../sim/commands/index.ts";
 import { builtProgram } from "../kit/build.ts";
 import { printedBy } from "../kit/printed.ts";
+import { firstUses } from "../kit/readme-commands.ts";
 import { root } from "../tidy/sources.ts";
 
 const commands = new Map(
@@ -65,6 +66,12 @@ test("the package, the main help and the first pages describe Faultline with the
   const { description }: { description: string } = JSON.parse(read("package.json"));
   for (const text of [mainHelp(), read("README.md"), read("entry/manual/README.md")])
     expect(text.split("\n\n")[1]?.replaceAll("\n", " ")).toContain(description);
+});
+
+test("the main help begins with the commands of the README's first table, in their order", () => {
+  const examples = [...mainHelp().matchAll(/^ {2}faultline (.+?) {2}/gm)].map(([, command = ""]) => command);
+  expect(firstUses.length).toBeGreaterThan(4);
+  expect(examples.filter((command) => !command.includes("--nodes")).slice(0, firstUses.length)).toEqual(firstUses);
 });
 
 test.each([...commands.keys()])("the help of %s mentions only flags that exist", async (name) => {
