@@ -135,7 +135,7 @@ export class StoreMember implements MemberView {
   tick(areProposalsRefused: boolean): void {
     this.machine.tick();
     this.space.tick();
-    this.streams.hub.tick(this.run.nowMs);
+    this.streams.tick(this.run.nowMs);
     this.leaseTimers?.tick(areProposalsRefused);
     this.run.count(this.machine.store.compactedPhysically);
   }

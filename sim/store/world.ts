@@ -208,7 +208,8 @@ export class StoreWorld implements StepWorld<StoreStep> {
 
   #finishBackgroundWork(member: StoreMember): void {
     const { machine, streams, config } = member;
-    const ticksMax = member.slicesMax * Math.ceil((config.compactionPauseMs + 1) / config.tickMs);
+    const slicePauseMs = Math.max(config.compactionPauseMs + 1, config.watchCatchUpMs);
+    const ticksMax = member.slicesMax * Math.ceil(slicePauseMs / config.tickMs);
     for (let ticks = 0; machine.store.compactionCounts.isPending || streams.hub.counts.behind > 0; ticks++) {
       if (ticks > ticksMax) {
         const what = streams.hub.counts.behind > 0 ? "a watch is still behind" : "the compaction is not complete";

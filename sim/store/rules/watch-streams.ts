@@ -32,6 +32,9 @@ export class WatchStreams {
   /** The replies to the create or cancel request in progress. */
   #confirmations: Confirmation[] | undefined;
   #created = 0;
+  /** The earliest time of the next catch-up round, and whether the last tick had to make one. */
+  #roundDueMs = 0;
+  #hadRound = false;
 
   constructor(member: MemberView) {
     this.#member = member;
@@ -82,6 +85,12 @@ export class WatchStreams {
     }
   }
 
+  tick(nowMs: number): void {
+    this.#hadRound = this.hub.counts.behind > 0 && nowMs >= this.#roundDueMs;
+    if (this.#hadRound) this.#roundDueMs = nowMs + this.#member.config.watchCatchUpMs;
+    this.hub.tick(nowMs);
+  }
+
   /** The clients that are not stalled receive their replies. */
   receive(): void {
     for (const stream of this.#streams.values()) if (!stream.isStalled) this.#receive(stream, stream.unreceived.length);
@@ -92,8 +101,8 @@ export class WatchStreams {
   }
 
   /**
-   * Call it after a tick, when the member has no work left. Only a limit of the catch-up rounds may delay a client that
-   * receives its replies.
+   * Call it after a tick, when the member has no work left. Only the interval and the limits of the catch-up rounds may
+   * delay a client that receives its replies.
    *
    * @param revisionAtTick undefined if the member had work left at the tick
    */
@@ -103,7 +112,7 @@ export class WatchStreams {
     const expected = [...this.#streams.values()].flatMap(activeOf).length;
     expectSame(this.#member, "wrong-state", { of: "the number of watches", expected, actual: counts.watches });
     const areSynced = counts.behind === 0;
-    const mustBeServed = !areSynced && revisionAtTick !== undefined && this.#fitsOneRound();
+    const mustBeServed = !areSynced && revisionAtTick !== undefined && this.#hadRound && this.#fitsOneRound();
     for (const stream of this.#streams.values()) {
       const watches = activeOf(stream);
       for (const watch of watches) {

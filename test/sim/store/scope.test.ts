@@ -92,3 +92,8 @@ test.each(readdirSync(clusterPlans))("the checks of a cluster accept the rare ca
   expect(operations).toBeGreaterThan(2);
   expect(checks.filter(({ verdict }) => verdict === "violated")).toEqual([]);
 });
+
+const plans = join(import.meta.dirname, "plans");
+test.each(readdirSync(plans))("the earlier failure %s does not return", (name) => {
+  expect(runSteps(storeScope, JSON.parse(readFileSync(join(plans, name), "utf8"))).broken).toBeUndefined();
+});
