@@ -21,6 +21,8 @@ const leasesMax = 15;
 /** Time after which a leader must have proposed a version again. */
 const versionRetryMs = 1_000;
 
+const minorOf = (version: string): number => Number(version.split(".")[1]);
+
 export class LeaderDuties {
   readonly #watched: WatchedProcess;
   /** Low limits may refuse the leader's own proposals for any length of time. */
@@ -121,6 +123,9 @@ export class LeaderDuties {
     const [version] = reports;
     if (version === undefined || reports.size > 1) return [];
     const target = downgradeTarget(backend);
+    // An operator can cancel a downgrade and enable a second one before the version has risen again. Members cannot
+    // serve a version two below their release, so that downgrade waits for them, as in etcd.
+    if (target !== undefined && minorOf(version) - minorOf(target) > 1) return [];
     const expected = target ?? version;
     const rule = "version-overdue";
     if (member.clusterVersion !== expected) return [{ rule, text: `set the cluster version to ${expected}`, limitMs }];
