@@ -4,7 +4,7 @@
 
 import type { VerdictWord } from "../../scenarios/check/verdict.ts";
 import { type Account, type Shortfall, sumOfStates, type TriedPoints } from "../../scenarios/findings/account.ts";
-import { tallyOfRun } from "../../scenarios/findings/run-tally.ts";
+import { type TalliedRun, tallyOfRun } from "../../scenarios/findings/run-tally.ts";
 import { type Counts, type OutcomesByKind, sumCounts, sumTallies, totalOf } from "../../scenarios/findings/tally.ts";
 import { interruptions, lateExcuses } from "../../scenarios/folder/suite/excuses.ts";
 import { kindsTextOf, shownNameOf } from "../../scenarios/plan/fault-names.ts";
@@ -170,6 +170,10 @@ export function callCountOf(counted: Pick<Account, "calls"> | undefined, recorde
   const { watch: _, ...calls } = counted?.calls ?? {};
   return totalOf(sumCounts(Object.values(calls))) || recorded;
 }
+
+/** The same for runs or their totals. A run of a small scope counts its steps. */
+export const callsOfRuns = (runs: readonly (TalliedRun & { readonly operations: number })[]): number =>
+  runs.reduce((sum, run) => sum + callCountOf(tallyOfRun(run), run.operations), 0);
 
 /** A kind without any success also has an entry among the gaps. */
 function linesOfCalls({ calls: { watch, ...calls } }: Account): Line[] {

@@ -7,7 +7,7 @@ import { allChecks } from "../../scenarios/check/all.ts";
 import { furtherChecks } from "../../scenarios/check/further-checks.ts";
 import { commandsRow, nodeChecks } from "../../scenarios/drive/checks/table.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
-import { madeFaultsText } from "../explain/account-text.ts";
+import { callsOfRuns, madeFaultsText } from "../explain/account-text.ts";
 import { caughtRunsOf, caughtText, heldRunsOf, type JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { runsIn } from "../explain/campaign/totals.ts";
 import { checksOfFolders } from "../explain/check-names.ts";
@@ -56,11 +56,10 @@ export function testedSection(
   const summaries = rows.map(({ summary }) => summary);
   const drills = rows.filter(({ summary }) => summary.world === "real");
   const points = coverage?.points ?? [];
-  const operations = [...summaries, ...unlisted].reduce((sum, run) => sum + run.operations, 0);
   const tiles = [
     [summaries.length - drills.length + runsIn(unlisted), "simulated runs"],
     [drills.length, "drills on real processes"],
-    [operations, "calls and steps"],
+    [callsOfRuns([...summaries, ...unlisted]), "calls and steps"],
     [points.filter(({ runs }) => runs > 0).length, `of ${points.length} coverage points`],
   ] as const;
   // A named scenario has chosen its faults, so it misses no others.
@@ -72,7 +71,7 @@ function drillTable(drills: readonly OverviewRow[]): string {
   const figures = numberColumns(
     "runs",
     "hold",
-    "operations",
+    "calls",
     "longest time without a write",
     "median latency",
     "p99 latency",
@@ -90,7 +89,7 @@ function drillTable(drills: readonly OverviewRow[]): string {
       escapeHtml(madeFaultsText(runs)),
       countText(runs.length),
       countText(runs.filter(({ verdict }) => verdict === "holds").length),
-      countText(runs.reduce((sum, run) => sum + run.operations, 0)),
+      countText(callsOfRuns(runs)),
       worst((run) => run.unavailableMs),
       worst((run) => run.latency?.medianMs),
       worst((run) => run.latency?.p99Ms),

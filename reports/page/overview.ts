@@ -5,6 +5,7 @@
 import { failsAsExpected } from "../../scenarios/check/expected-violation.ts";
 import type { VerdictWord } from "../../scenarios/check/verdict.ts";
 import { verdictBadge } from "../diagram/picture.ts";
+import { callsOfRuns } from "../explain/account-text.ts";
 import { failureNamesOf, type JudgedCampaign, tallyText } from "../explain/campaign/campaign.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
 import { type Coverage, limitsText, lossUndoneText, mixText, rarestFirst } from "../explain/campaign/coverage.ts";
@@ -107,7 +108,7 @@ function scenarioTable(rows: readonly OverviewRow[], unlisted: readonly RunTotal
   const hasOperations = all.some(({ operations }) => operations > 0);
   const columns = {
     scenario: "name",
-    ...numberColumns("runs", "hold", "violated", "unknown", ...(hasOperations ? ["operations"] : []), "time"),
+    ...numberColumns("runs", "hold", "violated", "unknown", ...(hasOperations ? ["calls and steps"] : []), "time"),
   } as const;
   const cells = names.map((name) => {
     const runs = all.filter(({ scenario }) => scenario === name);
@@ -121,7 +122,7 @@ function scenarioTable(rows: readonly OverviewRow[], unlisted: readonly RunTotal
       first === undefined ? escapeHtml(name) : openerOf(first, replays),
       countText(runsIn(runs)),
       ...(["holds", "violated", "unknown"] as const).map(countOf),
-      ...(hasOperations ? [countText(sum((run) => run.operations))] : []),
+      ...(hasOperations ? [countText(callsOfRuns(runs))] : []),
       durationText(sum((run) => run.wallMs)),
     ];
   });

@@ -105,6 +105,14 @@ test("each failure has one command and its page, and the output ends with the ve
   expect(stdout).not.toContain(skipped.reason);
 });
 
+test("the overview has the terminal's count of calls, also if a run has recorded another number", async () => {
+  const { stdout, overview } = await search([{ ...passed, operations: 1 }]);
+  const [, calls = "no count"] = /^calls +([\d,]+) in all/m.exec(stdout) ?? [];
+  expect(Number(calls)).toBeGreaterThan(1);
+  expect(overview).toContain(`>${calls}<`);
+  expect(overview).not.toContain(">operations<");
+});
+
 test("a check that leaves the command undecided is not among those that held", async () => {
   const checks = passed.checks.map((it) => (it.name === "linearizable" ? { ...it, verdict: "unknown" as const } : it));
   expect((await search([passed])).stdout).toContain("held     linearizable in 1 run");
