@@ -4,7 +4,7 @@
  * Source: core/raft/recovery/README.md.
  */
 
-import type { Heartbeat, HelloReply, MemberId, RaftMessage } from "../../../core/raft-only.ts";
+import type { Heartbeat, HelloReply, MemberId, RaftMessage, RegisterReply } from "../../../core/raft-only.ts";
 import { fail } from "../failure.ts";
 import { isListed, isSoleVoter, slotOfId } from "../member/configuration.ts";
 import { hasRegistration } from "../member/log-model.ts";
@@ -95,6 +95,7 @@ export class EvidenceRules {
     if (type === "heartbeat") this.#checkHeartbeat(message);
     if (cause === undefined) return;
     if (type === "helloReply" && cause.type === "hello") this.#checkAnswer(message);
+    if (type === "helloReply" || type === "registerReply") this.#checkConfiguration(message);
     if (type !== "helloReply" && type !== "registerReply" && type !== "voteReply" && type !== "appendAccepted") return;
     const { registrations } = raft.hardState;
     if (
@@ -130,6 +131,14 @@ export class EvidenceRules {
     // The term is unknown if a leader had compacted the entry.
     if (matchTerm === 0 && matchIndex > 0 && !history.hasCompacted)
       fail("evidence-withheld", member, `reports index ${matchIndex} to n${to} without the term of that entry`);
+  }
+
+  /** The asker takes the newest configuration in the answers, so a wrong one can make it the sole voter. */
+  #checkConfiguration({ to, applied }: HelloReply | RegisterReply): void {
+    const { member, raft } = this.#subject;
+    const isOwn = applied.configuration.voters.join() === raft.configuration.voters.join();
+    if (!isOwn || applied.index < raft.appliedIndex)
+      fail("evidence-withheld", member, `does not report its configuration at index ${raft.appliedIndex} to n${to}`);
   }
 
   /** The followers must learn what each member holds: the leader may be down when that member asks. */

@@ -23,6 +23,9 @@ import { isBehind, logEndOf } from "./elections.ts";
 import { checkLimitsOfSupport } from "./limits.ts";
 import type { EarlierState, Subject } from "./subject.ts";
 
+/** The time that a sole voter promises to wait for other members (entry/manual/member-recovery.md). */
+const reconnectMs = 1_200;
+
 export class RecoveryRules {
   readonly #subject: Subject;
   /** The answers to this incarnation. */
@@ -128,14 +131,16 @@ export class RecoveryRules {
 
   /**
    * Ends the run if answers have told a member in doubt that it is the sole voter, and no voter that it added later has
-   * answered. The member then trusts a disk that lacks committed entries (core/raft/recovery/README.md, "Limits").
+   * answered. The member then trusts a disk that lacks committed entries (core/raft/recovery/README.md, "Limits"). Other
+   * rules have ensured that it has waited and asked, and that each answer had the configuration of its sender.
    */
   #checkLimitOfSoleVoter(): void {
     const { member, raft, history } = this.#subject;
     const { index } = history.state;
     const isSoleByAnswers =
       isSoleVoter(this.#configuration(), member.id) && !isSoleVoter(raft.configuration, member.id);
-    if (member.isInDoubt && isSoleByAnswers && !member.disk.holds(index, history.committedTerms[index]))
+    const isLost = member.hasLostState && !member.disk.holds(index, history.committedTerms[index]);
+    if (member.isInDoubt && isSoleByAnswers && isLost)
       throw new LimitReached(
         "an old copy is from a time when its member was the sole voter, and no later voter answers",
       );
@@ -181,6 +186,8 @@ export class RecoveryRules {
     }
     if (this.#helloReplies.some(({ leads, applied }) => leads && isListed(applied.configuration, member.id))) return;
     if (isSoleVoter(configuration, member.id)) {
+      if (this.#ticks * config.tickMs < reconnectMs)
+        fail("check-ended-early", member, "is the sole voter, and trusts its disk before other members can connect");
       if (config.soleVoterAtOnce || this.#ticks >= 2 * config.electionTicks - 1) return;
       fail(
         "check-ended-early",
