@@ -168,6 +168,7 @@ export class Clients {
   #presentedBy({ user, token }: Caller): Presented {
     if (user === undefined) return { credential: undefined };
     if (token === "unknown") return { credential: { type: "token", token: "unknown.1" } };
+    if (token === "future") return { credential: { type: "token", token: "unknown.1000000000" } };
     const login = token === undefined ? undefined : this.#logins.get(user);
     if (login !== undefined && login.token !== "" && token === "simple")
       return { credential: { type: "token", token: login.token }, login };

@@ -37,7 +37,7 @@ export function checkCorruptionIsFound(run: EndedRun): void {
 
   flipLastPut(host);
   cluster.invariants.dataChanged(host.slot);
-  log.allowsCorruptAlarm = true;
+  log.allowedAlarm = "corrupt";
   if (setting === "initialCorruptCheck") {
     cluster.inconsistent = host;
     host.kill({ powerLoss: false }, "killed");

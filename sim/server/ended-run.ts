@@ -42,6 +42,17 @@ export function awaitAgreement({ cluster, clients, log }: EndedRun): void {
   fail(watch?.host.name ?? "", "wrong-event", `a watch still lacks events ${late}`);
 }
 
+/** A member must end each call, at least with a timeout. @param when ends the text of a violation */
+export function awaitOpenCalls({ cluster, clients }: EndedRun, when: string): void {
+  cluster.runUntil(() => clients.owedCall === undefined, recoveryMs);
+  const call = clients.owedCall;
+  if (call !== undefined) {
+    const text = `${serverOperationText(call.sent)}: no reply within ${recoveryMs} ms ${when}`;
+    fail(call.exchange.host.name, "never-answered", text);
+  }
+  clients.abandon();
+}
+
 /** Repeats a call until it has an answer, or a refusal that is not transient. */
 export function decide(run: EndedRun, { sender, sent }: Pick<SentCall, "sender" | "sent">): void {
   const host = runningOf(run).find(({ name }) => name === sender.member);

@@ -6,11 +6,10 @@
 import { statusTopics } from "../../scenarios/history/history.ts";
 import { allKeys } from "../../scenarios/model/kv.ts";
 import type { MemberHost } from "../cluster/machine/member-host.ts";
-import { awaitAgreement, decide, type EndedRun, lastPut, recoveryMs } from "./ended-run.ts";
+import { awaitAgreement, awaitOpenCalls, decide, type EndedRun, lastPut } from "./ended-run.ts";
 import { memberNames } from "./plan.ts";
 import type { Sent } from "./requests.ts";
 import { fail } from "./rules/failure.ts";
-import { serverOperationText } from "./story.ts";
 
 export function runFinalCheck(run: EndedRun): void {
   const { cluster, clients, setup } = run;
@@ -26,7 +25,7 @@ export function runFinalCheck(run: EndedRun): void {
     cluster.makeFault({ fault: "restart", target: "all" });
   }
   awaitAgreement(run);
-  if (setup.finalCheck === "awaitCalls") awaitOpenCalls(run);
+  if (setup.finalCheck === "awaitCalls") awaitOpenCalls(run, "after the last fault");
   const byKind = new Map(undecided.map((call) => [`${call.sender.member} ${call.sent.op}`, call]));
   for (const call of byKind.values()) decide(run, call);
   for (const [slot, member] of memberNames.entries()) {
@@ -62,15 +61,4 @@ function continueAlone(run: EndedRun, survivor: MemberHost): void {
   // The operator starts it without the flag from now on.
   survivor.kill({ powerLoss: true }, "killed");
   survivor.start();
-}
-
-/** A member must end each call, at least with a timeout. */
-function awaitOpenCalls({ cluster, clients }: EndedRun): void {
-  cluster.runUntil(() => clients.owedCall === undefined, recoveryMs);
-  const call = clients.owedCall;
-  if (call !== undefined) {
-    const text = `${serverOperationText(call.sent)}: no reply ${recoveryMs} ms after the last fault`;
-    fail(call.exchange.host.name, "never-answered", text);
-  }
-  clients.abandon();
 }

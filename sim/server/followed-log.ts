@@ -51,8 +51,8 @@ export class FollowedLog {
   readonly observed = new ObservedState();
   /** The entries that have a command. */
   readonly entries: Followed[] = [];
-  /** Set once a fault has changed stored data. */
-  allowsCorruptAlarm = false;
+  /** Set once a final check has changed stored data, or begins to fill the quota. */
+  allowedAlarm: "corrupt" | "noSpace" | undefined;
   /** By index. */
   readonly #states: ModelState[];
   readonly #proposals = new Map<string, Proposals>();
@@ -126,9 +126,10 @@ export class FollowedLog {
   }
 
   #alarmOf(request: CommandRequest): Command | undefined {
-    if (!this.allowsCorruptAlarm || request.type !== "alarm" || request.alarm !== "corrupt") return undefined;
+    const alarm = this.allowedAlarm;
+    if (alarm === undefined || request.type !== "alarm" || request.alarm !== alarm) return undefined;
     return request.action === "activate"
-      ? { op: "alarm", action: "activate", id: Number(request.memberId), alarm: "corrupt" }
+      ? { op: "alarm", action: "activate", id: Number(request.memberId), alarm }
       : undefined;
   }
 

@@ -42,6 +42,7 @@ const settingPercents: { readonly [field: string]: number } = {
   txnOperationsMax: 5,
   requestBytesMax: 10,
   simpleTokens: 10,
+  quotaBytes: 10,
   promoteLearners: 15,
   autoCompactionPeriodMs: 12,
 };

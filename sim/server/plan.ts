@@ -64,10 +64,13 @@ export const settingValues = {
   autoCompactionPeriodMs: [450, 1_000],
   autoCompactionCheckMs: [150, 900],
   versionCheckMs: [150, 600],
+  // Far above what the steps write, so that only the final check reaches it.
+  quotaBytes: [100_000],
 } as const satisfies { readonly [Field in keyof MemberConfig]?: readonly MemberConfig[Field][] };
 
 /** The rules assume that these settings leave room for the members' own work, so a plan must stay within their values. */
 const boundedSettings: readonly string[] = [
+  "quotaBytes",
   "requestBytesMax",
   "requestTimeoutMs",
   "readRetryMs",
@@ -106,8 +109,11 @@ export type MemberOperation =
 export interface Caller {
   /** Absent: the caller is anonymous. */
   readonly user?: string;
-  /** The token of the user's latest login, or one that no member has issued. Absent: a certificate. */
-  readonly token?: "simple" | "signed" | "unknown";
+  /**
+   * The token of the user's latest login, or one that no member has issued. A future one names an entry that the log
+   * never reaches. Absent: a certificate.
+   */
+  readonly token?: "simple" | "signed" | "unknown" | "future";
 }
 
 /** A step waits a moment for the replies to its requests, unless it `overlaps` with the next step. */
@@ -177,7 +183,7 @@ const operation = operationShapeWith({
 const ofMember = { step: name, member: oneOfTexts(memberNames) };
 const sender = {
   user: name,
-  token: oneOfTexts(["simple", "signed", "unknown"]),
+  token: oneOfTexts(["simple", "signed", "unknown", "future"]),
   requireLeader: trueOrFalse,
   overlaps: trueOrFalse,
 };

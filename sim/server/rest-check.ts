@@ -15,21 +15,27 @@ import {
   recoveryMs,
   runningOf,
 } from "./ended-run.ts";
+import { checkQuotaIsEnforced } from "./quota-check.ts";
 import { fail } from "./rules/failure.ts";
+import { checkCallsTimeOut } from "./timeout-check.ts";
 
 /** The check does not wait for longer leases, because that would take most of a run. */
 const awaitedTtlSecondsMax = 2;
 
 export function runRestCheck(run: EndedRun): void {
-  const { clients, log } = run;
+  const { clients, log, setup } = run;
   clients.abandon();
+  if (setup.finalCheck === "heal") checkCallsTimeOut(run);
   clients.closeStreams();
   // An alarm blocks compactions and revokes.
   for (const alarm of log.lastState.alarms) accomplish(run, () => ({ op: "alarm", action: "deactivate", ...alarm }));
   awaitRest(run);
   checkLogsShrink(run);
   if (clients.calls.some(({ sent, isDecided }) => sent.op === "compact" && !isDecided)) repeatCompaction(run);
-  checkCorruptionIsFound(run);
+  const { quotaBytes, requestBytesMax = Number.POSITIVE_INFINITY } = setup.settings;
+  // Small requests would need too many puts to reach the quota.
+  if (quotaBytes !== undefined && quotaBytes < requestBytesMax) checkQuotaIsEnforced(run, quotaBytes);
+  else checkCorruptionIsFound(run);
 }
 
 function awaitRest({ cluster, log }: EndedRun): void {

@@ -21,6 +21,8 @@ export type Rule =
   | "compacted-too-early"
   // The members compare their hashes, but miss a flipped bit, or blame another member for it.
   | "corruption-missed"
+  // The members accept puts far beyond their quota.
+  | "quota-ignored"
   // Force-new-cluster leaves other members in the list.
   | "wrong-state";
 

@@ -3,10 +3,12 @@ import { afterEach, expect, test, vi } from "vitest";
 import { type Reply, revisionOf } from "../../../core/index.ts";
 import { AutoCompaction } from "../../../core/server/leader/auto-compaction.ts";
 import { CorruptionCheck } from "../../../core/server/leader/corruption.ts";
+import { LeadershipTransfers } from "../../../core/server/leadership-transfers.ts";
+import { Authenticator } from "../../../core/server/requests/authentication.ts";
 import { StreamRequestHandler } from "../../../core/server/requests/stream-request-handler.ts";
 import { Snapshots } from "../../../core/server/snapshots.ts";
 import { LogStore } from "../../../core/storage/log-store.ts";
-import { Outbox } from "../../../core/store-only.ts";
+import { Outbox, Quota } from "../../../core/store-only.ts";
 import { stepPlanFormat, stepPlanVersion } from "../../../scenarios/plan/step-plan.ts";
 import { scopes } from "../../../sim/scopes.ts";
 import type { CallStep, ServerSetup, ServerStep } from "../../../sim/server/plan.ts";
@@ -149,3 +151,25 @@ test.each([{ corruptCheckMs: 300 }, { compactHashCheckMs: 300 }, { initialCorrup
     );
   },
 );
+
+test("a quota that is measured only at the start is reported", () => {
+  expectFound("quota-ignored", [put], { settings: { quotaBytes: 100_000 } }, () =>
+    vi.spyOn(Quota.prototype, "tick").mockReturnValue(),
+  );
+});
+
+test("a transfer that never ends while its leader is cut off is reported", () => {
+  // The check cuts off n2 with this seed, so these steps make it the leader.
+  const toN2 = (["n1", "n3"] as const).map((member) => ({ ...call({ op: "moveLeader", id: 2 }), member }));
+  expectFound("never-answered", toN2, {}, () => vi.spyOn(LeadershipTransfers.prototype, "settle").mockReturnValue());
+});
+
+test("a call that waits for its token without a timeout is reported", () => {
+  const steps = [
+    call({ op: "auth", change: "addUser", user: "root", password: "p" }),
+    call({ op: "auth", change: "addRole", role: "root" }),
+    call({ op: "auth", change: "grantRole", user: "root", role: "root" }),
+    call({ op: "auth", change: "enable" }),
+  ];
+  expectFound("never-answered", steps, {}, () => vi.spyOn(Authenticator.prototype, "tick").mockReturnValue());
+});
