@@ -1,5 +1,5 @@
 /*
- * What the error of a failed test says. Only the setting `allowError` lets it change a verdict.
+ * What the error of a failed test says. It can keep an excuse, but only the setting `allowError` lets it cause a finding.
  */
 
 import { claimOf } from "../../drive/excuses/words.ts";
@@ -26,6 +26,21 @@ export function withoutLogs(failed: readonly FailedTest[], usual: SuitePass | un
 export const firstErrorOf = ({ messages, error }: FailedTest): string => messages?.[0]?.text ?? error;
 
 /**
+ * Whether the test has got the error of one of these requests. A timeout does not show that: a test also waits in vain for
+ * a job that a retry has lost.
+ */
+export function hasErrorOf(failed: FailedTest, broken: readonly LoggedRequest[]): boolean {
+  const first = firstErrorOf(failed);
+  const cause = claimOf([first])?.cause;
+  return (cause !== undefined && cause !== "timeout") || hasStatusOf(first, broken);
+}
+
+function hasStatusOf(error: string, broken: readonly LoggedRequest[]): boolean {
+  const numbers: readonly string[] = error.match(/\d+/g) ?? [];
+  return broken.some(({ outcome, status }) => outcome === "refused" && numbers.includes(`${status}`));
+}
+
+/**
  * A database can speak HTTP too. So a failure counts as judged only if its error is that of a broken HTTP request.
  *
  * @param broken the requests that excuse it, whatever its error is
@@ -38,9 +53,8 @@ export function excusedFailureOf(
   usual: readonly SuitePass[],
 ): ExcusedFailure {
   const [{ title, error }, first] = [failed, firstErrorOf(failed)];
-  const numbers: readonly string[] = first.match(/\d+/g) ?? [];
   const isOfNetwork = claimOf([first]) !== undefined;
-  const hasStatus = broken.some(({ outcome, status }) => outcome === "refused" && numbers.includes(`${status}`));
+  const hasStatus = hasStatusOf(first, broken);
   const speaksHttp = ({ peer }: LoggedRequest): boolean =>
     usual.some(({ requests }) => requests.some((it) => it.peer === peer && it.status !== undefined));
   // In Go and in scripts, an assertion is a sentence of the test's author, which names no exception.

@@ -4,6 +4,8 @@
  *
  * - The request succeeds as often as usual, so its repetition is not that of a later test.
  * - The usual requests follow it, up to an unusual answer or to the end. A test that has got the error skips some.
+ * - If the client has added a request between the attempts, an unusual answer follows. A test that prints its state after
+ *   an error adds requests too.
  */
 
 import type { Plan } from "../../plan/plan.ts";
@@ -40,6 +42,7 @@ export const hasRestart = (plan: Plan): boolean =>
 export function withoutRetries(requests: Requests, broken: Requests, usual: UsualRequests): Requests {
   const failed = new Set(broken.filter(({ outcome, isHeld }) => outcome !== "unanswered" && !isHeld));
   const kept: LoggedRequest[] = [];
+  let hasAdditions = false;
   let next = 0;
   for (const [position, request] of requests.entries()) {
     if (position < next) continue;
@@ -55,12 +58,14 @@ export function withoutRetries(requests: Requests, broken: Requests, usual: Usua
     const countIn = (all: Requests): number => all.filter((it) => keyOf(it) === key).length;
     if (countIn(later) < countIn(usual.first.slice(kept.length))) return requests;
     const at = later.indexOf(retry);
-    const around = { earlier: kept, later: later.slice(at + 1), usuallyLater: usual.first.slice(kept.length + 1) };
-    if (!onlyPrepares(later.slice(0, at), request, around)) return requests;
+    const additions = additionsAmong(later.slice(0, at), request, kept);
+    const rest = { later: later.slice(at + 1), usuallyLater: usual.first.slice(kept.length + 1) };
+    if (!additions.every((it) => canPrepare(it, rest))) return requests;
+    hasAdditions ||= additions.length > 0;
     kept.push({ ...retry, fromMs: request.fromMs, retryMs: retry.fromMs });
     next = requests.indexOf(retry) + 1;
   }
-  return next > 0 && goesOnAsUsual(kept, usual) ? kept : requests;
+  return next > 0 && goesOnAsUsual(kept, usual, hasAdditions) ? kept : requests;
 }
 
 /** A request has got its answer late, at its first attempt or at a later one. */
@@ -99,32 +104,33 @@ export function delaysAmong(requests: Requests, broken: Requests, usual: Request
   return delays.sort((a, b) => a.toMs - a.request.fromMs - (b.toMs - b.request.fromMs)).reverse();
 }
 
-/**
- * Whether the requests between two attempts only prepare the second one. A client may repeat the handshake of the failed
- * connection, and the start of its transaction. It may also add a request, such as a ping or a read. One that replaces a
- * later request of the usual run is no addition: it shows that the test has gone on, for example to its clean-up.
- */
-function onlyPrepares(between: Requests, failed: LoggedRequest, { earlier, later, usuallyLater }: Around): boolean {
+/** The requests between two attempts, without the handshake of the failed connection and the start of its transaction. */
+function additionsAmong(between: Requests, failed: LoggedRequest, earlier: Requests): Requests {
   const last = between.findLastIndex((it, position) => keyOf(it) !== keyOf(earlier.at(position - between.length)));
   const opening = earlier.filter(({ connection }) => connection === failed.connection);
-  return between.slice(0, last + 1).every((request) => {
-    if (request.connection !== failed.connection && request.label === opening[0]?.label) {
-      opening.shift();
-      return true;
-    }
-    const countIn = (all: Requests): number => all.filter((it) => kindOf(it) === kindOf(request)).length;
-    return hasAnswer(request) && countIn(later) >= countIn(usuallyLater);
+  return between.slice(0, last + 1).filter(({ connection, label }) => {
+    const isRepeated = connection !== failed.connection && label === opening[0]?.label;
+    if (isRepeated) opening.shift();
+    return !isRepeated;
   });
 }
 
-/** The requests before the first attempt, those after the last one, and those that follow it without faults. */
-interface Around {
-  readonly earlier: Requests;
+/**
+ * A ping or a read can prepare a retry. A request that replaces a later one of the usual run cannot: it shows that the
+ * test has gone on, for example to its clean-up.
+ */
+function canPrepare(request: LoggedRequest, { later, usuallyLater }: Rest): boolean {
+  const countIn = (all: Requests): number => all.filter((it) => kindOf(it) === kindOf(request)).length;
+  return hasAnswer(request) && countIn(later) >= countIn(usuallyLater);
+}
+
+/** The requests after the last attempt, and those that follow it without faults. */
+interface Rest {
   readonly later: Requests;
   readonly usuallyLater: Requests;
 }
 
-function goesOnAsUsual(requests: Requests, usual: UsualRequests): boolean {
+function goesOnAsUsual(requests: Requests, usual: UsualRequests, needsOtherAnswer: boolean): boolean {
   const from = requests.findLastIndex(isRetried);
   for (const [position, expected] of usual.first.entries()) {
     if (position < from) continue;
@@ -132,6 +138,7 @@ function goesOnAsUsual(requests: Requests, usual: UsualRequests): boolean {
     if (request === undefined || keyOf(request) !== keyOf(expected)) return false;
     if (hasOtherAnswer(request, expected, usual)) return true;
   }
+  if (needsOtherAnswer) return false;
   // With the usual answers, the pause before a retry can be the only reason for the failure.
   return (
     requests.every((it) => !isRetried(it) || it.toMs - it.fromMs < waitMsMin) ||

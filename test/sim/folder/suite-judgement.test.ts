@@ -82,6 +82,7 @@ describe("a failed request", () => {
       "del=1 keys=none two=2 keys=none",
       "del=reset keys=some del=0 two=2 keys=none",
     ],
+    ["the test prints its state, and gets the usual answer", "set=ok get=v", "set=ok get=reset size=1 get=v"],
     ["the ping before its repetition has timed out", "incr=1", "incr=reset ping=timeout incr=2"],
     ["another one was not repeated", "incr=1 get=1", "incr=reset incr=2 get=reset"],
   ])("keeps its excuse if %s", (_, usual, got) => expect(keepsExcuse(usual, got)).toBe(true));
@@ -291,6 +292,34 @@ test.each([
 ])("a wrong answer to a retry after %s gets its own ruling", (_, run, remedy) => {
   const requests = { usual: "/put=201 /get=200", got: "/put=201 /get=503 /get=404" };
   expect(rulingOf("assert 404 == 200", { ...requests, ...run }).violation?.remedy).toEqual(remedy);
+});
+
+describe.each([
+  ["a dump of its state", "set=ok del=1", "set=ok del=reset size=0 del=0"],
+  ["its clean-up", "set=ok del=1", "set=ok del=reset del=0"],
+  ["a read for its log", "set=ok get=v", "set=ok get=reset get=v"],
+])("a test that repeats a failed request in %s", (_, usual, got) => {
+  test.each([
+    ["ConnectionError: redis is unreachable", ""],
+    ["ConnectionError: redis is unreachable", "ConnectionError"],
+    ["the store is unavailable", "unavailable"],
+  ])("keeps its excuse with the error %j and the allowed errors %j", (error, allowError) => {
+    const { violation, excuses } = rulingOf(error, { usual, got, allowError });
+    expect([violation, excuses]).toEqual([undefined, [interruptions.broken]]);
+  });
+
+  test.each([
+    ["assert 0 == 1", ""],
+    ["assert 0 == 1", "ConnectionError"],
+    ["TimeoutError: the job is not done", ""],
+  ])("is a finding with the error %j and the allowed errors %j", (error, allowError) => {
+    expect(rulingOf(error, { usual, got, allowError }).violation?.text).toMatch(/repeated with success/);
+  });
+});
+
+test("a test that reports the status of a refused request keeps its excuse, although it has asked again", () => {
+  const { violation, excuses } = rulingOf("assert 503 == 200", { usual: "/a=200", got: "/a=503 /a=200" });
+  expect([violation, excuses]).toEqual([undefined, [interruptions.refused]]);
 });
 
 describe("a test of Go", () => {
