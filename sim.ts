@@ -4,7 +4,7 @@
  */
 
 import type { RunScenarioOptions, ScenarioRun } from "./entry/scenario/types.ts";
-import { currentTest, type TestName } from "./reports/explain/program/current-test.ts";
+import { currentTest, repeatOf, type TestName } from "./reports/explain/program/current-test.ts";
 import type { Scenario } from "./scenarios/plan/scenario.ts";
 import type { SimulateOptions } from "./sim/program/options.ts";
 import type { Environment, SimulatedRun, SimulatedRuns } from "./sim/program/run-campaign.ts";
@@ -55,7 +55,7 @@ async function load(): Promise<SimulateAs> {
       return requestsFor(users);
     },
     explain: async (failure, out) => (await reports()).explain(failure, out, test),
-    repeatOf: async ({ run, selection }) => (await reports()).repeatOf(run, selection, test),
+    repeatOf: ({ run, selection }) => repeatOf(run, selection, test),
     writeReport: async (run, place) => (await reports()).writeReport(run, { ...place, test }),
     linesOfUntested: async (untested) => (await import("./reports/explain/untested-text.ts")).linesOfUntested(untested),
   });

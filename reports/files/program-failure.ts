@@ -9,12 +9,11 @@ import { dirname, join, resolve } from "node:path";
 import { messageOf } from "../../core/text.ts";
 import { testedOf, testedText } from "../../scenarios/history/tested.ts";
 import { originOf } from "../../scenarios/program/program-checks.ts";
-import { type ProgramFailure, programCheck, seedVariable } from "../../scenarios/program/program-failure.ts";
+import { type ProgramFailure, programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
-import { assignments } from "../command-line.ts";
 import { UsageError } from "../exit-code.ts";
 import { linesOfSteps, withShortLeases } from "../explain/explanation.ts";
-import type { TestName } from "../explain/program/current-test.ts";
+import { repeatOf, type TestName } from "../explain/program/current-test.ts";
 import { eventSteps, nearbySteps, untilQuoted } from "../explain/program/event-steps.ts";
 import { faultSteps } from "../explain/program/fault-steps.ts";
 import { concernSteps, operationSteps } from "../explain/program/operation-steps.ts";
@@ -103,10 +102,6 @@ export function reportPathOf(out: string, { name, command }: TestName, last: str
   const hash = createHash("sha256").update(command).digest("hex").slice(0, 4);
   return resolve(out, fileNameOf(`${name.slice(0, 60)} ${hash} ${last}`));
 }
-
-/** The command that repeats the run. */
-export const repeatOf = ({ tested }: RunResult, selection: string, { command }: TestName): string =>
-  `${assignments({ [seedVariable]: selection, ...tested?.environment })}${command}`;
 
 /** The concern of a failure is its own rule, or a likely cause of the program's error. */
 const breaksRule = ({ run, concern }: ProgramFailure): boolean =>

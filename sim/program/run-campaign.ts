@@ -68,7 +68,7 @@ export interface Environment {
     out: string,
   ) => Promise<{ readonly message: string; readonly report: string | undefined }>;
   /** Returns the command that repeats the failed run. */
-  readonly repeatOf: (failure: ProgramFailure) => Promise<string>;
+  readonly repeatOf: (failure: ProgramFailure) => string;
   /** Writes the report of a run that has passed, and returns its path. */
   readonly writeReport: (
     run: RunResult,
@@ -107,6 +107,7 @@ export class SimulationRunner<Result> {
   /** By the history of their run. */
   readonly #requests = new WeakMap<object, TrialRequest>();
   #hasEndedDuringFaults = false;
+  #hasAnnounced = false;
 
   constructor(options: RunnerOptions<Result>) {
     const { settings } = options;
@@ -129,13 +130,14 @@ export class SimulationRunner<Result> {
   async run(): Promise<SimulatedRuns<Result>> {
     const { signal } = this.#options.settings;
     for (const stage of this.#campaign.stages()) {
-      if (stage.goal === "shrinking") await this.#announce();
+      if (stage.goal === "shrinking") this.#announce("is now being shrunk");
       await this.#runStage(stage).catch((error: unknown) => {
         if (stage.goal === "verdict") throw error;
         say(`${stage.goal} ended early: ${messageOf(error)}`);
       });
     }
     const { failure, work } = this.#campaign;
+    if (failure !== undefined) this.#announce("its report is now being written");
     const runs = this.#runs;
     const judgement = judge({ runs: failure === undefined ? runs : [...runs, failure.run], ...work });
     const { verdict, untested } = judgement;
@@ -151,12 +153,14 @@ export class SimulationRunner<Result> {
     return Object.defineProperty(Object.assign(runs, { untested }), "untested", { enumerable: false });
   }
 
-  /** A test runner may end the test, or the whole process, before shrinking is done. */
-  async #announce(): Promise<void> {
+  /** Prints the failure once. It awaits nothing, because a test runner may end the test or the process at any time. */
+  #announce(next: string): void {
+    if (this.#hasAnnounced) return;
+    this.#hasAnnounced = true;
     const { failure } = this.#campaign;
-    assert(failure !== undefined, "only a failure is shrunk");
-    const repeat = await this.#options.environment.repeatOf(failure);
-    say(`seed ${failure.run.seed} fails, and is now being shrunk: ${failure.text}\nrepeat  ${repeat}`);
+    assert(failure !== undefined, "only a failure is announced");
+    const repeat = this.#options.environment.repeatOf(failure);
+    say(`seed ${failure.run.seed} fails, and ${next}: ${failure.text}\nrepeat  ${repeat}`);
   }
 
   async #runStage({ tasks }: Stage): Promise<void> {

@@ -6,7 +6,10 @@
 import { basename, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { shellWord } from "../../../core/text.ts";
+import { seedVariable } from "../../../scenarios/program/program-failure.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
 import { isRecord } from "../../../scenarios/shape.ts";
+import { assignments } from "../../command-line.ts";
 
 /** What a report is about: its name, and the command that `FAULTLINE_SEED` precedes. */
 export interface TestName {
@@ -25,6 +28,10 @@ interface Task {
 /** @param signal the caller's, which may be that of its test */
 export const currentTest = (signal?: AbortSignal): TestName =>
   ofVitest(signal) ?? ofJest() ?? ofMochaWorker() ?? ofScript();
+
+/** The command that repeats the run. */
+export const repeatOf = ({ tested }: RunResult, selection: string, { command }: TestName): string =>
+  `${assignments({ [seedVariable]: selection, ...tested?.environment })}${command}`;
 
 /**
  * Vitest's `currentTestName` is that of the test which has started last. Only its signal tells one of several concurrent
