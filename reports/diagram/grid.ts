@@ -20,10 +20,15 @@ const otherCharacterPx = 14;
 const pxOf = (character: string): number =>
   characterWidths.find(([kind]) => kind.test(character))?.[1] ?? otherCharacterPx;
 /** How much wider than a plain label the style sheet makes a text. */
-export const scales = { plain: 1, bold: 1.15, name: 1.09, summary: 0.95 } as const;
+export const scales = { plain: 1, bold: 1.15, name: 1.09, time: 0.92, summary: 0.95 } as const;
 const columnMinPx = 21;
 const laneGapPx = 5;
 const summaryMinPx = 66;
+/** The column of the steps' numbers, and the least width with that of the times. */
+const stepsPx = 22;
+const leftMinPx = 76;
+/** Between a time and the lanes. */
+export const timeGapPx = 4;
 
 /** Centred lines of text. */
 export interface TextBlock {
@@ -41,10 +46,11 @@ export class Grid {
   readonly lanePx: number;
   readonly #names: readonly string[];
 
-  constructor(lanes: readonly { readonly name: string }[], widthPx: number) {
+  /** @param times the labels of the rows */
+  constructor(lanes: readonly { readonly name: string }[], widthPx: number, times: readonly string[]) {
     this.widthPx = widthPx;
     this.isNarrow = widthPx < 500;
-    this.leftPx = this.isNarrow ? 22 : 76;
+    this.leftPx = this.isNarrow ? stepsPx : Math.max(leftMinPx, stepsPx + widthOf(times, scales.time) + timeGapPx);
     this.lanePx = (widthPx - this.leftPx) / Math.max(1, lanes.length);
     this.#names = lanes.map(({ name }) => name);
   }

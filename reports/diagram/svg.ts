@@ -5,7 +5,7 @@
  */
 import { type Child, element, type Markup } from "../markup.ts";
 import type { Diagram, Lane, Row, Surroundings } from "./diagram.ts";
-import { Grid, linePx, scales, type TextBlock } from "./grid.ts";
+import { Grid, linePx, scales, type TextBlock, timeGapPx } from "./grid.ts";
 
 const headPx = 30;
 const gapPx = 5;
@@ -64,7 +64,8 @@ export function diagramSvg(diagram: Diagram, { widthPx, current, isHidden }: Svg
 }
 
 function layoutOf(diagram: Diagram, widthPx: number) {
-  const grid = new Grid(diagram.lanes, widthPx);
+  const times = diagram.rows.map(({ when }) => when);
+  const grid = new Grid(diagram.lanes, widthPx, times);
   const placed = placeRows(diagram.rows, grid);
   const rowsEnd = (placed.at(-1)?.bottom ?? headPx) + 6;
   const failure = diagram.failure && failureBox(diagram.failure, grid, rowsEnd);
@@ -146,7 +147,8 @@ function rowGroup(placed: PlacedRow, earlier: readonly PlacedRow[], grid: Grid, 
       height: bottom - top,
     }),
     row.followsGap && element("path", { class: "gap", d: `M${grid.leftPx} ${top - gapPx / 2}H${grid.widthPx}` }),
-    isNewTime && element("text", { class: "when", "text-anchor": "end", x: grid.leftPx - 4, y: middle + 4 }, when),
+    isNewTime &&
+      element("text", { class: "when", "text-anchor": "end", x: grid.leftPx - timeGapPx, y: middle + 4 }, when),
     stepNumber !== undefined && [
       element("circle", { class: "step", cx: 10, cy: middle, r: 8.5 }),
       element("text", { ...plain.white, class: "step", x: 10, y: middle + 3.5 }, String(stepNumber)),

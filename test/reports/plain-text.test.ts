@@ -61,6 +61,12 @@ test.each([1, 1_700_000_000_000_001])(
     expect(stdout).toContain(`${first + 876} >call   call 2: get "заказ"`);
     const page = pageOfHistory(history, verdict, []);
     expect(page).toContain(`>at ${first + 876} </span>call 2`);
+    // A digit is 6.4 pixels wide, and the number of a step ends at 18.5.
+    const starts = [...page.matchAll(/class="when"[^>]* x="(\d+)"[^>]*>(\d+)</g)].map(
+      ([, x, time = ""]) => Number(x) - 6.4 * time.length,
+    );
+    expect(starts).not.toEqual([]);
+    expect(Math.min(...starts)).toBeGreaterThan(18.5);
     expect(page).not.toMatch(/\d\.\d{3} s<|\\x[\da-f]{2}&quot;/);
     expect(timelineOf(shownHistoryOf(events), [])).toMatchObject({
       endMs: 3,
