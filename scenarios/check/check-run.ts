@@ -6,7 +6,7 @@ import type { HistoryEvent } from "../history/history.ts";
 import type { Plan } from "../plan/plan.ts";
 import { withExpectedViolation } from "./expected-violation.ts";
 import { withLostWritesFirst } from "./guarantees/lost-writes.ts";
-import { checksOfPlan } from "./of-plan.ts";
+import { checksOfPlan, checksOfSettings } from "./of-plan.ts";
 import type { CheckBudget, CheckResult } from "./verdict.ts";
 
 /** Steps that one check may spend on the history of one run: about five seconds of one core. */
@@ -23,4 +23,17 @@ export function checkRun(
 ): readonly CheckResult[] {
   const results = checksOfPlan(plan).map((check) => check.check(history, budget));
   return withExpectedViolation(withLostWritesFirst(results), plan.meant);
+}
+
+/**
+ * For a run of Faultline's simulated core, whose history has all automatic compactions and alarms. It adds the checks of the
+ * members' settings. The plan does not promise an occasion for those, so only their violations count.
+ */
+export function checkRunOfCore(
+  history: readonly HistoryEvent[],
+  plan: Plan,
+  budget: CheckBudget = runBudget,
+): readonly CheckResult[] {
+  const ofSettings = checksOfPlan(plan, checksOfSettings(plan)).map((check) => check.check(history, budget));
+  return [...checkRun(history, plan, budget), ...ofSettings.filter(({ verdict }) => verdict === "violated")];
 }

@@ -4,8 +4,7 @@
  */
 
 import { withFields } from "../../core/index.ts";
-import { checkRun, runBudget } from "../../scenarios/check/check-run.ts";
-import { checksOfPlan, checksOfSettings } from "../../scenarios/check/of-plan.ts";
+import { checkRunOfCore } from "../../scenarios/check/check-run.ts";
 import { type CheckResult, resultOfRule } from "../../scenarios/check/verdict.ts";
 import { withdrawalsOfVoidFaults } from "../../scenarios/drive/observed-effect.ts";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
@@ -83,11 +82,7 @@ export function checkHistory({ result, needsChecks }: EndedRun): RunResult {
   if (!needsChecks) return result;
   const startedMs = performance.now();
   const { history, plan } = result;
-  // The plan does not promise an occasion for the checks of its settings, so only their violations count.
-  const ofSettings = checksOfPlan(plan, checksOfSettings(plan))
-    .map((check) => check.check(history, runBudget))
-    .filter(({ verdict }) => verdict === "violated");
-  const checks = [...result.checks, ...checkRun(history, plan), ...ofSettings];
+  const checks = [...result.checks, ...checkRunOfCore(history, plan)];
   const wallMs = result.wallMs + Math.round(performance.now() - startedMs);
   const judged = verdictOfRun({ checks, history, plan });
   const isSample = testedTooLittle(judged) && !plan.isWritten;

@@ -4,7 +4,7 @@
  */
 
 import { checksByNames } from "../../../scenarios/check/all.ts";
-import { checkRun, runBudget } from "../../../scenarios/check/check-run.ts";
+import { checkRun, checkRunOfCore, runBudget } from "../../../scenarios/check/check-run.ts";
 import { CheckContext, defaultCheckOptions } from "../../../scenarios/check/context.ts";
 import { endsEarly } from "../../../scenarios/check/evidence.ts";
 import { checkFlags } from "../../../scenarios/check/flags.ts";
@@ -26,7 +26,7 @@ import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import { emptyTally, OutcomeCounter, type Tally } from "../../../scenarios/findings/tally.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
-import { isTested, type Tested, testedOf } from "../../../scenarios/history/tested.ts";
+import { isTested, simulatesOwnCore, type Tested, testedOf } from "../../../scenarios/history/tested.ts";
 import { callsOf } from "../../../scenarios/history/workload-calls.ts";
 import { checkNames } from "../../../scenarios/plan/checks.ts";
 import { isRecord, oneOfTexts, requireShape, wholeNumber } from "../../../scenarios/shape.ts";
@@ -189,7 +189,8 @@ function resultsOf({ name, contents, format, plan }: History, options: CheckOpti
     );
   }
   if (format === "calls") return [];
-  if (plan !== undefined) return checkRun(contents.events, plan, budget);
+  const isOfCore = contents.events.some((event) => event.type === "meta" && simulatesOwnCore(event));
+  if (plan !== undefined) return (isOfCore ? checkRunOfCore : checkRun)(contents.events, plan, budget);
   const used = new Set(contents.events.map((event) => event.type === "call" && workloadOf(event.operation)));
   const own = checkNames.filter((check) => storeWorkloads.every((it) => it.name !== check || used.has(it)));
   const names = format === "faultline" ? own : ["linearizable", "watch"];
