@@ -6,12 +6,22 @@ export const listShownMax = 6;
 
 /** A well-formed character of UTF-8 outside ASCII (RFC 3629 §4), or else one character that may need an escape. */
 const special =
-  /[\xc2-\xdf][\x80-\xbf]|(?!\xe0[\x80-\x9f]|\xed[\xa0-\xbf])[\xe0-\xef][\x80-\xbf]{2}|(?!\xf0[\x80-\x8f]|\xf4[\x90-\xbf])[\xf0-\xf4][\x80-\xbf]{3}|[^ -~]|["\\]/gu;
+  /([\xc2-\xdf][\x80-\xbf]|(?!\xe0[\x80-\x9f]|\xed[\xa0-\xbf])[\xe0-\xef][\x80-\xbf]{2}|(?!\xf0[\x80-\x8f]|\xf4[\x90-\xbf])[\xf0-\xf4][\x80-\xbf]{3}|[^ -~]|["\\])/u;
 /** Controls, and characters that look like a space or like nothing. */
 const unprintable = /[\p{Cc}\p{Cf}\p{Cs}\p{Co}\p{Z}]/u;
+/** They shape the words of Persian and of Indic scripts, and combine emoji. */
+const joiner = /\p{Join_Control}/u;
 
 const hexOf = (bytes: string, prefix: string): string =>
   Array.from(bytes, (byte) => prefix + byte.charCodeAt(0).toString(16).padStart(2, "0")).join("");
+
+/** Decodes a match of `special`. It is empty for a single byte. */
+function characterOf(found: string): string {
+  if (found.charCodeAt(0) > 0xff) return found;
+  return found.length > 1 ? decodeURIComponent(hexOf(found, "%")) : "";
+}
+
+const isPrintable = (character: string): boolean => character !== "" && !unprintable.test(character);
 
 /**
  * A key, a value or a message in quotes. Printable UTF-8 appears as it was written, and other bytes become \n or \x1f.
@@ -22,12 +32,19 @@ const hexOf = (bytes: string, prefix: string): string =>
  */
 export function quoteBytes(bytes: string, shownMax = 64, length = bytes.length): string {
   const shown = length > shownMax ? bytes.slice(0, characterStart(bytes, shownMax)) : bytes;
-  const escaped = shown.replace(special, (found) => {
-    if (/["\\\n\r\t]/.test(found)) return JSON.stringify(found).slice(1, -1);
-    if (found > "\xff") return unprintable.test(found) ? hexOf(utf8Of(found), "\\x") : found;
-    const character = found.length === 1 ? undefined : decodeURIComponent(hexOf(found, "%"));
-    return character === undefined || unprintable.test(character) ? hexOf(found, "\\x") : character;
-  });
+  // Each odd piece is special. The text between two of them can be empty.
+  const pieces = shown.split(special);
+  const escaped = pieces
+    .map((piece, at) => {
+      if (at % 2 === 0) return piece;
+      if (/["\\\n\r\t]/.test(piece)) return JSON.stringify(piece).slice(1, -1);
+      const character = characterOf(piece);
+      const touchesPrintable = (side: number): boolean =>
+        pieces[at + side] === "" && isPrintable(characterOf(pieces[at + 2 * side] ?? ""));
+      if (isPrintable(character) || (joiner.test(character) && [-1, 1].every(touchesPrintable))) return character;
+      return hexOf(piece.charCodeAt(0) > 0xff ? utf8Of(piece) : piece, "\\x");
+    })
+    .join("");
   return length > shownMax ? `"${escaped}…" (${length} bytes)` : `"${escaped}"`;
 }
 

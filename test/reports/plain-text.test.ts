@@ -23,6 +23,10 @@ test.each([
   ],
   [utf8Of("\x1b\x9b\u202e\u00a0"), '"\\x1b\\xc2\\x9b\\xe2\\x80\\xae\\xc2\\xa0"'],
   ["заказ\u202e", '"заказ\\xe2\\x80\\xae"'],
+  [utf8Of("کتاب\u200cها 👩\u200d💻"), '"کتاب\u200cها 👩\u200d💻"'],
+  ["ب\u200cه", '"ب\u200cه"'],
+  [utf8Of("\u200dé\u200da\u200cé\u200c"), '"\\xe2\\x80\\x8dé\\xe2\\x80\\x8da\\xe2\\x80\\x8cé\\xe2\\x80\\x8c"'],
+  [utf8Of("é\u200d\u200dé"), '"é\\xe2\\x80\\x8d\\xe2\\x80\\x8dé"'],
 ])("the bytes %j are shown as %s", (bytes, text) => expect(quoteBytes(bytes)).toBe(text));
 
 test("a cut keeps whole characters, and different strings get different bytes", () => {
