@@ -10,10 +10,17 @@ const sourceLine =
 /** A frame of a library or a runtime, or the line at which `node --test` has found the test. */
 const foreign =
   /node_modules|node:|-packages\/|\/lib\/python|\/gems\/|\/rustc\/|\borg\.(?:junit|assertj|hamcrest)\.|java\.base\/|^\s*(?:location:|test at) /;
+/** A frame in a file of tests, as pytest and Python print it. */
+const pythonFrame = /^(?:\s*File ")?(?:[^\s"]*\/)?(?:tests?|conftest|test_\w*|\w*_test)\.py(?::\d+:|", line )/;
+/** The logs of a test and the summaries of pytest follow the frames. */
+const afterFrames = /^(?:-+ Captured |=+ )/;
 
 /** Returns a text such as "add_test.go:12". A file of tests precedes the code that it calls. */
 export function locationIn(lines: readonly string[]): string | undefined {
-  const locations = lines.flatMap((line) => {
+  const end = lines.findIndex((line) => afterFrames.test(line));
+  // Only Python prints the innermost frame last.
+  const innermost = (end < 0 ? lines : lines.slice(0, end)).findLast((it) => pythonFrame.test(it) && !foreign.test(it));
+  const locations = (innermost === undefined ? lines : [innermost]).flatMap((line) => {
     const [, path, number] = (!foreign.test(line) && sourceLine.exec(line)) || [];
     return path === undefined ? [] : printable(`${path.replace(/.*\//, "")}:${number}`);
   });

@@ -146,6 +146,14 @@ test.each([
     "___ test_a ___\napp.py:9: OSError\n>   assert a\nE   assert False\n\ntests/test_a.py:4: AssertionError\n1 failed",
   ],
   [
+    "test_a.py:2",
+    "___ test_a ___\n>   check()\n\ntests/test_a.py:7: \n>   assert a\nE   assert False\n\ntests/test_a.py:2: AssertionError\n--- Captured stderr call ---\ntests/test_a.py:9: UserWarning: old\n1 failed",
+  ],
+  [
+    "test_b.py:2",
+    'ERROR: test_a (t.T.test_a)\nTraceback (most recent call last):\n  File "/a/test_b.py", line 7, in test_a\n    check()\n  File "/a/test_b.py", line 2, in check\n    f()\n  File "/a/latest.py", line 5, in f\n    g()\nKeyError: no\nFAILED (errors=1)',
+  ],
+  [
     "t.py:3",
     'FAIL: test_a (t.T.test_a)\nTraceback (most recent call last):\n  File "/a/t.py", line 3, in test_a\n    f()\nAssertionError: no\nFAILED (failures=1)',
   ],
