@@ -1,5 +1,5 @@
 /*
- * What the error of a failed test says. It can keep an excuse, but only the setting `allowError` lets it cause a finding.
+ * What the error of a failed test says. Only the setting `allowError` lets it cause a finding by itself.
  */
 
 import { claimOf } from "../../drive/excuses/words.ts";
@@ -25,15 +25,18 @@ export function withoutLogs(failed: readonly FailedTest[], usual: SuitePass | un
 /** The text that `allowError` must match. A test of Go goes on after an error, so its later messages can be mere results. */
 export const firstErrorOf = ({ messages, error }: FailedTest): string => messages?.[0]?.text ?? error;
 
-/**
- * Whether the test has got the error of one of these requests. A timeout does not show that: a test also waits in vain for
- * a job that a retry has lost.
- */
-export function hasErrorOf(failed: FailedTest, broken: readonly LoggedRequest[]): boolean {
+/** Whether the pattern matches all that the test has reported. In Go, the first message can be the log of a retry. */
+export const hasOnlyErrors = ({ messages, error }: FailedTest, allowed: RegExp): boolean =>
+  (messages?.length ? messages.map(({ text }) => text) : [error]).every((text) => allowed.test(text));
+
+/** Whether the test has failed in an assertion, and not on the status of one of these requests. */
+export function assertsWrongValue(failed: FailedTest, broken: readonly LoggedRequest[]): boolean {
   const first = firstErrorOf(failed);
-  const cause = claimOf([first])?.cause;
-  return (cause !== undefined && cause !== "timeout") || hasStatusOf(first, broken);
+  return namesAssertion(first) && !hasStatusOf(first, broken);
 }
+
+/** Jest names the call instead of the class of its error. */
+const namesAssertion = (error: string): boolean => brokenAssertion.test(error) || /^expect/i.test(error);
 
 function hasStatusOf(error: string, broken: readonly LoggedRequest[]): boolean {
   const numbers: readonly string[] = error.match(/\d+/g) ?? [];
@@ -68,8 +71,7 @@ export function excusedFailureOf(
     ...(location && { location }),
     ...(fault && { fault }),
     error: error.length > errorLengthMax ? `${error.slice(0, errorLengthMax)}…` : error,
-    // Jest names the call instead of the class of its error.
-    isAssertion: brokenAssertion.test(first) || /^expect/i.test(first) || isOwnSentence,
+    isAssertion: namesAssertion(first) || isOwnSentence,
     by,
     isUnjudged: broken.length > 0 && !((isOfNetwork || hasStatus) && broken.every(speaksHttp)),
     runs: 1,

@@ -1,8 +1,7 @@
 /*
  * Judges a test suite by what it has received. A suite expects success, so it may fail when a fault has broken one of its
- * requests, or when a service has answered with a status of 500 or more. A successful retry takes that excuse away,
- * unless a test reports the error. The words of an error cause a finding only if the user has declared the honest ones,
- * with the setting `allowError`.
+ * requests, or when a service has answered with a status of 500 or more. A successful retry takes that excuse away. The
+ * words of an error cause a finding only if the user has declared the honest ones, with the setting `allowError`.
  *
  * Each other failure is a finding, unless a control run shows that a correct application causes it too:
  *
@@ -22,7 +21,7 @@ import type { Course } from "../run/long-outages.ts";
 import { type FailedTest, repetitionDelayMs, type SuitePass } from "../run/suite-pass.ts";
 import { withoutFaults } from "../search/controls.ts";
 import { commandsIn, withCommands } from "../search/plans.ts";
-import { excusedFailureOf, firstErrorOf, hasErrorOf, withoutLogs } from "./errors.ts";
+import { assertsWrongValue, excusedFailureOf, firstErrorOf, hasOnlyErrors, withoutLogs } from "./errors.ts";
 import {
   brokenAmong,
   counterpartsOf,
@@ -193,19 +192,15 @@ class Trial {
     if (this.hasHiddenAnswer(pass)) return pass;
     // No retry brings back what a stock Redis or a broker forgets in a restart, even behind a service of HTTP.
     if (hasRestart(this.#plan) && this.#course.allowError === undefined) return pass;
-    if (this.#hasHonestError(pass)) return pass;
-    const usual = { first: this.#usualOf(pass), second: twinOf(pass, this.#usual, "recovery")?.requests ?? [] };
-    return { ...pass, requests: withoutRetries(pass.requests, this.brokenIn(pass), usual) };
-  }
-
-  /** Such an error has reached the test, so no retry has made up for it. A repetition is then the test's own, as in a clean-up. */
-  #hasHonestError(pass: SuitePass): boolean {
     const { allowError } = this.#course;
-    return withoutLogs(pass.failedTests, twinOf(pass, this.#usual)).some(
-      (it) =>
-        hasErrorOf(it, this.brokenIn(pass)) ||
-        (allowError !== undefined && new RegExp(allowError).test(firstErrorOf(it))),
-    );
+    const failed = withoutLogs(pass.failedTests, twinOf(pass, this.#usual));
+    // An honest error has reached the test, so a repetition is the test's own, as in a clean-up.
+    if (allowError !== undefined && failed.some((it) => hasOnlyErrors(it, new RegExp(allowError)))) return pass;
+    const usual = { first: this.#usualOf(pass), second: twinOf(pass, this.#usual, "recovery")?.requests ?? [] };
+    const broken = this.brokenIn(pass);
+    // A test that prints its state and cleans up after an error sends what a client sends that pings and retries.
+    const mayAddRequests = failed.every((it) => assertsWrongValue(it, broken));
+    return { ...pass, requests: withoutRetries(pass.requests, broken, { ...usual, mayAddRequests }) };
   }
 
   /** Whether a delay explains its first failed test. @param sinceMs a patient suite stands still only after this time */

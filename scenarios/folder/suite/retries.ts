@@ -22,6 +22,11 @@ export interface UsualRequests {
   readonly second: Requests;
 }
 
+interface RetryEvidence extends UsualRequests {
+  /** Whether a ping or a read may lie between two attempts. */
+  readonly mayAddRequests: boolean;
+}
+
 /** A longer answer can have an id or a time. */
 const plainBodyBytesMax = 16;
 
@@ -39,7 +44,7 @@ export const hasRestart = (plan: Plan): boolean =>
  *
  * @param broken those of the requests that a retry can make up for
  */
-export function withoutRetries(requests: Requests, broken: Requests, usual: UsualRequests): Requests {
+export function withoutRetries(requests: Requests, broken: Requests, usual: RetryEvidence): Requests {
   const failed = new Set(broken.filter(({ outcome, isHeld }) => outcome !== "unanswered" && !isHeld));
   const kept: LoggedRequest[] = [];
   let hasAdditions = false;
@@ -60,7 +65,7 @@ export function withoutRetries(requests: Requests, broken: Requests, usual: Usua
     const at = later.indexOf(retry);
     const additions = additionsAmong(later.slice(0, at), request, kept);
     const rest = { later: later.slice(at + 1), usuallyLater: usual.first.slice(kept.length + 1) };
-    if (!additions.every((it) => canPrepare(it, rest))) return requests;
+    if (!additions.every((it) => usual.mayAddRequests && canPrepare(it, rest))) return requests;
     hasAdditions ||= additions.length > 0;
     kept.push({ ...retry, fromMs: request.fromMs, retryMs: retry.fromMs });
     next = requests.indexOf(retry) + 1;

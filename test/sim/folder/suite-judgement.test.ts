@@ -42,7 +42,8 @@ function logOf(words: string) {
 function keepsExcuse(usual: string, got: string): boolean {
   const withId = (words: string, id: string) => logOf(words.replaceAll("#", id));
   const [first, second, requests] = [withId(usual, "7"), withId(usual, "8"), withId(got, "9")];
-  return brokenAmong(withoutRetries(requests, brokenAmong(requests, first), { first, second }), first).length > 0;
+  const rest = withoutRetries(requests, brokenAmong(requests, first), { first, second, mayAddRequests: true });
+  return brokenAmong(rest, first).length > 0;
 }
 
 describe("a failed request", () => {
@@ -308,7 +309,6 @@ describe.each([
   ["a read for its log", "set=ok get=v", "set=ok get=reset get=v"],
 ])("a test that repeats a failed request in %s", (_, usual, got) => {
   test.each([
-    ["ConnectionError: redis is unreachable", ""],
     ["ConnectionError: redis is unreachable", "ConnectionError"],
     ["the store is unavailable", "unavailable"],
   ])("keeps its excuse with the error %j and the allowed errors %j", (error, allowError) => {
@@ -319,16 +319,31 @@ describe.each([
   test.each([
     ["assert 0 == 1", ""],
     ["assert 0 == 1", "ConnectionError"],
-    ["TimeoutError: the job is not done", ""],
   ])("is a finding with the error %j and the allowed errors %j", (error, allowError) => {
     expect(rulingOf(error, { usual, got, allowError }).violation?.text).toMatch(/repeated with success/);
   });
 });
 
-test("a test that reports the status of a refused request keeps its excuse, although it has asked again", () => {
-  const { violation, excuses } = rulingOf("assert 503 == 200", { usual: "/a=200", got: "/a=503 /a=200" });
-  expect([violation, excuses]).toEqual([undefined, [interruptions.refused]]);
+test.each([
+  ["ConnectionError: redis is unreachable", "set=ok del=1", "set=ok del=reset size=0 del=0"],
+  ["Connection is closed.", "set=ok del=1", "set=ok del=reset size=0 del=0"],
+  ["driver: bad connection", "set=ok del=1", "set=ok del=reset size=0 del=0"],
+  ["assert 503 == 200", "/a=200", "/a=503 /state=200 /a=404"],
+])("the error %j keeps its excuse if the test has added a request before its repetition", (error, usual, got) => {
+  expect(rulingOf(error, { usual, got }).violation).toBeUndefined();
 });
+
+test.each([
+  ["Error: Connection reset by peer expected 2 to equal 1", ""],
+  ["--- FAIL: TestA (0s)\n  a.go:9: retrying: connection reset\n  a.go:12: got 2, want 1\nFAIL", ""],
+  ["--- FAIL: TestA (0s)\n  a.go:9: retrying: connection reset\n  a.go:12: got 2, want 1\nFAIL", "connection reset"],
+])(
+  "a plain retry is a finding although the output %j logs its error, with the allowed errors %j",
+  (error, allowError) => {
+    const { violation } = rulingOf(error, { usual: "incr=1", got: "incr=reset incr=2", allowError });
+    expect(violation?.text).toMatch(/repeated with success/);
+  },
+);
 
 describe("a test of Go", () => {
   const [log, honest, wrong] = ["  a.go:1: starting", "  a.go:2: dial tcp", "  a.go:3: got 0, want 5"] as const;
