@@ -196,7 +196,7 @@ export class Snapshots {
   /** The backend is durable up to `index`. Keeps `snapshotCatchUpEntries` entries before it for slow followers. */
   #compactLog(index: LogIndex): void {
     this.#compactedAt = index;
-    const base = indexOf(index - this.#config.snapshotCatchUpEntries);
+    const base = this.#out.limitCompaction(indexOf(index - this.#config.snapshotCatchUpEntries));
     const term = this.#raft.termAt(base);
     if (base < this.#raft.firstIndex || term === undefined) return;
     reached("disk/log-compacted");

@@ -57,6 +57,8 @@ interface Transfer {
   readonly term: Term;
   readonly transferId: number;
   readonly source: SnapshotSource;
+  /** Whether the log must keep the entries after this snapshot. */
+  readonly holdsLog: boolean;
   /** Sent but not acknowledged; consecutive and ascending, at most windowChunks. */
   window: SnapshotChunk[];
   /** All chunks before this one are acknowledged. */
@@ -84,6 +86,8 @@ export class SnapshotOutbox {
   readonly #checksum: Checksum | undefined;
   /** In id order, at most one for each follower. */
   readonly #transfers: Transfer[] = [];
+  /** Followers whose last snapshot a log compaction has passed during its transfer. */
+  readonly #overtaken = new Set<MemberId>();
   #lastTransferId = 0;
   /** For metrics: see counts.ts. */
   readonly counts = new Map<MemberId, SnapshotCounts>();
@@ -112,6 +116,7 @@ export class SnapshotOutbox {
       term,
       transferId: this.#lastTransferId,
       source: this.#openView(),
+      holdsLog: this.#overtaken.delete(to),
       window: [],
       acknowledged: 0,
       nextChunk: 0,
@@ -188,8 +193,22 @@ export class SnapshotOutbox {
     if (transfer !== undefined && transfer.source.index <= matchIndex) this.#drop(to, "sent");
   }
 
+  /**
+   * Returns the index up to which the log may be compacted, at most `wanted`. A compaction may pass one snapshot, so that
+   * a single slow transfer does not let the log grow. It must not pass the next one: if each transfer outlasts the log,
+   * the follower would receive snapshots for ever.
+   */
+  limitCompaction(wanted: LogIndex): LogIndex {
+    let base = wanted;
+    for (const { holdsLog, source } of this.#transfers) if (holdsLog && source.index < base) base = source.index;
+    reached("snapshot/log-held-for-transfer", base < wanted);
+    for (const { to, source } of this.#transfers) if (source.index < base) this.#overtaken.add(to);
+    return base;
+  }
+
   /** Ends all transfers, because leadership is lost. */
   stop(): void {
+    this.#overtaken.clear();
     reached("snapshot/sender-deposed", this.#transfers.length > 0);
     while (this.#transfers.length > 0) this.#drop((this.#transfers[0] as Transfer).to, "failed");
   }
