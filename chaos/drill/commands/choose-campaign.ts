@@ -204,7 +204,8 @@ function chooseSearch(choice: Choice, ms: number): StagesOf {
       neededRuns: planner?.plans,
       longerSearch(runMs) {
         const limit = ["--search-s", String(sufficientSeconds(runMs, planner?.plans))];
-        return faultlineLine(["drill", ...withSearchLimit(choice.argv, limit)], choice.target.selection?.environment);
+        const argv = choice.argv.map((word) => word.replace(/^--known(?==|$)/, "--excuse"));
+        return faultlineLine(["drill", ...withSearchLimit(argv, limit)], choice.target.selection?.environment);
       },
       view(result) {
         const summary = { ...summaryOfSearch(result, { target: options.target.name, jobs, load }), tool: toolVersion };
