@@ -8,6 +8,7 @@ import { accountOfRun } from "../../scenarios/findings/account.ts";
 import type { Judgement } from "../../scenarios/findings/judgement.ts";
 import { tallyOfRun } from "../../scenarios/findings/run-tally.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
+import { procedureEvent } from "../../scenarios/history/procedure.ts";
 import { isOwnTarget, ranCommands, ranOnNodes, testedOf } from "../../scenarios/history/tested.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult } from "../../scenarios/run.ts";
@@ -46,8 +47,9 @@ export function findingOf({
   target,
   checks,
 }: Pick<RunResult, "verdict" | "world" | "target" | "checks">): string | undefined {
-  // The failure of a user's program says nothing about the members.
-  if (checks.every((check) => check.name === programCheck || check.verdict !== "violated")) return undefined;
+  // The failure of a user's program or procedure says nothing about the members.
+  const ofUser = [programCheck, procedureEvent];
+  if (checks.every((check) => ofUser.includes(check.name) || check.verdict !== "violated")) return undefined;
   if (verdict !== "violated" || world !== "real" || isOwnTarget(target) || namesStore(target)) return undefined;
   const isOfWatches = checks.every((check) => check.name === "watch" || check.verdict !== "violated");
   const hint = isOfWatches ? "; if your release is known for this bug, accept it with --accepted DIR" : "";

@@ -59,5 +59,6 @@ test("the failure of a program is no finding about etcd", () => {
     return findingOf({ verdict: "violated", world: "real", target: "etcd", checks });
   };
   expect(findingFor("program")).toBeUndefined();
+  expect(findingFor("procedure")).toBeUndefined();
   expect(findingFor("watch")).toMatch(/how etcd itself behaves/);
 });
