@@ -1,5 +1,5 @@
 /*
- * The files that take more than about six seconds. `npm test` leaves them out, so that it takes five minutes on two cores.
+ * The files that take more than about six seconds. `npm test` leaves them out, so that it stays short.
  * `npm run test:costly` runs them, and `.ci/run` runs both.
  */
 
