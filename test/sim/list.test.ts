@@ -72,7 +72,7 @@ test("list says on which members the simulator and drills make a fault", async (
   expect((await printedBy(() => list(["--verbose"]))).stdout).toMatch(
     /^ {2}stall .*\[sim: etcd, stores; drills: none\]$/m,
   );
-  expect((await printedBy(() => list(["faults"]))).stdout).toMatch(/^lostDisk .*\[scenario, program, nodes\]$/m);
+  expect((await printedBy(() => list(["faults"]))).stdout).toMatch(/^lostDisk .*\[scenario, program, allow\]$/m);
   expect(await listed("faults")).toContainEqual(
     expect.objectContaining({ name: "addMember", simulated: ["faultline", "etcd"] }),
   );
