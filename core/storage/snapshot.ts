@@ -28,6 +28,7 @@ import {
 } from "../ports.ts";
 import { isSameList } from "../raft/cluster-configuration.ts";
 import type { Configuration, SnapshotChunk, SnapshotChunkReply } from "../raft/message.ts";
+import { LogHolds } from "./log-holds.ts";
 import {
   ChunkWriter,
   checkChunk,
@@ -57,8 +58,6 @@ interface Transfer {
   readonly term: Term;
   readonly transferId: number;
   readonly source: SnapshotSource;
-  /** Whether the log must keep the entries after this snapshot. */
-  readonly holdsLog: boolean;
   /** Sent but not acknowledged; consecutive and ascending, at most windowChunks. */
   window: SnapshotChunk[];
   /** All chunks before this one are acknowledged. */
@@ -86,8 +85,7 @@ export class SnapshotOutbox {
   readonly #checksum: Checksum | undefined;
   /** In id order, at most one for each follower. */
   readonly #transfers: Transfer[] = [];
-  /** Followers whose last snapshot a log compaction has passed during its transfer. */
-  readonly #overtaken = new Set<MemberId>();
+  readonly #holds = new LogHolds();
   #lastTransferId = 0;
   /** For metrics: see counts.ts. */
   readonly counts = new Map<MemberId, SnapshotCounts>();
@@ -116,7 +114,6 @@ export class SnapshotOutbox {
       term,
       transferId: this.#lastTransferId,
       source: this.#openView(),
-      holdsLog: this.#overtaken.delete(to),
       window: [],
       acknowledged: 0,
       nextChunk: 0,
@@ -128,6 +125,7 @@ export class SnapshotOutbox {
       receiverLostAll: false,
       lastTaken: undefined,
     };
+    this.#holds.begin(to, transfer.source.index);
     this.#transfers.push(transfer);
     this.#transfers.sort((a, b) => compareIds(a.to, b.to));
     reached("snapshot/two-transfers-at-once", this.#transfers.length > 1);
@@ -188,27 +186,20 @@ export class SnapshotOutbox {
 
   /** The follower's log is known to reach that index. A transfer that ends there or before is no longer needed. */
   acknowledged(to: MemberId, matchIndex: LogIndex): void {
+    this.#holds.acknowledged(to, matchIndex);
     if (this.#transfers.length === 0) return;
     const transfer = this.#transfers.find((each) => each.to === to);
     if (transfer !== undefined && transfer.source.index <= matchIndex) this.#drop(to, "sent");
   }
 
-  /**
-   * Returns the index up to which the log may be compacted, at most `wanted`. A compaction may pass one snapshot, so that
-   * a single slow transfer does not let the log grow. It must not pass the next one: if each transfer outlasts the log,
-   * the follower would receive snapshots for ever.
-   */
+  /** Returns the index up to which the log may be compacted; see log-holds.ts. */
   limitCompaction(wanted: LogIndex): LogIndex {
-    let base = wanted;
-    for (const { holdsLog, source } of this.#transfers) if (holdsLog && source.index < base) base = source.index;
-    reached("snapshot/log-held-for-transfer", base < wanted);
-    for (const { to, source } of this.#transfers) if (source.index < base) this.#overtaken.add(to);
-    return base;
+    return this.#holds.limitCompaction(wanted);
   }
 
   /** Ends all transfers, because leadership is lost. */
   stop(): void {
-    this.#overtaken.clear();
+    this.#holds.clear();
     reached("snapshot/sender-deposed", this.#transfers.length > 0);
     while (this.#transfers.length > 0) this.#drop((this.#transfers[0] as Transfer).to, "failed");
   }
@@ -220,6 +211,7 @@ export class SnapshotOutbox {
   #drop(to: MemberId, outcome: "sent" | "failed"): void {
     const position = this.#transfers.findIndex((each) => each.to === to);
     if (position < 0) return;
+    if (outcome === "failed") this.#holds.release(to);
     const counts = this.counts.get(to);
     if (counts !== undefined) {
       counts.sending -= 1;

@@ -7,17 +7,20 @@ import type { PeerMessage } from "../../core/peer/message.ts";
 
 export class NarrowLinks {
   readonly #bytesPerTick: number;
+  readonly #isNarrow: (message: PeerMessage) => boolean;
   readonly #links = new Map<string, { message: PeerMessage; bytesLeft: number }[]>();
 
-  constructor(options: { readonly bytesPerTick: number }) {
+  /** A message for which `isNarrow` is false takes no bandwidth. */
+  constructor(options: { readonly bytesPerTick: number; readonly isNarrow?: (message: PeerMessage) => boolean }) {
     this.#bytesPerTick = options.bytesPerTick;
+    this.#isNarrow = options.isNarrow ?? (() => true);
   }
 
   send(message: PeerMessage): void {
     const name = `${message.from}→${message.to}`;
     const link = this.#links.get(name) ?? [];
     this.#links.set(name, link);
-    link.push({ message, bytesLeft: encodePeerMessage(message).length });
+    link.push({ message, bytesLeft: this.#isNarrow(message) ? encodePeerMessage(message).length : 0 });
   }
 
   /** Transmits for one tick. Returns the messages that have arrived completely, in order for each link. */
