@@ -103,6 +103,16 @@ describe("a downgrade", () => {
     cluster.pass(2_000);
     expect(versionsAt(cluster)).toEqual(["3.6.0", "3.6.0", "3.6.0"]);
   });
+
+  test("that directly follows a cancelled one does not lower the version two below the members' release", () => {
+    const cluster = clusterOf("3.6.14", "3.6.14", "3.6.14");
+    ask(cluster, "enable", "3.5");
+    cluster.pass(2_000);
+    ask(cluster, "cancel");
+    expect(ask(cluster, "enable", "3.4")).toBe("3.5");
+    cluster.pass(5_000);
+    expect(versionsAt(cluster)).toEqual(["3.5.0", "3.5.0", "3.5.0"]);
+  });
 });
 
 test("a member whose own version is invalid does not start", () => {
