@@ -48,7 +48,7 @@ const commands: readonly Command[] = [
   {
     name: "drill",
     group: "Simulate, replay, drill and check",
-    purpose: "inject faults into real processes or your own nodes: etcd, any other store, or services",
+    purpose: "inject faults into real processes or your own nodes: etcd, any other server, or services",
     run: async (argv) => (await real()).drill(argv),
   },
   {
@@ -159,7 +159,7 @@ const firstExamples = [
 
 const furtherExamples = [
   ["faultline sim --search-s 300 --target ./kv.ts", "search for bugs in the server that this file describes"],
-  ["faultline drill --search-s 300 --target redis", "search for bugs in an installed store"],
+  ["faultline drill --search-s 300 --target redis", "search for bugs in an installed server"],
   ["faultline run --checks all -- ./cmd/worker", "test a Go program that uses etcd"],
   ["faultline crash -- prettier --write .", "crash-test a command on a copy of your files"],
   ["faultline test -- pytest tests/e2e", "run a test suite while faults hit its services"],
