@@ -2,9 +2,10 @@
  * Decides for which followers a leader keeps entries that a compaction would drop. A follower catches up by a snapshot
  * and then by the entries after it. If a compaction passes it on that way, it needs another snapshot.
  *
- * That may happen once, so that a single slow transfer does not let the log grow. For the next snapshot the leader holds
- * its log, because the follower would otherwise receive snapshots for ever. After that transfer, the hold ends when the
- * follower has caught up or falls further behind. So a follower that is dead or slower than the writes cannot keep it.
+ * That may happen once, so that a single slow transfer does not let the log grow. For each further snapshot the leader
+ * holds its log, because the follower would otherwise receive snapshots for ever. A hold ends when its transfer fails, or
+ * when the follower has caught up or falls further behind. So a follower that is dead or slower than the writes costs the
+ * log about the writes of one transfer, and these have no other limit.
  */
 
 import { reached } from "../coverage/reached.ts";
@@ -21,12 +22,12 @@ interface CatchUp {
 
 export class LogHolds {
   readonly #catchUps = new Map<MemberId, CatchUp>();
-  /** Followers whose last catch-up a compaction has passed. */
+  /** Followers that a compaction has passed during a catch-up, and that have not caught up since. */
   readonly #overtaken = new Set<MemberId>();
 
   /** The transfer of a snapshot at that index begins. */
   begin(to: MemberId, index: LogIndex): void {
-    this.#catchUps.set(to, { index, hasSnapshot: false, holdsLog: this.#overtaken.delete(to), lagMax: undefined });
+    this.#catchUps.set(to, { index, hasSnapshot: false, holdsLog: this.#overtaken.has(to), lagMax: undefined });
   }
 
   /** The follower's log is known to reach that index. */
@@ -54,7 +55,10 @@ export class LogHolds {
     for (const [to, catchUp] of this.#catchUps) {
       const lag = wanted - catchUp.index;
       if (catchUp.hasSnapshot) {
-        if (lag <= 0) this.#catchUps.delete(to);
+        if (lag <= 0) {
+          this.#catchUps.delete(to);
+          this.#overtaken.delete(to);
+        }
         catchUp.lagMax ??= lag;
         if (lag > catchUp.lagMax) catchUp.holdsLog = false;
       }

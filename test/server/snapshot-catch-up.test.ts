@@ -16,15 +16,17 @@ const config = {
 const usualEntriesMax = config.snapshotEntries + config.snapshotCatchUpEntries;
 const kilobyte = "x".repeat(1_000);
 
-/** The follower has missed 100 KB, and its link carries that many bytes in each tick. */
-function clusterWithLaggard(bytesPerTick: number) {
-  const cluster = new TestCluster({ size: 3, config });
+/** The follower has missed that many kilobytes, and its link carries that many bytes in each tick. */
+function clusterWithLaggard(bytesPerTick: number, { kilobytes = 100, settings = config } = {}) {
+  const cluster = new TestCluster({ size: 3, config: settings });
   const leader = cluster.elect();
   const [follower] = cluster.followers;
   if (follower === undefined) throw new Error("no follower");
   cluster.pass(500);
   follower.isCutOff = true;
-  for (let count = 0; count < 100; count++) cluster.submit(leader, putOf(`k${count}`, kilobyte));
+  for (let count = 0; count < Math.max(kilobytes, 2 * settings.snapshotEntries); count++) {
+    cluster.submit(leader, count < kilobytes ? putOf(`k${count}`, kilobyte) : deleteOf("absent"));
+  }
   follower.isCutOff = false;
   const followerId = follower.running.raft.id;
   cluster.links = new NarrowLinks({ bytesPerTick, isNarrow: ({ to }) => to === followerId });
@@ -50,6 +52,19 @@ test.each([1_600, 2_200, 3_300])("a follower whose link carries %i bytes a tick 
   expect(lag()).toBeLessThan(config.snapshotCatchUpEntries);
   expect(entries()).toBeLessThanOrEqual(usualEntriesMax);
 });
+
+// With some of these sizes, the compaction comes after the snapshot, while appends are on their way. Each of their
+// acknowledgements then starts the next transfer anew.
+test.each([1_300, 1_600].flatMap((bytes) => [70, 90, 110].map((kilobytes) => ({ bytes, kilobytes }))))(
+  "a follower needs at most two snapshots of $kilobytes KB at $bytes bytes a tick, wherever the compaction passes it",
+  ({ bytes, kilobytes }) => {
+    const settings = { ...config, snapshotEntries: 100, snapshotCatchUpEntries: 50 };
+    const { write, snapshots, lag } = clusterWithLaggard(bytes, { kilobytes, settings });
+    write(700);
+    expect(snapshots()).toBeLessThanOrEqual(2);
+    expect(lag()).toBeLessThan(settings.snapshotCatchUpEntries);
+  },
+);
 
 test.each([
   { follower: "dies", bytes: 1_600, dies: true },
