@@ -25,6 +25,11 @@ export class HeldInputs {
 
   /** Returns false if the input need not wait. */
   hold(input: Input): boolean {
+    if (input.type === "streamClosed") {
+      // Its client expects no further replies, so the inputs that still wait for this stream must not cause one.
+      this.#inputs = this.#inputs.filter((held) => !("streamId" in held && held.streamId === input.streamId));
+      return false;
+    }
     const mustWait = input.type === "peerMessage" ? stateQueries.has(input.message.type) : !raftInputs.has(input.type);
     if (mustWait) this.#inputs.push(input);
     return mustWait;

@@ -25,7 +25,7 @@ function beginLoad(config: Partial<MemberConfig> = {}) {
   cluster.stop(third);
   away.isCutOff = false;
   while (!away.events.some(({ type }) => type === "snapshotInstalled")) cluster.pass(cluster.config.tickMs);
-  return { cluster, leader, away, watch: watch.stream };
+  return { cluster, leader, away, watch: watch.stream, watchId: watch.id };
 }
 
 test("a member that loads a snapshot keeps its leader in office, and acknowledges new entries", () => {
@@ -52,6 +52,19 @@ test("reads, writes and watches wait for the load, and then see all keys", () =>
   expect(pairs(cluster.reply(away, linearizable))).toEqual(["7=new"]);
   expect(cluster.reply(away, write)).toMatchObject({ ok: true });
   expect(watch.replies.flatMap((reply) => (reply.type === "watch" ? reply.events : []))).toHaveLength(2);
+});
+
+test("a stream that its client closes during the load gets nothing more, also if it was opened during the load", () => {
+  const { cluster, away, watch, watchId } = beginLoad();
+  const late = cluster.openStream(away, "watch");
+  cluster.send(away, late.id, watchFrom("7"));
+  cluster.send(away, watchId, watchFrom("8"));
+  const before = [...watch.replies];
+  for (const id of [watchId, late.id]) cluster.close(away, id);
+  expect(away.running.isLoading).toBe(true);
+  while (away.running.hasPostponed) cluster.submitAll(away, []);
+  cluster.pass(500);
+  expect([watch.replies, late.stream.replies]).toEqual([before, []]);
 });
 
 test("the load ends at once when as many inputs wait as may wait", () => {

@@ -18,6 +18,9 @@ const rules: { readonly [plan: string]: string } = {
   // so it reported a live lease as expired.
   "busy-leader-proves-renewals":
     "A leader drops a forwarded lease call that cannot wait for its proof. The follower repeats it.",
+  // A client closed its stream while the member loaded a snapshot. The close waited for the load, and a keep-alive that
+  // had waited longer was answered first.
+  "closed-stream-gets-no-reply": "The close of a stream does not wait for the load of a snapshot.",
   // A leader learned in one step that a follower needed a snapshot and that another member led a newer term. It sent
   // the snapshot in that term. The follower saw two leaders in one term and stopped.
   "deposed-leader-sends-no-snapshot": "A deposed leader discards everything that it was about to send as a leader.",
