@@ -6,9 +6,10 @@ import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { faultlineLine } from "../../reports/command-line.ts";
 import { readRun } from "../../reports/files/read-run.ts";
-import { runNameOf } from "../../reports/files/run-path.ts";
+import { runNameOf, shortHashOf } from "../../reports/files/run-path.ts";
 import { defaultOut } from "../../reports/paths.ts";
 import { passes } from "../../scenarios/check/expected-violation.ts";
+import { findingsOf } from "../../scenarios/findings/causes.ts";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { faultsCheck, verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { isRepair } from "../../scenarios/plan/faults.ts";
@@ -60,20 +61,28 @@ const shrinkRuns = 100;
 
 async function simulated(
   plan: Plan,
-  { out = defaultOut, signal }: RunScenarioOptions,
+  { out = defaultOut, faults, signal }: RunScenarioOptions,
   store: SimulatedStore | undefined,
 ): Promise<ScenarioRun> {
   const run = store === undefined ? runPlan(plan) : await store.run(plan);
   if (!hasFailed(run)) return resultOf(run, undefined);
   if (plan.scenario === store?.searched.name && run.verdict === "violated") {
-    // A test runner may end the test before shrinking is done.
-    const [violation] = run.checks.flatMap(({ violations }) => violations);
-    process.stderr.write(`faultline: seed ${run.seed} fails, and is now being shrunk: ${violation?.text}\n`);
+    announce(run, "is now being shrunk");
     const words = ["replay", "--out", out, "--shrink-runs", `${shrinkRuns}`];
     return resultOf(run, await runPlanCommand(words, plan, signal));
   }
-  const repeat = faultlineLine(["replay", join(out, `${runNameOf(run)}-replay`, "plan.json")]);
-  return resultOf(run, await runPlanCommand(["replay", "--out", out, "--repeat-as", repeat], plan, signal));
+  // The attempts of a property test share their seed, and fast-check may print any of them.
+  const folder = isGenerated(faults) ? join(out, `attempt-${shortHashOf(JSON.stringify(plan))}`) : out;
+  const repeat = faultlineLine(["replay", join(folder, `${runNameOf(run)}-replay`, "plan.json")]);
+  announce(run, "its report is now being written", repeat);
+  return resultOf(run, await runPlanCommand(["replay", "--out", folder, "--repeat-as", repeat], plan, signal));
+}
+
+/** A test runner may end the test before the failure is shrunk, here or by fast-check. */
+function announce(run: Run, next: string, repeat?: string): void {
+  const text = findingsOf(run)[0]?.violation.text ?? run.checks.find(({ verdict }) => verdict === "unknown")?.detail;
+  const lines = [`faultline: seed ${run.seed} fails, and ${next}: ${text}`, ...(repeat ? [`repeat  ${repeat}`] : [])];
+  process.stderr.write(`${lines.join("\n")}\n`);
 }
 
 async function drilled(

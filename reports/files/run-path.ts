@@ -31,7 +31,8 @@ function branchWordOf({ varied, plan, digest }: NamedRun): string {
   return `-${plan === undefined ? digest.slice(0, 6) : shortHashOf(JSON.stringify(plan))}`;
 }
 
-const shortHashOf = (text: string): string => createHash("sha256").update(text).digest("hex").slice(0, 6);
+/** Six hexadecimal digits. */
+export const shortHashOf = (text: string): string => createHash("sha256").update(text).digest("hex").slice(0, 6);
 
 /** Earlier releases gave this name to the runs of all targets. */
 export const nameWithoutTarget = ({ scenario, seed, known, varied }: NamedRun): string =>

@@ -4,10 +4,11 @@
 
 import { spawn } from "node:child_process";
 import { on, once } from "node:events";
-import { dirname } from "node:path";
+import { readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket } from "ws";
 import { at } from "../../../index.ts";
 import { commandFile } from "../../../reports/cli/bundles.ts";
@@ -54,6 +55,22 @@ test("a generated crash before all writes, or an excluded fault, is no counterex
     verdict: "holds",
     untested: expect.arrayContaining([expect.objectContaining({ name: "fillDisk", isWarning: true })]),
   });
+});
+
+test("each failed attempt of a property test is printed at once, and keeps its own plan", async () => {
+  const written = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  onTestFinished(() => written.mockRestore());
+  const options = { target: `${file}:mode=crash`, out: temporaryFolder() };
+  const plans = new Map<number, string>();
+  for (const atMs of [1_900, 1_800]) {
+    const [run] = await runScenario(load, { ...options, faults: markGenerated([powerLoss(atMs)], 2) });
+    const plan = join(run?.report ?? "", "../plan.json");
+    expect(written).toHaveBeenLastCalledWith(expect.stringMatching(/^faultline: seed 1 fails, .*TypeError/));
+    expect(written).toHaveBeenLastCalledWith(expect.stringContaining(`replay ${plan}\n`));
+    plans.set(atMs, plan);
+  }
+  for (const [atMs, plan] of plans) expect(readFileSync(plan, "utf8")).toMatch(new RegExp(`"atMs": ?${atMs}\\b`));
+  expect(new Set(plans.values()).size).toBe(2);
 });
 
 test("faults that were generated for another number of nodes get an error", async () => {
