@@ -224,7 +224,7 @@ function checkCombination(flags: DrillFlags, target: Target): void {
     refuseKeepGoing(flags);
     refuseIf(
       flags.known !== undefined,
-      "in a drill, --known accepts each new failure, and needs --search-s: give --excuse, or --accepted in CI",
+      "in a drill, --known accepts each new failure, and needs --search-s. Without a search, give --excuse instead, or --accepted in CI",
     );
     refuseIf(shrinkS > 0, "a drill shrinks only the findings of a search: add --search-s, or leave --shrink-s out");
     // The default seed differs between machines.

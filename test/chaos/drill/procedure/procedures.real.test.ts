@@ -74,6 +74,7 @@ const eachOutage = names.map((name) => `outage ${name}`);
 test("a rolling restart holds, with a row for each outage and the command's output", async () => {
   const { cwd, ended } = await drill(`${rollingRestart}; echo done >/dev/stderr`);
   const { code, stderr, run, failed, outages } = await ended;
+  expect(run.cluster?.notes).toHaveLength(1);
   expect({ code, failed }, stderr).toEqual({ code: 0, failed: [] });
   expect(outages).toEqual(expect.arrayContaining(eachOutage));
   expect(run.checks.map(({ name }) => name)).toEqual(
@@ -128,11 +129,14 @@ test("a script that stops two of three members violates only failover-limit, and
   expect({ code, failed }, stderr).toEqual({ code: 1, failed: ["failover-limit violated"] });
   expect(outages).toEqual(expect.arrayContaining(["outage n1", "outage n2"]));
   expect(run.cluster?.nodes.map(({ serves }) => serves)).toEqual([true, true, true]);
+  expect(run.cluster?.notes).toContainEqual(expect.stringMatching(/^no majority ran .*: n1, n2 were down together$/));
 });
 
 test("--force-new-cluster on one member loses the writes that the others have acknowledged without it", async () => {
   const script = `node stop n1; node wait n2; sleep 2; node start n1 --force-new-cluster; node wait n1`;
-  const { code, stderr, failed } = await (await drill(script, { "command-timeout": 3 })).ended;
+  const settings = { "command-timeout": 3, "failover-limit": undefined };
+  const { code, stderr, failed } = await (await drill(script, settings)).ended;
+  expect(stderr).toContain("nodes.json has no failover-limit");
   expect(failed, stderr).toEqual(expect.arrayContaining(["linearizable violated", "durable violated"]));
   expect(stderr).toMatch(/^lost +at least \d+ acknowledged write/m);
   expect(code).toBe(1);
@@ -146,6 +150,7 @@ test("a failed command, a failed steady and a node that stays down each violate 
   expect({ code, failed }, stderr).toEqual({ code: 1, failed: ["procedure violated"] });
   const { violations = [] } = checks.find(({ name }) => name === "procedure") ?? {};
   expect(violations.map(({ rule }) => rule)).toEqual(["procedure-failed", "node-stays-away", "steady-failed"]);
+  expect(stderr).toContain("command  exited with code 7\n");
   expect(run.cluster).toMatchObject({ procedure: { exitCode: 7 }, nodes: [{}, {}, { serves: false }] });
 });
 

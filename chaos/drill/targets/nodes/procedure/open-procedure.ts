@@ -16,7 +16,7 @@ import type { Nodes, OpenNodes } from "../observe/node-service.ts";
 import { secondsText } from "../observe/track.ts";
 import { type CommandEnd, lineOf, runCommand } from "./command.ts";
 import { notesOfMembers, readMembers } from "./members.ts";
-import { outagesOf } from "./outages.ts";
+import { outagesOf, periodWithoutMajority } from "./outages.ts";
 import { endText, ProcedureCycle } from "./procedure-cycle.ts";
 
 export async function openProcedure(
@@ -59,6 +59,7 @@ export async function openProcedure(
         notes: [
           ...(end ? [`the command ${endText(end)} after ${secondsText(end.ms)}; its output is in ${logFile}`] : []),
           ...notesOfMembers(file, { before, after }),
+          ...notesOfAvailability(file, observer),
         ],
         ...(end && { procedure: { command: lineOf(words), exitCode: end.exitCode, signal: end.signal } }),
         ...(problem && { problem }),
@@ -70,6 +71,17 @@ export async function openProcedure(
       return { cluster, untested: [], revise };
     },
   };
+}
+
+/** Only `failover-limit` judges these facts, so a run can hold despite them. */
+function notesOfAvailability({ path, nodes, failoverLimitMs }: NodesFile, observer: NodeObserver): string[] {
+  const period = periodWithoutMajority(new Map(nodes.map((node) => [node.name, observer.of(node)])));
+  return [
+    ...(period === undefined || period.nodes.length < 2
+      ? []
+      : [`no majority ran for at least ${secondsText(period.ms)}: ${period.nodes.join(", ")} were down together`]),
+    ...(failoverLimitMs === undefined ? [`${path} has no failover-limit, so no gap in the writes fails the run`] : []),
+  ];
 }
 
 function checkProcedure({ commandSeconds }: NodesFile, cycle: ProcedureCycle): CheckResult {

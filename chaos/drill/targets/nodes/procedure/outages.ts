@@ -9,6 +9,8 @@ import { lengthMsOf, type Outage } from "../observe/track.ts";
 
 /** After an election, the nodes begin to serve at slightly different times. */
 const aloneMsMin = 1_000;
+/** A probe still fails while its client waits to connect again, although the server is back. */
+const reconnectMsMax = 1_000;
 
 interface Period {
   readonly fromMs: number;
@@ -43,6 +45,30 @@ export function outagesOf(
     }
   }
   return joined;
+}
+
+/**
+ * Returns the longest period in which the probes show that no majority of the nodes ran. It counts only the time from a
+ * node's first refusal until shortly before its last one, so a node that is late to serve or to answer does not count.
+ */
+export function periodWithoutMajority(
+  tracks: ReadonlyMap<string, Pick<NodeTracks, "runs">>,
+): { readonly nodes: readonly string[]; readonly ms: number } | undefined {
+  const stops = [...tracks].flatMap(([node, { runs }]) =>
+    runs.outages.flatMap(({ misses }) => {
+      const refusals = misses.filter(({ isRefusal }) => isRefusal);
+      const [first, last] = [refusals[0], refusals.at(-1)];
+      return first && last ? { node, fromMs: first.atMs, toMs: last.askedMs - reconnectMsMax } : [];
+    }),
+  );
+  const stoppedMin = Math.ceil(tracks.size / 2);
+  const periods = stops.flatMap(({ fromMs }) => {
+    const stopped = stops.filter((stop) => stop.fromMs <= fromMs && fromMs < stop.toMs);
+    const toMs = stopped.map((stop) => stop.toMs).sort((a, b) => b - a)[stoppedMin - 1];
+    if (toMs === undefined) return [];
+    return { nodes: stopped.filter((stop) => stop.toMs >= toMs).map(({ node }) => node), ms: toMs - fromMs };
+  });
+  return periods.sort((a, b) => b.ms - a.ms)[0];
 }
 
 const periodOf = ({ fromMs, misses, toMs = fromMs + lengthMsOf(misses) }: Outage): Period => ({ fromMs, toMs });

@@ -114,6 +114,7 @@ export class ProcedureCycle implements FaultCycle {
       return;
     }
     record(`the command ${endText(this.end)}`);
+    if (this.end.exitCode !== 0) process.stderr.write(`command  ${endText(this.end)}\n`);
     this.away = await this.#awayAfter(commandSeconds * 1_000);
     if (this.#ending.aborted) return;
     if (this.away.length === 0) await this.#steady.run();
