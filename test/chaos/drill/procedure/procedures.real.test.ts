@@ -129,7 +129,7 @@ test("a script that stops two of three members violates only failover-limit, and
   expect({ code, failed }, stderr).toEqual({ code: 1, failed: ["failover-limit violated"] });
   expect(outages).toEqual(expect.arrayContaining(["outage n1", "outage n2"]));
   expect(run.cluster?.nodes.map(({ serves }) => serves)).toEqual([true, true, true]);
-  expect(run.cluster?.notes).toContainEqual(expect.stringMatching(/^no majority ran .*: n1, n2 were down together$/));
+  expect(run.cluster?.notes).toContainEqual(expect.stringMatching(/^no majority of the nodes answered for at least/));
 });
 
 test("--force-new-cluster on one member loses the writes that the others have acknowledged without it", async () => {

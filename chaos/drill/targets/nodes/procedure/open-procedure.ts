@@ -16,7 +16,7 @@ import type { Nodes, OpenNodes } from "../observe/node-service.ts";
 import { secondsText } from "../observe/track.ts";
 import { type CommandEnd, lineOf, runCommand } from "./command.ts";
 import { notesOfMembers, readMembers } from "./members.ts";
-import { outagesOf, periodWithoutMajority } from "./outages.ts";
+import { msWithoutMajority, outagesOf } from "./outages.ts";
 import { endText, ProcedureCycle } from "./procedure-cycle.ts";
 
 export async function openProcedure(
@@ -75,11 +75,9 @@ export async function openProcedure(
 
 /** Only `failover-limit` judges these facts, so a run can hold despite them. */
 function notesOfAvailability({ path, nodes, failoverLimitMs }: NodesFile, observer: NodeObserver): string[] {
-  const period = periodWithoutMajority(new Map(nodes.map((node) => [node.name, observer.of(node)])));
+  const ms = msWithoutMajority(nodes.map((node) => observer.of(node)));
   return [
-    ...(period === undefined || period.nodes.length < 2
-      ? []
-      : [`no majority ran for at least ${secondsText(period.ms)}: ${period.nodes.join(", ")} were down together`]),
+    ...(ms > 0 ? [`no majority of the nodes answered for at least ${secondsText(ms)}`] : []),
     ...(failoverLimitMs === undefined ? [`${path} has no failover-limit, so no gap in the writes fails the run`] : []),
   ];
 }

@@ -48,27 +48,22 @@ export function outagesOf(
 }
 
 /**
- * Returns the longest period in which the probes show that no majority of the nodes ran. It counts only the time from a
- * node's first refusal until shortly before its last one, so a node that is late to serve or to answer does not count.
+ * Returns the longest time for which no majority of the nodes answered the probes; 0 if there was none. A node counts from
+ * its first missed probe until shortly before its last one, so the result is a lower bound.
  */
-export function periodWithoutMajority(
-  tracks: ReadonlyMap<string, Pick<NodeTracks, "runs">>,
-): { readonly nodes: readonly string[]; readonly ms: number } | undefined {
-  const stops = [...tracks].flatMap(([node, { runs }]) =>
-    runs.outages.flatMap(({ misses }) => {
-      const refusals = misses.filter(({ isRefusal }) => isRefusal);
-      const [first, last] = [refusals[0], refusals.at(-1)];
-      return first && last ? { node, fromMs: first.atMs, toMs: last.askedMs - reconnectMsMax } : [];
+export function msWithoutMajority(tracks: readonly Pick<NodeTracks, "runs">[]): number {
+  const silences = tracks.flatMap(({ runs }) =>
+    runs.outages.flatMap(({ misses }): Period[] => {
+      const [first, last] = [misses[0], misses.at(-1)];
+      return first && last ? [{ fromMs: first.atMs, toMs: last.askedMs - reconnectMsMax }] : [];
     }),
   );
-  const stoppedMin = Math.ceil(tracks.size / 2);
-  const periods = stops.flatMap(({ fromMs }) => {
-    const stopped = stops.filter((stop) => stop.fromMs <= fromMs && fromMs < stop.toMs);
-    const toMs = stopped.map((stop) => stop.toMs).sort((a, b) => b - a)[stoppedMin - 1];
-    if (toMs === undefined) return [];
-    return { nodes: stopped.filter((stop) => stop.toMs >= toMs).map(({ node }) => node), ms: toMs - fromMs };
+  const silentMin = Math.ceil(tracks.length / 2);
+  const lengths = silences.map(({ fromMs }) => {
+    const ends = silences.filter((it) => it.fromMs <= fromMs).map(({ toMs }) => toMs);
+    return (ends.sort((a, b) => b - a)[silentMin - 1] ?? fromMs) - fromMs;
   });
-  return periods.sort((a, b) => b.ms - a.ms)[0];
+  return Math.max(0, ...lengths);
 }
 
 const periodOf = ({ fromMs, misses, toMs = fromMs + lengthMsOf(misses) }: Outage): Period => ({ fromMs, toMs });
