@@ -66,8 +66,8 @@ export class History {
   /** Commands that a leader has reported as dropped. */
   readonly droppedCommands = new Set<number>();
   highestLeaderTerm = 0;
-  /** The member that has led that term. */
-  lastLeaderId: MemberId | undefined;
+  /** By term. */
+  readonly leaderIds: MemberId[] = [];
   /** Orders reads and replies to heartbeats. */
   time = 0;
   /** For the generator of steps. */
@@ -91,6 +91,15 @@ export class History {
     const found = this.#members[slotOfId(id)];
     assert(found !== undefined, "an id belongs to no member", id);
     return found;
+  }
+
+  /** The leader of that term, and the members that have sent it their votes. */
+  electorsOf(term: Term): MemberId[] {
+    const leaderId = this.leaderIds[term];
+    if (leaderId === undefined) return [];
+    return this.#members.flatMap(({ member: { id }, votes }) =>
+      id === leaderId || votes[term] === leaderId ? id : [],
+    );
   }
 
   /** Records the next committed entry. */

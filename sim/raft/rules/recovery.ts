@@ -101,6 +101,7 @@ export class RecoveryRules {
     if (type !== "voteReply" && type !== "preVoteReply") return;
     if (cause?.type === "vote" || cause?.type === "preVote") this.#checkVote(cause, message.granted, before);
     if (message.granted) this.#checkLimits(to, before.term);
+    if (message.granted && type === "voteReply") this.#checkLimitOfFormerVoter(to);
   }
 
   stepped(): void {
@@ -146,13 +147,31 @@ export class RecoveryRules {
       );
   }
 
+  /**
+   * Ends the run if this member votes in a term whose leader it has elected together with a former voter, and that voter
+   * has not answered (counterexample 8 in core/raft/recovery/README.md). No answer has the term, so nothing warns it.
+   */
+  #checkLimitOfFormerVoter(candidateId: MemberId): void {
+    const { member, raft, history } = this.#subject;
+    const leaderId = history.leaderIds[raft.term];
+    if (leaderId === undefined || leaderId === candidateId || !member.hasLostState) return;
+    const replies = [...this.#helloReplies, ...this.#registerReplies];
+    if (replies.some(({ term }) => term >= raft.term)) return;
+    const electors = history.electorsOf(raft.term);
+    const isSilentFormerVoter = (id: MemberId): boolean =>
+      !isVoter(this.#configuration(), id) && !replies.some(({ from }) => from === id);
+    if (electors.includes(member.id) && electors.some(isSilentFormerVoter))
+      throw new LimitReached("a former voter knows of a lost vote, and has not answered");
+  }
+
   /** @param knownTerm the term of this member before it received the request for its vote */
   #checkLimits(supported: MemberId, knownTerm: number = this.#subject.raft.term): void {
     const { member, raft, history } = this.#subject;
     const isReliable = ({ from, isRecovering }: RegisterReply): boolean =>
       !isRecovering || !history.of(from).member.hasLostState;
-    const { state, committedTerms, highestLeaderTerm, lastLeaderId } = history;
-    const repeatsElection = knownTerm < raft.term && raft.term === highestLeaderTerm && supported !== lastLeaderId;
+    const { state, committedTerms, highestLeaderTerm, leaderIds } = history;
+    const repeatsElection =
+      knownTerm < raft.term && raft.term === highestLeaderTerm && supported !== leaderIds[highestLeaderTerm];
     const wasReported = [...this.#helloReplies, ...this.#registerReplies].some(({ term }) => term >= highestLeaderTerm);
     // Members that have all lost state may confirm each other. That excuses the run only if something is lost for good.
     const isLost =

@@ -143,7 +143,7 @@ export class Rules implements ProcessObserver {
     if (raft.role === "leader") {
       // A sole voter wins at once but sends nothing until its term is durable. A crash before that undoes the leadership.
       if (member.disk.log.hardState.term < raft.term) return;
-      if (raft.term > history.highestLeaderTerm) history.lastLeaderId = member.id;
+      history.leaderIds[raft.term] ??= member.id;
       history.highestLeaderTerm = Math.max(history.highestLeaderTerm, raft.term);
     }
     history.invariants.afterStep(member.slot, this.#watched);
