@@ -80,6 +80,8 @@ export class RequestHandler {
   /** Answers to physical compactions that are still running. Each waits only as long as its compaction runs. */
   #compactions: Settled[] = [];
   readonly #longReads: LongReads;
+  /** Calls that wait until their caller can be identified, and whose clients are still there. */
+  readonly #deferred = new Set<RequestId>();
 
   constructor(options: RequestHandlerOptions) {
     this.#options = options;
@@ -107,6 +109,7 @@ export class RequestHandler {
   /** The client no longer waits for the answer. */
   clientGone(requestId: RequestId): void {
     this.#longReads.clientGone(requestId);
+    this.#deferred.delete(requestId);
   }
 
   /** Answers a write after its entry was applied, or after it failed without one. */
@@ -135,12 +138,8 @@ export class RequestHandler {
       this.#accept(requestId, request, { identity: caller.identity, credential, nowMs });
     else if (caller.type === "refused") outbox.refuse(requestId, caller.refusal);
     else {
-      authenticator.addPending({
-        index: caller.index,
-        startedMs: nowMs,
-        resume: () => this.submit(requestId, request, call),
-        refuse: (late) => outbox.refuse(requestId, late),
-      });
+      const { resume, refuse } = this.#defer(requestId, () => this.submit(requestId, request, call));
+      authenticator.addPending({ index: caller.index, startedMs: nowMs, resume: () => resume(nowMs), refuse });
     }
   }
 
@@ -173,10 +172,28 @@ export class RequestHandler {
   }
 
   #catchUp(requestId: RequestId, request: Request, call: Call): void {
-    const { reads, outbox } = this.#options;
-    const resume = (nowMs: number): void => this.submit(requestId, request, { ...call, nowMs, isCaughtUp: true });
-    const refuse = (refusal: RefusalName): void => outbox.refuse(requestId, refusal);
-    if (!reads.add({ type: "caller", resume, refuse }, call.nowMs)) refuse("tooManyRequests");
+    const submit = (nowMs: number): void => this.submit(requestId, request, { ...call, nowMs, isCaughtUp: true });
+    const { resume, refuse } = this.#defer(requestId, submit);
+    if (!this.#options.reads.add({ type: "caller", resume, refuse }, call.nowMs)) refuse("tooManyRequests");
+  }
+
+  /**
+   * Returns the two ends of a call's wait, which do nothing once its client has gone. A membership change has no timeout,
+   * so without a client, a lost one would keep its place among the proposals for ever.
+   */
+  #defer(
+    requestId: RequestId,
+    submit: (nowMs: number) => void,
+  ): { resume(nowMs: number): void; refuse(refusal: RefusalName): void } {
+    this.#deferred.add(requestId);
+    return {
+      resume: (nowMs) => {
+        if (this.#deferred.delete(requestId)) submit(nowMs);
+      },
+      refuse: (refusal) => {
+        if (this.#deferred.delete(requestId)) this.#options.outbox.refuse(requestId, refusal);
+      },
+    };
   }
 
   #accept(requestId: RequestId, request: Request, call: AcceptedCall): void {
