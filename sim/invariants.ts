@@ -70,6 +70,11 @@ export class Invariants {
     this.#seen[slot] = undefined;
   }
 
+  /** A member founds a new cluster alone. It may use a term again that had a leader of which it never heard. */
+  forgetLeaders(): void {
+    this.#leaders.length = 0;
+  }
+
   afterStep(slot: number, member: Watched): void {
     const { raft } = member;
     const seen = this.#seen[slot];

@@ -80,6 +80,7 @@ export class ServerCluster extends World {
 
   /** Starts a stopped member as the sole member of its cluster. */
   forceNewCluster(host: MemberHost): void {
+    this.invariants.forgetLeaders();
     this.#starts.forceNewCluster = true;
     host.start();
     this.#starts.forceNewCluster = false;
