@@ -180,6 +180,7 @@ export class Member extends MemberView {
     this.#applier.continueLoad(this.#held.count < proposalsMax ? keysPerStepMax : Number.POSITIVE_INFINITY);
     if (this.#applier.isLoading) return;
     reached("snapshot/input-waited-for-load", this.#held.count > 0);
+    this.#authenticator.applied();
     this.#serve(this.#reads.applied(this.#machine.appliedIndex));
     this.#takeAll(this.#held.release(this.#nowMs));
   }
@@ -352,7 +353,7 @@ export class Member extends MemberView {
 
   #backendSynced(writeId: WriteId): void {
     if (!this.#snapshots.backendSynced(writeId)) return;
-    this.#authenticator.applied();
+    if (!this.#applier.isLoading) this.#authenticator.applied();
     this.#serve(this.#reads.applied(this.#readableIndex()));
   }
 

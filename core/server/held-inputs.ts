@@ -25,9 +25,9 @@ export class HeldInputs {
 
   /** Returns false if the input need not wait. */
   hold(input: Input): boolean {
-    if (input.type === "streamClosed") {
-      // Its client expects no further replies, so the inputs that still wait for this stream must not cause one.
-      this.#inputs = this.#inputs.filter((held) => !("streamId" in held && held.streamId === input.streamId));
+    if (input.type === "streamClosed" || input.type === "clientGone") {
+      // Work that has waited longer must not overtake the departure of its client.
+      this.#inputs = this.#inputs.filter((held) => !isEndedBy(held, input));
       return false;
     }
     const mustWait = input.type === "peerMessage" ? stateQueries.has(input.message.type) : !raftInputs.has(input.type);
@@ -42,3 +42,10 @@ export class HeldInputs {
     return inputs;
   }
 }
+
+type Departure = Extract<Input, { readonly type: "streamClosed" | "clientGone" }>;
+
+const isEndedBy = (held: Input, departure: Departure): boolean =>
+  departure.type === "streamClosed"
+    ? "streamId" in held && held.streamId === departure.streamId
+    : "requestId" in held && held.requestId === departure.requestId;

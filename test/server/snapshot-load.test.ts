@@ -3,6 +3,7 @@
  */
 import { expect, test } from "vitest";
 import type { MemberConfig } from "../../core/config.ts";
+import { callsOf, usersAndRoles } from "../kit/auth.ts";
 import { TestCluster } from "../kit/cluster.ts";
 import { accepted, pairs, putOf, rangeOf, watchFrom } from "../kit/requests.ts";
 
@@ -73,4 +74,57 @@ test("the load ends at once when as many inputs wait as may wait", () => {
   cluster.submitAll(away, [read, read, read, read]);
   expect(away.running.isLoading).toBe(true);
   expect(pairs(cluster.call(away, read))).toEqual(["7=old"]);
+});
+
+const root = { type: "certificate", user: "root" } as const;
+
+/** Authentication is on, and a follower that is cut off needs a snapshot. Each step loads one key. */
+function lagWithUsers() {
+  const config = { snapshotEntries: 20, snapshotCatchUpEntries: 0, keysPerStepMax: 1 };
+  const cluster = new TestCluster({ size: 3, config });
+  const leader = cluster.elect();
+  const [away] = cluster.followers;
+  if (away === undefined) throw new Error("no follower");
+  for (const call of callsOf(usersAndRoles({}))) accepted(cluster.call(leader, call));
+  cluster.pass(500);
+  away.isCutOff = true;
+  for (let key = 0; key < keys; key++) accepted(cluster.call(leader, putOf(`${key}`, "old"), root));
+  const install = (): void => {
+    away.isCutOff = false;
+    while (!away.events.some(({ type }) => type === "snapshotInstalled")) cluster.pass(cluster.config.tickMs);
+  };
+  const finishLoad = (): void => {
+    while (away.running.hasPostponed) cluster.submitAll(away, []);
+    cluster.pass(500);
+  };
+  return { cluster, leader, away, install, finishLoad };
+}
+
+test("a call that waits for the entry of its token is resumed only after the load", () => {
+  const { cluster, leader, away, install, finishLoad } = lagWithUsers();
+  const login = cluster.call(leader, { type: "authenticate", name: "root", password: "pw of root" });
+  if (!login?.ok || login.answer.type !== "authenticate") throw new Error("the login has failed");
+  const read = rangeOf("299", undefined, { serializable: true });
+  const id = cluster.submit(away, read, false, { type: "token", token: login.answer.token });
+  // A snapshot ends all tokens, so only a member without authentication goes on to read keys.
+  accepted(cluster.call(leader, { type: "authDisable" }, root));
+  for (let key = 0; key < 30; key++) accepted(cluster.call(leader, putOf(`${key}`, "new")));
+  install();
+  expect(cluster.reply(away, id)).toBeUndefined();
+  finishLoad();
+  expect(pairs(cluster.reply(away, id))).toEqual(["299=old"]);
+});
+
+test("a change that waits for its caller is not proposed if its client leaves during the load", () => {
+  const { cluster, leader, away, install, finishLoad } = lagWithUsers();
+  away.isCutOff = false;
+  const change = { type: "memberUpdate", memberId: away.running.raft.id, peerUrls: ["http://127.0.0.1:1"] } as const;
+  const id = cluster.submit(away, change, false, root);
+  install();
+  cluster.pass(1_500);
+  expect([away.running.isLoading, cluster.reply(away, id)]).toEqual([true, undefined]);
+  cluster.cancel(away, id);
+  const { lastIndex } = leader.running.raft;
+  finishLoad();
+  expect(leader.running.raft.lastIndex).toBe(lastIndex);
 });
