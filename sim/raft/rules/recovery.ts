@@ -40,10 +40,13 @@ export class RecoveryRules {
   #due: MemberId[] = [];
   #ticks = 0;
   #isLossKnown: boolean;
+  /** The highest term in which this incarnation knows its vote: that of its disk, or of its last vote. */
+  #votedTerm: number;
 
   constructor(subject: Subject) {
     this.#subject = subject;
     this.#isLossKnown = subject.raft.hardState.isRecovering;
+    this.#votedTerm = subject.raft.term;
   }
 
   received(message: RaftMessage, before: EarlierState): void {
@@ -101,7 +104,9 @@ export class RecoveryRules {
     if (type !== "voteReply" && type !== "preVoteReply") return;
     if (cause?.type === "vote" || cause?.type === "preVote") this.#checkVote(cause, message.granted, before);
     if (message.granted) this.#checkLimits(to, before.term);
-    if (message.granted && type === "voteReply") this.#checkLimitOfFormerVoter(to);
+    if (!message.granted || type !== "voteReply") return;
+    if (message.term > this.#votedTerm) this.#checkLimitOfFormerVoter(to);
+    this.#votedTerm = message.term;
   }
 
   stepped(): void {
