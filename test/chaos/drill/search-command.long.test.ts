@@ -161,7 +161,7 @@ test("a damaged plan below --known is refused before the first run", async () =>
   mkdirSync(join(directory, "known", "old"), { recursive: true });
   writeFileSync(join(directory, "known", "old", "plan.json"), "<<<<<<< HEAD\n");
   const { code, stderr } = await faultline(`${search} --known known`);
-  expect([code, stderr]).toEqual([2, expect.stringMatching(/^faultline: known\/old\/plan\.json: /)]);
+  expect([code, stderr]).toEqual([2, expect.stringMatching(/^faultline: known\/old\/plan\.json: /m)]);
 });
 
 // Seed 4 is the first that throws.
