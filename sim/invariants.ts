@@ -70,7 +70,7 @@ export class Invariants {
     this.#seen[slot] = undefined;
   }
 
-  /** A member founds a new cluster alone. It may use a term again that had a leader of which it never heard. */
+  /** A member founds a new cluster alone. It may then lead a term that had another leader in the old one. */
   forgetLeaders(): void {
     this.#leaders.length = 0;
   }

@@ -26,7 +26,7 @@ export class HeldInputs {
   /** Returns false if the input need not wait. */
   hold(input: Input): boolean {
     if (input.type === "streamClosed" || input.type === "clientGone") {
-      // Work that has waited longer must not overtake the departure of its client.
+      // Takes effect at once. Otherwise, the member would first resume the calls of a client that has left.
       this.#inputs = this.#inputs.filter((held) => !isEndedBy(held, input));
       return false;
     }

@@ -1,11 +1,11 @@
 /*
  * Decides for which followers a leader keeps entries that a compaction would drop. A follower catches up by a snapshot
- * and then by the entries after it. If a compaction passes it on that way, it needs another snapshot.
+ * and then by the entries after it. If a compaction drops entries that it still needs, it needs another snapshot.
  *
  * That may happen once, so that a single slow transfer does not let the log grow. For each further snapshot the leader
  * holds its log, because the follower would otherwise receive snapshots for ever. A hold ends when its transfer fails, or
- * when the follower has caught up or falls further behind. So a follower that is dead or slower than the writes costs the
- * log about the writes of one transfer, and these have no other limit.
+ * when the follower has caught up or falls further behind. For a dead or slow follower, the log therefore grows by about
+ * the writes of one transfer. Nothing else limits that growth.
  */
 
 import { reached } from "../coverage/reached.ts";

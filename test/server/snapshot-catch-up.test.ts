@@ -54,7 +54,7 @@ test.each([1_600, 2_200, 3_300])("a follower whose link carries %i bytes a tick 
 });
 
 // With some of these sizes, the compaction comes after the snapshot, while appends are on their way. Each of their
-// acknowledgements then starts the next transfer anew.
+// acknowledgements then restarts the next transfer.
 test.each([1_300, 1_600].flatMap((bytes) => [70, 90, 110].map((kilobytes) => ({ bytes, kilobytes }))))(
   "a follower needs at most two snapshots of $kilobytes KB at $bytes bytes a tick, wherever the compaction passes it",
   ({ bytes, kilobytes }) => {

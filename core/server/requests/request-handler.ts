@@ -178,8 +178,8 @@ export class RequestHandler {
   }
 
   /**
-   * Returns the two ends of a call's wait, which do nothing once its client has gone. A membership change has no timeout,
-   * so without a client, a lost one would keep its place among the proposals for ever.
+   * Returns the callbacks that resume or refuse a waiting call. Both do nothing once its client has gone: a membership
+   * change has no timeout, so if it were proposed without a client and then lost, nothing would ever remove it.
    */
   #defer(
     requestId: RequestId,

@@ -66,7 +66,7 @@ export class History {
   /** Commands that a leader has reported as dropped. */
   readonly droppedCommands = new Set<number>();
   highestLeaderTerm = 0;
-  /** By term. */
+  /** By term: the member that has led it. */
   readonly leaderIds: MemberId[] = [];
   /** Orders reads and replies to heartbeats. */
   time = 0;

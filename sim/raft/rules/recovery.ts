@@ -153,8 +153,9 @@ export class RecoveryRules {
   }
 
   /**
-   * Ends the run if this member votes in a term whose leader it has elected together with a former voter, and that voter
-   * has not answered (counterexample 8 in core/raft/recovery/README.md). No answer has the term, so nothing warns it.
+   * Ends the run at the limit of counterexample 8 (core/raft/recovery/README.md). This member and a former voter have
+   * elected a leader, and this member has lost that vote. The former voter has not answered, and no answer reports that
+   * term, so this member cannot know that it votes a second time.
    */
   #checkLimitOfFormerVoter(candidateId: MemberId): void {
     const { member, raft, history } = this.#subject;

@@ -18,6 +18,7 @@ import { type CommandEnd, lineOf, runCommand } from "./command.ts";
 import { notesOfMembers, readMembers } from "./members.ts";
 import { msWithoutMajority, outagesOf } from "./outages.ts";
 import { endText, ProcedureCycle } from "./procedure-cycle.ts";
+import { noLimitText } from "./procedure-target.ts";
 
 export async function openProcedure(
   { file, service }: Pick<Nodes, "file" | "service">,
@@ -78,7 +79,7 @@ function notesOfAvailability({ path, nodes, failoverLimitMs }: NodesFile, observ
   const ms = msWithoutMajority(nodes.map((node) => observer.of(node)));
   return [
     ...(ms > 0 ? [`no majority of the nodes answered for at least ${secondsText(ms)}`] : []),
-    ...(failoverLimitMs === undefined ? [`${path} has no failover-limit, so no gap in the writes fails the run`] : []),
+    ...(failoverLimitMs === undefined ? [noLimitText(path)] : []),
   ];
 }
 

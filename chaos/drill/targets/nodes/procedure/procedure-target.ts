@@ -26,6 +26,10 @@ export function withProcedure(target: Target, file: NodesFile, command: Words): 
   };
 }
 
+/** For the nodes file at that path. The dry run and the result both say it. */
+export const noLimitText = (path: string): string =>
+  `${path} has no failover-limit, so no gap in the writes fails the run`;
+
 function dryRunOf({ path, nodes, steady, commandSeconds, failoverLimitMs }: NodesFile, procedure: Words): string[] {
   const names = nodes.map(({ name }) => name).join(", ");
   return [
@@ -36,7 +40,7 @@ function dryRunOf({ path, nodes, steady, commandSeconds, failoverLimitMs }: Node
     `note     the drill only calls ${names} as a client; it logs in to none, and starts none`,
     `note     each node must serve within ${commandSeconds} s after the command`,
     failoverLimitMs === undefined
-      ? `note     ${path} has no failover-limit, so no gap in the writes fails the run`
+      ? `note     ${noLimitText(path)}`
       : `note     the writes may stop for at most ${failoverLimitMs} ms`,
   ];
 }
