@@ -66,7 +66,7 @@ export function afterFullCollections(listener: () => void): () => void {
   return () => observer.disconnect();
 }
 
-const isFullCollection = ({ detail }: { readonly detail?: unknown }): boolean =>
+const isFullCollection = ({ detail }: { readonly entryType: string; readonly detail?: unknown }): boolean =>
   typeof detail === "object" &&
   detail !== null &&
   "kind" in detail &&

@@ -116,7 +116,7 @@ export class Modules {
       "dns/promises": () => ({ lookup: promisify(dns.lookup) }),
       // Many clients create an agent for each protocol when they are loaded.
       https: () => ({
-        Agent: class extends Agent {
+        Agent: class extends (Agent as new () => object) {
           createConnection = refusalOf(owner, "TLS");
         },
       }),
