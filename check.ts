@@ -12,3 +12,4 @@ export type { HistoryModel } from "./scenarios/workload/model/recorded.ts";
 export { type FaultPlanOptions, faultPlan } from "./sim/program/properties/fault-plan.ts";
 export { type KvHistoryOptions, kvHistory } from "./sim/program/properties/kv-history.ts";
 export { type KvRequestOptions, kvRequest } from "./sim/program/properties/kv-request.ts";
+export type { PortableArbitrary } from "./sim/program/properties/portable-arbitrary.ts";

@@ -1,8 +1,7 @@
 /*
  * Copies the declarations that the entry points need to `dist/bundles/types`, so that the package has no others.
  *
- * They count as CommonJS there, and ES modules can import those. Only the entry points and the files that name fast-check
- * get a second copy: fast-check has separate types for `import` and `require`, which do not accept each other.
+ * They count as CommonJS there, and ES modules can import those. Only the entry points get a second copy.
  */
 import assert from "node:assert";
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -23,28 +22,19 @@ export async function copyDeclarations(
 ): Promise<void> {
   const texts = await usedDeclarations(entries, from);
   const textOf = (path: string): string => texts.get(`${path}.d.ts`) ?? assert.fail(`${path} has no declarations`);
-  const hasModuleCopy = (path: string): boolean => entries.includes(path) || textOf(path).includes('"fast-check"');
   const paths = new Set(entries);
   mkdirSync(to);
   // The loop also visits the files that it adds.
   for (const path of paths) {
     // Older compilers accept no `.ts` in an import.
-    const copyWith = (extensionOf: (imported: string) => string): string =>
-      textOf(path).replace(relativeImport, (_all, name: string) => {
-        const imported = join(dirname(path), name);
-        paths.add(imported);
-        return `"./${nameOf(imported)}.${extensionOf(imported)}"`;
-      });
+    const text = textOf(path).replace(relativeImport, (_all, name: string) => {
+      const imported = join(dirname(path), name);
+      paths.add(imported);
+      return `"./${nameOf(imported)}.js"`;
+    });
     const copy = join(to, nameOf(path));
-    writeFileSync(
-      `${copy}.d.ts`,
-      copyWith(() => "js"),
-    );
-    if (hasModuleCopy(path))
-      writeFileSync(
-        `${copy}.d.mts`,
-        copyWith((imported) => (hasModuleCopy(imported) ? "mjs" : "js")),
-      );
+    writeFileSync(`${copy}.d.ts`, text);
+    if (entries.includes(path)) writeFileSync(`${copy}.d.mts`, text);
   }
   writeFileSync(join(to, "package.json"), '{ "type": "commonjs" }\n');
 }

@@ -88,14 +88,16 @@ test("the simulator decodes machine code and demangles symbols", async ({ skip }
   });
 });
 
-test("the shipped types import only dependencies", () => {
+test("the shipped types import only dependencies, and not fast-check", () => {
   const types = join(installed, "dist/bundles/types");
   const texts = readdirSync(types, { recursive: true, encoding: "utf8" })
     .filter((path) => path.endsWith(".d.ts"))
     .map((path) => readFileSync(join(types, path), "utf8"));
   const imported = texts.flatMap((text) => text.match(/(?<=^import .* from "|import\(")(?!\.|node:)[^"]+/gm) ?? []);
+  expect(texts.join("")).toContain("interface PortableArbitrary");
   expect(Object.keys(manifest.dependencies)).toEqual(expect.arrayContaining([...new Set(imported)]));
-  expect(imported).toContain("fast-check");
+  // They would be the types of our copy, which the user's copy does not accept.
+  expect(imported).not.toContain("fast-check");
 });
 
 test("each package inside a bundle is the lowest version that its dependency allows, or is needed by one", () => {

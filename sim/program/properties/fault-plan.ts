@@ -23,6 +23,7 @@ import {
 } from "../../../scenarios/program/seeds/program-faults.ts";
 import { listOf, objectOf, requireShape, type Shape, trueOrFalse, wholeNumber } from "../../../scenarios/shape.ts";
 import { markGenerated } from "./generated.ts";
+import { type PortableArbitrary, portable } from "./portable-arbitrary.ts";
 
 /** Only `simulate` generates faults that wait for a message. */
 type TimedKind = Exclude<ProgramFaultKind, "criticalMoments">;
@@ -67,7 +68,7 @@ const optionsShape = objectOf(
 );
 
 /** Faults sorted by time, for the option `faults` of `simulate` and `runScenario`. Shrinks to fewer, earlier and shorter faults. */
-export function faultPlan(options: FaultPlanOptions = {}): fc.Arbitrary<ProgramFault[]> {
+export function faultPlan(options: FaultPlanOptions = {}): PortableArbitrary<ProgramFault[]> {
   requireShape(optionsShape, options, "faultPlan");
   const { members = 3, kinds = basicFaultKinds, clients = true, durationMs = 30_000, faultsMax = 10 } = options;
   const names = memberNames(members);
@@ -89,8 +90,8 @@ export function faultPlan(options: FaultPlanOptions = {}): fc.Arbitrary<ProgramF
     );
   };
   // One more random value would change the plans that users repeat by their seeds and paths.
-  if (!sources.includes("lostDisk")) return choices.map((all) => planOf(all));
-  return fc.tuple(choices, fc.constantFrom(...names)).map(([all, stale]) => planOf(all, stale));
+  if (!sources.includes("lostDisk")) return portable(choices.map((all) => planOf(all)));
+  return portable(fc.tuple(choices, fc.constantFrom(...names)).map(([all, stale]) => planOf(all, stale)));
 }
 
 type Source = Track | "lostDisk";

@@ -9,6 +9,7 @@ import type { CallEvent, HistoryEvent, KvOperation, ReturnEvent } from "../../..
 import { applyKv, emptyKvState } from "../../../scenarios/model/kv.ts";
 import { listOf, name, objectOf, requireShape, trueOrFalse, wholeNumber } from "../../../scenarios/shape.ts";
 import { type KvRequestOptions, kvRequest } from "./kv-request.ts";
+import { type PortableArbitrary, portable } from "./portable-arbitrary.ts";
 
 export interface KvHistoryOptions extends KvRequestOptions {
   /** Default: 20. */
@@ -33,7 +34,7 @@ const optionsShape = objectOf(
 );
 
 /** What concurrent clients of a correct etcd may observe. Shrinks to few operations that do not overlap. */
-export function kvHistory(options: KvHistoryOptions = {}): fc.Arbitrary<HistoryEvent[]> {
+export function kvHistory(options: KvHistoryOptions = {}): PortableArbitrary<HistoryEvent[]> {
   requireShape(optionsShape, options, "kvHistory");
   const { operationsMax = 20, unknownOutcomes = true, ...ofRequests } = options;
   const delayMs = fc.integer({ min: 1, max: delayMsMax });
@@ -43,7 +44,8 @@ export function kvHistory(options: KvHistoryOptions = {}): fc.Arbitrary<HistoryE
     { weight: unknownOutcomes ? 1 : 0, arbitrary: fc.constantFrom("request", "reply") },
   );
   const step = fc.record({ operation: kvRequest(ofRequests), requestMs: delayMs, replyMs: delayMs, lost });
-  return fc.array(step, { minLength: 1, maxLength: operationsMax, size: "max" }).map(withAnswer).map(historyOf);
+  const steps = fc.array(step, { minLength: 1, maxLength: operationsMax, size: "max" });
+  return portable(steps.map(withAnswer).map(historyOf));
 }
 
 /** A history without any answer shows nothing, and its verdict is "unknown". */

@@ -5,6 +5,7 @@
 import fc from "fast-check";
 import type { CompareOperation, KvOperation } from "../../../scenarios/history/history.ts";
 import { listOf, name, objectOf, requireShape } from "../../../scenarios/shape.ts";
+import { type PortableArbitrary, portable } from "./portable-arbitrary.ts";
 
 export interface KvRequestOptions {
   /** Default: a, b and c. */
@@ -12,7 +13,7 @@ export interface KvRequestOptions {
 }
 
 /** A range, put, delete or transaction that etcd accepts in every state. Shrinks to a read of the first key. */
-export function kvRequest(options: KvRequestOptions = {}): fc.Arbitrary<KvOperation> {
+export function kvRequest(options: KvRequestOptions = {}): PortableArbitrary<KvOperation> {
   requireShape(objectOf({}, { keys: listOf(name) }), options, "kvRequest");
   const key = fc.constantFrom(...(options.keys ?? ["a", "b", "c"]));
   const value = fc.nat(9).map((number) => `v${number}`);
@@ -36,7 +37,7 @@ export function kvRequest(options: KvRequestOptions = {}): fc.Arbitrary<KvOperat
   const txn = fc
     .tuple(fc.array(compare, { maxLength: 2 }), branch(1), branch(0))
     .map(([compares, success, failure]): KvOperation => ({ op: "txn", compares, success, failure }));
-  return fc.oneof(
+  const request: fc.Arbitrary<KvOperation> = fc.oneof(
     { withCrossShrink: true },
     { weight: 8, arbitrary: ofOneKey },
     {
@@ -46,4 +47,5 @@ export function kvRequest(options: KvRequestOptions = {}): fc.Arbitrary<KvOperat
     span.map((keys): KvOperation => ({ op: "deleteRange", ...keys })),
     { weight: 3, arbitrary: txn },
   );
+  return portable(request);
 }
