@@ -113,6 +113,7 @@ async function check(path: string, options: Options, argv: readonly string[]): P
   const history = await readHistory(path, {
     format: formatOf(options.format),
     workload: workloadOf(options.workload),
+    forModel: model !== undefined,
   });
   const steps = options.budgetS === undefined ? undefined : options.budgetS * stepsPerSecond;
   const verdict = checkHistory(history, { ...options, steps, model });

@@ -13,6 +13,7 @@ import type {
 } from "../../scenarios/history/history.ts";
 import { quoteBytes } from "../../scenarios/history/operation-text.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
+import { valueBeside } from "../../scenarios/workload/texts.ts";
 import { groupBy } from "./groups.ts";
 import { type OperationPair, pairOperations } from "./history/pairs.ts";
 
@@ -191,12 +192,16 @@ function canWrite(operation: Operation, change: Sighting): boolean {
 }
 
 /** `put "a" = "1"` or `delete "a"`. */
-export const changeText = ({ key, value }: Sighting): string =>
-  value === undefined ? `delete ${quoteBytes(key)}` : `put ${quoteBytes(key)} = ${quoteBytes(value)}`;
+export const changeText = ({ key, value }: Sighting, other?: Sighting): string =>
+  value === undefined
+    ? `delete ${quoteBytes(key)}`
+    : `put ${quoteBytes(key)} = ${valueBeside(value, other?.value ?? value)}`;
 
 /** Where the members begin to differ, and which calls can be the reason. */
 export function divergenceText({ revision, sightings, writers, endedLease }: Divergence): string {
-  const changes = sightings.map((sighting) => `${sighting.member} shows ${changeText(sighting)}`).join(", but ");
+  const changes = sightings
+    .map((sighting, at) => `${sighting.member} shows ${changeText(sighting, sightings[at === 0 ? 1 : 0])}`)
+    .join(", but ");
   const difference = `The members first differ at revision ${revision}: ${changes}.`;
   if (endedLease !== undefined) {
     const revoke = writers.map((writer) => `, which ${writerText(writer)} revokes`).join("");

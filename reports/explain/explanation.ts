@@ -240,16 +240,28 @@ const stepTextOf = ({ kind, programEvent, text }: StoryStep): string =>
     stepLengthMax,
   );
 
+const quotedValue = /"([^"\\]*(?:\\.[^"\\]*)*)"/g;
+
 /** As {@link oneLineOf}, with long quoted values cut. */
-export const shortened = (text: string, lengthMax = sentenceLengthMax): string =>
-  oneLineOf(
-    text
-      .replace(/\n.*/s, "")
-      .replace(/"([^"\\]*(?:\\.[^"\\]*)*)"/g, (whole, value: string) =>
-        value.length > valueLengthMax ? `"${firstWords(value, 24)}…${lastWords(value, 12)}"` : whole,
-      ),
+export function shortened(text: string, lengthMax = sentenceLengthMax): string {
+  const line = text.replace(/\n.*/s, "");
+  const values = Array.from(line.matchAll(quotedValue), ([, value = ""]) => value);
+  return oneLineOf(
+    line.replace(quotedValue, (_whole, value: string) => `"${cutAmong(value, values)}"`),
     lengthMax,
   );
+}
+
+/** If another value would look the same, it also keeps the place at which they begin to differ. */
+function cutAmong(value: string, others: readonly string[]): string {
+  const cut = (whole: string, middle = ""): string =>
+    whole.length > valueLengthMax ? `${firstWords(whole, 24)}…${middle}${lastWords(whole, 12)}` : whole;
+  const twin = others.find((other) => other !== value && cut(other) === cut(value));
+  if (twin === undefined) return cut(value);
+  let same = 0;
+  while (value[same] === twin[same]) same++;
+  return cut(value, `${value.slice(Math.max(0, same - 4), same + 8)}…`);
+}
 
 /**
  * Returns the first line. If it is too long it loses its middle, because the result stands at the end. Control characters

@@ -5,7 +5,7 @@
 import { firstWords } from "../../core/text.ts";
 import { storeWorkloadOf } from "../workload/index.ts";
 import { staleCompare } from "../workload/registers/calls.ts";
-import { characterStart, listShownMax, quoteBytes } from "../workload/texts.ts";
+import { listShownMax, quoteBytes, valueBeside } from "../workload/texts.ts";
 import { authText } from "./auth-text.ts";
 import type {
   CompareOperation,
@@ -122,16 +122,6 @@ export function kvText(kv: HistoryKeyValue | undefined, other?: HistoryKeyValue)
   }
   const numbers = fields.length === 0 ? "" : ` (${fields.join(", ")})`;
   return `${quoteBytes(kv.key)} = ${valueBeside(kv.value, other?.value ?? kv.value)}${numbers}`;
-}
-
-/** Quotes a value. If its beginning is that of the other value, it adds the part in which they differ. */
-function valueBeside(value: string, other: string): string {
-  const text = quoteBytes(value);
-  if (value === other || text !== quoteBytes(other)) return text;
-  let same = 0;
-  while (value[same] === other[same]) same++;
-  const from = characterStart(value, same);
-  return `${text} with ${quoteBytes(value.slice(from, characterStart(value, from + 16)))} at byte ${from}`;
 }
 
 /** Joins the first few texts, and counts the others. */

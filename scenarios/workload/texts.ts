@@ -54,6 +54,21 @@ export const quoteKey = (bytes: string): string => quoteBytes(bytes, Number.POSI
 /** As {@link quoteBytes}, for a string of JavaScript. */
 export const quoteText = (text: string): string => quoteBytes(utf8Of(text));
 
+/** Quotes a value. If the other value would look the same, it adds the part in which they differ. */
+export function valueBeside(value: string, other: string, quote: (bytes: string) => string = quoteBytes): string {
+  const text = quote(value);
+  return text === quote(other) ? text + differingPart(value, other) : text;
+}
+
+/** Returns ` with "b" at byte 90`, or nothing for equal values. */
+export function differingPart(value: string, other: string): string {
+  if (value === other) return "";
+  let same = 0;
+  while (value[same] === other[same]) same++;
+  const from = characterStart(value, same);
+  return ` with ${quoteBytes(value.slice(from, characterStart(value, from + 16)))} at byte ${from}`;
+}
+
 /** The position of the first byte of the character to which this byte belongs. */
 export const characterStart = (bytes: string, position: number): number =>
   position -

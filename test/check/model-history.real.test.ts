@@ -3,8 +3,9 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { Readable } from "node:stream";
 import { expect, test } from "vitest";
-import { checkHistory, type HistoryModel, type RecordedCall } from "../../check.ts";
+import { checkHistory, type HistoryModel, type RecordedCall, readHistory } from "../../check.ts";
 import { runCheck } from "../../reports/cli/check-command.ts";
 import { printedBy } from "../kit/printed.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
@@ -84,4 +85,88 @@ test.each([
   checkHistory(swapped, { model, report: at("b.html") });
   for (const page of ["a.html", "b.html"])
     expect(readFileSync(at(page), "utf8")).toContain("which no order of the calls allows");
+});
+
+const account: HistoryModel<number> = {
+  initial: 100,
+  calls: {
+    debit: {
+      step: (sum, amount: number) => sum - amount,
+      allows: (sum, amount: number, left) => left === sum - amount,
+    },
+  },
+};
+const debit = (call: number, output: number, more?: object): RecordedCall => ({
+  client: 0,
+  name: "debit",
+  input: 1,
+  output,
+  call,
+  ret: call + 0.5,
+  status: "ok",
+  ...more,
+});
+
+test("the memory of a search grows with the number of calls, and not with its square, also beside one slow call", () => {
+  const calls = Array.from({ length: 40_000 }, (_, at) => debit(at + 1, 99 - at));
+  const slow = debit(0, 99 - calls.length, { client: 1, ret: calls.length + 1 });
+  expect(checkHistory([slow, ...calls], { model: account }).verdict).toBe("holds");
+});
+
+test("a violation at one key ends the search of a key that is hard to decide", () => {
+  let steps = 0;
+  const counting = (items: number[], item: number): number[] => {
+    steps++;
+    return [...items, item];
+  };
+  const hard = Array.from({ length: 12 }, (_, item) => push(item, 0, { key: "hard" }));
+  const calls = [...hard, take(99, { key: "hard" }), take(1, { key: "easy" })];
+  const { verdict, detail } = checkHistory(calls, {
+    model: { ...model, calls: { ...model.calls, push: { step: counting } } },
+  });
+  expect([verdict, detail]).toEqual(["violated", expect.stringContaining('take() on "easy"')]);
+  expect(steps).toBeLessThan(10_000);
+});
+
+test("an output that looks like the state is shown where it differs", () => {
+  const text = "x".repeat(200);
+  const reading: HistoryModel<string> = {
+    initial: `${text}a`,
+    calls: { take: { allows: (it, _, out) => it === out } },
+  };
+  expect(checkHistory([take(`${text}b`)], { model: reading }).detail).toContain(
+    'the output has "b" at character 200, but the state has "a"',
+  );
+});
+
+const readForModel = (text: string) => readHistory(Readable.from([text]), { forModel: true });
+
+test.each([
+  ["0 :invoke :debit 6\n0 :ok :debit 94\n", "holds"],
+  ["0 :invoke :debit 6\n0 :ok :debit 95\n", "violated"],
+  ["0 :invoke :debit 6\n0 :info :debit 6\n1 :invoke :debit 1\n1 :ok :debit 93\n", "holds"],
+  ["0 :invoke :debit 6\n0 :fail :debit 6\n1 :invoke :debit 1\n1 :ok :debit 93\n", "violated"],
+  ["0 :invoke :debit 6\n1 :invoke :debit 1\n0 :ok :debit 93\n1 :ok :debit 99\n", "holds"],
+  ["0 :invoke :debit 6\n0 :ok :debit 93\n1 :invoke :debit 1\n1 :ok :debit 99\n", "violated"],
+])("a model applies to Jepsen's history %j", async (text, verdict) => {
+  expect(checkHistory(await readForModel(text), { model: account }).verdict).toBe(verdict);
+});
+
+test("a model gets the keys of Jepsen, and its values as JSON", async () => {
+  const event = (type: string, value: string): string =>
+    `{:process 0, :type :${type}, :f :a, :key 7, :value ${value}}\n`;
+  const { contents } = await readForModel(
+    event("invoke", '{:to [:b "c" nil], 1 #{true}, "n" -1.5}') + event("ok", "1"),
+  );
+  expect(contents.type === "events" && contents.events[1]).toMatchObject({
+    operation: { name: "a", key: "7", input: { to: ["b", "c", null], 1: [true], n: -1.5 } },
+  });
+  await expect(readForModel(event("invoke", "[9007199254740993]"))).rejects.toThrow("numbers below 2^53");
+});
+
+test("with a model, a file with Porcupine's fields gets the fields of a call", async () => {
+  const line = '{"ClientId":0,"Input":"a","Call":1,"Output":null,"Return":2}\n';
+  const folder = temporaryFolder({ "queue.ts": `export default ${source};`, "calls.jsonl": line });
+  const printed = await printedBy(() => runCheck([join(folder, "calls.jsonl"), "--model", join(folder, "queue.ts")]));
+  expect(printed).toMatchObject({ code: 2, stderr: expect.stringContaining("client, name, key, input, output, call") });
 });

@@ -206,8 +206,9 @@ function withModel(
   if (model === undefined && format === "calls")
     throw new UsageError(`${name} has the calls of a model; give --model FILE, or the option model of checkHistory`);
   if (model === undefined) return results;
-  const events = contents.type === "events" ? contents.events : [];
-  const calls = callsOf(new CheckContext(events, defaultCheckOptions, { steps }).history, modelWorkload);
+  if (contents.type === "jepsen")
+    throw new UsageError(`${name} was read as a workload of Jepsen; give readHistory the option forModel: true`);
+  const calls = callsOf(new CheckContext(contents.events, defaultCheckOptions, { steps }).history, modelWorkload);
   if (calls.calls.length === 0)
     throw new UsageError(
       `${name} has no calls of a model; leave out the model, or see the format calls in histories.md`,

@@ -48,7 +48,7 @@ export async function readHistory(
   source: string | URL | AsyncIterable<Uint8Array | string>,
   options: ReadOptions = {},
 ): Promise<History> {
-  const valid = { format: formatOf(options.format), workload: workloadOf(options.workload) };
+  const valid = { ...options, format: formatOf(options.format), workload: workloadOf(options.workload) };
   if (source === "-") return readStream("standard input", process.stdin, valid);
   if (source instanceof URL) return readPath(fileURLToPath(source), valid);
   return typeof source === "string" ? readPath(source, valid) : readStream("the stream", source, valid);
@@ -93,9 +93,10 @@ async function* piecesOf(name: string, bytes: AsyncIterable<Uint8Array | string>
 }
 
 /** Call it when the parser has read the whole text. */
-function parsedHistory(name: string, parser: HistoryParser, { workload }: ReadOptions): History {
+function parsedHistory(name: string, parser: HistoryParser, { workload, forModel }: ReadOptions): History {
   const contents = parsing(name, parser, () => parser.end());
   const format = parser.format ?? "faultline";
+  if (workload !== undefined && forModel) throw new UsageError("a model replaces the workload; leave out one of them");
   if (workload === undefined || format === "jepsen") return historyOf(name, format, contents);
   throw new UsageError(`${name} has the format ${format}, and only Jepsen's histories have a workload; leave it out`);
 }

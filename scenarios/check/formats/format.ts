@@ -17,4 +17,6 @@ export function formatNamed(name: string): FormatName | undefined {
   return formatNames.find((known) => known === name);
 }
 
-export type ParsedHistory = { readonly type: "events"; readonly events: readonly HistoryEvent[] } | JepsenHistory;
+export type ParsedHistory =
+  | { readonly type: "events"; readonly events: readonly HistoryEvent[]; readonly openLine?: JepsenHistory["openLine"] }
+  | JepsenHistory;

@@ -14,7 +14,7 @@ const noWatches = "watches: the delivery of events is not checked";
 
 /** Each text has the form "what: consequence". */
 export function missingIn(parsed: ParsedHistory, format: FormatName): string[] {
-  if (format === "calls") return [];
+  if (format === "calls") return missingLineEnd(parsed.openLine);
   return parsed.type === "events" ? missingInEvents(parsed.events, format) : missingInJepsen(parsed);
 }
 
@@ -29,11 +29,7 @@ const limits: { readonly [workload: string]: readonly string[] } = {
 };
 
 function missingInJepsen({ calls, workload, openLine }: JepsenHistory): string[] {
-  const cut = `a line end after line ${openLine}: if the file is truncated, the value in that line may be incomplete`;
-  const open = [
-    ...when(openLine !== undefined, cut),
-    ...openCalls(calls.count((index) => calls.outcome(index) === "open")),
-  ];
+  const open = [...missingLineEnd(openLine), ...openCalls(calls.count((index) => calls.outcome(index) === "open"))];
   const own = limits[workload];
   if (own) return [...open, ...when(calls.hasOnlyReturns, "the times of calls: real time is not checked"), ...own];
   const unread = workload === "set" || workload === "eventual-set" ? unreadAddsOf(calls) : 0;
@@ -82,6 +78,12 @@ function missingInEvents(events: readonly HistoryEvent[], format: FormatName): s
 }
 
 const when = (condition: boolean, text: string): string[] => (condition ? [text] : []);
+
+const missingLineEnd = (line: number | undefined): string[] =>
+  when(
+    line !== undefined,
+    `a line end after line ${line}: if the file is truncated, the value in that line may be incomplete`,
+  );
 
 const openCalls = (count: number): string[] =>
   when(

@@ -11,6 +11,7 @@ import { EdnEvents, eventExample, isJepsenObject, jsonEvents, LogEvents } from "
 import { type Workload, workloadOf } from "../jepsen/workload.ts";
 import { eventOf } from "./faultline.ts";
 import { type FormatName, formatNames, type ParsedHistory } from "./format.ts";
+import { modelEventsOf } from "./jepsen-model-calls.ts";
 import { KvJsonl } from "./kv-jsonl.ts";
 import { isModelCall, ModelCalls } from "./model-calls.ts";
 import { isRobustnessObject, RobustnessReport } from "./robustness.ts";
@@ -20,6 +21,8 @@ export interface ParseOptions {
   readonly format?: FormatName | undefined;
   /** The workload of a Jepsen history. Default: detected from its operations and values. */
   readonly workload?: Workload | undefined;
+  /** True: a model of the user's own will check it. A Jepsen history then needs no workload, and becomes `calls`. */
+  readonly forModel?: boolean | undefined;
 }
 
 /** The syntax is decided when this many characters after the first blanks are there. */
@@ -32,15 +35,17 @@ export class HistoryParser {
   /** Undefined as long as the text has not shown it. */
   format: FormatName | undefined;
   readonly #workload: Workload | undefined;
+  readonly #isForModel: boolean;
   readonly #feed: TextFeed;
   #reader: RecordReader | undefined;
   #records: JsonSink | undefined;
   /** Returns the contents after the last record. */
   #contents: (() => ParsedHistory) | undefined;
 
-  constructor({ format, workload }: ParseOptions) {
+  constructor({ format, workload, forModel = false }: ParseOptions) {
     this.format = format;
     this.#workload = workload;
+    this.#isForModel = forModel;
     const lineOf = (): number => this.#reader?.line ?? 1;
     this.#feed = new TextFeed({
       get line() {
@@ -69,7 +74,7 @@ export class HistoryParser {
     if (head === "" || (head.length < headLength && !isLast)) return undefined;
     if (jsonStart.test(head) || (this.format ?? "jepsen") !== "jepsen") {
       return new JsonRecords((fields, line, record) => {
-        this.#records ??= this.#recordsOf(this.format ?? formatOf(fields));
+        this.#records ??= this.#recordsOf(this.format ?? formatOf(fields, this.#isForModel));
         this.#records(fields, line, record);
       });
     }
@@ -124,13 +129,19 @@ export class HistoryParser {
 
   #jepsen(calls: JepsenCalls, log?: LogEvents): ParsedHistory {
     this.format = "jepsen";
+    if (this.#isForModel) {
+      const events = modelEventsOf(calls);
+      this.format = "calls";
+      return { type: "events", events, openLine: log?.openLine };
+    }
     const workload = workloadOf(calls, this.#workload);
     return { type: "jepsen", calls, workload, otherLines: log?.otherLines ?? 0, openLine: log?.openLine };
   }
 }
 
-function formatOf(first: Fields): FormatName {
+function formatOf(first: Fields, isForModel: boolean): FormatName {
   if (isJepsenObject(first)) return "jepsen";
+  if (isForModel && !("type" in first)) return "calls";
   if (isRobustnessObject(first)) return "etcd-robustness";
   if (isModelCall(first)) return "calls";
   return first["type"] === "meta" && !("scenario" in first) ? "kv-jsonl" : "faultline";

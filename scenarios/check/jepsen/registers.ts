@@ -95,7 +95,9 @@ class Registers {
       }),
     );
     const textOf = (value: KeyValue): string => (typeof value === "number" ? this.#textOf(value) : stringText(value));
-    return checkIndependentKeys({ initial: this.#keyValueOf(initial), keys, textOf }, stepsMax);
+    const bytesOf = (value: KeyValue): string =>
+      utf8Of(typeof value === "number" ? this.calls.values.text(value, Number.POSITIVE_INFINITY) : String(value));
+    return checkIndependentKeys({ initial: this.#keyValueOf(initial), keys, textOf, bytesOf }, stepsMax);
   }
 
   /** Returns a value that a call found before any write was acknowledged. It prefers one that no write explains. */

@@ -112,10 +112,10 @@ export class EdnValues {
     return this.#atomNumbers.has(token);
   }
 
-  /** Returns the value as EDN, with at most 50 items of each collection. */
-  text(value: EdnValue): string {
+  /** Returns the value as EDN, with at most `itemsMax` items of each collection. */
+  text(value: EdnValue, itemsMax = 50): string {
     const kind = this.kindOf(value);
-    const items = Array.from(this.itemsOf(value).subarray(0, 50), (item) => this.text(item)).join(" ");
+    const items = Array.from(this.itemsOf(value).subarray(0, itemsMax), (item) => this.text(item, itemsMax)).join(" ");
     switch (kind) {
       case "nil":
       case "atom":

@@ -7,7 +7,7 @@ import { counted } from "../../../core/text.ts";
 import { groupMap } from "../../grouping.ts";
 import { someOf } from "../../random-values.ts";
 import { aFunction, name, namedOf, objectOf, wholeNumber } from "../../shape.ts";
-import { anyJson, jsonOf, jsonText, shownJson } from "../json.ts";
+import { anyJson, differenceText, jsonOf, jsonText, shownJson } from "../json.ts";
 import type { Anomaly, Awaitable, Calls, Judgement, Offer, StoreWorkload } from "../workload.ts";
 
 /** It has the type of a method, so that a file with any client is also a file with an unknown one. */
@@ -131,10 +131,12 @@ function compareAnswers(calls: Calls<ConditionRequest, ConditionAnswer>["calls"]
     const other = answers.find(({ value }) => jsonText(value) !== jsonText(first?.value));
     if (denied !== undefined || answers.length > 1 || first?.value === true) judged++;
     const shown = denied ? [denied] : first && other ? [first, other] : [];
-    const values = shown.map(({ call, value }) => `${shownJson(value)} at ${call.member}`).join(", but ");
-    const text = `at the end of the time limit after healing, "${condition}" is ${values}`;
+    const [one, two] = shown.map(({ call, value }) => ({ name: call.member, value }));
+    if (one === undefined) return [];
+    const finding = two ? `differs: ${differenceText(one, two)}` : `is ${shownJson(one.value)} at ${one.name}`;
+    const text = `at the end of the time limit after healing, "${condition}" ${finding}`;
     const rule = denied ? "condition-false" : "nodes-disagree";
-    return shown.length === 0 ? [] : [{ rule, text, calls: shown.map(({ call }) => call.id), place: condition }];
+    return [{ rule, text, calls: shown.map(({ call }) => call.id), place: condition }];
   });
   return {
     anomalies,

@@ -8,7 +8,7 @@
 
 import { counted } from "../../../core/text.ts";
 import { aFunction, byTag, listOf, name, namedOf, objectOf, text, trueOrFalse, wholeNumber } from "../../shape.ts";
-import { anyJson, jsonOf, shownJson } from "../json.ts";
+import { anyJson, cutJson, differenceText, jsonOf, shownJson } from "../json.ts";
 import { quoteText } from "../texts.ts";
 import type { Anomaly, Awaitable, Call, Calls, Judgement, Offer, StoreWorkload } from "../workload.ts";
 import { wayOf } from "../workload.ts";
@@ -254,8 +254,15 @@ function anomalyOf(
   byId: ReadonlyMap<number, Call<ModelRequest, ModelAnswer>>,
 ): Anomaly {
   const call = byId.get(rejected);
-  const output = call?.answer?.op === "invoke" ? shownJson(call.answer.output) : "";
+  const value = call?.answer?.op === "invoke" ? call.answer.output : undefined;
+  const output = shownJson(value);
+  const shownState = cutJson(state);
+  // Only the search of a recorded history gives the whole of a long state.
+  const difference =
+    output === shownState && state !== shownState
+      ? differenceText({ name: "the output", value }, { name: "the state", value: JSON.parse(state) })
+      : undefined;
   const after = last.length === 0 ? "at the start" : `after ${byId.get(last.at(-1) ?? 0)?.text()}`;
-  const sentence = `${call?.text()} returns ${output}, which no order of the calls allows; the longest order has the state ${state} ${after}`;
+  const sentence = `${call?.text()} returns ${output}, which no order of the calls allows; the longest order has the state ${shownState} ${after}${difference === undefined ? "" : `; ${difference}`}`;
   return { rule: "model-rejects", text: sentence, calls: [...last, rejected] };
 }

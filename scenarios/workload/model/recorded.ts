@@ -6,7 +6,7 @@ import { aFunction, listOf, namedOf, objectOf, type Shape, trueOrFalse } from ".
 import { anyJson } from "../json.ts";
 import type { Call, Calls, Judgement } from "../workload.ts";
 import { type ModelAnswer, type ModelRequest, model as workload } from "./model.ts";
-import { type Rule, searchOrder } from "./search.ts";
+import { type Rule, searchKeys } from "./search.ts";
 
 /** The field `model` of a store file. Its calls need neither `run` nor `inputs` here. */
 export interface HistoryModel<State = unknown> {
@@ -55,8 +55,9 @@ export function checkRecorded(
     return [{ ...call, request: { ...request, writes, key: model.single ? "" : request.key } }];
   });
   const limits = { steps: steps / stepCost, bytes: searchBytesMax };
-  const searches = workload.closingOf({ ...history, calls }).map((request): ModelCall => {
-    const answer = { op: request.op, ...searchOrder(model.initial, model.calls, request.calls, limits) };
+  const verdicts = searchKeys(model.initial, model.calls, workload.closingOf({ ...history, calls }), limits);
+  const searches = Array.from(verdicts, ([request, verdict]): ModelCall => {
+    const answer = { op: request.op, ...verdict };
     return { id: -1, member: "", request, answer, outcome: "ok", error: "", call: 0, ret: 0, text: () => "" };
   });
   return workload.check({ ...history, calls: [...calls, ...searches] });

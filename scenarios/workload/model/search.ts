@@ -45,30 +45,79 @@ const lastShownMax = 3;
  */
 const unknownCost = 2;
 
-interface Configuration {
+/** The answered calls with a place. Its size depends only on how many calls overlap. */
+interface Placed {
+  /** No call from this position on has a place. */
+  readonly end: number;
+  /** The calls before `end` that have none, in their order. */
+  readonly skipped: readonly number[];
+}
+
+interface Configuration extends Placed {
   readonly state: string;
-  /** A bit for each call that has its place. */
-  readonly placed: bigint;
-  /** The first answered call without a place, and the number of those with one. */
-  readonly first: number;
-  readonly length: number;
+  /** A bit for each unanswered call that has its place. */
+  readonly used: bigint;
   readonly by?: { readonly call: ModelCall; readonly parent: Configuration };
 }
+
+const lengthOf = ({ end, skipped }: Placed): number => end - skipped.length;
+
+type Limits = typeof limitsOfRun;
+type Rules = { readonly [name: string]: Rule };
+/** A violation has the whole state. */
+type Searched =
+  | Exclude<ModelVerdict, { verdict: "unknown" }>
+  | { readonly verdict: "unknown"; readonly bound: keyof Limits };
 
 /**
  * @param all in the order of their calls, without those that failed
  * @throws TypeError if a function of the model throws, or returns a wrong type
  */
-export function searchOrder(
+export function searchOrder(initial: unknown, rules: Rules, all: readonly ModelCall[]): ModelVerdict {
+  const found = searchBothWays(initial, rules, all, limitsOfRun);
+  if (found.verdict === "unknown") return { verdict: "unknown" };
+  return found.verdict === "holds" ? found : { ...found, state: shownJson(JSON.parse(found.state)) };
+}
+
+const firstRoundSteps = 2_000;
+const roundGrowth = 8;
+
+/**
+ * Searches the keys in turn, with a limit that grows from round to round. A round with a violation is the last one, so
+ * a key that is hard to decide does not delay the verdict. A violation has the whole state.
+ *
+ * @param limits for each key
+ * @throws TypeError as {@link searchOrder} does
+ */
+export function searchKeys<Key extends { readonly calls: readonly ModelCall[] }>(
   initial: unknown,
-  rules: { readonly [name: string]: Rule },
-  all: readonly ModelCall[],
-  limits = limitsOfRun,
-): ModelVerdict {
-  const verdict = search(initial, new Model(rules), all, "all", limits);
-  if (verdict.verdict !== "unknown") return verdict;
+  rules: Rules,
+  keys: readonly Key[],
+  limits: Limits,
+): Map<Key, ModelVerdict> {
+  const verdicts = new Map<Key, ModelVerdict>(keys.map((key) => [key, { verdict: "unknown" }]));
+  let left = keys;
+  let isViolated = false;
+  for (let round = firstRoundSteps; left.length > 0 && !isViolated; round *= roundGrowth) {
+    const undecided: Key[] = [];
+    for (const key of left) {
+      const steps = left.length === 1 ? limits.steps : Math.min(round + 4 * key.calls.length, limits.steps);
+      const found = searchBothWays(initial, rules, key.calls, { ...limits, steps });
+      if (found.verdict !== "unknown") verdicts.set(key, found);
+      else if (found.bound === "steps" && steps < limits.steps) undecided.push(key);
+      isViolated ||= found.verdict === "violated";
+    }
+    left = undecided;
+  }
+  return verdicts;
+}
+
+function searchBothWays(initial: unknown, rules: Rules, all: readonly ModelCall[], limits: Limits): Searched {
+  const ofAll = search(initial, new Model(rules), all, "all", limits);
+  if (ofAll.verdict !== "unknown") return ofAll;
   const ofLikely = search(initial, new Model(rules), all, "likely", limits);
-  return ofLikely.verdict === "holds" ? ofLikely : verdict;
+  if (ofLikely.verdict === "violated") return ofAll;
+  return ofLikely.verdict === "holds" || ofLikely.bound === "steps" ? ofLikely : ofAll;
 }
 
 /**
@@ -81,58 +130,62 @@ function search(
   model: Model,
   all: readonly ModelCall[],
   orders: "all" | "likely",
-  limits: typeof limitsOfRun,
-): ModelVerdict {
+  limits: Limits,
+): Searched {
   const isLikely = orders === "likely";
   const answered = all.filter(({ ret }) => ret !== undefined);
-  const calls = [...answered, ...all.filter(({ ret }) => ret === undefined)];
-  const unknown = [...calls.keys()].slice(answered.length);
-  const bitOf = (at: number): bigint => 1n << BigInt(at);
-  const twins = twinsOf(isLikely ? withShownInputs(calls) : calls);
-  let longest: Configuration = { state: jsonText(initial, "model.initial has"), placed: 0n, first: 0, length: 0 };
+  const unknown = all.filter(({ ret }) => ret === undefined);
+  const twins = twinsOf(isLikely ? withShownInputs(unknown, answered) : unknown);
+  let longest: Configuration = { state: jsonText(initial, "model.initial has"), end: 0, skipped: [], used: 0n };
   const open = new Agenda();
   open.add({ from: longest, rank: 0, isOfUnknown: false });
-  const seen = new Visited(answered.length);
+  const seen = new Visited();
   for (let task = open.take(); task !== undefined; task = open.take()) {
     const { from: now, rank, isOfUnknown } = task;
-    const { placed, state } = now;
-    if (now.length === answered.length) return { verdict: "holds", judged: judgedIn(now, model) };
-    if (now.length > longest.length) longest = now;
-    if (model.steps > limits.steps || seen.bytes > limits.bytes) return { verdict: "unknown" };
-    const isFree = (at: number): boolean => (placed & bitOf(at)) === 0n;
-    const { ready, deadline } = readyOf(answered, now.first, isFree);
+    const { used, state } = now;
+    if (lengthOf(now) === answered.length) return { verdict: "holds", judged: judgedIn(now, model) };
+    if (lengthOf(now) > lengthOf(longest)) longest = now;
+    if (model.steps > limits.steps) return { verdict: "unknown", bound: "steps" };
+    if (seen.bytes > limits.bytes) return { verdict: "unknown", bound: "bytes" };
+    const { ready, deadline } = readyOf(answered, now);
     if (isLikely) ready.sort((a, b) => Number(answered[a]?.ret) - Number(answered[b]?.ret));
+    const isFree = (at: number): boolean => (used & bitOf(at)) === 0n;
     const mayBeNext = (at: number, twin = twins[at]): boolean =>
-      isFree(at) && (calls[at]?.call ?? 0) < deadline && (twin === undefined || !isFree(twin));
+      (unknown[at]?.call ?? 0) < deadline && isFree(at) && (twin === undefined || !isFree(twin));
     let next: Configuration[] = [];
     let hasRead = false;
-    for (const at of isOfUnknown ? unknown.filter((each) => mayBeNext(each)) : ready) {
-      const call = calls[at];
+    for (const at of isOfUnknown ? [...unknown.keys()].filter((each) => mayBeNext(each)) : ready) {
+      const call = (isOfUnknown ? unknown : answered)[at];
       const after = call && model.after(state, call);
       if (call === undefined || after === undefined || (isOfUnknown && after === state)) continue;
-      let { first } = now;
-      while (first < answered.length && (first === at || !isFree(first))) first++;
-      const length = now.length + (isOfUnknown ? 0 : 1);
       // A read that fits now never needs a later place.
       hasRead = isLikely ? after === state : model.isRead(call);
-      next = [
-        ...(hasRead ? [] : next),
-        { state: after, placed: placed | bitOf(at), first, length, by: { call, parent: now } },
-      ];
+      if (hasRead) next = [];
+      const { end, skipped } = isOfUnknown ? now : withPlace(now, at);
+      next.push({ state: after, end, skipped, used: isOfUnknown ? used | bitOf(at) : used, by: { call, parent: now } });
       if (hasRead) break;
     }
     if (!isOfUnknown && !hasRead && unknown.length > 0)
       open.add({ from: now, rank: rank - unknownCost, isOfUnknown: true });
-    for (const from of next.reverse()) {
-      if (seen.add(from)) open.add({ from, rank: isOfUnknown ? rank : rank + 1, isOfUnknown: false });
+    for (const candidate of next.reverse()) {
+      const from = seen.add(candidate);
+      if (from !== undefined) open.add({ from, rank: isOfUnknown ? rank : rank + 1, isOfUnknown: false });
     }
   }
-  const { deadline } = readyOf(answered, longest.first, (at) => (longest.placed & bitOf(at)) === 0n);
+  const { deadline } = readyOf(answered, longest);
   const last = orderOf(longest)
     .slice(-lastShownMax)
     .map(({ call }) => call.id);
   const rejected = answered.find(({ ret }) => ret === deadline)?.id ?? 0;
-  return { verdict: "violated", last, state: shownJson(JSON.parse(longest.state)), rejected };
+  return { verdict: "violated", last, state: longest.state, rejected };
+}
+
+const bitOf = (at: number): bigint => 1n << BigInt(at);
+
+function withPlace({ end, skipped }: Placed, at: number): Placed {
+  if (at < end) return { end, skipped: skipped.filter((each) => each !== at) };
+  if (at === end) return { end: at + 1, skipped };
+  return { end: at + 1, skipped: [...skipped, ...Array.from({ length: at - end }, (_, offset) => end + offset)] };
 }
 
 /** Only the pairs of the first few inputs are tried. */
@@ -189,31 +242,38 @@ class Agenda {
 class Visited {
   /** About the memory of the search. */
   bytes = 0;
-  readonly #answered: number;
+  /** Equal states share one text and one number. */
+  readonly #states = new Map<string, { readonly text: string; readonly number: number }>();
   /** By the state and the answered calls with a place. */
   readonly #unanswered = new Map<string, bigint[]>();
 
-  constructor(answered: number) {
-    this.#answered = answered;
-  }
-
-  /** Returns whether the configuration is new. */
-  add({ placed, state }: Configuration): boolean {
-    const name = `${BigInt.asUintN(this.#answered, placed).toString(32)} ${state}`;
-    const used = placed >> BigInt(this.#answered);
+  /** Returns the configuration to keep, or undefined if it is not new. */
+  add(configuration: Configuration): Configuration | undefined {
+    const { end, skipped, used } = configuration;
+    const state = this.#stateOf(configuration.state);
+    const name = [state.number, end, ...skipped].join();
     const known = this.#unanswered.get(name) ?? [];
-    if (known.some((other) => (other & used) === other)) return false;
+    if (known.some((other) => (other & used) === other)) return undefined;
     known.push(used);
     this.bytes += 400 + 2 * name.length;
     this.#unanswered.set(name, known);
-    return true;
+    return { ...configuration, state: state.text };
+  }
+
+  #stateOf(text: string): { readonly text: string; readonly number: number } {
+    const known = this.#states.get(text);
+    if (known !== undefined) return known;
+    const state = { text, number: this.#states.size };
+    this.#states.set(text, state);
+    this.bytes += text.length;
+    return state;
   }
 }
 
-/** Removes each input that is a number which no output contains. */
-function withShownInputs(calls: readonly ModelCall[]): ModelCall[] {
+/** Removes each input that is a number which no output of the answered calls contains. */
+function withShownInputs(calls: readonly ModelCall[], answered: readonly ModelCall[]): ModelCall[] {
   const shown = new Set(
-    JSON.stringify(calls.map(({ output }) => output))
+    JSON.stringify(answered.map(({ output }) => output))
       .match(/\d+/g)
       ?.map(Number),
   );
@@ -223,22 +283,22 @@ function withShownInputs(calls: readonly ModelCall[]): ModelCall[] {
 }
 
 /** The answered calls that real time allows next: those that began before the earliest return without a place. */
-function readyOf(answered: readonly ModelCall[], first: number, isFree: (at: number) => boolean) {
+function readyOf(answered: readonly ModelCall[], { end, skipped }: Placed) {
   const ready: number[] = [];
   let deadline = Number.POSITIVE_INFINITY;
-  for (let at = first; at < answered.length && (answered[at]?.call ?? 0) < deadline; at++) {
-    if (!isFree(at)) continue;
+  for (let free = 0; ; free++) {
+    const at = skipped[free] ?? end + free - skipped.length;
+    const call = answered[at];
+    if (call === undefined || call.call >= deadline) return { ready, deadline };
     ready.push(at);
-    deadline = Math.min(deadline, answered[at]?.ret ?? deadline);
+    deadline = Math.min(deadline, call.ret ?? deadline);
   }
-  return { ready, deadline };
 }
 
 /** For each unanswered call: the previous equal one. Equal calls are placed in their order, which loses no solution. */
 function twinsOf(calls: readonly ModelCall[]): (number | undefined)[] {
   const latest = new Map<string, number>();
-  return calls.map(({ name, input, ret }, at) => {
-    if (ret !== undefined) return undefined;
+  return calls.map(({ name, input }, at) => {
     const text = jsonText([name, input]);
     const twin = latest.get(text);
     latest.set(text, at);

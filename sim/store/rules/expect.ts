@@ -3,6 +3,7 @@
  */
 
 import { firstDifference } from "../../../scenarios/model/first-difference.ts";
+import { valueBeside } from "../../../scenarios/workload/texts.ts";
 import { RuleError } from "../../steps/small-scope.ts";
 import type { MemberView } from "../context.ts";
 import type { Command } from "../operations.ts";
@@ -61,7 +62,9 @@ export function expectSame(member: MemberView, rule: Rule, { of, expected, actua
   const difference = firstDifference(expected, actual);
   if (difference === undefined) return;
   const subject = typeof of === "string" ? of : storeOperationText(of);
-  const values = `expected ${show(difference.expected)}, got ${show(difference.actual)}`;
+  const beside = (value: unknown, other: unknown): string =>
+    typeof value === "string" && typeof other === "string" ? valueBeside(value, other, show) : show(value);
+  const values = `expected ${beside(difference.expected, difference.actual)}, got ${beside(difference.actual, difference.expected)}`;
   if (difference.path === "") fail(member, rule, `${subject}: ${values}`);
   const whole = `\n  expected ${show(expected)}\n  got      ${show(actual)}`;
   fail(member, rule, `${subject}: ${difference.path.replace(/^\./, "")}: ${values}${whole}`);

@@ -5,7 +5,7 @@
 
 import { counted } from "../../../../core/text.ts";
 import { never } from "../../../history/operations.ts";
-import { characterStart, quoteKey } from "../../../workload/texts.ts";
+import { characterStart, differingPart, quoteKey } from "../../../workload/texts.ts";
 import { type LongestOrder, orderShownMax, type Violation } from "../../verdict.ts";
 import { CompiledKey } from "./compiled-key.ts";
 import { smallestEvidence } from "./evidence.ts";
@@ -25,6 +25,8 @@ export interface KeyDomain {
   /** The value before the first operation. */
   readonly initial: KeyValue;
   readonly textOf: (value: KeyValue) => string;
+  /** The bytes of which `textOf` may show only a part. Default: the value itself. */
+  readonly bytesOf?: (value: KeyValue) => string;
 }
 
 /** Longer evidence is shown only from its end, where the history became impossible. */
@@ -108,7 +110,7 @@ export class OneKey implements Part {
 
   /** Continues a legal order with answered operations until none fits. */
   #longestOrder(explained: readonly number[]): LongestOrder {
-    const { initial, textOf } = this.#domain;
+    const { initial, textOf, bytesOf = String } = this.#domain;
     const order = explained.map((position) => this.#operations[position] as DescribedOperation);
     let value = order.reduce((before, { change }) => changed(change, before), initial);
     const placed = new Set(explained);
@@ -126,7 +128,10 @@ export class OneKey implements Part {
     const rejected = next.map(({ id, text, before }) => {
       const found =
         before.type !== "is" ? "another value" : before.value === undefined ? "no key" : textOf(before.value);
-      return { call: id, text, reason: `it found ${found}, but ${state}` };
+      const looksEqual = before.type === "is" && value !== undefined && found === textOf(value);
+      const [own, held] = looksEqual ? [bytesOf(before.value), bytesOf(value)] : ["", ""];
+      const reason = `it found ${found}${differingPart(own, held)}, but ${state}${differingPart(held, own)}`;
+      return { call: id, text, reason };
     });
     const last = order.slice(-orderShownMax).map(({ id, text }) => ({ call: id, text }));
     return { length: order.length, last, state, rejected };
