@@ -4,7 +4,6 @@
  */
 
 import { faultlineLine, flagsOfMode } from "../../reports/command-line.ts";
-import { UsageError } from "../../reports/exit-code.ts";
 import { repeatLine } from "../../reports/explain/repeat-line.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import type { CompiledScenario } from "../../reports/files/scenario-file/compile.ts";
@@ -17,7 +16,6 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult, Trace } from "../../scenarios/run.ts";
 import { planOf } from "../cluster/runner.ts";
-import { BuildError } from "../guest/compile/go/build-error.ts";
 import type { Launcher } from "../guest/native/linux/tracee.ts";
 import type { ProgramUse } from "../guest/native/remembered/programs.ts";
 import { guestScope, runOnGuests } from "../guest/scope.ts";
@@ -192,7 +190,7 @@ interface Simulated {
   readonly reached: ReachedPoints;
 }
 
-const isForUser = (error: unknown): error is Error => error instanceof UsageError || error instanceof BuildError;
+const isForUser = (error: unknown): error is Error => error instanceof Error && error.name === "UsageError";
 
 function usageErrorOf(error: unknown): Refusal {
   if (isForUser(error)) return { usageError: error.message };

@@ -3,6 +3,7 @@
  * moves only while the program waits for a timer or a reply.
  */
 
+import { MisuseError } from "../../scenarios/program/misuse.ts";
 import type { TrialResult } from "../../scenarios/program/trial.ts";
 import type { Release } from "../cluster/clients/simulated-transport.ts";
 import { detectEscapes } from "../sandbox/escapes.ts";
@@ -25,7 +26,8 @@ export async function runSimulated<Result>(trial: Trial<Result>, release: Releas
 /** Runs the program to its end in virtual time. */
 async function drive<Result>(trial: Trial<Result>, stage: Stage): Promise<ProgramRun<Result>> {
   const run: ProgramRun<Result> = new ProgramRun(trial, stage.cluster, () => [ownTimers(time.timers)], stage);
-  const [turns, pool] = [new Turns(), new ThreadPool()];
+  const turns = new Turns();
+  const pool = new ThreadPool((problem) => run.fail(new MisuseError(problem)));
   await turns.next();
   const time = new VirtualTime(trial.plan.seed, processView, run.fail, isInRun);
   const isProgramRunning = (): boolean => turns.isInTurn() && isInRun();

@@ -5,6 +5,7 @@
 import { createHook } from "node:async_hooks";
 import { promiseHooks } from "node:v8";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
+import { arePromisesTracked } from "../node-internals/event-loop.ts";
 import { replace } from "./replace.ts";
 
 interface Escape {
@@ -66,12 +67,12 @@ export function detectEscapes(
   fail: (error: unknown) => void,
   isProgramRunning: () => boolean,
   adopt: (type: string, resource: object) => void,
-  isVirtual: (type: string) => boolean = () => false,
+  isVirtual: (type: string, resource: object) => boolean = () => false,
 ): () => void {
   const init = (_id: number, type: string, _trigger: number, resource: object): void => {
     if (type === "PROMISE" || !isProgramRunning()) return;
     const problem = escapes.get(type);
-    if (problem === undefined || isVirtual(type)) {
+    if (problem === undefined || isVirtual(type, resource)) {
       adopt(type, resource);
       return;
     }
@@ -84,8 +85,7 @@ export function detectEscapes(
     queueMicrotask(() => fail(error));
   };
   // With any such hook, Node also tracks each promise, which slows `fetch` down. Only other hooks need that.
-  const arePromisesTracked = Object.getOwnPropertySymbols(Promise.resolve()).length > 0;
-  const restore = replace(promiseHooks, arePromisesTracked ? {} : { createHook: () => () => undefined });
+  const restore = replace(promiseHooks, arePromisesTracked() ? {} : { createHook: () => () => undefined });
   const hook = createHook({ init }).enable();
   restore();
   return () => hook.disable();

@@ -31,7 +31,13 @@ export function seedRandomSources(seed: number): readonly (() => void)[] {
     "xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx".replace(/[xy]/g, (digit) =>
       (digit === "x" ? next.int32() & 15 : 8 + (next.int32() & 3)).toString(16),
     );
+  // Version 7 begins with the time.
+  const randomUUIDv7 = (): string => {
+    const time = Date.now().toString(16).padStart(12, "0");
+    return `${time.slice(0, 8)}-${time.slice(8)}-7${randomUUID().slice(15)}`;
+  };
   return [
+    replace(crypto, "randomUUIDv7" in crypto ? { randomUUIDv7 } : {}),
     replace(Math, { random: seedrandom.alea(`${seed}/Math.random`).double }),
     replace(crypto, { randomBytes, randomFill, randomFillSync, randomInt, randomUUID }),
     replace(crypto.webcrypto, { getRandomValues: randomFillSync, randomUUID }),

@@ -7,18 +7,30 @@
  */
 
 import { types } from "node:util";
-
-type Method = (this: object, ...parameters: unknown[]) => unknown;
+import { type CryptoJob, isCryptoJob, isZlibHandle, type ZlibHandle } from "../node-internals/jobs.ts";
+import { NodeReleaseError } from "../node-internals/probe.ts";
 
 export class ThreadPool {
   /** Jobs that are still on the thread pool. */
   readonly #jobs: Promise<unknown>[] = [];
   #lastQueued: Promise<unknown> = Promise.resolve();
+  readonly #giveUp: (problem: string) => void;
+
+  /** @param giveUp ends the run, because this release of Node has other native objects */
+  constructor(giveUp: (problem: string) => void) {
+    this.#giveUp = giveUp;
+  }
 
   /** Call this with each asynchronous resource that the program creates. */
   adopt(type: string, resource: object): void {
-    if (type === "ZLIB") adoptStream(resource);
-    else if (type.endsWith("REQUEST") && "run" in resource) this.#adoptJob(resource);
+    try {
+      if (isZlibHandle(type, resource)) adoptStream(resource);
+      else if (isCryptoJob(type, resource)) this.#adoptJob(resource);
+    } catch (thrown) {
+      if (!(thrown instanceof NodeReleaseError)) throw thrown;
+      // Code in a hook must not create resources, and ending the run does.
+      queueMicrotask(() => this.#giveUp(thrown.message));
+    }
   }
 
   /** Starts the job when those queued before it have ended. Its result arrives in an immediate of the virtual clock. */
@@ -39,42 +51,40 @@ export class ThreadPool {
     return Promise.allSettled(this.#jobs.splice(0));
   }
 
-  /** A job with a callback has it in `ondone`. Newer releases of Node return a promise for Web Crypto. */
-  #adoptJob(job: object): void {
-    const run: Method = Reflect.get(job, "run");
-    Reflect.set(job, "run", (...parameters: unknown[]): unknown => {
-      const ondone: unknown = Reflect.get(job, "ondone");
+  #adoptJob(job: CryptoJob): void {
+    const { run } = job;
+    job.run = (...parameters) => {
+      const { ondone } = job;
       if (typeof ondone === "function") {
         let results: unknown[] = [];
         const ended = new Promise((resolve) => {
-          Reflect.set(job, "ondone", (...values: unknown[]) => {
+          job.ondone = (...values) => {
             results = values;
             resolve(undefined);
-          });
+          };
         });
         this.#jobs.push(ended);
-        setImmediate(() => Reflect.apply(ondone, job, results));
+        setImmediate(() => ondone.apply(job, results));
       }
       const result = run.apply(job, parameters);
       if (!types.isPromise(result)) return result;
       this.#jobs.push(result);
       return new Promise((resolve) => setImmediate(resolve, result));
-    });
+    };
   }
 }
 
-/** A stream of `zlib` can do each write synchronously. It gets its callback in `init`. */
-function adoptStream(handle: object): void {
-  const init: Method = Reflect.get(handle, "init");
-  const writeSync: Method = Reflect.get(handle, "writeSync");
-  Reflect.set(handle, "init", (...parameters: unknown[]): unknown => {
+/** A stream of `zlib` can do each write synchronously. */
+function adoptStream(handle: ZlibHandle): void {
+  const { init, writeSync } = handle;
+  handle.init = (...parameters) => {
     const onWritten = parameters.find((parameter) => typeof parameter === "function");
     if (onWritten !== undefined) {
-      Reflect.set(handle, "write", (...chunk: unknown[]): void => {
+      handle.write = (...chunk) => {
         writeSync.apply(handle, chunk);
         setImmediate(() => Reflect.apply(onWritten, handle, []));
-      });
+      };
     }
     return init.apply(handle, parameters);
-  });
+  };
 }

@@ -3,9 +3,10 @@
  */
 
 import { replace } from "../../sandbox/replace.ts";
+import { wallClockOf } from "../../sandbox/wall-clock.ts";
 import { nsPerMs } from "../machine/timeline.ts";
 import { ended, type ScriptProcess } from "./loop/process.ts";
-import { refusing } from "./refusals.ts";
+import { picked, refusing } from "./refusals.ts";
 
 const RealDate = Date;
 const realPerformance = performance;
@@ -57,6 +58,12 @@ export const ScriptDate = Object.assign(Object.defineProperty(OwnDate, "name", {
   parse: RealDate.parse,
   UTC: RealDate.UTC,
 });
+
+/** `Temporal` of all processes, where Node has it. */
+export const temporalGlobals = picked(
+  wallClockOf(() => ScriptDate.now()),
+  "Temporal",
+);
 
 /** The class `File` of all processes. It makes Node's own files, whose default date would be the real one. */
 export const ScriptFile = new Proxy(File, {

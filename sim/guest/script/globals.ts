@@ -4,27 +4,35 @@
 
 import { Channel } from "node:diagnostics_channel";
 import dns from "node:dns";
+import fs from "node:fs";
 import { ServerResponse } from "node:http";
 import { Server, Socket } from "node:net";
+import { machine } from "node:os";
 import { dirname } from "node:path";
 import process from "node:process";
 import { importName, type NodeScript } from "../../../scenarios/store/node-script.ts";
+import { fetchInternals, isPoolKey } from "../../node-internals/fetch.ts";
+import { fileAccesses } from "../../node-internals/files.ts";
+import { httpInternals } from "../../node-internals/http.ts";
+import { tcpInternals } from "../../node-internals/sockets.ts";
 import { windowed } from "../machine/windowed-random.ts";
-import { clocksOf, ScriptDate, ScriptFile } from "./clocks.ts";
+import { clocksOf, ScriptDate, ScriptFile, temporalGlobals } from "./clocks.ts";
 import { cryptoMethodsOf } from "./crypto.ts";
 import { FileBinding } from "./files/binding.ts";
 import { FileCalls } from "./files/file-calls.ts";
 import { ProjectFiles } from "./files/project-files.ts";
+import { writeFunctions } from "./files/write-file.ts";
+import { sharedUnknowns } from "./known-members.ts";
 import type { Lifecycle, ScriptProcess } from "./loop/process.ts";
 import { requireCallback, Timers } from "./loop/timers.ts";
 import { Modules } from "./modules.ts";
-import { type FetchPool, fetchPoolOf, newGlobalAgent, responseMethods } from "./net/http.ts";
+import { fetchPoolOf, newGlobalAgent } from "./net/http.ts";
 import { lookupOf } from "./net/names.ts";
 import { serverMethodsOf, socketMethodsOf } from "./net/tcp.ts";
 import { globalObjectOf, type OwnProperties, type View } from "./own-properties.ts";
 import { ProcessObject } from "./process-object.ts";
 import { ScriptProgram } from "./program.ts";
-import { picked, refusalOf } from "./refusals.ts";
+import { picked, refusalOf, refusing, standInsOf } from "./refusals.ts";
 
 /** A script, and how a command starts it. */
 export interface Invocation {
@@ -36,16 +44,20 @@ export interface Invocation {
 interface Surroundings {
   readonly properties: OwnProperties;
   readonly view: View;
-  readonly Pool: FetchPool;
 }
 
 const realMicrotask = queueMicrotask;
-/** Whether undici keeps the pool of `fetch` in this global. The package from npm looks there too. */
-const isPoolKey = (key: string | symbol): boolean => String(key).includes("undici.globalDispatcher");
+/** Node 20 has none. */
+const realNavigator: object | undefined = Reflect.get(globalThis, "navigator");
+
+/** Probes the private parts of Node that each process needs. Nothing may be replaced yet. @throws NodeReleaseError */
+export function probeForProcesses(): void {
+  for (const probe of [fetchInternals, fileAccesses, tcpInternals, httpInternals, sharedUnknowns]) probe();
+}
 
 /** Fills the view of a new process. No process may be running. */
 export function boot(owner: ScriptProcess, { script, args, variables }: Invocation, around: Surroundings): Lifecycle {
-  const { properties, view, Pool } = around;
+  const { properties, view } = around;
   const define = (host: object, values: object): void => properties.define(view, host, values);
   const program = ScriptProgram.of(script);
   const timers = new Timers(owner);
@@ -57,25 +69,27 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
   const life = new ProcessObject(owner, { words, variables, clocks, files, getBuiltinModule: modules.builtIn });
   const random = windowed(owner.launch.random.fork("Math.random"), owner.machine);
   const claim = (key: string | symbol): void => properties.claim(view, globalThis, key);
+  const pools = fetchInternals();
   const usePool = (key: string | symbol): void => {
     if (!isPoolKey(key) || view.changes.some((it) => it.key === key)) return;
     claim(key);
-    if (key in globalThis) Reflect.set(globalThis, key, fetchPoolOf(Pool, owner, timers));
+    if (key in globalThis) Reflect.set(globalThis, key, pools.formAt(key, fetchPoolOf(pools.Pool, owner, timers)));
   };
-  const poolKeys = Object.getOwnPropertySymbols(globalThis).filter(isPoolKey);
   // That of the sandbox, which keeps each response from the garbage collector.
   const sharedFetch = fetch;
 
+  for (const { host, prefix, names } of sharedUnknowns()) define(host, standInsOf(owner, prefix, host, names));
   define(globalThis, {
     ...timers.functions,
     Date: ScriptDate,
     File: ScriptFile,
+    ...temporalGlobals,
     performance: clocks.performance,
     ...picked(life, "process console"),
     ...steadyGlobalsOf(owner),
     fetch(...given: Parameters<typeof fetch>): Promise<Response> {
       if (/^https:/i.test(Object(given[0]).url ?? given[0])) owner.refuse("uses TLS");
-      for (const key of poolKeys) usePool(key);
+      for (const key of pools.keys) usePool(key);
       return sharedFetch(...given);
     },
   });
@@ -95,12 +109,13 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
     bindStore: refusalOf(owner, "Channel.bindStore"),
   });
   for (const [host, methods] of cryptoMethodsOf(owner)) define(host, methods);
-  define(binding.native, binding.functions);
+  for (const access of fileAccesses()) define(access.host, binding.replacementsOf(access));
+  define(fs, writeFunctions());
   define(dns, { lookup: lookupOf(owner) });
   define(Socket.prototype, socketMethodsOf(owner, timers));
   define(Server.prototype, serverMethodsOf(owner));
-  define(ServerResponse.prototype, responseMethods);
-  define(Object(process.getBuiltinModule("_http_agent")), { globalAgent: newGlobalAgent() });
+  define(ServerResponse.prototype, httpInternals().responseMethods);
+  define(httpInternals().agentHolder, { globalAgent: newGlobalAgent() });
 
   const main = script.isModule ? undefined : { id: ".", filename: script.path, path: dirname(script.path) };
   life.load(
@@ -110,11 +125,10 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
   return life;
 }
 
-/** Replaces the globals whose behaviour depends on the garbage collector or on other threads. */
+/** Replaces the globals whose behaviour depends on the garbage collector or on the computer. */
 function steadyGlobalsOf(owner: ScriptProcess): object {
-  const refused = ["BroadcastChannel", "MessageChannel", "WebSocket", "EventSource", "PerformanceObserver"];
   return {
-    ...Object.fromEntries(refused.filter((name) => name in globalThis).map((name) => [name, refusalOf(owner, name)])),
+    ...(realNavigator && { navigator: navigatorOf(owner, realNavigator) }),
     [importName]: (specifier: unknown) => owner.refuse(`loads "${specifier}" with eval or Function`),
     WeakRef: StrongRef,
     FinalizationRegistry: SilentRegistry,
@@ -124,6 +138,14 @@ function steadyGlobalsOf(owner: ScriptProcess): object {
     },
   };
 }
+
+/** It agrees with the simulated node:os. */
+const navigatorOf = (owner: ScriptProcess, real: object): object =>
+  refusing(owner, "navigator", Object.getPrototypeOf(real), {
+    ...picked(real, "userAgent language languages"),
+    hardwareConcurrency: 1,
+    platform: `linux ${machine()}`,
+  });
 
 class StrongRef {
   readonly #target: object;

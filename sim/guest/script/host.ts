@@ -9,7 +9,6 @@ import { isTimeLimit } from "../world/watchdog.ts";
 import { hideRealClock } from "./clocks.ts";
 import { boot, type Invocation } from "./globals.ts";
 import { ScriptProcess } from "./loop/process.ts";
-import type { FetchPool } from "./net/http.ts";
 import { OwnProperties, type View } from "./own-properties.ts";
 import { ScriptProgram } from "./program.ts";
 
@@ -27,7 +26,6 @@ export class ScriptHost {
   running: ScriptProcess | undefined;
   readonly #properties = new OwnProperties();
   readonly #cleanups: ScriptProcess["cleanups"][] = [];
-  readonly #Pool: FetchPool;
   readonly #wake: () => void;
   /** The view of a process during its first callback. */
   #loading: View | undefined;
@@ -35,8 +33,7 @@ export class ScriptHost {
   #giveUp: Start["giveUp"] | undefined;
 
   /** @param wake asks the sandbox to run the ticks and promise jobs before the next event */
-  constructor(Pool: FetchPool, wake: () => void) {
-    this.#Pool = Pool;
+  constructor(wake: () => void) {
     this.#wake = wake;
     // Each socket compares itself with this stream, which Node opens at its first use.
     void process.stderr;
@@ -64,7 +61,7 @@ export class ScriptHost {
     this.#giveUp = start.giveUp;
     this.#restoreClock ??= hideRealClock();
     const started = new ScriptProcess({ ...start, enter, refuse }, (owner) =>
-      properties.outside(() => boot(owner, invocation, { properties, view, Pool: this.#Pool })),
+      properties.outside(() => boot(owner, invocation, { properties, view })),
     );
     this.#cleanups.push(started.cleanups);
     return started;

@@ -12,33 +12,13 @@ import { promisify } from "node:util";
 import { ipText } from "../machine/net/addresses.ts";
 import { userId } from "./files/functions.ts";
 import { readFile } from "./files/read-file.ts";
+import { unknownMembersOf } from "./known-members.ts";
 import type { ScriptProcess } from "./loop/process.ts";
 import type { Timers } from "./loop/timers.ts";
 import { dgramOf } from "./net/udp.ts";
-import { picked, refusalOf, refusing } from "./refusals.ts";
+import { picked, refusalOf, refusing, standInsOf } from "./refusals.ts";
 
-/** These modules only compute, or reach the world through parts that are replaced. Each lists its exceptions. */
-const usable: Readonly<Record<string, string>> = {
-  assert: "",
-  buffer: "",
-  constants: "",
-  crypto: "createECDH ECDH createDiffieHellman DiffieHellman getDiffieHellman publicEncrypt setEngine setFips",
-  events: "",
-  fs: "opendir opendirSync watch watchFile openAsBlob cp cpSync",
-  http: "WebSocket",
-  net: "_createServerHandle",
-  path: "",
-  punycode: "",
-  querystring: "",
-  readline: "",
-  stream: "",
-  string_decoder: "",
-  url: "",
-  util: "",
-  zlib: "",
-};
-
-/** Of the other modules, only these parts are Node's own. */
+/** Of the modules that known-members.ts does not list, only these parts are Node's own. */
 const harmless: Readonly<Record<string, string>> = {
   diagnostics_channel: "channel tracingChannel hasSubscribers Channel",
   os: "EOL devNull endianness arch machine",
@@ -85,18 +65,19 @@ export class Modules {
   #make(name: string): unknown {
     if (name === "process" || name === "console") return Reflect.get(globalThis, name);
     const real: object = Object(this.#outside(() => process.getBuiltinModule(`node:${name}`)));
-    const exceptions = usable[name.replace(/\/.*/, "")];
-    if (exceptions === undefined)
+    const unknown = unknownMembersOf(name, real);
+    if (unknown === undefined)
       return refusing(this.#owner, name, real, { ...picked(real, harmless[name] ?? ""), ...this.#ownPartsOf(name) });
+    // The process sees its own stand-ins in such a module.
     if (typeof real === "function") return real;
-    const refused = exceptions.split(" ").filter((key) => key in real);
     const own = {
-      ...Object.fromEntries(refused.map((key) => [key, refusalOf(this.#owner, `${name}.${key}`)])),
+      ...this.#outside(() => standInsOf(this.#owner, `${name}.`, real, unknown)),
       ...(name === "fs" && { readFile, promises: this.builtIn("fs/promises") }),
     };
     // A package that patches this copy changes no other process.
     return Object.create(Object.prototype, {
-      ...Object.getOwnPropertyDescriptors(real),
+      // This leaves out the members whose keys are symbols.
+      ...Object.fromEntries(Object.entries(Object.getOwnPropertyDescriptors(real))),
       ...Object.getOwnPropertyDescriptors(own),
     });
   }

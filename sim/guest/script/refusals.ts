@@ -5,6 +5,8 @@
 
 import { AsyncResource } from "node:async_hooks";
 import { clearTimeout } from "node:timers";
+import { isKnownFileRequest } from "../../node-internals/files.ts";
+import { checksConnections } from "../../node-internals/http.ts";
 import type { ScriptProcess } from "./loop/process.ts";
 import { isReplacedHandle } from "./net/udp.ts";
 
@@ -27,15 +29,29 @@ export function refusing<Own extends object>(owner: ScriptProcess, name: string,
     if (key in own) continue;
     const { value, get } = Reflect.getOwnPropertyDescriptor(real, key) ?? { value: Reflect.get(real, key) };
     const isData = get === undefined && (Object(value) !== value || key === "constants");
-    const refusal = refusalOf(owner, `${name}.${key}`);
-    // Each use of an object, such as `dns.promises`, begins with one of its properties.
-    Reflect.set(
-      own,
-      key,
-      isData ? value : typeof value === "function" ? refusal : new Proxy(refusal, insideOf(refusal)),
-    );
+    Reflect.set(own, key, isData ? value : standInOf(owner, `${name}.${key}`, value));
   }
   return own;
+}
+
+/** Returns a replacement for each of these members of the object. @param prefix precedes a name in the message */
+export const standInsOf = (owner: ScriptProcess, prefix: string, real: object, names: readonly string[]): object =>
+  Object.fromEntries(names.map((key) => [key, standInOf(owner, prefix + key, Reflect.get(real, key))]));
+
+function standInOf(owner: ScriptProcess, name: string, real: unknown): unknown {
+  const refusal = refusalOf(owner, name);
+  // Each use of an object, such as `dns.promises`, begins with one of its properties.
+  if (typeof real !== "function") return new Proxy(refusal, insideOf(refusal));
+  const isStatic = (key: string): boolean =>
+    !(key in refusal) && typeof Reflect.getOwnPropertyDescriptor(real, key)?.value === "function";
+  return Object.assign(
+    refusal,
+    Object.fromEntries(
+      Object.getOwnPropertyNames(real)
+        .filter(isStatic)
+        .map((key) => [key, refusal]),
+    ),
+  );
 }
 
 const insideOf = (refusal: () => never): ProxyHandler<() => never> => ({
@@ -49,7 +65,7 @@ export const picked = (real: object, names: string): Record<string, unknown> =>
 /** Node's names for the asynchronous resources that end in simulated time, and give the same result in each run. */
 const simulatedResources = new Set(
   [
-    "TickObject Microtask Immediate FSREQCALLBACK ZLIB HTTPINCOMINGMESSAGE HTTPCLIENTREQUEST BLOBREADER",
+    "TickObject Microtask Immediate ZLIB HTTPINCOMINGMESSAGE HTTPCLIENTREQUEST BLOBREADER",
     "CHECKPRIMEREQUEST CIPHERREQUEST DERIVEBITSREQUEST HASHREQUEST KEYEXPORTREQUEST PBKDF2REQUEST SCRYPTREQUEST",
     "SIGNREQUEST VERIFYREQUEST",
   ].flatMap((line) => line.split(" ")),
@@ -58,12 +74,12 @@ const simulatedResources = new Set(
 /** The last line of defence. Call it with each asynchronous resource that Node creates while the process runs. */
 export function checkResource(owner: ScriptProcess, type: string, resource: object): void {
   if (simulatedResources.has(type) || resource instanceof AsyncResource) return;
+  if (type === "FSREQCALLBACK" && isKnownFileRequest(type, resource)) return;
   if (type === "UDPWRAP" && isReplacedHandle()) return;
   if (type === "Timeout") {
     // The timer is not in Node's lists yet.
     void Promise.resolve().then(() => Reflect.apply(clearRealTimer, undefined, [resource]));
-    // With this timer, an HTTP server compares the age of its requests with the real clock.
-    if (/checkConnections/.test(Reflect.get(resource, "_onTimeout").name)) return;
+    if (checksConnections(resource)) return;
   }
   const isRandom = /^(?:KEY(?:PAIR)?GEN|RANDOM)/.test(type);
   owner.giveUp(isRandom ? "generates a key with real random numbers" : `uses a real resource of Node (${type})`);

@@ -3,11 +3,12 @@
  */
 
 import { once } from "node:events";
-import { createReadStream, readFileSync, stat } from "node:fs";
-import { access, opendir, readFile } from "node:fs/promises";
+import { appendFile, createReadStream, readFileSync, stat } from "node:fs";
+import { access, opendir, readFile, writeFile } from "node:fs/promises";
 import { createServer as createHttpServer, get, type RequestListener } from "node:http";
 import { connect as connectHttp2, createServer as createHttp2Server } from "node:http2";
 import { connect } from "node:net";
+import { join } from "node:path";
 import { Duplex } from "node:stream";
 import { text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
@@ -20,6 +21,7 @@ import { Network } from "../../../sim/guest/machine/net/network.ts";
 import { Timeline } from "../../../sim/guest/machine/timeline.ts";
 import { ClientSandbox } from "../../../sim/guest/servers/store/client-sandbox.ts";
 import { SimRandom } from "../../../sim/random.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
 const [serverIp, host, port] = [0x0a00_0001, "10.0.0.1", 8_080];
 const origin = `http://${host}:${port}`;
@@ -228,6 +230,16 @@ test("asynchronous calls to real files end in their order, and take no virtual t
     return [...seen, ...texts];
   });
   expect([value, noted, nowMs]).toEqual([[true, false, "ENOENT", content, content], [], 0]);
+});
+
+test("a write of a whole file takes no virtual time, with a promise and with a callback", async () => {
+  const path = join(temporaryFolder(), "file");
+  const { value, noted, nowMs } = await simulated({ emit: () => undefined }, async () => {
+    await writeFile(path, "a");
+    await promisify(appendFile)(path, "b");
+    return readFile(path, "utf8");
+  });
+  expect([value, noted, nowMs]).toEqual(["ab", [], 0]);
 });
 
 test("opendir is reported, because it ends in real time", async () => {

@@ -76,6 +76,14 @@ const cases: Record<string, Case> = {
       Function("return process")() === process, process.getBuiltinModule("os").hostname());`,
     expected: { lines: ["2026 2026 true true lone"], code: 0 },
   },
+  "an id of version 7 and the navigator are simulated, where Node has them": {
+    source: `const id = require("crypto").randomUUIDv7?.();
+      console.log(id === undefined || Math.abs(parseInt(id.replace("-", "").slice(0, 12), 16) - Date.now()) < 2,
+        id === undefined || /^[\\da-f]{8}-[\\da-f]{4}-7[\\da-f]{3}-[89ab][\\da-f]{3}-[\\da-f]{12}$/.test(id),
+        globalThis.navigator?.hardwareConcurrency ?? 1,
+        Math.abs((globalThis.Temporal?.Now.instant().epochMilliseconds ?? Date.now()) - Date.now()) < 2);`,
+    expected: { lines: ["true true 1 true"], code: 0 },
+  },
   "an uncaught error names its source": {
     source: "setTimeout(function tick() { (null as any).x; });",
     expected: { lines: expect.arrayContaining([expect.stringMatching(/at .*tick.*case-\d+.mts:2:/)]), code: 1 },
@@ -158,6 +166,10 @@ const cases: Record<string, Case> = {
     'await fs.promises.mkdir(import.meta.dirname + "/escaped")',
     "changes .*escaped .*",
   ),
+  "a write to it with a callback": {
+    source: 'fs.appendFile(import.meta.dirname + "/escaped", "", () => console.log("goes on"));',
+    expected: { lines: [], obstacle: expect.stringMatching(/^lone changes .*escaped /) },
+  },
   "a file elsewhere": refused('fs.existsSync("/elsewhere")', "reads /elsewhere .*"),
 };
 

@@ -4,6 +4,7 @@
  */
 
 import { bundleNode } from "../../../reports/files/scenario-file/compile-node.ts";
+import { newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import type { GuestProcess } from "../../../sim/guest/machine/process.ts";
 import { machineWithData } from "../../../sim/guest/native/alone.ts";
 import { ClientSandbox } from "../../../sim/guest/servers/store/client-sandbox.ts";
@@ -35,7 +36,10 @@ async function run({ file, starts = 1, killAtEffect, losesPower }: LoneTask): Pr
   machine.disk.tree.syncAll();
   const result: LoneResult = { lines: [] };
   const ofClient = (what: unknown): void => void result.lines.push(`the client got: ${what}`);
-  const sandbox = new ClientSandbox({ seed: 1 }, { onUncaught: ofClient, onUnsupported: ofClient, onLine: ofClient });
+  const sandbox = new ClientSandbox(
+    { seed: 1, machine: newestMachine, store: { target: file, hash: "", inProcess: true } },
+    { onUncaught: ofClient, onUnsupported: ofClient, onLine: ofClient },
+  );
   sandbox.connect({ network: machine.network, ip: 0, hosts: new Map() });
   let effects = 0;
   for (let start = 1; start <= starts && result.obstacle === undefined; start++) {

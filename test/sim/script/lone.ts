@@ -13,12 +13,23 @@ import type { LoneResult, LoneTask } from "./lone-runner.ts";
 /** This Node, and those that FAULTLINE_NODES lists. */
 export const nodePrograms = [process.execPath, ...(process.env["FAULTLINE_NODES"]?.split(":") ?? [])];
 
-/** Runs the tasks one after the other in one thread of that Node. */
-export async function runLone(node: string, tasks: readonly LoneTask[]): Promise<readonly LoneResult[]> {
+/** Runs the tasks one after the other in one thread of that Node. @param preload a module that changes Node first */
+export async function runLone(
+  node: string,
+  tasks: readonly LoneTask[],
+  preload?: string,
+): Promise<readonly LoneResult[]> {
   // A loader for TypeScript would use real files in the background, so the runner gets the compiled product.
   const source = readFileSync(join(import.meta.dirname, "lone-runner.ts"), "utf8");
   const dist = pathToFileURL(join(import.meta.dirname, "../../../dist"));
   const { code } = await transform(source.replace(/"\.\.\/\.\.\/\.\.(.*)\.ts"/g, `"${dist}$1.js"`), { loader: "ts" });
-  const { stdout } = await promisify(execFile)(node, ["--input-type=module", "-e", code, JSON.stringify(tasks)]);
+  const options = preload === undefined ? [] : ["--import", pathToFileURL(preload).href];
+  const { stdout } = await promisify(execFile)(node, [
+    ...options,
+    "--input-type=module",
+    "-e",
+    code,
+    JSON.stringify(tasks),
+  ]);
   return JSON.parse(stdout);
 }

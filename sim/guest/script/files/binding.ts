@@ -1,27 +1,20 @@
 /*
  * Replaces the native module behind node:fs for one process. Synchronous calls, callbacks, promises and streams all pass
- * through it, so Node's own code serves each of them. A native function that is not simulated ends the run.
+ * through it, so Node's own code serves each of them. Each member that is not simulated ends the run.
  */
 
-import process from "node:process";
 import { types } from "node:util";
 import type { Random } from "../../../../core/index.ts";
+import { type FileAccess, type FileJob, nativeFiles } from "../../../node-internals/files.ts";
 import { nsPerUs } from "../../machine/timeline.ts";
 import { windowed } from "../../machine/windowed-random.ts";
 import { ended, phases, type ScriptProcess } from "../loop/process.ts";
 import { fileErrorOf } from "../loop/system-errors.ts";
+import { standInsOf } from "../refusals.ts";
 import { Failure, type FileCalls, type Steps } from "./file-calls.ts";
 import { type FileFunction, fileFunctionsOf, LaterFailure } from "./functions.ts";
 
 type Done = (error: unknown, value?: unknown) => void;
-
-/** One argument of an asynchronous call is a request with a callback, or a mark that asks for a promise. */
-interface NativeFiles {
-  readonly FSReqCallback: new () => { oncomplete: Done };
-  readonly kUsePromises: symbol;
-  /** `realpathSync` looks here for the result of its last `lstat`. */
-  readonly statValues: Float64Array;
-}
 
 /** A thread of Node's pool begins a call after such a time. So calls that are in progress together can swap their order. */
 const beginUs = { min: 10, spread: 60 };
@@ -30,7 +23,7 @@ const errorsAfterEndMax = 100;
 
 /** The replacements for one process. */
 export class FileBinding {
-  readonly native: NativeFiles = Reflect.get(process, "binding")("fs");
+  readonly #native = nativeFiles();
   readonly #owner: ScriptProcess;
   readonly #calls: FileCalls;
   readonly #random: Random;
@@ -42,18 +35,30 @@ export class FileBinding {
     this.#random = windowed(owner.launch.random.fork("thread pool"), owner.machine);
   }
 
-  /** One for each function of `native`. */
-  get functions(): Record<string, unknown> {
+  /** Returns one for each of these members. */
+  replacementsOf({ host, prefix, names }: FileAccess): object {
+    const refusals = (unknown: readonly string[]) => standInsOf(this.#owner, `the native fs.${prefix}`, host, unknown);
+    if (host !== this.#native) return refusals(names);
     const known: Record<string, FileFunction> = {
       ...fileFunctionsOf(this.#calls, this.#owner),
       openFileHandle: { syscall: "open", paths: 1, run: this.#openHandle.bind(this) },
     };
-    const replacementOf = (name: string, simulated = known[name]) =>
-      simulated === undefined
-        ? () => this.#owner.refuse(`needs the function ${name} of node:fs`)
-        : (...given: unknown[]) => this.#call(simulated, given);
-    const real = Object.entries(this.native).filter(([name, it]) => typeof it === "function" && /^[a-z]/.test(name));
-    return Object.fromEntries(real.map(([name]) => [name, replacementOf(name)]));
+    const replacementOf = (name: string, called: FileFunction): unknown =>
+      name.endsWith("Job") ? this.#jobClassOf(called) : (...given: unknown[]) => this.#call(called, given);
+    const simulated = names.flatMap((name) => (known[name] ? [[name, replacementOf(name, known[name])]] : []));
+    return { ...Object.fromEntries(simulated), ...refusals(names.filter((name) => !known[name])) };
+  }
+
+  /** A job gets the arguments of its function in its constructor. Its callback gets the list that the function returns. */
+  #jobClassOf(called: FileFunction): unknown {
+    const begin = (given: readonly unknown[], job: FileJob): void => {
+      const request = new this.#native.FSReqCallback();
+      request.oncomplete = (error, results) => job.ondone(error, ...(Array.isArray(results) ? results : []));
+      this.#call(called, [...given, request]);
+    };
+    return function Job(this: FileJob, ...given: unknown[]): void {
+      this.run = () => begin(given, this);
+    };
   }
 
   *#openHandle(path: string, flags: number, mode: number): Steps<object> {
@@ -61,14 +66,14 @@ export class FileBinding {
     const close = { syscall: "close", paths: 0, run: () => this.#calls.close(fd) };
     return {
       fd,
-      close: () => this.#call(close, [this.native.kUsePromises]),
+      close: () => this.#call(close, [this.#native.kUsePromises]),
       getAsyncId: () => 0,
       readStart: () => this.#owner.refuse("reads a file as a web stream"),
     };
   }
 
   #call(called: FileFunction, given: readonly unknown[]): unknown {
-    const { kUsePromises, FSReqCallback, statValues } = this.native;
+    const { kUsePromises, FSReqCallback, statValues } = this.#native;
     const steps = stepsOf(called, given);
     // Such a path may be refused, and only the stack of this call shows its place.
     const isUrgent = given.slice(0, called.paths).some((path) => /^(?:\.\.|\/(?!data\b))/.test(String(path)));

@@ -1,6 +1,6 @@
 /*
  * The functions of Node's native module for files, made of system calls. Source: how lib/fs.js and
- * lib/internal/fs/promises.js of Node 20 to 24 call them.
+ * lib/internal/fs/promises.js of Node 20 to 26 call them.
  */
 
 import { constants } from "node:fs";
@@ -62,7 +62,7 @@ function contentFunctionsOf(calls: FileCalls): Record<string, FileFunction> {
       if (fd !== file) calls.close(fd);
     }
   }
-  function* writeAll(file: string | number, data: string | Buffer, flags: number, mode: number): Steps {
+  function* writeAll(file: string | number, data: string | Uint8Array, flags: number, mode: number): Steps {
     const fd = typeof file === "number" ? file : yield* calls.open(file, flags, mode);
     try {
       for (let rest = Buffer.from(data); rest.length > 0; ) rest = rest.subarray(yield* calls.write(fd, rest));
@@ -107,6 +107,14 @@ function contentFunctionsOf(calls: FileCalls): Record<string, FileFunction> {
       calls.write(fd, Buffer.from(text, Buffer.isEncoding(encoding) ? encoding : "utf8"), offsetOf(position)),
     ),
     writeFileUtf8: row("open", 1, writeAll),
+    // The descriptor -1 says that the job has read all of the file.
+    ReadFileJob: row("open", 1, function* (path: string, flags: number) {
+      const bytes = yield* readAll(path, flags);
+      return [bytes, -1, bytes.length];
+    }),
+    WriteFileJob: row("open", 1, (path: string, flags: number, mode: number, data: ArrayBufferView) =>
+      writeAll(path, bytesOf(data), flags, mode),
+    ),
     copyFile: row("copyfile", 2, function* (from: string, to: string, mode: number) {
       const flags = O_WRONLY | O_CREAT | O_TRUNC | (mode & constants.COPYFILE_EXCL ? O_EXCL : 0);
       yield* writeAll(to, yield* readAll(from, O_RDONLY), flags, calls.nodeAt(from).permissions | 0o200);
@@ -154,6 +162,32 @@ function nameFunctionsOf(calls: FileCalls, { machine, launch }: ScriptProcess): 
     if (node?.type === "directory") for (const name of [...node.entries.keys()]) yield* removeAll(`${path}/${name}`);
     if (node !== undefined) yield* calls.remove(path, node.type === "directory");
   }
+  // libuv sorts the names.
+  function list(path: string): readonly (readonly [string, TreeNode])[] {
+    const node = calls.nodeAt(path);
+    if (node.type !== "directory") throw new Failure(errno.ENOTDIR);
+    check(may("read", node) ? 0 : errno.EACCES);
+    return [...node.entries].sort(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
+  }
+  /** Lists one level after the other, and follows symbolic links. */
+  function listAll(root: string, encoding: Encoding, withTypes: boolean): unknown {
+    const folders = [""];
+    const lists: ReturnType<typeof list>[] = [];
+    const paths: string[] = [];
+    // The loop also visits the folders that it adds.
+    for (const folder of folders) {
+      const entries = list(folder === "" ? root : `${root}/${folder}`);
+      const inside = entries.map(([name]) => posix.join(folder, name));
+      lists.push(entries);
+      paths.push(...inside);
+      folders.push(...inside.filter((path) => typeAt(`${root}/${path}`) === "directory"));
+    }
+    const all = (names: readonly string[]) => names.map((name) => encoded(name, encoding));
+    if (!withTypes) return all(paths);
+    const entries = lists.flat();
+    const types = entries.map(([, { type }]) => kinds[type].entry);
+    return [all(entries.map(([name]) => name)), types, lists.map(({ length }) => length), all(folders)];
+  }
   return {
     mkdir: row("mkdir", 1, (path: string, mode: number, isRecursive: boolean) =>
       isRecursive ? makeAll(path, mode) : calls.makeDirectory(path, mode),
@@ -182,12 +216,9 @@ function nameFunctionsOf(calls: FileCalls, { machine, launch }: ScriptProcess): 
       return encoded(node.target, encoding);
     }),
     realpath: row("realpath", 1, (path: string, encoding: Encoding) => encoded(calls.realPathOf(path), encoding)),
-    // libuv sorts the names.
+    readdirRecursive: row("scandir", 1, listAll),
     readdir: row("scandir", 1, (path: string, encoding: Encoding, withTypes: boolean) => {
-      const node = calls.nodeAt(path);
-      if (node.type !== "directory") throw new Failure(errno.ENOTDIR);
-      check(may("read", node) ? 0 : errno.EACCES);
-      const entries = [...node.entries].sort(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
+      const entries = list(path);
       const names = entries.map(([name]) => encoded(name, encoding));
       return withTypes ? [names, entries.map(([, { type }]) => kinds[type].entry)] : names;
     }),

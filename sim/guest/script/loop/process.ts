@@ -8,6 +8,7 @@ import { AsyncResource } from "node:async_hooks";
 import { StringDecoder } from "node:string_decoder";
 import { type ExitStatus, statusOfCommand } from "../../../../scenarios/drive/exit.ts";
 import { LineStreams } from "../../../../scenarios/drive/line-streams.ts";
+import { testedReleases } from "../../../node-internals/probe.ts";
 import { Descriptors } from "../../machine/descriptors.ts";
 import type { Machine } from "../../machine/machine.ts";
 import type { GuestProcess, Launch } from "../../machine/process.ts";
@@ -137,7 +138,8 @@ export class ScriptProcess implements GuestProcess {
 
   /** The program has not caught this error or rejection. */
   fail(thrown: unknown, rejected?: object): void {
-    if (isOfInternals(thrown)) this.giveUp(`meets a part of this release of Node that fails ("${thrown.message}")`);
+    if (isOfInternals(thrown))
+      this.giveUp(`meets a part of this release of Node that fails ("${thrown.message}"; ${testedReleases})`);
     // The compiler does not see an import in a text that the program builds.
     if (Object(thrown).code === "ERR_VM_DYNAMIC_IMPORT_CALLBACK_MISSING") this.giveUp("imports with eval or Function");
     if (!this.hasEnded) this.#lifecycle.onUncaught(thrown, rejected);

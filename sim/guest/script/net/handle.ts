@@ -3,19 +3,11 @@
  * Node's own code still checks the arguments, orders the events and words the errors.
  */
 
-import { assert } from "../../../../core/index.ts";
 import type { Address } from "../../machine/net/addresses.ts";
 import type { GuestSocket } from "../../machine/net/guest-socket.ts";
 import { phases, type ScriptProcess } from "../loop/process.ts";
 import { statusOf } from "../loop/system-errors.ts";
 import { infoOf, ipOfText } from "./names.ts";
-
-/** Finds a private symbol of Node among the properties of one of its objects. */
-export function symbolOf(holder: object, description: string): symbol {
-  const symbol = Object.getOwnPropertySymbols(holder).find((each) => each.description === description);
-  assert(symbol !== undefined, "this release of Node has the usual fields in its sockets", description);
-  return symbol;
-}
 
 /** Node calls the public methods. Each returns 0 or an error number of libuv. */
 export abstract class Handle<Kind extends GuestSocket> {

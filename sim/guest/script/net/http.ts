@@ -1,31 +1,16 @@
 /*
- * The parts of node:http and `fetch` that would share connections between processes, or read the real clock.
+ * The parts of node:http and `fetch` that would share connections between processes.
  */
 
-import { Agent, ServerResponse } from "node:http";
+import { Agent } from "node:http";
 import { connect, type Socket } from "node:net";
+import type { FetchPool } from "../../../node-internals/fetch.ts";
 import type { ScriptProcess } from "../loop/process.ts";
 import type { Timers } from "../loop/timers.ts";
 
-/** The class `Agent` of undici, the library inside `fetch`. */
-export type FetchPool = new (options: object) => NonNullable<RequestInit["dispatcher"]>;
-
-const storeHeader: (...given: unknown[]) => void = Reflect.get(ServerResponse.prototype, "_storeHeader");
 /** The defaults of undici. */
 const connectMs = 10_000;
 const keepAliveMs = 60_000;
-
-/** The methods of `ServerResponse.prototype` for each process. Node would take the header Date from the real clock. */
-export const responseMethods = {
-  _storeHeader(this: ServerResponse & { _header: string }, ...given: unknown[]): void {
-    const { sendDate } = this;
-    this.sendDate = false;
-    storeHeader.apply(this, given);
-    this.sendDate = sendDate;
-    if (sendDate && !/\r\ndate:/i.test(this._header))
-      this._header = this._header.replace(/\r\n(?=Connection:|\r\n)/, `\r\nDate: ${new Date().toUTCString()}\r\n`);
-  },
-};
 
 /** An empty `http.globalAgent`, with Node's defaults. */
 export const newGlobalAgent = (): Agent => new Agent({ keepAlive: true, scheduling: "lifo", timeout: 5_000 });

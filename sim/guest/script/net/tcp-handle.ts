@@ -3,8 +3,9 @@
  * Source: how lib/net.js and lib/internal/stream_base_commons.js of Node use their handles.
  */
 
-import process from "node:process";
 import { bytesPerEvent } from "../../../../scenarios/budget/meter.ts";
+import { freeParserOf } from "../../../node-internals/http.ts";
+import { type StreamField, tcpInternals } from "../../../node-internals/sockets.ts";
 import { errno } from "../../machine/errno.ts";
 import { families, options } from "../../machine/net/guest-socket.ts";
 import { StreamSocket } from "../../machine/net/stream-socket.ts";
@@ -16,15 +17,7 @@ interface Request {
   oncomplete(status: number, ...more: unknown[]): void;
 }
 
-type Field = "kReadBytesOrError" | "kArrayBufferOffset" | "kBytesWritten" | "kLastWriteWasAsync" | "kLastWriteErr";
-let shared: (Record<Field, number> & { readonly streamBaseState: Int32Array }) | undefined;
-
-/** A handle passes its results to Node in one shared array. */
-function report(field: Field, value: number): void {
-  const binding: NonNullable<typeof shared> = shared ?? Reflect.get(process, "binding")("stream_wrap");
-  shared = binding;
-  binding.streamBaseState[binding[field]] = value;
-}
+const report = (field: StreamField, value: number): void => tcpInternals().report(field, value);
 
 /** libuv reads so much at a time. */
 const received = new Uint8Array(65_536);
@@ -46,14 +39,7 @@ export class TcpHandle extends Handle<StreamSocket> {
   #unsent: { bytes: Uint8Array; readonly request: Request } | undefined;
 
   /** The HTTP parser of a connection that is still open at the end of a run would keep the whole run in memory. */
-  readonly #freeParser = (): void => {
-    for (const symbol of Object.getOwnPropertySymbols(this)) {
-      const parser: { remove(): void; close(): void } | undefined = Object(Reflect.get(this, symbol)).parser;
-      if (parser?.constructor.name !== "HTTPParser") continue;
-      parser.remove();
-      parser.close();
-    }
-  };
+  readonly #freeParser = (): void => freeParserOf(this);
 
   protected get isActive(): boolean {
     return this.#isReading || (this.#connecting ?? this.#unsent ?? this.socket?.listener) !== undefined;

@@ -3,12 +3,14 @@
  */
 
 import dgram, { type RemoteInfo } from "node:dgram";
+import { NodeReleaseError } from "../../../node-internals/probe.ts";
+import { replaceUdpHandle } from "../../../node-internals/sockets.ts";
 import { errno } from "../../machine/errno.ts";
 import { DatagramSocket } from "../../machine/net/datagram-socket.ts";
 import { families, options } from "../../machine/net/guest-socket.ts";
 import type { ScriptProcess } from "../loop/process.ts";
 import { statusOf } from "../loop/system-errors.ts";
-import { Handle, symbolOf } from "./handle.ts";
+import { Handle } from "./handle.ts";
 import { infoOf, ipOfText } from "./names.ts";
 
 const bindFlags = { onlyIpv6: 1, reuseAddress: 4 } as const;
@@ -142,11 +144,13 @@ function whileCreating(create: () => dgram.Socket): dgram.Socket {
 export function dgramOf(owner: ScriptProcess): object {
   function createSocket(...given: Parameters<typeof dgram.createSocket>): dgram.Socket {
     const socket = whileCreating(() => Reflect.construct(dgram.Socket, given, new.target ?? dgram.Socket));
-    const state: { handle: { lookup: unknown; close(): void } } = Reflect.get(socket, symbolOf(socket, "state symbol"));
-    const real = state.handle;
     const handle = new UdpHandle(owner, Reflect.get(socket, "type") === "udp6" ? families.ipv6 : families.ipv4);
-    state.handle = Object.assign(handle, { lookup: real.lookup, [symbolOf(real, "owner_symbol")]: socket });
-    real.close();
+    try {
+      replaceUdpHandle(socket, handle);
+    } catch (thrown) {
+      if (thrown instanceof NodeReleaseError) owner.refuse(`uses UDP (${thrown.message})`);
+      throw thrown;
+    }
     return socket;
   }
   createSocket.prototype = dgram.Socket.prototype;

@@ -13,6 +13,10 @@ import os from "node:os";
 import { Writable } from "node:stream";
 import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import { runTicks } from "../../../node-internals/event-loop.ts";
+import { fetchInternals, untilParserIsCompiled } from "../../../node-internals/fetch.ts";
+import { nativeFiles } from "../../../node-internals/files.ts";
+import { clientSocketInternals } from "../../../node-internals/sockets.ts";
 import { detectEscapes } from "../../../sandbox/escapes.ts";
 import { isQueuedFileRequest, queueFileRequests } from "../../../sandbox/file-requests.ts";
 import { replace } from "../../../sandbox/replace.ts";
@@ -20,9 +24,10 @@ import { ThreadPool } from "../../../sandbox/thread-pool.ts";
 import { catchUncaught } from "../../../sandbox/uncaught.ts";
 import { VirtualTime } from "../../../sandbox/virtual-time.ts";
 import type { Timeline } from "../../machine/timeline.ts";
+import { probeForProcesses } from "../../script/globals.ts";
 import { ScriptHost } from "../../script/host.ts";
 import { checkResource } from "../../script/refusals.ts";
-import { agentOfNode, untilParserIsCompiled, useNodeFetch } from "./client-fetch.ts";
+import { useNodeFetch } from "./client-fetch.ts";
 import { releasedFetch } from "./client-released-fetch.ts";
 import { type ClientMachine, ClientSockets } from "./client-sockets.ts";
 
@@ -35,8 +40,6 @@ export interface SandboxObserver {
 
 /** Node's own function, also while timers are replaced. */
 const realImmediate = setImmediate;
-/** Runs all ticks and promise callbacks that are due. It must not be called from such a callback. Node does not document it. */
-const runTicks: (() => void) | undefined = Reflect.get(process, "_tickCallback");
 /** Node's HTTP/2 passes a frame through up to three immediates before it reaches the socket or the caller. */
 const quietTurnsOfHttp2 = 4;
 
@@ -44,8 +47,9 @@ export class ClientSandbox {
   readonly scripts: ScriptHost;
   readonly #observer: SandboxObserver;
   readonly #time: VirtualTime;
-  readonly #agent = agentOfNode();
-  readonly #threadPool = new ThreadPool();
+  readonly #threadPool = new ThreadPool((problem) =>
+    this.#observer.onUnsupported(`or a node starts a job, but ${problem}`),
+  );
   readonly #restorers: (() => void)[];
   #sockets: ClientSockets | undefined;
   #isActive = true;
@@ -53,14 +57,17 @@ export class ClientSandbox {
   #hasRealImmediate = false;
   #isInTicks = false;
 
+  /** @throws NodeReleaseError */
   constructor(plan: Pick<Plan, "seed" | "store" | "machine">, observer: SandboxObserver) {
+    for (const probe of [fetchInternals, nativeFiles, clientSocketInternals]) probe();
+    if (plan.store?.inProcess) probeForProcesses();
     // This module keeps the timers that it finds when it is loaded.
     process.getBuiltinModule("node:http2");
     const { onUncaught } = observer;
     const { execSync, execFileSync, spawnSync } = childProcess;
     const isReleased = machineVersionOf(plan) === 1;
     this.#observer = observer;
-    this.scripts = new ScriptHost(this.#agent, this.wake);
+    this.scripts = new ScriptHost(this.wake);
     this.#time = new VirtualTime(plan.seed, { clockOffsetMs: () => 0, startMs: () => 0 }, onUncaught);
     this.#restorers = [
       () => this.#time.restore(),
@@ -71,7 +78,7 @@ export class ClientSandbox {
         // Node runs the remaining ticks in an immediate of its own, which is virtual now. An idle thread would end instead.
         realImmediate(() => undefined);
       }),
-      isReleased ? replace(globalThis, { fetch: releasedFetch(observer.onUnsupported) }) : useNodeFetch(this.#agent),
+      isReleased ? replace(globalThis, { fetch: releasedFetch(observer.onUnsupported) }) : useNodeFetch(),
       replace(console, { ...consoleOf(observer.onLine) }),
       replace(childProcess, {
         execSync: this.#beforeRun(execSync),
@@ -110,7 +117,7 @@ export class ClientSandbox {
         onUncaught,
         () => true,
         adopt,
-        (type) => this.scripts.running !== undefined || isQueuedFileRequest(type),
+        (type, resource) => this.scripts.running !== undefined || isQueuedFileRequest(type, resource),
       ),
     );
   }
@@ -131,7 +138,7 @@ export class ClientSandbox {
       this.scripts.leave();
       return !isOver() && this.#step(timeline);
     };
-    await untilParserIsCompiled(this.#agent);
+    await untilParserIsCompiled();
     do {
       await this.#turn();
       await this.#outsidePromises(() => advance(step));

@@ -3,6 +3,7 @@
  * `Socket.prototype.connect`, so no connection reaches a real network.
  */
 import { isIPv4, Socket as NodeSocket } from "node:net";
+import { clientSocketInternals } from "../../../node-internals/sockets.ts";
 import { replace } from "../../../sandbox/replace.ts";
 import type { Network } from "../../machine/net/network.ts";
 import { ClientConnection, type ConnectionObserver, refusalOf } from "./client-connection.ts";
@@ -53,7 +54,7 @@ export class ClientSockets {
     const target = hosts.get(name);
     const onConnect = given.at(-1);
     if (typeof onConnect === "function") own.once("connect", () => onConnect.call(own));
-    if (own.destroyed) reopen(own);
+    if (own.destroyed) clientSocketInternals().reopen(own);
     if ("encrypted" in own) onUnsupported("uses TLS, whose random numbers no seed reaches");
     else if (typeof path === "string") onUnsupported("uses a Unix socket, but runs on another machine than the nodes");
     else if (target !== undefined) {
@@ -83,13 +84,6 @@ export class ClientSockets {
     const onIdle = () => own.emit("timeout");
     this.#idleTimers.set(own, setTimeout(onIdle, own.timeout));
   }
-}
-
-/** Does what Node's own `connect` does with a socket that was closed. */
-function reopen(own: NodeSocket): void {
-  Reflect.apply(Reflect.get(own, "_undestroy"), own, []);
-  // After the end of the peer's stream, Node has replaced this method by one that fails.
-  Reflect.deleteProperty(own, "write");
 }
 
 const unknownHost = (hostname: string): Error =>

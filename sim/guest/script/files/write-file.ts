@@ -1,0 +1,21 @@
+/*
+ * Keeps `writeFile` and `appendFile` with a callback on the replaced native module. On Node 26 they use a class of
+ * native jobs that node:fs has saved. The form with a promise looks that class up at each call.
+ */
+
+import fs from "node:fs";
+import { callbackify, types } from "node:util";
+import { nativeFiles } from "../../../node-internals/files.ts";
+
+const { writeFile } = fs;
+const withPromise = callbackify(fs.promises.writeFile);
+
+function writeWithoutJob(...given: unknown[]): void {
+  const [file, data] = given;
+  const isData = typeof data === "string" || types.isArrayBufferView(data);
+  // Node's own function needs no job for a descriptor, and throws at once for wrong data.
+  Reflect.apply(typeof file === "number" || !isData ? writeFile : withPromise, fs, given);
+}
+
+/** The functions of node:fs to replace in this release of Node. `appendFile` calls the module's `writeFile`. */
+export const writeFunctions = (): object => (nativeFiles().WriteFileJob ? { writeFile: writeWithoutJob } : {});
