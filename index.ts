@@ -22,6 +22,7 @@ export {
 } from "./chaos/drill/targets/store/api.ts";
 export type { Log } from "./chaos/member/log/log.ts";
 export * from "./scenarios/authoring/index.ts";
+export type { Faultline, ObservedNode, RaftState } from "./scenarios/invariants/observed.ts";
 export type { EmbeddedMember, ListedMember, MemberOptions };
 
 /**

@@ -197,8 +197,19 @@ export interface StoryStep {
   readonly atMs?: number;
   /** In a small scope: the number of the plan's step, from 1. */
   readonly planStep?: number;
-  /** "member": a member acts by itself, as in an election. "log": a line of its log. "step": any other step of a small scope. */
-  readonly kind: "fault" | "call" | "watch" | "lease" | "event" | "member" | "log" | "send" | "step" | "error";
+  /** "member": a member acts by itself, as in an election. "state": the state that it shows changes. "log": a line of its log. "step": any other step of a small scope. */
+  readonly kind:
+    | "fault"
+    | "call"
+    | "watch"
+    | "lease"
+    | "event"
+    | "member"
+    | "state"
+    | "log"
+    | "send"
+    | "step"
+    | "error";
   readonly text: string;
   /** The member or the process of a program that acts by itself. */
   readonly actor?: string;

@@ -183,7 +183,7 @@ export function stepNumbersOf(events: readonly RunEvent[], steps: readonly Story
 }
 
 function tellsOf(step: StoryStep, event: RunEvent): boolean {
-  if (step.kind === "error") return false;
+  if (step.kind === "error" || step.kind === "state") return false;
   if (step.planStep !== undefined) return event.planStep === step.planStep;
   if (step.programEvent !== undefined) return event.programEvent === step.programEvent;
   if (step.message !== undefined) return event.message === step.message;

@@ -41,6 +41,7 @@ export function harmOf(violation: Violation, history: readonly HistoryEvent[], c
   const { rule, calls } = violation;
   if (rule === "always" || rule === "unreachable")
     return { name: `broken assertion: ${violation.identity ?? printable(violation.message ?? "")}` };
+  if (rule === "broken" && violation.changes) return { name: `broken invariant: ${violation.identity}` };
   if (rule === "command-failed") return { name: failureUnderFaults(violation, history) ?? harmOfRule(rule) };
   if (violation.suspects !== undefined && violation.suspects.length > 1) return { name: "reads disagree" };
   const lost = violation.losses && lostWritesText(violation.losses.total);

@@ -94,7 +94,8 @@ export function storyOfHistory(
   const harms = hasRevisions(history) ? { fromMs: 0, toMs: Math.max(endMs, span.toMs) } : span;
   const namedMs = loss ? faultTimesOf(loss) : [];
   const faults = faultSteps(history, { planned, isShrunk, member, namedMs, harms, ...span });
-  const elections = electionSteps(history, { toMs: span.toMs, members, trace });
+  // The states of the nodes show an election more exactly than a poll does.
+  const elections = violation.changes ? [] : electionSteps(history, { toMs: span.toMs, members, trace });
   const lastMs = history.findLast((event) => event.type !== "meta")?.atMs ?? 0;
   const logs =
     isCycle && faults.length === 0
@@ -111,6 +112,7 @@ export function storyOfHistory(
       return { ...step, isEvidence: true as const };
     }),
     ...watches,
+    ...stateSteps(violation, titleOf),
     ...ofMember,
     ...origin.filter((step) => !evidence.some(({ call }) => call.id === step.call)),
   ];
@@ -210,6 +212,9 @@ function earlierEndSteps(history: readonly HistoryEvent[], violation: Violation,
       text: `${titlesIn(history)(member)} ends by itself`,
     }));
 }
+
+const stateSteps = ({ changes = [] }: Violation, titleOf: TitleOf): TimedStep[] =>
+  changes.map(({ node, atMs, text }) => ({ atMs, kind: "state", actor: node, text: `${titleOf(node)} ${text}` }));
 
 /** A broken assertion or a recovered panic. */
 const alarmSteps = ({ member, atMs, text }: Violation): TimedStep[] =>

@@ -20,10 +20,11 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "lost write": "lost-write set-lost acknowledged-entry-dropped leader-incomplete lost-without-notice",
   "a write was lost or misreported": "revision-claimed-twice claimed-twice version-claimed-twice",
   "a crash can lose an acknowledged write": `acknowledged-not-durable commit-not-durable stable-not-durable
-    loss-not-durable registration-not-durable log-read-differs state-lost`,
+    loss-not-durable registration-not-durable log-read-differs state-lost committed-entry-lost`,
   "an acknowledged write can be lost": `acknowledged-not-compared acknowledged-other-entry commit-beyond-log commit-fell
     commit-by-previous-voters commit-of-earlier-term committed-not-compared applied-beyond-commit log-commits-too-much
-    log-end-misreported vote-for-outdated-log hint-below-commit impossible-message impossible-word copy-unnoticed`,
+    log-end-misreported vote-for-outdated-log hint-below-commit impossible-message impossible-word copy-unnoticed
+    commit-without-quorum committed-entry-removed electable-without-entry`,
   "a member that lost data can spread the loss": `loss-unnoticed doubt-ignored check-ended-early counted-during-recovery
     recovered-early evidence-withheld incarnation-fell incarnation-repeated later-incarnation-ignored`,
   "data appeared that no client wrote": "set-unexpected unwritten-value",

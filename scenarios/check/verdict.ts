@@ -110,6 +110,8 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "argument
   readonly order?: LongestOrder;
   /** For an exercise: the steps that led to it. */
   readonly steps?: readonly UnrecordedStep[];
+  /** For an invariant: the changes of the nodes' states that led to it. */
+  readonly changes?: readonly StateChange[];
   /** The paths of the damaged files on the simulated machine. */
   readonly files?: readonly string[];
 }
@@ -118,6 +120,14 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "argument
 export interface UnrecordedStep {
   readonly atMs: number;
   readonly kind: "call" | "fault";
+  readonly text: string;
+}
+
+/** A change of the state that a node shows. */
+export interface StateChange {
+  readonly node: string;
+  readonly atMs: number;
+  /** It follows the name of the node, for example "votes for n1 in term 3". */
   readonly text: string;
 }
 

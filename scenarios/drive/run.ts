@@ -81,6 +81,8 @@ export interface WorldFindings {
   readonly revise?: (checks: readonly CheckResult[]) => readonly CheckResult[];
 }
 
+const withoutStoreFile = { lack: "it needs a store file", doesNotApply: true } as const;
+
 export class Run {
   readonly plan: Plan;
   readonly recorder: Recorder;
@@ -412,6 +414,7 @@ export class Run {
       writer: isEarlier
         ? { lack: "the plan was recorded by a release without this check" }
         : (this.#server.writer ?? { lack: "it needs the calls of a store file", doesNotApply: true }),
+      ...(this.#server.states ?? { raft: withoutStoreFile, invariants: withoutStoreFile }),
       ...this.#world.offers,
     };
     const run = {

@@ -9,6 +9,7 @@ import type { Fault, PlannedFault } from "../plan/faults.ts";
 import type { Baseline, Plan, PlannedOperation } from "../plan/plan.ts";
 import type { FinalReads } from "../session/final.ts";
 import type { AuditedServer, FinalWriter } from "./checks/audited.ts";
+import type { Conclusion } from "./checks/conclusion.ts";
 import type { MemberClient } from "./clients/member-client.ts";
 import type { Excused } from "./excuses/ledger.ts";
 import type { FaultLog } from "./fault-log.ts";
@@ -17,6 +18,9 @@ import type { Work } from "./work.ts";
 
 /** Ends when the result of the fault is in the history. */
 export type MakeFault = (fault: Fault) => Work<unknown>;
+
+/** A check of the states that the nodes show, or the reason why the run lacks it. */
+type StateCheck = { conclude(): Conclusion } | { readonly lack: string; readonly doesNotApply?: true };
 
 /** The nodes of one run, as their clients see them. */
 export interface Server {
@@ -36,6 +40,8 @@ export interface Server {
   readonly audited?: AuditedServer | undefined;
   /** Absent: its writes cannot be repeated after a run. */
   readonly writer?: FinalWriter | undefined;
+  /** Absent: it has no store file that could state invariants. */
+  readonly states?: { readonly raft: StateCheck; readonly invariants: StateCheck };
   /** Takes the place of the plan's clients, its healing and the final reads. */
   readonly ownLoad?: OwnLoad;
   /** One for each called node, in their order. */

@@ -39,11 +39,14 @@ const storeFunctions = [
   ...(["prepare", "initialize", "start", "close", "setUp", "isReady", "isLeader", "restore", "isNotDone"] as const),
   ...workloadMethods,
 ];
-export const storePromises = [...workloads.flatMap(({ promises }) => promises), "durable"];
+export const storePromises = [...workloads.flatMap(({ promises }) => promises), "durable", "raft"];
 
 /** The data of a store, and the names of its optional functions. */
 export interface StoreFacts
-  extends Omit<Store, "nodes" | "connect" | "operations" | keyof ReleasedSwitches | (typeof storeFunctions)[number]>,
+  extends Omit<
+      Store,
+      "nodes" | "connect" | "operations" | "invariants" | keyof ReleasedSwitches | (typeof storeFunctions)[number]
+    >,
     Pick<Baseline, "withoutFailover" | "withoutDeletes" | "itemBytesMax" | "refusedValue" | "writesAtEachNode"> {
   /** Of all groups together. */
   readonly nodes: number;
@@ -51,6 +54,7 @@ export interface StoreFacts
   readonly groups?: readonly string[];
   /** Their names. */
   readonly operations?: readonly string[];
+  readonly invariants?: readonly string[];
   /** The file has keys and items, and `valueBytesMax` outside `limits`, where it promises nothing about the items. */
   readonly limitsOnlyKeys?: true;
   readonly varied?: VariedSettings;
@@ -100,6 +104,7 @@ const storeShape = objectOf(
     readsAt: oneOfTexts(["each", "leader", "forwarded"]),
     survivesDamage: listOf(oneOfTexts(damageKinds)),
     operations: namedOf(aFunction),
+    invariants: namedOf(aFunction),
     failoverMs: wholeNumber({ min: 100, max: 60_000 }),
     version: commandShape,
     install: name,
@@ -217,7 +222,7 @@ export function factsOf(described: Store): StoreFacts {
   const data = Object.entries(described).filter(
     ([key, value]) => typeof value !== "function" && !(key in contractFields),
   );
-  const { nodes, ports, promises, operations } = described;
+  const { nodes, ports, promises, operations, invariants } = described;
   const has = storeFunctions.filter((each) => Reflect.get(described, each) !== undefined);
   const hasKeys = has.includes("write") || has.includes("compareAndSet");
   const hasItems = has.includes("append") || has.includes("transact");
@@ -230,6 +235,7 @@ export function factsOf(described: Store): StoreFacts {
     promises,
     has,
     ...(operations && { operations: Object.keys(operations) }),
+    ...(invariants && { invariants: Object.keys(invariants) }),
   };
 }
 

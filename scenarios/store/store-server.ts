@@ -6,6 +6,7 @@ import { assert, type Random } from "../../core/index.ts";
 import type { Violation } from "../check/verdict.ts";
 import type { AuditedServer } from "../drive/checks/audited.ts";
 import { exitsPart } from "../drive/checks/crashes.ts";
+import type { Lack } from "../drive/checks/row.ts";
 import { checkNamed } from "../drive/checks/table.ts";
 import type { MemberClient } from "../drive/clients/member-client.ts";
 import type { Machines, Operations } from "../drive/machines.ts";
@@ -13,6 +14,7 @@ import type { Server } from "../drive/server.ts";
 import { all, ready, sleep, type Work } from "../drive/work.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { HistoryEvent } from "../history/history.ts";
+import type { Invariants } from "../invariants/invariants.ts";
 import { machineVersionOf } from "../plan/machine-version.ts";
 import type { Baseline, Plan, PlannedOperation } from "../plan/plan.ts";
 import { callMsOf, type FinalReads } from "../session/final.ts";
@@ -44,6 +46,8 @@ export interface StoreWorld
   isRunning(node: number): boolean;
   /** Returns the store's name for a key of the plan. Absent: the same. */
   readonly keyOf?: (key: string) => string;
+  /** Absent: the world cannot read the states of the nodes. */
+  readonly invariants?: Invariants | undefined;
 }
 
 /** A node that runs answers within a few milliseconds. */
@@ -51,6 +55,11 @@ export const answerMs = 300;
 
 const withoutProbe =
   "it needs a write that no other check sees, and the file has none; add write or append, or give the model keys";
+
+const withoutStates = (isStated: boolean): Lack =>
+  isStated
+    ? { lack: "it needs the states of the nodes, which only faultline sim reads, and only with inProcess" }
+    : { lack: "the store file does not ask for it", doesNotApply: true };
 
 export class StoreServer implements Server {
   readonly names: readonly string[];
@@ -63,6 +72,7 @@ export class StoreServer implements Server {
   readonly writer: StoreWriter;
   readonly exceptions: readonly Untested[];
   readonly store: StoreFacts;
+  readonly states: NonNullable<Server["states"]>;
   baseline: Baseline | undefined;
   readonly #world: StoreWorld;
   readonly #clients: readonly MemberClient[];
@@ -73,6 +83,10 @@ export class StoreServer implements Server {
   constructor(store: StoreFacts, world: StoreWorld) {
     const { names, call, keyOf = (key) => key } = world;
     this.store = store;
+    this.states = world.invariants?.offers ?? {
+      raft: withoutStates(store.promises.includes("raft")),
+      invariants: withoutStates(store.invariants !== undefined),
+    };
     this.names = names;
     this.groups = store.groups;
     this.calledNames = names.filter((_, node) => takesCalls(store, node));

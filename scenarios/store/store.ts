@@ -4,6 +4,7 @@
  */
 
 import type { StatedBudgets } from "../budget/limits.ts";
+import type { Invariant } from "../invariants/observed.ts";
 import type { DamageKind, PromisedFault } from "../plan/fault-fields.ts";
 import type { WorkloadFile, WorkloadPromise } from "../workload/index.ts";
 import type { Awaitable } from "../workload/workload.ts";
@@ -81,7 +82,12 @@ export interface Store<Port extends string = string, Client = unknown, State = u
   /** A name for each port of a node. Clients use the first. */
   readonly ports: readonly [Port, ...Port[]];
   /** The guarantees that the drill checks. It always checks progress after healing, and that nodes stay up. */
-  readonly promises: readonly (WorkloadPromise | "durable")[];
+  readonly promises: readonly (WorkloadPromise | "durable" | "raft")[];
+  /**
+   * Each gets the states that the nodes give to `globalThis.faultline?.observe`, after each callback of a node. The
+   * simulator evaluates the file once for each run, so a variable of the file can remember earlier states.
+   */
+  readonly invariants?: { readonly [name: string]: Invariant };
   /**
    * "leader": only one node at a time answers reads. "forwarded": each node answers them, but always with the leader's
    * data. Default: each node must answer them, and each key is read at each node in the end.

@@ -17,7 +17,7 @@ import { UsageError } from "../../reports/exit-code.ts";
 import type { DrillTrial, SkipNotice } from "../../reports/explain/drill-trial.ts";
 import { readRun } from "../../reports/files/read-run.ts";
 import { readShrunk } from "../../reports/files/run-directory.ts";
-import { isInspection } from "../../scenarios/drive/checks/table.ts";
+import { isOnlySimulated } from "../../scenarios/drive/checks/table.ts";
 import { isTimeUp } from "../../scenarios/drive/time-up.ts";
 import { causeOf, symptomsOf } from "../../scenarios/findings/causes.ts";
 import type { PlannedBuild } from "../../scenarios/plan/plan.ts";
@@ -50,7 +50,7 @@ export async function tryAsDrill(order: DrillOrder): Promise<DrillTrial | undefi
     return { problem: "a drill starts all members with one release" };
   }
   const check = failed.checks.find(({ verdict }) => verdict === "violated")?.name;
-  if (isInspection(check)) return { problem: `a drill lacks the check ${check}` };
+  if (isOnlySimulated(check)) return { problem: `a drill lacks the check ${check}` };
   try {
     return await drill(causeOf(failed), await binariesOf(plan, order), order);
   } catch (error) {

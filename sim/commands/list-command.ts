@@ -14,7 +14,7 @@ import { smallScenarios } from "../../scenarios/catalog/small/index.ts";
 import { allChecks } from "../../scenarios/check/all.ts";
 import { type Checker, furtherChecks, otherCheckers } from "../../scenarios/check/further-checks.ts";
 import type { CheckFacts } from "../../scenarios/drive/checks/row.ts";
-import { commandsRow, isInspection, nodeChecks } from "../../scenarios/drive/checks/table.ts";
+import { commandsRow, isOnlySimulated, nodeChecks } from "../../scenarios/drive/checks/table.ts";
 import { folderMenu } from "../../scenarios/folder/except.ts";
 import { classMenu } from "../../scenarios/generate/kind-classes.ts";
 import { allKinds, kindsNamed, nodesMenu } from "../../scenarios/plan/fault-names.ts";
@@ -83,7 +83,7 @@ const entryOfCheck = ({ name, meaning }: CheckFacts) => [name, { meaning, addedB
 
 /** The kinds of runs that make this check of nodes. */
 export function checkersOf(name: string): readonly Checker[] {
-  const drill: readonly Checker[] = isInspection(name) ? [] : ["drill"];
+  const drill: readonly Checker[] = isOnlySimulated(name) ? [] : ["drill"];
   return ["server simulator", ...drill, ...(otherCheckers[name] ?? [])];
 }
 

@@ -4,11 +4,13 @@
  */
 import crypto from "node:crypto";
 import seedrandom from "seedrandom";
+import { guarded } from "./read-only.ts";
 import { replace } from "./replace.ts";
 
 /** @returns functions that restore the real sources */
 export function seedRandomSources(seed: number): readonly (() => void)[] {
-  const next = seedrandom.alea(`${seed}/crypto`);
+  const stream = seedrandom.alea(`${seed}/crypto`);
+  const next = { int32: guarded(stream.int32), double: guarded(stream.double) };
   const randomFillSync = <Target extends ArrayBufferView | ArrayBuffer>(target: Target, offset = 0, size?: number) => {
     const view: ArrayBufferView = ArrayBuffer.isView(target) ? target : new DataView(target);
     const unit = "BYTES_PER_ELEMENT" in view ? Number(view.BYTES_PER_ELEMENT) : 1;
@@ -38,7 +40,7 @@ export function seedRandomSources(seed: number): readonly (() => void)[] {
   };
   return [
     replace(crypto, "randomUUIDv7" in crypto ? { randomUUIDv7 } : {}),
-    replace(Math, { random: seedrandom.alea(`${seed}/Math.random`).double }),
+    replace(Math, { random: guarded(seedrandom.alea(`${seed}/Math.random`).double) }),
     replace(crypto, { randomBytes, randomFill, randomFillSync, randomInt, randomUUID }),
     replace(crypto.webcrypto, { getRandomValues: randomFillSync, randomUUID }),
   ];

@@ -50,6 +50,9 @@ export interface Means {
   readonly activity: ActivityMeter;
   /** Only a world can look into its processes, so it brings this observer. */
   readonly holdings: Observer;
+  /** Only some nodes show their states, so their server brings these observers. */
+  readonly raft: Observer;
+  readonly invariants: Observer;
 }
 
 /** The reason why a world or a server cannot offer something. */

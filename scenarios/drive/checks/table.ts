@@ -12,6 +12,7 @@ import { exceptions } from "./exceptions.ts";
 import { finalReads } from "./final-reads.ts";
 import { finalWrites } from "./final-writes.ts";
 import { idle } from "./idle.ts";
+import { invariants, raft } from "./invariants.ts";
 import { majority } from "./majority.ts";
 import { restarts } from "./restarts.ts";
 import { type CheckFacts, lacksInRealTime, type NodeCheck } from "./row.ts";
@@ -34,6 +35,8 @@ export const leaks: NodeCheck<"holdings"> = {
 export const nodeChecks: readonly NodeCheck[] = [
   crashes,
   assertions,
+  raft,
+  invariants,
   exceptions,
   majority,
   restarts,
@@ -73,6 +76,10 @@ export const checkTable: readonly CheckFacts[] = [...historyChecks, ...nodeCheck
 
 /** Returns undefined for a result that is about the run itself, such as `run-complete`. */
 export const checkNamed = (name: string): CheckFacts | undefined => checkTable.find((row) => row.name === name);
+
+/** Whether no drill has the check. */
+export const isOnlySimulated = (name: string | undefined): boolean =>
+  name === raft.name || name === invariants.name || isInspection(name);
 
 /** Whether the check looks into simulated nodes after their plan, which no drill can. */
 export const isInspection = (name: string | undefined): boolean =>

@@ -15,6 +15,7 @@ import { fetchInternals, isPoolKey } from "../../node-internals/fetch.ts";
 import { fileAccesses } from "../../node-internals/files.ts";
 import { httpInternals } from "../../node-internals/http.ts";
 import { tcpInternals } from "../../node-internals/sockets.ts";
+import { guarded } from "../../sandbox/read-only.ts";
 import { windowed } from "../machine/windowed-random.ts";
 import { clocksOf, ScriptDate, ScriptFile, temporalGlobals } from "./clocks.ts";
 import { cryptoMethodsOf } from "./crypto.ts";
@@ -93,7 +94,7 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
       return sharedFetch(...given);
     },
   });
-  define(Math, { random: () => (random.nextUint32() * 2 ** 21 + (random.nextUint32() >>> 11)) / 2 ** 53 });
+  define(Math, { random: guarded(() => (random.nextUint32() * 2 ** 21 + (random.nextUint32() >>> 11)) / 2 ** 53) });
   define(Error, { prepareStackTrace: program.stackOf });
   define(ScriptDate, { now: clocks.wallMs });
   define(AbortSignal, { timeout: (ms: number) => timeoutSignalOf(timers, ms) });

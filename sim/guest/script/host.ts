@@ -9,6 +9,7 @@ import { isTimeLimit } from "../world/watchdog.ts";
 import { hideRealClock } from "./clocks.ts";
 import { boot, type Invocation } from "./globals.ts";
 import { ScriptProcess } from "./loop/process.ts";
+import { Observation } from "./observation.ts";
 import { OwnProperties, type View } from "./own-properties.ts";
 import { ScriptProgram } from "./program.ts";
 
@@ -25,6 +26,7 @@ export class ScriptHost {
   /** The process whose callback, ticks or promise jobs are running. */
   running: ScriptProcess | undefined;
   readonly #properties = new OwnProperties();
+  readonly observation = new Observation(this.#properties);
   readonly #cleanups: ScriptProcess["cleanups"][] = [];
   readonly #wake: () => void;
   /** The view of a process during its first callback. */
@@ -63,6 +65,8 @@ export class ScriptHost {
     const started = new ScriptProcess({ ...start, enter, refuse }, (owner) =>
       properties.outside(() => boot(owner, invocation, { properties, view })),
     );
+    const faultline = this.observation.globalOf(started, view, ScriptProgram.of(invocation.script));
+    properties.outside(() => properties.define(view, globalThis, { faultline }));
     this.#cleanups.push(started.cleanups);
     return started;
   }
@@ -70,6 +74,7 @@ export class ScriptHost {
   /** Takes an error that has reached Node itself while that process was running. */
   fail(node: ScriptProcess, thrown: unknown, rejected?: object): void {
     if (!isTimeLimit(thrown)) return void node.fail(thrown, rejected);
+    if (this.observation.interrupt()) return void node.kill(true);
     const remedy = "to find the loop, run faultline replay --debug, and pause it in the debugger";
     this.#giveUp?.(
       `${node.machine.name} computes for ${callbackMsMax / 1_000} s of real time without waiting; ${remedy}`,
@@ -81,6 +86,7 @@ export class ScriptHost {
   leave(): void {
     const { running } = this;
     if (running === undefined) return;
+    this.observation.afterCallback(running);
     this.running = undefined;
     this.#properties.show(undefined);
     if (this.#loading !== undefined) this.checkSharedObjects(this.#loading);

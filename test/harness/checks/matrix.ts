@@ -25,8 +25,11 @@ const ofEtcd = "needs etcd's API";
 /** Its subjects are in folder-runs.ts. */
 const ofFolders = "needs a folder";
 
+/** Its subjects are in test/sim/script/invariants.real.test.ts. */
+const ofStates = "needs nodes with inProcess";
+
 /** By the name of the check. */
-export const subjects: { readonly [check: string]: Subjects | typeof ofEtcd | typeof ofFolders } = {
+export const subjects: { readonly [check: string]: Subjects | typeof ofEtcd | typeof ofFolders | typeof ofStates } = {
   linearizable: { flaw: "invents" },
   serializable: { flaw: "invents", settings: { workload: "stale-keys" } },
   durable: { flaw: "forgets" },
@@ -45,6 +48,8 @@ export const subjects: { readonly [check: string]: Subjects | typeof ofEtcd | ty
   shutdowns: { flaw: "crashes-at-stop", allowedFlaw: "never-stops", faults: shutdown },
   idle: { flaw: "loops", audits: ["idle"], untestedIn: { drill: /a drill cannot count/ } },
   leaks: { flaw: "leaks", untestedIn: { drill: /a drill cannot look/ } },
+  raft: ofStates,
+  "own-invariants": ofStates,
   commands: ofFolders,
   watch: ofEtcd,
   leases: ofEtcd,
@@ -89,6 +94,11 @@ export function testEachCheckIn(world: World): void {
     };
     if (row === ofEtcd) {
       test("is listed as not tested on a store", () => expectUntested({ checks: [name] }, /lacks its calls/));
+      return;
+    }
+    if (row === ofStates) {
+      test("is listed as not tested, with the reason", () =>
+        expectUntested({ settings: { workload: "states" } }, /only with inProcess/));
       return;
     }
     if (row === ofFolders) {

@@ -291,7 +291,15 @@ test.each([
   [[], "no leader", true],
 ])("with the further audits %j and the write error %s, the run restarts nodes: %s", (further, error, restarts) => {
   const { world, clock, made } = clusterOf({ writeAt: () => ready(error) });
-  const offers = { ...world, ...lacksInRealTime, writer: { lack: "it is no store" }, logs: {} };
+  const noStore = { lack: "it is no store", doesNotApply: true } as const;
+  const offers = {
+    ...world,
+    ...lacksInRealTime,
+    writer: { lack: "it is no store" },
+    raft: noStore,
+    invariants: noStore,
+    logs: {},
+  };
   const checks = new RunChecks(world, { offers, audits: ["majority", "restarts", ...further], exceptions: [] });
   launch(checks.afterFinalReads());
   clock.run();

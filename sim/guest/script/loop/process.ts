@@ -9,6 +9,7 @@ import { StringDecoder } from "node:string_decoder";
 import { type ExitStatus, statusOfCommand } from "../../../../scenarios/drive/exit.ts";
 import { LineStreams } from "../../../../scenarios/drive/line-streams.ts";
 import { testedReleases } from "../../../node-internals/probe.ts";
+import { noteClockRead, readOnly, refuseChange } from "../../../sandbox/read-only.ts";
 import { Descriptors } from "../../machine/descriptors.ts";
 import type { Machine } from "../../machine/machine.ts";
 import type { GuestProcess, Launch } from "../../machine/process.ts";
@@ -110,6 +111,7 @@ export class ScriptProcess implements GuestProcess {
 
   /** Says whether that timer, socket or request keeps the process alive. */
   keepAlive(holder: object, isActive: boolean): void {
+    if (readOnly.isOn) refuseChange("uses a timer or a socket");
     if (isActive) this.#active.add(holder);
     else this.#active.delete(holder);
   }
@@ -147,6 +149,7 @@ export class ScriptProcess implements GuestProcess {
 
   /** Counts a call against the budgets. Returns false if the process has ended, and the call must have no effect. */
   admits(call: string, events = 1): boolean {
+    if (readOnly.isOn) refuseChange(`makes a call of Node (${call})`);
     if (this.hasEnded) return false;
     const { meter } = this.machine;
     meter?.noteCall(call, events);
@@ -162,6 +165,7 @@ export class ScriptProcess implements GuestProcess {
 
   /** The process computes for this time. */
   spend(durationNs: number): void {
+    if (readOnly.isOn) return void noteClockRead();
     this.machine.timeline.nowNs += durationNs;
     this.machine.meter?.noteBusy(durationNs / 1e6);
     this.launch.onBusy?.(durationNs);

@@ -5,6 +5,7 @@
 import { posix } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { matcherOf } from "../../../../scenarios/drive/log-files.ts";
+import type { Invariants } from "../../../../scenarios/invariants/invariants.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import type { Source } from "../../../../scenarios/run.ts";
 import type { GuestProcess, Launch } from "../../machine/process.ts";
@@ -25,6 +26,7 @@ export interface NodeParts extends Pick<PreparedNode, "commands" | "files"> {
   /** The wall clock at the start of the run, if it is not the usual one. */
   readonly wallMs: number | undefined;
   readonly stopMs: number | undefined;
+  readonly invariants?: Invariants | undefined;
 }
 
 /** Go's library, and the packages in which a stall differs little from a slow network or a slow log. */
@@ -65,7 +67,8 @@ export class StoreNode extends GuestNode {
   }
 
   protected launch(options: Launch): GuestProcess {
-    const { programs, commands, logs = [] } = this.#parts;
+    const { programs, commands, logs = [], invariants } = this.#parts;
+    invariants?.started(this.name, this.times);
     const matchers = logs.map((pattern) => matcherOf(posix.join(dataDirectory, pattern)));
     const isLogFile = (path: string): boolean => matchers.some((matcher) => matcher.test(path));
     const guest = startCommands(programs, commands, { ...options, isLogFile, giveUp: this.stage.giveUp });

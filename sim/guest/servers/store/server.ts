@@ -6,6 +6,7 @@ import { assert } from "../../../../core/index.ts";
 import { type BudgetTerms, termsOfStore } from "../../../../scenarios/budget/limits.ts";
 import { launch, type Work } from "../../../../scenarios/drive/work.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
+import type { Invariants } from "../../../../scenarios/invariants/invariants.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { RunResult, Snapshot } from "../../../../scenarios/run.ts";
 import { callMsOf } from "../../../../scenarios/session/final.ts";
@@ -34,6 +35,8 @@ export interface StoreParts extends Pick<StoredScript, "target" | "facts" | "unt
   readonly file: StoreSource;
   readonly nodes: readonly Omit<NodeParts, "stopMs">[];
   readonly call: StoreCall;
+  /** Only nodes with `inProcess` show their states. */
+  readonly invariants: Invariants | undefined;
 }
 
 const shownLinesMax = 15;
@@ -49,11 +52,13 @@ export class GuestStore extends StoreServer implements GuestServer {
   readonly #slowCallsMs: number[];
   readonly #roles: Roles | undefined;
 
-  constructor(stage: Stage, { target, facts, file, call, untested, ...parts }: StoreParts) {
+  constructor(stage: Stage, { target, facts, file, call, untested, invariants, ...parts }: StoreParts) {
     const { plan, timeline, random } = stage;
     const nodes = plan.members.flatMap((planned, position) => {
       const node = parts.nodes[position];
-      return node === undefined ? [] : new StoreNode(stage, planned, { ...node, stopMs: facts.limits?.stopMs });
+      return node === undefined
+        ? []
+        : new StoreNode(stage, planned, { ...node, stopMs: facts.limits?.stopMs, invariants });
     });
     const slowCallsMs: number[] = [];
     const timedCall: StoreCall = (method, node, args, done) => {
@@ -75,6 +80,7 @@ export class GuestStore extends StoreServer implements GuestServer {
       },
       isRunning: (position) => nodes[position]?.isRunning === true,
       hasBaseline: true,
+      invariants,
     });
     this.#stage = stage;
     this.budgetTerms = termsOfStore(facts.limits, editableFileOf(file.name));

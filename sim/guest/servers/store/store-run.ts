@@ -28,6 +28,7 @@ import type { NodeParts } from "./node.ts";
 import { clientsIp, ipOf, nodesOf, prepareNodes } from "./preparation.ts";
 import { nativePrograms, whyNotWebAssembly, withCompiledFiles } from "./programs.ts";
 import { GuestStore } from "./server.ts";
+import { requireStates, stateReaderOf } from "./states.ts";
 import type { StoredScript, StoreScript } from "./store-script.ts";
 
 export interface SimulatedStore {
@@ -68,6 +69,7 @@ export class StoreRun {
       world.start();
       await this.#runUntil(world, () => world.isOver);
       await this.#requireLiveClient(world);
+      if (world.run.isComplete) requireStates(this.#sandbox.scripts.observation, this.#store.script);
       if (this.#printed.length > 0) options.onPrinted?.(this.#printed);
       return look(world);
     } catch (error) {
@@ -88,9 +90,15 @@ export class StoreRun {
     const hosts = new Map(nodesOf(store).flatMap(({ name, host }, at) => [name, host].map((each) => [each, ipOf(at)])));
     const call = this.#callOf(store);
     const parts = { ...stored, facts: withBaseline(stored.facts, this.#plan.store?.baseline), file, nodes, call };
+    const isPaused = (name: string) => this.#world?.server.nodes.find((it) => it.name === name)?.state === "paused";
+    const fail = (text: string): void => {
+      this.#failure ??= text;
+    };
     const create: ServerKind<GuestStore>["create"] = (stage) => {
       this.#sandbox.connect({ network: stage.network, ip: clientsIp, hosts });
-      return new GuestStore(stage, parts);
+      const reader = stored.scripts && stateReaderOf(store, { stage, file, isPaused, fail });
+      this.#sandbox.scripts.observation.reader = reader;
+      return new GuestStore(stage, { ...parts, invariants: reader?.invariants });
     };
     const world = new GuestWorld(this.#plan, { name: "store", create }, options);
     this.#world = world;

@@ -15,6 +15,7 @@ const workloads = {
   model: { model, promises: [] },
   "single-model": { model: { ...model, single: true }, promises: [] },
   conditions: { afterHealing, promises: [] },
+  states: { read, write, promises: ["durable", "raft"], invariants: { "it is never called": () => false } },
 };
 const flaw = setting("flaw", "none");
 const follower = setting("follower", ["none", "helps", "never-helps", "stops-helping"]);
