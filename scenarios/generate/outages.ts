@@ -15,6 +15,9 @@ type Crash = "kill" | "powerLoss";
 /** A way to take one member out of the cluster for a while. */
 export type Outage = Extract<Interrupt["by"], Crash | "terminate" | "pause" | "isolate" | "clogLinks">;
 
+/** Whether the outage ends the process. */
+export const isCrash = (by: Outage): boolean => by === "kill" || by === "powerLoss" || by === "terminate";
+
 /** The fault of one member for the length of an episode, and its repair. */
 export function outageOf(by: Outage, member: string, { fromMs, untilMs }: Episode): PlannedFault[] {
   const { fault, repair } = faultsOfInterrupt({ by, forMs: untilMs - fromMs }, member);

@@ -60,8 +60,15 @@ export interface Outline {
   readonly isTuned?: boolean;
   /** The topic of the load, that of the faults, and then the features. The plan has those that fit in `features`. */
   readonly names: readonly string[];
-  /** The topic for which the run counts, its runs in each round of a search, and the run of a search from which it is overdue. */
-  readonly turn: { readonly name: string; readonly share: number; readonly dueAtRun?: number };
+  /** The topic for which the run counts. */
+  readonly turn: {
+    readonly name: string;
+    /** Its runs in each round of a search. */
+    readonly share: number;
+    /** The first run of a search that may have it, and the run from which it is overdue. */
+    readonly fromRun?: number;
+    readonly dueAtRun?: number;
+  };
 }
 
 /** The main topics of a seed. */

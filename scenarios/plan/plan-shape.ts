@@ -182,7 +182,13 @@ const client = objectOf(
     failover: trueOrFalse,
     calls: listOf(objectOf({ id: number, atMs: milliseconds, operation })),
   },
-  { requireLeader: trueOrFalse, followsWrites: trueOrFalse, followsLog: trueOrFalse, user: name },
+  {
+    requireLeader: trueOrFalse,
+    followsWrites: trueOrFalse,
+    followsLog: trueOrFalse,
+    firstAt: oneOfTexts(["leader", "nextLeader"]),
+    user: name,
+  },
 );
 
 const watch = objectOf(

@@ -92,6 +92,11 @@ export interface PlannedClient {
   readonly followsWrites?: true;
   /** A call that is due waits until the member at `home` logs something new, such as the end of an election. */
   readonly followsLog?: true;
+  /**
+   * "leader": its first call goes to the member that has last claimed to lead, and only without such a claim to `home`.
+   * "nextLeader": that call also waits for a new claim.
+   */
+  readonly firstAt?: "leader" | "nextLeader";
   /** The user as whom it authenticates: with a certificate, or with a token after a login. Absent: none. */
   readonly user?: string;
   readonly calls: readonly PlannedCall[];

@@ -61,11 +61,12 @@ export class PlanSearch {
     return plan;
   }
 
-  #scoreOf({ turn: { name, share, dueAtRun = Number.POSITIVE_INFINITY } }: Outline): number {
+  #scoreOf({ turn: { name, share, fromRun = 0, dueAtRun = Number.POSITIVE_INFINITY } }: Outline): number {
     const runs = this.#ofTopic.get(name) ?? 0;
     const { firstSeed, seedStep } = this.#options;
     // One shard counts the runs of all, so that short shards together have the topic. It prefers that to the topics of each shard.
     const counted = (firstSeed - dueAtRun) % seedStep === 0 ? this.#runs * seedStep : this.#runs;
+    if (counted < fromRun) return 0;
     return counted >= dueAtRun && runs === 0 ? dueAtRun * Number.MAX_SAFE_INTEGER : share / (0.5 + runs);
   }
 

@@ -26,7 +26,7 @@ export type { ClientInput, ClientOutput } from "./call.ts";
 
 /** Pause after a call that found no working member. Without it a client would use up all its calls at once. */
 const pauseAfterFailureMs = 50;
-/** How often a client that follows writes looks for one. */
+/** How often a client that follows writes, or waits for an election, looks for one. */
 const followEveryMs = 5;
 
 interface CallInFlight {
@@ -52,6 +52,10 @@ export class ClientSession {
   /** Number in the history. It changes after each call with an unknown outcome. */
   #client: number;
   #member: number;
+  /** Undefined after the first call. */
+  #firstAt: PlannedClient["firstAt"];
+  /** The members that claimed to lead when the client last looked. */
+  #knownLeaders: readonly string[] | undefined;
   /**
    * The token of the last login, used until a member refuses it. undefined: the client authenticates with a
    * certificate.
@@ -90,6 +94,7 @@ export class ClientSession {
     this.#recorder = options.recorder;
     this.#client = client.client;
     this.#member = client.home;
+    this.#firstAt = client.firstAt;
   }
 
   get isCalling(): boolean {
@@ -132,7 +137,10 @@ export class ClientSession {
   #maybeCall(outputs: ClientOutput[], nowMs: number): void {
     const call = this.#calls[this.#next];
     if (call === undefined || this.#stopped || this.#awaitsNews() || nowMs < this.#timeOf(call)) return;
-    if (this.#followsWrites && !this.#hasSeenWrite()) {
+    if (
+      (this.#followsWrites && !this.#hasSeenWrite()) ||
+      (this.#firstAt === "nextLeader" && !this.#hasSeenElection())
+    ) {
       this.#notBeforeMs = nowMs + followEveryMs;
       return;
     }
@@ -144,6 +152,9 @@ export class ClientSession {
     this.#hasNews = false;
     const operation = this.#resolve(call);
     this.#inFlight = { callId: call.id, operation, deadlineMs: nowMs + this.#timeoutMs };
+    const leader = this.#firstAt === undefined ? -1 : this.#members.indexOf(this.#recorder.leaders.at(-1) ?? "");
+    this.#firstAt = undefined;
+    if (leader >= 0) this.#member = leader;
     const member = this.#member;
     const name = this.#members[member] ?? "";
     const token = operation.op === "login" ? undefined : this.#token;
@@ -168,6 +179,13 @@ export class ClientSession {
     const operation = this.#observed.resolve(planned);
     if (operation.op !== "compact" || !planned.sparesUnseen) return operation;
     return { ...operation, revision: this.#recorder.seen.compactableUpTo(operation.revision) };
+  }
+
+  #hasSeenElection(): boolean {
+    const { leaders } = this.#recorder;
+    const known = this.#knownLeaders ?? leaders;
+    this.#knownLeaders = leaders;
+    return leaders.some((name) => !known.includes(name));
   }
 
   #hasSeenWrite(): boolean {

@@ -15,6 +15,8 @@ export class Recorder {
   /** The newest revision in any reply, and the newest compaction that was requested. */
   readonly revisions = { newest: 1, compacted: 1 };
   readonly seen = new SeenRevisions(this.history);
+  /** The members that claim to lead, in the order of their claims. A pause does not end a claim. */
+  leaders: readonly string[] = [];
   readonly #sink: ((event: HistoryEvent) => void) | undefined;
   #nextClient: number;
   #nextCall: number;
@@ -44,6 +46,9 @@ export class Recorder {
       revisions.newest = Math.max(revisions.newest, event.revision);
     } else if (event.type === "call" && event.operation.op === "compact") {
       revisions.compacted = Math.max(revisions.compacted, event.operation.revision);
+    } else if (event.type === "role" && event.role !== "paused") {
+      const others = this.leaders.filter((name) => name !== event.member);
+      this.leaders = event.role === "leader" ? [...others, event.member] : others;
     }
     this.#sink?.(event);
   }

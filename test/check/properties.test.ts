@@ -53,6 +53,39 @@ test.each([1, 5])("simulate accepts the generated faults for %i members", (membe
   }
 });
 
+test("a storm has many faults of the wanted kinds, and ends them within its duration", () => {
+  const options = { storm: { failoverMs: 500 }, durationMs: 10_000 };
+  const plans = fc.sample(faultPlan(options), { seed: 1, numRuns: 20 }).filter(({ length }) => length > 0);
+  expect(Math.max(...plans.map(({ length }) => length))).toBeGreaterThan(60);
+  for (const faults of plans) {
+    expect(settingsOf({ faults }).planned).toEqual(faults);
+    expect(faults.at(-1)?.fault).toEqual({ fault: "healAll" });
+    expect(faults.at(-1)?.atMs).toBeLessThan(10_000);
+  }
+  const pauses = fc.sample(faultPlan({ ...options, kinds: ["pause"] }), { seed: 1, numRuns: 20 }).flat();
+  const names = pauses.map(({ fault }) => (fault.fault === "interrupt" ? fault.by : fault.fault));
+  expect(new Set(names)).toEqual(new Set(["pause", "resume", "healNetwork", "healAll"]));
+});
+
+test("a storm shrinks to one move", () => {
+  const hasIsolation = (faults: ProgramFault[]) => faults.some(({ fault }) => fault.fault === "isolate");
+  const plans = faultPlan({ storm: { failoverMs: 500 } });
+  const { counterexample } = fc.check(
+    fc.property(plans, (faults) => !hasIsolation(faults)),
+    { seed: 1 },
+  );
+  expect(counterexample?.[0].at(-1)?.atMs).toBeLessThanOrEqual(1_500);
+});
+
+test.each([
+  [{ kinds: ["kill", "fullDisk"] }, "faultPlan.kinds: a storm has no fullDisk"],
+  [{ kinds: ["slowLinks"] }, "faultPlan.kinds: a storm needs an outage"],
+  [{ members: 1 }, "faultPlan.members: a storm needs peers"],
+  [{ durationMs: 1_000 }, "give at least 2000"],
+] as const)("a storm with %j is refused", (options, message) => {
+  expect(() => faultPlan({ ...options, storm: { failoverMs: 500 } })).toThrow(message);
+});
+
 test("a fault plan shrinks to one short fault, and its path repeats it", () => {
   const isLateKill = ({ atMs, fault }: ProgramFault) => fault.fault === "kill" && atMs >= 5_000;
   const property = fc.property(faultPlan(), (faults) => !faults.some(isLateKill));

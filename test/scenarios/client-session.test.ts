@@ -365,3 +365,25 @@ describe("requests and history", () => {
     ]);
   });
 });
+
+describe("a client that looks for the leader", () => {
+  const claim = ({ recorder }: Conversation, member: string, role: string): void =>
+    recorder.record({ type: "role", atMs: 0, member, role, term: 0 });
+
+  test("begins at the newest claim that still stands, and otherwise at home", () => {
+    const informed = new Conversation(callsOf(get), { firstAt: "leader" });
+    claim(informed, "n2", "leader");
+    claim(informed, "n3", "leader");
+    claim(informed, "n3", "follower");
+    expect(informed.wake(0)).toMatchObject([{ type: "call", member: 1 }]);
+    expect(new Conversation(callsOf(get), { firstAt: "leader" }).wake(0)).toMatchObject([{ type: "call", member: 0 }]);
+  });
+
+  test("can wait for the next claim", () => {
+    const conversation = new Conversation(callsOf(get), { firstAt: "nextLeader" });
+    claim(conversation, "n2", "leader");
+    expect([...conversation.wake(0), ...conversation.wake(5)]).toEqual([]);
+    claim(conversation, "n3", "leader");
+    expect(conversation.wake(10)).toMatchObject([{ type: "call", member: 2 }]);
+  });
+});

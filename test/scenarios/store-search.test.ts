@@ -59,9 +59,13 @@ const namesOf = (plans: readonly Plan[]): string[] =>
     ),
   ].sort();
 
+const isStorm = ({ features }: Plan): boolean => features?.[0] === "rounds/storms";
 /** Their seeds are multiples of eleven, so only their random streams decide their kinds. */
-const randomPlansOf = (count: number, changes: Partial<StoreFacts> = {}) => plansOf(count, changes, guestProfile, 11);
-const simulated = randomPlansOf(80);
+const simulated = plansOf(80, {}, guestProfile, 11).filter((plan) => !isStorm(plan));
+/** A world whose restarts take time has mixed rounds in place of storms. */
+const withoutStorms = { ...guestProfile, pace: { ...guestProfile.pace, awaitsRestarts: true } };
+const mixedPlansOf = (count: number, changes: Partial<StoreFacts> = {}) =>
+  mixedOf(plansOf(count, changes, withoutStorms, 11));
 const mixedOf = (plans: readonly Plan[]) => plans.filter(({ features }) => features?.includes("rounds/mixed"));
 
 describe("the plans of a store", () => {
@@ -102,7 +106,7 @@ describe("the plans of a store", () => {
     [{ except: { interrupt: "a reason", slowLinks: "a reason" } }, "catchUp handover succession"],
     [{ nodes: 1 }, ""],
   ])("with %j have the patterns %j", (changes, names) => {
-    const features = new Set(plansOf(30, changes).flatMap(({ features = [] }) => features));
+    const features = new Set(searched(13, changes).flatMap(({ features = [] }) => features));
     expect(
       [...features]
         .flatMap((it) => it.split("pattern/")[1] ?? [])
@@ -150,7 +154,7 @@ describe("the plans of a store", () => {
   });
 
   test("have few calls in most rounds, and many at once in some", () => {
-    const plans = mixedOf(simulated);
+    const plans = mixedPlansOf(80);
     expect(plans.flatMap(callsOf).length / plans.flatMap(roundsOf).length).toBeLessThan(60);
     const mostAtOnce = ({ clients }: Plan): number => {
       const starts = clients.map(({ calls }) => calls[0]?.atMs);
@@ -193,14 +197,14 @@ describe("the plans of a store", () => {
   });
 
   test("end some rounds with all repairs and one outage, during which the others must take a write", () => {
-    const lastOutages = mixedOf(simulated).flatMap(({ faults }) =>
+    const lastOutages = mixedPlansOf(80).flatMap(({ faults }) =>
       faults.filter(({ atMs, fault }, position) => {
         const [before, repair, next] = [-1, 1, 2].map((offset) => faults[position + offset]);
         const followsRepairs = !isRepair(fault) && before?.atMs === atMs && before.fault.fault === "restart";
         return followsRepairs && repair?.atMs === atMs + 3_500 && next?.fault.fault === "healAll";
       }),
     );
-    expect(lastOutages.length).toBeGreaterThan(simulated.length / 2);
+    expect(lastOutages.length).toBeGreaterThan(40);
   });
 
   test("prefer the operation whose name suggests a snapshot", () => {
@@ -211,7 +215,7 @@ describe("the plans of a store", () => {
   });
 
   test("call one operation at each node within one round", () => {
-    const rolling = mixedOf(randomPlansOf(60, { operations: ["leave"] })).filter((plan) =>
+    const rolling = mixedPlansOf(60, { operations: ["leave"] }).filter((plan) =>
       roundsOf(plan).some(({ fromMs, untilMs }) => {
         const ofRound = plan.faults.filter(({ atMs }) => fromMs <= atMs && atMs < untilMs);
         const targets = ofRound.flatMap(({ fault }) => (fault.fault === "operation" ? fault.target : []));
@@ -334,6 +338,60 @@ test.each([2, 6, 12])("%i shards with twelve runs in all have each fault and lon
   const shards = Array.from({ length: seedStep }, (_, firstSeed) => new PlanSearch({ ...options, firstSeed }));
   const kinds = shards.flatMap((shard) => Array.from({ length: 12 / seedStep }, () => shard.next().features?.[0]));
   expect(kinds).toEqual(expect.arrayContaining(["rounds/eachFault", "rounds/longOutages"]));
+});
+
+function searched(runs: number, changes: Partial<StoreFacts>, profile = guestProfile, firstSeed = 1): Plan[] {
+  const scenario = storeScenario({ ...facts, ...changes });
+  const search = new PlanSearch({ scenario, profile, firstSeed, seedStep: 1, randomOf });
+  return Array.from({ length: runs }, () => search.next());
+}
+
+describe("storms", () => {
+  const stormsOf = (changes: Partial<StoreFacts> = {}) => plansOf(16, { inProcess: true, ...changes }).filter(isStorm);
+
+  test("are most runs of nodes in the process, and follow the first twelve runs of other nodes", () => {
+    expect(searched(20, { inProcess: true }).filter(isStorm).length).toBeGreaterThan(10);
+    const ofOthers = searched(20, {}).map(isStorm);
+    expect(ofOthers.indexOf(true)).toBeGreaterThanOrEqual(12);
+  });
+
+  test.each<[string, Partial<StoreFacts>, typeof guestProfile]>([
+    ["a sole node", { nodes: 1 }, guestProfile],
+    ["a file without interrupt", { except: { interrupt: "a reason" } }, guestProfile],
+    ["a drill", {}, profiles.real],
+  ])("leave out %s", (_, changes, profile) => {
+    expect(plansOf(16, { inProcess: true, ...changes }, profile).filter(isStorm)).toEqual([]);
+  });
+
+  test("have no checkpoint, few calls for each fault, and more time for the recovery", () => {
+    const plans = stormsOf();
+    expect(new Set(plans.map((plan) => roundsOf(plan).length))).toEqual(new Set([1]));
+    expect(faultsOf(plans).length / plans.length).toBeGreaterThan(60);
+    expect(plans.flatMap(callsOf).length / faultsOf(plans).length).toBeLessThan(3);
+    expect(new Set(plans.map(({ phases }) => phases.progressBoundMs))).toEqual(new Set([90_000]));
+  });
+
+  test("hit each node of a store without isLeader", () => {
+    const [storm = expect.fail("some plans are storms")] = stormsOf({ has: ["read", "write"] });
+    const isolated = faultsOf([storm]).flatMap((it) => (it.fault === "isolate" ? it.target : []));
+    expect(new Set(isolated)).toEqual(new Set(["n1", "n2", "n3"]));
+  });
+
+  test.each([2, 5])("are valid on %i nodes with the shortest and the longest failover", (nodes) => {
+    const plans = [100, 60_000].flatMap((failoverMs) => stormsOf({ nodes, failoverMs, operations: ["snapshot"] }));
+    expect(new Set(plans.map((plan) => checkPlan(plan).ok))).toEqual(new Set([true]));
+  });
+});
+
+test.each([
+  [true, 12, 1],
+  [true, 12, 10_000_000],
+  [false, 13, 1],
+  [false, 13, 77],
+])("with inProcess: %s, %i runs from seed %i have each pattern", (inProcess, runs, firstSeed) => {
+  const plans = searched(runs, { inProcess, operations: ["snapshot"] }, guestProfile, firstSeed);
+  const patterns = plans.flatMap(({ features = [] }) => features.filter((it) => it.startsWith("pattern/")));
+  expect(new Set(patterns).size).toBe(10);
 });
 
 test("one run has each kind of fault that the table allows a store", () => {

@@ -52,7 +52,7 @@ function withAlikeClientsMerged(plan: Plan, failure: Failure): Plan | undefined 
 }
 
 /** Splits a client of a store into one for each node that it has called. Each stays there, whichever calls it gains. */
-function byMember(client: PlannedClient, plan: Plan, failure: Failure): PlannedClient[] {
+function byMember({ firstAt: _, ...client }: PlannedClient, plan: Plan, failure: Failure): PlannedClient[] {
   if (plan.store === undefined || client.followsLog) return [client];
   const names = homesOf(plan, failure);
   const called = new Map(failure.history.flatMap((it) => (it.type === "call" ? [[it.id, it.member]] : [])));

@@ -8,7 +8,7 @@ import { roundsOf } from "../../plan/rounds.ts";
 import { someOf, withProbability } from "../../random-values.ts";
 import { provesProgress } from "../../workload/index.ts";
 import { keepingExercises } from "./exercise-cuts.ts";
-import { withMadeTimes, withRevisionsKept } from "./made-plan.ts";
+import { withMadeCalls, withRevisionsKept } from "./made-plan.ts";
 import { callIdOf, type Failure, type Part, type PartId, partsOf, withoutParts } from "./plan-parts.ts";
 import { callsOf, withoutSpan } from "./shrink-plan.ts";
 
@@ -39,7 +39,7 @@ const longAftermathMs = 2_500;
 /** @param misses how often the used part has lost the failure. After one miss it is longer, and after two it is the whole plan */
 export function failedPlanOf(whole: Plan, failure: Failure, random: Random, misses: number): FailedPlan {
   // A call that has waited for a checkpoint has no time in the plan that would repeat it exactly.
-  const timed = misses > 0 || roundsOf(whole).length > 1 ? whole : withMadeTimes(whole, failure.history);
+  const timed = misses > 0 || roundsOf(whole).length > 1 ? whole : withMadeCalls(whole, failure);
   const probes = probesOf(whole).map(callIdOf);
   const parts = partsOf(timed, failure).filter(({ id }) => !probes.includes(id));
   const plan = (misses > 1 ? undefined : usedPartOf(timed, parts, failure, misses * longAftermathMs)) ?? timed;

@@ -8,6 +8,7 @@ import { answerWrote } from "../../history/operations.ts";
 import type { Fault, PlannedFault } from "../../plan/faults.ts";
 import type { Plan, PlannedCall, PlannedClient } from "../../plan/plan.ts";
 import { roundsOf } from "../../plan/rounds.ts";
+import { type Failure, homesOf } from "./plan-parts.ts";
 
 /** Gives each call the time at which the run has made it. That seldom changes the run. */
 export function withMadeTimes(plan: Plan, history: readonly HistoryEvent[]): Plan {
@@ -25,6 +26,18 @@ export function withMadeTimes(plan: Plan, history: readonly HistoryEvent[]): Pla
     return { ...client, calls };
   };
   return { ...plan, clients: plan.clients.map(timed) };
+}
+
+/** As `withMadeTimes`. A client that has looked for the leader also begins at the member that it has found. */
+export function withMadeCalls(plan: Plan, failure: Failure): Plan {
+  const [{ history }, homes] = [failure, homesOf(plan, failure)];
+  const called = new Map(history.flatMap((it) => (it.type === "call" ? [[it.id, it.member]] : [])));
+  const atHome = (client: PlannedClient): PlannedClient => {
+    const { firstAt, ...plain } = client;
+    const home = homes.indexOf(called.get(client.calls[0]?.id ?? 0) ?? "");
+    return firstAt === undefined || home < 0 ? client : { ...plain, home };
+  };
+  return withMadeTimes({ ...plan, clients: plan.clients.map(atHome) }, history);
 }
 
 /** Aims each fault with one of these roles at the member that it has hit. Undefined if no fault changes. */

@@ -16,7 +16,7 @@ import {
   loadOf,
   withoutAudits,
 } from "./failed-plan.ts";
-import { withMadeStalls, withMadeTargets, withMadeTimes } from "./made-plan.ts";
+import { withMadeCalls, withMadeStalls, withMadeTargets } from "./made-plan.ts";
 import { callIdOf, isLarge, withoutParts } from "./plan-parts.ts";
 import { withOnly } from "./round-cuts.ts";
 import { withTimedInterrupts } from "./simpler-faults.ts";
@@ -35,7 +35,7 @@ export function withRoundAlone(round: Round, failed: FailedStore): Plan | undefi
   const writes = earlierWritesOf(round, failed, operations.length === 0 && own.length > 0);
   const timed = (withProbability(random, 50) && withTimedInterrupts(plan, failure)) || plan;
   const aimed = withMadeTargets(timed, failure.events, oneOf(random, [["follower"], ["follower", "leader"]])) ?? timed;
-  const made = withMadeStalls(withMadeTimes(aimed, failure.history), failure.history);
+  const made = withMadeStalls(withMadeCalls(aimed, failure), failure.history);
   const rest = withoutParts(withFaults(made, operations), new Set(writes.map(callIdOf)));
   const only = rest && withOnly(round, rest, withProbability(random, 85) ? failure : undefined);
   if (only === undefined) return undefined;

@@ -4,13 +4,13 @@
  * The disk errors come before them too, because only a start reads what they have left.
  */
 import { pageBytes } from "../../disk/pages.ts";
+import { isCrash } from "../../generate/outages.ts";
 import { anyMember } from "../../generate/swarm.ts";
 import { gets } from "../../generate/workload/register.ts";
 import { type PlannedFault, repairOf } from "../../plan/faults.ts";
 import { at, type Moment } from "../../plan/timeline.ts";
 import { someOf } from "../../random-values.ts";
 import type { Choice } from "./parts.ts";
-import { isCrash } from "./repertoire.ts";
 import { atEachNode, type Part, type Scene, type Stage, type Step, several } from "./scene.ts";
 import { largeWrites, newKeys, overwrites, writes } from "./store-load.ts";
 

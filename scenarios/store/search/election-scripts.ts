@@ -3,11 +3,12 @@
  */
 import { electionPollMs } from "../../drive/elections.ts";
 import { linksBetween } from "../../drive/machines.ts";
+import { isCrash } from "../../generate/outages.ts";
 import { anyMember } from "../../generate/swarm.ts";
 import { gets } from "../../generate/workload/register.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
-import { isCrash, stopsProcess } from "./repertoire.ts";
+import { stopsProcess } from "./repertoire.ts";
 import {
   atEachNode,
   atTarget,

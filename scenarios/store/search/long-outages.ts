@@ -9,11 +9,11 @@ import { away, type Scene, type Stage, type Step } from "./scene.ts";
 import { newKeys, passingKeys, writes } from "./store-load.ts";
 
 /** A timer of a minute still expires if the nodes notice the outage late. */
-const longOutageMs = 70_000;
+export const longOutageMs = 70_000;
 
-/** A node that doubles its pauses between two attempts may need as long for its return as it was away. */
+/** A node that doubles its pauses between two attempts may need as long for its recovery as an outage or a storm has lasted. */
 export const backoffMsOf = ({ features }: Pick<Plan, "features">): number =>
-  features?.includes("rounds/longOutages") ? longOutageMs : 0;
+  features?.some((it) => it === "rounds/longOutages" || it === "rounds/storms") ? longOutageMs : 0;
 
 /** A partition lets the timers of both sides expire. Real minutes are costly, so a drill gets only the first round. */
 export function longOutages({ members, outages, knowsLeader, pace }: Stage): Choice[] {

@@ -2,13 +2,15 @@
  * The rounds that aim at one family of bugs. Such a bug needs three or four faults in one order, and nearly any further fault
  * spoils that order. So a pattern has few random parts, which also makes it cheaper than another round.
  */
+
+import { isCrash } from "../../generate/outages.ts";
 import { anyMember } from "../../generate/swarm.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf } from "../../random-values.ts";
 import { lateAnswers, rivals, shortTerms, splitVote, succession } from "./election-scripts.ts";
 import { emptyLogs, migration, unanswered } from "./operation-parts.ts";
 import type { Choice } from "./parts.ts";
-import { isCrash, stopsProcess } from "./repertoire.ts";
+import { stopsProcess } from "./repertoire.ts";
 import { type Stage, several, snapshotOperationsOf } from "./scene.ts";
 
 interface Pattern extends Pick<Choice, "script"> {
@@ -64,10 +66,16 @@ const patterns: readonly Pattern[] = [
 
 /** Returns undefined for a round without a pattern. */
 export function anyPattern(stage: Stage): Choice | undefined {
+  const pattern = patterns.flatMap((it) => several(it.percent, () => it))[stage.random.below(100)];
+  return pattern?.fits(stage) ? choiceOf(pattern, stage) : undefined;
+}
+
+/** One round for each pattern that fits. Random rounds leave the rarer ones out of a short search. */
+export const eachPattern = (stage: Stage): Choice[] =>
+  patterns.filter(({ fits }) => fits(stage)).map((pattern) => choiceOf(pattern, stage));
+
+function choiceOf({ name, units, script, choose }: Pattern, stage: Stage): Choice {
   const { random, unitMs } = stage;
-  const pattern = patterns.flatMap((it) => several(it.percent, () => it))[random.below(100)];
-  if (!pattern?.fits(stage)) return undefined;
-  const { name, units, script, choose } = pattern;
   const lengthMs = between(random, { min: Math.ceil(units[0] * unitMs), max: Math.ceil(units[1] * unitMs) });
   return { pattern: name, by: undefined, script, victim: anyMember(stage), lengthMs, parts: [], ...choose?.(stage) };
 }

@@ -10,7 +10,7 @@ import {
   sequenceClasses,
   singleClasses,
 } from "../../generate/fault-classes.ts";
-import { bridges, type Outage, powerLossesAfterErrors } from "../../generate/outages.ts";
+import { bridges, isCrash, type Outage, powerLossesAfterErrors } from "../../generate/outages.ts";
 import type { FaultClass } from "../../generate/sequence.ts";
 import { kindsMadeBy, type Possibilities, possibleKinds } from "../../plan/counted-faults.ts";
 import type { DamageKind } from "../../plan/fault-fields.ts";
@@ -56,8 +56,6 @@ const outageShares: readonly Outage[] = (
   ] as const
 ).flatMap(([by, length]) => Array.from({ length }, () => by));
 
-/** Whether the outage ends the process. */
-export const isCrash = (by: Outage): boolean => by === "kill" || by === "powerLoss" || by === "terminate";
 /** Whether the outage pauses or ends the process. */
 export const stopsProcess = (by: Outage): boolean => by === "pause" || isCrash(by);
 

@@ -2,6 +2,8 @@
  * The rounds of a run. Each has one outage or pattern, chooses each further part at random, and ends at a checkpoint. So any
  * two parts can meet, and each round begins with a healthy cluster.
  */
+
+import { isCrash } from "../../generate/outages.ts";
 import { anyMember } from "../../generate/swarm.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
 import { at } from "../../plan/timeline.ts";
@@ -9,7 +11,6 @@ import { between, someOf, upTo, withProbability } from "../../random-values.ts";
 import { anyFault } from "./fault-parts.ts";
 import { type Choice, type PartName, partNames, parts } from "./parts.ts";
 import { anyPattern } from "./patterns.ts";
-import { isCrash } from "./repertoire.ts";
 import { away, failoverOutageMs, type Scene, type Stage, type Step, several } from "./scene.ts";
 import type { Volley } from "./volleys.ts";
 

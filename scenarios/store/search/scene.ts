@@ -2,7 +2,7 @@
  * What the parts of one round know of it. They all aim at its outage, and know nothing of each other.
  */
 import { snapshotNames } from "../../disk/call-faults.ts";
-import { type Outage, outageOf } from "../../generate/outages.ts";
+import { isCrash, type Outage, outageOf } from "../../generate/outages.ts";
 import type { Episode } from "../../generate/sequence.ts";
 import { anyMember } from "../../generate/swarm.ts";
 import type { OperationSource } from "../../generate/workload/source.ts";
@@ -11,7 +11,7 @@ import type { PlannedFault } from "../../plan/faults.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, shuffled, someOf, upTo } from "../../random-values.ts";
-import { isCrash, type Repertoire } from "./repertoire.ts";
+import type { Repertoire } from "./repertoire.ts";
 import { newKeys, writes } from "./store-load.ts";
 import type { Volley } from "./volleys.ts";
 

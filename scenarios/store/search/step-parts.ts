@@ -3,11 +3,11 @@
  * So these parts either wait for the step, or make it last long.
  */
 import { fileSteps } from "../../generate/fault-classes.ts";
+import { isCrash } from "../../generate/outages.ts";
 import { anyMember } from "../../generate/swarm.ts";
 import type { Interrupt, PlannedFault } from "../../plan/faults.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
-import { isCrash } from "./repertoire.ts";
 import { type Part, type Scene, type Step, several, snapshotsAt, writesAround } from "./scene.ts";
 
 /** By the name that `features` of a plan has. */

@@ -4,6 +4,7 @@
 
 import { defaultMemberConfig, type Random } from "../../../core/index.ts";
 import { linkOf, memberNames } from "../../generate/generate-plan.ts";
+import { isCrash } from "../../generate/outages.ts";
 import type { GuidedScenario } from "../../generate/recipe.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
@@ -17,7 +18,8 @@ import { contention } from "./contention.ts";
 import { eachFault } from "./each-fault.ts";
 import { longOutages } from "./long-outages.ts";
 import type { Choice } from "./parts.ts";
-import { isCrash, possibilitiesOfStore, type Repertoire, repertoireOf } from "./repertoire.ts";
+import { eachPattern } from "./patterns.ts";
+import { possibilitiesOfStore, type Repertoire, repertoireOf } from "./repertoire.ts";
 import { anyChoice, failovers, inRounds, restarts } from "./rounds.ts";
 import { type Stage, several } from "./scene.ts";
 import {
@@ -30,6 +32,7 @@ import {
   storeLoad,
   writes,
 } from "./store-load.ts";
+import { storms } from "./storms.ts";
 import { clientsOf, type Volley } from "./volleys.ts";
 
 /** What lists and commands know of the scenario without a store file. */
@@ -51,6 +54,8 @@ const kinds = {
   restarts: { name: "restarts", share: 1, dueAtRun: 1, choicesOf: restarts },
   eachFault: { name: "eachFault", share: 0.5, dueAtRun: 11, choicesOf: eachFault },
   longOutages: { name: "longOutages", share: 0.25, dueAtRun: 12, choicesOf: longOutages },
+  eachPattern: { name: "eachPattern", share: 2, dueAtRun: 10, choicesOf: eachPattern },
+  storms: { name: "storms", share: 75, choicesOf: storms },
   mixed: { name: "mixed", share: 25, choicesOf: anyChoices },
 } as const;
 
@@ -76,7 +81,7 @@ export function storeScenario(store: StoreFacts, Refusal: new (problem: string) 
     cluster: { voters: store.nodes, swarm: false, config: configOf(store) },
     workload: storeLoad(callsPerSecond),
     faults: [],
-    outlineOf: (random, _profile, seed) => outlineOf(random, seed, store),
+    outlineOf: (random, profile, seed) => outlineOf(random, seed, store, profile),
     possibilitiesIn: (profile) => possibilitiesOfStore(store, profile),
     variant(random, profile, seed) {
       const repertoire = repertoireOf(store, profile, `n${1 + random.fork("damaged").below(store.nodes)}`);
@@ -90,11 +95,28 @@ export function storeScenario(store: StoreFacts, Refusal: new (problem: string) 
   };
 }
 
-function outlineOf(variant: Random, seed: number, store: StoreFacts) {
+/**
+ * Storms need peers, faults that wait for a step, and a world in which a node restarts at once. Nodes in the simulator's
+ * process are cheap to restart, and can show a broken invariant before a client does, so they get more and earlier storms.
+ * A search of other nodes may have only a few runs, which it spends on rounds with checkpoints.
+ */
+function usualKindOf(random: Random, store: StoreFacts, { pace }: WorldProfile) {
+  if (store.nodes === 1 || excepts(store, "interrupt") || pace.awaitsRestarts) return kinds.mixed;
+  const isQuick = store.inProcess === true;
+  if (withProbability(random, 8))
+    return isQuick ? kinds.eachPattern : { ...kinds.eachPattern, fromRun: 13, dueAtRun: 13 };
+  if (!withProbability(random, isQuick ? 70 : 12)) return kinds.mixed;
+  return isQuick ? kinds.storms : { ...kinds.storms, share: 12, fromRun: 14 };
+}
+
+function outlineOf(variant: Random, seed: number, store: StoreFacts, profile: WorldProfile) {
   const { varied = {} } = store;
   const random = variant.fork("outline");
   const turn =
-    kindOfSeed(seed, store) ?? kinds[withProbability(random, 16) ? oneOf(random, ["failovers", "restarts"]) : "mixed"];
+    kindOfSeed(seed, store) ??
+    (withProbability(random, 16)
+      ? kinds[oneOf(random, ["failovers", "restarts"])]
+      : usualKindOf(variant.fork("storms"), store, profile));
   const settings = Object.entries(varied).map(([name, values]) => [name, oneOf(random, values)] as const);
   return { turn, settings, names: settings.map((it) => it.join("=")) };
 }
@@ -106,7 +128,7 @@ function variantOf(
   store: StoreFacts,
   repertoire: Repertoire,
 ): Variant {
-  const { turn, settings } = outlineOf(random, seed, store);
+  const { turn, settings } = outlineOf(random, seed, store, profile);
   const valueBytes = turn === kinds.restarts ? 1_000 : oneOf(random, [0, 0, 1_000]);
   const shape = { ...oneOf(random, loadShapes), valueBytes };
   // A restart cures what is wrong in a process, and costs time. Therefore a quarter of the runs have no crash as an outage.
@@ -137,7 +159,7 @@ function variantOf(
     ...(settings.length > 0 && { settings: Object.fromEntries(settings) }),
     link: stage.link,
     faults,
-    workload: workloadOf(volleys, shape, store),
+    workload: workloadOf(volleys, shape, store, turn.name !== "storms"),
     features: [`rounds/${turn.name}`, ...new Set(choices.flatMap(featuresOf))],
     audits: auditsOf(random.fork("audits"), profile, store, turn.name).filter((name) => !excepts(store, name)),
     durationMs: { sim: untilMs, real: untilMs },
@@ -168,7 +190,7 @@ const auditsOf = (
 
 /** The writes after the healing end with the first one that succeeds. They overwrite no key in which the nodes may differ. */
 const workloadOf =
-  (volleys: readonly Volley[], shape: LoadShape, store: StoreFacts): Workload =>
+  (volleys: readonly Volley[], shape: LoadShape, store: StoreFacts, hasContention: boolean): Workload =>
   (context) => {
     const { safetyMs } = context;
     // A store that is slow to recover may acknowledge no other write until the healing.
@@ -178,5 +200,5 @@ const workloadOf =
     const needsOrder = store.has.includes("compareAndSet") && !store.promises.includes("linearizable-reads");
     const ordered = needsOrder ? [{ fromMs: 0, calls: 4, sources: [ownUpdates(1)] }] : [];
     const clients = clientsOf([opening, ...volleys, probes, probes, ...ordered], [], shape, context);
-    return { clients: [...clients, ...contention(store)(clients, context, shape)], watches: [] };
+    return { clients: [...clients, ...(hasContention ? contention(store)(clients, context, shape) : [])], watches: [] };
   };

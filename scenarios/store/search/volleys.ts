@@ -23,6 +23,7 @@ export interface Volley {
   readonly stays?: true;
   /** Each call waits for a new line in the log of its first node. */
   readonly followsLog?: true;
+  readonly firstAt?: PlannedClient["firstAt"];
 }
 
 export const timeoutMs = 2_000;
@@ -41,7 +42,8 @@ export function clientsOf(
   { random, members }: GenerationContext,
 ): PlannedClient[] {
   let { lastClient, lastId } = lastNumbersOf(others);
-  return volleys.map(({ fromMs, untilMs = fromMs, calls, sources, keys = sharedKeys, home, stays, followsLog }) => {
+  return volleys.map((volley) => {
+    const { fromMs, untilMs = fromMs, calls, sources, keys = sharedKeys, home, stays, followsLog, firstAt } = volley;
     const client = ++lastClient;
     const generators = sources.map((source) => source.begin({ client, keys: keyNames(keys) }));
     const weights = sources.map(({ weight }) => weight);
@@ -49,6 +51,7 @@ export function clientsOf(
     return {
       ...{ client, home: home ?? random.below(members.length), timeoutMs, failover: stays === undefined },
       ...(followsLog && { followsLog }),
+      ...(firstAt && { firstAt }),
       calls: Array.from({ length: calls }).flatMap((_, step) => {
         const atMs = Math.max(0, fromMs + Math.floor((step * (untilMs - fromMs)) / Math.max(1, calls - 1)));
         const operation = generators[positionOf(weights, random.below(total))]?.({ callId: ++lastId, random });

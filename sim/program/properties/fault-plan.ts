@@ -4,8 +4,6 @@
  */
 
 import fc from "fast-check";
-import seedrandom from "seedrandom";
-import type { Random } from "../../../core/index.ts";
 import { memberNames } from "../../../scenarios/generate/generate-plan.ts";
 import { staleSnapshotsProblem } from "../../../scenarios/generate/kind-classes.ts";
 import { type FaultMenu, faultNameShape } from "../../../scenarios/plan/fault-names.ts";
@@ -24,6 +22,8 @@ import {
 import { listOf, objectOf, requireShape, type Shape, trueOrFalse, wholeNumber } from "../../../scenarios/shape.ts";
 import { markGenerated } from "./generated.ts";
 import { type PortableArbitrary, portable } from "./portable-arbitrary.ts";
+import { stormPlan } from "./storm-plan.ts";
+import { streamOf } from "./streams.ts";
 
 /** Only `simulate` generates faults that wait for a message. */
 type TimedKind = Exclude<ProgramFaultKind, "criticalMoments">;
@@ -52,8 +52,13 @@ export interface FaultPlanOptions {
   readonly clients?: boolean;
   /** All faults are repaired by this time. Default: 30,000. */
   readonly durationMs?: number;
-  /** Largest number of faults. Default: 10. */
+  /** Largest number of faults. Default: 10. In a storm, it limits the moves, which otherwise can fill `durationMs`. */
   readonly faultsMax?: number;
+  /**
+   * Generates a storm: faults of members that follow each other faster than the cluster recovers. `failoverMs` is about the
+   * time of an election. The default of `kinds` is then kill, powerLoss, pause, partition, cutOneWay and slowLinks.
+   */
+  readonly storm?: { readonly failoverMs: number };
 }
 
 const optionsShape = objectOf(
@@ -64,6 +69,7 @@ const optionsShape = objectOf(
     clients: trueOrFalse,
     durationMs: wholeNumber({ min: 10, max: 86_400_000 }),
     faultsMax: wholeNumber({ min: 0, max: 10_000 }),
+    storm: objectOf({ failoverMs: wholeNumber({ min: 100, max: 60_000 }) }, {}),
   },
 );
 
@@ -71,6 +77,7 @@ const optionsShape = objectOf(
 export function faultPlan(options: FaultPlanOptions = {}): PortableArbitrary<ProgramFault[]> {
   requireShape(optionsShape, options, "faultPlan");
   const { members = 3, kinds = basicFaultKinds, clients = true, durationMs = 30_000, faultsMax = 10 } = options;
+  if (options.storm !== undefined) return portable(stormPlan({ ...options, ...options.storm, members, durationMs }));
   const names = memberNames(members);
   const sources = sourcesOf(kinds, { names, clients });
   const choice = fc.record({
@@ -160,13 +167,4 @@ function faultsOf(
   }
   const fault = source.next(streamOf(String(stream)), names);
   return [mayHaveDuration(fault) ? { atMs, fault, forMs: Math.min(forMs, durationMs - atMs) } : { atMs, fault }];
-}
-
-function streamOf(path: string): Random {
-  const generator = seedrandom.alea(path);
-  return {
-    nextUint32: () => generator.int32() >>> 0,
-    below: (bound) => Math.floor(generator.double() * bound),
-    fork: (child) => streamOf(`${path}/${child}`),
-  };
 }
