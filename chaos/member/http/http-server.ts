@@ -27,7 +27,8 @@ export const httpLimits: HttpLimits = {
 };
 
 /**
- * Takes over the connection of a request to change the protocol. Returns false if the change is not supported.
+ * Takes over the connection of a request to change the protocol. Returns false if the change is not supported. A
+ * request with a body never changes the protocol.
  *
  * @param head what the client sent after the headers
  */
@@ -52,6 +53,9 @@ export function createHttpServer(
     connectionsCheckingInterval: Math.min(headersMs, 30_000),
     keepAliveTimeout: idleMs,
     maxHeaderSize: headerBytesMax,
+    // Node 26 consumes the body of a request that it reports as an upgrade, so `parseAgain` would wait for it for ever.
+    // Releases without this option leave the body in the socket.
+    shouldUpgradeCallback: (request: IncomingMessage) => takeOver !== undefined && !hasBody(request),
   };
   /** The newest response of each connection. Responses are sent in order. */
   const lastResponses = new WeakMap<Duplex, ServerResponse>();
@@ -65,7 +69,7 @@ export function createHttpServer(
       const destroy = (): void => void socket.destroy();
       socket.on("error", destroy);
       const decide = (): void => {
-        if (socket.destroyed || takeOver(request, socket, head)) return;
+        if (socket.destroyed || (!hasBody(request) && takeOver(request, socket, head))) return;
         socket.removeListener("error", destroy);
         parseAgain(server, { request, socket, head });
       };
@@ -78,6 +82,9 @@ export function createHttpServer(
   server.emit("listening");
   return server;
 }
+
+const hasBody = ({ headers }: IncomingMessage): boolean =>
+  headers["transfer-encoding"] !== undefined || Number(headers["content-length"]) > 0;
 
 /**
  * Answers a request to change to an unsupported protocol as if it did not ask for the change: RFC 9110 §7.8. `curl

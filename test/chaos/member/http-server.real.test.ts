@@ -4,6 +4,7 @@
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
+import { text as textOf } from "node:stream/consumers";
 import { afterEach, expect, test } from "vitest";
 import { createHttpServer, httpLimits } from "../../../chaos/member/http/http-server.ts";
 import { Port } from "../../../chaos/member/ports/port.ts";
@@ -96,6 +97,30 @@ test("requests to change the protocol are answered in order on one connection, h
   process.removeListener("warning", warned);
   expect(warnings).toEqual([]);
 });
+
+test.each([
+  ["with its headers", "content-length: 4\r\n\r\nbody", ""],
+  ["later", "content-length: 4\r\nexpect: 100-continue\r\n\r\n", "body"],
+  ["in chunks", "transfer-encoding: chunked\r\nexpect: 100-continue\r\n\r\n2\r\nbo\r\n", "2\r\ndy\r\n0\r\n\r\n"],
+])(
+  "a request to change the protocol is served if its body arrives %s, and so is the next",
+  async (_how, first, rest) => {
+    const http = createHttpServer(async (request, response) => response.end(`<${await textOf(request)}>`), {
+      takeOver: (_request, socket) => socket.destroy().destroyed,
+    });
+    const port = new Port({ protocols: [], http });
+    ports.push(port);
+    const number = await port.listen({ url: "http://127.0.0.1:0", host: "127.0.0.1", port: 0, secure: false });
+    const head = "POST / HTTP/1.1\r\nhost: a\r\nupgrade: h2c\r\nconnection: upgrade";
+    const received = await until(number, `${head}\r\n${first}`, (socket) => {
+      socket.on("data", (piece) => {
+        if (piece.includes("100 Continue")) socket.write(rest);
+        if (piece.includes("<body>")) socket.write(`${head}, close\r\ncontent-length: 4\r\n\r\nnext`);
+      });
+    });
+    expect(received.match(/<\w*>/g)).toEqual(["<body>", "<next>"]);
+  },
+);
 
 test("an idle connection outlasts those of proxies, which keep them for up to 10 minutes", async () => {
   const port = await listen({});
