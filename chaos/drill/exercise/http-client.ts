@@ -68,14 +68,16 @@ export class HttpClient {
     session.on("error", () => undefined);
     try {
       const stream = session.request({ ":method": verb, ":path": path, ...headers }, { signal, endStream: false });
-      const response = new Promise<number>((resolve, reject) => {
-        stream.on("response", (head) => resolve(head[":status"] ?? 0)).on("error", reject);
-        stream.on("close", () => reject(new Error("the connection ended")));
+      let status: number | undefined;
+      stream.on("response", (head) => {
+        status = head[":status"] ?? 0;
+        if (!session.destroyed) session.settings({ initialWindowSize: later });
       });
       stream.end(body);
-      const status = await response;
-      if (!session.destroyed) session.settings({ initialWindowSize: later });
-      yield* piecesOf(status, stream);
+      // Read from the start. A short response closes the stream at once, and some releases of Node 24 and 26 report a
+      // premature close to a reader that begins after that.
+      for await (const text of stream.setEncoding("utf8")) yield { status: status ?? 0, text };
+      if (status !== undefined) yield { status, text: "" };
       if (!hasEnded()) throw new Error("the connection ended");
     } finally {
       session.destroy();
