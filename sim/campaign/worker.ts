@@ -21,6 +21,7 @@ import type { ProgramUse } from "../guest/native/remembered/programs.ts";
 import { guestScope, runOnGuests } from "../guest/scope.ts";
 import type { GuestSubject } from "../guest/servers/subject.ts";
 import { subjectOf } from "../guest/subject-of.ts";
+import { cpuNowMs } from "../guest/world/cpu-limit.ts";
 import type { GuestTarget } from "../guest/world/target.ts";
 import type { OnClock, RunMode, SimulatedRun, TraceOptions } from "../scope.ts";
 import { scopes } from "../scopes.ts";
@@ -153,7 +154,7 @@ type Planned = readonly { readonly task: RunTask; readonly plan: object }[];
 
 /**
  * A run that reaches the limit starts again with four times as much. It is endless only if it stops in the same step
- * again, because a slow machine gets further.
+ * again, because a slow machine gets further, and if it has then had the first limit as CPU time.
  *
  * @returns the runs that have ended, and the task after them if it never ends
  */
@@ -177,9 +178,11 @@ function simulateWithin(firstLimitMs: number | undefined, planned: Planned, mode
   };
   // One limit covers all runs, because each limit starts a thread.
   for (let factor = 1, lastStop = ""; ; factor *= 4) {
+    const beganMs = cpuNowMs();
     if (firstLimitMs === undefined ? simulateRest() : withinMs(factor * firstLimitMs, simulateRest)) return { runs };
     const stop = `${runs.length} ${steps()}`;
-    if (stop === lastStop) return { runs, endless: planned[runs.length]?.task };
+    if (stop === lastStop && cpuNowMs() - beganMs >= (firstLimitMs ?? 0))
+      return { runs, endless: planned[runs.length]?.task };
     lastStop = stop;
   }
 }

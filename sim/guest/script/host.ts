@@ -16,7 +16,7 @@ import { ScriptProgram } from "./program.ts";
 /** Ends each message about a limit of these guests. */
 const nativeAdvice = "without inProcess, or with --guest native, the file runs its nodes as native programs";
 
-/** The real time that one callback may take, with its ticks and promise jobs. */
+/** The CPU time that one callback may take, with its ticks and promise jobs. */
 export const callbackMsMax = 10_000;
 
 type Start = Launch & { giveUp(reason: string): void };
@@ -76,9 +76,7 @@ export class ScriptHost {
     if (!isTimeLimit(thrown)) return void node.fail(thrown, rejected);
     if (this.observation.interrupt()) return void node.kill(true);
     const remedy = "to find the loop, run faultline replay --debug, and pause it in the debugger";
-    this.#giveUp?.(
-      `${node.machine.name} computes for ${callbackMsMax / 1_000} s of real time without waiting; ${remedy}`,
-    );
+    this.#giveUp?.(`${node.machine.name} computes for ${thrown.limit} without waiting; ${remedy}`);
     node.kill(true);
   }
 

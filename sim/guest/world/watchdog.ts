@@ -3,7 +3,7 @@
  * without a lock, a channel or a system call would hang the thread.
  */
 import inspector from "node:inspector";
-import { createContext, Script } from "node:vm";
+import { CpuLimit, TimeLimitError } from "./cpu-limit.ts";
 
 export interface Watched {
   /** Runs one event. Returns false when the run is over. */
@@ -16,6 +16,8 @@ export interface Watched {
 
 /** The slowest step, the hashing of a password, takes about a second of an idle processor. */
 const stepMsMax = 60_000;
+/** The real time for a step that blocks. */
+const blockedMsMax = 600_000;
 const portionMs = 200;
 
 const { hrtime } = process;
@@ -26,23 +28,33 @@ export function realNowMs(): number {
   return seconds * 1_000 + ns / 1e6;
 }
 
-const script = new Script("work()");
-const context: { work?: () => boolean } = createContext({});
+let cpuLimit: CpuLimit | undefined;
+
+/** The first call starts a thread, which a client's sandbox refuses. So call it before the sandbox is set up. */
+export function startWatchdog(): CpuLimit {
+  cpuLimit ??= new CpuLimit();
+  return cpuLimit;
+}
 
 /** `advance` throws such an error if a step has not ended, and no member was running. */
-export const isTimeLimit = (error: unknown): boolean => Object(error).code === "ERR_SCRIPT_EXECUTION_TIMEOUT";
+export const isTimeLimit = (error: unknown): error is TimeLimitError => error instanceof TimeLimitError;
 
-/** Returns the reason if the run could not be completed. */
+/**
+ * Returns the reason if the run could not be completed.
+ *
+ * @param limitMs the CPU time that one step may take
+ */
 export function advance(world: Watched, limitMs = stepMsMax): string | undefined {
-  context.work = () => {
+  let goesOn = true;
+  const portion = (): void => {
     world.reportProgress?.();
-    for (const untilMs = realNowMs() + portionMs; realNowMs() < untilMs; ) if (!world.step()) return false;
-    return true;
+    for (const untilMs = realNowMs() + portionMs; goesOn && realNowMs() < untilMs; ) goesOn = world.step();
   };
+  const limits = { cpuMs: limitMs + portionMs, realMs: blockedMsMax };
   // A step may rest at a breakpoint for any time.
-  const limit = inspector.url() === undefined && { timeout: limitMs + portionMs };
+  const run = inspector.url() === undefined ? () => startWatchdog().run(portion, limits) : portion;
   try {
-    while (script.runInContext(context, { ...limit, displayErrors: false }));
+    while (goesOn) run();
     return undefined;
   } catch (error) {
     const { name, message } = Object(error);
@@ -51,8 +63,6 @@ export function advance(world: Watched, limitMs = stepMsMax): string | undefined
     const isTrap = name === "RuntimeError" || message === "Maximum call stack size exceeded";
     const member = isLate || isTrap ? world.interrupted() : undefined;
     if (member === undefined) throw error;
-    return `${isLate ? `no goroutine yields within ${limitMs} ms of real time` : `WebAssembly stops (${message})`} in ${member}`;
-  } finally {
-    delete context.work;
+    return `${isLate ? `no goroutine yields within ${error.limit}` : `WebAssembly stops (${message})`} in ${member}`;
   }
 }

@@ -35,7 +35,7 @@ export class VirtualRunTime {
   /** The timers end with the stage. */
   close(): void {}
 
-  /** @throws HostError, or RunStopped, also if a program never yields: a slow machine looks the same */
+  /** @throws HostError, or RunStopped, also if a program never yields */
   async until(isOver: () => boolean, timeoutMs: number): Promise<void> {
     let isLate = false;
     const realEndMs = performance.now() + timeoutMs;

@@ -119,8 +119,8 @@ test("the sites of stalls do not depend on the length of an argument", () => {
 });
 
 test.for([
-  ["loop", /^probe on lone computes for 50 ms of real time without waiting: thread \d+ \(probe\) is in (?:loop|main)/],
-  ["rare_calls", /^probe on lone computes for 50 ms of real time without waiting/],
+  ["loop", /^probe on lone computes for 50 ms of CPU time without waiting: thread \d+ \(probe\) is in (?:loop|main)/],
+  ["rare_calls", /^probe on lone computes for 50 ms of CPU time without waiting/],
   ["missing", /^probe on lone needs remap_file_pages, which the simulator lacks; .* faultline drill$/],
 ] as const)("%s: the run ends without an exit, and says why", ([topic, obstacle]) => {
   expect(run([probe, topic], { computeMsMax: 50 })).toMatchObject({

@@ -8,7 +8,7 @@ import { newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import type { GuestProcess } from "../../../sim/guest/machine/process.ts";
 import { machineWithData } from "../../../sim/guest/native/alone.ts";
 import { ClientSandbox } from "../../../sim/guest/servers/store/client-sandbox.ts";
-import { advance } from "../../../sim/guest/world/watchdog.ts";
+import { advance, startWatchdog } from "../../../sim/guest/world/watchdog.ts";
 import { SimRandom } from "../../../sim/random.ts";
 
 /** One script, whose incarnations follow each other on one machine. Each gets its number as its argument. */
@@ -63,6 +63,7 @@ async function run({ file, starts = 1, killAtEffect, losesPower }: LoneTask): Pr
   return { ...result, digest: machine.timeline.digest };
 }
 
+startWatchdog();
 const results: LoneResult[] = [];
 for (const task of JSON.parse(process.argv.at(-1) ?? "[]")) results.push(await run(task));
 process.stdout.write(JSON.stringify(results));

@@ -20,7 +20,7 @@ import { EscapeError } from "../../../sandbox/escapes.ts";
 import { BuildError } from "../../compile/go/build-error.ts";
 import { callbackMsMax } from "../../script/host.ts";
 import type { ServerKind } from "../../world/server.ts";
-import { advance, isTimeLimit } from "../../world/watchdog.ts";
+import { advance, isTimeLimit, startWatchdog } from "../../world/watchdog.ts";
 import { GuestWorld, type WorldOptions } from "../../world/world.ts";
 import { ClientSandbox } from "./client-sandbox.ts";
 import { firstOf, initialized, wallMsFor } from "./first-start.ts";
@@ -55,6 +55,7 @@ export class StoreRun {
   constructor(store: SimulatedStore, plan: Plan) {
     this.#store = store;
     this.#plan = plan;
+    startWatchdog();
     this.#sandbox = new ClientSandbox(plan, {
       onUncaught: this.#noteUncaught,
       onUnsupported: (what) => this.#refuse(`its client ${what}`),

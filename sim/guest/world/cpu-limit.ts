@@ -1,0 +1,145 @@
+/*
+ * Runs work on this thread, and stops it when the thread has spent a limit of CPU time on it. The `timeout` of node:vm
+ * counts real time, so a busy machine or Ctrl-Z would stop correct work, and stopped work cannot go on.
+ *
+ * Only the inspector lets another thread decide when to stop this one. The work runs inside `Runtime.evaluate`, which
+ * catches a termination. If it lasts long, watching-thread.ts interrupts it to call `mustStop`, and then terminates it.
+ */
+import { existsSync, readlinkSync } from "node:fs";
+import { Session } from "node:inspector";
+import { createContext } from "node:vm";
+import { threadId, Worker } from "node:worker_threads";
+import { assert } from "../../../core/index.ts";
+import { type WatchedThread, watchThread } from "./watching-thread.ts";
+
+export interface TimeLimits {
+  readonly cpuMs: number;
+  /** For work that blocks, and so uses no CPU time. The time for which the whole process is stopped does not count. */
+  readonly realMs: number;
+}
+
+export class TimeLimitError extends Error {
+  /** Such as "10 s of CPU time". */
+  readonly limit: string;
+
+  constructor(limitMs: number, clock: "CPU" | "real") {
+    const limit = `${Math.floor(limitMs / 1_000)} s of ${clock} time`;
+    super(`a step of the simulation has not ended within ${limit}`);
+    this.limit = limit;
+  }
+}
+
+interface Attempt {
+  readonly work: () => void;
+  readonly limits: TimeLimits;
+  readonly beganCpuMs: number;
+  state: "new" | "running" | "ended";
+  failure?: { readonly thrown: unknown };
+  overrun?: TimeLimitError;
+}
+
+// A sandbox replaces these later.
+const { nextTick } = process;
+const { wait } = Atomics;
+const cpuUsage: typeof process.cpuUsage = Reflect.get(process, "threadCpuUsage") ?? process.cpuUsage;
+
+/** The CPU time of this thread. On Node 20, it includes that of the other threads. */
+export function cpuNowMs(): number {
+  const { user, system } = cpuUsage();
+  return (user + system) / 1_000;
+}
+
+const ownStatFile = (): string | undefined =>
+  existsSync("/proc/thread-self/stat") ? `/proc/${readlinkSync("/proc/thread-self")}/stat` : undefined;
+
+const newCell = (): Int32Array => new Int32Array(new SharedArrayBuffer(4));
+
+/** It starts a thread that lives as long as this one, so create only one. */
+export class CpuLimit {
+  readonly #session = new Session();
+  readonly #context: object;
+  readonly #watched: WatchedThread;
+  #attempt: Attempt | undefined;
+
+  /** @param usesProc false: behaves as on a system without /proc */
+  constructor(usesProc = true) {
+    const name = "faultline watchdog";
+    // The inspector holds back the promise jobs of the context in which it evaluates, so this one has its own queue.
+    this.#context = createContext({}, { name, microtaskMode: "afterEvaluate" });
+    Object.assign(this.#context, {
+      work: () => this.#work(),
+      mustStop: (count: number, realMs: number) => this.#mustStop(count, realMs),
+    });
+    this.#session.connect();
+    this.#watched = {
+      threadId,
+      contextId: newestContextId(this.#session, name),
+      statFile: usesProc ? ownStatFile() : undefined,
+      count: newCell(),
+      cpuMsMax: newCell(),
+      realMsMax: newCell(),
+      isStopping: newCell(),
+    };
+    // The thread gets neither the preloaded modules nor the streams of this one.
+    const options = { eval: true, workerData: this.#watched, execArgv: [], env: {}, stdout: true, stderr: true };
+    new Worker(`(${watchThread})(require("node:worker_threads").workerData)`, options).unref();
+  }
+
+  /** @throws TimeLimitError, or the error of the work */
+  run(work: () => void, limits: TimeLimits): void {
+    assert(this.#attempt === undefined, "limits do not nest");
+    const { contextId, count, cpuMsMax, realMsMax } = this.#watched;
+    const attempt: Attempt = { work, limits, beganCpuMs: cpuNowMs(), state: "new" };
+    this.#attempt = attempt;
+    cpuMsMax[0] = limits.cpuMs;
+    realMsMax[0] = limits.realMs;
+    Atomics.add(count, 0, 1);
+    this.#session.post("Runtime.evaluate", { expression: "work()", contextId });
+    Atomics.add(count, 0, 1);
+    this.#attempt = undefined;
+    if (attempt.overrun !== undefined) throw attempt.overrun;
+    assert(attempt.state === "ended", "only a limit terminates work");
+    if (attempt.failure !== undefined) throw attempt.failure.thrown;
+  }
+
+  #work(): void {
+    const attempt = this.#attempt;
+    assert(attempt !== undefined, "only `run` evaluates this");
+    try {
+      attempt.state = "running";
+      attempt.work();
+    } catch (thrown) {
+      attempt.failure = { thrown };
+    }
+    attempt.state = "ended";
+    // A termination that is on its way must arrive here, where the inspector catches it.
+    wait(this.#watched.isStopping, 0, 1);
+  }
+
+  /** Runs in the middle of any code of this thread. */
+  #mustStop(count: number, realMs: number): boolean {
+    const attempt = this.#attempt;
+    if (attempt?.state !== "running" || attempt.overrun !== undefined || count !== this.#watched.count[0]) return false;
+    const { limits, beganCpuMs } = attempt;
+    if (cpuNowMs() - beganCpuMs >= limits.cpuMs) attempt.overrun = new TimeLimitError(limits.cpuMs, "CPU");
+    else if (realMs >= limits.realMs) attempt.overrun = new TimeLimitError(limits.realMs, "real");
+    else return false;
+    Atomics.store(this.#watched.isStopping, 0, 1);
+    // If the work runs promise jobs, V8 ends the termination with them. Node runs the ticks next.
+    nextTick(() => {
+      if (this.#attempt === attempt) throw attempt.overrun;
+    });
+    return true;
+  }
+}
+
+function newestContextId(session: Session, name: string): number {
+  const ids: number[] = [];
+  session.on("Runtime.executionContextCreated", ({ params: { context } }) => {
+    if (context.name === name) ids.push(context.id);
+  });
+  session.post("Runtime.enable");
+  session.post("Runtime.disable");
+  assert(ids.length > 0, "the inspector lists each context");
+  return Math.max(...ids);
+}
