@@ -58,6 +58,7 @@ export const costlyFiles: readonly string[] = [
   "test/sim/folder/verdicts.real.test.ts",
   "test/sim/guest/build-command.real.test.ts",
   "test/sim/guest/causes.real.test.ts",
+  "test/sim/guest/cpu-limit.real.test.ts",
   "test/sim/guest/go-packages.real.test.ts",
   "test/sim/guest/shrink-rounds.test.ts",
   "test/sim/guest/stores.real.test.ts",
