@@ -18,6 +18,8 @@ export interface PlanFile {
   readonly recorded: RecordedRun;
   /** The release that wrote the file, if it says so. */
   readonly tool: string | undefined;
+  /** The release of Node that made its run, if it says so. */
+  readonly node: string | undefined;
 }
 
 /**
@@ -36,13 +38,15 @@ export function readPlanFile(path: string, option = ""): PlanFile {
       `${option}${file} is a run of simulate() or faultline run, and needs its program; use the command in its report.html`,
     );
   }
-  if (isStepPlan(reading.plan)) return { plan: reading.plan, file, recorded: {}, tool: reading.tool };
+  const { tool, node } = reading;
+  if (isStepPlan(reading.plan)) return { plan: reading.plan, file, recorded: {}, tool, node };
   const { digest, projectFiles, ...plan } = reading.plan;
   const recorded = { ...(digest && { digest }), ...(projectFiles && { projectFiles }) };
   return {
     plan: plan.store ? { ...plan, store: foundStoreOf(plan.store, file) } : plan,
     file,
     recorded,
-    tool: reading.tool,
+    tool,
+    node,
   };
 }

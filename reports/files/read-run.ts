@@ -10,7 +10,7 @@ import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import { upgradedEvent } from "../../scenarios/history/upgrade.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
-import { parseJson, splitTool } from "../../scenarios/plan/plan-format.ts";
+import { parseJson, splitReleases } from "../../scenarios/plan/plan-format.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 import { upgradedRun } from "../../scenarios/upgrade-run.ts";
@@ -58,7 +58,7 @@ export function readRun(path: string): StoredRun {
   const trace = isTraced ? files.json("trace.json", isTrace, "The picture has no messages.") : undefined;
   const run = {
     ...upgradedRun(result),
-    plan: plan && splitTool(plan).plan,
+    plan: plan && splitReleases(plan).plan,
     history,
     ...(trace && { trace }),
   };

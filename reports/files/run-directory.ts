@@ -77,7 +77,7 @@ export class RunDirectory {
       for (const file of earlier) rmSync(file, { recursive: true, force: true });
       createDirectory(path);
     });
-    replaceTextFile(join(path, "plan.json"), planFileText(plan));
+    replaceTextFile(join(path, "plan.json"), planFileText(plan, process.versions.node));
     return new RunDirectory(path);
   }
 
@@ -221,7 +221,7 @@ export function writeShrunk(path: string, shrunk: RunResult<AnyPlan>): void {
     join(path, "shrunk-run.json"),
     `${JSON.stringify({ ...shrunk, sources: undefined, snapshots: undefined, logLines: undefined })}\n`,
   );
-  replaceTextFile(join(path, "shrunk.json"), planFileText(recordedPlanOf(shrunk)));
+  replaceTextFile(join(path, "shrunk.json"), planFileText(recordedPlanOf(shrunk), process.versions.node));
 }
 
 /** Undefined if the run was not shrunk. @throws UsageError when the file is not JSON */

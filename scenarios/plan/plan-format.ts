@@ -15,10 +15,17 @@ import { type Plan, planFormat, planVersion } from "./plan.ts";
 import { planShape } from "./plan-shape.ts";
 import { type StepPlan, stepPlanFormat } from "./step-plan.ts";
 
+/** The releases that wrote a plan file. Plans are hashed and compared, so they must not keep these fields. */
+export interface Releases {
+  /** Release 0.1.0 did not record it. */
+  readonly tool?: string;
+  /** The Node that made the run, such as "26.10.0". Only the files of a run have it. */
+  readonly node?: string;
+}
+
 /** A valid plan, or an error that names the place and the remedy. */
 export type PlanReading<Kind = Plan> =
-  /** `tool` is the release that wrote the file. Release 0.1.0 did not record it. */
-  | { readonly ok: true; readonly plan: Kind; readonly tool?: string }
+  | ({ readonly ok: true; readonly plan: Kind } & Releases)
   /** One sentence: place, problem, remedy. */
   | { readonly ok: false; readonly error: string };
 
@@ -29,19 +36,21 @@ export const parsePlan = (text: string): PlanReading => parsePlanWith(text, chec
 export function parsePlanWith<Kind>(text: string, check: (value: unknown) => PlanReading<Kind>): PlanReading<Kind> {
   const parsed = parseJson(text);
   if (!parsed.ok) return { ok: false, error: issueText(parsed.issue) };
-  const { plan, tool } = splitTool(parsed.value);
+  const { plan, ...releases } = splitReleases(parsed.value);
   const reading = check(plan);
-  if (tool === undefined) return reading;
-  if (reading.ok) return { ...reading, tool };
+  if (reading.ok) return { ...reading, ...releases };
+  const { tool = toolVersion } = releases;
   if (tool === toolVersion) return reading;
   return { ok: false, error: `${reading.error} (${tool} wrote this file, and this is ${toolVersion})` };
 }
 
-/** Takes the field `tool` out of a file's content. Plans are hashed and compared, so they must not keep it. */
-export function splitTool<Content>(content: Content): { readonly plan: Content; readonly tool?: string } {
+/** Takes the releases out of a file's content. A value that is no text stays, so that the check of the plan names it. */
+export function splitReleases<Content>(content: Content): { readonly plan: Content } & Releases {
   if (!isRecord(content)) return { plan: content };
-  const { tool, ...plan } = content;
-  return typeof tool === "string" ? { plan: plan as Content, tool } : { plan: content };
+  const { tool, node, ...rest } = content;
+  const releases = { ...(typeof tool === "string" && { tool }), ...(typeof node === "string" && { node }) };
+  const others = Object.entries({ tool, node }).filter(([, value]) => value !== undefined && typeof value !== "string");
+  return { plan: { ...rest, ...Object.fromEntries(others) } as Content, ...releases };
 }
 
 /** Validates a value parsed from JSON: its shape, and the references between its parts. */
@@ -336,8 +345,9 @@ function checksIssue({ checks, meant }: Plan): ValidationIssue | undefined {
 /** Objects and lists up to this length are written on one line. */
 const lineMax = 160;
 
-/** Returns the text of a plan file, which also names this release. */
-export const planFileText = (plan: Plan | StepPlan): string => `${pretty({ tool: toolVersion, ...plan }, "")}\n`;
+/** Returns the text of a plan file, which also names this release. See `Releases`. */
+export const planFileText = (plan: Plan | StepPlan, node?: string): string =>
+  `${pretty({ tool: toolVersion, ...(node !== undefined && { node }), ...plan }, "")}\n`;
 
 /**
  * Returns a text that depends only on the plan, for hashes and sizes. Small parts take one line, larger ones a line for

@@ -43,7 +43,7 @@ export function recordedDigest(path: string): string | undefined {
 /** Returns undefined if the replay equals the run that wrote this path, or if that has left no digest. */
 export function noteOnDigest(path: string, replayed: RecordedRun & { readonly plan?: AnyPlan }): string | undefined {
   // Each later release records itself beside a digest.
-  const { plan, recorded, tool = "faultline 0.1.0" } = readPlanFile(path);
+  const { plan, recorded, node, tool = "faultline 0.1.0" } = readPlanFile(path);
   const { digest = recordedDigest(path), projectFiles = [] } = recorded;
   if (digest === undefined) return undefined;
   const present = new Map(replayed.projectFiles?.map((file) => [file.name, file]));
@@ -57,13 +57,27 @@ export function noteOnDigest(path: string, replayed: RecordedRun & { readonly pl
     const changes = projectFiles.filter(({ modifiedMs }) => modifiedMs !== undefined).flatMap(changeOf);
     return changes.length === 0 ? undefined : `${firstNames(changes, changesMax)}; a replay uses the present files`;
   }
-  const reason =
+  const change =
     changeOfArchitecture(plan) ||
     firstNames(projectFiles.flatMap(changeOf), changesMax) ||
-    changeOfFolder(plan, replayed.plan) ||
-    "the code has changed since, or the plan, or what the nodes read";
+    changeOfFolder(plan, replayed.plan);
+  const guess = "the code has changed since, or the plan, or what the nodes read";
+  const otherNode = changeOfNode(node);
+  const reason =
+    otherNode === undefined
+      ? (change ?? guess)
+      : change
+        ? `${change}; ${otherNode}`
+        : `${otherNode}; if it differs there too, ${guess}`;
   const releases = tool === toolVersion ? `${tool} made both` : `${tool} recorded it, and this is ${toolVersion}`;
   return `the recorded run has digest ${digest}, this one ${replayed.digest}: ${reason}; ${releases}`;
+}
+
+/** A clause with a remedy. Undefined if the recorded release of Node is this one, or unknown. */
+export function changeOfNode(recorded: string | undefined): string | undefined {
+  const { node } = process.versions;
+  if (recorded === undefined || recorded === node) return undefined;
+  return `the plan ran on Node ${recorded}, and this is Node ${node}, so try it on ${recorded}`;
 }
 
 /** A plan of machine 4 has one hash for its commands and their copy. */

@@ -32,7 +32,7 @@ import { toolVersion } from "../../scenarios/version.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { warnOfWithoutInvariants, withPresentBuilds } from "../campaign/guest-targets.ts";
 import { changeOfArchitecture } from "../campaign/other-system.ts";
-import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
+import { changeOfNode, noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
 import { readWithRecordedBuilds } from "../campaign/recorded-builds.ts";
 import { showingCauseOf } from "../campaign/shrink-failure.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
@@ -112,7 +112,8 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   if (failure === undefined) {
     const why =
       noteOnDrill(path, plan) ?? changeOfArchitecture(readPlan(path)) ?? "shrinking needs a plan that violates a check";
-    throw new UsageError(`the plan in ${path} does not fail: ${why}`);
+    const node = noteOnDrill(path, plan) === undefined ? changeOfNode(readPlanFile(path).node) : undefined;
+    throw new UsageError(`the plan in ${path} does not fail: ${why}${node === undefined ? "" : `; ${node}`}`);
   }
   const isDirectory = statSync(path).isDirectory();
   const file = join(isDirectory ? path : dirname(path), "shrunk.json");
@@ -140,7 +141,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
     rmSync(join(path, "members"), { recursive: true, force: true });
     new RunDirectory(path).writeLogs(shrunk.trace ?? shrunk.logLines ?? []);
     rewriteReport(path, simulatorScript());
-  } else replaceTextFile(file, planFileText(recordedPlanOf(shrunk)));
+  } else replaceTextFile(file, planFileText(recordedPlanOf(shrunk), process.versions.node));
   const [partsBefore, partsAfter] = [sizeOf(plan), sizeOf(shrunk.plan)];
   const { scenario, seed } = failed;
   if (flags.json) {

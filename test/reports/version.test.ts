@@ -32,14 +32,33 @@ test("a replay names both releases only if it differs", () => {
   expect(noteOnDigest(oldFile, { digest: "0" })).toContain(`faultline 0.1.0 recorded it, and this is ${toolVersion}`);
 });
 
-test.each([serialisePlan, planFileText])("a release's name is no part of the size of a known plan (%#)", (textOf) => {
-  const folder = temporaryFolder({ "a/plan.json": textOf({ ...plan, seed: 10 }) });
-  const known = new KnownFailures(folder);
-  known.offer("a", { ...plan, seed: 11 });
-  expect(readdirSync(join(folder, "a"))).toEqual(["plan.json"]);
-  known.offer("a", plan);
-  expect(known.planOf("a")).toEqual(plan);
+test("a replay with another digest names another release of Node", () => {
+  const fileOn = (node?: string) => temporaryFolder({ "plan.json": planFileText({ ...plan, digest: "1" }, node) });
+  const both = `the plan ran on Node 18.0.0, and this is Node ${process.versions.node}`;
+  expect(noteOnDigest(fileOn("18.0.0"), { digest: "0" })).toContain(both);
+  expect(noteOnDigest(fileOn("18.0.0"), { digest: "1" })).toBeUndefined();
+  for (const node of [process.versions.node, undefined])
+    expect(noteOnDigest(fileOn(node), { digest: "0" })).not.toContain("Node");
+  expect(JSON.stringify(readPlanFile(fileOn("18.0.0")).plan)).toBe(JSON.stringify(plan));
+  expect(parsePlan(JSON.stringify({ ...plan, node: 18 }))).toEqual({
+    ok: false,
+    error: expect.stringContaining("node"),
+  });
 });
+
+const withNode = (each: typeof plan): string => planFileText(each, "26.0.0");
+
+test.each([serialisePlan, planFileText, withNode])(
+  "a release's name is no part of the size of a known plan (%#)",
+  (textOf) => {
+    const folder = temporaryFolder({ "a/plan.json": textOf({ ...plan, seed: 10 }) });
+    const known = new KnownFailures(folder);
+    known.offer("a", { ...plan, seed: 11 });
+    expect(readdirSync(join(folder, "a"))).toEqual(["plan.json"]);
+    known.offer("a", plan);
+    expect(known.planOf("a")).toEqual(plan);
+  },
+);
 
 test("results name the release that made them, and merge refuses a mixture", async () => {
   const out = temporaryFolder();
@@ -54,6 +73,7 @@ test("results name the release that made them, and merge refuses a mixture", asy
   expect(JSON.parse((await merge()).stdout)).toMatchObject({ tool: toolVersion });
   for (const name of ["raft-1/plan.json", "raft-1/report.html", "overview.html", "junit.xml"])
     expect(read(name), name).toContain(name.endsWith("html") ? `Written by ${toolVersion}` : `"${toolVersion}"`);
+  expect(readPlanFile(join(out, "raft-1")).node).toBe(process.versions.node);
 
   age("raft-1/verdict.json");
   rewriteReport(join(out, "raft-1"), "");
