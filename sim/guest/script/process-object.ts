@@ -9,6 +9,8 @@ import { constants } from "node:os";
 import real from "node:process";
 import { Readable, Writable } from "node:stream";
 import { inspect } from "node:util";
+import { sdkVariablesOf } from "../../../scenarios/drive/sdk-output.ts";
+import { sdkDirectory } from "../native/files/file-system.ts";
 import type { clocksOf } from "./clocks.ts";
 import { Failure, type FileCalls } from "./files/file-calls.ts";
 import { userId } from "./files/functions.ts";
@@ -159,7 +161,12 @@ const signalNameOf = (number: number): string =>
 
 function factsOf(owner: ScriptProcess, { words, variables, clocks, files }: ProcessParts): object {
   const { machine, launch } = owner;
-  const environment = { HOSTNAME: machine.name, HOME: files.directory, ...Object.fromEntries(variables) };
+  const environment = {
+    HOSTNAME: machine.name,
+    HOME: files.directory,
+    ...sdkVariablesOf(sdkDirectory),
+    ...Object.fromEntries(variables),
+  };
   const id = (): number => userId;
   return {
     ...picked(real, "version versions release features config allowedNodeEnvironmentFlags"),

@@ -14,6 +14,7 @@ import { errno } from "../../machine/errno.ts";
 import { type Found, lookUp, refusalOfChange, refusalOfOpen } from "../../machine/lookup.ts";
 import type { ScriptProcess } from "../loop/process.ts";
 import type { ProjectFiles } from "./project-files.ts";
+import { leadsToSdkFile, SdkFile } from "./sdk-file.ts";
 
 /** A change that fails throws its `Failure` into the generator. */
 export type Steps<Result = void> = Generator<Change, Result, void>;
@@ -44,6 +45,7 @@ export class FileCalls {
   readonly #project: ProjectFiles;
   readonly #ofProject = new WeakSet<TreeNode>();
   #devices = 0;
+  #sdk: SdkFile | undefined;
 
   constructor(owner: ScriptProcess, project: ProjectFiles) {
     this.#owner = owner;
@@ -57,6 +59,7 @@ export class FileCalls {
     const found = lookUp(this.#disk, this.#disk.tree.root, whole, follows);
     if (typeof found !== "number" && (found.node ?? found.device) !== undefined) return found;
     const plain = posix.resolve("/", whole);
+    if (leadsToSdkFile(plain)) return { node: this.#sdkNodeAt(plain) };
     const isSimulated = simulatedPath.test(plain);
     // A project may itself lie in /tmp or /data.
     const mayBeNew = isSimulated && typeof found !== "number";
@@ -111,6 +114,7 @@ export class FileCalls {
     if (mustCreate && (found.node ?? found.device) !== undefined) throw new Failure(errno.EEXIST);
     const stream = found.device && streamOf(found.device, descriptors, launch.random.fork(`device/${++this.#devices}`));
     if (stream !== undefined) return descriptors.add(stream);
+    if (this.#sdk !== undefined && found.node === this.#sdk.file) return descriptors.add(this.#sdk);
     if (found.node === undefined && !has(O_CREAT)) throw new Failure(errno.ENOENT);
     if (has(O_CREAT) && path.endsWith("/")) throw new Failure(errno.EISDIR);
     let node = found.node ?? this.#disk.tree.newFile(mode & ~this.umask);
@@ -178,6 +182,7 @@ export class FileCalls {
 
   *sync(fd: number, isDataOnly: boolean): Steps {
     const open = this.opened(fd);
+    if (open === this.#sdk) return;
     if (open.type === "stream") throw new Failure(errno.EINVAL);
     if (!this.#ofProject.has(open.node)) yield this.#disk.syncOf(open.node, { isDataOnly, handle: open.handle });
   }
@@ -220,6 +225,13 @@ export class FileCalls {
     };
     yield { call: "create", path: pathOf({ place }), apply };
     return other ?? node;
+  }
+
+  #sdkNodeAt(path: string): TreeNode {
+    this.#sdk ??= new SdkFile(this.#owner.launch);
+    const node = this.#sdk.nodeAt(path);
+    this.#ofProject.add(node);
+    return node;
   }
 
   #resizeOf(file: FileNode, sizeBytes: number): Change {
