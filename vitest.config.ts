@@ -23,7 +23,7 @@ const isolated = [
   // The first run of a process must equal the later ones.
   "test/sim/program/same-seed",
   "test/sim/guest/{causes,client-sandbox,ends,go-packages,store-moments,stores}",
-  "test/sim/script/stores",
+  "test/sim/script/{invariants,stores}",
   "test/sim/native/each-fault",
   "test/sim/native/projects",
   "test/sim/native/stores",

@@ -33,6 +33,9 @@ export interface WatchedRun {
   readonly excepts: (rule: string) => boolean;
 }
 
+/** A run can lack the evidence for these, and another run can have it. */
+const parts = ["state-differs", "raft's elections", "raft's log"];
+
 /** One for each run. */
 export class RaftWatch {
   readonly #run: WatchedRun;
@@ -85,7 +88,8 @@ export class RaftWatch {
     const lack = "no node has shown that it is the leader, or that an entry is committed";
     const conclusion = conclusionOf({ violations, judged: leaders.size + committed.size, evidence, lack });
     if (conclusion.type !== "holds") return conclusion;
-    return { ...conclusion, gaps: this.#gaps(), parts: this.#comparedHashes > 0 ? ["state-differs"] : [] };
+    const gaps = this.#gaps();
+    return { ...conclusion, gaps, parts: parts.filter((part) => !gaps.some(({ name }) => name === part)) };
   }
 
   #gaps(): Untested[] {
@@ -197,7 +201,9 @@ export class RaftWatch {
   #followCommit(member: Member, now: Shown): boolean {
     const cluster = this.#cluster;
     const [from, last] = [member.commit, cluster.lastCommitted];
-    const to = Math.min(Math.max(now.commit, now.applied ?? 0), member.log.storedIndex);
+    // An index beyond the log can be that of a snapshot, which is about to replace other entries.
+    const shown = [now.commit, now.applied ?? 0].find((index) => index <= now.lastIndex) ?? 0;
+    const to = Math.min(shown, member.log.storedIndex);
     if (to <= from) return false;
     member.commit = to;
     this.#journal.noteProgress(member.name, "commits", from, to);

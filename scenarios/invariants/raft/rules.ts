@@ -10,7 +10,7 @@ import { type Cluster, type Committed, isVoter } from "./cluster.ts";
 import type { Entry } from "./followed-log.ts";
 import type { Topic } from "./journal.ts";
 import type { Member } from "./member.ts";
-import type { Configuration, Shown } from "./shown.ts";
+import type { Shown } from "./shown.ts";
 
 /** A broken rule. */
 export interface Breach extends Topic {
@@ -118,13 +118,14 @@ export function differentCommit(cluster: Cluster, { name }: Member, own: Entry):
   return { rule: "committed-differs", text, ...topic };
 }
 
-/** A majority has stored a committed entry. A follower does not show the configuration with which its leader has counted. */
+/**
+ * A majority has stored a committed entry. A follower does not show the configuration with which its leader has counted.
+ * Neither does a leader that changes its voters in the same callback, because it can be the sole voter in between.
+ */
 export function missingCopies(cluster: Cluster, member: Member, now: Shown, entry: Committed): Breach | undefined {
   const hasStored = (voter: Member | undefined): boolean => voter?.mayHaveStored(entry.index, entry.term) ?? true;
-  const suffices = (configuration: Configuration | undefined): boolean => cluster.isMajority(configuration, hasStored);
   const isJustified = ({ shown, former }: Member): boolean =>
-    (shown !== undefined && suffices(shown.configuration)) ||
-    (former !== undefined && entry.index <= former.commit && suffices(former.configuration));
+    entry.index <= (former?.commit ?? 0) || (shown !== undefined && cluster.isMajority(shown.configuration, hasStored));
   if (now.isLeader ? isJustified(member) : [...cluster.members.values()].some(isJustified)) return undefined;
   const holders = onlyText(cluster.votersWith(now.configuration, hasStored));
   const text = `${member.name} commits ${entryText(entry)}, but ${holders} can have stored it, which is no majority`;

@@ -16,6 +16,8 @@ import type { ScriptProgram } from "./program.ts";
 /** Where the states go. */
 export interface StateReader {
   readonly invariants: Invariants;
+  /** The plan has ended. The faults of the later checks are in no history, so no report could show them. */
+  isOver(): boolean;
   /** Ends the command with a usage error. @param place in the code of a node. Absent: the mistake is in the store file */
   fail(mistake: Mistake, place?: string): void;
 }
@@ -62,7 +64,7 @@ export class Observation {
   afterCallback(process: ScriptProcess): void {
     const { name } = process.machine;
     const [invariants, offer] = [this.reader?.invariants, this.#offers.get(name)];
-    if (invariants === undefined || offer?.process !== process) return;
+    if (invariants === undefined || offer?.process !== process || this.reader?.isOver()) return;
     // The code of a process goes on after a kill, so its variables are no state of the node any more.
     if (process.hasEnded) return void invariants.note(name, undefined);
     readOnly.isOn = true;

@@ -9,17 +9,19 @@ import { errorOf, errorText, type StoreSource } from "../../../../scenarios/stor
 import { BuildError } from "../../compile/go/build-error.ts";
 import type { Observation, StateReader } from "../../script/observation.ts";
 import type { Stage } from "../../world/stage.ts";
+import type { GuestWorld } from "../../world/world.ts";
 
 interface Surroundings {
   readonly stage: Stage;
   readonly file: StoreSource;
-  readonly isPaused: (name: string) => boolean;
+  /** Undefined until it is created. */
+  readonly world: () => GuestWorld | undefined;
   /** Ends the command with this usage error. */
   readonly fail: (text: string) => void;
 }
 
 /** @param store as this run has evaluated it */
-export function stateReaderOf(store: Store, { stage, file, isPaused, fail }: Surroundings): StateReader {
+export function stateReaderOf(store: Store, { stage, file, world, fail }: Surroundings): StateReader {
   const contract = contractOf(store);
   return {
     invariants: new Invariants({
@@ -28,8 +30,9 @@ export function stateReaderOf(store: Store, { stage, file, isPaused, fail }: Sur
       excepts: (name) => excepts(contract, name),
       promisesRaft: store.promises.includes("raft"),
       invariants: store.invariants ?? {},
-      isPaused,
+      isPaused: (name) => world()?.server.nodes.find((node) => node.name === name)?.state === "paused",
     }),
+    isOver: () => world()?.run.outcome !== undefined,
     fail: ({ message, cause }, place) =>
       fail(place === undefined ? errorText({ ...errorOf("", cause), message }, file) : `${place}: ${message}`),
   };

@@ -91,13 +91,12 @@ export class StoreRun {
     const hosts = new Map(nodesOf(store).flatMap(({ name, host }, at) => [name, host].map((each) => [each, ipOf(at)])));
     const call = this.#callOf(store);
     const parts = { ...stored, facts: withBaseline(stored.facts, this.#plan.store?.baseline), file, nodes, call };
-    const isPaused = (name: string) => this.#world?.server.nodes.find((it) => it.name === name)?.state === "paused";
     const fail = (text: string): void => {
       this.#failure ??= text;
     };
     const create: ServerKind<GuestStore>["create"] = (stage) => {
       this.#sandbox.connect({ network: stage.network, ip: clientsIp, hosts });
-      const reader = stored.scripts && stateReaderOf(store, { stage, file, isPaused, fail });
+      const reader = stored.scripts && stateReaderOf(store, { stage, file, world: () => this.#world, fail });
       this.#sandbox.scripts.observation.reader = reader;
       return new GuestStore(stage, { ...parts, invariants: reader?.invariants });
     };
