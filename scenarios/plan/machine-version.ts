@@ -29,11 +29,12 @@
  *    volume inside another mount has the files of the image. In a strict folder, a container obeys its key `restart`.
  *    The command of `faultline crash` has a writable view of the real files, in place of a copy of some.
  *    A dynamic loader reads 0 from the counter of the processor, and gets its random bytes when it has set up its thread.
+ * 6. A plain call of `fetch` by the client of a store takes fewer promise jobs, and writes its body in the same tick.
  */
-export type MachineVersion = 1 | 2 | 3 | 4 | 5;
+export type MachineVersion = 1 | 2 | 3 | 4 | 5 | 6;
 
 /** The version of new plans, of drills, and of runs without a plan. */
-export const newestMachine = 5 satisfies MachineVersion;
+export const newestMachine = 6 satisfies MachineVersion;
 
 /** The fields of a plan that decide its version. */
 export interface VersionedPlan {

@@ -7,7 +7,7 @@ import { Duplex } from "node:stream";
 import { runInThisContext } from "node:vm";
 import { NodeReleaseError, probed, requireMembers } from "./probe.ts";
 
-type Dispatcher = NonNullable<RequestInit["dispatcher"]>;
+export type Dispatcher = NonNullable<RequestInit["dispatcher"]>;
 
 /** The class `Agent` of undici. Node does not export it. */
 export type FetchPool = new (options: object) => Dispatcher;
@@ -29,7 +29,8 @@ export const fetchInternals = probed(part, () => {
   keys.sort((a, b) => numberOf(b) - numberOf(a));
   const classes = keys.map((key): FetchPool => Reflect.get(realGlobal, key).constructor);
   const [Pool] = classes;
-  if (Pool === undefined) throw new Error("no global has its pool of connections");
+  const [ownKey] = keys;
+  if (Pool === undefined || ownKey === undefined) throw new Error("no global has its pool of connections");
   requireMembers(new Pool({}), { dispatch: "function" });
   /** Returns the pool in the form that this global needs. */
   const formAt = (key: symbol, pool: Dispatcher): Dispatcher => {
@@ -40,6 +41,8 @@ export const fetchInternals = probed(part, () => {
     Pool,
     keys,
     formAt,
+    /** Whether `fetch` would use this pool now. */
+    uses: (pool: Dispatcher): boolean => Reflect.get(realGlobal, ownKey) === pool,
     /** Returns a function that restores the earlier pool. */
     use(pool: Dispatcher): () => void {
       const earlier = keys.map((key): unknown => Reflect.get(realGlobal, key));

@@ -35,6 +35,7 @@ test.for([
   { machine: 3, name: "folder-full-disk", verdict: "violated" },
   { machine: 4, name: "store-2", verdict: "holds" },
   { machine: 5, name: "store-2", verdict: "holds" },
+  { machine: 6, name: "store-2", verdict: "holds" },
 ])(
   "on machine $machine, $name replays with its recorded digest",
   { timeout: buildMsMax },

@@ -124,6 +124,10 @@ describe.skipIf(lack)(`released folders${lack ? ` (${lack})` : ""}`, () => {
     [5, "crash", "power-loss", "holds"],
     [5, "suite", "lost-reply", "holds"],
     [5, "suite", "long-outage", "holds"],
+    [6, "services", "power-loss", "holds"],
+    [6, "mount", "long-outage", "violated"],
+    [6, "crash", "power-loss", "holds"],
+    [6, "suite", "lost-reply", "holds"],
   ])(
     "on machine %i, %s-%s replays with its recorded digest",
     async ([machine, kind, fault, verdict], { onTestFinished }) => {

@@ -2,8 +2,10 @@
  * Lets Node's own `fetch` run in virtual time. It finds the simulated network through `net.connect`, like any client.
  * Three things would differ from one run to the next: its pool of connections, its parser, and its garbage.
  */
+import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import { fetchInternals } from "../../../node-internals/fetch.ts";
 import { replace } from "../../../sandbox/replace.ts";
+import { shortFetch } from "./client-short-fetch.ts";
 
 const nodeFetch = fetch;
 /** With 250 timings in its buffer, Node sets a real immediate for each response, and the world must wait for a turn. */
@@ -12,10 +14,11 @@ const realPerformance = performance;
 const { clearResourceTimings } = performance;
 
 /** Gives `fetch` an empty pool. @returns a function that restores the earlier one */
-export function useNodeFetch(): () => void {
-  const { Pool, use } = fetchInternals();
+export function useNodeFetch(machine: MachineVersion): () => void {
+  const { Pool, use, uses } = fetchInternals();
   // These limits share a timer that outlives the run. Each call of a store file has an earlier limit.
-  const restorePool = use(new Pool({ headersTimeout: 0, bodyTimeout: 0, connect: { timeout: 0 } }));
+  const pool = new Pool({ headersTimeout: 0, bodyTimeout: 0, connect: { timeout: 0 } });
+  const restorePool = use(pool);
   // If the collector took a response with an unread body, Node would close its connection at an arbitrary moment.
   const responses: Response[] = [];
   const keeping: typeof fetch = async (...given) => {
@@ -24,7 +27,8 @@ export function useNodeFetch(): () => void {
     responses.push(response);
     return response;
   };
-  const restoreFetch = replace(globalThis, { fetch: keeping });
+  const poolOf = () => (uses(pool) ? pool : undefined);
+  const restoreFetch = replace(globalThis, { fetch: machine < 6 ? keeping : shortFetch(keeping, poolOf) });
   return () => {
     restoreFetch();
     restorePool();

@@ -65,7 +65,7 @@ export class ClientSandbox {
     process.getBuiltinModule("node:http2");
     const { onUncaught } = observer;
     const { execSync, execFileSync, spawnSync } = childProcess;
-    const isReleased = machineVersionOf(plan) === 1;
+    const machine = machineVersionOf(plan);
     this.#observer = observer;
     this.scripts = new ScriptHost(this.wake);
     this.#time = new VirtualTime(plan.seed, { clockOffsetMs: () => 0, startMs: () => 0 }, onUncaught);
@@ -78,7 +78,7 @@ export class ClientSandbox {
         // Node runs the remaining ticks in an immediate of its own, which is virtual now. An idle thread would end instead.
         realImmediate(() => undefined);
       }),
-      isReleased ? replace(globalThis, { fetch: releasedFetch(observer.onUnsupported) }) : useNodeFetch(),
+      machine === 1 ? replace(globalThis, { fetch: releasedFetch(observer.onUnsupported) }) : useNodeFetch(machine),
       replace(console, { ...consoleOf(observer.onLine) }),
       replace(childProcess, {
         execSync: this.#beforeRun(execSync),
