@@ -19,7 +19,7 @@ const growthPercentMin = 30;
 const growthPercentMax = 300;
 
 /** V8 prints an error for a flag that it does not know, so later releases keep their defaults. */
-const nodeMajorMax = 24;
+const nodeMajorMax = 26;
 
 /** Call it after the modules are loaded. Once a flag has changed, V8 rejects the stored bytecode of Node's own modules. */
 export function tuneV8(): void {
