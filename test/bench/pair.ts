@@ -7,11 +7,11 @@
  * counts calls instead of seconds. The first line has the turn before it, with `isWarm: false`.
  *
  *     npx tsc -b && node --import tsx test/bench/pair.ts [--members 1|3] [--rounds 3] [--seconds 3] [--clients 1,64,256]
- *         [--calls put,range] [--dist <other checkout>/dist/faultline.js [--stock]]
+ *         [--calls put,range] [--dist <other checkout>/dist/faultline.js] [--node <other>/bin/node] [--stock]
  *
- * --dist replaces the stock etcd by another build of Faultline. With --stock as well, all three take turns, and each
- * reference has its own line. With three members, connections are distributed over all of them in turn, beginning with
- * the leader.
+ * --dist and --node replace the stock etcd by another build of Faultline, or by a member on another Node. With --stock as
+ * well, all three take turns, and each reference has its own line. With three members, connections are distributed over
+ * all of them in turn, beginning with the leader.
  */
 import { spawn } from "node:child_process";
 import { join } from "node:path";
@@ -28,11 +28,13 @@ const { values } = parseArgs({
     clients: { type: "string", default: "64,256" },
     calls: { type: "string", default: "put,range" },
     dist: { type: "string" },
+    node: { type: "string" },
     stock: { type: "boolean", default: false },
   },
 });
 const members = Number(values.members);
-const hasStock = values.dist === undefined || values.stock;
+const hasOther = values.dist !== undefined || values.node !== undefined;
+const hasStock = !hasOther || values.stock;
 if (hasStock) requireNeedsOf(import.meta.filename);
 
 const warmUpCalls = 100_000;
@@ -111,8 +113,9 @@ async function main(): Promise<void> {
   try {
     clusters.push(await startCluster(ours, members));
     if (hasStock) clusters.push(await startCluster(stock, members));
-    if (values.dist !== undefined) {
-      clusters.push(await startCluster({ name: "other", command: [process.execPath, values.dist, "etcd"] }, members));
+    if (hasOther) {
+      const command = [values.node ?? process.execPath, values.dist ?? join(root, "dist/faultline.js"), "etcd"];
+      clusters.push(await startCluster({ name: "other", command }, members));
     }
     const [calls, counts] = [values.calls.split(","), values.clients.split(",").map(Number)];
     await compare(clusters, { call: calls[0] ?? "put", clients: counts[0] ?? 1, isWarm: false });
