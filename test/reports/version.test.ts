@@ -33,7 +33,8 @@ test("a replay names both releases only if it differs", () => {
 });
 
 test("a replay with another digest names another release of Node", () => {
-  const fileOn = (node?: string) => temporaryFolder({ "plan.json": planFileText({ ...plan, digest: "1" }, node) });
+  const recorded = { ...plan, digest: "1" };
+  const fileOn = (node?: string) => temporaryFolder({ "plan.json": planFileText(recorded, node) });
   const both = `the plan ran on Node 18.0.0, and this is Node ${process.versions.node}`;
   expect(noteOnDigest(fileOn("18.0.0"), { digest: "0" })).toContain(both);
   expect(noteOnDigest(fileOn("18.0.0"), { digest: "1" })).toBeUndefined();
