@@ -111,7 +111,7 @@ export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {
   const isOfCommand = run.tested?.command !== undefined;
   const events = isOfCommand
     ? withFileChanges(recorded, steps)
-    : withEventsOfSteps(recorded, { steps, violation, required });
+    : withEventsOfSteps(violation?.changes ? withoutClients(recorded) : recorded, { steps, violation, required });
   const hasServices = ranCommands(run) && history.some((it) => it.type === "meta" && it.members.length > 1);
   const fitted =
     hasServices && explanation !== undefined
@@ -154,10 +154,14 @@ function withoutFinalReads(history: readonly ShownEvent[]): ShownEvent[] {
   return history.filter((event) => !("id" in event && own.has(event.id)));
 }
 
-/** The positions of the steps of a history that the list shows unfolded. */
+/** The states of the nodes explain a broken invariant. The lanes of clients and the polled roles would only crowd them. */
+const withoutClients = (events: readonly RunEvent[]): RunEvent[] =>
+  events.filter(({ call, isRoleUnknown, text }) => call === undefined && !(isRoleUnknown && text.endsWith("asked")));
+
+/** The positions of the steps of a history that the list shows unfolded, and of all changes of a node's state. */
 function requiredSteps({ story }: PicturedRun, steps: readonly StoryStep[]): number[] {
   const folded = foldedSteps(steps);
-  return story === undefined ? [...steps.keys()].filter((at) => !folded.has(at)) : [];
+  return story === undefined ? [...steps.keys()].filter((at) => !folded.has(at) || steps[at]?.kind === "state") : [];
 }
 
 /** Neither the history nor the trace has an event for some steps, such as the expiry of a lease or a broken assertion. */
@@ -169,9 +173,11 @@ function withEventsOfSteps(
   const numbered = new Set(stepNumbersOf(events, steps).values());
   for (const [step, { kind, atMs, actor: lane = "", text, isEvidence }] of steps.entries()) {
     const isAlarm = kind === "member" && isEvidence && atMs === violation?.atMs;
+    if (kind === "call" && violation?.changes) continue;
     const leadsItsMoment = atMs !== undefined && (kind === "lease" || isAlarm);
     if (!leadsItsMoment && (numbered.has(step + 1) || !required.includes(step))) continue;
-    const next = all.findIndex(({ atMs: ms = 0 }) => atMs === undefined || (leadsItsMoment ? ms >= atMs : ms > atMs));
+    const isFirst = leadsItsMoment && !violation?.changes;
+    const next = all.findIndex(({ atMs: ms = 0 }) => atMs === undefined || (isFirst ? ms >= atMs : ms > atMs));
     const position = all.at(next)?.position ?? 0;
     all.splice(next < 0 ? all.length : next, 0, {
       kind: "note",

@@ -27,6 +27,7 @@ export const raft: NodeCheck<"raft"> = {
   meaning: "The states that the nodes show keep the safety rules of Raft, if the store file promises that.",
   parts: raftRules,
   needs: ["raft"],
+  isOfServer: true,
   begin: (run) => run.raft,
 };
 
@@ -34,5 +35,6 @@ export const invariants: NodeCheck<"invariants"> = {
   name: "own-invariants",
   meaning: "The states that the nodes show keep the invariants of the store file.",
   needs: ["invariants"],
+  isOfServer: true,
   begin: (run) => run.invariants,
 };

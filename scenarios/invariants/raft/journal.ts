@@ -16,16 +16,19 @@ export interface Topic {
   readonly terms?: readonly (number | undefined)[];
   /** It has all that happened to the entries at these indexes. */
   readonly indexes?: readonly number[];
+  /** It has what the state machines have applied, and how each was last rebuilt. */
+  readonly isOfStateMachine?: true;
 }
 
 type Subject =
   | { readonly about: "vote" | "leader"; readonly term: number }
-  | { readonly about: "entries" | "commit"; readonly from: number; readonly to: number }
+  | { readonly about: "entries" | "snapshot" | "commit" | "apply"; readonly from: number; readonly to: number }
   | { readonly about: "start" | "voters" };
 
 type Line = StateChange & Subject;
 
 const stepsMax = 12;
+const subjects = { "has stored": "entries", commits: "commit", applies: "apply" } as const;
 
 /** One for each run. */
 export class Journal {
@@ -70,28 +73,29 @@ export class Journal {
   noteLog(node: string, { removed, added, installed }: LogChange): void {
     this.#addEntries(node, "removes", removed);
     if (installed !== undefined)
-      this.#add(node, "installs a snapshot", { about: "entries", from: 1, to: added[0]?.index ?? installed });
+      this.#add(node, "installs a snapshot", { about: "snapshot", from: 1, to: added[0]?.index ?? installed });
     this.#addEntries(node, "appends", added);
   }
 
   /** For the entries after `from`, up to `to`. */
-  noteProgress(node: string, verb: "has stored" | "commits" | "applies", from: number, to: number): void {
-    const about = verb === "has stored" ? "entries" : "commit";
+  noteProgress(node: string, verb: keyof typeof subjects, from: number, to: number): void {
+    const about = subjects[verb];
     if (to > from) this.#add(node, `${verb} ${rangeText(from + 1, to)}`, { about, from: from + 1, to });
   }
 
   /** In the order in which they happened. */
-  storyOf({ nodes, election, isOfVoter, terms = [], indexes = [] }: Topic): StateChange[] {
+  storyOf({ nodes, election, isOfVoter, terms = [], indexes = [], isOfStateMachine }: Topic): StateChange[] {
     const tells = (line: Line): boolean => {
       const isNamed = nodes.includes(line.node);
       if (line.about === "vote") return line.term === election && (isNamed || !isOfVoter);
       if (line.about === "leader") return line.term === election || terms.includes(line.term);
-      if (!("from" in line)) return false;
+      if (!("from" in line) || (line.about === "apply") !== (isOfStateMachine ?? false)) return false;
       return (isNamed || line.about === "entries") && indexes.some((index) => line.from <= index && index <= line.to);
     };
     const first = this.#lines.findIndex(tells);
     const settings = nodes.flatMap((node) => [
-      this.#lines.findLast((it, at) => it.node === node && it.about === "start" && at > first),
+      this.#lines.findLast((it, at) => it.node === node && it.about === "start" && (isOfStateMachine || at > first)),
+      isOfStateMachine && this.#lines.findLast((it) => it.node === node && it.about === "snapshot"),
       this.#lines.findLast((it) => it.node === node && it.about === "voters"),
     ]);
     const told = this.#lines.filter((line) => tells(line) || settings.includes(line));

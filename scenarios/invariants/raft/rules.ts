@@ -6,6 +6,7 @@
 
 import type { RaftRule } from "../../drive/checks/invariants.ts";
 import { listText } from "../../history/operation-text.ts";
+import { exactIdentityOf } from "../../log/identity.ts";
 import { type Cluster, type Committed, isVoter } from "./cluster.ts";
 import type { Entry } from "./followed-log.ts";
 import type { Topic } from "./journal.ts";
@@ -128,7 +129,7 @@ export function missingCopies(cluster: Cluster, member: Member, now: Shown, entr
     entry.index <= (former?.commit ?? 0) || (shown !== undefined && cluster.isMajority(shown.configuration, hasStored));
   if (now.isLeader ? isJustified(member) : [...cluster.members.values()].some(isJustified)) return undefined;
   const holders = onlyText(cluster.votersWith(now.configuration, hasStored));
-  const text = `${member.name} commits ${entryText(entry)}, but ${holders} can have stored it, which is no majority`;
+  const text = `${member.name} commits ${entryText(entry)}, but ${holders} can have it on disk, which is no majority`;
   return { rule: "commit-without-quorum", text, nodes: [member.name], indexes: [entry.index], terms: [entry.inTerm] };
 }
 
@@ -170,6 +171,6 @@ export function differentState(cluster: Cluster, { name }: Member, applied: numb
   const first = cluster.hashes.get(applied);
   if (first === undefined || first.hash === hash) return undefined;
   const other = first.by === name ? "it had" : `${first.by} had`;
-  const text = `after entry ${applied}, ${name} has the hash ${JSON.stringify(hash)}, but ${other} ${JSON.stringify(first.hash)}`;
-  return { rule: "state-differs", text, nodes: [name, first.by], indexes: [applied] };
+  const text = `after entry ${applied}, ${name} has the hash ${exactIdentityOf(hash)}, but ${other} ${exactIdentityOf(first.hash)}`;
+  return { rule: "state-differs", text, nodes: [name, first.by], indexes: [applied], isOfStateMachine: true };
 }

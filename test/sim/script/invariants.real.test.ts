@@ -39,13 +39,21 @@ test("an arbiter that does not wait after its restart breaks an invariant, and t
   expect(verdict).toBe("violated");
   expect(failure).toContain('a step of n2 breaks the invariant "one node holds the lease": n2 and n3 hold it');
   expect(failure).toMatch(/n3\) has holds = true.*n1\) is killed.*n2\) has holds = true/s);
-  expect(/<svg.*?<\/svg>/s.exec(readFileSync(report, "utf8"))?.[0]).toContain("(n3) has holds = true");
+  const [diagram] = /<svg.*?<\/svg>/s.exec(readFileSync(report, "utf8")) ?? [];
+  expect(diagram).toMatch(/n3\) has holds = true.*n2\) has holds = true.*breaks the invariant/s);
+  expect(readFileSync(join(report, "../junit.xml"), "utf8")).toContain("one node holds the lease");
 });
 
 test("an invariant remembers the states from before a restart, and none of another run", async () => {
   const [first, second] = [await runOf("forgets"), await runOf("forgets")];
   expect(first.failure).toContain("broken invariant: the epoch never falls");
   expect(second.checks).toEqual(first.checks);
+});
+
+test("the promise raft follows a node across its restart, and lists the rules that could not apply", async () => {
+  const { verdict, untested } = await runOf("correct,shows=raft");
+  expect([verdict, untested.map(({ name }) => name)]).toEqual(["holds", expect.arrayContaining(["state-differs"])]);
+  expect((await runOf("forgets,shows=raft")).failure).toMatch(/was in term 2, but after its restart .* add stored/s);
 });
 
 test.each([

@@ -3,6 +3,7 @@ import { json } from "node:stream/consumers";
 import { setting, store } from "faultline";
 
 const mode = setting("mode", "correct");
+const shows = setting("shows", ["lease", "raft"]);
 const call = ({ host, ports }, ...request) => json(connect(ports.all, host).end(JSON.stringify(request)));
 
 let newest = 0;
@@ -36,9 +37,10 @@ export default store({
   invariants,
   failoverMs: 100,
   except: { failingDisk: "it handles no error", clockJump: "it needs no wall clock" },
-  start: (node, [first]) => ["node", `${import.meta.dirname}/server.mjs`, mode, node.directory, node.host, node.ports.all, first.host],
+  start: (node, [first]) => ["node", `${import.meta.dirname}/server.mjs`, mode, shows, node.directory, node.host, node.ports.all, first.host],
   connect: (node) => node,
   read: (node, key) => call(node, key),
   write: (node, key, value) => call(node, key, value),
+  ...(shows === "raft" && { promises: ["raft"], invariants: undefined }),
   ...wrong[mode],
 });

@@ -4,7 +4,7 @@ import { createSocket } from "node:dgram";
 import fs from "node:fs";
 import { createServer } from "node:net";
 
-const [mode, directory, host, port, first] = process.argv.slice(2);
+const [mode, shows, directory, host, port, first] = process.argv.slice(2);
 const leaseMs = 400;
 const udp = createSocket("udp4").on("error", () => {});
 const send = (message, to) => udp.send(JSON.stringify(message), port, to);
@@ -59,8 +59,12 @@ const wrongStates = {
   prints: () => console.log("hello"),
   async: async () => state(),
   empty: () => undefined,
+  loops() { for (;;); },
 };
-if (mode !== "silent" && mode !== "unobserved") globalThis.faultline?.observe(wrongStates[mode] ?? state);
+// For the promise raft, n1 poses as a sole voter whose term is the epoch.
+const asRaft = () => ({ id: 1, term: epoch, vote: 1, isLeader: epoch > 0, commit: 0, lastIndex: 0, termAt() {} });
+if (shows === "raft") host === first && globalThis.faultline?.observe(asRaft);
+else if (mode !== "silent" && mode !== "unobserved") globalThis.faultline?.observe(wrongStates[mode] ?? state);
 
 udp.bind(port, host, host === first ? grant : ask);
 createServer({ allowHalfOpen: true }, (socket) => {
