@@ -21,7 +21,9 @@ export function remedyOf(rule: RaftRule, { stored, configuration }: Shown): stri
       (isOfRestart || rule === "electable-without-entry") &&
       "if its term, vote or log can be unsynced at the end of a callback, add stored: { term, vote, lastIndex }",
     isOfRestart && "if the node is still loading its files, return undefined until it is done",
-    isOfMajority && configuration === undefined && "if the cluster has learners or changes its members, add voters",
+    (isOfMajority || isOfRestart) &&
+      configuration === undefined &&
+      "if the cluster has learners or changes its members, add voters",
     isOfMajority && configuration?.halves.length === 1 && "if it uses joint consensus, add outgoingVoters",
     isOfMajority && stored !== undefined && "stored must include a write before the node acknowledges it",
     (rule === "term-fell" || rule === "voted-twice") && "term and vote must not include a pre-vote",
