@@ -32,13 +32,17 @@ export const httpInternals = probed("the module node:http", () => {
   };
 });
 
-/** Frees the HTTP parser of the handle's socket, if it has one. */
+/**
+ * Frees and empties the HTTP parser of the handle's socket, if it has one. Node uses a parser for many sockets, and
+ * each of them keeps it. So a parser that still knew its last socket would join all runs of a thread into one chain.
+ */
 export function freeParserOf(handle: object): void {
   for (const symbol of Object.getOwnPropertySymbols(handle)) {
     const parser: { remove(): void; close(): void } | undefined = Object(Reflect.get(handle, symbol)).parser;
     if (parser?.constructor.name !== "HTTPParser") continue;
     parser.remove();
     parser.close();
+    for (const key of Reflect.ownKeys(parser)) Reflect.set(parser, key, null);
   }
 }
 

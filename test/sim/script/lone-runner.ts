@@ -20,6 +20,8 @@ export interface LoneTask {
   readonly killAtEffect?: number;
   /** The machine loses its power, and all unsynced data, after each incarnation. */
   readonly losesPower?: boolean;
+  /** True: its machine stays in memory. False: the result says whether the machine is freed after the last task. */
+  readonly isKept?: boolean;
 }
 
 /** What all incarnations of a task have done. */
@@ -28,9 +30,13 @@ export interface LoneResult {
   code?: number;
   obstacle?: string;
   digest?: string;
+  isFreed?: boolean;
 }
 
-async function run({ file, starts = 1, killAtEffect, losesPower }: LoneTask): Promise<LoneResult> {
+const kept: object[] = [];
+const watched = new Map<LoneResult, WeakRef<object>>();
+
+async function run({ file, starts = 1, killAtEffect, losesPower, isKept }: LoneTask): Promise<LoneResult> {
   const script = await bundleNode(file);
   const machine = machineWithData();
   machine.disk.tree.syncAll();
@@ -60,10 +66,15 @@ async function run({ file, starts = 1, killAtEffect, losesPower }: LoneTask): Pr
     if (losesPower) machine.disk.tree.losePower(new SimRandom(1), "all");
   }
   await sandbox.close();
-  return { ...result, digest: machine.timeline.digest };
+  if (isKept) kept.push(machine);
+  else if (isKept === false) watched.set(result, new WeakRef(machine));
+  return Object.assign(result, { digest: machine.timeline.digest });
 }
 
 startWatchdog();
 const results: LoneResult[] = [];
 for (const task of JSON.parse(process.argv.at(-1) ?? "[]")) results.push(await run(task));
+await new Promise(setImmediate);
+globalThis.gc?.();
+for (const [result, machine] of watched) result.isFreed = machine.deref() === undefined;
 process.stdout.write(JSON.stringify(results));

@@ -26,6 +26,7 @@ export async function runLone(
   const options = preload === undefined ? [] : ["--import", pathToFileURL(preload).href];
   const { stdout } = await promisify(execFile)(node, [
     ...options,
+    "--expose-gc",
     "--input-type=module",
     "-e",
     code,
