@@ -26,6 +26,8 @@ const examples: { readonly [Method in keyof Moment]?: Readonly<Parameters<Moment
   failFile: ["n1", { error: "ENOSPC" }],
   slowLinks: ["n1", { delayMs: 200 }],
   delayLink: [{ from: "n2", to: "n3", delayMs: 200 }],
+  silenceConnections: ["n1", { connection: 0 }],
+  lateFileCalls: ["n1", { byMs: 20 }],
   lagConnections: ["n1", { percent: 50 }],
   stall: ["n1", { byMs: 200 }],
   failpoint: ["n1", { action: "sleep" }],

@@ -89,6 +89,8 @@ export const matches = ({ calls, file }: CallPattern, made: FileCall): boolean =
 /** The faults of one member's disk. */
 class MemberFaults {
   rules: CallRule[] = [];
+  /** Decides how late each asynchronous call begins. */
+  lateMs: (() => number) | undefined;
   /** Syncs wait for the power loss that follows. */
   holdsSyncs = false;
   /** False while no process runs or the world changes the files: all calls pass then. */
@@ -207,10 +209,21 @@ export class CallFaults {
     own.rules = [...own.rules.filter((each) => keyOf(each) !== keyOf(rule)), rule];
   }
 
+  /** Until the disk is repaired, `queue` delays each call by a result of that function. */
+  delayBeginnings(member: string, lateMs: () => number): void {
+    this.#of(member).lateMs = lateMs;
+  }
+
+  /** Lets an asynchronous call wait for a thread. `begin` learns whether its process still runs. */
+  queue(member: string, begin: (goesOn: boolean) => void): void {
+    this.#delay(member, { delayMs: this.#of(member).lateMs?.() ?? 0, isSlow: true }, begin);
+  }
+
   /** Removes the member's rules. Its delayed calls go on at once. */
   repair(member: string): void {
     const own = this.#of(member);
     own.rules = [];
+    own.lateMs = undefined;
     for (const end of own.delayed) end(true);
   }
 
@@ -253,15 +266,21 @@ export class CallFaults {
   }
 
   #wait(call: FileCall, next: (goesOn: boolean) => void): void {
-    const own = this.#of(call.member);
     const delayMs = this.delayMsOf(call);
+    const isSlow = delayMs > 0 && this.#rulesFor(call).some((rule) => "delayMs" in rule && rule.delayMs > 0);
+    this.#delay(call.member, { delayMs, isSlow }, next);
+  }
+
+  /** @param how.isSlow false: the call waits for a power loss, and not for a slow disk */
+  #delay(member: string, how: { delayMs: number; isSlow: boolean }, next: (goesOn: boolean) => void): void {
+    const { delayMs, isSlow } = how;
+    const own = this.#of(member);
     if (delayMs === 0) {
       next(true);
       return;
     }
-    const isSlow = this.#rulesFor(call).some((rule) => "delayMs" in rule && rule.delayMs > 0);
-    if (isSlow) this.#onUse?.(call.member, "delayedAtMs");
-    const endDelay = isSlow ? this.#onDelay?.(call.member) : undefined;
+    if (isSlow) this.#onUse?.(member, "delayedAtMs");
+    const endDelay = isSlow ? this.#onDelay?.(member) : undefined;
     const end = (goesOn: boolean): void => {
       if (!own.delayed.delete(end)) return;
       if (own.isAttached) endDelay?.();

@@ -294,8 +294,13 @@ const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
   dropReply: hitConnection,
   delayRequest: hitConnection,
   silenceConnections: ifLinked(
-    onMember((name, _, { machines }) => machines.own.silenceConnections?.(name) ?? lacking()),
+    onMember((name, fault, { machines }) => machines.own.silenceConnections?.(name, fault) ?? lacking()),
   ),
+  lateFileCalls: onMember(function* (name, fault, { machines }) {
+    if (machines.own.lateFileCalls === undefined) return yield* lacking();
+    machines.own.lateFileCalls(name, fault);
+    return `${fault.percent} % of its asynchronous file calls begin up to ${fault.byMs} ms late`;
+  }),
   healNetwork: (_, run) => {
     run.isCut = false;
     return described(run.machines.healLinks(run.machines.names), { members: [], detail: "every link works" });

@@ -150,7 +150,8 @@ export interface OwnFaults {
   hitConnection?(link: Link, fault: FaultOf<"dropReply" | "delayRequest">): void;
   stall?(name: string, fault: FaultOf<"stall">): void;
   failpoint?(name: string, fault: FaultOf<"failpoint">): Work<FaultResult | undefined>;
-  silenceConnections?(name: string): Work<FaultResult>;
+  lateFileCalls?(name: string, fault: FaultOf<"lateFileCalls">): void;
+  silenceConnections?(name: string, fault: FaultOf<"silenceConnections">): Work<FaultResult>;
   copyDisk?(name: string, fault: FaultOf<"copyDisk">): Work<FaultResult>;
   restoreDisk?(fault: FaultOf<"restoreDisk" | "rollBackDisk">): Work<FaultResult>;
   wipeDisk?(name: string): Work<FaultResult>;

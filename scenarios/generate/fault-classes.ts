@@ -80,6 +80,7 @@ const ofFaults: { readonly [Name in FaultName]?: Partial<ClassRow> | string } = 
   damageLog: ofStateLoss,
   damageDisk: "a store file names the kinds of damage; see disk-damage.ts",
   lagConnections: "only the search of stores has it; see fault-parts.ts",
+  lateFileCalls: "only the search of stores has it; see optional-parts.ts",
   dropReply: "only the points of a folder have it",
   failRead: "only the points of a folder have it",
   delayRequest: "only the points of a folder have it",

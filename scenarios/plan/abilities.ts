@@ -70,6 +70,11 @@ const rows = {
     on: "none",
     because: "only the simulator of a folder with services hits one connection at one send",
   },
+  threadPool: {
+    title: "late file calls",
+    on: "none",
+    because: "only the simulator of nodes with inProcess runs their thread pool",
+  },
   reads: { title: "failed reads", on: "none", because: "only the simulator of a folder lets a read fail" },
   goroutines: {
     title: "goroutines",

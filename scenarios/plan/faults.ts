@@ -452,6 +452,16 @@ const rows = {
     repair: "mendDisk",
     traits: { kind: "slowDisk", stores: true, effect: "slowCall", blame: "none", isDelay: false, starts: false },
   }),
+  /** Each call is late with the probability `percent`, by a random time up to `byMs`. Synchronous calls never are. */
+  lateFileCalls: row({
+    meaning: "Some asynchronous file calls of a node with inProcess begin late, so later calls can overtake them.",
+    fields: { target, byMs: wholeNumber({ min: 1, max: 60_000 }), percent: wholeNumber({ min: 1, max: 100 }) },
+    phrase: ({ members, byMs }) =>
+      `some asynchronous file calls of ${members} begin ${byMs ? `up to ${byMs} ms ` : ""}late, so later ones can overtake them`,
+    needs: "threadPool",
+    repair: "mendDisk",
+    traits: { kind: "slowDisk", stores: true, effect: "slowCall", blame: "none", isDelay: true, starts: false },
+  }),
   /** The next such call fails, or with persistent each one. The simulator makes a sync fail instead. */
   failFile: row({
     meaning: "A node's writes, syncs or renames of some files fail with EIO or ENOSPC.",
@@ -484,13 +494,19 @@ const rows = {
     repair: "healNetwork",
     traits: { kind: "slowLinks", stores: true, effect: "made", blame: "none", isDelay: true, starts: false },
   }),
-  /** A firewall that loses its state does this. No repair ends it, so the members must reconnect. Only drills have it. */
+  /** A firewall that loses its state does this. No repair ends it, so the members must reconnect. */
   silenceConnections: row({
-    meaning: "The open connections between a member and its peers drop all further data. New connections work.",
+    meaning:
+      "The open connections between a node and its peers, or one of them, drop all further data. New connections work.",
     fields: { target },
-    phrase: ({ members }) => `the open connections of ${members} fall silent`,
+    /** Only the connection at this position among the open ones, modulo their number. Only simulated stores have it. */
+    optional: { connection: wholeNumber({ min: 0, max: 1_000_000 }) },
+    phrase: ({ members, names }) =>
+      names.length === 2
+        ? `an open connection from ${names.join(" to ")} falls silent, while new ones work`
+        : `the open connections of ${members} fall silent`,
     needs: "silence",
-    traits: { kind: "silenceConnections", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
+    traits: { kind: "silenceConnections", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
   }),
   /** Only simulated etcd members have it. */
   delayLink: row({

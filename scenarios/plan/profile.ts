@@ -80,6 +80,7 @@ const beyondSimulatedCore: readonly Ability[] = [
   "oneWayDelay",
   "connections",
   "reads",
+  "threadPool",
   "goroutines",
   "diskDamage",
   "operations",

@@ -69,13 +69,18 @@ function methodsAt(atMs: number) {
     /** By default all calls on all files. */
     slowFile: (target: FaultTarget, how: Options<"slowFile", "byMs">) =>
       planned({ fault: "slowFile", target, call: "any", file: "any", ...how }),
+    /** By default a quarter of the calls. */
+    lateFileCalls: (target: FaultTarget, how: Options<"lateFileCalls", "byMs">) =>
+      planned({ fault: "lateFileCalls", target, percent: 25, ...how }),
     /** By default the next call on any file fails with EIO. */
     failFile: (target: FaultTarget, how: Options<"failFile"> = {}) =>
       planned({ fault: "failFile", target, call: "any", file: "any", error: "EIO", persistent: false, ...how }),
     /** By default without a delay and without a limit. */
     slowLinks: (target: FaultTarget | "all", how: Options<"slowLinks">) =>
       planned({ fault: "slowLinks", target, delayMs: 0, bytesPerSecond: 0, ...how }),
-    silenceConnections: (target: FaultTarget) => planned({ fault: "silenceConnections", target }),
+    /** By default all of them. */
+    silenceConnections: (target: FaultTarget, how: Options<"silenceConnections"> = {}) =>
+      planned({ fault: "silenceConnections", target, ...how }),
     delayLink: (link: Omit<FaultOf<"delayLink">, "fault">) => planned({ fault: "delayLink", ...link }),
     /** By default all of them. */
     lagConnections: (target: FaultTarget, how: Options<"lagConnections"> = {}) =>

@@ -87,7 +87,7 @@ const valueBytesMax: Shape = (value, place) => {
   );
 };
 const budgets = Object.fromEntries(Object.entries(budgetRanges).map(([name, range]) => [name, wholeNumber(range)]));
-const limitsShape = objectOf({}, { ...times, ...growths, ...budgets, valueBytesMax });
+const limitsShape = objectOf({}, { ...times, silenceMs: milliseconds, ...growths, ...budgets, valueBytesMax });
 
 /** The fields of a store file that `contractOf` reads. */
 export const contractFields: Fields = {
@@ -149,6 +149,18 @@ export const exceptsKind = ({ except = {} }: Contract, kind: CountedKind): boole
 /** Whether the store gets some of the faults that this name stands for. */
 export const survives = (contract: Contract, name: StoreFault): boolean =>
   kindsNamed(name, "store").some((kind) => !exceptsKind(contract, kind));
+
+/** A server without heartbeats is correct if it does not claim to survive this fault, so a file must ask for it. */
+export const asksForSilence = ({ limits }: Contract): boolean => limits?.silenceMs !== undefined;
+
+/** The entry of a simulated run whose nodes had connections, but whose file neither asks for that fault nor excludes it. */
+export const withoutSilence: Untested = {
+  kind: "fault",
+  name: "silenceConnections",
+  reason:
+    "no connection between the nodes went silent; if they must notice that, set limits.silenceMs in the store file",
+  isLasting: true,
+};
 
 /** These names exclude less than they suggest, because another fault has the same kind. */
 const leftovers = [

@@ -17,9 +17,14 @@ import { recoveryMsOf } from "./search/store-scenario.ts";
 
 export const startMsOf = ({ limits }: StoreFacts): number => limits?.startMs ?? 8_000;
 
-/** What the file's own limits add after the healing: a node may stop and start, and a call may fail at each node. */
-export const slownessMsOf = ({ limits: { stopMs = 0, startMs = 0, callMs = 0 } = {}, nodes }: StoreFacts): number =>
-  stopMs + startMs + (nodes + 1) * callMs;
+/**
+ * What the file's own limits add after the healing: a node may stop and start, a call may fail at each node, and a silent
+ * connection outlasts the healing.
+ */
+export function slownessMsOf({ limits = {}, nodes }: StoreFacts): number {
+  const { stopMs = 0, startMs = 0, callMs = 0, silenceMs = 0 } = limits;
+  return stopMs + startMs + (nodes + 1) * callMs + silenceMs;
+}
 
 /** Time limit for progress after the healing, and for each node's final reads. */
 export const progressMsOf = (store: StoreFacts): number => recoveryMsOf(store) + slownessMsOf(store);

@@ -29,6 +29,7 @@ export function storeFitting(name: string, store: StoreFacts, randomOf: RandomOf
 
 function remedyFor(fault: Fault, made: Fault | undefined, { has, nodes }: StoreFacts): string | undefined {
   if (fault.fault === "damageDisk" && made === undefined) return `add "${fault.how}" to survivesDamage`;
+  if (fault.fault === "silenceConnections" && made === undefined && nodes > 1) return "add limits.silenceMs";
   if (made?.fault === "terminate" && fault.fault === "shutDown")
     return "add limits.stopMs to check its time and its exit code";
   if (made?.fault === "shutDown" && "withinMs" in fault && made.withinMs > fault.withinMs) return "lower limits.stopMs";

@@ -13,7 +13,7 @@ import { type Fault, isRepair } from "../plan/faults.ts";
 import type { CriticalMoment } from "../plan/moments.ts";
 import type { Plan } from "../plan/plan.ts";
 import { type Pace, profiles } from "../plan/profile.ts";
-import { survives } from "./contract.ts";
+import { asksForSilence, survives } from "./contract.ts";
 import type { StoreFacts } from "./facts.ts";
 import { loadOnStore } from "./fit-load.ts";
 import { progressMsOf } from "./limits.ts";
@@ -52,8 +52,10 @@ export function planOnStore(
   const [before, after] = [plan.faults, faults].map((all) => all.some(({ fault }) => !isRepair(fault)));
   // A search may generate only faults that the file excludes one by one. Its other runs stand in for such a run.
   if (before && !after && plan.scenario !== storeFaults.name) {
+    const isUnasked = !asksForSilence(store) && plan.faults.some(({ fault }) => fault.fault === "silenceConnections");
+    const remedy = isUnasked ? "; for silenceConnections, add limits.silenceMs" : "";
     return {
-      problem: `each fault of scenario ${plan.scenario} needs etcd or several nodes, or the store file excludes it`,
+      problem: `each fault of scenario ${plan.scenario} needs etcd or several nodes, or the store file excludes it${remedy}`,
     };
   }
   const load = loadOnStore(plan, store, randomOf, pace);

@@ -45,6 +45,8 @@ export interface StoreLimits extends StatedBudgets {
   readonly callMs?: number | undefined;
   /** How long a node may take to stop after SIGTERM or an error of its disk. With it, the fault `shutDown` is checked. */
   readonly stopMs?: number | undefined;
+  /** How long a node may take to replace a connection that has gone silent. With it, runs have the fault `silenceConnections`. */
+  readonly silenceMs?: number | undefined;
   /** The size of the largest value that the store takes, also as an item of a list. At least 32. Default: 1,024. */
   readonly valueBytesMax?: number | undefined;
   /** How far each pool or cache of a node may grow before it counts as a leak. Defaults: 1,024, 1,024 and 64. */

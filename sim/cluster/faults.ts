@@ -58,7 +58,8 @@ const withPowerLoss = (result: FaultResult, fault: Fault): FaultResult =>
 export const unsimulatedFaults = {
   slowLinks: "only drills and simulated etcd members have this fault",
   failpoint: "only a drill can make this fault",
-  silenceConnections: "only a drill can make this fault",
+  silenceConnections: "only drills and simulated stores have this fault",
+  lateFileCalls: "only nodes with inProcess have this fault",
   delayLink: "only simulated etcd members have this fault",
   lagConnections: "only simulated stores and stock etcd have this fault",
   stall: "only simulated etcd members have this fault",

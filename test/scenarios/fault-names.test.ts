@@ -101,10 +101,10 @@ test("the clock of a member jumps only in a plan without clients, because that w
 });
 
 describe("each name in the result of a store works in its except", () => {
-  const world = profileWith("diskDamage", "operations", "clients");
+  const world = profileWith("diskDamage", "operations", "clients", "silence", "threadPool");
   const facts: StoreFacts = {
     ...{ nodes: 3, ports: ["client"], promises: ["durable"], has: ["read", "write", "isLeader"] },
-    ...{ operations: ["snapshot"], survivesDamage: ["cutFile"], limits: { stopMs: 1_000 } },
+    ...{ operations: ["snapshot"], survivesDamage: ["cutFile"], limits: { stopMs: 1_000, silenceMs: 1_000 } },
   };
   /** Seed 8 has each kind of fault. */
   function kindsOfSearch(store: StoreFacts): string[] {

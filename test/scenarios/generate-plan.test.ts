@@ -113,6 +113,7 @@ describe("over some seeds mixed-everything", () => {
       "silenceConnections",
       "delayLink",
       "lagConnections",
+      "lateFileCalls",
       "dropReply",
       "delayRequest",
       "failRead",

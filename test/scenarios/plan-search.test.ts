@@ -114,6 +114,7 @@ test("combined runs make every fault of the table, except those that are listed 
     "flipValue",
     "changeRelease",
     "enableDowngrade",
+    "lateFileCalls",
     "failRead",
     "lagConnections",
     "dropReply",

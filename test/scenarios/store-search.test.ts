@@ -13,6 +13,7 @@ import { roundsOf } from "../../scenarios/plan/rounds.ts";
 import { PlanSearch } from "../../scenarios/search/plan-search.ts";
 import { contractOf } from "../../scenarios/store/contract.ts";
 import type { StoreFacts } from "../../scenarios/store/facts.ts";
+import { optionalParts } from "../../scenarios/store/search/optional-parts.ts";
 import { partNames } from "../../scenarios/store/search/parts.ts";
 import { storeScenario } from "../../scenarios/store/search/store-scenario.ts";
 import { Settings } from "../../scenarios/store/settings.ts";
@@ -92,7 +93,7 @@ describe("the plans of a store", () => {
 
   test("use each part of a round", () => {
     expect(simulated.flatMap(({ features }) => features)).toEqual(
-      expect.arrayContaining(partNames.map((it) => `part/${it}`)),
+      expect.arrayContaining(partNames.filter((it) => !(it in optionalParts)).map((it) => `part/${it}`)),
     );
   });
 
@@ -396,11 +397,26 @@ test.each([
 
 test("one run has each kind of fault that the table allows a store", () => {
   const rows = Object.values(faultTable).filter(({ traits }) => traits.stores && traits.kind !== "none");
-  const made = faultsOf(plansOf(9, { operations: ["snapshot"], survivesDamage: ["cutFile"] }).slice(8)).map((fault) => {
+  const asked = { operations: ["snapshot"], survivesDamage: ["cutFile"], limits: { silenceMs: 1_000 } } as const;
+  const made = faultsOf(plansOf(9, asked, profileWith(...guestProfile.abilities, "silence")).slice(8)).map((fault) => {
     const { traits, variant } = faultTable[fault.fault];
     return variant?.when(fault) ? variant.kind : traits.kind;
   });
   expect(new Set(made)).toEqual(new Set(rows.flatMap(({ traits, variant = traits }) => [traits.kind, variant.kind])));
+});
+
+test("only a store that can have them gets late file calls and silent connections, beside the same other faults", () => {
+  const able = profileWith(...guestProfile.abilities, "silence", "threadPool");
+  const isOptional = (name: string): boolean => name === "lateFileCalls" || name === "silenceConnections";
+  const [plain, unasked] = [plansOf(6), plansOf(6, {}, able)];
+  const asked = plansOf(6, { limits: { silenceMs: 5_000 } }, able);
+  expect([plain, unasked, asked].map((plans) => namesOf(plans).filter(isOptional))).toEqual([
+    [],
+    ["lateFileCalls"],
+    ["lateFileCalls", "silenceConnections"],
+  ]);
+  expect(faultsOf(asked).filter(({ fault }) => fault !== "silenceConnections")).toEqual(faultsOf(unasked));
+  expect(asked[0]?.phases.progressBoundMs).toBe(25_000);
 });
 
 test("long outages have few calls and a longer recovery time, and except leaves them out", () => {

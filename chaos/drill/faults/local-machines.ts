@@ -30,7 +30,8 @@ export function localMachines(
   const lostDisks = new LostDisks(disksOf(context), operator);
   /** Each ends the wait for a moment, and lets a held call go on. Bounded by the faults of the plan. */
   const releases: (() => Promise<void>)[] = [];
-  const silence = async (name: string) => {
+  const silence = async (name: string, connection: number | undefined) => {
+    if (connection !== undefined) return skipped("a drill cannot silence a single connection", [name]);
     const count = await links.silence(name);
     const detail = `${count} connections drop all further data`;
     return count === 0 ? skipped("it has no open connection", [name]) : { members: [name], detail };
@@ -101,7 +102,7 @@ export function localMachines(
       ...lostDisks.faults,
       flipValue: (name) => workOf(() => flipValue(name, context)),
       failpoint: (name, fault) => workOf(() => setFailpoint(name, fault, context)),
-      silenceConnections: (name) => workOf(() => silence(name)),
+      silenceConnections: (name, { connection }) => workOf(() => silence(name, connection)),
     },
   };
 }

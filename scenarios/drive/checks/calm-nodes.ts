@@ -70,6 +70,7 @@ function lasts(fault: Fault, { failoverMs, hasLastingOperations }: AuditedServer
       return fault.groups.flat().some((name, at, all) => !isRole(name) && all.indexOf(name) < at);
     case "slowDisk":
     case "slowFile":
+    case "lateFileCalls":
       return !isSlight(fault.byMs);
     case "linkLaw":
       return fault.law.lossPpm > 0 || !isSlight(fault.law.maxDelayMs);

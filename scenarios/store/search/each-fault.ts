@@ -53,6 +53,7 @@ export function eachFault(stage: Stage): Choice[] {
     ...roundOf(...operations.map((name): FaultAt[] => [(it) => it.operation("leader", name)])),
     ...roundOf(
       [(it) => it.slowDisk(victim, briefMs)],
+      [(it) => it.lateFileCalls(victim, { byMs: briefMs })],
       [(it) => it.stall("all", { byMs: briefMs, restMs: unitMs, forMs: unitMs >> 1 })],
       [(it) => it.clockDrift(victim, 30_000)],
       [(it) => it.pause(victim)],
@@ -66,6 +67,7 @@ export function eachFault(stage: Stage): Choice[] {
     ),
     ...(allows(at(0).clockJump(victim, jumpMs).fault) ? [scripted(clockJumps)] : []),
     ...(allows(at(0).dropClient("all").fault) ? [scripted(leavingClients)] : []),
+    ...roundOf(members.map((name) => (it) => it.silenceConnections(name, { connection: 0 }))),
     // Several checks leave out a cluster with a damaged node.
     ...someOf(stage.random, damages, 1).map((it) => scripted((scene) => it.generate(scene, scene))),
   ];

@@ -5,10 +5,17 @@ import type { Outage } from "../../generate/outages.ts";
 import { faultParts } from "./fault-parts.ts";
 import { loadParts } from "./load-parts.ts";
 import { operations } from "./operation-parts.ts";
+import { optionalParts } from "./optional-parts.ts";
 import type { Part } from "./scene.ts";
 import { stepParts } from "./step-parts.ts";
 
-export const parts = { ...loadParts, ...faultParts, ...stepParts, operations: { percent: 85, stepsOf: operations } };
+export const parts = {
+  ...loadParts,
+  ...faultParts,
+  ...stepParts,
+  operations: { percent: 85, stepsOf: operations },
+  ...optionalParts,
+};
 export type PartName = keyof typeof parts;
 
 /** In the order in which a round adds them. */

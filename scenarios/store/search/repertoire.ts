@@ -19,7 +19,7 @@ import { allAbilitiesOf, faultsOfInterrupt } from "../../plan/interrupt-faults.t
 import type { WorldProfile } from "../../plan/profile.ts";
 import { at } from "../../plan/timeline.ts";
 import { upTo } from "../../random-values.ts";
-import { excepts, exceptsKind, survives } from "../contract.ts";
+import { asksForSilence, excepts, exceptsKind, survives } from "../contract.ts";
 import type { StoreFacts } from "../facts.ts";
 import type { StoreFault } from "../store.ts";
 
@@ -103,8 +103,9 @@ export function possibilitiesOfStore(store: StoreFacts, profile: WorldProfile): 
   };
 }
 
-function fitsNodes(name: FaultName, { nodes }: StoreFacts): boolean {
-  const { traits, repair } = faultTable[name];
+function fitsNodes(name: FaultName, store: StoreFacts): boolean {
+  const [{ traits, repair }, { nodes }] = [faultTable[name], store];
+  if (name === "silenceConnections") return nodes > 1 && asksForSilence(store);
   return traits.stores && (nodes > 1 || repair !== "healNetwork");
 }
 

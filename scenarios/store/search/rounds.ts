@@ -46,7 +46,19 @@ export function anyChoice(stage: Stage): Choice {
 }
 
 const anyParts = ({ random }: Stage): PartName[] =>
-  partNames.filter((name) => withProbability(random, parts[name].percent));
+  partNames.filter((name) => !("example" in parts[name]) && withProbability(random, parts[name].percent));
+
+/** Adds some of the optional parts that the store can have to each round. */
+export function withOptionalParts(choices: readonly Choice[], { random: ofRun, allows }: Stage): Choice[] {
+  const possible = partNames.filter((name) => {
+    const part = parts[name];
+    return "example" in part && allows(part.example.fault);
+  });
+  return choices.map((choice, position) => {
+    const added = possible.filter((name) => withProbability(ofRun.fork(`${name}/${position}`), parts[name].percent));
+    return { ...choice, parts: [...choice.parts, ...added] };
+  });
+}
 
 /** Cuts off, pauses, shuts down and kills the leader. */
 export function failovers({ outages, unitMs }: Stage): Choice[] {

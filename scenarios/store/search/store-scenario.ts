@@ -20,7 +20,7 @@ import { longOutages } from "./long-outages.ts";
 import type { Choice } from "./parts.ts";
 import { eachPattern } from "./patterns.ts";
 import { possibilitiesOfStore, type Repertoire, repertoireOf } from "./repertoire.ts";
-import { anyChoice, failovers, inRounds, restarts } from "./rounds.ts";
+import { anyChoice, failovers, inRounds, restarts, withOptionalParts } from "./rounds.ts";
 import { type Stage, several } from "./scene.ts";
 import {
   callsPerSecond,
@@ -153,7 +153,10 @@ function variantOf(
     knowsLeader: store.has.includes("isLeader"),
   };
   const own = turn.choicesOf(stage);
-  const choices = own.length > 0 ? own : anyChoices(stage);
+  const plain = own.length > 0 ? own : anyChoices(stage);
+  // The other kinds need rounds that no further fault disturbs.
+  const isOpen = ["mixed", "storms", "restarts"].includes(turn.name);
+  const choices = isOpen ? withOptionalParts(plain, stage) : plain;
   const { faults, volleys, untilMs } = inRounds(choices, stage, openingMs);
   return {
     ...(settings.length > 0 && { settings: Object.fromEntries(settings) }),

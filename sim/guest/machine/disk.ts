@@ -209,6 +209,11 @@ export class Disk {
     this.#options.faults.attach(this.#options.name);
   }
 
+  /** Calls `begin` when a thread is free for an asynchronous call. That is at once, unless a fault delays it. */
+  queue(begin: () => void): void {
+    this.#options.faults.queue(this.#options.name, (goesOn) => goesOn && begin());
+  }
+
   /** The process has ended, and its waiting calls change nothing any more. */
   detach(): void {
     this.#generation += 1;

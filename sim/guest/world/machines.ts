@@ -79,6 +79,8 @@ export class GuestMachines implements Machines {
   whyNot(fault: Fault): string | undefined {
     // The table skips these faults if the server lacks them.
     if (fault.fault === "operation" || fault.fault === "dropClient") return undefined;
+    if (fault.fault === "silenceConnections" && this.#server.store !== undefined) return undefined;
+    if (fault.fault === "lateFileCalls" && this.#server.hasThreadPools) return undefined;
     if (("clientPort" in fault || fault.fault === "failRead") && this.#server.ownLoad !== undefined) return undefined;
     if (this.#server.isOwnMember && this.#server.lostDisks === undefined && isOfLostDisk(fault))
       return "the plan was recorded by a release without this fault; run its scenario again";
@@ -221,6 +223,11 @@ export class GuestMachines implements Machines {
   readonly #ofAllServers: OwnFaults = {
     delayLink: ({ from, to }, delayMs) => this.#links.delay((a, b) => a === from && b === to, delayMs),
     lagConnections: (name, percent) => this.#links.lag(linksOf([name]), percent),
+    silenceConnections: (name, { connection }) => computed(() => this.#silence(name, connection)),
+    lateFileCalls: (name, { byMs, percent }) => {
+      const random = this.#stage.random.fork(`late calls/${name}`);
+      this.#stage.diskFaults.delayBeginnings(name, () => (random.below(100) < percent ? 1 + random.below(byMs) : 0));
+    },
     hitConnection: ({ from, to }, fault) => this.#links.hit((a, b) => a === from && b === to, fault),
     stall: (name, fault) => {
       const idle = { fault, name };
@@ -231,6 +238,23 @@ export class GuestMachines implements Machines {
       });
     },
   };
+
+  /** @param position undefined: all open connections of the node */
+  #silence(name: string, position: number | undefined): FaultResult {
+    const { ip } = this.#node(name).machine;
+    const open = this.#stage.network.peerConnections.filter(
+      ({ client, server, socket }) => (client === ip || server.ip === ip) && socket.isOpen && !socket.isConnecting,
+    );
+    const chosen = position === undefined ? open : open.filter((_, at) => at === position % open.length);
+    for (const flow of chosen.flatMap(({ flows }) => flows)) flow.silence();
+    const [first] = chosen;
+    if (first === undefined) return skipped("it has no open connection", [name]);
+    if (position === undefined)
+      return { members: [name], detail: `${chosen.length} connections drop all further data` };
+    const nameOf = (of: number): string => this.#server.nodes.find(({ machine }) => machine.ip === of)?.name ?? name;
+    const members = [nameOf(first.client), nameOf(first.server.ip)];
+    return { members, detail: `a connection ${members.join(" → ")}:${first.server.port} drops all further data` };
+  }
 
   #node(name: string): GuestNode {
     const node = this.#server.nodes[this.names.indexOf(name)];

@@ -40,6 +40,8 @@ export interface GuestServer extends Server {
   readonly lostDisks?: LostDisks | undefined;
   /** Its nodes are Faultline's member, which promises more than etcd. */
   readonly isOwnMember?: boolean;
+  /** The simulator itself carries out the asynchronous file calls of its nodes. */
+  readonly hasThreadPools?: boolean;
   /** Absent: it has no store file. */
   readonly store?: StoreFacts;
   readonly budgetTerms: BudgetTerms;

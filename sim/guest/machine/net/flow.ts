@@ -38,6 +38,7 @@ export class Flow implements HeldPackets {
   readonly #options: FlowOptions;
   #packets: { atNs: number; readonly arrive: Arrival; readonly sizeBytes: number }[] = [];
   #lastNs = 0;
+  #isSilent = false;
 
   constructor(options: FlowOptions) {
     this.#options = options;
@@ -47,7 +48,7 @@ export class Flow implements HeldPackets {
   /** The path of a connection with these two directions. */
   static pathOf(...flows: readonly [Flow, Flow]): Path {
     return {
-      isBroken: () => flows.some((flow) => flow.#options.link?.stops(flow)),
+      isBroken: () => flows.some((flow) => flow.#isSilent || flow.#options.link?.stops(flow)),
       watch(onChange) {
         for (const flow of flows) flow.#options.link?.watchers.add(onChange);
         return () => {
@@ -73,7 +74,7 @@ export class Flow implements HeldPackets {
 
   readonly deliver = (): void => {
     const { timeline, link, tap, onHeld } = this.#options;
-    if (this.#packets.length === 0 || link?.holds(this)) {
+    if (this.#packets.length === 0 || this.#isSilent || link?.holds(this)) {
       if (this.#packets.some(({ sizeBytes }) => sizeBytes > 0)) onHeld?.();
       return;
     }
@@ -83,7 +84,14 @@ export class Flow implements HeldPackets {
     }
   };
 
+  /** No packet arrives any more, and no healing resets the connection. Only the timers of its ends can close it. */
+  silence(): void {
+    this.#isSilent = true;
+    this.#options.link?.notify();
+  }
+
   lose(): void {
+    if (this.#isSilent) return;
     this.#packets = [];
     this.#options.onLoss();
   }

@@ -74,7 +74,7 @@ export class Link {
 
   block(how: Blockage): void {
     if (this.#state !== "cut") this.#state = how;
-    this.#notify();
+    this.notify();
   }
 
   /** Holds back that share of the connections that are open now, until the link heals. */
@@ -82,13 +82,13 @@ export class Link {
     const sinceNs = this.#options.timeline.nowNs;
     const random = this.#random.fork(`lag/${sinceNs}`);
     this.#lags.push(({ name, openedNs }) => openedNs < sinceNs && random.fork(name).below(100) < percent);
-    this.#notify();
+    this.notify();
   }
 
   /** Holds back what the client with that port sends, until the link heals. */
   delayRequest(clientPort: number): void {
     this.#lags.push(({ name }) => name.endsWith(`:${clientPort}>`));
-    this.#notify();
+    this.notify();
   }
 
   /** Until the link heals, a packet for the client with that port is lost, and resets its connection. */
@@ -100,7 +100,7 @@ export class Link {
   setReceiverPower(isOn: boolean): void {
     this.#isReceiverOff = !isOn;
     if (isOn && this.#state === "open") this.#release();
-    this.#notify();
+    this.notify();
   }
 
   /** The held packets arrive in later events. So does a long backlog of a limited rate, which could take minutes. */
@@ -113,10 +113,11 @@ export class Link {
     for (const packets of this.#queued) packets.hurry(timeline.nowNs + backlogNsMax);
     this.#queued.clear();
     this.#busyUntilNs = Math.min(this.#busyUntilNs, timeline.nowNs + backlogNsMax);
-    this.#notify();
+    this.notify();
   }
 
-  #notify(): void {
+  /** Runs the watchers. */
+  notify(): void {
     for (const watcher of this.watchers) watcher();
   }
 

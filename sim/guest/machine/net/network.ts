@@ -40,6 +40,14 @@ export interface Datagram {
   readonly bytes: Uint8Array;
 }
 
+/** A TCP connection between two machines with names. */
+export interface PeerConnection {
+  readonly client: number;
+  readonly server: Address;
+  readonly socket: Socket;
+  readonly flows: readonly Flow[];
+}
+
 /** A socket has joined a group of multicast. */
 interface Membership {
   readonly machine: number;
@@ -86,6 +94,8 @@ export class Network {
   readonly heldPorts = new HeldPorts();
   /** How often each machine has tried to connect. Machines before version 4 do not count that. */
   readonly connects = new Map<number, number>();
+  /** In the order of their opening, also those that have ended. */
+  readonly peerConnections: PeerConnection[] = [];
   /** Only a folder has it. */
   halfOpen: HalfOpenConnections | undefined;
   memberships: readonly Membership[] = [];
@@ -224,6 +234,13 @@ export class Network {
       accept: (socket) => offer(socket, listener()),
     });
     if (isClient) this.#ofClients?.push(near);
+    else if (target !== machine && this.#hosts.has(target))
+      this.peerConnections.push({
+        client: machine,
+        server: { ...server, ip: target },
+        socket: near,
+        flows: [request, response],
+      });
     return near;
   }
 

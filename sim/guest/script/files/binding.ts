@@ -133,8 +133,9 @@ export class FileBinding {
       if (!owner.hasEnded) disk.begin(step.value, advance);
     };
     owner.keepAlive(steps, true);
+    const queue = (): void => disk.queue(() => advance(0));
     if (isUrgent) advance(0);
-    else timeline.at(timeline.nowNs + (beginUs.min + this.#random.below(beginUs.spread)) * nsPerUs, () => advance(0));
+    else timeline.at(timeline.nowNs + (beginUs.min + this.#random.below(beginUs.spread)) * nsPerUs, queue);
   }
 }
 

@@ -11,6 +11,7 @@ import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { RunResult, Snapshot } from "../../../../scenarios/run.ts";
 import { callMsOf } from "../../../../scenarios/session/final.ts";
 import { repetitionGap } from "../../../../scenarios/store/baseline.ts";
+import { asksForSilence, excepts, withoutSilence } from "../../../../scenarios/store/contract.ts";
 import { retryMs } from "../../../../scenarios/store/readiness.ts";
 import { failoverMsOf } from "../../../../scenarios/store/search/store-scenario.ts";
 import { textsOfSettings } from "../../../../scenarios/store/settings.ts";
@@ -44,10 +45,11 @@ const shownLinesMax = 15;
 export class GuestStore extends StoreServer implements GuestServer {
   readonly nodes: readonly StoreNode[];
   readonly origin: GuestServer["origin"];
-  readonly untested: StoreParts["untested"];
+  readonly hasThreadPools: boolean;
   readonly budgetTerms: BudgetTerms;
   readonly snapshots: readonly Snapshot[];
   readonly #stage: Stage;
+  readonly #untested: StoreParts["untested"];
   readonly #project: Project | undefined;
   readonly #slowCallsMs: number[];
   readonly #roles: Roles | undefined;
@@ -83,13 +85,14 @@ export class GuestStore extends StoreServer implements GuestServer {
       invariants,
     });
     this.#stage = stage;
+    this.hasThreadPools = plan.store?.inProcess === true;
     this.budgetTerms = termsOfStore(facts.limits, editableFileOf(file.name));
     this.#project = parts.nodes[0]?.programs.project;
     this.#slowCallsMs = slowCallsMs;
     this.nodes = nodes;
     this.snapshots = watchSnapshots(nodes, stage.nowMs);
     this.origin = { target, tested: testedOf(target, plan), startRevision: unreported };
-    this.untested = plan.store?.baseline?.doesNotRepeat ? [...untested, repetitionGap] : untested;
+    this.#untested = plan.store?.baseline?.doesNotRepeat ? [...untested, repetitionGap] : untested;
     this.#roles = facts.has.includes("isLeader")
       ? new Roles(nodes, (node, limitMs) => super.leads(node, limitMs))
       : undefined;
@@ -111,6 +114,15 @@ export class GuestStore extends StoreServer implements GuestServer {
     for (const { machine } of this.nodes) machine.disk.tree.syncAll();
     yield* this.learnRoles();
     return undefined;
+  }
+
+  /** Nodes that have only sent datagrams to each other have no connection that could go silent. */
+  get untested(): StoreParts["untested"] {
+    const isDecided = asksForSilence(this.store) || excepts(this.store, "silenceConnections");
+    return [
+      ...this.#untested,
+      ...(!isDecided && this.#stage.network.peerConnections.length > 0 ? [withoutSilence] : []),
+    ];
   }
 
   /** The page shows the roles, so they are also asked for between the faults. */

@@ -21,13 +21,14 @@ import type { GuestSubject } from "../subject.ts";
 import { StoreRun } from "./store-run.ts";
 import { keptScript } from "./store-script.ts";
 
-const usualProfile = profileWith("diskDamage", "operations", "clients");
+const usualProfile = profileWith("diskDamage", "operations", "clients", "silence");
 const randomOf = (name: string) => new SimRandom(hashName(name));
 
 /** A cluster whose start is costly gets more rounds. Overlapping calls lie mostly in the first round, so they need short runs. */
-function profileOf({ native }: PlannedStore, facts: StoreFacts): WorldProfile {
+function profileOf({ native, inProcess }: PlannedStore, facts: StoreFacts): WorldProfile {
   const rounds = contendedOf(facts).length > 0 ? 2 : native?.isCostly ? 9 : usualProfile.pace.rounds;
-  return { ...usualProfile, pace: { ...usualProfile.pace, rounds } };
+  const abilities = new Set([...usualProfile.abilities, ...(inProcess ? (["threadPool"] as const) : [])]);
+  return { ...usualProfile, abilities, pace: { ...usualProfile.pace, rounds } };
 }
 
 /** @throws BuildError */
