@@ -3,7 +3,7 @@
 #   docker build -t faultline .
 #   docker run -p 127.0.0.1:2379:2379 -v faultline:/var/lib/faultline faultline
 
-FROM node:22-bookworm-slim AS build
+FROM node:24-bookworm-slim AS build
 WORKDIR /opt/faultline
 COPY package*.json ./
 # The script "prepare" needs the compiler, which this stage does not have. Without a lock file, npm would look up

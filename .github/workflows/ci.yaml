@@ -11,18 +11,20 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     # Drills create network namespaces, mounts and loop devices.
-    container: { image: "node:20-bookworm", options: --privileged --init }
+    container: { image: "node:26-bookworm", options: --privileged --init }
     steps:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD"
-      # Runs npm test, and replays the kept plans of etcd 3.7.5.
+      # .ci/run needs the oldest Node in PATH, beside the newest one of the image.
+      - uses: actions/setup-node@v5
+        with: { node-version: "20.19" }
       - run: bash .ci/run
 
   # Native guests on a real arm64 processor. The runner must have Linux 6.12 or later.
   arm64:
     runs-on: ubuntu-24.04-arm
     timeout-minutes: 30
-    container: { image: "node:20-trixie", options: --privileged --init }
+    container: { image: "node:26-trixie", options: --privileged --init }
     steps:
       - uses: actions/checkout@v5
       - run: apt-get update -q
@@ -42,7 +44,7 @@ jobs:
         include:
           - { name: macOS, os: macos-latest, members: true }
           - { name: Windows, os: windows-latest, members: false }
-          - { name: Alpine, os: ubuntu-latest, container: "node:22-alpine", members: true }
+          - { name: Alpine, os: ubuntu-latest, container: "node:24-alpine", members: true }
     name: ${{ matrix.name }}
     runs-on: ${{ matrix.os }}
     container: ${{ matrix.container }}
@@ -51,7 +53,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         if: ${{ !matrix.container }}
-        with: { node-version: 22 }
+        with: { node-version: 24 }
       - run: npm ci
       - run: node dist/faultline.js sim --seeds 100 --verify
       - run: node dist/faultline.js sim steady --seed 1 --out reports/out

@@ -44,13 +44,25 @@ jobs:
           - compat
           - manual
           - package
+          - first-steps
+          - releases
           - repetitions
     # Drills create network namespaces, mounts and loop devices.
-    container: { image: "node:20-bookworm", options: --privileged --init }
+    container: { image: "node:26-bookworm", options: --privileged --init }
     steps:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD"
       - run: bash .ci/install-packages
+      # Each stays in PATH, where .ci/find-node looks.
+      - if: matrix.part == 'releases'
+        uses: actions/setup-node@v5
+        with: { node-version: "20.19" }
+      - if: matrix.part == 'releases'
+        uses: actions/setup-node@v5
+        with: { node-version: "22" }
+      - if: matrix.part == 'releases'
+        uses: actions/setup-node@v5
+        with: { node-version: "24" }
       - run: npm ci
       - if: matrix.part == 'clients'
         run: apt-get install -q -y python3-requests python3-redis postgresql
@@ -67,7 +79,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
-        with: { node-version: 22 }
+        with: { node-version: 24 }
       - name: The tag names the version of the package
         run: test "$GITHUB_REF_NAME" = "v$(node --print 'require("./package.json").version')"
       - run: npm ci

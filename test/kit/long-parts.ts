@@ -36,7 +36,9 @@ const patterns = {
   runbooks: "chaos/runbook/.*",
   compat: "(compat|differential)/.*",
   manual: "manual/.*|readme|sim/guide",
-  package: "package/.*",
+  package: "package/(install|jest|other-systems)",
+  "first-steps": "package/first-steps",
+  releases: "package/releases",
 };
 
 /** The files of all tiers, as paths from the root. */

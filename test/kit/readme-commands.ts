@@ -28,7 +28,7 @@ export interface ShellExample {
 }
 
 /** Comments behind a command do not belong to it. */
-function commandsOf(block: string): readonly Command[] {
+export function commandsOf(block: string): readonly Command[] {
   return block
     .replaceAll("\\\n", "")
     .split(/^\$ /m)
@@ -39,7 +39,7 @@ function commandsOf(block: string): readonly Command[] {
     });
 }
 
-const readme = readFileSync(join(root, "README.md"), "utf8");
+export const readme = readFileSync(join(root, "README.md"), "utf8");
 
 /** These commands need an operator's cluster. test/chaos/hosts/hosts.long.test.ts runs them on emulated machines. */
 const needsNodes = ({ text }: Command): boolean => text.includes("staging.yaml");
@@ -69,11 +69,9 @@ export function firstExampleOf(page: string): ShellExample {
   return { files: Object.fromEntries(files), commands: commandsOf(block) };
 }
 
-async function environmentOf(folder: string): Promise<NodeJS.ProcessEnv> {
+async function memberVariables(): Promise<NodeJS.ProcessEnv> {
   const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   return {
-    ...process.env,
-    PATH: `${folder}:${process.env["PATH"]}`,
     ETCD_LISTEN_CLIENT_URLS: client,
     ETCD_ADVERTISE_CLIENT_URLS: client,
     ETCD_LISTEN_PEER_URLS: peer,
@@ -85,10 +83,7 @@ async function environmentOf(folder: string): Promise<NodeJS.ProcessEnv> {
   };
 }
 
-/**
- * Expects the exit codes and the output that the page shows. After a command that runs in the background, the shell waits
- * until a member answers.
- */
+/** Runs {@link expectToWorkIn} in a new folder with these files. */
 export async function expectToWork(
   commands: readonly Command[],
   variables: NodeJS.ProcessEnv = {},
@@ -96,19 +91,34 @@ export async function expectToWork(
 ): Promise<void> {
   const cwd = temporaryFolder({ ...files, npx: `#!/bin/sh\nshift\nexec ${process.execPath} ${builtProgram} "$@"\n` });
   chmodSync(join(cwd, "npx"), 0o755);
+  await expectToWorkIn(commands, { cwd, env: { ...process.env, PATH: `${cwd}:${process.env["PATH"]}` } }, variables);
+}
+
+/**
+ * Expects the exit codes and the output that the page shows. After a command that runs in the background, the shell waits
+ * until a member answers.
+ *
+ * @returns all that the commands have printed
+ */
+export async function expectToWorkIn(
+  commands: readonly Command[],
+  { cwd, env }: { readonly cwd: string; readonly env: NodeJS.ProcessEnv },
+  variables: NodeJS.ProcessEnv = {},
+): Promise<string> {
   const ready = "until npx faultline etcdctl endpoint health 2>/dev/null; do kill -0 $!; sleep 0.1; done";
   const lines = commands.flatMap(({ text, exitCode = 0 }) => {
     if (text.endsWith("&")) return [text, ready];
     return exitCode === 0 ? text : `code=0; ${text} || code=$?; [ $code = ${exitCode} ]`;
   });
   const script = ["set -e", "trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT", ...lines].join("\n");
-  const shell = spawn("bash", ["-c", script], { cwd, env: { ...(await environmentOf(cwd)), ...variables } });
+  const shell = spawn("bash", ["-c", script], { cwd, env: { ...env, ...(await memberVariables()), ...variables } });
   let output = "";
   shell.stdout.on("data", (text: Buffer) => (output += text));
   shell.stderr.on("data", (text: Buffer) => (output += text));
   const [code] = await once(shell, "close");
   expect(output).toContain(commands.flatMap((command) => command.output).join("\n"));
   expect(code, output).toBe(0);
+  return output;
 }
 
 /** Runs the {@link firstExampleOf} a page in an empty folder. */

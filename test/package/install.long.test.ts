@@ -14,7 +14,7 @@ import { type Example, examples } from "./examples.ts";
 const nodes = [...new Set([process.execPath, ...(process.env["FAULTLINE_NODES"] ?? "").split(delimiter)])]
   .filter((path) => path !== "")
   .map((path) => ({ path, version: execFileSync(path, ["--version"], { encoding: "utf8" }).trim() }));
-const supported = ["v20.19.", "v22.", "v24."].map((prefix) => ({
+const supported = ["v20.19.", "v22.", "v24.", "v26."].map((prefix) => ({
   prefix,
   node: nodes.find(({ version }) => version.startsWith(prefix)),
 }));
@@ -68,7 +68,8 @@ describe.each([
   { source: "git URL", spec: `git+${pathToFileURL(root).href}#${commit}` },
 ])("installed from the $source", ({ source, spec }) => {
   const project = join(folder, source);
-  const install = (...specs: string[]) => run(project, ["npm", "install", "--no-audit", "--prefer-offline", ...specs]);
+  const install = (...specs: string[]) =>
+    run(project, ["npm", "install", "--no-audit", "--prefer-offline", "--allow-git=root", ...specs]);
   const scenario = examples.find(({ kind }) => kind === "scenario")?.file ?? "";
 
   beforeAll(async () => {
@@ -118,6 +119,7 @@ describe.each([
 
   describe("the examples compile and run", () => {
     beforeAll(async () => {
+      // These versions run on each Node. first-steps.ts takes those that npm chooses.
       const names = ["vitest", "etcd3", "ioredis", "fast-check", "typescript", "@types/node"];
       await install(...names.map((name) => `${name}@${devDependencies[name] ?? dependencies[name]}`));
       const compilerOptions = {

@@ -22,8 +22,18 @@ test("an unhandled rejection fails the seed", async () => {
   const flag = process.env.NODE_OPTIONS ? "NODE_OPTIONS=--experimental-vm-modules " : "";
   await expect(failing).rejects.toThrow("FAULTLINE_SEED=1:none " + flag + "npx jest");
 }, 200000);
+test("a property of fast-check uses the arbitraries and the matcher", async () => {
+  expect.extend({ toHold });
+  await assert(asyncProperty(kvHistory(), faultPlan(), async (events) => void expect(events).toHold()), { seed: 1 });
+}, 200000);
 `;
-const names = { Etcd3: "etcd3", startCluster: "faultline", checkHistory: "faultline/check", simulate: "faultline/sim" };
+const names = {
+  Etcd3: "etcd3",
+  "assert, asyncProperty": "fast-check",
+  startCluster: "faultline",
+  "checkHistory, faultPlan, kvHistory, toHold": "faultline/check",
+  simulate: "faultline/sim",
+};
 const imports = Object.entries(names).map(([name, from]) => `import { ${name} } from "${from}";\n`);
 const requires = Object.entries(names).map(([name, from]) => `const { ${name} } = require("${from}");\n`);
 const compilerOptions = { module: "commonjs", target: "es2022", strict: true, skipLibCheck: true, noEmit: true };

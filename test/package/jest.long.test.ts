@@ -19,7 +19,7 @@ describe.each([29, 30])("Jest %i", (version) => {
     for (const [file, text] of Object.entries(jestProject)) writeFileSync(join(cwd, file), text);
     await run("npm", ["pack", "--ignore-scripts", root]);
     const packed = readdirSync(cwd).flatMap((file) => (file.endsWith(".tgz") ? `./${file}` : []));
-    const tools = [`jest@${version}`, `@types/jest@${version}`, "ts-jest@29", "typescript@5", "@types/node@20"];
+    const tools = [`jest@${version}`, `@types/jest@${version}`, "ts-jest@29", "typescript@5", "@types/node@22"];
     await run("npm", ["install", "--ignore-scripts", "--no-audit", ...packed, ...tools, "etcd3@1.1.2"]);
   }, 1_200_000);
   afterAll(() => rmSync(cwd, { recursive: true }));
@@ -29,10 +29,17 @@ describe.each([29, 30])("Jest %i", (version) => {
     ["typed.test.ts", ""],
     ["module.test.mjs", "--experimental-vm-modules"],
   ])("%s passes", async (file, options) => {
-    expect((await run("npx", ["jest", file], options)).stderr).toMatch(/Tests: +3 passed, 3 total/);
+    expect((await run("npx", ["jest", file], options)).stderr).toMatch(/Tests: +4 passed, 4 total/);
   });
 
   test("tsc with --module commonjs finds the types of all entry points", async () => {
     expect((await run("npx", ["tsc"])).stdout).toBe("");
+  });
+
+  // Version 5 has only an ES module.
+  test("module.test.mjs also passes with the project's own, newest fast-check", async () => {
+    await run("npm", ["install", "--ignore-scripts", "--no-audit", "fast-check"]);
+    const { stderr } = await run("npx", ["jest", "module.test.mjs", "-t", "fast-check"], "--experimental-vm-modules");
+    expect(stderr).toMatch(/Tests: .* 1 passed/);
   });
 });

@@ -1,5 +1,5 @@
 /*
- * The vitest matcher `toHold`. It does not import vitest, so "faultline/check" also loads without it.
+ * The matcher `toHold` for vitest and Jest. It imports neither, so "faultline/check" also loads without them.
  */
 
 import { asPassed, expectationText, verdictForCommand } from "../../../scenarios/check/expected-violation.ts";
@@ -17,6 +17,13 @@ declare global {
       toHold(): void;
     }
   }
+  // The declarations of @types/jest.
+  namespace jest {
+    interface Matchers<R> {
+      /** Asserts that all checks hold. Needs `expect.extend({ toHold })`. */
+      toHold(): R;
+    }
+  }
 }
 
 /**
@@ -26,7 +33,10 @@ declare global {
  *
  * @param received a history, a list of events, the result of `checkHistory`, or one or more runs of `simulate` or `runScenario`
  */
-export function toHold(this: { readonly isNot: boolean }, received: unknown): { pass: boolean; message: () => string } {
+export function toHold(
+  this: { readonly isNot?: boolean },
+  received: unknown,
+): { pass: boolean; message: () => string } {
   const { checks, verdict } = verdictOfRun({ checks: checksOf(received), history: [] });
   const expected = this.isNot ? "a violation" : "all checks to hold";
   const failures = [received]

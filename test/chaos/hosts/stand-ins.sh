@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Gives machine 1 of lab.sh what a user gets from registries, which that machine cannot reach. Its Docker must run.
 #   debian:bookworm-slim             a minimal Debian 12 from debootstrap, without documentation
-#   node:22-bookworm-slim, node:22   the same with this computer's Node and npm, whatever their versions are. That npm is
+#   node:24-bookworm-slim, node:24   the same with this computer's Node and npm, whatever their versions are. That npm is
 #                                    offline, and has a cache with the packages that Faultline needs
 #   /root/project                    a project with the packed file and its lock file. Of the installed packages, it
 #                                    has only Faultline
@@ -42,6 +42,6 @@ tar -rf "$work/node.tar" usr/local/{bin,lib}/* root/.npm*
 on() { "$here/lab.sh" ssh 1 "$@"; }
 import="docker import --change 'ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin' -"
 on "$import debian:bookworm-slim" <"$debian.tar"
-on "$import node:22-bookworm-slim && docker tag node:22-bookworm-slim node:22" <"$work/node.tar"
+on "$import node:24-bookworm-slim && docker tag node:24-bookworm-slim node:24" <"$work/node.tar"
 cd "$work"
 tar -c project/{*.json,*.tgz,node_modules/faultline} | on 'rm -rf /root/project && tar -xC /root'
