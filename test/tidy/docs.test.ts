@@ -71,9 +71,10 @@ test("the npm package contains every page, and every image that a page links to"
   const copies = Object.fromEntries(paths.map((path) => [path, readFileSync(join(root, path))]));
   const cwd = temporaryFolder({ ...copies, "package.json": JSON.stringify(manifest) });
   const args = ["pack", "--dry-run", "--json", "--no-update-notifier"];
-  const [{ files }] = JSON.parse(execFileSync("npm", args, { cwd, encoding: "utf8", stdio: "pipe" })) as [
-    { readonly files: readonly { readonly path: string }[] },
-  ];
+  // npm 12 prints an object with one entry, and older releases print a list.
+  const files = Object.values<{ readonly files: readonly { readonly path: string }[] }>(
+    JSON.parse(execFileSync("npm", args, { cwd, encoding: "utf8", stdio: "pipe" })),
+  ).flatMap((packed) => packed.files);
   expect(missingFromPackage(pages, new Set(files.map(({ path }) => path)))).toEqual([]);
 });
 
