@@ -10,8 +10,16 @@ const root = join(import.meta.dirname, "../..");
 /** Path of the compiled command line, to run with node. */
 export const builtProgram = join(root, "dist", "faultline.js");
 
+/** The environment for commands that reach a registry, which may lie behind a proxy with a certificate of its own. */
+export const withCertificates = (): NodeJS.ProcessEnv => ({
+  NODE_EXTRA_CA_CERTS: process.env["FAULTLINE_EXTRA_CA_CERTS"],
+  ...process.env,
+});
+
 export default function setup(): void {
-  // Each Node process would read these certificates at its start, and the tests need none of them.
+  // Each Node process would read these certificates at its start, and most tests need none of them.
+  const certificates = process.env["NODE_EXTRA_CA_CERTS"];
+  if (certificates !== undefined) process.env["FAULTLINE_EXTRA_CA_CERTS"] = certificates;
   delete process.env["NODE_EXTRA_CA_CERTS"];
   for (const step of [["node_modules/typescript/bin/tsc", "-b"], ["dist/entry/bundler/bundle.js"]]) {
     const { status, stdout, stderr } = spawnSync(process.execPath, step, { cwd: root, encoding: "utf8" });

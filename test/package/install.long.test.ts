@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { withCertificates } from "../kit/build.ts";
 import { root } from "../tidy/sources.ts";
 import { type Example, examples } from "./examples.ts";
 
@@ -32,7 +33,7 @@ const installMs = 1_200_000;
 /** Runs a command of the project in `cwd` with that Node. @returns its standard output @throws unless it exits with 0 */
 function run(cwd: string, [command = "", ...args]: readonly string[], node = process.execPath): Promise<string> {
   const PATH = [dirname(node), join(cwd, "node_modules/.bin"), process.env["PATH"]].join(delimiter);
-  const inherited = Object.entries(process.env).filter(([name]) => !/^(?:VITEST|NODE_PATH$)/.test(name));
+  const inherited = Object.entries(withCertificates()).filter(([name]) => !/^(?:VITEST|NODE_PATH$)/.test(name));
   return new Promise((resolve, reject) => {
     execFile(
       command,

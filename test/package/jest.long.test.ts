@@ -7,13 +7,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { withCertificates } from "../kit/build.ts";
 import { root } from "../tidy/sources.ts";
 import { jestProject } from "./jest-project.ts";
 
 describe.each([29, 30])("Jest %i", (version) => {
   const cwd = mkdtempSync(join(tmpdir(), "faultline-jest-"));
   const run = (command: string, args: readonly string[], NODE_OPTIONS = "") =>
-    promisify(execFile)(command, args, { cwd, env: { ...process.env, NODE_OPTIONS } });
+    promisify(execFile)(command, args, { cwd, env: { ...withCertificates(), NODE_OPTIONS } });
 
   beforeAll(async () => {
     for (const [file, text] of Object.entries(jestProject)) writeFileSync(join(cwd, file), text);

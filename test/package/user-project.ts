@@ -3,6 +3,7 @@
  */
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, delimiter, dirname, join } from "node:path";
+import { withCertificates } from "../kit/build.ts";
 import { type Command, expectToWorkIn } from "../kit/readme-commands.ts";
 
 /** `npm run` and vitest set these. They describe this checkout, and would change what a user's command does. */
@@ -17,7 +18,7 @@ export class UserProject {
     const inherited = (process.env["PATH"] ?? "").split(delimiter).filter((path) => !path.includes("node_modules"));
     this.cwd = cwd;
     this.env = {
-      ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !ownVariable.test(name))),
+      ...Object.fromEntries(Object.entries(withCertificates()).filter(([name]) => !ownVariable.test(name))),
       PATH: [...programs, ...inherited].join(delimiter),
       NO_COLOR: "1",
     };
