@@ -107,10 +107,10 @@ export function describeFirstSteps(settingOf: () => Setting): void {
       project = await newProject("unlisted");
       await project.run("npm install -D vitest etcd3", "npx faultline init --in-process register");
       repair(project);
+      for (const { file, code } of propertyExamples) project.write(file, code);
     }, stepMsMax);
 
     test("a released test gets version 4, and the examples pass with it", async () => {
-      for (const { file, code } of propertyExamples) project.write(file, code);
       project.write("released.test.ts", releasedTest);
       expect(project.read("package.json")).not.toContain("fast-check");
       expect(await project.run("npx vitest run")).toMatch(/Tests +4 passed/);

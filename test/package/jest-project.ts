@@ -24,7 +24,7 @@ test("an unhandled rejection fails the seed", async () => {
 }, 200000);
 test("a property of fast-check uses the arbitraries and the matcher", async () => {
   expect.extend({ toHold });
-  await assert(asyncProperty(kvHistory(), faultPlan(), async (events) => void expect(events).toHold()), { seed: 1 });
+  await assert(asyncProperty(kvHistory(), faultPlan(), async (events, _faults) => void expect(events).toHold()), { seed: 1 });
 }, 200000);
 `;
 const names = {
