@@ -107,10 +107,12 @@ export async function expectToWorkIn(
 ): Promise<string> {
   const ready = "until npx faultline etcdctl endpoint health 2>/dev/null; do kill -0 $!; sleep 0.1; done";
   const lines = commands.flatMap(({ text, exitCode = 0 }) => {
-    if (text.endsWith("&")) return [text, ready];
+    // npx passes no signal to the member, so the job gets a process group of its own.
+    if (text.endsWith("&")) return ["set -m", text, "set +m", ready];
     return exitCode === 0 ? text : `code=0; ${text} || code=$?; [ $code = ${exitCode} ]`;
   });
-  const script = ["set -e", "trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT", ...lines].join("\n");
+  const stopJobs = "for job in $(jobs -p); do kill -- -$job 2>/dev/null || true; done; wait";
+  const script = ["set -e", `trap '${stopJobs}' EXIT`, ...lines].join("\n");
   const shell = spawn("bash", ["-c", script], { cwd, env: { ...env, ...(await memberVariables()), ...variables } });
   let output = "";
   shell.stdout.on("data", (text: Buffer) => (output += text));
