@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { resultOf } from "../../scenarios/check/verdict.ts";
 import { PlanClock } from "../../scenarios/findings/plan-clock.ts";
 import { failureOf } from "../../scenarios/findings/shrink/first-sign.ts";
-import { withMadeTimes } from "../../scenarios/findings/shrink/made-plan.ts";
+import { withMadeCalls, withMadeTimes } from "../../scenarios/findings/shrink/made-plan.ts";
 import { suspectedRounds, withOnly, withRoles } from "../../scenarios/findings/shrink/round-cuts.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
@@ -76,4 +76,10 @@ test("a round alone still hits the leader: by its name in the simulator, and by 
     clients: [{ home: 0 }],
   });
   expect(withOnly(round, withRoles(plan, failure))?.faults).toEqual([at(299).kill("leader"), at(499).restart("all")]);
+});
+
+test("a client that has looked for the leader begins at the member that it has called", () => {
+  const clients = plan.clients.map((it) => ({ ...it, home: 0, firstAt: "leader" }) as const);
+  const [pinned] = withMadeCalls({ ...plan, clients }, crashAt(6_600)).clients;
+  expect([pinned?.home, pinned?.firstAt]).toEqual([1, undefined]);
 });

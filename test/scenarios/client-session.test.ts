@@ -367,7 +367,7 @@ describe("requests and history", () => {
 });
 
 describe("a client that looks for the leader", () => {
-  const claim = ({ recorder }: Conversation, member: string, role: string): void =>
+  const claim = ({ recorder }: Conversation, member: string, role: "leader" | "follower"): void =>
     recorder.record({ type: "role", atMs: 0, member, role, term: 0 });
 
   test("begins at the newest claim that still stands, and otherwise at home", () => {

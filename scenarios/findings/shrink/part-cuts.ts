@@ -48,11 +48,12 @@ export function partCuts(failed: FailedPlan, likely: LikelyCuts): Cut[] {
   ];
 }
 
-/** Many failures need only their last moments. A round is so short that it seldom has a beginning to lose. */
+/** Many failures need only their last moments. A round is so short that it seldom has a beginning to lose, but a storm is not. */
 function beginningCuts({ plan, failure }: FailedPlan): Cut[] {
+  const hasShortRounds = plan.audits?.includes("checkpoints") && !plan.features?.includes("rounds/storms");
   return [500, 2_000, 4_000, 8_000].map((leadMs) => ({
     name: `last ${leadMs} ms`,
-    probability: plan.audits?.includes("checkpoints") ? 0 : 0.25,
+    probability: hasShortRounds ? 0 : 0.25,
     propose: () => withoutBeginning(withNeededExercises(plan, failure), failure, leadMs),
   }));
 }
