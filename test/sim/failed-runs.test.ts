@@ -60,7 +60,8 @@ test("without shrinking, the steps keep the faults and the beliefs of the member
 });
 
 test("an interrupted shrink command writes its plan, unless an earlier one has found a smaller plan", async () => {
-  const [large, small] = [planFileText(stalledRun(1).plan), planFileText(stalledRun(5).plan)];
+  const large = planFileText(stalledRun(1).plan, process.versions.node);
+  const small = planFileText(stalledRun(5).plan);
   const shrunkIn = async (earlier: { readonly "shrunk.json"?: string }) => {
     const folder = temporaryFolder({ "plan.json": large, ...earlier });
     const show = vi.spyOn(Progress.prototype, "show").mockImplementation(() => void process.emit("SIGINT"));
