@@ -15,8 +15,16 @@ const { storeTargetOf }: typeof import("../../sim/campaign/store-target.ts") = a
 const { subjectOf }: typeof import("../../sim/guest/subject-of.ts") = await compiled("guest/subject-of");
 
 const subjects = { "kv.mts": "a Raft with HTTP", "kv-lean.mts": "a Raft with lines over TCP" };
-const seeds = [1, 2, 3, 4, 5, 6];
-const warmingSeeds = Array.from({ length: 12 }, (_, at) => 101 + at);
+
+/** A storm restarts dozens of nodes, so on native guests it would mostly measure the starts of Node. */
+function withoutStorms(planOf: (seed: number) => Plan, firstSeed: number, count: number): Plan[] {
+  const plans: Plan[] = [];
+  for (let seed = firstSeed; plans.length < count; seed++) {
+    const plan = planOf(seed);
+    if (!plan.features?.includes("rounds/storms")) plans.push(plan);
+  }
+  return plans;
+}
 
 async function callsPerCpuSecond(warming: readonly Plan[], plans: readonly Plan[]): Promise<number> {
   const { signal } = new AbortController();
@@ -49,8 +57,8 @@ for (const [file, title] of Object.entries(subjects)) {
   const path = join(import.meta.dirname, "../planted/ts-raft", file);
   const { planOf, searched } = subjectOf(await storeTargetOf(path));
   const { store } = await storeTargetOf(path, "native");
-  const warming = warmingSeeds.map((seed) => planOf(searched, seed));
-  const plans = seeds.map((seed) => planOf(searched, seed));
+  const warming = withoutStorms((seed) => planOf(searched, seed), 101, 12);
+  const plans = withoutStorms((seed) => planOf(searched, seed), 1, 6);
   const onNative = (all: readonly Plan[]): Plan[] => all.map((plan) => ({ ...plan, store }));
   const inProcess = await callsPerCpuSecond(warming, plans);
   // Both sides warm up for about the same time.
