@@ -36,6 +36,8 @@ const raft = new Raft(+id, peers.length, {
   save: (state) => orExit(() => (disk === "append" ? append : rewrite)(state)),
   load: () => state,
 }, bug as Bug);
+globalThis.faultline?.observe(() => ({ id: raft.id, term: raft.term, vote: raft.votedFor ?? undefined, isLeader: raft.role === "leader",
+  commit: raft.commit, lastIndex: raft.last, termAt: (index: number) => raft.log[index]?.term }));
 udp.on("message", (bytes) => raft.receive(JSON.parse(bytes.toString())));
 createServer((socket) => {
   let text = "";

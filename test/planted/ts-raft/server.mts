@@ -20,6 +20,8 @@ const raft = new Raft(+id, peers.length, {
   },
   load: () => (fs.existsSync(`${dir}/state`) ? JSON.parse(fs.readFileSync(`${dir}/state`, "utf8")) : undefined),
 }, bug as Bug);
+globalThis.faultline?.observe(() => ({ id: raft.id, term: raft.term, vote: raft.votedFor ?? undefined, isLeader: raft.role === "leader",
+  commit: raft.commit, lastIndex: raft.last, termAt: (index: number) => raft.log[index]?.term }));
 udp.on("message", (bytes) => raft.receive(JSON.parse(bytes.toString())));
 createServer((request, response) => {
   const [, op, key, value] = request.url!.split("/").map(decodeURIComponent);
