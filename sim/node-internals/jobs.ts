@@ -3,6 +3,7 @@
  * Source: lib/internal/crypto/ and lib/zlib.js of Node.
  */
 
+import { AsyncResource } from "node:async_hooks";
 import { NodeReleaseError, requireMembers } from "./probe.ts";
 
 type Method = (this: object, ...parameters: unknown[]) => unknown;
@@ -20,7 +21,9 @@ export interface ZlibHandle {
   readonly writeSync: Method;
 }
 
-function probe(part: string, resource: object, methods: readonly string[]): true {
+function probe(part: string, resource: object, methods: readonly string[]): boolean {
+  // A package can give its own resources any type, such as UNDICI_REQUEST.
+  if (resource instanceof AsyncResource) return false;
   try {
     requireMembers(resource, Object.fromEntries(methods.map((name) => [name, "function"])));
     return true;

@@ -74,7 +74,9 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
   const usePool = (key: string | symbol): void => {
     if (!isPoolKey(key) || view.changes.some((it) => it.key === key)) return;
     claim(key);
-    if (key in globalThis) Reflect.set(globalThis, key, pools.formAt(key, fetchPoolOf(pools.Pool, owner, timers)));
+    // The client's undici may have added a newer key, for which the node's undici makes its own pool.
+    const pool = pools.keys.includes(key) ? pools.formAt(key, fetchPoolOf(pools.Pool, owner, timers)) : undefined;
+    if (key in globalThis) Reflect.set(globalThis, key, pool);
   };
   // That of the sandbox, which keeps each response from the garbage collector.
   const sharedFetch = fetch;
@@ -145,7 +147,7 @@ const navigatorOf = (owner: ScriptProcess, real: object): object =>
   refusing(owner, "navigator", Object.getPrototypeOf(real), {
     ...picked(real, "userAgent language languages"),
     hardwareConcurrency: 1,
-    platform: `linux ${machine()}`,
+    platform: `Linux ${machine()}`,
   });
 
 class StrongRef {

@@ -124,10 +124,13 @@ const sharedModules =
 
 /** Call it first before the client of a store file has run, because its packages may add members. @throws NodeReleaseError */
 export const sharedUnknowns = probed("the built-in modules", (): readonly SharedUnknown[] => {
-  // A package keeps its state in such a global, and the same package in a node expects to find it.
+  // A preloaded package can keep its state in a global, and the same package in a node expects to find it. Node's own
+  // globals are configurable and have plain names. Its namespaces, such as `Intl`, are capitalized and not enumerable.
   const isOfPackage = (name: string): boolean => {
-    const { enumerable, value } = Reflect.getOwnPropertyDescriptor(globalThis, name) ?? {};
-    return enumerable === true && typeof value === "object";
+    const { configurable, enumerable, value } = Reflect.getOwnPropertyDescriptor(globalThis, name) ?? {};
+    return (
+      !configurable || /[^a-z\d]/i.test(name) || (typeof value === "object" && (enumerable || /^[a-z]/.test(name)))
+    );
   };
   // `node -e` has a global for each module, and reading it would load that module.
   const ofNode = unknownAmong(globalThis, globals).filter((name) => !isOfPackage(name) && !isBuiltin(name));

@@ -40,8 +40,7 @@ export const standInsOf = (owner: ScriptProcess, prefix: string, real: object, n
 
 function standInOf(owner: ScriptProcess, name: string, real: unknown): unknown {
   const refusal = refusalOf(owner, name);
-  // Each use of an object, such as `dns.promises`, begins with one of its properties.
-  if (typeof real !== "function") return new Proxy(refusal, insideOf(refusal));
+  if (typeof real !== "function") return objectStandIn(refusal);
   const isStatic = (key: string): boolean =>
     !(key in refusal) && typeof Reflect.getOwnPropertyDescriptor(real, key)?.value === "function";
   return Object.assign(
@@ -54,9 +53,15 @@ function standInOf(owner: ScriptProcess, name: string, real: unknown): unknown {
   );
 }
 
-const insideOf = (refusal: () => never): ProxyHandler<() => never> => ({
-  get: (target, key) => Reflect.get(target, key) ?? (typeof key === "string" ? refusal : undefined),
-});
+/** Each member of the object is again such an object, so that a call or a loop is refused at any depth. */
+function objectStandIn(refusal: () => never): object {
+  const isUse = (key: string | symbol) =>
+    typeof key === "string" || key === Symbol.iterator || key === Symbol.asyncIterator;
+  const standIn: object = new Proxy(refusal, {
+    get: (target, key) => Reflect.get(target, key) ?? (isUse(key) ? standIn : undefined),
+  });
+  return standIn;
+}
 
 /** Returns these properties of the object, as far as this release of Node has them. @param names separated by spaces */
 export const picked = (real: object, names: string): Record<string, unknown> =>

@@ -84,6 +84,11 @@ const cases: Record<string, Case> = {
         Math.abs((globalThis.Temporal?.Now.instant().epochMilliseconds ?? Date.now()) - Date.now()) < 2);`,
     expected: { lines: ["true true 1 true"], code: 0 },
   },
+  "a package can name its resources as Node names its jobs": {
+    source: `for (const type of ["UNDICI_REQUEST", "ZLIB"]) new (require("async_hooks").AsyncResource)(type);
+      fs.writeFile("a", "", (...results) => console.log(results));`,
+    expected: { lines: ["[ null ]"], code: 0 },
+  },
   "an uncaught error names its source": {
     source: "setTimeout(function tick() { (null as any).x; });",
     expected: { lines: expect.arrayContaining([expect.stringMatching(/at .*tick.*case-\d+.mts:2:/)]), code: 1 },
@@ -145,6 +150,11 @@ const cases: Record<string, Case> = {
     "uses TLS",
   ),
   "HTTP/2": refused('process.getBuiltinModule("http2").createServer()', "uses http2.createServer"),
+  "a loop over an object of such a module": refused(
+    '[...require("tls").rootCertificates]',
+    "uses tls.rootCertificates",
+  ),
+  "a nested member of it": refused('require("https").globalAgent.options.ca.push("")', "uses https.globalAgent"),
   "a resolver": refused('new (require("dns").promises.Resolver)()', "uses dns/promises.Resolver"),
   "a Unix socket": refused('net.createServer().listen(import.meta.dirname + "/escaped")', "listens on a Unix socket.*"),
   "another realm": refused('require("vm").runInNewContext("Date.now()")', "uses vm.runInNewContext"),

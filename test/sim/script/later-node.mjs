@@ -19,4 +19,7 @@ fs.statfsSync = (path) => new Job().run(path);
 for (const host of [fs, fs.promises, events, util.types, globalThis, SubtleCrypto.prototype]) host.later = write;
 Object.defineProperty(zlib, "_Hidden", { value: Job });
 Object.defineProperty(util, "tools", { get: () => ({ write }) });
+// These belong to a preloaded package.
+Object.defineProperty(globalThis, "__state__", { value: { level: 1 }, configurable: true });
+Object.defineProperty(globalThis, "Agent", { value: { level: 2 } });
 zlib.LATER_LEVEL = 7;

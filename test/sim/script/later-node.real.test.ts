@@ -34,7 +34,7 @@ const uses = [
 ] as const;
 const sources = [
   ...uses.map(([call]) => `try { ${call}(${JSON.stringify(escaped)}); } catch {} console.log("goes on");`),
-  'import("fs"); import("events"); import("util"); console.log(require("zlib").LATER_LEVEL, typeof later);',
+  'import("fs"); import("events"); import("util"); console.log(require("zlib").LATER_LEVEL, typeof later, __state__.level, Agent.level);',
 ];
 const tasks = sources.map((source, at) => {
   writeFileSync(join(folder, `case-${at}.mts`), source);
@@ -52,8 +52,8 @@ describe.each(nodePrograms)("%s with unknown members", (node) => {
     expect(existsSync(escaped)).toBe(false);
   });
 
-  test("a node that calls none of them runs", () => {
-    expect(results.at(-1)).toEqual({ lines: ["7 function"], code: 0, digest: expect.any(String) });
+  test("a node that calls none of them runs, and finds the globals of preloaded packages", () => {
+    expect(results.at(-1)).toEqual({ lines: ["7 function 1 2"], code: 0, digest: expect.any(String) });
   });
 });
 

@@ -12,9 +12,16 @@ const withPromise = callbackify(fs.promises.writeFile);
 
 function writeWithoutJob(...given: unknown[]): void {
   const [file, data] = given;
+  const done = given.at(-1);
   const isData = typeof data === "string" || types.isArrayBufferView(data);
-  // Node's own function needs no job for a descriptor, and throws at once for wrong data.
-  Reflect.apply(typeof file === "number" || !isData ? writeFile : withPromise, fs, given);
+  // Node's own function needs no job for a descriptor, and throws at once for wrong data or a missing callback.
+  if (typeof file === "number" || !isData || typeof done !== "function") Reflect.apply(writeFile, fs, given);
+  else
+    Reflect.apply(
+      withPromise,
+      fs,
+      given.with(-1, (error: unknown) => done(error)),
+    );
 }
 
 /** The functions of node:fs to replace in this release of Node. `appendFile` calls the module's `writeFile`. */
