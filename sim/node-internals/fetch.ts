@@ -77,3 +77,19 @@ export function untilParserIsCompiled(): Promise<unknown> {
   });
   return parser;
 }
+
+/**
+ * Makes the pool add the header sec-fetch-mode to each request of Node's `fetch` that lacks it. Node 26 sends that header
+ * only to loopback addresses. Shorter requests would change each run that an earlier release of Node has recorded.
+ */
+export function withFetchMode(pool: Dispatcher): Dispatcher {
+  const dispatch = pool.dispatch.bind(pool);
+  pool.dispatch = (request, handler) => {
+    const given: Record<string, string> = Object(request.headers);
+    if (given["user-agent"] !== "node" || "sec-fetch-mode" in given) return dispatch(request, handler);
+    const entries = Object.entries(given);
+    entries.splice(Object.keys(given).indexOf("user-agent"), 0, ["sec-fetch-mode", "cors"]);
+    return dispatch({ ...request, headers: Object.fromEntries(entries) }, handler);
+  };
+  return pool;
+}

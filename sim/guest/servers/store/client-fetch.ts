@@ -3,7 +3,7 @@
  * Three things would differ from one run to the next: its pool of connections, its parser, and its garbage.
  */
 import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
-import { fetchInternals } from "../../../node-internals/fetch.ts";
+import { fetchInternals, withFetchMode } from "../../../node-internals/fetch.ts";
 import { replace } from "../../../sandbox/replace.ts";
 import { shortFetch } from "./client-short-fetch.ts";
 
@@ -17,7 +17,7 @@ const { clearResourceTimings } = performance;
 export function useNodeFetch(machine: MachineVersion): () => void {
   const { Pool, use, uses } = fetchInternals();
   // These limits share a timer that outlives the run. Each call of a store file has an earlier limit.
-  const pool = new Pool({ headersTimeout: 0, bodyTimeout: 0, connect: { timeout: 0 } });
+  const pool = withFetchMode(new Pool({ headersTimeout: 0, bodyTimeout: 0, connect: { timeout: 0 } }));
   const restorePool = use(pool);
   // If the collector took a response with an unread body, Node would close its connection at an arbitrary moment.
   const responses: Response[] = [];
