@@ -18,6 +18,9 @@ export interface ClusterCertificates extends Certificates {
 
 const elliptic = { keyType: "ec", curve: "P-256", algorithm: "sha256" } as const;
 
+/** The certificate also has this name. @grpc/grpc-js sends its host as the server name, and Node 26 refuses an address there. */
+export const serverName = "localhost";
+
 /**
  * @param hosts IPv4 addresses of the members
  * @param users each gets a further key pair
@@ -46,7 +49,10 @@ export async function makeCertificates(
         { name: "basicConstraints", cA: false, critical: true },
         { name: "keyUsage", digitalSignature: true, critical: true },
         { name: "extKeyUsage", serverAuth: true, clientAuth: true },
-        { name: "subjectAltName", altNames: hosts.map((ip) => ({ type: 7, ip })) },
+        {
+          name: "subjectAltName",
+          altNames: [...hosts.map((ip) => ({ type: 7, ip }) as const), { type: 2, value: serverName }],
+        },
       ],
     });
     const files = {

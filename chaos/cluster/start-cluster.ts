@@ -2,6 +2,7 @@
  * Starts a temporary cluster of real processes and gives the caller its members, links and faults.
  */
 import { readFileSync } from "node:fs";
+import { serverName } from "./certificates.ts";
 import type { ClientOptions, Cluster, ClusterLink, ClusterMember, MemberOrName } from "./cluster.ts";
 import { OptionError } from "./cluster-error.ts";
 import { retryTakenPorts } from "./link/free-ports.ts";
@@ -167,7 +168,7 @@ function clientOptionsOf({ settings, local }: Parts, user: string | undefined): 
     privateKey: readFileSync(certificates.keyFile),
   };
   return {
-    hosts: local.addresses.map(({ clientUrl }) => clientUrl),
+    hosts: local.addresses.map(({ clientUrl }) => clientUrl.replace("https://127.0.0.1:", `https://${serverName}:`)),
     ...(credentials === undefined ? {} : { credentials }),
     ...(password === undefined ? {} : { auth: { username, password } }),
   };
