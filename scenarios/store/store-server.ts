@@ -14,7 +14,6 @@ import type { Server } from "../drive/server.ts";
 import { all, ready, sleep, type Work } from "../drive/work.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { HistoryEvent } from "../history/history.ts";
-import type { Invariants } from "../invariants/invariants.ts";
 import { machineVersionOf } from "../plan/machine-version.ts";
 import type { Baseline, Plan, PlannedOperation } from "../plan/plan.ts";
 import { callMsOf, type FinalReads } from "../session/final.ts";
@@ -46,8 +45,8 @@ export interface StoreWorld
   isRunning(node: number): boolean;
   /** Returns the store's name for a key of the plan. Absent: the same. */
   readonly keyOf?: (key: string) => string;
-  /** Absent: the world cannot read the states of the nodes. */
-  readonly invariants?: Invariants | undefined;
+  /** The checks for which the world can read the states of the nodes. */
+  readonly states?: Partial<Server["states"]>;
 }
 
 /** A node that runs answers within a few milliseconds. */
@@ -56,9 +55,9 @@ export const answerMs = 300;
 const withoutProbe =
   "it needs a write that no other check sees, and the file has none; add write or append, or give the model keys";
 
-const withoutStates = (isStated: boolean): Lack =>
+const withoutStates = (isStated: boolean, condition = ""): Lack =>
   isStated
-    ? { lack: "it needs the states of the nodes, which only faultline sim reads, and only with inProcess" }
+    ? { lack: `it needs the states of the nodes, which only faultline sim reads${condition}` }
     : { lack: "the store file does not ask for it", doesNotApply: true };
 
 export class StoreServer implements Server {
@@ -83,9 +82,10 @@ export class StoreServer implements Server {
   constructor(store: StoreFacts, world: StoreWorld) {
     const { names, call, keyOf = (key) => key } = world;
     this.store = store;
-    this.states = world.invariants?.offers ?? {
+    this.states = {
       raft: withoutStates(store.promises.includes("raft")),
-      invariants: withoutStates(store.invariants !== undefined),
+      invariants: withoutStates(store.invariants !== undefined, ", and only with inProcess"),
+      ...world.states,
     };
     this.names = names;
     this.groups = store.groups;

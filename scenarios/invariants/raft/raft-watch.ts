@@ -98,7 +98,7 @@ export class RaftWatch {
     const gap = (name: string, reason: string): Untested => ({ kind: "check", name, reason, isLasting: true });
     const withoutHashes =
       hashes.size === 0
-        ? "no node gives applied and hash to observe, so the state machines are not compared"
+        ? "no node shows applied and hash, so the state machines are not compared"
         : "no two nodes have shown a hash for the same entry";
     return [
       this.#comparedHashes === 0 && gap("state-differs", withoutHashes),
@@ -106,7 +106,7 @@ export class RaftWatch {
       committed.size === 0 && gap("raft's log", "no node has shown the term of an entry that is committed and stored"),
       this.#damaged.size > 0 && gap("raft at damaged nodes", "the rules ignore a node once its files are damaged"),
       stranger !== undefined &&
-        gap("raft's majorities", `voters has "${stranger}", which is the id of no node that calls observe`),
+        gap("raft's majorities", `voters has "${stranger}", which is the id of no node that shows a state`),
     ].filter((entry) => entry !== false);
   }
 

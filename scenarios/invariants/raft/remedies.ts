@@ -19,8 +19,8 @@ export function remedyOf(rule: RaftRule, { stored, configuration }: Shown): stri
   const remedies = [
     stored === undefined &&
       (isOfRestart || rule === "electable-without-entry") &&
-      "if its term, vote or log can be unsynced at the end of a callback, add stored: { term, vote, lastIndex }",
-    isOfRestart && "if the node is still loading its files, return undefined until it is done",
+      "if its term, vote or log can be unsynced when it shows a state, add stored: { term, vote, lastIndex }",
+    isOfRestart && "if the node is still loading its files, show no state until it is done",
     (isOfMajority || isOfRestart) &&
       configuration === undefined &&
       "if the cluster has learners or changes its members, add voters",
@@ -31,5 +31,5 @@ export function remedyOf(rule: RaftRule, { stored, configuration }: Shown): stri
   ].filter((text) => text !== false);
   return remedies.length === 0
     ? undefined
-    : `if the server is correct, change what it gives to observe: ${remedies.join("; ")}`;
+    : `if the server is correct, change the state that it shows: ${remedies.join("; ")}`;
 }

@@ -5,7 +5,6 @@
 import { posix } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { matcherOf } from "../../../../scenarios/drive/log-files.ts";
-import type { Invariants } from "../../../../scenarios/invariants/invariants.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import type { Source } from "../../../../scenarios/run.ts";
 import type { GuestProcess, Launch } from "../../machine/process.ts";
@@ -16,6 +15,7 @@ import type { LogLine, Stage } from "../../world/stage.ts";
 import { setUpMachine } from "./first-start.ts";
 import { dataDirectory, ipOf, type PreparedNode } from "./preparation.ts";
 import { type Programs, startCommands } from "./programs.ts";
+import type { NodeStates } from "./states.ts";
 
 export interface NodeParts extends Pick<PreparedNode, "commands" | "files"> {
   readonly programs: Programs;
@@ -26,7 +26,7 @@ export interface NodeParts extends Pick<PreparedNode, "commands" | "files"> {
   /** The wall clock at the start of the run, if it is not the usual one. */
   readonly wallMs: number | undefined;
   readonly stopMs: number | undefined;
-  readonly invariants?: Invariants | undefined;
+  readonly states?: NodeStates | undefined;
 }
 
 /** Go's library, and the packages in which a stall differs little from a slow network or a slow log. */
@@ -67,11 +67,14 @@ export class StoreNode extends GuestNode {
   }
 
   protected launch(options: Launch): GuestProcess {
-    const { programs, commands, logs = [], invariants } = this.#parts;
-    invariants?.started(this.name, this.times);
+    const { programs, commands, logs = [], states } = this.#parts;
+    states?.started(this.name, this.times);
+    const onLine: Launch["onLine"] = (line, processId) => {
+      if (!states?.takeLine(this.name, line)) options.onLine(line, processId);
+    };
     const matchers = logs.map((pattern) => matcherOf(posix.join(dataDirectory, pattern)));
     const isLogFile = (path: string): boolean => matchers.some((matcher) => matcher.test(path));
-    const guest = startCommands(programs, commands, { ...options, isLogFile, giveUp: this.stage.giveUp });
+    const guest = startCommands(programs, commands, { ...options, onLine, isLogFile, giveUp: this.stage.giveUp });
     if (guest instanceof NativeGuest) this.#hostFiles.push(guest.kernel.files.host);
     return guest;
   }

@@ -6,7 +6,6 @@ import { assert } from "../../../../core/index.ts";
 import { type BudgetTerms, termsOfStore } from "../../../../scenarios/budget/limits.ts";
 import { launch, type Work } from "../../../../scenarios/drive/work.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
-import type { Invariants } from "../../../../scenarios/invariants/invariants.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { RunResult, Snapshot } from "../../../../scenarios/run.ts";
 import { callMsOf } from "../../../../scenarios/session/final.ts";
@@ -30,14 +29,14 @@ import { type NodeParts, StoreNode } from "./node.ts";
 import { projectFilesOf } from "./project-files.ts";
 import { Roles } from "./roles.ts";
 import { watchSnapshots } from "./snapshots.ts";
+import type { NodeStates } from "./states.ts";
 import type { StoredScript } from "./store-script.ts";
 
 export interface StoreParts extends Pick<StoredScript, "target" | "facts" | "untested"> {
   readonly file: StoreSource;
   readonly nodes: readonly Omit<NodeParts, "stopMs">[];
   readonly call: StoreCall;
-  /** Only nodes with `inProcess` show their states. */
-  readonly invariants: Invariants | undefined;
+  readonly states: NodeStates | undefined;
 }
 
 const shownLinesMax = 15;
@@ -54,13 +53,11 @@ export class GuestStore extends StoreServer implements GuestServer {
   readonly #slowCallsMs: number[];
   readonly #roles: Roles | undefined;
 
-  constructor(stage: Stage, { target, facts, file, call, untested, invariants, ...parts }: StoreParts) {
+  constructor(stage: Stage, { target, facts, file, call, untested, states, ...parts }: StoreParts) {
     const { plan, timeline, random } = stage;
     const nodes = plan.members.flatMap((planned, position) => {
       const node = parts.nodes[position];
-      return node === undefined
-        ? []
-        : new StoreNode(stage, planned, { ...node, stopMs: facts.limits?.stopMs, invariants });
+      return node === undefined ? [] : new StoreNode(stage, planned, { ...node, stopMs: facts.limits?.stopMs, states });
     });
     const slowCallsMs: number[] = [];
     const timedCall: StoreCall = (method, node, args, done) => {
@@ -82,7 +79,7 @@ export class GuestStore extends StoreServer implements GuestServer {
       },
       isRunning: (position) => nodes[position]?.isRunning === true,
       hasBaseline: true,
-      invariants,
+      states: states?.checks,
     });
     this.#stage = stage;
     this.hasThreadPools = plan.store?.inProcess === true;

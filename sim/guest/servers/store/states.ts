@@ -2,12 +2,16 @@
  * Joins the states that the nodes of a store show with the promise `raft` and the invariants of its file.
  */
 
+import type { Server } from "../../../../scenarios/drive/server.ts";
 import { Invariants } from "../../../../scenarios/invariants/invariants.ts";
+import { Mistake } from "../../../../scenarios/invariants/mistake.ts";
+import type { WatchedRun } from "../../../../scenarios/invariants/raft/raft-watch.ts";
+import { isStateLine, StateLines } from "../../../../scenarios/invariants/raft/state-lines.ts";
 import { contractOf, excepts } from "../../../../scenarios/store/contract.ts";
 import type { Store } from "../../../../scenarios/store/store.ts";
 import { errorOf, errorText, type StoreSource } from "../../../../scenarios/store/store-error.ts";
 import { BuildError } from "../../compile/go/build-error.ts";
-import type { Observation, StateReader } from "../../script/observation.ts";
+import type { Observation } from "../../script/observation.ts";
 import type { Stage } from "../../world/stage.ts";
 import type { GuestWorld } from "../../world/world.ts";
 
@@ -20,23 +24,64 @@ interface Surroundings {
   readonly fail: (text: string) => void;
 }
 
-/** @param store as this run has evaluated it */
-export function stateReaderOf(store: Store, { stage, file, world, fail }: Surroundings): StateReader {
-  const contract = contractOf(store);
-  return {
-    invariants: new Invariants({
-      names: stage.plan.members.map(({ name }) => name),
-      nowMs: stage.nowMs,
-      excepts: (name) => excepts(contract, name),
-      promisesRaft: store.promises.includes("raft"),
-      invariants: store.invariants ?? {},
-      isPaused: (name) => world()?.server.nodes.find((node) => node.name === name)?.state === "paused",
-    }),
-    isOver: () => world()?.run.outcome !== undefined,
+/** Where the states of the nodes of one run go. */
+export interface NodeStates {
+  readonly checks: Partial<Server["states"]>;
+  started(name: string, times: { readonly isDamaged: boolean }): void;
+  /** Returns whether that line of the node's output was a state. */
+  takeLine(name: string, line: string): boolean;
+}
+
+/** For nodes with `inProcess`. Gives the observation its reader. @param store as this run has evaluated it */
+export function observedStatesOf(store: Store, surroundings: Surroundings, observation: Observation): NodeStates {
+  const { stage, file, world, fail } = surroundings;
+  const invariants = new Invariants({
+    ...watchedRunOf(store, stage),
+    promisesRaft: store.promises.includes("raft"),
+    invariants: store.invariants ?? {},
+    isPaused: (name) => world()?.server.nodes.find((node) => node.name === name)?.state === "paused",
+  });
+  observation.reader = {
+    invariants,
+    isOver: () => isOver(surroundings),
     fail: ({ message, cause }, place) =>
       fail(place === undefined ? errorText({ ...errorOf("", cause), message }, file) : `${place}: ${message}`),
   };
+  return {
+    checks: invariants.offers,
+    started: (name, times) => invariants.started(name, times),
+    takeLine: () => false,
+  };
 }
+
+/** For all other nodes. Returns undefined unless the store file asks for the check `raft`. */
+export function printedStatesOf(store: Store, surroundings: Surroundings): NodeStates | undefined {
+  const { stage, file, fail } = surroundings;
+  const run = watchedRunOf(store, stage);
+  if (!store.promises.includes("raft") || run.excepts("raft")) return undefined;
+  const lines = new StateLines(run);
+  return {
+    checks: { raft: lines },
+    started: (name, times) => lines.started(name, times),
+    takeLine(name, line) {
+      if (!isStateLine(line)) return false;
+      try {
+        if (!isOver(surroundings)) lines.read(name, line);
+      } catch (thrown) {
+        if (!(thrown instanceof Mistake)) throw thrown;
+        fail(`${file.name}: ${thrown.message}`);
+      }
+      return true;
+    },
+  };
+}
+
+function watchedRunOf(store: Store, { plan, nowMs }: Stage): WatchedRun {
+  const contract = contractOf(store);
+  return { names: plan.members.map(({ name }) => name), nowMs, excepts: (name) => excepts(contract, name) };
+}
+
+const isOver = ({ world }: Surroundings): boolean => world()?.run.outcome !== undefined;
 
 /** Call it after a complete run. @throws BuildError if its checks have had nothing to look at */
 export function requireStates({ reader }: Observation, file: StoreSource): void {

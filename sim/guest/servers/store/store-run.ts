@@ -28,7 +28,7 @@ import type { NodeParts } from "./node.ts";
 import { clientsIp, ipOf, nodesOf, prepareNodes } from "./preparation.ts";
 import { nativePrograms, whyNotWebAssembly, withCompiledFiles } from "./programs.ts";
 import { GuestStore } from "./server.ts";
-import { requireStates, stateReaderOf } from "./states.ts";
+import { observedStatesOf, printedStatesOf, requireStates } from "./states.ts";
 import type { StoredScript, StoreScript } from "./store-script.ts";
 
 export interface SimulatedStore {
@@ -96,9 +96,11 @@ export class StoreRun {
     };
     const create: ServerKind<GuestStore>["create"] = (stage) => {
       this.#sandbox.connect({ network: stage.network, ip: clientsIp, hosts });
-      const reader = stored.scripts && stateReaderOf(store, { stage, file, world: () => this.#world, fail });
-      this.#sandbox.scripts.observation.reader = reader;
-      return new GuestStore(stage, { ...parts, invariants: reader?.invariants });
+      const surroundings = { stage, file, world: () => this.#world, fail };
+      const states = stored.scripts
+        ? observedStatesOf(store, surroundings, this.#sandbox.scripts.observation)
+        : printedStatesOf(store, surroundings);
+      return new GuestStore(stage, { ...parts, states });
     };
     const world = new GuestWorld(this.#plan, { name: "store", create }, options);
     this.#world = world;

@@ -1,0 +1,81 @@
+/*
+ * The promise `raft` for a node in any language. Such a node prints its state as a line of JSON, before it sends anything
+ * that depends on that state.
+ */
+
+import { type Conclusion, notTested } from "../../drive/checks/conclusion.ts";
+import { printable } from "../../log/identity.ts";
+import { Mistake } from "../mistake.ts";
+import { RaftWatch, type WatchedRun } from "./raft-watch.ts";
+
+const prefix = "faultline-raft ";
+const quotedMax = 300;
+const orderRemedy = "print and flush each line before the node sends anything that depends on it";
+
+/** Such a line is no part of the node's log. */
+export const isStateLine = (line: string): boolean => line.startsWith(prefix);
+
+/** One for each run. */
+export class StateLines {
+  readonly #watch: RaftWatch;
+  /** By node: the error for its last line, which was no JSON. The end of a process can cut a line, so only a further line proves a mistake. */
+  readonly #unreadable = new Map<string, string>();
+  #hasStates = false;
+
+  constructor(run: WatchedRun) {
+    this.#watch = new RaftWatch(run);
+  }
+
+  started(name: string, { isDamaged }: { readonly isDamaged: boolean }): void {
+    this.#unreadable.delete(name);
+    this.#watch.started(name, isDamaged);
+  }
+
+  /** @param line one for which `isStateLine` holds @throws Mistake */
+  read(name: string, line: string): void {
+    const earlier = this.#unreadable.get(name);
+    if (earlier !== undefined) throw new Mistake(earlier);
+    const errorText = (problem: string): string =>
+      `a state line of ${name} is wrong: ${problem}\n  ${printable(line.slice(0, quotedMax))}`;
+    try {
+      this.#watch.note(name, stateOf(JSON.parse(line.slice(prefix.length))));
+      this.#hasStates = true;
+    } catch (thrown) {
+      if (thrown instanceof Mistake) throw new Mistake(errorText(thrown.message));
+      if (!(thrown instanceof SyntaxError)) throw thrown;
+      this.#unreadable.set(name, errorText("it is no JSON; print one whole object on each line"));
+      this.#watch.note(name, undefined);
+    }
+  }
+
+  conclude(): Conclusion {
+    if (!this.#hasStates)
+      return notTested(`no node has printed its state, as a line with "${prefix}" at its start and then JSON`);
+    const conclusion = this.#watch.conclude();
+    if (conclusion.type !== "violated") return conclusion;
+    const [violation] = conclusion.violations;
+    const remedy = violation.remedy
+      ? `${violation.remedy}; ${orderRemedy}`
+      : `if the server is correct, ${orderRemedy}`;
+    return { ...conclusion, violations: [{ ...violation, remedy }] };
+  }
+}
+
+/** Adds `termAt`. The watch validates the other fields. @throws Mistake */
+function stateOf(json: unknown): object {
+  if (typeof json !== "object" || json === null || Array.isArray(json))
+    throw new Mistake("it is no object; print one with id, term, vote, isLeader, commit, lastIndex and terms");
+  const terms = "terms" in json ? json.terms : undefined;
+  if (
+    !Array.isArray(terms) ||
+    !terms.every(isPair) ||
+    !terms.every(([index], at) => index > (terms[at - 1]?.[0] ?? -1))
+  )
+    throw new Mistake(
+      "terms must list the first index and the term of each term in the log, in ascending order, as in [[1, 1], [40, 3]]",
+    );
+  return { ...json, termAt: (index: number) => terms.findLast(([first]) => first <= index)?.[1] };
+}
+
+const isPair = (value: unknown): value is readonly [index: number, term: number] =>
+  Array.isArray(value) && value.length === 2 && value.every((item) => Number.isSafeInteger(item) && item >= 0);
