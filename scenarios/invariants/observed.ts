@@ -16,13 +16,13 @@ export interface RaftState {
   readonly id: RaftId;
   /** A pre-vote does not change it. */
   readonly term: number;
-  /** The candidate for which the node has voted in this term. */
-  readonly vote?: RaftId | null | undefined;
+  /** The candidate for which the node has voted in this term. The field must be present, also without a vote. */
+  readonly vote: RaftId | null | undefined;
   readonly isLeader: boolean;
   readonly commit: number;
   /** That of the snapshot, if the log is empty. */
   readonly lastIndex: number;
-  /** Gets an index from 1 to `lastIndex`. Returns undefined or null if the entry is compacted. */
+  /** Gets an index from 1 to `lastIndex`. Returns undefined, null, 0 or -1 if the entry is compacted. */
   termAt(index: number): number | null | undefined;
   readonly applied?: number | undefined;
   /** Of the state machine after the entry `applied`. Faultline reads it once for each `applied`, so it can be a getter. */

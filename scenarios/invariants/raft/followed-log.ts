@@ -29,6 +29,8 @@ export class FollowedLog {
   readonly #terms = new Map<number, number>();
   /** The entries up to this index are in a snapshot, so they count as the committed ones. */
   #compactedIndex = 0;
+  /** They showed the term 0. So they may be real entries, which a leader can replace until they are committed. */
+  #mayBeUncompacted = false;
   /**
    * After a truncation, an asynchronous disk still has the old entries, and `stored.lastIndex` may count them. So it proves
    * only the entries up to `keptIndex`, until it passes the old end.
@@ -57,7 +59,7 @@ export class FollowedLog {
       now.lastIndex === oldLastIndex &&
       (oldLastIndex === 0 || now.termAt(oldLastIndex) === this.termAt(oldLastIndex));
     const oldCompactedIndex = this.#compactedIndex;
-    const change = isSame ? undefined : this.#read(now, hasRestarted);
+    const change = isSame ? undefined : this.#read(now, commit, hasRestarted);
     // A snapshot can replace entries that differ from its own.
     const keptIndex = Math.min(
       (change?.removed[0]?.index ?? Infinity) - 1,
@@ -73,12 +75,13 @@ export class FollowedLog {
     return change;
   }
 
-  #read(now: Shown, readsAll: boolean): LogChange {
+  #read(now: Shown, commit: number, readsAll: boolean): LogChange {
     const [removed, added]: [Entry[], Entry[]] = [[], []];
     const [oldLastIndex, oldCompactedIndex] = [this.lastIndex, this.#compactedIndex];
     for (let index = oldLastIndex; index > Math.max(now.lastIndex, oldCompactedIndex); index--)
       removed.push({ index, term: this.termAt(index) });
-    if (now.lastIndex < oldCompactedIndex) removed.push({ index: oldCompactedIndex, term: undefined });
+    const settledIndex = this.#mayBeUncompacted ? Math.min(oldCompactedIndex, commit) : oldCompactedIndex;
+    if (now.lastIndex < settledIndex) removed.push({ index: settledIndex, term: undefined });
     let index = now.lastIndex;
     for (; index > 0; index--) {
       const [term, old] = [now.termAt(index), this.termAt(index)];
@@ -90,6 +93,7 @@ export class FollowedLog {
       this.#terms.set(index, term);
     }
     this.#compactedIndex = index;
+    this.#mayBeUncompacted = index > 0 && now.hasTermZero(index);
     return { removed: removed.reverse(), added: added.reverse(), installed: index > oldLastIndex ? index : undefined };
   }
 

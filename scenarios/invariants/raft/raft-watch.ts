@@ -45,6 +45,8 @@ export class RaftWatch {
   #breach: Breach | undefined;
   #violation: Violation | undefined;
   #comparedHashes = 0;
+  #hasShownVote = false;
+  #hasExcusedLoss = false;
 
   constructor(run: WatchedRun) {
     this.#run = run;
@@ -70,9 +72,14 @@ export class RaftWatch {
     const now = shownOf(state);
     // Many nodes show their initial values until they have read their files.
     if (known.hasRestarted && now.term === 0 && now.lastIndex === 0) return;
+    this.#hasShownVote ||= (now.vote ?? now.stored?.vote) !== undefined;
     this.#follow(this.#identified(known, now), now);
     if (this.#breach === undefined) return;
     const { rule, text } = this.#breach;
+    if (rule === "elected-without-quorum" && !this.#hasShownVote)
+      throw new Mistake(
+        `it is the leader of term ${now.term}, but no node has ever shown a vote; give the id of the candidate as vote`,
+      );
     const remedy = remedyOf(rule, now);
     this.#violation = {
       ...{ rule, text, calls: [], watches: [], member: name, atMs: this.#run.nowMs() },
@@ -105,6 +112,11 @@ export class RaftWatch {
       leaders.size === 0 && gap("raft's elections", "no node has shown isLeader in a term that it has stored"),
       committed.size === 0 && gap("raft's log", "no node has shown the term of an entry that is committed and stored"),
       this.#damaged.size > 0 && gap("raft at damaged nodes", "the rules ignore a node once its files are damaged"),
+      this.#hasExcusedLoss &&
+        gap(
+          "raft at removed nodes",
+          "a node that was once removed from the voters has lost a term, a vote or an entry; the rules allow that, also after it is added again",
+        ),
       stranger !== undefined &&
         gap("raft's majorities", `voters has "${stranger}", which is the id of no node that shows a state`),
     ].filter((entry) => entry !== false);
@@ -168,6 +180,7 @@ export class RaftWatch {
 
   /** An operator may empty a node that is no voter any more, and add it again. */
   #noteLoss(member: Member, breach: Breach): void {
+    this.#hasExcusedLoss ||= member.wasRemoved;
     if (member.wasRemoved) member.hasLostState = true;
     else this.#object(breach);
     member.promise = { term: 0, vote: undefined };

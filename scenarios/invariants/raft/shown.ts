@@ -28,7 +28,10 @@ export interface Shown extends HardState {
   readonly applied: number | undefined;
   readonly configuration: Configuration | undefined;
   readonly stored: HardState | undefined;
+  /** Undefined for a compacted entry, and for the term 0, which many servers return for one. */
   termAt(index: number): number | undefined;
+  /** Whether the entry has the term 0, so that it may be compacted or a real one. */
+  hasTermZero(index: number): boolean;
   hashOf(): string | undefined;
 }
 
@@ -44,6 +47,10 @@ export function shownOf(state: unknown): Shown {
     if (isAbsent(applied) && !isAbsent(fields["hash"]))
       throw wrong("applied", applied, "the index of the last entry that the hash includes");
     const { term, vote, lastIndex } = hardStateOf(fields, "");
+    const givenTermAt = (index: number): number | undefined => {
+      const found: unknown = attempt(`termAt(${index})`, () => termAt.call(state, index));
+      return isAbsent(found) ? undefined : countOf(found, "the result of termAt");
+    };
     return {
       id: idOf(id, "id"),
       term,
@@ -54,10 +61,8 @@ export function shownOf(state: unknown): Shown {
       applied: isAbsent(applied) ? undefined : countOf(applied, "applied"),
       configuration: configurationOf(voters, outgoingVoters),
       stored: isAbsent(stored) ? undefined : hardStateOf(fieldsOf(stored, "stored"), "stored."),
-      termAt(index) {
-        const found: unknown = attempt(`termAt(${index})`, () => termAt.call(state, index));
-        return isAbsent(found) ? undefined : countOf(found, "the result of termAt");
-      },
+      termAt: (index) => givenTermAt(index) || undefined,
+      hasTermZero: (index) => givenTermAt(index) === 0,
       hashOf() {
         const hash = attempt("hash", () => fields["hash"]);
         return isAbsent(hash) ? undefined : idOf(hash, "hash");
@@ -78,11 +83,16 @@ function fieldsOf(value: unknown, field: string): Fields {
   return Object(value);
 }
 
-const hardStateOf = ({ term, vote, lastIndex }: Fields, prefix: string): HardState => ({
-  term: countOf(term, `${prefix}term`),
-  vote: isAbsent(vote) ? undefined : idOf(vote, `${prefix}vote`),
-  lastIndex: countOf(lastIndex, `${prefix}lastIndex`),
-});
+function hardStateOf(fields: Fields, prefix: string): HardState {
+  const { term, vote, lastIndex } = fields;
+  const state = {
+    term: countOf(term, `${prefix}term`),
+    vote: isAbsent(vote) ? undefined : idOf(vote, `${prefix}vote`),
+    lastIndex: countOf(lastIndex, `${prefix}lastIndex`),
+  };
+  if ("vote" in fields) return state;
+  throw wrong(`${prefix}vote`, undefined, "that field, with the id for which the node has voted, or else null");
+}
 
 /** A log whose first index is 0 has -1 for "none". The rules then ignore its first entry. */
 function countOf(value: unknown, field: string): number {

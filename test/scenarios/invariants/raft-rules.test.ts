@@ -21,7 +21,7 @@ function watchOf(steps: readonly Step[], { nodes = 3, except = "" } = {}) {
     if (change === "cut") watch.note(`n${id}`, undefined);
     else if (typeof change === "string") watch.started(`n${id}`, change === "damage");
     else {
-      const state = { id, term: 0, isLeader: false, commit: 0, ...states.get(id), ...change };
+      const state = { id, term: 0, vote: null, isLeader: false, commit: 0, ...states.get(id), ...change };
       const { log = [] } = state;
       states.set(id, state);
       watch.note(`n${id}`, { ...state, lastIndex: log.length, termAt: (index: number) => log[index - 1] });
@@ -156,6 +156,21 @@ test.each<readonly [string, readonly Step[]]>([
       [1, { voters: [1, 2, 3] }],
     ],
   ],
+  ...[0, -1].map((none): readonly [string, readonly Step[]] => [
+    `termAt returns ${none} for a compacted entry`,
+    [...committed, [2, { log: [none] }], [1, { log: [none, 1] }], [1, "restart"], [1, { isLeader: false }]],
+  ]),
+  [
+    "a leader replaces entries that really have the term 0",
+    [
+      [3, { term: 1, log: [0, 0, 0] }],
+      ...elect(1, 1, 2),
+      [1, { log: [0, 1, 1] }],
+      [2, { log: [0, 1, 1] }],
+      [1, { commit: 3 }],
+      [3, { log: [0, 1] }],
+    ],
+  ],
   ["a node joins again with another id", [...committed, [2, "restart"], [2, { id: 7, term: 1, vote: null, log: [] }]]],
   ["a damaged node has lost its vote and its log", [...committed, [2, "damage"], [2, { vote: null, log: [] }]]],
 ])("no rule is broken if %s", (_, steps) => {
@@ -225,6 +240,28 @@ test.each<readonly [Change, string]>([
   [{ hash: 1, log: [1], commit: 1 }, "applied is missing"],
 ])("the state %j is a mistake", (change, message) => {
   expect(() => watchOf([[2, change]])).toThrow(message);
+});
+
+test("a lost snapshot is found if termAt returns 0 for its entries", () => {
+  const steps: Step[] = [...committed, [2, { log: [0], commit: 1 }], [2, "restart"], [2, { log: [], commit: 0 }]];
+  expect(violationOf(steps)?.rule).toBe("committed-entry-lost");
+});
+
+test("a loss at a node that was removed and added again is listed", () => {
+  const back: Step[] = [[1, { voters: [1, 2, 3] }], ...committed, [1, { voters: [1, 3] }], [1, { voters: [1, 2, 3] }]];
+  const gapsOf = (steps: readonly Step[]) => (watchOf(steps).conclude().gaps ?? []).map(({ name }) => name);
+  expect(gapsOf(back)).toEqual(["state-differs"]);
+  expect(gapsOf([...back, [2, { log: [] }]])).toEqual(["state-differs", "raft at removed nodes"]);
+});
+
+test("a state without the field vote is a mistake, and so is a leader before any vote", () => {
+  const state = { id: 1, term: 1, isLeader: false, commit: 0, lastIndex: 0, termAt: () => null };
+  const note = (fields: object) => () => watchOf([]).note("n1", { ...state, ...fields });
+  expect(note({ votedFor: 1 })).toThrow("vote is missing");
+  expect(note({ vote: 1, stored: { term: 1, lastIndex: 0 } })).toThrow("stored.vote is missing");
+  expect(note({ vote: undefined })).not.toThrow();
+  expect(note({ vote: undefined, isLeader: true })).toThrow("no node has ever shown a vote");
+  expect(violationOf([[1, { term: 1, isLeader: true }]], { nodes: 1 })).toBeUndefined();
 });
 
 test("a callback costs a few calls of termAt, however long the log is", () => {
