@@ -108,6 +108,17 @@ const uses: Record<string, (response: Response) => unknown> = {
   "changed header": (response) => response.headers.set("a", "b"),
 };
 
+// Node's own members refuse an object of another class, so one that is left out shows as a difference.
+for (const name of Object.getOwnPropertyNames(Response.prototype).filter((each) => each !== "constructor"))
+  uses[`the member ${name}`] = async (response) => {
+    const member: unknown = Reflect.get(response, name);
+    const result: unknown = await (typeof member === "function" ? member.call(response) : member);
+    if (!(result instanceof ReadableStream)) return Object.prototype.toString.call(result);
+    let text = "";
+    for await (const chunk of result) text += Buffer.from(chunk).toString();
+    return [text, response.bodyUsed];
+  };
+
 const cases: Record<string, (get: Get) => Promise<unknown>> = {
   query: async (get) => [await seenOf(await get("text?a=é b")), await seenOf(await get("text?"))],
   fragment: async (get) => seenOf(await get("text#a")),

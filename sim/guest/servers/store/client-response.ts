@@ -26,13 +26,28 @@ export class WholeResponse implements Response {
   #isRead = false;
 
   constructor(arrived: Arrived, streamed?: Response) {
-    Object.setPrototypeOf(WholeResponse.prototype, Response.prototype);
+    if (!(this instanceof Response)) WholeResponse.#inherit();
     this.#arrived = arrived;
     this.#streamed = streamed;
   }
 
   static {
     Reflect.deleteProperty(WholeResponse.prototype, "constructor");
+  }
+
+  /** Each member that this class lacks, such as `textStream` of Node 26, goes to the streamed response. */
+  static #inherit(): void {
+    const { prototype } = WholeResponse;
+    for (const [name, member] of Object.entries(Object.getOwnPropertyDescriptors(Response.prototype))) {
+      if (name === "constructor" || Object.hasOwn(prototype, name)) continue;
+      const { get, value } = member;
+      function forward(this: WholeResponse, ...given: unknown[]): unknown {
+        return Reflect.apply(get ?? value, this.#withStream(), given);
+      }
+      if (get !== undefined) Object.defineProperty(prototype, name, { ...member, get: forward });
+      else if (typeof value === "function") Object.defineProperty(prototype, name, { ...member, value: forward });
+    }
+    Object.setPrototypeOf(prototype, Response.prototype);
   }
 
   get type(): "basic" {
