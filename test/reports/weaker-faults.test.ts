@@ -32,3 +32,18 @@ test.each([
   const choice = { planned, isShrunk: false, member: undefined, fromMs: 0, toMs: 9 };
   expect(faultSteps(history, choice).map(({ text }) => text)).toEqual(texts);
 });
+
+test.each([
+  [150, ["file calls of n1 begin late", "n1 is killed"]],
+  [50, ["n1 is killed"]],
+])("late file calls from before a loss are a step only if they last until it: repair at %d ms", (repairMs, texts) => {
+  const made = { type: "fault", members: ["n1"], result: "done", detail: "" } as const;
+  const history: FaultEvent[] = [
+    { ...made, atMs: 5, fault: "lateFileCalls" },
+    { ...made, atMs: repairMs, fault: "mendDisk" },
+    { ...made, atMs: 110, fault: "kill" },
+  ];
+  history.sort((a, b) => a.atMs - b.atMs);
+  const choice = { planned: [], isShrunk: false, member: undefined, fromMs: 100, toMs: 120 };
+  expect(faultSteps(history, choice).map(({ text }) => text)).toEqual(texts.map((it) => expect.stringContaining(it)));
+});

@@ -61,6 +61,7 @@ export function faultSteps(history: readonly HistoryEvent[], choice: FaultChoice
       : [
           ...chosenOf(inSpan, member),
           ...lastOfEachHarm(within(harms), history),
+          ...lateCallsDuring(choice, events),
           ...events.filter(({ atMs, result }) => result === "done" && namedMs.includes(atMs)),
           ...lastStallsOf(
             inSpan.filter((it) => hits(it, member)),
@@ -111,6 +112,16 @@ function chosenOf(events: readonly FaultEvent[], member: string | undefined): Fa
   const own = member === undefined ? [] : made.filter((it) => hits(it, member) && !isRepairName(it.fault));
   const ofMember = groupBy(own, ({ fault }) => fault).flatMap(([, same]) => same.slice(-1));
   return [...last, ...lasting, ...repaired, ...ofMember];
+}
+
+/** The last one of each node. Such a fault can begin long before a write, and only it explains why a sync missed that write. */
+function lateCallsDuring({ fromMs, toMs }: Span, events: readonly FaultEvent[]): FaultEvent[] {
+  const periods = faultPeriodsOf(events).filter((it) => it.name === "lateFileCalls" && it.toMs >= fromMs);
+  const active = events.filter(
+    ({ fault, result, atMs }) =>
+      fault === "lateFileCalls" && result === "done" && atMs <= toMs && periods.some((it) => it.fromMs === atMs),
+  );
+  return groupBy(active, ({ members }) => String(members)).flatMap(([, same]) => same.slice(-1));
 }
 
 /** A cause can name a crash, an operation or the damage of a disk, however many faults have followed it. */
