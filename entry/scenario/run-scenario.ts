@@ -132,11 +132,14 @@ function withoutNeedOfEvidence(run: ScenarioRun): ScenarioRun {
 
 /** Lists the generated faults that the plan lacks. */
 function withOmitted(run: ScenarioRun, { faults = [] }: RunScenarioOptions, store: SimulatedStore): ScenarioRun {
-  const names = faults.flatMap(({ fault }) =>
-    isMemberFault(fault) && !isRepair(fault) && !store.admits(fault) ? fault.fault : [],
-  );
-  const reason =
-    "it needs etcd or several nodes, or the store file excludes it; leave it out of the kinds of faultPlan";
-  const omitted = Array.from(new Set(names), (name) => ({ kind: "fault", name, reason, isWarning: true }) as const);
+  const reasons = new Map<string, string>();
+  for (const { fault } of faults) {
+    if (!isMemberFault(fault) || isRepair(fault) || store.admits(fault)) continue;
+    const reason = store.admitsWithLeader(fault)
+      ? "it waits for the election of a leader; add isLeader to the store file"
+      : "it needs etcd or several nodes, or the store file excludes it; leave it out of the kinds of faultPlan";
+    reasons.set(fault.fault, reason);
+  }
+  const omitted = Array.from(reasons, ([name, reason]) => ({ kind: "fault", name, reason, isWarning: true }) as const);
   return { ...run, untested: [...run.untested, ...omitted] };
 }

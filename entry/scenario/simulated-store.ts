@@ -6,6 +6,7 @@
 import { existsSync } from "node:fs";
 import { UsageError } from "../../reports/exit-code.ts";
 import { plannedTargetOf } from "../../reports/files/scenario-file/compile-store.ts";
+import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { isPromised } from "../../scenarios/store/search/repertoire.ts";
@@ -22,6 +23,8 @@ import type { PlanSource } from "./plans.ts";
 export interface SimulatedStore extends PlanSource {
   /** The plan of that run, if the nodes have violated a promise in it. */
   readonly failedBaseline: Plan | undefined;
+  /** Whether the file would allow that fault if it had `isLeader`. */
+  admitsWithLeader(fault: Fault): boolean;
   run(plan: Plan): Promise<Omit<RunResult, "plan">>;
 }
 
@@ -52,6 +55,7 @@ async function load(target: string, out: string): Promise<SimulatedStore> {
     planOf,
     searched,
     admits: (fault) => isPromised(fault, facts),
+    admitsWithLeader: (fault) => isPromised(fault, { ...facts, has: [...facts.has, "isLeader"] }),
     failedBaseline: warned?.run.verdict === "violated" ? warned.run.plan : undefined,
     async run(plan) {
       const result = await pool.runOnGuests({ builds: [], ...plan }, { keep: true });

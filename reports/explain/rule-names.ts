@@ -17,14 +17,14 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "a member went back to older data": "serializable-back",
   "a client saw an older value after a newer one": "read-goes-back",
   "a read shows a write that has not happened": "seen-too-early serializable-future read-beyond-commit never-called",
-  "lost write": "lost-write set-lost acknowledged-entry-dropped leader-incomplete lost-without-notice",
+  "lost write": "lost-write set-lost acknowledged-entry-dropped lost-without-notice",
   "a write was lost or misreported": "revision-claimed-twice claimed-twice version-claimed-twice",
   "a crash can lose an acknowledged write": `acknowledged-not-durable commit-not-durable stable-not-durable
     loss-not-durable registration-not-durable log-read-differs state-lost committed-entry-lost`,
   "an acknowledged write can be lost": `acknowledged-not-compared acknowledged-other-entry commit-beyond-log commit-fell
     commit-by-previous-voters commit-of-earlier-term committed-not-compared applied-beyond-commit log-commits-too-much
     log-end-misreported vote-for-outdated-log hint-below-commit impossible-message impossible-word copy-unnoticed
-    commit-without-quorum committed-entry-removed electable-without-entry`,
+    commit-without-quorum committed-entry-removed electable-without-entry leader-incomplete`,
   "a member that lost data can spread the loss": `loss-unnoticed doubt-ignored check-ended-early counted-during-recovery
     recovered-early evidence-withheld incarnation-fell incarnation-repeated later-incarnation-ignored`,
   "data appeared that no client wrote": "set-unexpected unwritten-value",

@@ -56,7 +56,7 @@ export function remedyFor(
 }
 
 /** Adds to each violation of the missed limit whether the server was slow or stuck. The verdict does not change. */
-export function withOverrun<Run extends Pick<RunResult, "checks"> & { readonly plan?: AnyPlan }>(
+export function withOverrun<Run extends Pick<RunResult, "checks" | "history"> & { readonly plan?: AnyPlan }>(
   run: Run,
   overrun: Overrun | undefined,
 ): Run {
@@ -65,13 +65,22 @@ export function withOverrun<Run extends Pick<RunResult, "checks"> & { readonly p
   const plan: AnyPlan | undefined = run.plan;
   const refusesValues = plan !== undefined && "store" in plan && plan.store?.baseline?.refusedValue !== undefined;
   if (refusesValues && overrun.rule === "no-progress" && overrun.hasRecovered) return run;
+  const hadSilence = run.history.some(
+    (it) => it.type === "fault" && it.fault === "silenceConnections" && it.result === "done",
+  );
+  const isOfSilence = hadSilence && overrun.hasRecovered && overrun.rule !== "shutdown-late";
+  const text = isOfSilence ? silenceText(overrun) : overrunText(overrun);
   // The other violations lose their advice to raise a limit, because it could contradict this measurement.
   const explained = ({ limitRemedy, ...violation }: Violation): Violation =>
     violation.rule === overrun.rule
-      ? { ...violation, limitRemedy: overrunText(overrun) }
+      ? { ...violation, limitRemedy: text }
       : { ...violation, ...(limitRemedy && violation.followsDiskError && { limitRemedy }) };
   return { ...run, overrun, checks: run.checks.map((check) => withRemedies(check, explained)) };
 }
+
+/** A late timeout, such as the keep-alive of TCP, can end the wait. A longer limit for calls would only hide that. */
+const silenceText = ({ limitMs, waitedMs }: Overrun): string =>
+  `a connection between the nodes went silent, and when the simulator ran on, the server succeeded within ${waitedMs} ms instead of ${limitMs} ms. A node may notice that too late: give its connections a heartbeat or a timeout, or raise limits.silenceMs in the store file`;
 
 function overrunText({ rule, limitMs, waitedMs, attempts, hasRecovered, slowCallMs }: Overrun): string {
   if (!hasRecovered) {

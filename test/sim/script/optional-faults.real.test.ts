@@ -6,6 +6,8 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { at, scenario } from "../../../index.ts";
 import type { ProgramFault } from "../../../scenarios/program/faults.ts";
+import { withOverrun } from "../../../scenarios/store/limits.ts";
+import { markGenerated } from "../../../sim/program/properties/generated.ts";
 import { runScenario } from "../../../sim.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
@@ -22,6 +24,9 @@ const silence = at(500).silenceConnections("n2", { connection: 0 });
 test("a node that never gives up a silent connection makes no progress, and one with a timeout does", async () => {
   const run = await runOf("mode=deaf", [silence]);
   expect(run.failure).toMatch(/violated progress.*an open connection from front \(n2\) to keeper \(n1\) falls silent/s);
+  const overrun = { rule: "no-progress", limitMs: 9, waitedMs: 90, attempts: 1, hasRecovered: true, slowCallMs: 90 };
+  const advice = withOverrun(run, overrun).checks.flatMap(({ violations }) => violations.map((it) => it.limitRemedy));
+  expect(advice, "a late recovery is no matter of callMs").toContainEqual(expect.stringContaining("limits.silenceMs"));
   const correct = await runOf("mode=correct", [silence]);
   expect(correct.verdict).toBe("holds");
   expect(correct.history).toContainEqual(expect.objectContaining({ fault: "silenceConnections", result: "done" }));
@@ -44,4 +49,11 @@ test("a late write lets a sync overtake it, and the run repeats", async () => {
   );
   const [first, second] = [await runOf("mode=correct", late), await runOf("mode=correct", late)];
   expect([first.verdict, first.digest]).toEqual(["holds", second.digest]);
+});
+
+test("a generated fault that waits for a leader asks for isLeader", async () => {
+  const run = await runOf("mode=correct", markGenerated([at(100).interrupt({ after: "leaderElected", by: "kill" })]));
+  expect(run.untested).toContainEqual(
+    expect.objectContaining({ name: "interrupt", reason: expect.stringContaining("add isLeader") }),
+  );
 });
