@@ -98,7 +98,8 @@ test("every check and every promise of a store has a damage", () => {
   const damaged = Object.entries(coreDamages).filter(([, damages]) => damages.length > 0);
   const rows = [...keyDamages, ...listDamages, ...ownDamages].filter(({ damages }) => damages.length > 0);
   expect(new Set([...damaged.map(([name]) => name), ...rows.map(({ check }) => check)])).toEqual(new Set(checkNames));
-  expect(new Set(rows.flatMap(({ promise }) => promise ?? []))).toEqual(new Set(storePromises));
+  // The promise `raft` reads no history. test/scenarios/invariants/raft-rules.test.ts breaks each of its rules.
+  expect(new Set([...rows.flatMap(({ promise }) => promise ?? []), "raft"])).toEqual(new Set(storePromises));
 });
 
 describe("in a run of the core", () => {
