@@ -39,10 +39,10 @@ const programs = "test/sim/program/*.test.ts";
 const noEngine = `unix://${join(import.meta.dirname, "no-engine.sock")}`;
 const shared = { isolate: false, setupFiles: ["./test/kit/shared-worker.ts"] };
 
-/** `.ci/run` runs three long parts together with the costly files, which keep the other cores busy. */
+/** `.ci/run` runs two long parts together with the costly files, which keep the other cores busy. */
 function longFilesIn(mode: string): string[] {
   if (mode === "file") return [];
-  if (mode === "costly") return (["example", "replay", "first-steps"] as const).flatMap(filesOfPart);
+  if (mode === "costly") return (["replay", "first-steps"] as const).flatMap(filesOfPart);
   return mode === "long" ? [long, ...filesOfPart("repetitions")] : [long];
 }
 

@@ -1,5 +1,5 @@
 /*
- * Short searches of the example `raft-kv`, and of its copies with a planted mistake. `.ci/run` runs this file.
+ * Short searches of the example `raft-kv`, and of its copies with a planted mistake.
  *
  * The example is not free of bugs: searches find four in its library, and three have kept plans here. The runs that hold only
  * show that the findings below come from the planted mistakes, and that ordinary faults raise no false alarm.

@@ -137,6 +137,14 @@ test("fetch unpacks an answer, gives a DELETE its body, and sends the same bytes
   expect(second).toEqual(first);
 });
 
+test("fetch sends the same headers on each release of Node, in its first call and in later ones", async () => {
+  const server = httpServer((request, response) => response.end(Object.keys(request.headers).join(" ")));
+  const ask = async () => (await fetch(origin)).text();
+  const { value } = await simulated(server, async () => [await ask(), await ask()]);
+  const names = "host connection accept accept-language sec-fetch-mode user-agent accept-encoding";
+  expect(value).toEqual([names, names]);
+});
+
 test("the plan of an earlier release keeps the requests of that release", async () => {
   const server = httpServer((request, response) => response.end(Object.keys(request.headers).join()));
   const plan = { seed: 1, store: { target: "./kv.ts", hash: "0" } };
