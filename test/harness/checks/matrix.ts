@@ -97,8 +97,9 @@ export function testEachCheckIn(world: World): void {
       return;
     }
     if (row === ofStates) {
+      const ofRaft = world === "drill" ? /only faultline sim reads/ : /no node has printed its state/;
       test("is listed as not tested, with the reason", () =>
-        expectUntested({ settings: { workload: "states" } }, /only with inProcess/));
+        expectUntested({ settings: { workload: "states" } }, name === "raft" ? ofRaft : /only with inProcess/));
       return;
     }
     if (row === ofFolders) {
