@@ -24,7 +24,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "an acknowledged write can be lost": `acknowledged-not-compared acknowledged-other-entry commit-beyond-log commit-fell
     commit-by-previous-voters commit-of-earlier-term committed-not-compared applied-beyond-commit log-commits-too-much
     log-end-misreported vote-for-outdated-log hint-below-commit impossible-message impossible-word copy-unnoticed
-    commit-without-quorum committed-entry-removed electable-without-entry leader-incomplete`,
+    commit-without-quorum committed-entry-removed electable-without-entry leader-incomplete log-term-fell`,
   "a member that lost data can spread the loss": `loss-unnoticed doubt-ignored check-ended-early counted-during-recovery
     recovered-early evidence-withheld incarnation-fell incarnation-repeated later-incarnation-ignored`,
   "data appeared that no client wrote": "set-unexpected unwritten-value",

@@ -13,6 +13,7 @@ const raftRules = {
   "leader-incomplete": "A new leader has all entries that were committed in earlier terms.",
   "commit-without-quorum": "A majority has stored a committed entry.",
   "committed-differs": "All nodes commit the same entry at an index.",
+  "log-term-fell": "The terms never fall within one log, also from a snapshot to the entries after it.",
   "committed-entry-removed": "A running node keeps the committed entries that it has stored.",
   "committed-entry-lost": "A node keeps those entries across a restart.",
   "electable-without-entry": "No node that lacks a committed entry can win an election.",

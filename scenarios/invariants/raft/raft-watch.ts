@@ -14,10 +14,12 @@ import { remedyOf } from "./remedies.ts";
 import {
   type Breach,
   brokenPromise,
+  conflictingSuffix,
   differentCommit,
   differentState,
   droppedEntry,
   electableWithoutEntry,
+  fallingTerms,
   incompleteLeader,
   missingCopies,
   missingVotes,
@@ -173,7 +175,10 @@ export class RaftWatch {
     }
     // A leader may count its own vote early, if it sends nothing until that vote is durable.
     if (now.isLeader && (now.stored ?? now).term >= now.term) this.#followLeader(member, now);
+    const { commit } = member;
     const hasCommitted = this.#followCommit(member, now);
+    if (change !== undefined) this.#object(fallingTerms(member, change.added));
+    if (member.commit > commit) this.#object(conflictingSuffix(cluster, member, now, commit));
     if (hasCommitted || change !== undefined || hasNewVoters) this.#object(electableWithoutEntry(cluster));
     this.#followHash(member, now, hasRestarted ? 0 : (before?.applied ?? 0));
   }

@@ -27,6 +27,8 @@ export function remedyOf(rule: RaftRule, { stored, configuration }: Shown): stri
     isOfMajority && configuration?.halves.length === 1 && "if it uses joint consensus, add outgoingVoters",
     isOfMajority && stored !== undefined && "stored must include a write before the node acknowledges it",
     (rule === "term-fell" || rule === "voted-twice") && "term and vote must not include a pre-vote",
+    rule === "log-term-fell" &&
+      "while the node installs a snapshot, show no state until it has removed the old entries",
     rule === "state-differs" && "hash must depend only on the entries up to applied, also after a snapshot",
   ].filter((text) => text !== false);
   return remedies.length === 0

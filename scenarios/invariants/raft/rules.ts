@@ -119,6 +119,45 @@ export function differentCommit(cluster: Cluster, { name }: Member, own: Entry):
   return { rule: "committed-differs", text, ...topic };
 }
 
+/** The terms never fall within one log. Only the pairs with a new entry are compared. */
+export function fallingTerms({ name, log }: Member, added: readonly Entry[]): Breach | undefined {
+  const entryAt = (index: number): Entry => ({ index, term: log.termAt(index) });
+  for (const entry of added) {
+    const breach =
+      fallingPair(name, entryAt(entry.index - 1), entry) ?? fallingPair(name, entry, entryAt(entry.index + 1));
+    if (breach !== undefined) return breach;
+  }
+  return undefined;
+}
+
+/**
+ * The entries after a snapshot continue it (Raft paper, figure 13). A node that keeps conflicting entries shows the same
+ * end of its log as before, so only its new commit index reveals the snapshot.
+ *
+ * @param from its commit index before this state
+ */
+export function conflictingSuffix(
+  cluster: Cluster,
+  { name, commit }: Member,
+  now: Shown,
+  from: number,
+): Breach | undefined {
+  if (commit >= now.lastIndex) return undefined;
+  const next = { index: commit + 1, term: now.termAt(commit + 1) };
+  for (let index = commit; index > from; index--) {
+    const term = now.termAt(index) ?? cluster.committed.get(index)?.term;
+    if (term !== undefined) return fallingPair(name, { index, term }, next);
+  }
+  return undefined;
+}
+
+function fallingPair(name: string, first: Entry, next: Entry): Breach | undefined {
+  if (first.term === undefined || next.term === undefined || first.term <= next.term) return undefined;
+  const text = `${name} has ${entryText(first)} in its log or its snapshot, and after it ${entryText(next)}`;
+  const topic = { nodes: [name], indexes: [first.index, next.index], terms: [first.term, next.term] };
+  return { rule: "log-term-fell", text, ...topic };
+}
+
 /**
  * A majority has stored a committed entry. A follower does not show the configuration with which its leader has counted.
  * Neither does a leader that changes its voters in the same callback, because it can be the sole voter in between.

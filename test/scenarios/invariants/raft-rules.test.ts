@@ -54,6 +54,16 @@ const figure8: Step[] = [
   ...elect(1, 3, 2),
   [2, { log: [1] }],
 ];
+/** n3 has three entries of term 1, but the others have committed entry 2 of term 2. */
+const diverged: Step[] = [
+  ...elect(3, 1, 1, 2),
+  [3, { log: [1, 1, 1] }],
+  ...elect(1, 2, 2),
+  [1, { log: [2, 2] }],
+  [2, { log: [2, 2] }],
+  [1, { commit: 2 }],
+  [3, { term: 2, vote: null, isLeader: false }],
+];
 
 const broken: { readonly [rule: string]: readonly Step[] } = {
   "term-fell": [...committed, [2, { term: 0 }]],
@@ -68,6 +78,7 @@ const broken: { readonly [rule: string]: readonly Step[] } = {
   "leader-incomplete": [...committed, ...elect(3, 2, 2)],
   "commit-without-quorum": [...elect(1, 1, 2), [1, { log: [1], commit: 1 }]],
   "committed-differs": [...figure8, [1, { log: [1, 3] }], [2, { log: [1, 3] }], [1, { commit: 2 }], [3, { commit: 1 }]],
+  "log-term-fell": [...diverged, [3, { log: [null, null, 1], commit: 2 }]],
   "committed-entry-removed": [...committed, [2, { log: [] }]],
   "committed-entry-lost": [...committed, [2, { log: [null] }], [2, "restart"], [2, { log: [] }]],
   "electable-without-entry": [...figure8, [1, { commit: 1 }]],
@@ -171,6 +182,15 @@ test.each<readonly [string, readonly Step[]]>([
       [3, { log: [0, 1] }],
     ],
   ],
+  ["a snapshot replaces conflicting entries", [...diverged, [3, { log: [null, 2], commit: 2 }]]],
+  [
+    "a node keeps the entries that continue a snapshot",
+    [...diverged, [1, { log: [2, 2, 2] }], [2, { log: [2, 2, 2] }], [2, { log: [null, null, 2], commit: 2 }]],
+  ],
+  [
+    "a node removes conflicting entries after it has saved a snapshot, and only then commits it",
+    [...diverged, [3, { log: [null, 2, 1] }], [3, { log: [null, 2], commit: 2 }]],
+  ],
   ["a node joins again with another id", [...committed, [2, "restart"], [2, { id: 7, term: 1, vote: null, log: [] }]]],
   ["a damaged node has lost its vote and its log", [...committed, [2, "damage"], [2, { vote: null, log: [] }]]],
 ])("no rule is broken if %s", (_, steps) => {
@@ -190,6 +210,23 @@ test("a late message of a deposed leader may replace an entry that others have c
     [2, { term: 2, vote: null, log: [2] }],
   ];
   expect(violationOf(steps, { nodes: 5 })).toBeUndefined();
+});
+
+test.each<readonly [string, readonly Step[]]>([
+  ["a snapshot that shows its term", [[3, { log: [null, 2, 1], commit: 2 }]]],
+  [
+    "a snapshot that a restart loads",
+    [
+      [3, "restart"],
+      [3, { log: [null, 2, 1] }],
+    ],
+  ],
+  ["an append", [[2, { log: [2, 2, 1] }]]],
+])("the terms of a log must not fall after %s", (_, steps) => {
+  expect(violationOf([...diverged, ...steps])).toMatchObject({
+    rule: "log-term-fell",
+    text: expect.stringContaining("has entry 2 of term 2 in its log or its snapshot, and after it entry 3 of term 1"),
+  });
 });
 
 test("a vote or an entry that is not stored does not count for a majority", () => {

@@ -56,6 +56,14 @@ test("a changed term breaks a rule, and the advice names the order of the lines"
   });
 });
 
+test("a term that falls within the printed log breaks a rule", () => {
+  const terms = [
+    [3, 3],
+    [5, 1],
+  ];
+  expect(conclusionOf(lineOf({ terms }))).toMatchObject({ violations: [{ rule: "log-term-fell" }] });
+});
+
 test("the check is not tested without a line", () => {
   expect(conclusionOf("restart")).toEqual({ type: "notTested", reason: expect.stringContaining('"faultline-raft "') });
 });
