@@ -50,7 +50,7 @@ export function serveUnary({ target, path, head, stream, messageBytesMax }: Inco
   };
   const answer = (bytes: Uint8Array): void => {
     if (ended) return;
-    if (bytes.length > keptBytesMax && stream.holdsTooMuch) {
+    if (bytes.length > keptBytesMax && stream.hasNoRoomFor(bytes.length)) {
       fail(notKept);
       return;
     }

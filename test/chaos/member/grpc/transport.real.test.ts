@@ -1,12 +1,16 @@
 /*
- * Connections of the gRPC server: keep-alive pings and shutdown.
+ * Connections of the gRPC server: keep-alive pings, shutdown, and the memory of unread responses.
  */
 import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import type { CallTarget } from "../../../../chaos/member/calls/call-router.ts";
+import { ResourceUse, resourceLimits } from "../../../../chaos/member/grpc/resource-quota.ts";
 import { GrpcTransport } from "../../../../chaos/member/grpc/transport.ts";
+import { number32 } from "../../../../core/wire/http2/frames.ts";
 import { framed } from "../../../../core/wire/http2/messages.ts";
+import { rangePath } from "../../../kit/flood-calls.ts";
+import { FloodClient } from "../../../kit/flood-client.ts";
 
 let server: Server | undefined;
 afterEach(() => server?.close());
@@ -109,4 +113,72 @@ test("shutdown cancels calls in progress after the grace period", async () => {
   await transport.stop(50);
   await gone;
   expect(counts).toEqual({ taken: 1, givenUp: 1 });
+});
+
+/** A request is a size, and its response has so many bytes. They are never written, so they take no memory. */
+const sizedTarget: CallTarget = {
+  unary(_path, request, _options, { answer }) {
+    answer(new Uint8Array(Buffer.from(request).readUInt32BE(0)));
+    return () => {};
+  },
+  open: () => undefined,
+};
+
+/** A client that reads only the first 2 MiB of each response. */
+async function slowReader() {
+  const transport = new GrpcTransport(sizedTarget, { ...limits, requestBytesMax: 1_000_000 });
+  const client = new FloodClient(await listen(transport), { streamWindowBytes: 2 * 1024 * 1024 });
+  onTestFinished(() => transport.stop(0));
+  const requestOf = (responseBytes: number, requestBytes = 4): Buffer => {
+    const request = Buffer.alloc(requestBytes);
+    request.writeUInt32BE(responseBytes);
+    return request;
+  };
+  return {
+    client,
+    begin: (responseBytes: number) => client.call(rangePath, requestOf(responseBytes)),
+    statusOf: async (responseBytes: number, requestBytes?: number) =>
+      (await client.unary(rangePath, requestOf(responseBytes, requestBytes))).status,
+  };
+}
+
+test("a response above the limit of memory does not fail the small calls of its connection", async () => {
+  const { client, begin, statusOf } = await slowReader();
+  const large = begin(2 * resourceLimits.bytesMax);
+  expect(await statusOf(10)).toBe(0);
+  expect(await statusOf(1_500_000)).toBe(0);
+  // This request arrives in several frames.
+  expect(await statusOf(10, 500_000)).toBe(0);
+  expect(client.answerOf(large)).toMatchObject({ status: undefined, reset: undefined });
+});
+
+test("unread large responses are refused above their limit, until the client gives one up", async () => {
+  const { client, begin, statusOf } = await slowReader();
+  const bytes = 0.4 * resourceLimits.bytesMax;
+  const calls = Array.from({ length: 5 }, () => begin(bytes));
+  expect(await statusOf(10)).toBe(0);
+  expect(calls.map((call) => client.answerOf(call).status)).toEqual([undefined, undefined, undefined, 8, 8]);
+  client.reset(calls[0] ?? 0);
+  const later = [begin(bytes), begin(bytes)];
+  expect(await statusOf(10)).toBe(0);
+  expect(later.map((call) => client.answerOf(call).status)).toEqual([undefined, 8]);
+});
+
+test("beside a large response, a client that leaves smaller ones unread still reaches the limit", async () => {
+  const { begin, statusOf } = await slowReader();
+  const { bytesMax, largeResponseBytes } = resourceLimits;
+  begin(2 * bytesMax);
+  for (let bytes = 0; bytes < 1.5 * bytesMax; bytes += largeResponseBytes) begin(largeResponseBytes);
+  expect(await statusOf(10)).not.toBe(0);
+});
+
+test("a large response that was read completely no longer counts", async () => {
+  const transport = new GrpcTransport(sizedTarget, limits);
+  const add = vi.spyOn(ResourceUse.prototype, "add");
+  onTestFinished(() => add.mockRestore());
+  const client = new FloodClient(await listen(transport));
+  const bytes = resourceLimits.largeResponseBytes + 1;
+  expect((await client.unary(rangePath, number32(bytes))).messages.map(({ length }) => length)).toEqual([bytes]);
+  expect(add.mock.calls.flat().filter((added) => Math.abs(added) > 1_000)).toEqual([bytes, -bytes]);
+  await transport.stop(0);
 });
