@@ -23,8 +23,9 @@ import {
   textOfBytes,
   type Visit,
 } from "../../core/index.ts";
+import { Backlog } from "./backend/backlog.ts";
 import type { BackendRewrite } from "./backend/defragment.ts";
-import { Install, type Write } from "./backend/install.ts";
+import { Install } from "./backend/install.ts";
 import {
   closeEnvironment,
   createAt,
@@ -76,7 +77,7 @@ export class LmdbBackend implements Backend {
   #install: Install | undefined;
   #size: { readonly allocatedBytes: number; readonly usedBytes: number } | undefined;
   /** Writes committed since a rewrite began, to be added to its copy. Bounded by the duration of the rewrite. */
-  #sinceRewrite: Write[] | undefined;
+  #sinceRewrite: Backlog | undefined;
   /**
    * True from the rename of a new backend until that is durable. If it stays true, the next start may open either one. A
    * commit to the old one would let the log be truncated beyond the end of the new one.
@@ -215,7 +216,7 @@ export class LmdbBackend implements Backend {
     }
     const install = this.#beginInstall();
     const view = this.openView();
-    const since: Write[] = [];
+    const since = new Backlog();
     this.#sinceRewrite = since;
     const checkOpen = (): void => {
       if (!install.isOpen) throw new BackendError("the backend was replaced by a snapshot meanwhile");
@@ -226,17 +227,26 @@ export class LmdbBackend implements Backend {
         checkOpen();
         install.put(bucket, key, value);
       },
+      awaitDisk: (unsyncedBytesMax) => install.awaitDisk(unsyncedBytesMax),
       scanCopy: (bucket, range, visit) => {
         checkOpen();
         install.scan(bucket, range, visit);
       },
-      finish: () => {
+      catchUp: () => {
+        checkOpen();
+        view.close();
+        install.catchUp(since.takeSlice());
+        return since.isEmpty;
+      },
+      finish: async () => {
         checkOpen();
         this.commit();
         this.#sinceRewrite = undefined;
-        install.catchUp(since);
+        install.catchUp(since.takeAll());
         view.close();
+        const previous = this.#environment;
         install.finish();
+        await previous.removal;
       },
       abort: () => {
         if (this.#sinceRewrite === since) this.#sinceRewrite = undefined;
@@ -282,7 +292,7 @@ export class LmdbBackend implements Backend {
   close(): void {
     this.#install?.abort();
     this.#environment.closed = true;
-    closeEnvironment(this.#environment);
+    void closeEnvironment(this.#environment);
   }
 }
 

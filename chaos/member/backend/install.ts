@@ -3,7 +3,7 @@
  * defragmentation. While the keys of each bucket ascend, lmdb-writer.ts writes the file directly. LMDB opens the file at
  * the first other write or read, and continues with transactions.
  */
-import { mkdirSync, rmSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { assert, type BackendInstall, type Bucket, buckets, type Visit } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
@@ -12,6 +12,7 @@ import { syncDirectory } from "../disk/sync.ts";
 import { BackendError } from "../start-error.ts";
 import { discard, type Environment, lmdbRange, openUnchecked, pooledDatabase } from "./lmdb-environment.ts";
 import { LmdbWriter } from "./lmdb-writer.ts";
+import { removeContent } from "./removal.ts";
 
 type Bytes = Uint8Array;
 
@@ -23,9 +24,12 @@ export interface Write {
 }
 
 /** Each commit blocks the process: this much takes about 20 ms of CPU time. */
-const bytesPerCommit = 1024 * 1024;
+export const bytesPerCommit = 1024 * 1024;
 /** A small entry costs as much as so many bytes. */
 const entryOverheadBytes = 128;
+
+/** The work of a write, in bytes. */
+export const costOf = ({ key, value }: Write): number => key.length + (value?.length ?? 0) + entryOverheadBytes;
 
 export class Install implements BackendInstall {
   readonly #directory: string;
@@ -70,8 +74,20 @@ export class Install implements BackendInstall {
     this.#add({ bucket, key: new Uint8Array(key), value: new Uint8Array(value) });
   }
 
+  /** Commits the writes in one transaction. */
   catchUp(writes: readonly Write[]): void {
-    for (const write of writes) this.#add(write);
+    assert(this.#open, "an ended install takes no more entries");
+    this.#writes = this.#writes.concat(writes);
+    this.#flush();
+  }
+
+  /** Waits until the disk lacks at most so many bytes of the directly written file. */
+  async awaitDisk(unsyncedBytesMax: number): Promise<void> {
+    try {
+      await this.#file.awaitDisk(unsyncedBytesMax);
+    } catch (error) {
+      throw this.#failure(error);
+    }
   }
 
   scan(bucket: Bucket, range: { readonly from: Bytes; readonly to: Bytes | undefined }, visit: Visit): void {
@@ -91,7 +107,7 @@ export class Install implements BackendInstall {
     if (!this.#open) return;
     this.#open = false;
     this.#file.close();
-    if (this.#environment === undefined) rmSync(this.#directory, { recursive: true, force: true });
+    if (this.#environment === undefined) void removeContent(this.#directory);
     else discard(this.#environment);
   }
 
@@ -100,7 +116,7 @@ export class Install implements BackendInstall {
     // Otherwise a later write of the same key could be appended to the file, and be overwritten by this one.
     if (this.#environment === undefined) this.#flush();
     this.#writes.push(write);
-    this.#bytes += write.key.length + (write.value?.length ?? 0) + entryOverheadBytes;
+    this.#bytes += costOf(write);
     if (this.#bytes >= bytesPerCommit) this.#flush();
   }
 

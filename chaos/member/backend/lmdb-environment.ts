@@ -12,6 +12,7 @@ import { syncDirectory } from "../disk/sync.ts";
 import { BackendError, replacementRemedy } from "../start-error.ts";
 import { openPooled, type PooledDatabase } from "./buffer-pool.ts";
 import { problemOfBackend } from "./check.ts";
+import { removeContent } from "./removal.ts";
 
 type Bytes = Uint8Array;
 type Range = { readonly from: Bytes; readonly to: Bytes | undefined };
@@ -27,6 +28,8 @@ export interface Environment {
   views: number;
   replaced: boolean;
   closed: boolean;
+  /** Set by {@link discard}. Resolves when the space of the files is free. */
+  removal?: Promise<void>;
 }
 
 /** @throws BackendError if the file is missing or damaged, or LMDB cannot open it */
@@ -118,14 +121,13 @@ export function pooledDatabase({ root, pooled }: Environment, bucket: Bucket): P
 }
 
 /** Closes an environment. Everything that matters was committed before, so a failure has no consequence. */
-export function closeEnvironment({ root }: Environment): void {
-  root.close().catch(() => {});
+export function closeEnvironment({ root }: Environment): Promise<void> {
+  return root.close().catch(() => {});
 }
 
 /** Closes an environment without views and removes its files. */
 export function discard(environment: Environment): void {
-  closeEnvironment(environment);
-  rmSync(environment.directory, { recursive: true, force: true });
+  environment.removal = removeContent(environment.directory, closeEnvironment(environment));
 }
 
 interface TreeStats {

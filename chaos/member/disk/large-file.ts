@@ -1,7 +1,7 @@
 /*
  * Writes a large new file. The disk works in the background meanwhile, so that the last sync has little left to do.
  */
-import { closeSync, fdatasync, fdatasyncSync, openSync, writeSync } from "node:fs";
+import { close, closeSync, fdatasync, fdatasyncSync, openSync, writeSync } from "node:fs";
 
 const bytesPerSync = 16 * 1024 * 1024;
 /**
@@ -17,6 +17,8 @@ export class LargeFile {
   #syncedBytes = 0;
   /** Bytes written before the last sync began. */
   #requestedBytes = 0;
+  /** Resolves when the newest sync in the background has ended. */
+  #syncing = Promise.resolve();
   #failure: Error | undefined;
 
   constructor(path: string) {
@@ -30,9 +32,20 @@ export class LargeFile {
       done += writeSync(handle, bytes, done, bytes.length - done, position + done);
     this.#writtenBytes += bytes.length;
     if (this.#writtenBytes - this.#requestedBytes < bytesPerSync) return;
-    this.#requestedBytes = this.#writtenBytes;
     if (this.#writtenBytes - this.#syncedBytes >= unsyncedBytesMax) this.#sync();
     else this.#syncInBackground();
+  }
+
+  /**
+   * Waits without blocking until at most so many bytes are not durable, or the file is closed. A writer that can wait
+   * thus avoids the blocking syncs of `write` and `finish`.
+   */
+  async awaitDisk(bytesMax: number): Promise<void> {
+    while (this.#handle !== undefined && this.#writtenBytes - this.#syncedBytes > bytesMax) {
+      if (this.#writtenBytes - this.#requestedBytes > bytesMax) this.#syncInBackground();
+      await this.#syncing;
+      if (this.#failure !== undefined) throw this.#failure;
+    }
   }
 
   /** Makes the content durable, and closes the file. */
@@ -48,6 +61,7 @@ export class LargeFile {
 
   #sync(): void {
     fdatasyncSync(this.#openHandle());
+    this.#requestedBytes = this.#writtenBytes;
     this.#syncedBytes = this.#writtenBytes;
   }
 
@@ -55,10 +69,17 @@ export class LargeFile {
   #syncInBackground(): void {
     const handle = openSync(this.#path, "r+");
     const writtenBytes = this.#writtenBytes;
-    fdatasync(handle, (error) => {
-      closeSync(handle);
-      if (error === null) this.#syncedBytes = Math.max(this.#syncedBytes, writtenBytes);
-      else this.#failure = error;
+    this.#requestedBytes = writtenBytes;
+    this.#syncing = new Promise((resolve) => {
+      fdatasync(handle, (syncError) => {
+        // The file may have been removed meanwhile. Its last close then frees all its blocks.
+        close(handle, (closeError) => {
+          const error = syncError ?? closeError;
+          if (error === null) this.#syncedBytes = Math.max(this.#syncedBytes, writtenBytes);
+          else this.#failure = error;
+          resolve();
+        });
+      });
     });
   }
 
