@@ -9,6 +9,7 @@ import type { Trial, TrialFinding } from "../../scenarios/store/trial.ts";
 import { Progress } from "../cli/command.ts";
 import { UsageError } from "../exit-code.ts";
 import { shortened } from "../explain/explanation.ts";
+import { linesOfDebug } from "../explain/failure-text.ts";
 import { amountText, durationText } from "../html.ts";
 import type { FinishedRun, Stage, World } from "./world.ts";
 
@@ -80,10 +81,10 @@ export async function runTrial({ plans: [short, long] }: Trial, world: TrialWorl
     : new world.Undecided(`${found.undecided}\n${report}`);
 }
 
-/** Writes the directory of the run, and returns the line that names its page. */
+/** Writes the directory of the run, and returns the line that names its page. A node in a loop adds one for `--debug`. */
 export async function reportLineOf(tried: TriedRun): Promise<string> {
   const { directory = "" } = await tried.keep(tried.run);
-  return `report   ${join(directory, "report.html")}`;
+  return [...linesOfDebug(tried.run, directory), `report   ${join(directory, "report.html")}`].join("\n");
 }
 
 /** Prints the warning of a trial, and returns the stage that adds its run to a campaign if it is violated. */

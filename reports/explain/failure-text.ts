@@ -5,6 +5,7 @@ import { failsAsExpected } from "../../scenarios/check/expected-violation.ts";
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
 import { harmsOf, shrunkCauseOf, toldCausesOf } from "../../scenarios/findings/causes.ts";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
+import { loopRemedy } from "../../scenarios/store/node-script.ts";
 import { faultlineLine } from "../command-line.ts";
 import { amountText, countText } from "../html.ts";
 import { type OfScenario, shownCheckName, shownChecksOf } from "./check-names.ts";
@@ -49,8 +50,15 @@ export function linesOfFinding(
       ...row("drill", run.drill && drillTrialText(run.drill)),
       ...row("repeats", of > 0 && `${failed} of ${amountText(of, "time")}`),
       ...linesOfCommands(run, explanation, directory),
+      ...linesOfDebug(run, directory),
     ]),
   ];
+}
+
+/** The command for `loopRemedy`, if the run has such a loop and was kept. */
+export function linesOfDebug({ checks }: Pick<ExplainableRun, "checks">, directory: string | undefined): string[] {
+  if (directory === undefined || !checks.some(({ detail }) => detail.includes(loopRemedy))) return [];
+  return row("debug", faultlineLine(["replay", `${directory}/plan.json`, "--debug"]));
 }
 
 /** The heading, the explanation of the first violation, and a line for each other check that does not hold. */

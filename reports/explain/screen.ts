@@ -25,6 +25,7 @@ export type Label =
   | "cost"
   | "damage"
   | "date"
+  | "debug"
   | "digest"
   | "doubt"
   | "drill"

@@ -5,6 +5,9 @@
 import type { Untested } from "../findings/untested.ts";
 import { splitCommand } from "./command.ts";
 
+/** Ends the reason of a run whose node never waits. A report adds the command, because only it knows the run's directory. */
+export const loopRemedy = "to find the loop, replay the run with --debug, and pause it in the debugger";
+
 /** A module with all its imports, for the simulator. It is plain data. */
 export interface NodeScript {
   /** The real path of the module, and that of the folder whose files it may read. */

@@ -4,6 +4,7 @@
 
 import process from "node:process";
 import { assert } from "../../../core/index.ts";
+import { loopRemedy } from "../../../scenarios/store/node-script.ts";
 import type { Launch } from "../machine/process.ts";
 import { isTimeLimit } from "../world/watchdog.ts";
 import { hideRealClock } from "./clocks.ts";
@@ -75,8 +76,7 @@ export class ScriptHost {
   fail(node: ScriptProcess, thrown: unknown, rejected?: object): void {
     if (!isTimeLimit(thrown)) return void node.fail(thrown, rejected);
     if (this.observation.interrupt()) return void node.kill(true);
-    const remedy = "to find the loop, run faultline replay --debug, and pause it in the debugger";
-    this.#giveUp?.(`${node.machine.name} computes for ${thrown.limit} without waiting; ${remedy}`);
+    this.#giveUp?.(`${node.machine.name} computes for ${thrown.limit} without waiting; ${loopRemedy}`);
     node.kill(true);
   }
 
