@@ -8,12 +8,15 @@ import { printable } from "../../log/identity.ts";
 import { Mistake } from "../mistake.ts";
 import { RaftWatch, type WatchedRun } from "./raft-watch.ts";
 
-const prefix = "faultline-raft ";
+/** A logger, a byte order mark or other output without a line end can precede it. */
+const marker = /^faultline-raft |faultline-raft:?\s*(?=\{)/;
+// biome-ignore lint/suspicious/noControlCharactersInRegex: colours begin with ESC
+const colours = /\x1b\[[\d;]*m/g;
 const quotedMax = 300;
 const orderRemedy = "print and flush each line before the node sends anything that depends on it";
 
 /** Such a line is no part of the node's log. */
-export const isStateLine = (line: string): boolean => line.startsWith(prefix);
+export const isStateLine = (line: string): boolean => marker.test(line);
 
 /** One for each run. */
 export class StateLines {
@@ -37,20 +40,24 @@ export class StateLines {
     if (earlier !== undefined) throw new Mistake(earlier);
     const errorText = (problem: string): string =>
       `a state line of ${name} is wrong: ${problem}\n  ${printable(line.slice(0, quotedMax))}`;
+    const { index = 0, 0: found = "" } = marker.exec(line) ?? {};
+    const json = line.slice(index + found.length).replace(colours, "");
     try {
-      this.#watch.note(name, stateOf(JSON.parse(line.slice(prefix.length))));
+      this.#watch.note(name, stateOf(JSON.parse(json)));
       this.#hasStates = true;
     } catch (thrown) {
       if (thrown instanceof Mistake) throw new Mistake(errorText(thrown.message));
       if (!(thrown instanceof SyntaxError)) throw thrown;
-      this.#unreadable.set(name, errorText("it is no JSON; print one whole object on each line"));
+      const error = errorText("it is no JSON; print one whole object on each line");
+      if (!mayBeCut(json)) throw new Mistake(error);
+      this.#unreadable.set(name, error);
       this.#watch.note(name, undefined);
     }
   }
 
   conclude(): Conclusion {
     if (!this.#hasStates)
-      return notTested(`no node has printed its state, as a line with "${prefix}" at its start and then JSON`);
+      return notTested('no node has printed its state, as a line with "faultline-raft " and then JSON');
     const conclusion = this.#watch.conclude();
     if (conclusion.type !== "violated") return conclusion;
     const [violation] = conclusion.violations;
@@ -59,6 +66,12 @@ export class StateLines {
       : `if the server is correct, ${orderRemedy}`;
     return { ...conclusion, violations: [{ ...violation, remedy }] };
   }
+}
+
+/** Whether the text lacks the brace that closes it. */
+function mayBeCut(json: string): boolean {
+  const bare = json.replace(/"(?:[^"\\]|\\.)*"?/g, "");
+  return bare.trim() === "" || bare.split("{").length > bare.split("}").length;
 }
 
 /** Adds `termAt`. The watch validates the other fields. @throws Mistake */

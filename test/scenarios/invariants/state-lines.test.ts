@@ -4,7 +4,7 @@
 
 import { expect, test } from "vitest";
 import { Mistake } from "../../../scenarios/invariants/mistake.ts";
-import { StateLines } from "../../../scenarios/invariants/raft/state-lines.ts";
+import { isStateLine, StateLines } from "../../../scenarios/invariants/raft/state-lines.ts";
 
 const lineOf = (fields: object): string =>
   `faultline-raft ${JSON.stringify({ id: 1, term: 3, vote: 1, isLeader: true, commit: 6, lastIndex: 6, terms: [], ...fields })}`;
@@ -64,6 +64,22 @@ test("a term that falls within the printed log breaks a rule", () => {
   expect(conclusionOf(lineOf({ terms }))).toMatchObject({ violations: [{ rule: "log-term-fell" }] });
 });
 
+test.each([
+  ["a carriage return", `${compacted}\r`],
+  ["a byte order mark", `\uFEFF${compacted}`],
+  ["the prefix of a logger", `2026/01/02 03:04:05 raft.go:17: ${compacted}`],
+  ["colours", `\x1b[32mINFO ${compacted}\x1b[0m`],
+  ["output without a line end before it", `loading${compacted}`],
+  ["a colon and a tab", compacted.replace(" ", ":\t")],
+])("a line with %s is read", (_, line) => {
+  expect(isStateLine(line)).toBe(true);
+  expect(conclusionOf(line)).toMatchObject({ evidence: expect.stringContaining("4 committed entries") });
+});
+
+test("a line that only mentions the word stays in the log", () => {
+  expect(isStateLine("started with --faultline-raft true")).toBe(false);
+});
+
 test("the check is not tested without a line", () => {
   expect(conclusionOf("restart")).toEqual({ type: "notTested", reason: expect.stringContaining('"faultline-raft "') });
 });
@@ -75,6 +91,9 @@ test("the end of a process may cut its last line, but no other line may be unrea
 });
 
 test.each([
+  [compacted.replace(/}$/, ",}"), "it is no JSON"],
+  [compacted + compacted, "it is no JSON"],
+  [JSON.stringify({ msg: compacted }), "it is no JSON"],
   ["faultline-raft [1]", "it is no object"],
   [lineOf({ isLeader: undefined }), "isLeader is missing"],
   [lineOf({ term: "3" }), "the promise raft needs a whole number"],
