@@ -57,6 +57,7 @@ test("a single object ignores the keys, and a search that reaches its limit has 
 
 test.each([
   [[take(1, { name: "toString" })], { model }, 'call 1 is "toString", but model.calls has only push, take'],
+  [[take(1, { name: "take\n" })], { model }, 'call 1 is "take\\n", but'],
   [[take(undefined, { out: 1 })], { model }, 'got "out"'],
   [[push(1, 0, { key: "a" }), take(1)], { model }, '"key" in all calls or in none'],
   [[take(1, { ret: 1 })], { model }, "not to be before"],
@@ -169,4 +170,20 @@ test("with a model, a file with Porcupine's fields gets the fields of a call", a
   const folder = temporaryFolder({ "queue.ts": `export default ${source};`, "calls.jsonl": line });
   const printed = await printedBy(() => runCheck([join(folder, "calls.jsonl"), "--model", join(folder, "queue.ts")]));
   expect(printed).toMatchObject({ code: 2, stderr: expect.stringContaining("client, name, key, input, output, call") });
+  expect(printed.stderr).toContain("rename ClientId, Input, Output, Call and Return");
+});
+
+test("with a model, the result counts the lines of a log that are no operations", async () => {
+  const history = await readForModel("0 :invoke :debit 6\n0 :ok :debit 94\n\uFEFF1 :invoke :debit 1\n1 ok debit 7\n");
+  expect(checkHistory(history, { model: account })).toMatchObject({ operations: 2, otherLines: 1 });
+});
+
+const callLine = JSON.stringify(debit(1, 99));
+
+test.each([
+  [callLine.replace("1.5", "NaN"), "it has NaN, which JSON does not allow"],
+  [callLine.replace("}", ",}"), "remove the comma before its closing bracket"],
+  [`\uFEFF${callLine}`, "got <byte order mark>{"],
+])("the error for the line %s names its flaw", async (line, message) => {
+  await expect(readForModel(`${callLine}\n${line}\n${callLine}\n`)).rejects.toThrow(message);
 });

@@ -125,7 +125,8 @@ export function checkHistory(input: HistoryInput, options: CheckOptions = {}): H
     missing: history.missing,
     ...accountOfRun({ untested, tally: tallyOfFile(history) }),
     checks,
-    ...(contents.type === "jepsen" ? { workload: contents.workload, otherLines: contents.otherLines } : {}),
+    ...(contents.type === "jepsen" && { workload: contents.workload }),
+    ...(contents.otherLines !== undefined && { otherLines: contents.otherLines }),
   };
 }
 

@@ -18,5 +18,7 @@ export function formatNamed(name: string): FormatName | undefined {
 }
 
 export type ParsedHistory =
-  | { readonly type: "events"; readonly events: readonly HistoryEvent[]; readonly openLine?: JepsenHistory["openLine"] }
+  | ({ readonly type: "events"; readonly events: readonly HistoryEvent[] } & Partial<
+      Pick<JepsenHistory, "otherLines" | "openLine">
+    >)
   | JepsenHistory;

@@ -27,6 +27,8 @@ export interface RecordedCall {
 }
 
 const fieldNames = ["client", "name", "key", "input", "output", "call", "ret", "status"];
+const porcupineRemedy =
+  'for operations of Porcupine, rename ClientId, Input, Output, Call and Return to client, input, output, call and ret, and add name and "status": "ok"';
 
 /** Whether a history with this first record has this format. */
 export const isModelCall = (first: Fields): boolean =>
@@ -47,7 +49,10 @@ export class ModelCalls {
     }
     // A misspelled output would count as null, and a forgotten key as another object.
     const other = Object.keys(fields).find((name) => !fieldNames.includes(name));
-    if (other !== undefined) throw new FormatError(line, `only the fields ${fieldNames.join(", ")}, got "${other}"`);
+    if (other !== undefined) {
+      const remedy = "ClientId" in fields && "Return" in fields ? `; ${porcupineRemedy}` : "";
+      throw new FormatError(line, `only the fields ${fieldNames.join(", ")}, got ${describeValue(other)}${remedy}`);
+    }
     const rounded = fieldNames.find((name) => mayBeRounded(fields[name]));
     if (rounded !== undefined)
       throw new FormatError(
@@ -67,7 +72,8 @@ export class ModelCalls {
     this.#at(call, foreignCall(id, client, { op: "invoke", name: read.text("name"), key, input, writes: true }));
     if (status === "unknown") return;
     if (status === "fail") return void this.#at(call, foreignFailure(id, client, "failed", "fail"));
-    if (status !== "ok") throw new FormatError(line, `"status" to be ok, unknown or fail, got "${status}"`);
+    if (status !== "ok")
+      throw new FormatError(line, `"status" to be ok, unknown or fail, got ${describeValue(status)}`);
     const ret = timeOf(read, "ret");
     if (ret < call) throw new FormatError(line, `"ret" (${ret}) not to be before "call" (${call})`);
     this.#at(ret, foreignAnswer(id, client, { op: "invoke", output, writes: true }));

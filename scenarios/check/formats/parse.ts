@@ -132,7 +132,7 @@ export class HistoryParser {
     if (this.#isForModel) {
       const events = modelEventsOf(calls);
       this.format = "calls";
-      return { type: "events", events, openLine: log?.openLine };
+      return { type: "events", events, ...(log && { otherLines: log.otherLines, openLine: log.openLine }) };
     }
     const workload = workloadOf(calls, this.#workload);
     return { type: "jepsen", calls, workload, otherLines: log?.otherLines ?? 0, openLine: log?.openLine };

@@ -153,7 +153,7 @@ export class EdnEvents implements RecordReader {
 }
 
 /** The process can follow a date and the name of the logger. The value can be followed by an error, or be one. */
-const eventLine = /(?:^|[ \t])(\d+|:[\w-]+)[ \t]+:(invoke|ok|fail|info)[ \t]+(:[^\s]+)/;
+const eventLine = /(?:^|[ \t\uFEFF])(\d+|:[\w-]+)[ \t]+:(invoke|ok|fail|info)[ \t]+(:[^\s]+)/;
 /** Jepsen logs this at the start of each test. */
 const testStart = /jepsen\.core\b.{0,3} Running test\b/;
 

@@ -70,7 +70,8 @@ export class JsonRecords implements RecordReader {
     const fields = this.#parse(record);
     if (end === undefined || fields === undefined) {
       const isTruncated = record.startsWith("{") && !record.trimEnd().endsWith("}") && text.slice(end).trim() === "";
-      throw new FormatError(this.line, `a JSON object, got ${shorten(record)}`, isTruncated || end === undefined);
+      const isCut = isTruncated || end === undefined;
+      throw new FormatError(this.line, `a JSON object, got ${shorten(record)}${isCut ? "" : flawOf(record)}`, isCut);
     }
     this.#sink(fields, this.line, record);
     for (let at = record.indexOf("\n"); at >= 0; at = record.indexOf("\n", at + 1)) this.line++;
@@ -115,4 +116,12 @@ export function withExactIntegers(fields: Fields, text: string): Fields {
   const quoted = (token: string) =>
     /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${token}"` : token;
   return JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, quoted));
+}
+
+/** Names the usual mistakes of a program that writes JSON, because the excerpt of a long record may not reach them. */
+function flawOf(record: string): string {
+  const bare = record.replace(/"(?:[^"\\]|\\.)*"/g, '""');
+  const [word] = /\b(?:NaN|Infinity|undefined|None|True|False)\b/.exec(bare) ?? [];
+  if (word !== undefined) return `; it has ${word}, which JSON does not allow`;
+  return /,\s*[\]}]/.test(bare) ? "; remove the comma before its closing bracket" : "";
 }

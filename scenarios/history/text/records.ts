@@ -82,7 +82,9 @@ export class TextFeed {
   }
 }
 
-/** The beginning of a text, in one line. */
+/** The beginning of a text, in one line. Files that were joined can have a byte order mark inside, which is invisible. */
 export function shorten(text: string): string {
-  return (text.length > 60 ? `${text.slice(0, 57)}...` : text).replace(/\r?\n\s*/g, " ");
+  return (text.length > 60 ? `${text.slice(0, 57)}...` : text)
+    .replaceAll("\uFEFF", "<byte order mark>")
+    .replace(/\r?\n\s*/g, " ");
 }

@@ -49,7 +49,9 @@ export function checkRecorded(
     if (request.op !== "invoke") return [];
     if (!Object.hasOwn(model.calls, request.name)) {
       const names = Object.keys(model.calls).join(", ");
-      throw new TypeError(`call ${id} is "${request.name}", but model.calls has only ${names}; add it there`);
+      throw new TypeError(
+        `call ${id} is ${JSON.stringify(request.name)}, but model.calls has only ${names}; add it there`,
+      );
     }
     const writes = model.calls[request.name]?.step !== undefined;
     return [{ ...call, request: { ...request, writes, key: model.single ? "" : request.key } }];
