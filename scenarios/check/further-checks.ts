@@ -59,6 +59,10 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
       "The calls that the commands of a folder append to /notes/history.jsonl keep the promise of their workload.",
     addedBy: ["server simulator", "drill"],
   },
+  "result-types": {
+    meaning: "Each function of a store file returns a value of its type, also under faults.",
+    addedBy: ["server simulator", "drill"],
+  },
   "run-complete": {
     meaning: "The run reached the end of its plan.",
     addedBy: ["simulator", "server simulator", "drill", "runbook"],

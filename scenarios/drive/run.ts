@@ -153,6 +153,7 @@ export class Run {
   begin(origin: Origin, running: readonly string[]): void {
     const { scenario, seed } = this.plan;
     this.#phase = "plan";
+    this.#server.ownCheck?.begin(this.#world.nowMs);
     this.#outlastsCrashes = origin.world === "real" || machineVersionOf(this.plan) >= 4;
     const { names: members, groups } = this.#server;
     this.record({ type: "meta", format: 1, scenario, seed, ...origin, members, ...(groups && { groups }) });
@@ -250,6 +251,7 @@ export class Run {
     logs?.close();
     const ofNodes = this.#checks.results(this.#end);
     const all = [
+      ...(this.#server.ownCheck?.checks(history) ?? []),
       ...found.ofHistory.filter(this.#checks.isWanted),
       ...(this.#server.ownLoad?.checks() ?? []),
       ...ofNodes.checks,

@@ -42,6 +42,11 @@ export interface Server {
   readonly writer?: FinalWriter | undefined;
   /** Absent: it has no store file that could state invariants. */
   readonly states?: { readonly raft: StateCheck; readonly invariants: StateCheck };
+  /** Sees the answers of the nodes that the history cannot record. `begin` gets the clock of that history. */
+  readonly ownCheck?: {
+    begin(nowMs: () => number): void;
+    checks(history: readonly HistoryEvent[]): readonly CheckResult[];
+  };
   /** Takes the place of the plan's clients, its healing and the final reads. */
   readonly ownLoad?: OwnLoad;
   /** One for each called node, in their order. */

@@ -81,8 +81,11 @@ export class StoreCalls {
           const outcome = checkedOutcome(returned, (result) => checked(result, connection?.number ?? 0, args));
           if (busy !== undefined) connections["value" in outcome ? "keep" : "closeFailed"](busy);
           busy = undefined;
-          if ("thrown" in outcome) fail(errorOf(method, outcome.thrown, store));
-          else if (!isAbandoned) done(outcome);
+          if ("thrown" in outcome) {
+            const error = errorOf(method, outcome.thrown, store);
+            const isWrongResult = needsClient && "value" in returned && error.isMistake && error.in === method;
+            fail(isWrongResult ? { ...error, isNotDone: false, isWrongResult } : error);
+          } else if (!isAbandoned) done(outcome);
         },
       );
     };

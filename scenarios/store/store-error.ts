@@ -13,6 +13,8 @@ export interface StoreError {
   readonly isNotDone: boolean;
   /** A mistake in the code, which a repetition does not repair. It is a failure of the file. */
   readonly isMistake: boolean;
+  /** The mistake is a result of a wrong type. It is a failure of the file only until the run begins: see wrong-results.ts. */
+  readonly isWrongResult?: true;
 }
 
 export interface StoreSource {

@@ -35,6 +35,7 @@ import { findStuckCall } from "./stuck-calls.ts";
 import { ask, type CallingWorld } from "./timed-call.ts";
 import { isTrial } from "./trial.ts";
 import { whyNoFailover } from "./voters.ts";
+import { WrongResults } from "./wrong-results.ts";
 
 export interface StoreWorld
   extends CallingWorld,
@@ -72,6 +73,7 @@ export class StoreServer implements Server {
   readonly exceptions: readonly Untested[];
   readonly store: StoreFacts;
   readonly states: NonNullable<Server["states"]>;
+  readonly ownCheck: WrongResults;
   baseline: Baseline | undefined;
   readonly #world: StoreWorld;
   readonly #clients: readonly MemberClient[];
@@ -79,7 +81,9 @@ export class StoreServer implements Server {
   #writes = 0;
   #lastLeader: string | undefined;
 
-  constructor(store: StoreFacts, world: StoreWorld) {
+  constructor(store: StoreFacts, given: StoreWorld) {
+    this.ownCheck = new WrongResults(editableFileOf(given.file.name));
+    const world = { ...given, call: this.ownCheck.watching(given.call, given.names) };
     const { names, call, keyOf = (key) => key } = world;
     this.store = store;
     this.states = {

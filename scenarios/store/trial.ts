@@ -30,6 +30,7 @@ import { compareAndSet, storeLoad } from "./search/store-load.ts";
 import { failoverMsOf, storeScenario } from "./search/store-scenario.ts";
 import { builtInStores } from "./store-name.ts";
 import { planOnStore, type RandomOf } from "./store-plan.ts";
+import { resultTypesCheck } from "./wrong-results.ts";
 
 export interface Trial {
   /** The second is longer. It runs only if the first has shown too little. */
@@ -69,6 +70,8 @@ export function trialOf(
         : `${name} is slow, but not stuck, so its runs get ${limits}; a drill needs that in the file`;
     },
     judge({ checks, history, plan, baseline }) {
+      const wrongResult = checks.find((it) => it.name === resultTypesCheck)?.violations[0];
+      if (wrongResult !== undefined) return { problem: `${name}: ${wrongResult.message}` };
       if (hasCrashed({ checks })) return { warning: `a node of ${name} crashes even without faults` };
       const excess = checks.find((it) => it.name === budgetsCheck && it.verdict === "unknown");
       if (excess !== undefined) return { problem: `${name} is undecided without any fault: ${excess.detail}` };

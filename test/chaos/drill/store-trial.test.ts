@@ -74,6 +74,13 @@ test.each([[plain], [all], [swaps], [["read", ...swaps]], [["write", ...swaps]]]
   },
 );
 
+test("a result of a wrong type without faults is a mistake of the file", () => {
+  const { judge, run } = trialRun(plain);
+  const violation = { rule: "wrong-result-type", text: "", message: "read: it returned 7", calls: [], watches: [] };
+  const checks = [...run.checks, resultOf("result-types", [violation], 1, "")];
+  expect(judge({ ...run, checks })).toEqual({ problem: "s.ts: read: it returned 7" });
+});
+
 const overwrite: Calls["compareAndSet"] = (data, key, _expected, value) => Boolean(data.set(key, value));
 const create: Calls["write"] = (data, key, value) => data.has(key) || data.set(key, value);
 

@@ -18,12 +18,15 @@ const mistakes = {
     const udp = createSocket("udp4").on("message", send).on("message", send).bind(9, host, send);
   },
 };
-if (fs.existsSync(`${directory}/started`)) setTimeout(() => mistakes[mode]?.(), 10);
+const hasRestarted = fs.existsSync(`${directory}/started`);
+if (hasRestarted) setTimeout(() => mistakes[mode]?.(), 10);
 fs.writeFileSync(`${directory}/started`, "", { flush: true });
 
 const folder = fs.openSync(directory, "r");
+let reads = 0;
 function answer([key, value]) {
   const path = `${directory}/key-${encodeURIComponent(key)}`;
+  if (value === undefined && fs.existsSync(path) && (mode === "numbers" || (mode === "late-number" && hasRestarted && ++reads === 1))) return 7;
   if (value === undefined) return fs.existsSync(path) ? fs.readFileSync(path, "utf8") : null;
   fs.writeFileSync(`${directory}/draft`, value, { flush: mode !== "unsynced" });
   fs.renameSync(`${directory}/draft`, path);

@@ -3,14 +3,14 @@
  */
 
 import { spawnSync } from "node:child_process";
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { commandFile } from "../../../reports/cli/bundles.ts";
 import { runScenario } from "../../../sim.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { root } from "../../tidy/sources.ts";
-import { expectVerdict } from "./relay-runs.ts";
+import { expectVerdict, file } from "./relay-runs.ts";
 
 const raft = join(root, "test/planted/ts-raft/kv.mts");
 
@@ -24,13 +24,23 @@ test.each([
   ["late", "unknown", /has changed Map.prototype.shared/],
   ["ticks", "violated", /n1 exceeds the budget .*nextTick/],
   ["output", "violated", /n1 exceeds the budget .*"again"/],
-  ["loop", "unknown", /n1 computes for 10 s/],
+  ["loop", "unknown", /n1 computes for 10 s.*debug +(npx )?faultline replay \S+\/plan.json --debug/s],
   ["handler", "unknown", /n1 computes for 10 s/],
 ])("the mode %s is %s", expectVerdict);
 
 test("runScenario finds and shrinks the stale read of a Raft", async () => {
   const runs = await runScenario("store-faults", { target: `${raft}:bug=read`, seeds: 30, out: temporaryFolder() });
   expect(runs.at(-1)?.failure).toMatch(/stale read.*shrunk +from \d{3} to \d\d? parts/s);
+});
+
+test("a search shrinks a result of a wrong type, and its plan replays", () => {
+  const cwd = temporaryFolder();
+  const search = ["sim", "--target", `${file}:mode=late-number`, "--search-runs", "1", "--drills", "0", "--out", "out"];
+  expectExit(cwd, [commandFile, ...search], 1, /violated result-types.*shrunk +from \d+ to \d parts/s);
+  const [shrunk = ""] = readdirSync(cwd, { recursive: true, encoding: "utf8" }).filter((it) =>
+    it.endsWith("shrunk.json"),
+  );
+  expectExit(cwd, [commandFile, "replay", shrunk], 1, /violated result-types.*it returned 7/);
 });
 
 test("the correct Raft holds and repeats, in a Node without addons", () => {

@@ -130,3 +130,14 @@ test("a debugger gets the sources and stops in a node, and the run stays the sam
   expect(seen).toEqual(expect.arrayContaining([new URL("relay-server.mjs", import.meta.url).href, "answer"]));
   expect(JSON.parse(await text(child.stdout))).toMatchObject({ verdict: "violated", digest: run?.digest });
 });
+
+test("a result of a wrong type after a fault is a finding", async () => {
+  const { failure } = (await runOf("late-number", [powerLoss(1_000)])) ?? expect.unreachable();
+  expect(failure).toMatch(
+    /result-types.*read\(".*"\) at n\d .*it returned 7.*Either the server has answered wrongly, or read in/s,
+  );
+});
+
+test("a result of a wrong type in the baseline run is a usage error", async () => {
+  await expect(runOf("numbers", [])).rejects.toThrow("read: it returned 7; return a string");
+});

@@ -81,7 +81,10 @@ export class StoreProcess {
     return this.#failure;
   }
 
-  /** From now on, a blocked process is a failure. Until then, `prepare` and `setUp` may block it. */
+  /**
+   * From now on, a blocked process is a failure. Until then, `prepare` and `setUp` may block it. A result of a wrong type is
+   * no longer a failure, because the run reports it.
+   */
   watch(): void {
     this.#pings ??= setInterval(() => {
       const block = this.#blocks.tick([...this.#waiting.values()].map(({ method }) => method));
@@ -154,8 +157,10 @@ export class StoreProcess {
     if (typeof message !== "object" || message === null) return;
     if ("stray" in message && isStrayFailure(message.stray, this.file)) {
       this.#failure ??= new OptionError(`${errorText(message.stray, this.file)}${this.#seeLog}`);
-    } else if ("mistake" in message) this.#failure ??= new OptionError(errorText(message.mistake, this.file));
-    else if ("result" in message) this.#waiting.get(message.id)?.settle(message.result);
+    } else if ("mistake" in message) {
+      const isFinding = message.mistake.isWrongResult && this.#pings !== undefined;
+      if (!isFinding) this.#failure ??= new OptionError(errorText(message.mistake, this.file));
+    } else if ("result" in message) this.#waiting.get(message.id)?.settle(message.result);
   }
 
   #tell(request: HostRequest): void {

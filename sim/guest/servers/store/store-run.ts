@@ -135,6 +135,7 @@ export class StoreRun {
         );
     };
     const failed: CallWorld["failed"] = (mistake) => {
+      if (mistake.isWrongResult && this.#world?.run.hasBegun) return;
       this.#failure ??= errorText(mistake, this.#store.script);
     };
     // The sandbox has replaced this timer.
