@@ -45,6 +45,7 @@ export const labelMeanings: { readonly [Name in Label]: string } = {
   original: "The command that repeats the run before shrinking.",
   confirm: "The command that confirms a fix, if the shrunk plan may show another bug.",
   repeat: "The command that replays the run. It sets only the variables that its arguments mention, and no secrets.",
+  debug: "The command that replays the run for a debugger, if a node computes without waiting.",
   accept: "The command that [accepts the failure](ci.md#accept-a-failure).",
   page: "The HTML report of one failure.",
   format: "The format of [a recorded history](histories.md).",
