@@ -41,7 +41,7 @@ const compared = (lines: readonly Fields[]): readonly Row[] =>
     unit: String(line["unit"]),
     ours: numberOf(line, "ours"),
     reference: numberOf(line, "etcd"),
-    ratio: numberOf(line, "ratio"),
+    ...(line["ratio"] !== null && { ratio: numberOf(line, "ratio") }),
   }));
 
 const versusEtcd = (file: string, ...args: string[]): Benchmark => ({
@@ -116,7 +116,7 @@ const mainRuns = 3;
 const mainRows: readonly Benchmark[] = [
   versusEtcd("one-client.ts"),
   only(/calls\/s/, load(3, "64,256")),
-  only(/^(memory|SIGKILL).* keys/, versusEtcd("large.ts", "--restarts", "5")),
+  versusEtcd("large.ts", "--restarts", "5"),
   only(/caught up, ms/, versusEtcd("catch-up.ts", "--rounds", "1")),
 ];
 
@@ -125,10 +125,9 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "load on one member": load(1),
   "load on three members": only(/^(?!put.* one client|.* clients, calls\/s)/, load(3)),
   watchers: versusEtcd("watchers.ts"),
-  "million keys": versusEtcd("large.ts", "--keys", "1000000", "--restarts", "1"),
+  "large stores": versusEtcd("at-scale.ts"),
   "cluster start": versusEtcd("start.ts"),
   commands: versusEtcd("commands.ts"),
-  "catch-up": only(/longest pause/, versusEtcd("catch-up.ts")),
   "API v2": versusEtcd("api-v2.ts"),
   failover: versusEtcd("failover.ts", "--freezes", "0"),
   snapshot: versusEtcd("snapshot.ts"),

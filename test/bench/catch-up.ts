@@ -1,7 +1,7 @@
 /*
  * A stopped follower restarts after the leader has compacted its log, so it needs a snapshot, while a client keeps
- * writing. Measures how long the follower takes to catch up, the longest pause of writes, and whether the leader
- * changed. Each round starts a new cluster, ours and the stock one in turns.
+ * writing. Measures how long the follower takes to catch up, and whether the leader changed.
+ * Each round starts a new cluster, ours and the stock one in turns.
  *
  *     npm run build && node --import tsx test/bench/catch-up.ts [--megabytes 100] [--rounds 3]
  */
@@ -29,7 +29,6 @@ const { values } = parseArgs({
 
 interface Figures {
   readonly caughtUpMs: number;
-  readonly longestPauseMs: number;
   readonly elections: number;
 }
 
@@ -46,14 +45,10 @@ async function figuresOf(cluster: Cluster): Promise<Figures> {
   const absence = await missWrites(cluster, Number(values.megabytes) * 10, 100_000);
   await outrunLog(absence);
   const client = new BenchClient(absence.leader.clientPort);
-  let longestPauseMs = 0;
   let running = true;
   const writer = (async () => {
-    for (let lastMs = performance.now(); running; ) {
+    while (running) {
       await client.ask(putOf("beside", new Uint8Array(8)));
-      const now = performance.now();
-      longestPauseMs = Math.max(longestPauseMs, now - lastMs);
-      lastMs = now;
       await pause(2);
     }
   })();
@@ -61,7 +56,7 @@ async function figuresOf(cluster: Cluster): Promise<Figures> {
   running = false;
   await writer;
   client.close();
-  return { caughtUpMs: ms, longestPauseMs, elections };
+  return { caughtUpMs: ms, elections };
 }
 
 const own: Figures[] = [];
@@ -76,7 +71,6 @@ function row(what: string, unit: string, field: keyof Figures, summary = median)
   print({ what: `${of}: ${what}`, unit, ours: figure(own), reference: figure(reference), better: "less" });
 }
 row("from its start to caught up", "ms", "caughtUpMs");
-row("longest pause of a client's writes meanwhile", "ms", "longestPauseMs");
 if ([...own, ...reference].some(({ elections }) => elections > 0)) {
   row("elections meanwhile", "terms", "elections", (counts) => Math.max(...counts));
 } else process.stderr.write("the leader did not change\n");

@@ -1,7 +1,6 @@
 /*
  * Measures a member with many keys: its memory, and the time from SIGKILL to the first acknowledged put after a restart.
- * Snapshots have compacted the log. Our member and a stock etcd
- * get one put for each key, first for a tenth of the keys and then for the rest. Then they are restarted in turns.
+ * Snapshots have compacted the log. Our member and a stock etcd get one put for each key, and are then restarted in turns.
  *
  *     npm run build && node --import tsx test/bench/large.ts [--keys 100000] [--value 256] [--restarts 3]
  *
@@ -20,7 +19,6 @@ const { values } = parseArgs({
   options: { keys: historyFlags.keys, value: historyFlags.value, restarts: historyFlags.restarts },
 });
 const keys = Number(values.keys);
-const tenth = Math.floor(keys / 10);
 
 async function emptyNodeMb(): Promise<number> {
   const child = spawn(process.execPath, ["--eval", "console.log(); process.stdin.resume()"]);
@@ -32,11 +30,10 @@ async function emptyNodeMb(): Promise<number> {
 
 type Memory = Found<{ readonly mb: number }>;
 
-/** Puts the keys with from ≤ number < to. */
-const fill = (pair: Pair, from: number, to: number): Promise<Memory> =>
+const fill = (pair: Pair): Promise<Memory> =>
   pair.inTurns(1, async (cluster) => {
     const server = onlyServer(cluster);
-    await fillFast(server.clientPort, { revisions: String(to - from), keys: "0", value: values.value }, from);
+    await fillFast(server.clientPort, { revisions: values.keys, keys: "0", value: values.value });
     await pause(1_000);
     return { mb: residentMb(server) };
   });
@@ -55,9 +52,7 @@ function printMemory(what: string, memory: Memory): void {
 }
 
 await sideBySide(1, ["--quota-backend-bytes", "8000000000"], async (pair) => {
-  const empty = await pair.inTurns(1, async (cluster) => ({ mb: residentMb(onlyServer(cluster)) }));
-  const few = await fill(pair, 0, tenth);
-  const all = await fill(pair, tenth, keys);
+  const all = await fill(pair);
   const starts = await pair.inTurns(Number(values.restarts), async (cluster) => {
     const server = onlyServer(cluster);
     await server.kill("SIGKILL");
@@ -67,11 +62,7 @@ await sideBySide(1, ["--quota-backend-bytes", "8000000000"], async (pair) => {
     return { firstPutMs: performance.now() - killedMs, mb: residentMb(server) };
   });
   const of = `${keys.toLocaleString("en")} keys of ${values.value} bytes`;
-  printMemory("memory, empty", empty);
   printMemory(`memory, ${of}`, all);
-  const growth = `growth of memory from ${tenth.toLocaleString("en")} to ${keys.toLocaleString("en")} keys`;
-  printBoth(growth, "factor", (side) => mbOf(all, side) / mbOf(few, side));
-  printBoth(growth, "bytes a key", (side) => (1e6 * (mbOf(all, side) - mbOf(few, side))) / (keys - tenth));
   printMedians(starts, "firstPutMs", { what: `SIGKILL to first put, ${of}`, unit: "ms, median", better: "less" });
   printMemory(`memory after that restart, ${of}`, starts);
 });

@@ -4,7 +4,7 @@
  * share a few connections. A run calls one method; answers are counted, not decoded.
  *
  *     node --import tsx test/bench/load.ts --port 2379[,2380…] [--call put|range] [--clients 64] [--connections 4]
- *         [--seconds 5] [--warmup 2] [--keys 10000] [--first-key 0] [--value 256] [--calls N]
+ *         [--seconds 5] [--warmup 2] [--keys 10000] [--value 256] [--calls N]
  *
  * With --calls it stops after N answers instead of after --seconds.
  *
@@ -25,8 +25,6 @@ export interface LoadOptions {
   readonly callsMax?: number;
   /** Number of keys, used in turn. 0: each call uses a new key. */
   readonly keys: number;
-  /** Number of the key to begin with. Absent: 0. */
-  readonly firstKey?: number;
   readonly valueBytes: number;
   /** Called once, when the warm-up ends. */
   readonly onWarm?: () => void;
@@ -74,9 +72,9 @@ export async function runLoad(options: LoadOptions): Promise<LoadResult> {
 const after = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Returns a function that encodes the next request as a gRPC message with its five-byte prefix. */
-function requests({ call, keys, firstKey = 0, valueBytes }: LoadOptions): () => Buffer {
+function requests({ call, keys, valueBytes }: LoadOptions): () => Buffer {
   const value = call === "put" ? Buffer.alloc(valueBytes, 0x76) : undefined;
-  let number = firstKey;
+  let number = 0;
   return () => {
     const key = Buffer.from(`load/${String(number++).padStart(9, "0")}`, "latin1");
     if (keys > 0 && number >= keys) number = 0;
@@ -363,7 +361,6 @@ if (process.argv[1] === import.meta.filename) {
       seconds: { type: "string", default: "5" },
       warmup: { type: "string", default: "2" },
       keys: { type: "string", default: "10000" },
-      "first-key": { type: "string", default: "0" },
       value: { type: "string", default: "256" },
       calls: { type: "string" },
     },
@@ -376,7 +373,6 @@ if (process.argv[1] === import.meta.filename) {
     durationMs: 1_000 * Number(values.seconds),
     warmupMs: 1_000 * Number(values.warmup),
     keys: Number(values.keys),
-    firstKey: Number(values["first-key"]),
     valueBytes: Number(values.value),
     ...(values.calls === undefined ? {} : { callsMax: Number(values.calls) }),
     onWarm: () => process.stdout.write("warm\n"),

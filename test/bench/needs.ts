@@ -43,6 +43,7 @@ const release: Need = {
 
 const needs: { readonly [file: string]: readonly Need[] } = {
   "api-v2.ts": [etcd],
+  "at-scale.ts": [etcd, etcdctl, program(stockTool("etcdutl"), etcdRemedy)],
   "catch-up.ts": [etcd],
   "checking.ts": [],
   "cluster-runs.ts": [],

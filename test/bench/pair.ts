@@ -18,7 +18,17 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { type LoadResult, runLoad } from "./load.ts";
 import { requireNeedsOf } from "./needs.ts";
-import { type Cluster, cpuOfCluster, leaderOf, median, ours, root, startCluster, stock } from "./servers.ts";
+import {
+  type Cluster,
+  cpuOfCluster,
+  leaderOf,
+  median,
+  otherBuild,
+  ours,
+  root,
+  startCluster,
+  stock,
+} from "./servers.ts";
 
 const { values } = parseArgs({
   options: {
@@ -113,10 +123,7 @@ async function main(): Promise<void> {
   try {
     clusters.push(await startCluster(ours, members));
     if (hasStock) clusters.push(await startCluster(stock, members));
-    if (hasOther) {
-      const command = [values.node ?? process.execPath, values.dist ?? join(root, "dist/faultline.js"), "etcd"];
-      clusters.push(await startCluster({ name: "other", command }, members));
-    }
+    if (hasOther) clusters.push(await startCluster(otherBuild(values), members));
     const [calls, counts] = [values.calls.split(","), values.clients.split(",").map(Number)];
     await compare(clusters, { call: calls[0] ?? "put", clients: counts[0] ?? 1, isWarm: false });
     for (const call of calls) {

@@ -42,7 +42,9 @@ export const mainSection = "main rows";
 
 export function formatNumber(value: number | undefined): string {
   if (value === undefined) return "";
-  return value < 100 ? value.toFixed(value < 1 ? 2 : 1) : Math.round(value).toLocaleString("en");
+  return value < 100 && !Number.isInteger(value)
+    ? value.toFixed(value < 1 ? 2 : 1)
+    : Math.round(value).toLocaleString("en");
 }
 
 export const formatRatio = ({ ratio, range }: Row): string =>

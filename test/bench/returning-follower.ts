@@ -2,7 +2,7 @@
  * The steps that benchmarks of a returning follower share: it is killed, misses writes, and starts again.
  */
 import { randomBytes } from "node:crypto";
-import { BenchClient, type Cluster, leaderOf, pause, putOf, type Server } from "./servers.ts";
+import { BenchClient, type Cluster, leaderOf, pause, putOf, type Server, statusOf } from "./servers.ts";
 
 /** With these flags, {@link outrunLog} makes the leader drop the entries that the follower needs. */
 export const shortLogFlags = ["--snapshot-count", "1000"];
@@ -12,18 +12,25 @@ export interface Absence {
   readonly away: Server;
 }
 
-/** Kills a follower, then writes `count` random values. */
-export async function missWrites(cluster: Cluster, count: number, valueBytes: number): Promise<Absence> {
+/** Returns the leader, and the follower that will be away. */
+export async function rolesOf(cluster: Cluster): Promise<Absence> {
   const leader = await leaderOf(cluster);
   const away = cluster.servers.find((server) => server !== leader);
   if (away === undefined) throw new Error("expected a follower");
+  return { leader, away };
+}
+
+/** Kills a follower, then writes `count` random values. */
+export async function missWrites(cluster: Cluster, count: number, valueBytes: number): Promise<Absence> {
+  const { leader, away } = await rolesOf(cluster);
   await away.kill("SIGKILL");
   await write(leader, "large/", count, randomBytes(valueBytes));
   return { leader, away };
 }
 
 /** Writes more entries than etcd and Faultline keep for slow followers, so that the follower needs a snapshot. */
-export const outrunLog = ({ leader }: Absence): Promise<void> => write(leader, "small/", 12_000, new Uint8Array(8));
+export const outrunLog = ({ leader }: Absence, entries = 12_000): Promise<void> =>
+  write(leader, "small/", entries, new Uint8Array(8));
 
 async function write(leader: Server, prefix: string, count: number, value: Uint8Array): Promise<void> {
   const client = new BenchClient(leader.clientPort);
@@ -42,18 +49,7 @@ export async function catchUp({ leader, away }: Absence): Promise<{ readonly ms:
   const startedMs = performance.now();
   away.start();
   // A call fails while the member does not serve yet.
-  while (((await statusOf(away).catch(() => undefined))?.applied ?? 0) < before.applied) await pause(20);
+  while (((await statusOf(away).catch(() => undefined))?.appliedIndex ?? 0) < before.appliedIndex) await pause(20);
   const ms = performance.now() - startedMs;
-  return { ms, elections: (await statusOf(leader)).term - before.term };
-}
-
-async function statusOf(server: Server): Promise<{ readonly term: number; readonly applied: number }> {
-  const client = new BenchClient(server.clientPort);
-  try {
-    const { answer } = await client.ask({ type: "status" }, 2_000);
-    if (answer.type !== "status") throw new Error(`expected a status, not ${answer.type}`);
-    return { term: answer.raftTerm, applied: answer.appliedIndex };
-  } finally {
-    client.close();
-  }
+  return { ms, elections: (await statusOf(leader)).raftTerm - before.raftTerm };
 }

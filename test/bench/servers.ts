@@ -8,7 +8,7 @@ import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:h
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
-import { type Answer, bytesOfText, type Header, noLease, type Request } from "../../core/index.ts";
+import { type Answer, bytesOfText, type Header, noLease, type PutRequest, type Request } from "../../core/index.ts";
 import { unaryCalls } from "../../core/wire/calls.ts";
 
 export const root = join(import.meta.dirname, "../..");
@@ -20,6 +20,12 @@ export interface Target {
 }
 export const ours: Target = { name: "ours", command: [process.execPath, join(root, "dist/faultline.js"), "etcd"] };
 export const stock: Target = { name: "etcd", command: [process.env["FAULTLINE_ETCD"] || "etcd"] };
+
+/** Another build of Faultline, or this one on another Node. */
+export const otherBuild = (other: { readonly dist?: string; readonly node?: string }): Target => ({
+  name: "other",
+  command: [other.node ?? process.execPath, other.dist ?? join(root, "dist/faultline.js"), "etcd"],
+});
 
 /** For example "etcd 3.7.4". */
 export function stockRelease(): string {
@@ -38,6 +44,8 @@ export interface Server {
   readonly clientPort: number;
   readonly peerPort: number;
   readonly dataDirectory: string;
+  /** Its name, directory and peers, which a restore needs too. */
+  readonly identityFlags: readonly string[];
   readonly pid: number;
   /** Starts the process, or starts it again after it ended. */
   start(): void;
@@ -51,11 +59,17 @@ export interface Cluster {
   close(): Promise<void>;
 }
 
+/** Takes the arguments of {@link plannedCluster}. */
+export const startCluster = async (...plan: Parameters<typeof plannedCluster>): Promise<Cluster> =>
+  started(await plannedCluster(...plan));
+
 /**
+ * Returns a cluster whose members have not started yet.
+ *
  * @param flags for every member, in addition to names, directories and addresses
  * @param proxyOf opens a proxy in front of a peer port, and returns its port. Other members then use that port.
  */
-export async function startCluster(
+export async function plannedCluster(
   target: Target,
   members: number,
   flags: readonly string[] = [],
@@ -72,10 +86,14 @@ export async function startCluster(
   const servers = names.map((name, number) => {
     const client = `http://127.0.0.1:${ports[2 * number]}`;
     const dataDirectory = join(directory, name);
+    const identityFlags = [
+      ...["--name", name, "--data-dir", dataDirectory, "--initial-cluster", initial],
+      ...["--initial-advertise-peer-urls", advertised[number] ?? ""],
+    ];
     const all = [
-      ...["--name", name, "--data-dir", dataDirectory, "--initial-cluster", initial, "--log-level", "error"],
+      ...identityFlags,
       ...["--listen-client-urls", client, "--advertise-client-urls", client],
-      ...["--listen-peer-urls", peerUrls[number] ?? "", "--initial-advertise-peer-urls", advertised[number] ?? ""],
+      ...["--listen-peer-urls", peerUrls[number] ?? "", "--log-level", "error"],
       ...flags,
     ];
     return new Member(target, {
@@ -83,10 +101,11 @@ export async function startCluster(
       clientPort: ports[2 * number] ?? 0,
       peerPort: ports[2 * number + 1] ?? 0,
       dataDirectory,
+      identityFlags,
       args: all,
     });
   });
-  const cluster = {
+  return {
     target,
     servers,
     async close() {
@@ -94,9 +113,13 @@ export async function startCluster(
       rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
     },
   };
+}
+
+/** Starts all members, and waits until they are healthy. Closes the cluster if that fails. */
+export async function started(cluster: Cluster): Promise<Cluster> {
   try {
-    for (const server of servers) server.start();
-    for (const server of servers) await healthy(server);
+    for (const server of cluster.servers) server.start();
+    for (const server of cluster.servers) await healthy(server);
     return cluster;
   } catch (error) {
     await cluster.close();
@@ -109,19 +132,18 @@ class Member implements Server {
   readonly clientPort: number;
   readonly peerPort: number;
   readonly dataDirectory: string;
+  readonly identityFlags: readonly string[];
   readonly #target: Target;
   readonly #args: readonly string[];
   #child: ChildProcess | undefined;
 
-  constructor(
-    target: Target,
-    options: Pick<Server, "name" | "clientPort" | "peerPort" | "dataDirectory"> & { readonly args: readonly string[] },
-  ) {
+  constructor(target: Target, options: Omit<Server, "pid" | "start" | "kill"> & { readonly args: readonly string[] }) {
     this.#target = target;
     this.name = options.name;
     this.clientPort = options.clientPort;
     this.peerPort = options.peerPort;
     this.dataDirectory = options.dataDirectory;
+    this.identityFlags = options.identityFlags;
     this.#args = options.args;
   }
 
@@ -158,6 +180,15 @@ export async function healthy(server: Server): Promise<void> {
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
+/** Waits for a condition. It throws after five minutes, so that a broken cluster does not hang a benchmark. */
+export async function until(what: string, isMet: () => Promise<boolean>): Promise<void> {
+  const deadlineMs = performance.now() + 300_000;
+  while (!(await isMet())) {
+    if (performance.now() > deadlineMs) throw new Error(`waited five minutes in vain until ${what}`);
+    await pause(20);
+  }
+}
+
 /** User and system time since the start. Linux counts in hundredths of a second. */
 export function cpuMs({ pid }: Pick<Server, "pid">): number {
   const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
@@ -167,8 +198,13 @@ export function cpuMs({ pid }: Pick<Server, "pid">): number {
 
 export const cpuOfCluster = ({ servers }: Cluster): number => servers.reduce((sum, server) => sum + cpuMs(server), 0);
 
-export function residentMb({ pid }: Pick<Server, "pid">): number {
-  const line = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];
+export const residentMb = ({ pid }: Pick<Server, "pid">): number => memoryMb(pid, "VmRSS");
+
+/** The resident size without the pages of files, which the system can take back. */
+export const anonymousMb = ({ pid }: Pick<Server, "pid">): number => memoryMb(pid, "RssAnon");
+
+function memoryMb(pid: number, field: string): number {
+  const line = new RegExp(`${field}:\\s+(\\d+) kB`).exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];
   return Math.round(Number(line ?? 0) / 1_000);
 }
 
@@ -192,11 +228,15 @@ export class BenchClient {
   /** Resolves with the answer. Throws when the server refuses the call or the connection ends. */
   async ask(request: Request, timeoutMs = 10_000): Promise<Answered> {
     const call = unaryCalls[request.type];
-    const stream = this.open(call.path);
+    return call.decodeAnswer(await this.call(call.path, call.encodeRequest(request), timeoutMs));
+  }
+
+  /** The same with encoded messages. */
+  call(path: string, request: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
+    const stream = this.open(path);
     stream.setTimeout(timeoutMs, () => stream.close());
-    stream.end(framed(call.encodeRequest(request)));
-    const bytes = await answerOf(stream);
-    return call.decodeAnswer(bytes);
+    stream.end(framed(request));
+    return answerOf(stream);
   }
 
   /** Opens a stream. The caller writes framed messages and reads the replies. */
@@ -252,7 +292,7 @@ export function framed(message: Uint8Array): Buffer {
   return bytes;
 }
 
-export const putOf = (key: string, value: Uint8Array): Request => ({
+export const putOf = (key: string, value: Uint8Array): PutRequest => ({
   ...{ type: "put", key: bytesOfText(key), value, lease: noLease },
   ...{ prevKv: false, ignoreValue: false, ignoreLease: false },
 });
@@ -273,7 +313,7 @@ export async function fill(port: number, keys: number, valueBytes: number): Prom
 }
 
 /** Puts `keys` different keys in transactions of 100, which takes less time than single puts. */
-export async function fillByTransactions(port: number, keys: number, valueBytes: number, lease = 0n): Promise<void> {
+export async function fillByTransactions(port: number, keys: number, valueBytes: number): Promise<void> {
   const client = new BenchClient(port);
   const value = new Uint8Array(valueBytes).fill(0x76);
   const perTransaction = 100;
@@ -283,9 +323,9 @@ export async function fillByTransactions(port: number, keys: number, valueBytes:
       for (let from = next; from < keys; from = next) {
         next += perTransaction;
         const success = Array.from({ length: perTransaction }, (_none, number) => {
-          return { ...putOf(`key/${String(from + number).padStart(9, "0")}`, value), lease };
+          return putOf(`key/${String(from + number).padStart(9, "0")}`, value);
         });
-        await client.ask({ type: "txn", compares: [], success, failure: [] } as Request, 60_000);
+        await client.ask({ type: "txn", compares: [], success, failure: [] }, 60_000);
       }
     }),
   );
@@ -300,27 +340,40 @@ export const historyFlags = {
   restarts: { type: "string", default: "3" },
 } as const;
 
-/**
- * Writes `revisions` puts to `keys` keys in turn, with the load generator in a separate process.
- *
- * @param firstKey number of the key to begin with
- */
+/** Writes `revisions` puts to `keys` keys in turn, with the load generator in a separate process. */
 export async function fillFast(
   port: number,
   load: { readonly revisions: string; readonly keys: string; readonly value: string },
-  firstKey = 0,
 ): Promise<void> {
   const generator = spawn(
     process.execPath,
     [
       ...["--import", "tsx", join(import.meta.dirname, "load.ts"), "--port", String(port), "--call", "put"],
       ...["--clients", "256", "--calls", load.revisions, "--keys", load.keys, "--value", load.value],
-      ...["--first-key", String(firstKey)],
     ],
     { cwd: root, stdio: ["ignore", "ignore", "inherit"] },
   );
   const code = await new Promise((resolve) => generator.once("close", resolve));
   if (code !== 0) throw new Error(`the load generator ended with ${code}`);
+}
+
+type Status = Extract<Answer, { readonly type: "status" }> & { readonly revision: number };
+
+export async function statusOf({ clientPort }: Server, timeoutMs = 2_000): Promise<Status> {
+  const client = new BenchClient(clientPort);
+  try {
+    const { header, answer } = await client.ask({ type: "status" }, timeoutMs);
+    if (answer.type !== "status") throw new Error(`expected a status, not ${answer.type}`);
+    return { ...answer, revision: header.revision };
+  } finally {
+    client.close();
+  }
+}
+
+/** The highest term of the members, which must all run. */
+export async function termOf({ servers }: Cluster): Promise<number> {
+  const statuses = await Promise.all(servers.map((server) => statusOf(server, 60_000)));
+  return Math.max(...statuses.map(({ raftTerm }) => raftTerm));
 }
 
 /** Waits until a member leads, and returns it. */
@@ -352,7 +405,7 @@ export interface Compared {
   readonly better: "more" | "less";
 }
 
-/** Prints one JSON object on a line. A ratio of 1 or more means that ours is not worse. */
+/** Prints one JSON object on a line. A ratio of 1 or more means that ours is not worse. A division by 0 gives null. */
 export function print({ what, unit, ours: own, reference, better }: Compared): void {
   const ratio = Number((better === "more" ? own / reference : reference / own).toFixed(2));
   const shown = (value: number): number => Number(value.toPrecision(value < 100 ? 3 : 6));

@@ -17,15 +17,19 @@ export interface Pair {
   inTurns<Figure>(rounds: number, measure: (cluster: Cluster) => Promise<Figure>): Promise<Found<Figure>>;
 }
 
-/** @param flags additional flags for the members of both clusters */
+/**
+ * @param flags additional flags for the members of both clusters
+ * @param reference the program of the other cluster
+ */
 export async function sideBySide(
   members: number,
   flags: readonly string[],
   body: (pair: Pair) => Promise<void>,
+  reference = stock,
 ): Promise<void> {
   const clusters: Cluster[] = [];
   try {
-    for (const target of [ours, stock]) clusters.push(await startCluster(target, members, flags));
+    for (const target of [ours, reference]) clusters.push(await startCluster(target, members, flags));
     await body({
       async each(visit) {
         for (const cluster of clusters) await visit(cluster);

@@ -3,16 +3,17 @@
  * receives the event. Our member and a stock etcd run at the same time and are measured in turns.
  *
  *     npx tsc -b && node --import tsx test/bench/watchers.ts [--watchers 1000] [--rate 20] [--seconds 5] [--rounds 2]
+ *         [--dist <other checkout>/dist/faultline.js]
+ *
+ * --dist replaces the stock etcd by another build of Faultline, whose figures are then in the field `etcd`.
  */
 import type { ClientHttp2Stream } from "node:http2";
 import { parseArgs } from "node:util";
 import { bytesOfText } from "../../core/index.ts";
 import { streamCalls } from "../../core/wire/calls.ts";
 import { requireNeedsOf } from "./needs.ts";
-import { BenchClient, framed, pause, print, putOf, quantile, type Server } from "./servers.ts";
-import { onlyServer, sideBySide } from "./side-by-side.ts";
-
-requireNeedsOf(import.meta.filename);
+import { BenchClient, framed, otherBuild, pause, print, putOf, quantile, type Server, stock } from "./servers.ts";
+import { onlyServer, type Pair, sideBySide } from "./side-by-side.ts";
 
 const { values } = parseArgs({
   options: {
@@ -20,8 +21,10 @@ const { values } = parseArgs({
     rate: { type: "string", default: "20" },
     seconds: { type: "string", default: "5" },
     rounds: { type: "string", default: "2" },
+    dist: { type: "string" },
   },
 });
+if (values.dist === undefined) requireNeedsOf(import.meta.filename);
 const watchers = Number(values.watchers);
 /** Streams share connections, as the watches of one client process do. */
 const streamsPerConnection = 100;
@@ -75,7 +78,7 @@ async function round(server: Server): Promise<number[]> {
   }
 }
 
-await sideBySide(1, [], async (pair) => {
+async function compare(pair: Pair): Promise<void> {
   const rounds = await pair.inTurns(Number(values.rounds), (cluster) => round(onlyServer(cluster)));
   const [own, reference] = [rounds.own.flat(), rounds.reference.flat()];
   const what = `one writer at ${values.rate} puts/s, ${watchers} watchers`;
@@ -83,5 +86,7 @@ await sideBySide(1, [], async (pair) => {
     const unit = `ms, p${100 * part}`;
     print({ what, unit, ours: quantile(own, part), reference: quantile(reference, part), better: "less" });
   }
-});
+}
+
+await sideBySide(1, [], compare, values.dist === undefined ? stock : otherBuild(values));
 process.exit(0);
