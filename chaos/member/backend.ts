@@ -292,7 +292,7 @@ export class LmdbBackend implements Backend {
   close(): void {
     this.#install?.abort();
     this.#environment.closed = true;
-    void closeEnvironment(this.#environment);
+    closeEnvironment(this.#environment);
   }
 }
 

@@ -12,7 +12,7 @@ import { syncDirectory } from "../disk/sync.ts";
 import { BackendError } from "../start-error.ts";
 import { discard, type Environment, lmdbRange, openUnchecked, pooledDatabase } from "./lmdb-environment.ts";
 import { LmdbWriter } from "./lmdb-writer.ts";
-import { removeContent } from "./removal.ts";
+import { removeContent, reportFailedRemoval } from "./removal.ts";
 
 type Bytes = Uint8Array;
 
@@ -107,7 +107,7 @@ export class Install implements BackendInstall {
     if (!this.#open) return;
     this.#open = false;
     this.#file.close();
-    if (this.#environment === undefined) void removeContent(this.#directory);
+    if (this.#environment === undefined) removeContent(this.#directory).catch(reportFailedRemoval);
     else discard(this.#environment);
   }
 

@@ -12,7 +12,7 @@ import { syncDirectory } from "../disk/sync.ts";
 import { BackendError, replacementRemedy } from "../start-error.ts";
 import { openPooled, type PooledDatabase } from "./buffer-pool.ts";
 import { problemOfBackend } from "./check.ts";
-import { removeContent } from "./removal.ts";
+import { removeContent, reportFailedRemoval } from "./removal.ts";
 
 type Bytes = Uint8Array;
 type Range = { readonly from: Bytes; readonly to: Bytes | undefined };
@@ -28,7 +28,7 @@ export interface Environment {
   views: number;
   replaced: boolean;
   closed: boolean;
-  /** Set by {@link discard}. Resolves when the space of the files is free. */
+  /** Set by {@link discard}. Resolves when the space of the files is free, or a failure was reported. */
   removal?: Promise<void>;
 }
 
@@ -121,13 +121,13 @@ export function pooledDatabase({ root, pooled }: Environment, bucket: Bucket): P
 }
 
 /** Closes an environment. Everything that matters was committed before, so a failure has no consequence. */
-export function closeEnvironment({ root }: Environment): Promise<void> {
-  return root.close().catch(() => {});
+export function closeEnvironment({ root }: Environment): void {
+  root.close().catch(() => {});
 }
 
 /** Closes an environment without views and removes its files. */
 export function discard(environment: Environment): void {
-  environment.removal = removeContent(environment.directory, closeEnvironment(environment));
+  environment.removal = removeContent(environment.directory, environment.root.close()).catch(reportFailedRemoval);
 }
 
 interface TreeStats {

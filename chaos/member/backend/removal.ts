@@ -16,7 +16,7 @@ const atOnceBytesMax = 4 * 1024 * 1024;
  * Frees the name of the directory at once. What a crash leaves of it has the ending `.part`, so the next start removes it.
  *
  * @param closed resolves when this process has closed the files; otherwise their last close would do the work
- * @returns resolves when the space is free, or a failure was reported. The member does not depend on the removal.
+ * @returns resolves when the space is free
  * @throws if the name cannot be freed
  */
 export function removeContent(directory: string, closed: Promise<void> = Promise.resolve()): Promise<void> {
@@ -27,9 +27,10 @@ export function removeContent(directory: string, closed: Promise<void> = Promise
   }
   const aside = `${directory}.${randomUUID()}.part`;
   renameSync(directory, aside);
-  return closed
-    .then(() => rm(aside, { recursive: true, force: true }))
-    .catch((error: unknown) =>
-      writeToStandardError(`cannot remove ${aside}: ${messageOf(error)}; the next start tries again\n`),
-    );
+  return closed.then(() => rm(aside, { recursive: true, force: true }));
+}
+
+/** The member does not depend on a removal, so it continues after a failed one. */
+export function reportFailedRemoval(error: unknown): void {
+  writeToStandardError(`cannot remove an old backend: ${messageOf(error)}; the next start tries again\n`);
 }

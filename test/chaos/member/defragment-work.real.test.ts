@@ -185,3 +185,15 @@ test("an aborted snapshot and a replaced backend are removed on a thread, while 
   expect(readdirSync(directory)).toEqual(["db-2"]);
   expect(backend.get("key", keyOf(0))).toEqual(keyOf(7));
 });
+
+test("a failed removal is reported, and the next start repeats it", async () => {
+  write(5 * mib);
+  vi.spyOn(fsPromises, "rm").mockRejectedValue(new Error("EIO"));
+  const writes = vi.spyOn(fs, "writeSync");
+  syncBuiltinESMExports();
+  await defragment(backend);
+  const errors = writes.mock.calls.filter(([handle]) => handle === 2).map(([, text]) => String(text));
+  expect(errors).toEqual(["cannot remove an old backend: EIO; the next start tries again\n"]);
+  expect(readdirSync(directory)).toHaveLength(2);
+  expectRecovery();
+});
