@@ -41,9 +41,6 @@ export interface MemberConfig {
   readonly watchRevisionsPerReplyMax: number;
   readonly watchBytesPerReplyMax: number;
   readonly watchersPerCatchUpMax: number;
-  readonly watchBytesPerCatchUpMax: number;
-  readonly watchVainReadsPerCatchUpMax: number;
-  readonly watchCatchUpMs: number;
   readonly watchProgressMs: number;
   readonly leaseCheckMs: number;
   readonly leaseRevokesPerCheckMax: number;
@@ -233,7 +230,7 @@ export const memberConfigFields = {
     "count",
     1_000,
     [1, 1_000_000],
-    "Keys that writes change or read in one step; each entry and each 4 KiB count as one more. At the limit they continue in the next step. So do the events of a revision, the key list of a lease, and hashes that members compare.",
+    "Keys that writes change or read in one step; each entry and each 4 KiB count as one more. At the limit they continue in the next step. A reply to a watch counts as one key. Background work, such as a compaction, gets a quarter of this limit plus what the writes have used.",
   ),
   thresholdMax: count(
     "count",
@@ -293,33 +290,20 @@ export const memberConfigFields = {
     "count",
     1_000,
     [1, 1_000_000],
-    "Revisions in one catch-up reply. A revision is never split.",
+    "Revisions in one reply to a watch. A revision is never split.",
   ),
   watchBytesPerReplyMax: count(
     "bytes",
     mib,
     [1, 1024 * mib],
-    "Size of the keys and values in one catch-up reply. A revision is never split.",
+    "Size of the keys and values in one reply to a watch. A revision is never split.",
   ),
   watchersPerCatchUpMax: count(
     "count",
     512,
     [1, 1_000_000],
-    "Watches served in one catch-up round. The others wait for the next.",
+    "Watches in one catch-up round, which share what they read. The others wait for the next.",
   ),
-  watchBytesPerCatchUpMax: count(
-    "bytes",
-    4 * mib,
-    [1, 1024 * mib],
-    "Size of the keys and values sent to watches that catch up, per interval; also the size read without finding a wanted event. At the limit the watches wait.",
-  ),
-  watchVainReadsPerCatchUpMax: count(
-    "count",
-    10_000,
-    [1, 100_000_000],
-    "Changes read per interval that the watch did not want. At the limit, watches that found nothing in their last part of history wait.",
-  ),
-  watchCatchUpMs: count("ms", 100, [1, 60_000], "Interval between catch-up rounds."),
   watchProgressMs: count(
     "ms",
     600_000,
@@ -372,13 +356,13 @@ export const memberConfigFields = {
     "entries",
     1_000,
     [1, 1_000_000],
-    "Stored revisions read by one step of a compaction. There is at most one step per tick.",
+    "Stored revisions that a compaction reads in one step, if the step's budget allows so many (etcd: compaction-batch-limit).",
   ),
   compactionPauseMs: count(
     "ms",
     10,
     [0, 3_600_000],
-    "Minimum time between two steps of a compaction (etcd: compaction-sleep-interval).",
+    "Pause between two steps of a compaction of etcd (compaction-sleep-interval). Faultline's member makes no pause.",
   ),
   autoCompactionPeriodMs: count(
     "ms",
@@ -469,6 +453,9 @@ export const memberConfigFields = {
     meaning: "The leader promotes learners that have started and caught up, one at a time, including demoted voters.",
   },
 } as const satisfies { readonly [Name in keyof MemberConfig]: NumberField | SwitchField };
+
+/** Settings without an effect. Plans may still name them. */
+export const retiredSettings = ["watchBytesPerCatchUpMax", "watchVainReadsPerCatchUpMax", "watchCatchUpMs"] as const;
 
 const configFields = Object.entries(memberConfigFields) as [keyof MemberConfig, NumberField | SwitchField][];
 

@@ -26,6 +26,7 @@ export {
   defaultMemberConfig,
   type MemberConfig,
   memberConfigFields,
+  retiredSettings,
 } from "./config.ts";
 export { type MemberCounts, ttlPowerMax } from "./counts.ts";
 export { type CoveragePoint, coveragePoints } from "./coverage/points.ts";

@@ -46,6 +46,7 @@ import type { StreamRequestHandler } from "./server/requests/stream-request-hand
 import { RollbackDetector } from "./server/rollback.ts";
 import type { Snapshots } from "./server/snapshots.ts";
 import type { StatusEvents } from "./server/status-events.ts";
+import { type BackgroundWork, hasWork, type StepBudget } from "./step-budget.ts";
 import type { OpenedLog } from "./storage/open-log.ts";
 import type { WatchHub } from "./watch/hub.ts";
 
@@ -54,6 +55,8 @@ export class Member extends MemberView {
   readonly #identity: MemberIdentity;
   readonly #incarnation: number;
   readonly #config: MemberConfig;
+  readonly #budget: StepBudget;
+  readonly #background: readonly BackgroundWork[];
   readonly #machine: StateMachine;
   readonly #raft: Raft;
   readonly #outbox: Outbox;
@@ -91,6 +94,8 @@ export class Member extends MemberView {
     this.#machine = machine;
     this.#onApplied = start.onApplied;
     this.#nowMs = start.nowMs;
+    this.#budget = modules.budget;
+    this.#background = modules.background;
     this.#raft = modules.raft;
     this.#outbox = modules.outbox;
     this.#proposals = modules.proposals;
@@ -130,13 +135,10 @@ export class Member extends MemberView {
     return { member, outputs: member.#outbox.take() };
   }
 
-  /** True when work did not fit into the last step. A step without inputs continues it. */
+  /** True when work did not fit into the last step. The world must soon run another, with or without inputs. */
   get hasPostponed(): boolean {
     return (
-      this.#reads.hasPostponed ||
-      this.#requestHandler.hasLongReads ||
-      this.#applier.isBusy ||
-      this.#hub.work.size + this.#leaseCalls.work.size + this.#corruption.work.size > 0
+      this.#reads.hasPostponed || this.#requestHandler.hasLongReads || this.#applier.isBusy || hasWork(this.#background)
     );
   }
 
@@ -151,8 +153,7 @@ export class Member extends MemberView {
    * wait for that one write.
    */
   stepAll(inputs: readonly Input[]): readonly Output[] {
-    this.#outbox.beginStep();
-    this.#applier.beginStep();
+    this.#budget.beginStep();
     const wasLoading = this.#applier.isLoading;
     this.#takeAll(inputs);
     if (wasLoading) this.#continueLoad();
@@ -187,9 +188,8 @@ export class Member extends MemberView {
 
   #continuePostponed(): void {
     this.#servePostponed();
-    this.#hub.work.endStep();
-    this.#leaseCalls.work.endStep();
-    this.#corruption.work.endStep();
+    this.#budget.runBackground(this.#background);
+    this.#requestHandler.answerCompactions();
   }
 
   #take(input: Input): void {
@@ -260,7 +260,6 @@ export class Member extends MemberView {
       this.#snapshots.tick(delivering);
       return;
     }
-    this.#machine.tick();
     this.#quota.tick(this.#nowMs);
     this.#requestHandler.tick(this.#nowMs);
     this.#authHandler.tick(this.#nowMs);
@@ -448,11 +447,11 @@ export class Member extends MemberView {
 
   /** Serves postponed reads until this step has done enough, and continues long ones. */
   #servePostponed(): void {
-    if (this.#reads.hasPostponed && !this.#outbox.isFull) {
+    if (this.#reads.hasPostponed && this.#budget.mayRead) {
       for (const { requestId, request, credential } of this.#reads.takePostponed()) {
         reached("read/postponed");
         this.#requestHandler.serve(requestId, request, credential, this.#nowMs);
-        if (this.#outbox.isFull) break;
+        if (!this.#budget.mayRead) break;
       }
     }
     this.#requestHandler.continueLongReads(this.#nowMs);

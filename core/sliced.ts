@@ -4,6 +4,7 @@
  * inputs must lead to the same slices.
  */
 import type { BackendReader, Bucket } from "./ports.ts";
+import type { BackgroundWork } from "./step-budget.ts";
 
 /** Yields the cost of each piece. One unit is one stored entry that was read; see {@link costOf}. */
 export type Sliced<Result> = Generator<number, Result, void>;
@@ -58,38 +59,35 @@ export function* scanSliced(
   }
 }
 
-/** Does work in the order of its arrival. It continues in the next step when the cost of a step reaches `costMax`. */
-export class SlicedQueue {
-  readonly #costMax: number;
+/** Does work in the order of its arrival, within the background share of each step. */
+export class SlicedQueue implements BackgroundWork {
   readonly #waiting: Sliced<void>[] = [];
-  #cost = 0;
-
-  constructor(costMax: number) {
-    this.#costMax = costMax;
-  }
 
   /** Includes the work in progress. */
   get size(): number {
     return this.#waiting.length;
   }
 
-  /** Adds work. It begins at once if no other work waits, so small work is complete when this returns. */
+  get hasWork(): boolean {
+    return this.#waiting.length > 0;
+  }
+
   add(work: Sliced<void>): void {
     this.#waiting.push(work);
-    if (this.#waiting.length === 1) this.#run();
   }
 
-  /** Uses the rest of this step's limit. Call it once, at the end of each step. */
-  endStep(): void {
-    if (this.#waiting.length > 0) this.#run();
-    this.#cost = 0;
+  /** Like {@link add}, but does the first piece now if no other work waits. That piece sees the present state. */
+  begin(work: Sliced<void>): void {
+    this.add(work);
+    if (this.#waiting.length === 1 && work.next().done === true) this.#waiting.shift();
   }
 
-  #run(): void {
-    for (let work = this.#waiting[0]; work !== undefined && this.#cost < this.#costMax; work = this.#waiting[0]) {
+  advance(costMax: number): void {
+    let cost = 0;
+    for (let work = this.#waiting[0]; work !== undefined && cost < costMax; work = this.#waiting[0]) {
       const piece = work.next();
       if (piece.done === true) this.#waiting.shift();
-      else this.#cost += piece.value;
+      else cost += piece.value;
     }
   }
 }

@@ -16,6 +16,7 @@ export { LeaseQueries } from "./server/requests/lease-queries.ts";
 export { LongReads } from "./server/requests/long-reads.ts";
 export { Quota } from "./server/requests/quota.ts";
 export { refusalOfRequest } from "./server/requests/validate.ts";
+export { type BackgroundWork, hasWork, StepBudget } from "./step-budget.ts";
 export { SnapshotInbox, SnapshotOutbox } from "./storage/snapshot.ts";
 export { WatchHub } from "./watch/hub.ts";
 export type { WatchReplyBody } from "./watch/replies.ts";

@@ -30,7 +30,7 @@ export type UntimedInput = WithoutTime<Input>;
 /** The part of a member that the loop needs. */
 export interface Steppable {
   stepAll(inputs: readonly Input[]): readonly Output[];
-  /** Whether a step without inputs would produce outputs. */
+  /** Whether a step without inputs would continue work. */
   readonly hasPostponed: boolean;
 }
 
@@ -56,8 +56,10 @@ export interface LoopOptions {
   readonly onCommit?: (durationMs: number) => void;
   /** Called at the start of each step. */
   readonly onStep?: (nowMs: number, inputs: readonly Input[]) => void;
+  /** Called after each step, with the time of its start. */
+  readonly onStepped?: (startedMs: number) => void;
   /** Called after each step with a tick. */
-  readonly onTicked?: (nowMs: number, tookMs: number) => void;
+  readonly onTicked?: (nowMs: number) => void;
 }
 
 /**
@@ -92,6 +94,7 @@ export class Loop {
     const { clock, tickMs, network } = this.#options;
     this.#ticking = clock.startTicks(tickMs, () => this.step({ type: "tick", delivering: network.delivering() }));
     this.#commitTimer = setInterval(() => this.commitNow(), this.#options.commitMs);
+    if (this.#member.hasPostponed) this.#schedule();
   }
 
   /** Stops ticks and commits. Further inputs are ignored. */
@@ -130,7 +133,8 @@ export class Loop {
       this.#waiting = [];
       this.#options.onStep?.(atMs, inputs);
       const outputs = this.#member.stepAll(inputs);
-      if (inputs.some(({ type }) => type === "tick")) this.#options.onTicked?.(atMs, nowMs() - atMs);
+      this.#options.onStepped?.(atMs);
+      if (inputs.some(({ type }) => type === "tick")) this.#options.onTicked?.(atMs);
       this.#carryOut(outputs);
       if (this.#options.backend.pendingWrites >= this.#options.commitWrites) this.#commit();
     } while (this.#waiting.length > 0);

@@ -328,8 +328,9 @@ export class MemberProcess {
         this.#metrics.noteStep(atMs, this.#member.isApplying);
         this.#syncPolicy.noteInputs(inputs);
       },
-      onTicked: (atMs, tookMs) => {
-        this.#metrics.noteTick(atMs, tookMs);
+      onStepped: (startedMs) => this.#metrics.noteStepEnd(startedMs, this.#clock.nowMs),
+      onTicked: (atMs) => {
+        this.#metrics.noteTick(atMs);
         this.#eventLog.afterTick(atMs);
         this.#maybeExplainWait(atMs);
       },

@@ -83,7 +83,7 @@ export function restoreState({ backend, config, logged, members, bumpRevisions }
     machine.apply({ kind: "command", index: indexOf(sequence + 1), term: base.term, data }, 0);
   }
   // Members compare their restored content, so it must not depend on how far a compaction had come.
-  while (machine.store.compactionCounts.isPending) machine.tick();
+  while (machine.store.compactionCounts.isPending) machine.store.compaction.advance(Number.POSITIVE_INFINITY);
   if (bumpRevisions !== undefined) {
     const revision = machine.store.currentRevision + bumpRevisions;
     backend.put("meta", utf8Encode("scheduledCompactRev"), encodeRevision(revision, 0, false));

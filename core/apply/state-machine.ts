@@ -298,11 +298,6 @@ export class StateMachine {
     return this.store.runningHash();
   }
 
-  /** Runs one bounded step of background work (compaction). Called once a tick. */
-  tick(): void {
-    this.store.tick();
-  }
-
   #carryOut(request: Exclude<StateRequest, LongWrite>, nowMs: number): Outcome<Answer> | undefined {
     switch (request.type) {
       case "put":

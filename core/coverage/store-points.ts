@@ -50,7 +50,7 @@ export const storePoints = {
   "watch/cancelled-while-behind": "A client cancelled a watch that was reading history.",
   "watch/cancelled-after-compaction": "A client cancelled a watch that a compaction had already ended.",
   "watch/stream-full": "A synced watch fell behind while its client was not taking replies.",
-  "watch/catch-up-limit-reached": "Watches had to wait, because their interval's limit of bytes was reached.",
+  "watch/events-waited": "Events of synced watches waited for a later step while further revisions were applied.",
   "watch/resumed-at-compact-revision": "A watch read history from exactly the compact revision.",
   "watch/large-revision-in-history": "A watch that was behind reached a revision that takes several steps to read.",
   "watch/history-in-several-parts": "A watch needed more than one part of history to catch up.",

@@ -30,6 +30,7 @@ import { StreamRequestHandler } from "../server/requests/stream-request-handler.
 import { Streams } from "../server/requests/streams.ts";
 import { Snapshots } from "../server/snapshots.ts";
 import { StatusEvents } from "../server/status-events.ts";
+import { type BackgroundWork, StepBudget } from "../step-budget.ts";
 import type { OpenedLog } from "../storage/open-log.ts";
 import { WatchHub } from "../watch/hub.ts";
 
@@ -81,7 +82,8 @@ export function createModules(
     wasVoter: (id) => machine.membership.get(id)?.wasVoter === true || machine.membership.isRemoved(id),
     hasServed: (id) => machine.membership.records.some((record) => record.memberId === id && record.name !== ""),
   });
-  const outbox = new Outbox({ clusterId, memberId, term: () => raft.term, config });
+  const budget = new StepBudget(config);
+  const outbox = new Outbox({ clusterId, memberId, term: () => raft.term, budget });
   const links = new PeerLinks();
   const forwardedProposals = new ForwardedProposals({ memberId, raft, links, machine, config, outbox });
   const proposals = new Proposals({
@@ -98,9 +100,10 @@ export function createModules(
   const hub = new WatchHub({
     source: machine.store,
     config,
+    budget,
     emit: (streamId, body) => outbox.watchReply(streamId, body),
   });
-  const applier = new Applier({ machine, hub, config, onApplied });
+  const applier = new Applier({ machine, hub, budget, config, onApplied });
   const leadershipTransfers = new LeadershipTransfers({ raft, outbox, config });
   const authenticator = new Authenticator({ machine, config });
   const streamHandler = new StreamRequestHandler({
@@ -137,6 +140,7 @@ export function createModules(
     transfers: leadershipTransfers,
     links,
     quota,
+    budget,
     random: start.random.fork("lease-id"),
   });
   const corruption = new CorruptionCheck({ raft, machine, config, outbox, proposals, incarnation, nowMs });
@@ -166,7 +170,15 @@ export function createModules(
   const statusEvents = new StatusEvents({ raft, outbox, alarms: machine.alarms.records });
   const attributePublisher = new AttributePublisher({ raft, config, proposals, outbox, identity: start.identity });
   const memberRemoval = new MemberRemoval({ outbox, electionTicks: config.electionTicks });
+  const background: readonly BackgroundWork[] = [
+    ...hub.background,
+    machine.store.compaction,
+    leaseCalls.work,
+    corruption.work,
+  ];
   return {
+    budget,
+    background,
     machine,
     raft,
     outbox,

@@ -21,8 +21,9 @@ import type { LargeMap } from "../large-map.ts";
 import type { Backend } from "../ports.ts";
 import type { KeyRange, KeyValue, RangeAnswer, RangeRequest } from "../request.ts";
 import { costOf, finish, keysPerUnit, type Sliced } from "../sliced.ts";
+import type { BackgroundWork } from "../step-budget.ts";
 import type { Change, History, HistorySource } from "./change.ts";
-import { Compaction } from "./compaction.ts";
+import { Compaction, type Hold } from "./compaction.ts";
 import { type CompactionHash, type HashedState, hashOfHistory, hashOfNothing, RunningHash } from "./hash.ts";
 import { changeLocations } from "./key-history.ts";
 import { KeyIndex } from "./key-index.ts";
@@ -41,13 +42,6 @@ const historyChangesMax = 1_000;
 /** Each piece starts a new scan of the backend, which costs as much as reading a few entries. */
 const entriesPerPieceMax = 256;
 
-/** Protects the entries that a read needs from compactions. */
-export interface Hold {
-  readonly revision: number;
-  /** How often the store had been replaced at its begin. */
-  readonly reloads: number;
-}
-
 export interface StoredHash {
   /** Unsigned CRC-32C. */
   readonly hash: number;
@@ -58,8 +52,6 @@ export interface StoredHash {
 
 export class Store implements HistorySource {
   readonly #backend: Backend;
-  readonly #piecePlan: { readonly entriesMax: number; readonly everyTicks: number };
-  #ticksToPiece = 0;
   readonly #thresholdMax: number;
   readonly #index: TreeIndex;
   readonly #slab = new ByteSlab();
@@ -68,7 +60,6 @@ export class Store implements HistorySource {
   /** Number of keys with a live value. */
   #liveKeys = 0;
   readonly #compaction: Compaction;
-  readonly #holds = new Set<Hold>();
   #reloads = 0;
   #isLoading = false;
   /** Entries that one piece of a hash reads. */
@@ -88,12 +79,7 @@ export class Store implements HistorySource {
     backend: Backend,
     config: Pick<
       MemberConfig,
-      | "compactionEntriesPerTickMax"
-      | "compactionPauseMs"
-      | "compactHashCheckMs"
-      | "tickMs"
-      | "readEntriesPerStepMax"
-      | "thresholdMax"
+      "compactionEntriesPerTickMax" | "compactHashCheckMs" | "readEntriesPerStepMax" | "thresholdMax"
     >,
   ) {
     this.#backend = backend;
@@ -101,9 +87,10 @@ export class Store implements HistorySource {
     this.#index = new TreeIndex(config.thresholdMax);
     this.#values = new StoredValues(backend, config.thresholdMax);
     this.#entriesPerPiece = Math.min(entriesPerPieceMax, config.readEntriesPerStepMax);
-    const { compactionEntriesPerTickMax: entriesMax, compactionPauseMs, compactHashCheckMs, tickMs } = config;
-    this.#piecePlan = { entriesMax, everyTicks: Math.max(1, Math.ceil(compactionPauseMs / tickMs)) };
-    this.#compaction = new Compaction(backend, this.#index, { hashing: compactHashCheckMs > 0 });
+    this.#compaction = new Compaction(backend, this.#index, {
+      hashing: config.compactHashCheckMs > 0,
+      entriesPerStepMax: config.compactionEntriesPerTickMax,
+    });
   }
 
   /** Like {@link load}, but does all the work now. */
@@ -119,7 +106,6 @@ export class Store implements HistorySource {
   *load(costPerPiece: number): Sliced<LargeMap<string, LeaseId>> {
     this.#reloads += 1;
     this.#isLoading = true;
-    this.#holds.clear();
     this.#index.clear();
     this.#values.clear();
     this.#running.reset();
@@ -316,13 +302,14 @@ export class Store implements HistorySource {
    * revision refuses new reads at once, but waits before it removes entries.
    */
   hold(revision: number): Hold {
-    const hold = { revision, reloads: this.#reloads };
-    this.#holds.add(hold);
+    // A transaction may name a revision that is refused. Such holds, one after another, would stop a compaction for good.
+    const hold = { revision: Math.max(revision, this.#compacted), reloads: this.#reloads };
+    this.#compaction.holds.add(hold);
     return hold;
   }
 
   release(hold: Hold): void {
-    this.#holds.delete(hold);
+    this.#compaction.holds.delete(hold);
   }
 
   /** False after the whole store was replaced. A read that began before must begin again. */
@@ -546,7 +533,7 @@ export class Store implements HistorySource {
 
   // ---- compaction ----------------------------------------------------------------------------------------------
 
-  /** Refuses reads below the revision from now on. Later {@link tick}s remove the entries. */
+  /** Refuses reads below the revision from now on. {@link compaction} removes the entries later. */
   compact(revision: number): RefusalName | undefined {
     if (revision <= this.#compacted) return "compacted";
     if (revision > this.#current) return "futureRevision";
@@ -572,23 +559,12 @@ export class Store implements HistorySource {
     return this.#compaction.recentHashes;
   }
 
-  /** Runs one bounded step of the current compaction, unless the pause after the previous step has not ended. */
-  tick(): void {
-    reached("mvcc/compaction-waited-for-read", this.#compaction.isPending && this.#isHeld());
-    if (!this.#compaction.isPending || this.#isHeld()) return;
-    this.#ticksToPiece -= 1;
-    if (this.#ticksToPiece > 0) return;
-    this.#ticksToPiece = this.#piecePlan.everyTicks;
-    this.#compaction.step(this.#piecePlan.entriesMax);
+  /** Removes the entries below the compact revision. */
+  get compaction(): BackgroundWork {
+    return this.#compaction;
   }
 
   // ---- helpers -------------------------------------------------------------------------------------------------
-
-  /** Whether a read still needs entries that the pending compaction removes. */
-  #isHeld(): boolean {
-    for (const { revision } of this.#holds) if (revision < this.#compacted) return true;
-    return false;
-  }
 
   #deleteLive(key: KeyIndex, removed: KeyValue[] | undefined): void {
     if (removed !== undefined) removed.push(this.#values.read(key, key.newest));

@@ -1,17 +1,19 @@
 /*
- * Applies committed entries in order, up to `keysPerStepMax` keys in one step. A delete of 300,000 keys takes seconds.
+ * Applies committed entries in order, within the budget of each step. A delete of 300,000 keys takes seconds.
  * Between its slices the member sends heartbeats, appends to its log and serves reads of the state before the delete.
  * The keys of a received snapshot are loaded in the same way, before the entries after it.
  */
 import type { Applied, StateMachine } from "../apply/state-machine.ts";
 import type { MemberConfig } from "../config.ts";
 import type { Entry } from "../raft/message.ts";
-import type { Sliced } from "../sliced.ts";
+import { costOf, type Sliced } from "../sliced.ts";
+import type { StepBudget } from "../step-budget.ts";
 import type { WatchHub } from "../watch/hub.ts";
 
 interface ApplierOptions {
   readonly machine: StateMachine;
-  readonly hub: Pick<WatchHub, "isNotifying" | "reset">;
+  readonly hub: Pick<WatchHub, "acceptsRevision" | "reset">;
+  readonly budget: StepBudget;
   readonly config: Pick<MemberConfig, "keysPerStepMax">;
   readonly onApplied: (entry: Entry, applied: Applied) => void;
 }
@@ -27,8 +29,6 @@ export class Applier {
   #suspended: Sliced<Applied> | undefined;
   /** The rest of the load of a snapshot. */
   #loading: Sliced<void> | undefined;
-  /** Without a limit during the start, when the member has nothing else to do. */
-  #costLeft = Number.POSITIVE_INFINITY;
 
   constructor(options: ApplierOptions) {
     this.#options = options;
@@ -62,10 +62,6 @@ export class Applier {
     }
   }
 
-  beginStep(): void {
-    this.#costLeft = this.#costMax;
-  }
-
   /** @param committed at least one entry */
   add(committed: readonly Entry[]): void {
     this.#batches.push(committed);
@@ -73,17 +69,16 @@ export class Applier {
 
   /** Applies entries until this step has done enough. Returns true when it completed at least one. */
   advance(nowMs: number): boolean {
-    const { machine, hub, onApplied } = this.#options;
+    const { machine, hub, budget, onApplied } = this.#options;
     const before = machine.appliedIndex;
-    // Watches receive revisions in order, so an entry waits for the events of the previous one.
-    while (this.#costLeft > 0 && !hub.isNotifying && !this.isLoading) {
+    while (budget.mayWrite && hub.acceptsRevision && !this.isLoading) {
       const batch = this.#batches[0];
       const entry = batch?.[this.#position];
       if (batch === undefined || entry === undefined) break;
       const begun = this.#suspended ?? machine.begin(entry, nowMs);
       const applied = "changes" in begun ? begun : this.#run(begun);
       if (applied === undefined) break;
-      this.#costLeft -= 1;
+      budget.noteWrite(costOf(1, entry.data.length));
       this.#position += 1;
       if (this.#position === batch.length) {
         this.#batches.shift();
@@ -95,18 +90,19 @@ export class Applier {
   }
 
   #run(work: Sliced<Applied>): Applied | undefined {
-    while (this.#costLeft > 0) {
+    const { budget, machine } = this.#options;
+    while (budget.mayWrite) {
       const piece = work.next();
       if (piece.done === true) {
         // The step ends between two entries. Otherwise work that waits for that moment might never see it.
-        if (this.#suspended !== undefined) this.#costLeft = 0;
+        if (this.#suspended !== undefined) budget.endWrites();
         this.#suspended = undefined;
         return piece.value;
       }
-      this.#costLeft -= piece.value;
+      budget.noteWrite(piece.value);
     }
     this.#suspended = work;
-    this.#options.machine.store.suspend();
+    machine.store.suspend();
     return undefined;
   }
 }

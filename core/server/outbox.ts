@@ -1,7 +1,6 @@
 /*
  * Collects the outputs of one step from all modules of a member, and adds the header that every answer carries.
  */
-import type { MemberConfig } from "../config.ts";
 import type { RefusalName } from "../errors.ts";
 import {
   type ClusterId,
@@ -15,6 +14,7 @@ import {
 import type { MemberEvent, Output } from "../output.ts";
 import type { PeerMessage } from "../peer/message.ts";
 import type { Answer, Header, StreamReply, TxnResponse } from "../request.ts";
+import type { StepBudget } from "../step-budget.ts";
 import type { WatchReplyBody } from "../watch/replies.ts";
 
 type LogLine = Extract<MemberEvent, { type: "log" }>;
@@ -26,23 +26,17 @@ export class Outbox {
   readonly #clusterId: ClusterId;
   readonly #memberId: MemberId;
   readonly #term: () => Term;
-  readonly #answerBytesMax: number;
-  readonly #readCostMax: number;
+  readonly #budget: Pick<StepBudget, "noteAnswer">;
   /** Undefined instead of empty: many steps have one output, and a push to an empty list reserves room for 17. */
   #outputs: Output[] | undefined;
-  /** Size of the keys and values in the collected answers. */
-  #answerBytes = 0;
-  /** Cost of the slices of long reads. */
-  #readCost = 0;
 
   constructor(options: {
     readonly clusterId: ClusterId;
     readonly memberId: MemberId;
     readonly term: () => Term;
-    readonly config: Pick<MemberConfig, "answerBytesPerStepMax" | "readEntriesPerStepMax">;
+    readonly budget: Pick<StepBudget, "noteAnswer">;
   }) {
-    this.#answerBytesMax = options.config.answerBytesPerStepMax;
-    this.#readCostMax = options.config.readEntriesPerStepMax;
+    this.#budget = options.budget;
     this.#clusterId = options.clusterId;
     this.#memberId = options.memberId;
     this.#term = options.term;
@@ -53,25 +47,6 @@ export class Outbox {
     const outputs = this.#outputs ?? nothing;
     this.#outputs = undefined;
     return outputs;
-  }
-
-  /** Begins the next step: nothing was read or answered in it. */
-  beginStep(): void {
-    this.#answerBytes = 0;
-    this.#readCost = 0;
-  }
-
-  /** Counts a slice of a long read. */
-  noteRead(cost: number): void {
-    this.#readCost += cost;
-  }
-
-  /**
-   * True when the answers of this step have reached `answerBytesPerStepMax`, or its slices `readEntriesPerStepMax`.
-   * Further reads wait for the next step.
-   */
-  get isFull(): boolean {
-    return this.#answerBytes >= this.#answerBytesMax || this.#readCost >= this.#readCostMax;
   }
 
   push(output: Output): void {
@@ -85,7 +60,7 @@ export class Outbox {
 
   /** Accepts a request. Use revision 0 for answers without a revision. */
   answer(requestId: RequestId, revision: Revision, answer: Answer): void {
-    if (answer.type === "range" || answer.type === "txn") this.#answerBytes += bytesOf(answer);
+    if (answer.type === "range" || answer.type === "txn") this.#budget.noteAnswer(bytesOf(answer));
     this.push({ type: "reply", requestId, reply: { ok: true, header: this.header(revision), answer } });
   }
 

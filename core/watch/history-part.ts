@@ -84,11 +84,13 @@ export class HistoryParts<Stream> {
   /** The latest part with all keys, and the latest part with only a few keys. */
   #whole: HistoryPart | undefined;
   #ofKeys: { readonly range: WatchedRange; readonly from: Revision; readonly part: HistoryPart } | undefined;
-  #largeRevision: Revision | undefined;
+  /** A compaction hides changes and previous values at its revision, so it ends the use of earlier parts. */
+  #compactRevision: Revision;
 
   constructor(source: HistorySource, bounds: HistoryBounds) {
     this.#source = source;
     this.#bounds = bounds;
+    this.#compactRevision = source.compactRevision;
   }
 
   /**
@@ -97,6 +99,11 @@ export class HistoryParts<Stream> {
    */
   next(watcher: Watcher<Stream>): { readonly part: HistoryPart; readonly isFresh: boolean } | undefined {
     const { next: from, range } = watcher;
+    if (this.#compactRevision !== this.#source.compactRevision) {
+      this.#compactRevision = this.#source.compactRevision;
+      this.#whole = undefined;
+      this.#ofKeys = undefined;
+    }
     const known = this.#ofKeys;
     if (known !== undefined && known.from === from && compareRanges(known.range, range) === 0)
       return { part: known.part, isFresh: false };
@@ -107,15 +114,11 @@ export class HistoryParts<Stream> {
       return { part, isFresh: true };
     }
     if (this.#whole?.begins(from) === true) return { part: this.#whole, isFresh: false };
-    if (from === this.#largeRevision) return undefined;
     const { watchRevisionsPerReplyMax, keysPerStepMax } = this.#bounds;
     // A large revision takes a reply of its own. If it were smaller than a full reply, a watch might never catch up.
     const changesMax = Math.max(keysPerStepMax, watchRevisionsPerReplyMax);
     const read = this.#source.changesFrom(from, this.#revisionsMax(watcher), this.#bytesMax(), changesMax);
-    if (read.next === from) {
-      this.#largeRevision = from;
-      return undefined;
-    }
+    if (read.next === from) return undefined;
     this.#whole = new HistoryPart(this.#source, from, read);
     return { part: this.#whole, isFresh: true };
   }

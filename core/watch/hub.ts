@@ -1,7 +1,7 @@
 /*
  * All watches of one member. A synced watch receives the events of each revision when it is applied. A watch that
  * starts at an earlier revision, or whose stream is full, is behind. It reads history from the store in rounds until it
- * has caught up. No watch buffers events in memory, so a client that does not read needs almost no memory.
+ * has caught up. No watch keeps events for a client that does not read, so such a client needs almost no memory.
  *
  *     create ──start > current──▶ synced ◀──────── caught up ───────┐
  *        │                          │ stream full, store replaced   │
@@ -10,6 +10,9 @@
  *
  * Each watch has one source of events at a time: `notify` while it is synced, the rounds while it is behind. So no
  * revision is sent twice, out of order, or in two parts. Source: etcd v3 API, Watch.
+ *
+ * All work counts against the budget of a step. When a step has sent many replies, the events of further revisions are
+ * only collected. They leave as background work, with several revisions in one reply.
  */
 
 import { assert, at, unreachable } from "../assert.ts";
@@ -20,11 +23,12 @@ import { type RefusalName, refusals } from "../errors.ts";
 import { type Revision, revisionOf, type StreamId, type WatchId, watchIdOf } from "../ids.ts";
 import type { Change, HistorySource } from "../mvcc/change.ts";
 import type { StreamRequest, WatchCreateRequest, WatchEvent } from "../request.ts";
-import { restOfStep, type Sliced, SlicedQueue } from "../sliced.ts";
-import { Collector } from "./collector.ts";
-import { type HistoryBounds, type HistoryPart, HistoryParts } from "./history-part.ts";
-import { insertBySerial, positionBySerial, RangeIndex, removeBySerial } from "./range-index.ts";
-import { type ReplyBounds, type StreamBuffer, WatchReplies, type WatchReplyBody } from "./replies.ts";
+import { costOf, keysPerUnit, restOfStep, type Sliced, SlicedQueue } from "../sliced.ts";
+import type { BackgroundWork, StepBudget } from "../step-budget.ts";
+import { type CollectingStream, Collector } from "./collector.ts";
+import { type HistoryBounds, HistoryParts } from "./history-part.ts";
+import { RangeIndex } from "./range-index.ts";
+import { type ReplyBounds, replyCost, type StreamBuffer, WatchReplies, type WatchReplyBody } from "./replies.ts";
 import { compareRanges, rangeOf, Watcher } from "./watcher.ts";
 
 export type WatchRequest = Exclude<StreamRequest, { readonly type: "leaseKeepAlive" }>;
@@ -32,22 +36,17 @@ type WatchConfig = HistoryBounds &
   ReplyBounds &
   Pick<
     MemberConfig,
-    | "watchesPerStreamMax"
-    | "watchesMax"
-    | "watchersPerCatchUpMax"
-    | "watchBytesPerCatchUpMax"
-    | "watchVainReadsPerCatchUpMax"
-    | "watchCatchUpMs"
-    | "watchProgressMs"
+    "watchesPerStreamMax" | "watchesMax" | "watchersPerCatchUpMax" | "thresholdMax" | "watchProgressMs"
   >;
 
-interface WatchStream extends StreamBuffer {
+interface WatchStream extends StreamBuffer, CollectingStream {
   readonly watchers: Map<WatchId, Watcher<WatchStream>>;
   nextWatchId: bigint;
   /** Watches that are synced or behind. */
   live: number;
-  behind: number;
-  /** True while a progress request waits until all watches of the stream are synced. */
+  /** In the order of their turns. */
+  readonly behind: Set<Watcher<WatchStream>>;
+  /** True while a progress request waits until all watches of the stream have received all events. */
   progressAsked: boolean;
   /** Infinite until the first tick. */
   progressDueMs: number;
@@ -58,8 +57,13 @@ const byNeed = (a: Watcher<WatchStream>, b: Watcher<WatchStream>): number =>
   a.next - b.next || compareRanges(a.range, b.range) || a.serial - b.serial;
 
 const noWatchId: WatchId = watchIdOf(-1n);
+/** Events that wait in the lists of all watches. Each takes 8 bytes. */
+const collectedEventsMax = 2 ** 20;
 
 export class WatchHub {
+  /** What the member must advance at the end of each step. */
+  readonly background: readonly BackgroundWork[];
+  readonly #budget: StepBudget;
   readonly #source: HistorySource;
   readonly #config: WatchConfig;
   readonly #replies: WatchReplies;
@@ -67,52 +71,48 @@ export class WatchHub {
   /** The same streams, in id order. */
   readonly #streamsInOrder: WatchStream[] = [];
   readonly #synced = new RangeIndex<Watcher<WatchStream>>();
-  /** In order of serial. */
-  readonly #behind: Watcher<WatchStream>[] = [];
+  /** Streams that may have both space and watches that are behind, in the order of their turns. */
+  readonly #ready = new Set<WatchStream>();
   /** Last revision passed to `notify`. Synced watches have received everything up to it, unless `isNotifying`. */
   #revision: Revision;
   #lastSerial = 0;
   /** Watches of all streams, including those cancelled by a compaction, because their ids are kept. */
   #watchCount = 0;
-  /** Serial of the last watch served in a round. The next round continues after it. */
-  #lastServed = 0;
-  #catchUpDueMs = 0;
-  /** Bytes sent to watches that are behind, since the last interval began. */
-  #sentBytes = 0;
-  /** Changes read since then that their watch did not want, and bytes of parts in which it wanted nothing. */
-  #unwantedChanges = 0;
-  #unwantedBytes = 0;
-  /** The current round, and the position reached in it. */
-  #round: readonly Watcher<WatchStream>[] = [];
-  #roundAt = 0;
+  #liveCount = 0;
+  #behindCount = 0;
   /** Earliest time at which a progress notice can be due. Streams opened since the last tick have no time yet. */
   #progressDueMs = Number.POSITIVE_INFINITY;
   #opened: WatchStream[] = [];
   readonly #collector: Collector<WatchStream>;
-  /** Revisions with more than `keysPerStepMax` changes: at most one for the synced watches and one for those behind. */
-  readonly work: SlicedQueue;
-  #isNotifying = false;
-  /** The large revision that is being read. Watches that are behind at this revision wait for it. */
-  #largeRevision: Revision | undefined;
+  /** True while only a part of the last revision is collected. No reply may claim that revision meanwhile. */
+  #isCollecting = false;
+  /** Streams whose progress request waits for the end of that. */
+  readonly #awaitingCollection = new Set<WatchStream>();
+  /** Each queue holds at most one piece of work. */
+  readonly #collecting = new SlicedQueue();
+  readonly #sending = new SlicedQueue();
+  readonly #catchingUp = new SlicedQueue();
+  readonly #noticing = new SlicedQueue();
 
   constructor(options: {
     readonly source: HistorySource;
     readonly config: WatchConfig;
+    readonly budget: StepBudget;
     readonly emit: (streamId: StreamId, reply: WatchReplyBody) => void;
   }) {
     this.#source = options.source;
     this.#config = options.config;
     this.#replies = new WatchReplies(options);
     this.#collector = new Collector(options.source, this.#synced);
-    this.work = new SlicedQueue(options.config.keysPerStepMax);
+    this.#budget = options.budget;
+    this.background = [this.#collecting, this.#sending, this.#catchingUp, this.#noticing];
     this.#revision = options.source.currentRevision;
   }
 
   /** Present number of streams and watches, and events sent in this incarnation. */
   get counts(): WatchCounts {
-    let watches = 0;
-    for (const { live } of this.#streamsInOrder) watches += live;
-    return { streams: this.#streams.size, watches, behind: this.#behind.length, events: this.#replies.eventsSent };
+    const events = this.#replies.eventsSent;
+    return { streams: this.#streams.size, watches: this.#liveCount, behind: this.#behindCount, events };
   }
 
   open(streamId: StreamId): void {
@@ -125,7 +125,8 @@ export class WatchHub {
       untakenBytes: [],
       heldBytes: 0,
       live: 0,
-      behind: 0,
+      unsent: 0,
+      behind: new Set(),
       progressAsked: false,
       progressDueMs: Number.POSITIVE_INFINITY,
     };
@@ -142,6 +143,7 @@ export class WatchHub {
     this.#streamsInOrder.splice(positionById(this.#streamsInOrder, streamId), 1);
     for (const watcher of stream.watchers.values()) this.#detach(watcher);
     this.#watchCount -= stream.watchers.size;
+    this.#ready.delete(stream);
     this.#replies.closed(stream);
   }
 
@@ -158,7 +160,7 @@ export class WatchHub {
         return;
       case "watchProgress":
         stream.progressAsked = true;
-        reached("watch/progress-requested-while-behind", stream.behind > 0);
+        reached("watch/progress-requested-while-behind", stream.behind.size > 0);
         this.#maybeReportProgress(stream);
         return;
       default:
@@ -174,80 +176,69 @@ export class WatchHub {
 
   /**
    * Sends the changes of one revision to the synced watches. Call it once for each applied write, with the store's
-   * current revision.
+   * current revision, and only while {@link acceptsRevision}.
    */
   notify(changes: readonly Change[], revision: Revision): void {
     if (changes.length === 0) return;
     assert(
-      revision > this.#revision && !this.#isNotifying,
+      revision > this.#revision && !this.#isCollecting,
       "revisions are handed out in order",
       revision,
       this.#revision,
     );
     this.#revision = revision;
     if (this.#synced.isEmpty) return;
-    if (changes.length > this.#config.keysPerStepMax) {
-      reached("watch/large-revision-notified");
-      this.#isNotifying = true;
-      this.work.add(this.#notifyInSlices(changes));
-      return;
-    }
-    for (const change of changes) this.#collector.add(change);
-    this.#collector.flush(this.#deliver);
-  }
-
-  /** True while the synced watches wait for the events of the last revision. The store must not change meanwhile. */
-  get isNotifying(): boolean {
-    return this.#isNotifying;
-  }
-
-  /** Serves the watches that are behind, and sends progress notices, each at its interval. */
-  tick(nowMs: number): void {
-    if (this.#behind.length > 0 && nowMs >= this.#catchUpDueMs) {
-      this.#catchUpDueMs = nowMs + this.#config.watchCatchUpMs;
-      this.#sentBytes = 0;
-      this.#unwantedChanges = 0;
-      this.#unwantedBytes = 0;
-      if (this.#roundAt >= this.#round.length) {
-        this.#round = this.#nextRound();
-        this.#roundAt = 0;
+    const budget = this.#budget;
+    for (let position = 0; position < changes.length; position++) {
+      if (position > 0 && !budget.mayWrite) {
+        reached("watch/large-revision-notified");
+        this.#isCollecting = true;
+        this.#collecting.add(this.#collectRest(changes, position));
+        return;
       }
-      this.#roundAt = this.#catchUp(this.#round, this.#roundAt);
+      budget.noteWrite(this.#collector.add(at(changes, position)));
     }
+    while (budget.hasFewWrites && !this.#collector.isEmpty) budget.noteWrite(this.#collector.take(this.#deliver));
+    this.#maybeSendLater();
+  }
+
+  /** True while synced watches wait for events. The store must not be replaced meanwhile. */
+  get isNotifying(): boolean {
+    return this.#isCollecting || !this.#collector.isEmpty;
+  }
+
+  /** False while the last revision is collected, and while the collected events have reached a limit of one reply. */
+  get acceptsRevision(): boolean {
+    if (this.#collecting.hasWork) return false;
+    const { changes, bytes, events } = this.#collector;
+    if (events === 0) return true;
+    const { watchRevisionsPerReplyMax, watchBytesPerReplyMax, watchStreamBytesMax, thresholdMax } = this.#config;
+    return (
+      changes < watchRevisionsPerReplyMax &&
+      bytes < Math.min(watchBytesPerReplyMax, watchStreamBytesMax) &&
+      events < Math.min(collectedEventsMax, thresholdMax)
+    );
+  }
+
+  /** Begins to send the progress notices that are due. */
+  tick(nowMs: number): void {
     for (const stream of this.#opened) this.#planProgress(stream, nowMs);
     this.#opened = [];
-    if (nowMs < this.#progressDueMs || this.#isNotifying) return;
-    this.#progressDueMs = Number.POSITIVE_INFINITY;
-    for (const stream of this.#streamsInOrder) {
-      if (nowMs >= stream.progressDueMs) {
-        this.#planProgress(stream, nowMs);
-        this.#notifyProgress(stream);
-      } else this.#progressDueMs = Math.min(this.#progressDueMs, stream.progressDueMs);
-    }
+    if (nowMs >= this.#progressDueMs && !this.#noticing.hasWork) this.#noticing.add(this.#sendNotices(nowMs));
   }
 
-  /**
-   * The client has received that many more replies. The stream's watches continue at once when half of its buffer is
-   * free.
-   */
+  /** The client has received that many more replies. The stream's watches continue when half of its buffer is free. */
   drained(streamId: StreamId, replies: number): void {
     const stream = this.#streams.get(streamId);
     if (stream === undefined) return;
     this.#replies.taken(stream, replies);
-    if (stream.behind > 0 && this.#replies.isHalfFree(stream)) {
-      const round: Watcher<WatchStream>[] = [];
-      for (const watcher of stream.watchers.values()) {
-        if (watcher.state === "behind") round.push(watcher);
-      }
-      round.sort((a, b) => a.serial - b.serial);
-      if (round.length > this.#config.watchersPerCatchUpMax) round.length = this.#config.watchersPerCatchUpMax;
-      this.#catchUp(round.sort(byNeed), 0);
-    }
+    if (stream.behind.size > 0 && this.#replies.isHalfFree(stream)) this.#markReady(stream);
     this.#maybeReportProgress(stream);
   }
 
   /** The store was replaced by a newer one. Synced watches read the missed changes from it. */
   reset(): void {
+    assert(!this.isNotifying, "the store is replaced after the last event has left");
     const missedFrom = revisionOf(this.#revision + 1);
     this.#revision = this.#source.currentRevision;
     for (const stream of this.#streamsInOrder) {
@@ -287,10 +278,11 @@ export class WatchHub {
     const watcher = new Watcher(stream, { watchId, serial: this.#lastSerial, next, range }, request);
     stream.watchers.set(watchId, watcher);
     this.#watchCount += 1;
+    this.#liveCount += 1;
     stream.live += 1;
     this.#replies.answer(stream, { headerRevision: this.#revision, watchId, created: true });
     reached("watch/started-in-future", next > this.#revision + 1);
-    reached("watch/created-during-notification", this.#isNotifying);
+    reached("watch/created-during-notification", this.#isCollecting);
     if (next > this.#revision) this.#synced.add(watcher);
     else this.#joinBehind(watcher);
   }
@@ -326,22 +318,43 @@ export class WatchHub {
   // ---- synced watches ----------------------------------------------------------------------------------------
 
   /** A watch that becomes synced meanwhile begins after this revision, so it receives no part of it. */
-  *#notifyInSlices(changes: readonly Change[]): Sliced<void> {
-    for (const change of changes) yield this.#collector.add(change);
-    this.#collector.flush(this.#deliver);
-    this.#isNotifying = false;
-    for (const stream of this.#streamsInOrder) this.#maybeReportProgress(stream);
+  *#collectRest(changes: readonly Change[], from: number): Sliced<void> {
+    for (let position = from; position < changes.length; position++) yield this.#collector.add(at(changes, position));
+    this.#isCollecting = false;
+    this.#maybeSendLater();
+    for (const stream of this.#awaitingCollection) {
+      this.#maybeReportProgress(stream);
+      yield replyCost;
+    }
+    this.#awaitingCollection.clear();
   }
 
-  readonly #deliver = (watcher: Watcher<WatchStream>, events: readonly WatchEvent[]): void => {
-    const revision = this.#revision;
-    if (this.#replies.hasRoom(watcher.stream)) {
-      watcher.next = revisionOf(revision + 1);
-      this.#sendEvents(watcher, events);
-    } else this.#fallBehind(watcher, revision);
+  #maybeSendLater(): void {
+    if (!this.#collector.isEmpty && !this.#sending.hasWork) this.#sending.add(this.#sendCollected());
+  }
+
+  *#sendCollected(): Sliced<void> {
+    while (!this.#collector.isEmpty && !this.#isCollecting) {
+      yield this.#collector.take(this.#deliver);
+    }
+  }
+
+  /** @returns the cost */
+  readonly #deliver = (watcher: Watcher<WatchStream>, events: readonly WatchEvent[]): number => {
+    const first = at(events, 0).keyValue.modRevision;
+    reached("watch/events-waited", first < this.#revision);
+    let cost = replyCost;
+    if (watcher.state !== "gone") {
+      if (this.#replies.hasRoom(watcher.stream)) {
+        watcher.next = revisionOf(this.#revision + 1);
+        cost = this.#sendEvents(watcher, events);
+      } else this.#fallBehind(watcher, first);
+    }
+    this.#maybeReportProgress(watcher.stream);
+    return cost;
   };
 
-  /** @returns the size of the keys and values sent */
+  /** @returns the cost */
   #sendEvents(watcher: Watcher<WatchStream>, events: readonly WatchEvent[]): number {
     watcher.busy = true;
     const { stream, watchId } = watcher;
@@ -361,117 +374,98 @@ export class WatchHub {
   #joinBehind(watcher: Watcher<WatchStream>): void {
     watcher.state = "behind";
     watcher.isSearching = false;
-    watcher.stream.behind += 1;
-    insertBySerial(this.#behind, watcher);
+    watcher.stream.behind.add(watcher);
+    this.#behindCount += 1;
+    if (this.#replies.hasRoom(watcher.stream)) this.#markReady(watcher.stream);
+  }
+
+  #markReady(stream: WatchStream): void {
+    this.#ready.add(stream);
+    if (!this.#catchingUp.hasWork) this.#catchingUp.add(this.#catchUp());
+  }
+
+  /** Each round gives each of its watches one part of history. It ends when no stream with space has such a watch. */
+  *#catchUp(): Sliced<void> {
+    for (let round = this.#nextRound(); round.length > 0; round = this.#nextRound()) {
+      const parts = new HistoryParts<WatchStream>(this.#source, this.#config);
+      for (const watcher of round) {
+        if (watcher.state !== "behind" || !this.#replies.hasRoom(watcher.stream)) {
+          yield 1 / keysPerUnit;
+          continue;
+        }
+        const cost = this.#serve(watcher, parts);
+        if (cost === undefined) yield* this.#serveLargeRevision(watcher.next, round);
+        else yield cost;
+      }
+    }
   }
 
   /** Returns the next watches in turn whose streams can receive a reply. */
   #nextRound(): Watcher<WatchStream>[] {
-    const behind = this.#behind;
+    const { watchersPerCatchUpMax } = this.#config;
     const round: Watcher<WatchStream>[] = [];
-    const first = positionBySerial(behind, this.#lastServed + 1);
-    for (let step = 0; step < behind.length && round.length < this.#config.watchersPerCatchUpMax; step++) {
-      const watcher = at(behind, (first + step) % behind.length);
-      if (this.#replies.hasRoom(watcher.stream)) round.push(watcher);
+    const chosen: WatchStream[] = [];
+    for (const stream of this.#ready) {
+      if (round.length === watchersPerCatchUpMax) break;
+      this.#ready.delete(stream);
+      if (stream.behind.size === 0 || !this.#replies.hasRoom(stream)) continue;
+      chosen.push(stream);
+      for (const watcher of stream.behind) if (round.push(watcher) === watchersPerCatchUpMax) break;
     }
-    this.#lastServed = round.at(-1)?.serial ?? 0;
+    for (const stream of chosen) this.#ready.add(stream);
     return round.sort(byNeed);
   }
 
-  /**
-   * Sends at most one reply to each watch. Watches that found no events continue reading, up to a limit.
-   *
-   * @returns the position reached before the limit of sent bytes
-   */
-  #catchUp(round: readonly Watcher<WatchStream>[], from: number): number {
-    let searching: Watcher<WatchStream>[] = [];
-    const position = this.#serveEach(round, from, searching);
-    while (searching.length > 0 && !this.#isSendLimitReached() && !this.#isSearchLimitReached()) {
-      const turn = searching;
-      searching = [];
-      this.#serveEach(turn, 0, searching);
+  /** @returns the cost; undefined when the next revision of the watch has too many changes for one part */
+  #serve(watcher: Watcher<WatchStream>, parts: HistoryParts<WatchStream>): number | undefined {
+    if (watcher.next < this.#source.compactRevision) {
+      this.#cancelCompacted(watcher);
+      return replyCost;
     }
-    return position;
+    reached("watch/resumed-at-compact-revision", watcher.next === this.#source.compactRevision);
+    // Its next turn comes after those of the stream's other watches.
+    watcher.stream.behind.delete(watcher);
+    watcher.stream.behind.add(watcher);
+    const cost = watcher.next > this.#source.currentRevision ? replyCost : this.#sendPart(watcher, parts);
+    if (watcher.next > this.#source.currentRevision) this.#becomeSynced(watcher);
+    return cost;
   }
 
-  /**
-   * @param searching receives the watches that found no events and are still behind
-   * @returns the position reached before the limit of sent bytes
-   */
-  #serveEach(round: readonly Watcher<WatchStream>[], from: number, searching: Watcher<WatchStream>[]): number {
-    const parts = new HistoryParts<WatchStream>(this.#source, this.#config);
-    for (let position = from; position < round.length; position++) {
-      reached("watch/catch-up-limit-reached", this.#isSendLimitReached());
-      if (this.#isSendLimitReached()) return position;
-      const watcher = at(round, position);
-      // The watch may have been served in another way since the round began.
-      if (watcher.state !== "behind" || !this.#replies.hasRoom(watcher.stream)) continue;
-      // This limit delays only watches that found nothing in their last part of history.
-      if (watcher.isSearching && this.#isSearchLimitReached()) continue;
-      if (watcher.next < this.#source.compactRevision) {
-        this.#cancelCompacted(watcher);
-        continue;
-      }
-      reached("watch/resumed-at-compact-revision", watcher.next === this.#source.compactRevision);
-      if (watcher.next <= this.#source.currentRevision) this.#serve(watcher, parts);
-      if (watcher.next > this.#source.currentRevision) this.#becomeSynced(watcher);
-      else if (watcher.isSearching) searching.push(watcher);
-    }
-    return round.length;
-  }
-
-  #serve(watcher: Watcher<WatchStream>, parts: HistoryParts<WatchStream>): void {
-    const found = watcher.next === this.#largeRevision ? undefined : parts.next(watcher);
-    if (found === undefined) {
-      watcher.isSearching = false;
-      if (this.#largeRevision !== undefined) return;
-      reached("watch/large-revision-in-history");
-      this.#largeRevision = watcher.next;
-      this.work.add(this.#serveInSlices(watcher.next));
-      return;
-    }
+  #sendPart(watcher: Watcher<WatchStream>, parts: HistoryParts<WatchStream>): number | undefined {
+    const found = parts.next(watcher);
+    if (found === undefined) return undefined;
     const { part, isFresh } = found;
     const events = part.eventsFor(watcher);
     watcher.next = part.next;
     watcher.isSearching = events.length === 0;
     reached("watch/history-in-several-parts", part.next <= this.#source.currentRevision);
-    if (isFresh) this.#countUnwanted(part, events.length);
-    if (events.length > 0) this.#sentBytes += this.#sendEvents(watcher, events);
+    const previousValues = watcher.wantsPrevious ? events.length : 0;
+    const cost = isFresh ? costOf(1 + part.size + previousValues, part.bytes) : (1 + part.size) / keysPerUnit;
+    return events.length === 0 ? cost : cost + this.#sendEvents(watcher, events);
   }
 
-  /** Reads a large revision once for all watches that need it next, then lets them continue. */
-  *#serveInSlices(revision: Revision): Sliced<void> {
-    // The rest of the round may bring more watches to this revision.
+  /** Reads a large revision once for all watches of the round that need it next. */
+  *#serveLargeRevision(revision: Revision, round: readonly Watcher<WatchStream>[]): Sliced<void> {
+    reached("watch/large-revision-in-history");
+    // The attempt to read it as one part has used up this step.
     yield restOfStep;
-    const waiting = this.#behind.filter(({ next }) => next === revision);
+    const waiting = round.filter(({ state, next }) => state === "behind" && next === revision);
     const index = new RangeIndex<Watcher<WatchStream>>();
     for (const watcher of waiting) index.add(watcher);
     const collector = new Collector(this.#source, index);
-    for (const change of this.#source.changesAt(revision)) yield collector.add(change);
+    for (const change of this.#source.changesAt(revision))
+      yield costOf(1, change.keyValue.value.length) + collector.add(change);
     const isComplete = revision >= this.#source.compactRevision;
     reached("watch/large-revision-compacted", !isComplete);
     if (isComplete) for (const watcher of waiting) watcher.next = revisionOf(revision + 1);
-    collector.flush((watcher, events) => {
-      if (isComplete && this.#replies.hasRoom(watcher.stream)) this.#sentBytes += this.#sendEvents(watcher, events);
-      else watcher.next = revision;
-    });
-    this.#largeRevision = undefined;
-    this.#catchUp(waiting.slice(0, this.#config.watchersPerCatchUpMax), 0);
-  }
-
-  #countUnwanted(part: HistoryPart, wanted: number): void {
-    this.#unwantedChanges += part.size - wanted;
-    if (wanted === 0) this.#unwantedBytes += part.bytes;
-  }
-
-  /** Within the present interval. */
-  #isSendLimitReached(): boolean {
-    return this.#sentBytes >= this.#config.watchBytesPerCatchUpMax;
-  }
-
-  #isSearchLimitReached(): boolean {
-    const { watchBytesPerCatchUpMax, watchVainReadsPerCatchUpMax } = this.#config;
-    return this.#unwantedBytes >= watchBytesPerCatchUpMax || this.#unwantedChanges >= watchVainReadsPerCatchUpMax;
+    const deliver = (watcher: Watcher<WatchStream>, events: readonly WatchEvent[]): number => {
+      const isWanted = isComplete && watcher.state !== "gone";
+      if (isWanted && this.#replies.hasRoom(watcher.stream)) return this.#sendEvents(watcher, events);
+      watcher.next = revision;
+      this.#maybeReportProgress(watcher.stream);
+      return replyCost;
+    };
+    while (!collector.isEmpty) yield collector.take(deliver);
   }
 
   #becomeSynced(watcher: Watcher<WatchStream>): void {
@@ -492,8 +486,8 @@ export class WatchHub {
   }
 
   #leaveBehind(watcher: Watcher<WatchStream>): void {
-    removeBySerial(this.#behind, watcher);
-    watcher.stream.behind -= 1;
+    watcher.stream.behind.delete(watcher);
+    this.#behindCount -= 1;
   }
 
   /** Ends the watch without a reply. */
@@ -503,20 +497,22 @@ export class WatchHub {
     else this.#leaveBehind(watcher);
     watcher.state = "gone";
     watcher.stream.live -= 1;
+    this.#liveCount -= 1;
   }
 
   // ---- progress ----------------------------------------------------------------------------------------------
 
   /**
-   * Answers a progress request once every watch of the stream is synced and the stream can receive a reply. This may be
+   * Answers a progress request once every watch of the stream has all events and the stream has space. This may be
    * later than requested; the answer then covers more than the client asked for. etcd does not answer in this case, and
    * the client must ask again. A stream without watches gets no answer. Neither does a stream with a watch that starts
    * in the future: its client would resume after the reported revision, and so before the start of that watch.
    */
   #maybeReportProgress(stream: WatchStream): void {
-    if (!stream.progressAsked || this.#isNotifying) return;
+    if (!stream.progressAsked) return;
     if (stream.live === 0) stream.progressAsked = false;
-    else if (stream.behind === 0 && this.#replies.hasRoom(stream)) {
+    else if (this.#isCollecting) this.#awaitingCollection.add(stream);
+    else if (stream.behind.size + stream.unsent === 0 && this.#replies.hasRoom(stream)) {
       stream.progressAsked = false;
       for (const watcher of stream.watchers.values()) if (watcher.startRevision > this.#revision + 1) return;
       this.#replies.answer(stream, { headerRevision: this.#revision, watchId: noWatchId });
@@ -528,19 +524,32 @@ export class WatchHub {
     this.#progressDueMs = Math.min(this.#progressDueMs, stream.progressDueMs);
   }
 
-  /**
-   * Sends a notice to each synced watch that requested notices, has reached its start revision, and received nothing
-   * since the last interval.
-   */
-  #notifyProgress(stream: WatchStream): void {
-    for (const watcher of stream.watchers.values()) {
-      const idle = !watcher.busy;
-      watcher.busy = false;
-      if (!idle || !watcher.wantsProgress || watcher.state !== "synced") continue;
-      if (watcher.startRevision > this.#revision || !this.#replies.hasRoom(stream)) continue;
-      reached("watch/progress-notified");
-      this.#replies.answer(stream, { headerRevision: this.#revision, watchId: watcher.watchId });
+  *#sendNotices(nowMs: number): Sliced<void> {
+    this.#progressDueMs = Number.POSITIVE_INFINITY;
+    for (const stream of this.#streamsInOrder.slice()) {
+      if (nowMs >= stream.progressDueMs) {
+        this.#planProgress(stream, nowMs);
+        for (const watcher of stream.watchers.values()) {
+          while (this.#isCollecting) yield restOfStep;
+          yield this.#maybeSendNotice(watcher) ? replyCost : 1 / keysPerUnit;
+        }
+      } else this.#progressDueMs = Math.min(this.#progressDueMs, stream.progressDueMs);
+      yield 1 / keysPerUnit;
     }
+  }
+
+  /**
+   * Sends a notice to a synced watch that requested notices, has reached its start revision, and had no event since the
+   * last interval.
+   */
+  #maybeSendNotice(watcher: Watcher<WatchStream>): boolean {
+    const idle = !watcher.busy && watcher.collected === undefined;
+    watcher.busy = false;
+    if (!idle || !watcher.wantsProgress || watcher.state !== "synced") return false;
+    if (watcher.startRevision > this.#revision || !this.#replies.hasRoom(watcher.stream)) return false;
+    reached("watch/progress-notified");
+    this.#replies.answer(watcher.stream, { headerRevision: this.#revision, watchId: watcher.watchId });
+    return true;
   }
 
   /**

@@ -7,6 +7,7 @@ import { assert, at } from "../assert.ts";
 import type { MemberConfig } from "../config.ts";
 import type { Revision, StreamId, WatchId } from "../ids.ts";
 import type { WatchEvent, WatchReply } from "../request.ts";
+import { costOf } from "../sliced.ts";
 
 /** A reply without its header. The member adds the header, with the given revision. */
 export type WatchReplyBody = Omit<WatchReply, "header"> & { readonly headerRevision: number };
@@ -22,6 +23,10 @@ export interface StreamBuffer {
   readonly untakenBytes: number[];
   heldBytes: number;
 }
+
+/** The world needs about as long to send a reply as to read a stored entry, and less for each of its events. */
+export const replyCost = 1;
+const eventCost = 1 / 16;
 
 export class WatchReplies {
   readonly #bounds: ReplyBounds;
@@ -92,7 +97,7 @@ export class WatchReplies {
     this.#send(stream, reply, 0);
   }
 
-  /** @returns the size of the keys and values sent */
+  /** @returns the cost; see costOf */
   events(
     stream: StreamBuffer,
     sent: { readonly headerRevision: Revision; readonly watchId: WatchId; readonly events: readonly WatchEvent[] },
@@ -112,7 +117,7 @@ export class WatchReplies {
     };
     const bytes = sizeOf(events);
     this.#send(stream, reply, bytes);
-    return bytes;
+    return costOf(replyCost + events.length * eventCost, bytes);
   }
 
   #send(stream: StreamBuffer, reply: WatchReplyBody, bytes: number): void {

@@ -46,7 +46,7 @@ export class Watcher<Stream> {
   isSearching = false;
   /** An event was sent since the last progress interval. */
   busy = false;
-  /** Events collected for the revision that is being sent. */
+  /** Events that wait to be sent; see collector.ts. */
   collected: WatchEvent[] | undefined = undefined;
 
   constructor(

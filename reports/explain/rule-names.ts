@@ -84,7 +84,8 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "an upgrade or a downgrade goes wrong": "version-too-high version-overdue release-overdue",
   "a member can exhaust its memory or its links": `message-bytes window-exceeded uncommitted-bytes-exceeded
     snapshot-floods-link watch-limit-exceeded`,
-  "a member never finishes its background work": "never-rests",
+  "a member never finishes its background work": "never-rests compaction-never-ends",
+  "a long step can delay heartbeats": "step-too-large",
   "a node exceeds a budget": "too-many-events too-much-output too-much-disk too-much-memory too-many-threads",
   "a node leaks resources": "goroutine-leak file-leak socket-leak gauge-leak memory-leak",
   "a node crashed": "member-stopped members-stay-up correct-member-ended exception assertion",

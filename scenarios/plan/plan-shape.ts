@@ -2,7 +2,7 @@
  * Validates the fields of a plan file. It follows the types in plan.ts.
  */
 
-import { memberConfigFields } from "../../core/index.ts";
+import { memberConfigFields, retiredSettings } from "../../core/index.ts";
 import { budgetNames } from "../budget/limits.ts";
 import { statusTopics } from "../history/history.ts";
 import {
@@ -138,12 +138,13 @@ const operation = byTag("op", { ...operationShapes, ...storeRequestShapes });
 
 const config = objectOf(
   {},
-  Object.fromEntries(
-    Object.entries(memberConfigFields).map(([field, known]) => [
+  Object.fromEntries([
+    ...Object.entries(memberConfigFields).map(([field, known]) => [
       field,
       known.kind === "switch" ? trueOrFalse : wholeNumber({ min: known.min, max: known.max }),
     ]),
-  ),
+    ...retiredSettings.map((field) => [field, wholeNumber({ min: 1, max: 2 ** 30 })]),
+  ]),
 );
 
 /** Flags that give a member its place in the cluster, and its log. A drill sets them itself. */

@@ -57,8 +57,11 @@ export class SimBackend implements Backend {
   #usedBytes = 0;
   #allocatedPages = 4;
   readonly #lender = new Lender();
+  /** Entries of bucket `key` that were read, stored and removed. Views and installations do not count. */
+  readonly historyCounts = { read: 0, stored: 0, removed: 0 };
 
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
+    if (bucket === "key") this.historyCounts.read += 1;
     return this.#contents[bucket].get(key);
   }
 
@@ -67,7 +70,10 @@ export class SimBackend implements Backend {
   }
 
   scan(bucket: Bucket, range: ScanRange, visit: Visit): void {
-    this.#contents[bucket].scan(range.from, range.to, visit);
+    this.#contents[bucket].scan(range.from, range.to, (key, value) => {
+      if (bucket === "key") this.historyCounts.read += 1;
+      return visit(key, value);
+    });
   }
 
   scanLent(bucket: Bucket, range: ScanRange, visit: Visit): void {
@@ -76,10 +82,12 @@ export class SimBackend implements Backend {
 
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void {
     assert(key.length >= 1 && key.length <= backendKeyBytesMax, "a backend key has a valid length", key.length);
+    if (bucket === "key") this.historyCounts.stored += 1;
     this.#undo.push({ bucket, key, before: this.#set(bucket, key, value) });
   }
 
   delete(bucket: Bucket, key: Uint8Array): void {
+    if (bucket === "key") this.historyCounts.removed += 1;
     const before = this.#set(bucket, key, undefined);
     if (before !== undefined) this.#undo.push({ bucket, key, before });
   }

@@ -21,6 +21,8 @@ import { checkCallsTimeOut } from "./timeout-check.ts";
 
 /** The check does not wait for longer leases, because that would take most of a run. */
 const awaitedTtlSecondsMax = 2;
+/** Simulated time between two steps of postponed work, with a reserve. */
+const stepMsMax = 10;
 
 export function runRestCheck(run: EndedRun): void {
   const { clients, log, setup } = run;
@@ -40,9 +42,8 @@ export function runRestCheck(run: EndedRun): void {
 
 function awaitRest({ cluster, log }: EndedRun): void {
   const { changes } = log.lastState.kv;
-  // A compaction may read only one entry in each of its steps.
-  const paceMs = Math.max(...cluster.hosts.map(({ config }) => config.tickMs + config.compactionPauseMs));
-  const limitMs = 2 * recoveryMs + 2 * changes.length * paceMs;
+  // A compaction may read only one entry in each step, and a second one may wait for it.
+  const limitMs = 2 * recoveryMs + 2 * changes.length * stepMsMax;
   const endMs = cluster.nowMs + limitMs;
   for (const host of cluster.hosts) {
     const openWork = () => openWorkOf(host, cluster.memberOf(host), log.lastState);

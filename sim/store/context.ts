@@ -3,7 +3,7 @@
  */
 
 import type { MemberConfig } from "../../core/index.ts";
-import type { StateMachine } from "../../core/store-only.ts";
+import type { StateMachine, StepBudget } from "../../core/store-only.ts";
 import { HistoryKeyValues } from "../../scenarios/session/history-key-values.ts";
 import { Digest } from "../digest.ts";
 import type { Observation } from "../recording/recorder.ts";
@@ -55,6 +55,7 @@ export interface MemberView {
   readonly name: MemberName;
   readonly config: MemberConfig;
   readonly machine: StateMachine;
+  readonly budget: StepBudget;
   /** The model after the last entry that the member has applied. */
   readonly state: ModelState;
   readonly run: Run;

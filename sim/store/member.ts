@@ -4,7 +4,7 @@
  */
 
 import type { Entry, MemberConfig } from "../../core/index.ts";
-import { type Applied, Applier, StateMachine } from "../../core/store-only.ts";
+import { type Applied, Applier, StateMachine, StepBudget } from "../../core/store-only.ts";
 import { roleText } from "../../scenarios/history/beliefs.ts";
 import type { SimBackend } from "../backend/backend.ts";
 import { act } from "../recording/recorder.ts";
@@ -19,6 +19,7 @@ import { Logins } from "./rules/logins.ts";
 import { Reads } from "./rules/reads.ts";
 import { Space } from "./rules/space.ts";
 import { checkCluster, checkRights, checkState } from "./rules/state.ts";
+import { StepWork } from "./rules/step-work.ts";
 import { Tokens } from "./rules/tokens.ts";
 import { WatchStreams } from "./rules/watch-streams.ts";
 
@@ -39,6 +40,7 @@ export class StoreMember implements MemberView {
   readonly run: Run;
   readonly cluster: ClientKnowledge;
   readonly machine: StateMachine;
+  readonly budget: StepBudget;
   readonly streams: WatchStreams;
   readonly reads: Reads;
   readonly logins: Logins;
@@ -48,6 +50,7 @@ export class StoreMember implements MemberView {
   /** Set while this member leads and has applied the first entry of its term. */
   leaseTimers: LeaseTimers | undefined;
   readonly #applier: Applier;
+  readonly #stepWork: StepWork;
   #leadsTerm: number | undefined;
   #receivedIndex: number;
 
@@ -61,6 +64,8 @@ export class StoreMember implements MemberView {
     this.machine = new StateMachine({ backend, config, bootstrapMembers: initialRecords });
     this.state = cluster.log.stateAt(durableIndex);
     this.#receivedIndex = durableIndex;
+    this.budget = new StepBudget(config);
+    this.#stepWork = new StepWork(this, backend);
     this.streams = new WatchStreams(this);
     this.reads = new Reads(this);
     this.logins = new Logins(this);
@@ -69,6 +74,7 @@ export class StoreMember implements MemberView {
     this.#applier = new Applier({
       machine: this.machine,
       hub: this.streams.hub,
+      budget: this.budget,
       config,
       onApplied: (entry, applied) => this.#noteApplied(entry, applied),
     });
@@ -87,7 +93,13 @@ export class StoreMember implements MemberView {
   }
 
   get isBusy(): boolean {
-    return this.#hasNewEntries() || this.#applier.isBusy || this.#isReading() || this.streams.isBusy;
+    return (
+      this.#hasNewEntries() ||
+      this.#applier.isBusy ||
+      this.#isReading() ||
+      this.streams.isBusy ||
+      this.machine.store.compaction.hasWork
+    );
   }
 
   get acceptsSnapshot(): boolean {
@@ -126,6 +138,7 @@ export class StoreMember implements MemberView {
     this.state = this.cluster.log.stateAt(index);
     this.#receivedIndex = index;
     this.streams.hub.reset();
+    this.#stepWork.reset();
     this.tokens.dropAll();
     this.commit();
     this.#checkLoaded();
@@ -133,9 +146,8 @@ export class StoreMember implements MemberView {
   }
 
   tick(areProposalsRefused: boolean): void {
-    this.machine.tick();
     this.space.tick();
-    this.streams.tick(this.run.nowMs);
+    this.streams.hub.tick(this.run.nowMs);
     this.leaseTimers?.tick(areProposalsRefused);
     this.run.count(this.machine.store.compactedPhysically);
   }
@@ -149,7 +161,7 @@ export class StoreMember implements MemberView {
   finishWork(): void {
     for (let slices = 0; this.isBusy; slices++) {
       if (slices > 1_000 && slices > this.slicesMax) {
-        const what = this.#isReading() ? "a read" : this.streams.isBusy ? "a watch" : "an entry";
+        const what = this.#isReading() ? "a read" : this.streams.isBusy ? "a watch" : "an entry or a compaction";
         fail(this, "work-never-ends", `${what} is not complete after ${slices} slices`);
       }
       this.#slice();
@@ -168,15 +180,19 @@ export class StoreMember implements MemberView {
       this.#applier.add(log.after(this.#receivedIndex).map(({ entry }) => entry));
       this.#receivedIndex = log.lastIndex;
     }
+    this.budget.beginStep();
+    this.#stepWork.beginStep(this.streams.unaskedReplies);
     this.streams.receive();
-    this.#applier.beginStep();
     this.#applier.advance(this.run.nowMs);
     if (this.machine.appliedTerm === this.#leadsTerm) this.leaseTimers ??= new LeaseTimers(this);
     if (this.#isReading()) {
       this.reads.advance();
       this.logins.advance();
     }
-    this.streams.hub.work.endStep();
+    const background = [...this.streams.hub.background, this.machine.store.compaction];
+    if (this.#isReading()) background.push(this.reads.background);
+    this.#stepWork.checkBackground(() => this.budget.runBackground(background), this.reads.isBusy);
+    this.#stepWork.endStep(this.streams.unaskedReplies);
     this.run.count(this.machine.store.currentRevision);
   }
 

@@ -1,7 +1,7 @@
 /*
  * Validates the setup and the steps of a plan file. It follows the types in plan.ts and operations.ts.
  */
-import { memberConfigFields } from "../../core/index.ts";
+import { memberConfigFields, retiredSettings } from "../../core/index.ts";
 import { authShapes, lease, operationShapes } from "../../scenarios/plan/plan-shape.ts";
 import {
   byTag,
@@ -23,7 +23,8 @@ import { memberNames, memberSteps, paces, runSizes, smallLimits } from "./plan.t
 const limits = Object.entries(memberConfigFields).flatMap(([field, known]) =>
   known.kind === "number" && field in smallLimits ? [[field, wholeNumber(known)]] : [],
 );
-const settings = objectOf({}, { ...Object.fromEntries(limits), leaseCheckpoints: trueOrFalse });
+const retired = retiredSettings.map((field) => [field, wholeNumber({ min: 1, max: 2 ** 30 })]);
+const settings = objectOf({}, { ...Object.fromEntries([...limits, ...retired]), leaseCheckpoints: trueOrFalse });
 
 export const setupShape = objectOf({ size: oneOfTexts(runSizes), n1: settings }, { n2: settings });
 

@@ -95,7 +95,7 @@ export class StoreWorld implements StepWorld<StoreStep> {
     }
     this.#work();
     for (const member of this.#members) {
-      this.#finishBackgroundWork(member);
+      checkRest(member);
       member.tokens.checkAll();
       this.#awaitProgressNotices(member);
       checkState(member);
@@ -193,31 +193,14 @@ export class StoreWorld implements StepWorld<StoreStep> {
     for (const member of this.#members) member.work();
     // The work of one member, such as a login, can add an entry for the other.
     if (this.#cluster.log.lastIndex > lastIndex) this.#work();
+    else for (const member of this.#members) if (!member.isBusy) member.streams.checkIdle();
   }
 
   #tick(ms: number, areProposalsRefused = false): void {
     this.#run.nowMs += ms;
     this.#run.trace?.(`tick at ${this.#run.nowMs} ms`);
-    const revisions = this.#members.map((member) => (member.isBusy ? undefined : member.state.kv.revision));
     for (const member of this.#members) member.tick(areProposalsRefused);
     this.#work();
-    this.#members.forEach((member, position) => {
-      if (!member.isBusy) member.streams.checkIdle(revisions[position]);
-    });
-  }
-
-  #finishBackgroundWork(member: StoreMember): void {
-    const { machine, streams, config } = member;
-    const slicePauseMs = Math.max(config.compactionPauseMs + 1, config.watchCatchUpMs);
-    const ticksMax = member.slicesMax * Math.ceil(slicePauseMs / config.tickMs);
-    for (let ticks = 0; machine.store.compactionCounts.isPending || streams.hub.counts.behind > 0; ticks++) {
-      if (ticks > ticksMax) {
-        const what = streams.hub.counts.behind > 0 ? "a watch is still behind" : "the compaction is not complete";
-        fail(member, "work-never-ends", `${what} after ${ticks} ticks`);
-      }
-      this.#tick(config.tickMs);
-    }
-    streams.checkIdle(undefined);
   }
 
   /** The first tick starts the interval of a new stream. The second ends an interval that may have had events. */
@@ -229,6 +212,14 @@ export class StoreWorld implements StepWorld<StoreStep> {
     const silent = watches.find(({ replies }, position) => replies === before[position]);
     if (silent !== undefined) fail(member, "watch-waits", `${silent.name} is idle, but gets no progress notice`);
   }
+}
+
+/** No work waits for a tick, so a member that rests has none left. */
+function checkRest(member: StoreMember): void {
+  const { machine, streams } = member;
+  if (streams.hub.counts.behind > 0) fail(member, "work-never-ends", "the member rests, but a watch is still behind");
+  if (machine.store.compactionCounts.isPending)
+    fail(member, "work-never-ends", "the member rests, but the compaction is not complete");
 }
 
 /** A member that continued after an entry which it cannot decode would differ from the members that can. */

@@ -63,6 +63,7 @@ export class TestMember {
   readonly events: MemberEvent[] = [];
   /** Number of outputs so far by type. Peer messages are counted by their own type. */
   readonly outputCounts = new Map<Output["type"] | PeerMessage["type"], number>();
+  mostStreamRepliesOfStep = 0;
   readonly replies = new Map<RequestId, Reply>();
   readonly streams = new Map<StreamId, TestStream>();
   /** Password hashing and checking in progress. It stays here while `holdsPasswords` is set. */
@@ -349,6 +350,10 @@ export class TestCluster {
   }
 
   #carryOut(each: TestMember, outputs: readonly Output[]): void {
+    // The outputs below cause further steps, whose replies must not overtake these.
+    const streamReplies = outputs.filter((output) => output.type === "streamReply");
+    for (const { streamId, reply } of streamReplies) each.streams.get(streamId)?.replies.push(reply);
+    each.mostStreamRepliesOfStep = Math.max(each.mostStreamRepliesOfStep, streamReplies.length);
     for (const output of outputs) {
       const kind = output.type === "sendMessage" ? output.message.type : output.type;
       each.outputCounts.set(kind, (each.outputCounts.get(kind) ?? 0) + 1);
@@ -369,7 +374,6 @@ export class TestCluster {
           each.replies.set(output.requestId, output.reply);
           break;
         case "streamReply":
-          each.streams.get(output.streamId)?.replies.push(output.reply);
           this.#step(each, { type: "streamDrained", nowMs: this.nowMs, streamId: output.streamId, replies: 1 });
           break;
         case "streamEnded": {

@@ -87,7 +87,7 @@ export class TestMachine {
 
   /** Runs the background work, for example of compactions, until it is complete. */
   settle(): void {
-    for (let tick = 0; tick < 1_000; tick++) this.machine.tick();
+    for (let tick = 0; tick < 1_000; tick++) this.machine.store.compaction.advance(Number.POSITIVE_INFINITY);
   }
 
   /** Keeps `commitsKept` commits after the last sync, loses the others, reopens and applies the lost entries again. */

@@ -50,7 +50,7 @@ describe("HashKV", () => {
         for (let revision = compactRevision; revision <= script.length + 1; revision++) {
           expect(lazy.machine.hashKv(revision)).toEqual(eager.machine.hashKv(revision));
         }
-        lazy.machine.tick();
+        lazy.machine.store.compaction.advance(Number.POSITIVE_INFINITY);
       }
     }
   });

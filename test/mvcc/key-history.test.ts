@@ -43,7 +43,8 @@ describe("the changes of a few keys", () => {
         if (compactBack !== undefined) {
           const revision = Math.max(1, member.revision - compactBack);
           member.do({ type: "compact", revision, physical: false });
-          for (let piece = 0; piece < pieces; piece++) member.machine.tick();
+          for (let piece = 0; piece < pieces; piece++)
+            member.machine.store.compaction.advance(Number.POSITIVE_INFINITY);
         }
         if (restarts) member.machine.reload();
         const { store } = member.machine;

@@ -170,7 +170,7 @@ describe("compaction", () => {
     member.do({ type: "compact", revision: 2, physical: false });
     for (let tick = 0; tick < 5; tick++) {
       expect(shown(member.machine.store.changesFrom(revisionOf(2), 10).changes)).toEqual(["2.1 delete q"]);
-      member.machine.tick();
+      member.machine.store.compaction.advance(Number.POSITIVE_INFINITY);
     }
   });
 
@@ -186,7 +186,7 @@ describe("compaction", () => {
       });
       return count;
     };
-    member.machine.tick();
+    member.machine.store.compaction.advance(Number.POSITIVE_INFINITY);
     expect(stored()).toBe(7);
     expect(member.machine.store.compactedPhysically).toBe(-1);
     member.backend.synced(member.backend.commit());

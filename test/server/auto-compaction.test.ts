@@ -120,17 +120,3 @@ test("a compaction that becomes due during a pause of the leader does not wait f
   cluster.pass(1_000);
   expect(cluster.members.map((each) => each.running.compactRevision)).toEqual([16, 16, 16]);
 });
-
-test("a compaction runs at most one step per tick and pauses between steps as configured", () => {
-  const ticksFor = (compactionPauseMs: number): number => {
-    const cluster = new TestCluster({ size: 1, config: { compactionEntriesPerTickMax: 10, compactionPauseMs } });
-    cluster.elect();
-    for (let round = 1; round <= 50; round++) accepted(cluster.call(cluster.leader, putOf("k", `${round}`)));
-    const asked = cluster.submit(cluster.leader, { type: "compact", revision: 51, physical: true });
-    let ticks = 0;
-    for (; cluster.reply(cluster.leader, asked) === undefined; ticks++) cluster.pass(cluster.config.tickMs);
-    return ticks;
-  };
-  expect(ticksFor(10)).toBe(6);
-  expect(ticksFor(300)).toBe(16);
-});

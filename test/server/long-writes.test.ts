@@ -112,7 +112,8 @@ test("a watch receives a large revision in one reply, before any progress answer
   cluster.send(member, id, { type: "watchProgress" });
   const late = cluster.openStream(member, "watch");
   cluster.send(member, late.id, watchFrom("k", "l"));
-  expect(settle()).toBeGreaterThan(30);
+  expect(eventCounts(stream)).toEqual([]);
+  settle();
   const [first, ...later] = eventCounts(stream);
   expect([first, new Set(later), eventCounts(late.stream)]).toEqual([keys.length, new Set([0, 1]), [1]]);
 });

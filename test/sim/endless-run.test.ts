@@ -2,9 +2,9 @@
  * A run that never ends is a finding, whether the simulator or a member runs the loop.
  */
 import { afterEach, expect, test, vi } from "vitest";
-import { Store } from "../../core/mvcc/store.ts";
+
 import { ChunkWriter } from "../../core/storage/snapshot-chunk.ts";
-import { SnapshotInbox } from "../../core/store-only.ts";
+import { SnapshotInbox, WatchHub } from "../../core/store-only.ts";
 import { type RunTask, runOnCore } from "../../sim/campaign/worker.ts";
 import { defaultMode } from "../../sim/scope.ts";
 
@@ -14,7 +14,7 @@ const storeTasks = (count: number): RunTask[] =>
   Array.from({ length: count }, (_, seed) => ({ scope: "store", scenario: "store", seed: seed + 1, variations: [] }));
 
 test("an endless loop in a member is a violation with the command that repeats it", () => {
-  vi.spyOn(Store.prototype, "tick").mockImplementation(() => {
+  vi.spyOn(WatchHub.prototype, "tick").mockImplementation(() => {
     for (;;);
   });
   expect(runOnCore({ tasks: storeTasks(3), mode: defaultMode, firstLimitMs: 100 })).toMatchObject([
@@ -29,11 +29,11 @@ test("an endless loop in a member is a violation with the command that repeats i
 });
 
 test("a run that outlasts its limit again and again holds while it gets further", () => {
-  const { tick } = Store.prototype;
+  const { tick } = WatchHub.prototype;
   // Only the limit ends these loops, and each comes later in the run than the last.
   const ticksUntilLoop: number[] = [];
   let ticks = 0;
-  vi.spyOn(Store.prototype, "tick").mockImplementation(function (this: Store, ...values) {
+  vi.spyOn(WatchHub.prototype, "tick").mockImplementation(function (this: WatchHub, ...values) {
     if (++ticks === ticksUntilLoop[0]) {
       ticks = 0;
       ticksUntilLoop.shift();

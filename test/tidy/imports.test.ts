@@ -123,6 +123,7 @@ const modules: readonly (readonly string[])[] = [
     "inflight-map",
     "large-map",
     "ports",
+    "step-budget",
     "sliced",
     "text",
     "with-fields",

@@ -44,7 +44,7 @@ test("a member at its limit refuses a watch on any stream; a closed stream frees
 
 test("five thousand watches of one stream each receive every change once and in order, even after falling behind", () => {
   const watches = 5_000;
-  const cluster = memberOf({ watchCatchUpMs: 1 });
+  const cluster = memberOf();
   const { id, stream } = cluster.openStream(cluster.leader, "watch");
   for (let number = 0; number < watches; number++) cluster.send(cluster.leader, id, watchFrom("k"));
   for (let round = 0; round < 4; round++) accepted(cluster.call(cluster.leader, putOf("k", `${round}`)));

@@ -7,8 +7,9 @@ import { leaseIdOf, type Revision, revisionOf, streamIdOf, watchIdOf } from "../
 import type { Change, History, HistorySource } from "../../core/mvcc/change.ts";
 import type { KeyInterval } from "../../core/mvcc/tree-index.ts";
 import type { KeyValue, WatchCreateRequest } from "../../core/request.ts";
-import { WatchHub, type WatchRequest } from "../../core/watch/hub.ts";
+import type { WatchRequest } from "../../core/watch/hub.ts";
 import type { WatchReplyBody } from "../../core/watch/replies.ts";
+import { TestHub } from "../kit/hub.ts";
 import { watchFrom } from "../kit/requests.ts";
 
 /** A store that is a list of changes, searched from its start for every read. */
@@ -106,7 +107,7 @@ export function line(reply: WatchReplyBody): string {
 /** A hub with one open stream. It sends no progress notices unless requested. */
 export interface Stage {
   readonly store: ListStore;
-  readonly hub: WatchHub;
+  readonly hub: TestHub;
   /** Replies that the client has not received yet. */
   readonly replies: { streamId: number; reply: WatchReplyBody }[];
   /** Applies one revision to the store and passes it to the hub; undefined deletes a key. */
@@ -120,7 +121,7 @@ export function stageOf(changed: Partial<typeof config> = {}): Stage {
   const store = new ListStore();
   const replies: Stage["replies"] = [];
   let nowMs = 0;
-  const hub = new WatchHub({
+  const hub = new TestHub({
     source: store,
     config: { ...config, ...changed },
     emit: (streamId, reply) => replies.push({ streamId, reply }),

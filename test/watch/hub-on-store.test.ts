@@ -4,10 +4,10 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { textOfBytes } from "../../core/bytes/bytes.ts";
-import { defaultMemberConfig, type MemberConfig } from "../../core/config.ts";
+import { defaultMemberConfig } from "../../core/config.ts";
 import { streamIdOf } from "../../core/ids.ts";
 import type { History, HistorySource } from "../../core/mvcc/change.ts";
-import { WatchHub } from "../../core/watch/hub.ts";
+import { TestHub } from "../kit/hub.ts";
 import { TestMachine } from "../kit/member-kit.ts";
 import { repetitions } from "../kit/repetitions.ts";
 import { deleteOf, putOf, txnOf } from "../kit/requests.ts";
@@ -16,7 +16,7 @@ import { create, stream } from "./hub-kit.ts";
 const other = streamIdOf(2);
 
 /** A hub with two streams whose clients read on request, and a record of what was read for them. */
-function beside(member: TestMachine, config: Partial<MemberConfig> = {}) {
+function beside(member: TestMachine) {
   const { store } = member.machine;
   const read = { looks: 0, changes: 0, bytes: 0 };
   const count = <Part extends History | undefined>(part: Part): Part => {
@@ -40,9 +40,9 @@ function beside(member: TestMachine, config: Partial<MemberConfig> = {}) {
     valueAt: (key, revision) => store.valueAt(key, revision),
   };
   const untaken = new Map([stream, other].map((id) => [id, 0]));
-  const hub = new WatchHub({
+  const hub = new TestHub({
     source,
-    config: { ...defaultMemberConfig, ...config },
+    config: defaultMemberConfig,
     emit: (id) => untaken.set(id, (untaken.get(id) ?? 0) + 1),
   });
   hub.open(stream);
@@ -67,11 +67,11 @@ const everything = ["", "\0"] as const;
 const deletesOnly = { startRevision: 1, noPut: true };
 
 describe("history read for watches", () => {
-  test("without finding events is also limited in bytes", () => {
+  test("without finding events is limited in bytes for each step", () => {
     const member = filled(150, (number) => `k${number}`, "x".repeat(100_000));
-    const { hub, read } = beside(member, { watchBytesPerCatchUpMax: 1_000_000 });
+    const { hub, read } = beside(member);
     hub.request(stream, create(...everything, deletesOnly));
-    hub.tick(100);
+    hub.step();
     expect(read.bytes).toBeGreaterThan(1_000_000);
     expect(read.bytes).toBeLessThan(2_500_000);
   });
@@ -79,7 +79,8 @@ describe("history read for watches", () => {
   test("of a few keys is read once for all watches of these keys", () => {
     const { hub, read } = beside(filled(5_000, (number) => `k${number % 10}`));
     for (let watch = 0; watch < 100; watch++) hub.request(stream, create("k", "l", { startRevision: 2 }));
-    hub.tick(100);
+    for (let steps = 0; steps < 10; steps++) hub.step();
+    expect(hub.counts.events).toBeGreaterThan(10 * 1_000);
     expect(read).toMatchObject({ looks: 1, changes: 1_000 });
   });
 
@@ -95,32 +96,15 @@ describe("history read for watches", () => {
   });
 });
 
-describe("a watch that finds no events", () => {
-  test("does not delay a watch that receives events", () => {
-    const sent = (seeks: boolean): number => {
-      const { hub, take } = beside(filled(30_000, (number) => `k${number % 2_000}`));
-      if (seeks) hub.request(other, create(...everything, deletesOnly));
-      hub.request(stream, create(...everything, { startRevision: 2 }));
-      take();
-      hub.tick(100);
-      let replies = 0;
-      for (let taken = take(); taken > 0; taken = take()) replies += taken;
-      return replies;
-    };
-    expect(sent(true)).toBe(sent(false));
-  });
-
-  test("does not delay a watch that is only slightly behind", () => {
-    const member = filled(60_000, (number) => `k${number % 2_000}`);
-    const { hub, take } = beside(member);
-    for (let watch = 0; watch < 30; watch++)
-      hub.request(stream, create(...everything, { ...deletesOnly, startRevision: 1 + watch * 1_500 }));
-    hub.tick(100);
-    hub.request(other, create(...everything, { startRevision: member.revision }));
-    expect(take(other)).toBe(1);
-    hub.tick(200);
-    expect(take(other)).toBe(1);
-  });
+test("a watch that is only slightly behind waits for one round of those that are far behind", () => {
+  const member = filled(20_000, (number) => `k${number % 2_000}`);
+  const { hub } = beside(member);
+  for (let watch = 0; watch < 10; watch++)
+    hub.request(stream, create(...everything, { ...deletesOnly, startRevision: 1 + watch * 1_500 }));
+  hub.step();
+  hub.request(other, create(...everything, { startRevision: member.revision }));
+  for (let steps = 0; steps < 20; steps++) hub.step();
+  expect(hub.counts).toMatchObject({ events: 1, behind: 10 });
 });
 
 test("every watch receives its changes once and in order, despite compactions and clients that do not read", () => {
@@ -161,7 +145,6 @@ test("every watch receives its changes once and in order, despite compactions an
     watchRevisionsPerReplyMax: fc.integer({ min: 1, max: 4 }),
     watchersPerCatchUpMax: fc.integer({ min: 1, max: 3 }),
     watchStreamBytesMax: fc.integer({ min: 1, max: 30 }),
-    watchVainReadsPerCatchUpMax: fc.integer({ min: 1, max: 20 }),
   });
   interface Owed {
     readonly start: number;
@@ -173,11 +156,11 @@ test("every watch receives its changes once and in order, despite compactions an
   let events = 0;
   fc.assert(
     fc.property(fc.array(step, { minLength: 20, maxLength: 80 }), limits, fc.boolean(), (steps, limit, isWide) => {
-      const member = new TestMachine({ compactionEntriesPerTickMax: 1, compactionPauseMs: 0 });
+      const member = new TestMachine({ compactionEntriesPerTickMax: 1 });
       const history: { readonly key: string; readonly main: number; readonly type: string }[] = [];
       const watches = new Map<string, Owed>();
       const untaken = [0, 0];
-      const hub = new WatchHub({
+      const hub = new TestHub({
         source: member.machine.store,
         config: { ...defaultMemberConfig, ...limit },
         emit: (streamId, reply) => {
@@ -243,7 +226,7 @@ test("every watch receives its changes once and in order, despite compactions an
             break;
           }
           case "piece":
-            for (let piece = 0; piece < 5; piece++) member.machine.tick();
+            for (let piece = 0; piece < 5; piece++) member.machine.store.compaction.advance(Number.POSITIVE_INFINITY);
             break;
           case "reload":
             member.machine.reload();

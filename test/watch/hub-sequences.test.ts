@@ -52,7 +52,6 @@ describe("any sequence of creates, cancels, writes, slow reading, compactions an
       watchRepliesMax: fc.integer({ min: 1, max: 6 }),
       watchRevisionsPerReplyMax: fc.integer({ min: 1, max: 4 }),
       watchersPerCatchUpMax: fc.integer({ min: 1, max: 3 }),
-      watchVainReadsPerCatchUpMax: fc.integer({ min: 1, max: 20 }),
     });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), limits, fc.nat(7), (steps, limit, keysOfPartMax) => {

@@ -166,67 +166,15 @@ describe("events", () => {
     for (let revision = 2; revision <= 4; revision++) write(["a", "x"]);
     for (let each = 0; each < 5; each++) hub.request(stream, create("a", undefined, { startRevision: 2 }));
     taken();
-    const rounds: string[][] = [];
-    for (let round = 0; round < 3; round++) {
-      tick();
-      rounds.push(taken().map((text) => text.split(" ")[0] ?? ""));
-    }
-    expect(rounds).toEqual([
-      ["#0", "#1"],
-      ["#2", "#3"],
-      ["#4", "#0"],
-    ]);
+    tick();
+    const served = taken().map((text) => text.slice(1, 2));
+    expect(served.join("")).toBe("012340123401234");
   });
 });
 
-describe("in one interval", () => {
-  it("the bytes sent to watches that are behind are limited, and a round is completed before the next begins", () => {
-    // One reply has three times the size, so the second exceeds the limit.
-    begin({ watchBytesPerCatchUpMax: 4, watchRevisionsPerReplyMax: 1 });
-    for (let revision = 2; revision <= 4; revision++) write(["a", "x"]);
-    for (let each = 0; each < 3; each++) hub.request(stream, create("a", undefined, { startRevision: 2 }));
-    taken();
-    const rounds: string[][] = [];
-    for (let round = 0; round < 5; round++) {
-      tick();
-      rounds.push(taken().map((text) => text.split(" ")[0] ?? ""));
-    }
-    expect(rounds).toEqual([["#0", "#1"], ["#2"], ["#0", "#1"], ["#2"], ["#0", "#1"]]);
-  });
-
-  it("a stream whose client reads receives no more than the rest of the common limit", () => {
-    begin({ watchBytesPerCatchUpMax: 4, watchRevisionsPerReplyMax: 1 });
-    for (let revision = 2; revision <= 9; revision++) write(["a", "x"]);
-    hub.request(stream, create("a", undefined, { startRevision: 2 }));
-    taken();
-    tick();
-    const replies = (): number => {
-      const count = taken().length;
-      hub.drained(stream, count);
-      return count;
-    };
-    expect([replies(), replies(), replies()]).toEqual([1, 1, 0]);
-    tick();
-    expect([replies(), replies(), replies()]).toEqual([1, 1, 0]);
-  });
-
-  it("a watch that finds no events continues at once, up to the limit of unwanted changes", () => {
-    begin({ watchStreamBytesMax: 2, watchVainReadsPerCatchUpMax: 5 });
-    for (let revision = 2; revision <= 13; revision++) write(["a", "x"]);
-    hub.request(stream, create("a", "z", { startRevision: 2, noPut: true }));
-    write(["a", undefined]);
-    taken();
-    const rounds: string[][] = [];
-    for (let round = 0; round < 3; round++) {
-      tick();
-      rounds.push(taken());
-    }
-    // Two revisions per part: three full parts, and the last one.
-    expect(rounds).toEqual([[], [], ["#0 @14 a deleted@14"]]);
-  });
-
+describe("a catch-up", () => {
   it("a watch of a few keys does not read the changes of other keys, unless the history is short", () => {
-    begin({ watchRevisionsPerReplyMax: 4, watchVainReadsPerCatchUpMax: 1 });
+    begin({ watchRevisionsPerReplyMax: 4, keysPerStepMax: 100 });
     write(["mine", "1"]);
     for (let revision = 3; revision <= 99; revision++) write(["other", "x"], ["more", "x"], ["rest", "x"]);
     write(["mine", "2"]);
@@ -234,7 +182,7 @@ describe("in one interval", () => {
     hub.request(stream, create("", "\0", { startRevision: 1, noPut: true }));
     hub.request(stream, create("mine", "ming", { startRevision: 1 }));
     taken();
-    tick();
+    hub.step();
     expect(taken()).toEqual(["#0 @100 mine=1@2 mine=2@100", "#2 @100 mine=1@2 mine=2@100"]);
     expect(hub.counts.behind).toBe(1);
   });

@@ -132,11 +132,15 @@ export const flagTable = {
   "warning-apply-duration": used("duration", "100ms", "Log and count entries that take longer to apply."),
   "warning-unary-request-duration": used("duration", "300ms", "Log unary calls that take longer."),
   "watch-progress-notify-interval": used("duration", "10m", "Interval of progress notifications to idle watchers."),
-  "compaction-batch-limit": used("whole", "1000", "Number of revisions that one step of a compaction examines."),
-  "compaction-sleep-interval": used(
+  "compaction-batch-limit": used(
+    "whole",
+    "1000",
+    "Most revisions that one step of a compaction examines. The budget of a step may allow fewer.",
+  ),
+  "compaction-sleep-interval": ignored(
     "duration",
     "10ms",
-    "Minimum pause between two steps of a compaction. There is at most one step per heartbeat interval.",
+    "a compaction shares each step with the calls of clients, and needs no pause",
   ),
   "corrupt-check-time": used(
     "duration",

@@ -39,7 +39,6 @@ export function readMaintenanceFlags(
     leaseCheckpoints: features.LeaseCheckpoint,
     leaseCheckpointMs: Math.round(durationMs(text("lease-checkpoint-interval")) ?? 300_000),
     compactionEntriesPerTickMax: Number(text("compaction-batch-limit")),
-    compactionPauseMs: Math.round(durationMs(text("compaction-sleep-interval")) ?? 10),
   };
 }
 

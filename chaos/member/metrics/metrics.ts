@@ -58,6 +58,8 @@ export class Metrics {
   #defragmenting = 0;
   #compactingSinceMs: number | undefined;
   #compactedAtSeconds = 0;
+  /** The compacted revision after the last step. */
+  #compactedTo: number | undefined;
   #pieces = 0;
   #healthy = 0;
   #unhealthy = 0;
@@ -140,7 +142,7 @@ export class Metrics {
       ),
       histogram(
         "etcd_debugging_mvcc_db_compaction_total_duration_milliseconds",
-        "Duration of a compaction, measured in whole ticks.",
+        "Duration of a compaction.",
         this.#compaction,
       ),
       plain(
@@ -178,7 +180,7 @@ export class Metrics {
     this.#appliedAtMs = nowMs;
     if (tookMs >= this.#source.slowApplyMs) this.#slowApplies += 1;
     this.#tallyOf(operation, ok).observe(tookMs / 1_000);
-    // A short compaction ends in the tick in which it began.
+    // A short compaction ends in the step in which it began.
     if (ok && operation === "compact") this.#compactingSinceMs ??= nowMs;
     return tookMs;
   }
@@ -194,20 +196,26 @@ export class Metrics {
     return tally;
   }
 
-  /** Call after each tick. Detects steps of a compaction by the counts of the member. */
-  noteTick(nowMs: number, tookMs: number): void {
+  /** Call after each tick. */
+  noteTick(nowMs: number): void {
     this.#peers.tick(nowMs);
-    const { counts } = this.#source.member;
-    if (counts.compactionPieces > this.#pieces) {
-      this.#pieces = counts.compactionPieces;
-      this.#compactionPiece.observe(tookMs);
-    }
-    if (counts.isCompacting) this.#compactingSinceMs ??= nowMs;
-    else if (this.#compactingSinceMs !== undefined) {
-      this.#compaction.observe(nowMs - this.#compactingSinceMs);
-      this.#compactingSinceMs = undefined;
-      this.#compactedAtSeconds = Date.now() / 1_000;
-    }
+  }
+
+  /** Call after each step. Detects the steps of a compaction, and its end, by the counts of the member. */
+  noteStepEnd(startedMs: number, clock: () => number): void {
+    const { member } = this.#source;
+    const [before, compactedTo] = [this.#compactedTo, member.compactedPhysically];
+    this.#compactedTo = compactedTo;
+    if (this.#compactingSinceMs === undefined && member.compactRevision <= Math.max(0, compactedTo)) return;
+    const { compactionPieces, isCompacting } = member.counts;
+    const nowMs = clock();
+    if (compactionPieces > this.#pieces) this.#compactionPiece.observe(nowMs - startedMs);
+    this.#pieces = compactionPieces;
+    this.#compactingSinceMs ??= startedMs;
+    if (isCompacting && compactedTo === (before ?? compactedTo)) return;
+    this.#compaction.observe(nowMs - this.#compactingSinceMs);
+    this.#compactingSinceMs = isCompacting ? nowMs : undefined;
+    this.#compactedAtSeconds = Date.now() / 1_000;
   }
 
   /** Records a heartbeat. It is late if the previous one was sent more than two intervals ago. */

@@ -61,7 +61,7 @@ export class CorruptionCheck {
   /** Queries about entries that this member has not applied yet, by the member that asks. */
   readonly #waiting = new Map<MemberId, HashQuery>();
   /** Hashes that take several steps, and the members that wait for them. */
-  readonly work: SlicedQueue;
+  readonly work = new SlicedQueue();
   readonly #askers = new Set<MemberId>();
   /** Time of the last tick. */
   #nowMs: number;
@@ -69,7 +69,6 @@ export class CorruptionCheck {
   constructor(options: CorruptionCheckOptions) {
     this.#options = options;
     const { config, machine, nowMs } = options;
-    this.work = new SlicedQueue(config.keysPerStepMax);
     this.#nowMs = nowMs;
     this.#comparedMs = nowMs;
     this.#compactionsComparedMs = nowMs;
@@ -228,7 +227,7 @@ export class CorruptionCheck {
   #sampleFor(asker: MemberId, revision: number, onSample: (sample: HashSample) => void): void {
     if (this.#askers.has(asker)) return;
     this.#askers.add(asker);
-    this.work.add(
+    this.work.begin(
       this.#ownSample(revision, (sample) => {
         this.#askers.delete(asker);
         onSample(sample);

@@ -90,7 +90,7 @@ export class LeaseCalls {
 
   constructor(options: LeaseCallsOptions) {
     this.#options = options;
-    this.#queries = new LeaseQueries(options.state, options.config);
+    this.#queries = new LeaseQueries(options.state);
     this.work = this.#queries.work;
   }
 

@@ -3,7 +3,6 @@
  * and copied in slices. Source: etcd v3 API, LeaseTimeToLive.
  */
 import { bytesOfText } from "../../bytes/bytes.ts";
-import type { MemberConfig } from "../../config.ts";
 import type { LeaseId } from "../../ids.ts";
 import type { Lessor } from "../../lease/lessor.ts";
 import { costOf, restOfStep, type Sliced, SlicedQueue } from "../../sliced.ts";
@@ -23,13 +22,12 @@ type AppliedState = { readonly lessor: Lessor; readonly isApplying: boolean };
 const waitingMax = 64;
 
 export class LeaseQueries {
-  readonly work: SlicedQueue;
+  readonly work = new SlicedQueue();
   readonly #state: AppliedState;
   #nowMs = 0;
 
-  constructor(state: AppliedState, config: Pick<MemberConfig, "keysPerStepMax">) {
+  constructor(state: AppliedState) {
     this.#state = state;
-    this.work = new SlicedQueue(config.keysPerStepMax);
   }
 
   tick(nowMs: number): void {
@@ -41,7 +39,7 @@ export class LeaseQueries {
     this.#nowMs = nowMs;
     if (!query.keys) onRead(this.#timeLeft(query.leaseId));
     else if (!this.#state.lessor.isPrimary || this.work.size >= waitingMax) onRead(undefined);
-    else this.work.add(this.#readWithKeys(query.leaseId, onRead));
+    else this.work.begin(this.#readWithKeys(query.leaseId, onRead));
   }
 
   *#readWithKeys(leaseId: LeaseId, onRead: OnRead): Sliced<void> {

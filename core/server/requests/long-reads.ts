@@ -17,6 +17,7 @@ import type { Credential } from "../../auth/identity.ts";
 import type { MemberConfig } from "../../config.ts";
 import { reached } from "../../coverage/reached.ts";
 import type { RequestId } from "../../ids.ts";
+import type { StepBudget } from "../../step-budget.ts";
 import type { Outbox } from "../outbox.ts";
 
 export interface LongReadRequest {
@@ -42,6 +43,7 @@ const runningMax = 4;
 export class LongReads {
   readonly #machine: StateMachine;
   readonly #outbox: Outbox;
+  readonly #budget: StepBudget;
   readonly #config: MemberConfig;
   /** In the order of their next slices. Those that began in this step are last. */
   #running: Running[] = [];
@@ -52,9 +54,15 @@ export class LongReads {
   /** True when a place may have become free since the waiting reads were last tried. */
   #mayBegin = false;
 
-  constructor(options: { readonly machine: StateMachine; readonly outbox: Outbox; readonly config: MemberConfig }) {
+  constructor(options: {
+    readonly machine: StateMachine;
+    readonly outbox: Outbox;
+    readonly budget: StepBudget;
+    readonly config: MemberConfig;
+  }) {
     this.#machine = options.machine;
     this.#outbox = options.outbox;
+    this.#budget = options.budget;
     this.#config = options.config;
     this.#places = Math.min(runningMax, options.config.thresholdMax);
   }
@@ -106,7 +114,7 @@ export class LongReads {
       if (next === undefined) return;
       if (this.#advance(next)) this.#mayBegin = true;
       else this.#running.push(next);
-      if (this.#outbox.isFull) return;
+      if (!this.#budget.mayRead) return;
     }
   }
 
@@ -164,7 +172,7 @@ export class LongReads {
       return true;
     }
     const { cost, outcome } = read.advance(this.#config.readEntriesPerStepMax);
-    this.#outbox.noteRead(cost);
+    this.#budget.noteRead(cost);
     if (outcome === undefined) return false;
     for (const { requestId } of requests) {
       reached("read/long-read-met-write", read.revision < this.#machine.store.currentRevision);

@@ -27,6 +27,7 @@ import { isSingleKey } from "../../mvcc/tree-index.ts";
 import type { Backend, Random } from "../../ports.ts";
 import type { Raft } from "../../raft/raft.ts";
 import type { DowngradeRequest, Request } from "../../request.ts";
+import type { StepBudget } from "../../step-budget.ts";
 import type { LeadershipTransfers } from "../leadership-transfers.ts";
 import { noRevision, type Outbox } from "../outbox.ts";
 import type { PeerLinks } from "../peer-links.ts";
@@ -62,6 +63,7 @@ export interface RequestHandlerOptions {
   readonly transfers: LeadershipTransfers;
   readonly links: PeerLinks;
   readonly quota: Quota;
+  readonly budget: StepBudget;
   /** Generates lease ids for clients that let the member choose. */
   readonly random: Random;
 }
@@ -89,7 +91,6 @@ export class RequestHandler {
   }
 
   tick(nowMs: number): void {
-    if (this.#compactions.length > 0) this.#answerCompactions();
     for (const requestId of this.#longReads.tick(nowMs)) this.#options.outbox.refuse(requestId, "timedOut");
   }
 
@@ -291,9 +292,9 @@ export class RequestHandler {
    * the member handles messages of other members and small requests.
    */
   serveInTurn(requestId: RequestId, request: Request, credential: Credential | undefined, nowMs: number): void {
-    const { outbox, reads } = this.#options;
+    const { outbox, reads, budget } = this.#options;
     const mayBeLarge = request.type === "range" || request.type === "txn" || request.type === "hashKv";
-    if (!mayBeLarge || (!outbox.isFull && !reads.hasPostponed)) this.serve(requestId, request, credential, nowMs);
+    if (!mayBeLarge || (budget.mayRead && !reads.hasPostponed)) this.serve(requestId, request, credential, nowMs);
     else if (!reads.postpone({ type: "request", requestId, request, credential }, nowMs)) {
       outbox.refuse(requestId, "tooManyRequests");
     }
@@ -441,7 +442,9 @@ export class RequestHandler {
     } else outbox.answer(requestId, machine.store.currentRevision, downgradeAnswer(cluster));
   }
 
-  #answerCompactions(): void {
+  /** Answers the physical compactions that have finished. */
+  answerCompactions(): void {
+    if (this.#compactions.length === 0) return;
     reached("maintenance/physical-compaction-waited");
     const waiting = this.#compactions;
     this.#compactions = [];

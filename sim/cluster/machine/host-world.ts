@@ -26,9 +26,19 @@ import type { Schedule } from "../schedule.ts";
 /** The part of a member that the simulator uses. */
 export interface SimMember
   extends Watched,
-    Pick<Member, "alarms" | "members" | "clusterVersion" | "counts" | "isApplying" | "identity"> {
+    Pick<
+      Member,
+      | "alarms"
+      | "members"
+      | "clusterVersion"
+      | "counts"
+      | "isApplying"
+      | "identity"
+      | "compactRevision"
+      | "compactedPhysically"
+    > {
   isRemoved(memberId: MemberId): boolean;
-  /** Whether a step without inputs would continue reads. */
+  /** Whether a step without inputs would continue work. */
   readonly hasPostponed: boolean;
   stepAll(inputs: readonly Input[]): readonly Output[];
 }

@@ -47,7 +47,7 @@ const crashDeadlineUs = 200_000;
 /** One seed in four gathers inputs for a short time and steps them together, as real processes do. */
 const gatheringSeedEvery = 4;
 const gatherUsMax = 3_000;
-/** Time between two slices of a long read. A real member needs about as long, and handles other inputs meanwhile. */
+/** Time between two slices of postponed work. A real member needs about as long, and handles other inputs meanwhile. */
 const continueUs = 2_000;
 /** Separates this random value from others with the same seed. */
 const gatherSalt = 0x6a7e;
@@ -83,7 +83,7 @@ export class MemberHost {
   /** How long inputs are gathered before they are stepped together; undefined: each input is stepped at once. */
   readonly #gatherUs: number | undefined;
   #gathered: Input[] = [];
-  /** True while a step that continues reads is scheduled. */
+  /** True while a step that continues postponed work is scheduled. */
   #isContinuing = false;
   /** True while the outputs of a step are being carried out. */
   #isCarryingOut = false;
@@ -185,6 +185,7 @@ export class MemberHost {
     this.#schedule(1 + phaseUs, kinds.tick, 0, undefined);
     this.#world.stepped(this, [], started.outputs);
     this.#carryOut(started.outputs);
+    this.#maybeContinue();
   }
 
   /** Ends the process at once. */
@@ -305,6 +306,10 @@ export class MemberHost {
     this.disk.stepped();
     const isFull = this.disk.takeSpaceChange();
     if (isFull !== undefined) this.step({ type: "diskSpace", nowMs: this.nowMs, isFull });
+    this.#maybeContinue();
+  }
+
+  #maybeContinue(): void {
     if (this.member?.hasPostponed !== true || this.#isContinuing) return;
     this.#isContinuing = true;
     this.#schedule(continueUs, kinds.continued, 0, undefined);

@@ -14,6 +14,7 @@ import { OpenStreams } from "./open-streams.ts";
 import { OperatorRequests } from "./operator-requests.ts";
 import { OutputRules } from "./output-rules.ts";
 import { ReplicatedState, type StatesByIndex } from "./replicated-state.ts";
+import { StepWork } from "./step-work.ts";
 import type { WatchedProcess } from "./watched-process.ts";
 
 interface ProcessRules {
@@ -24,6 +25,7 @@ interface ProcessRules {
   readonly streams: OpenStreams;
   readonly duties: LeaderDuties;
   readonly state: ReplicatedState;
+  readonly work: StepWork;
 }
 
 export class ClusterRules {
@@ -54,6 +56,7 @@ export class ClusterRules {
       streams: new OpenStreams(watched),
       duties: new LeaderDuties(watched),
       state: new ReplicatedState(watched, this.#states),
+      work: new StepWork(watched),
     };
     // Two starts from the same disk and clock may get the same random number. Three do with a probability of 2^-36.
     const key = `${name} ${disk.incarnation}`;
@@ -79,6 +82,7 @@ export class ClusterRules {
       } else if (type === "diskSpace") rules.duties.noteDisk(input.isFull);
     }
     rules.outputs.afterStep(outputs);
+    rules.work.afterStep(inputs, outputs);
     if (sole !== undefined) rules.links.checkInput(sole, outputs);
     rules.writes.afterStep(inputs, outputs);
     rules.requests.afterStep(sole, outputs);

@@ -9,7 +9,7 @@ export interface WatchedProcess {
   readonly name: string;
   readonly member: SimMember;
   readonly config: MemberConfig;
-  readonly backend: BackendReader & Pick<SimBackend, "summaryOf">;
+  readonly backend: BackendReader & Pick<SimBackend, "summaryOf" | "historyCounts">;
   /**
    * Reports a broken rule. The text continues the member's name.
    *

@@ -43,6 +43,8 @@ export type Rule =
   | "checkpoint-missing"
   // A member continues after an entry that it cannot decode.
   | "damaged-entry-accepted"
+  // One step does more than its budget allows.
+  | "step-too-large"
   // A read, a catch-up, a compaction or a snapshot does not finish.
   | "work-never-ends";
 

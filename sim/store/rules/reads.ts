@@ -12,7 +12,7 @@ import {
   requestIdOf,
   textOfBytes,
 } from "../../../core/index.ts";
-import { LeaseQueries, LongReads, Outbox } from "../../../core/store-only.ts";
+import { type BackgroundWork, LeaseQueries, LongReads, Outbox } from "../../../core/store-only.ts";
 import { firstDifference } from "../../../scenarios/model/first-difference.ts";
 import { type KvState, keysOfLease } from "../../../scenarios/model/kv.ts";
 import type { MemberView } from "../context.ts";
@@ -21,8 +21,8 @@ import { idOfLease } from "../requests.ts";
 import { checkRead } from "./answers.ts";
 import { expectSame, fail } from "./expect.ts";
 
-export const outboxOf = ({ config, machine }: MemberView): Outbox =>
-  new Outbox({ clusterId: clusterIdOf(1n), memberId: memberIdOf(1n), term: () => machine.appliedTerm, config });
+export const outboxOf = ({ budget, machine }: MemberView): Outbox =>
+  new Outbox({ clusterId: clusterIdOf(1n), memberId: memberIdOf(1n), term: () => machine.appliedTerm, budget });
 
 export class Reads {
   readonly #member: MemberView;
@@ -35,8 +35,17 @@ export class Reads {
   constructor(member: MemberView) {
     this.#member = member;
     this.#outbox = outboxOf(member);
-    this.#leaseQueries = new LeaseQueries(member.machine, member.config);
-    this.#longReads = new LongReads({ machine: member.machine, outbox: this.#outbox, config: member.config });
+    this.#leaseQueries = new LeaseQueries(member.machine);
+    this.#longReads = new LongReads({
+      machine: member.machine,
+      outbox: this.#outbox,
+      budget: member.budget,
+      config: member.config,
+    });
+  }
+
+  get background(): BackgroundWork {
+    return this.#leaseQueries.work;
   }
 
   get isBusy(): boolean {
@@ -82,7 +91,6 @@ export class Reads {
 
   /** Gives the reads the slices of one step, and checks the answers. */
   advance(): void {
-    this.#leaseQueries.work.endStep();
     this.#longReads.advance();
     for (const ready of this.#longReads.takeReady()) {
       // A read that had to wait begins again.
@@ -90,7 +98,6 @@ export class Reads {
       this.#longReads.serve(ready);
     }
     this.#checkAnswers();
-    this.#outbox.beginStep();
   }
 
   #checkAnswers(): void {

@@ -4,9 +4,10 @@
  */
 
 import { type RefusalName, refusals, type StreamId, streamIdOf, unreachable, watchIdOf } from "../../../core/index.ts";
-import { WatchHub, type WatchReplyBody } from "../../../core/store-only.ts";
+import { hasWork, WatchHub, type WatchReplyBody } from "../../../core/store-only.ts";
 import { keyRangeOf } from "../../../scenarios/session/convert.ts";
 import { act } from "../../recording/recorder.ts";
+import { isUnasked } from "../../step-size.ts";
 import { type MemberView, replyOf } from "../context.ts";
 import { isEmptyRange } from "../model/users.ts";
 import type { StreamStep, WatchOptions } from "../plan.ts";
@@ -31,16 +32,15 @@ export class WatchStreams {
   readonly #streams = new Map<number, Stream>();
   /** The replies to the create or cancel request in progress. */
   #confirmations: Confirmation[] | undefined;
-  #created = 0;
-  /** The earliest time of the next catch-up round, and whether the last tick had to make one. */
-  #roundDueMs = 0;
-  #hadRound = false;
+  /** Number of replies with events, and of periodic progress notices. */
+  unaskedReplies = 0;
 
   constructor(member: MemberView) {
     this.#member = member;
     this.hub = new WatchHub({
       source: member.machine.store,
       config: member.config,
+      budget: member.budget,
       emit: (streamId, reply) => this.#check(streamId, reply),
     });
   }
@@ -48,7 +48,7 @@ export class WatchStreams {
   get isBusy(): boolean {
     for (const { isStalled, unreceived } of this.#streams.values())
       if (!isStalled && unreceived.length > 0) return true;
-    return this.hub.work.size > 0;
+    return hasWork(this.hub.background);
   }
 
   perform(step: StreamStep): void {
@@ -85,12 +85,6 @@ export class WatchStreams {
     }
   }
 
-  tick(nowMs: number): void {
-    this.#hadRound = this.hub.counts.behind > 0 && nowMs >= this.#roundDueMs;
-    if (this.#hadRound) this.#roundDueMs = nowMs + this.#member.config.watchCatchUpMs;
-    this.hub.tick(nowMs);
-  }
-
   /** The clients that are not stalled receive their replies. */
   receive(): void {
     for (const stream of this.#streams.values()) if (!stream.isStalled) this.#receive(stream, stream.unreceived.length);
@@ -100,25 +94,19 @@ export class WatchStreams {
     for (const stream of this.#streams.values()) stream.isStalled = false;
   }
 
-  /**
-   * Call it after a tick, when the member has no work left. Only the interval and the limits of the catch-up rounds may
-   * delay a client that receives its replies.
-   *
-   * @param revisionAtTick undefined if the member had work left at the tick
-   */
-  checkIdle(revisionAtTick: number | undefined): void {
+  /** Call it when the member has no work left. A client that receives its replies must then have all events. */
+  checkIdle(): void {
     if (this.#streams.size === 0) return;
     const { counts } = this.hub;
     const expected = [...this.#streams.values()].flatMap(activeOf).length;
     expectSame(this.#member, "wrong-state", { of: "the number of watches", expected, actual: counts.watches });
     const areSynced = counts.behind === 0;
-    const mustBeServed = !areSynced && revisionAtTick !== undefined && this.#hadRound && this.#fitsOneRound();
     for (const stream of this.#streams.values()) {
       const watches = activeOf(stream);
       for (const watch of watches) {
         if (areSynced) watch.expectComplete(this.#member.state.kv.revision, "wrong-event", "no watch is behind");
-        else if (mustBeServed && !stream.isStalled)
-          watch.expectComplete(revisionAtTick, "watch-waits", "the catch-up round reached no limit");
+        else if (!stream.isStalled)
+          watch.expectComplete(this.#member.state.kv.revision, "watch-waits", "the member rests");
       }
       if (areSynced && !stream.isStalled && stream.awaitsProgress && watches.length > 0) {
         fail(
@@ -138,19 +126,6 @@ export class WatchStreams {
       .filter(({ options, startRevision }) => options.progressNotify === true && startRevision <= state.kv.revision);
   }
 
-  /** True when all watches could read the whole history, with previous values, within the limits of one round. */
-  #fitsOneRound(): boolean {
-    const { config, state } = this.#member;
-    const { changes } = state.kv;
-    const bytes = changes.reduce((sum, { key, kv }) => sum + 1 + key.length + (kv?.value.length ?? 0), 0);
-    return (
-      this.#created <= config.watchersPerCatchUpMax &&
-      changes.length < config.keysPerStepMax &&
-      this.#created * changes.length < config.watchVainReadsPerCatchUpMax &&
-      this.#created * 3 * bytes < config.watchBytesPerCatchUpMax
-    );
-  }
-
   #open(number: number): Stream {
     const id = streamIdOf(number);
     const stream = { id, watches: new Map(), unreceived: [], nextWatchId: 0, isStalled: false, awaitsProgress: false };
@@ -167,7 +142,6 @@ export class WatchStreams {
     const refusal = this.#refusalOf(stream, options);
     const id = refusal === undefined ? (options.id ?? takeWatchId(stream)) : -1;
     if (refusal === undefined) {
-      this.#created += 1;
       // An empty key stands for the smallest key.
       const watched = options.key === "" ? { ...options, key: "\0" } : options;
       stream.watches.set(id, new Watch(this.#member, `watch ${id} of stream ${stream.id}`, watched, startRevision));
@@ -221,6 +195,7 @@ export class WatchStreams {
       this.#streams.get(streamId) ??
       fail(member, "wrong-watch-reply", `stream ${streamId} gets a reply after it was closed`);
     const id = Number(reply.watchId);
+    if (isUnasked(reply)) this.unaskedReplies += 1;
     member.run.digest.add(id + 64 * events.length);
     if (events.length === 0)
       member.run.trace?.(

@@ -51,7 +51,6 @@ describe("automatic compaction", () => {
 test("flags for the steps of a compaction are accepted under their new or old names, not both", () => {
   expect(configOf(["--compaction-batch-limit=7", "--compaction-sleep-interval=1s"])).toMatchObject({
     compactionEntriesPerTickMax: 7,
-    compactionPauseMs: 1_000,
   });
   expect(configOf(["--experimental-compaction-batch-limit=7"]).compactionEntriesPerTickMax).toBe(7);
   expect(configOf([], { ETCD_EXPERIMENTAL_COMPACTION_BATCH_LIMIT: "8" }).compactionEntriesPerTickMax).toBe(8);

@@ -5,14 +5,14 @@ import { expect } from "vitest";
 import { textOfBytes } from "../../../core/bytes/bytes.ts";
 import { defaultMemberConfig } from "../../../core/config.ts";
 import { streamIdOf } from "../../../core/ids.ts";
-import { WatchHub } from "../../../core/watch/hub.ts";
+import { TestHub } from "../../kit/hub.ts";
 import { TestMachine } from "../../kit/member-kit.ts";
 import { putOf, watchFrom } from "../../kit/requests.ts";
 
 export function reproduce(): void {
   const member = new TestMachine();
   const seen: string[] = [];
-  const hub = new WatchHub({
+  const hub = new TestHub({
     source: member.machine.store,
     config: defaultMemberConfig,
     emit: (_, reply) => seen.push(...reply.events.map(({ keyValue }) => textOfBytes(keyValue.key))),

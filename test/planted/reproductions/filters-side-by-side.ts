@@ -5,7 +5,7 @@
 import { expect } from "vitest";
 import { defaultMemberConfig } from "../../../core/config.ts";
 import { streamIdOf } from "../../../core/ids.ts";
-import { WatchHub } from "../../../core/watch/hub.ts";
+import { TestHub } from "../../kit/hub.ts";
 import { TestMachine } from "../../kit/member-kit.ts";
 import { deleteOf, putOf, watchFrom } from "../../kit/requests.ts";
 
@@ -13,7 +13,7 @@ export function reproduce(): void {
   const member = new TestMachine();
   for (const request of [putOf("k", "1"), deleteOf("k"), putOf("k", "2")]) member.answer(request);
   const seen = new Map<number, string[]>();
-  const hub = new WatchHub({
+  const hub = new TestHub({
     source: member.machine.store,
     config: defaultMemberConfig,
     emit: (id, reply) => seen.set(id, [...(seen.get(id) ?? []), ...reply.events.map(({ type }) => type)]),

@@ -3,7 +3,7 @@
  */
 import { expect } from "vitest";
 import { streamIdOf } from "../../../core/ids.ts";
-import { WatchHub } from "../../../core/watch/hub.ts";
+import { TestHub } from "../../kit/hub.ts";
 import { TestMachine } from "../../kit/member-kit.ts";
 import { deleteOf, putOf, txnOf, watchFrom } from "../../kit/requests.ts";
 
@@ -13,7 +13,7 @@ export function reproduce(): void {
   // A delete without an upper end may overlap a put.
   member.answer(txnOf({ success: [deleteOf("k", "\0"), putOf("k", "new")] }));
   const seen: [string, number | undefined][] = [];
-  const hub = new WatchHub({
+  const hub = new TestHub({
     source: member.machine.store,
     config: member.config,
     emit: (_, { events }) => {

@@ -3,7 +3,7 @@
  */
 import { expect } from "vitest";
 import { streamIdOf } from "../../../core/ids.ts";
-import { WatchHub } from "../../../core/watch/hub.ts";
+import { TestHub } from "../../kit/hub.ts";
 import { TestMachine } from "../../kit/member-kit.ts";
 import { putOf, watchFrom } from "../../kit/requests.ts";
 
@@ -11,7 +11,7 @@ export function reproduce(): void {
   const member = new TestMachine();
   for (const value of "123") member.answer(putOf("k", value));
   const previous: (number | undefined)[] = [];
-  const hub = new WatchHub({
+  const hub = new TestHub({
     source: member.machine.store,
     config: member.config,
     emit: (_, { events }) => previous.push(...events.map(({ prevKv }) => prevKv?.modRevision)),

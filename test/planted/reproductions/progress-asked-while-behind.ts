@@ -4,7 +4,7 @@
 import { expect } from "vitest";
 import { defaultMemberConfig } from "../../../core/config.ts";
 import { streamIdOf } from "../../../core/ids.ts";
-import { WatchHub } from "../../../core/watch/hub.ts";
+import { TestHub } from "../../kit/hub.ts";
 import { TestMachine } from "../../kit/member-kit.ts";
 import { putOf, watchFrom } from "../../kit/requests.ts";
 
@@ -12,7 +12,7 @@ export function reproduce(): void {
   const member = new TestMachine();
   for (const value of ["1", "2", "3"]) member.answer(putOf("k", value));
   const seen: string[] = [];
-  const hub = new WatchHub({
+  const hub = new TestHub({
     source: member.machine.store,
     config: { ...defaultMemberConfig, watchProgressMs: 1_000_000 },
     emit: (_, reply) => seen.push(reply.created ? "created" : reply.events.length > 0 ? "events" : "progress"),

@@ -1,6 +1,6 @@
 /*
  * A watch that finds no event in one part of history reads the next part at once. It sends nothing in this case, so no
- * acknowledgement of a client would wake it before the next tick.
+ * acknowledgement of a client would wake it.
  * Source: etcd v3 API, Watch.
  */
 import { expect } from "vitest";

@@ -4,7 +4,7 @@
  */
 import { expect } from "vitest";
 import { streamIdOf } from "../../../core/ids.ts";
-import { WatchHub } from "../../../core/watch/hub.ts";
+import { TestHub } from "../../kit/hub.ts";
 import { TestMachine } from "../../kit/member-kit.ts";
 import { putOf, watchFrom } from "../../kit/requests.ts";
 
@@ -14,7 +14,7 @@ export function reproduce(): void {
   member.answer({ type: "compact", revision: 3, physical: false });
   const repliesFrom = (revision: number): readonly unknown[] => {
     const replies: unknown[] = [];
-    const hub = new WatchHub({
+    const hub = new TestHub({
       source: member.machine.store,
       config: member.config,
       emit: (_, reply) => replies.push(reply),

@@ -8,8 +8,10 @@ import { AuthStore } from "../../../core/auth/auth-store.ts";
 import { TokenTable } from "../../../core/auth/token-table.ts";
 import { leaseIdOf } from "../../../core/index.ts";
 import { Lessor } from "../../../core/lease/lessor.ts";
+import { Compaction } from "../../../core/mvcc/compaction.ts";
 import { Store } from "../../../core/mvcc/store.ts";
 import { Quota } from "../../../core/server/requests/quota.ts";
+import { StepBudget } from "../../../core/step-budget.ts";
 import { WatchHub } from "../../../core/watch/hub.ts";
 import { WatchReplies } from "../../../core/watch/replies.ts";
 import { runSteps } from "../../../sim/steps/run-steps.ts";
@@ -34,10 +36,11 @@ const plan = planOf(
     ...[1_000, 1_000, 4_000].map((ms) => ({ step: "tick", ms }) as const),
     { step: "damagedEntry", member: "n1" },
     call({ op: "compact", revisionBack: 0 }),
+    call({ op: "fill", prefix: "k", keys: 20, value: "v" }),
     ...enableAuthentication,
     call({ op: "login", user: "root", password: "p" }),
   ],
-  { watchRepliesMax: 1, leaseCheckpoints: true, leaseCheckpointMs: 500 },
+  { keysPerStepMax: 8, watchRepliesMax: 1, leaseCheckpoints: true, leaseCheckpointMs: 500 },
 );
 
 const skipped = {
@@ -65,7 +68,8 @@ const faults: { readonly [Name in Exclude<Rule, "wrong-validation">]: () => void
   "lease-ends-late": () => vi.spyOn(Lessor.prototype, "expired").mockReturnValue([]),
   "checkpoint-missing": () => vi.spyOn(Lessor.prototype, "checkpointsDue").mockReturnValue([]),
   "damaged-entry-accepted": () => vi.spyOn(StateMachine.prototype, "apply").mockReturnValue(skipped),
-  "work-never-ends": () => vi.spyOn(Store.prototype, "tick").mockReturnValue(),
+  "work-never-ends": () => vi.spyOn(Compaction.prototype, "advance").mockReturnValue(),
+  "step-too-large": () => vi.spyOn(StepBudget.prototype, "mayWrite", "get").mockReturnValue(true),
 };
 
 test("the plan holds on the unchanged core", () => {
