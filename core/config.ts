@@ -20,6 +20,7 @@ export interface MemberConfig {
   readonly priorityRevokes: boolean;
   readonly snapshotEntries: number;
   readonly snapshotCatchUpEntries: number;
+  readonly catchUpBytesMax: number;
   readonly snapshotChunkBytes: number;
   readonly segmentBytesMax: number;
   readonly requestBytesMax: number;
@@ -187,6 +188,12 @@ export const memberConfigFields = {
     5_000,
     [0, 10_000_000],
     "Entries that a log compaction keeps for slow followers.",
+  ),
+  catchUpBytesMax: count(
+    "bytes",
+    1024 * mib,
+    [0, 64 * 1024 * mib],
+    "Size of the further entries that a leader keeps for responding followers; each counts 256 bytes more than its data. A smaller backend lowers the limit to its own size, but not below 64 MiB. A follower beyond the limit needs a snapshot.",
   ),
   snapshotChunkBytes: count("bytes", mib, [64, 16 * mib], "Size of one snapshot chunk."),
   segmentBytesMax: count(

@@ -19,7 +19,8 @@ export const storagePoints = {
   "disk/commit-index-beyond-log": "A stored commit index was durable before its entries.",
 
   "snapshot/outdated-on-arrival": "The leader compacted its log beyond a snapshot during the transfer.",
-  "snapshot/log-held-for-transfer": "A leader kept entries for a follower whose previous snapshot was outdated.",
+  "snapshot/log-kept-for-follower": "A compaction of the log kept entries that a responding follower lacked.",
+  "snapshot/follower-beyond-log-limit": "A responding follower lacked more entries than its leader keeps.",
   "snapshot/withheld-from-silent-member":
     "A follower needed a snapshot, but the leader had not heard from it recently.",
   "snapshot/receiver-restarted": "A follower restarted while the leader was sending it a snapshot.",

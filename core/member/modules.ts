@@ -163,6 +163,11 @@ export function createModules(
     config,
     outbox,
     writer: logWriter,
+    surroundings: {
+      backendBytes: () => backend.size().usedBytes,
+      isShortOfSpace: () => quota.isShortOfSpace,
+      isLost: (id) => links.isLost(id),
+    },
     applier,
     hub,
     checksum: start.checksum,

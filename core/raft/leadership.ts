@@ -59,6 +59,7 @@ export class Leadership {
   lastMatchTurn = 0;
 
   private readonly inFlight: { readonly countMax: number; readonly bytesMax: number };
+  private readonly electionTicks: number;
   private incoming: readonly Progress[] = [];
   private outgoing: readonly Progress[] = [];
   /** Reused for each quorum calculation: one value for each voter of each half. */
@@ -68,6 +69,7 @@ export class Leadership {
   constructor(options: LeadershipOptions) {
     const { appendsInFlightMax, appendsInFlightBytesMax } = options.config;
     this.inFlight = { countMax: appendsInFlightMax, bytesMax: appendsInFlightBytesMax };
+    this.electionTicks = options.config.electionTicks;
     this.forwarded = new DuplicateFilter(options.config.thresholdMax);
     this.readLease = options.config.leaseReads ? new ReadLease(options.config) : undefined;
     this.startIndex = indexOf(options.lastIndex + 1);
@@ -77,6 +79,7 @@ export class Leadership {
     this.self = this.newProgress(options.id, this.startIndex);
     this.self.isCounted = true;
     this.configure(options.configuration, this.startIndex);
+    for (const progress of this.peers) progress.awaitFirstReply();
   }
 
   /** Another member may lead soon or already: during a transfer, and after a pause. New entries would be replaced. */
@@ -168,7 +171,7 @@ export class Leadership {
   }
 
   private newProgress(id: MemberId, nextIndex: LogIndex): Progress {
-    return new Progress({ id, nextIndex, inFlight: this.inFlight });
+    return new Progress({ id, nextIndex, inFlight: this.inFlight, electionTicks: this.electionTicks });
   }
 }
 

@@ -17,7 +17,7 @@ import { assert } from "../assert.ts";
 import type { MemberConfig } from "../config.ts";
 import type { SnapshotCounts } from "../counts.ts";
 import { reached } from "../coverage/reached.ts";
-import { indexOf, type LogIndex, type MemberId, type Term, type WriteId } from "../ids.ts";
+import { hexOf, indexOf, type LogIndex, type MemberId, noIndex, type Term, type WriteId } from "../ids.ts";
 import { openAppliedView } from "../mvcc/unfinished.ts";
 import type { Backend, Checksum } from "../ports.ts";
 import type { Configuration, SnapshotChunk, SnapshotChunkReply } from "../raft/message.ts";
@@ -28,6 +28,23 @@ import { withFields } from "../with-fields.ts";
 import type { Applier } from "./applier.ts";
 import type { LogWriter } from "./log-writer.ts";
 import type { Outbox } from "./outbox.ts";
+
+/**
+ * A leader keeps at most the size of its backend for followers, because a snapshot is cheaper than more entries. A small
+ * backend still gets this much, so that a burst of writes causes no snapshot. `catchUpBytesMax` bounds both.
+ */
+const catchUpBytesMin = 64 * 1024 * 1024;
+/** Election timeouts between two attempts to drop entries that were kept for a follower. Writes may have stopped. */
+const releaseTimeouts = 10;
+
+/** What the rest of the member knows about the entries that are worth keeping for followers. */
+interface Surroundings {
+  /** Bytes in use in the backend. */
+  backendBytes(): number;
+  /** True while the disk or the memory is full. */
+  isShortOfSpace(): boolean;
+  isLost(id: MemberId): boolean;
+}
 
 /** The part of the state machine that snapshots use. */
 interface AppliedState extends Pick<StateMachine, "appliedIndex" | "appliedTerm"> {
@@ -50,6 +67,7 @@ export class Snapshots {
   readonly #machine: AppliedState;
   readonly #config: MemberConfig;
   readonly #outbox: Pick<Outbox, "push" | "send" | "event">;
+  readonly #surroundings: Surroundings;
   readonly #logWriter: LogWriter;
   readonly #hub: Pick<WatchHub, "isNotifying">;
   readonly #applier: Pick<Applier, "isBusy" | "beginLoad">;
@@ -58,6 +76,11 @@ export class Snapshots {
   #sync: BackendSync | undefined;
   /** Applied index at the last log compaction. After a start it is derived from the first index of the log. */
   #compactedAt: LogIndex;
+  /** The log needs no entry up to this index, except for followers. */
+  #droppableIndex = noIndex;
+  /** Ticks since the last attempt to drop them. */
+  #keptTicks = 0;
+  readonly #isResponding = (id: MemberId): boolean => (this.#raft.progressOf(id)?.respondingTicks ?? 0) > 0;
   /** For metrics; see counts.ts. */
   readonly received = new Map<MemberId, number>();
 
@@ -71,6 +94,7 @@ export class Snapshots {
     readonly writer: LogWriter;
     readonly hub: Pick<WatchHub, "isNotifying">;
     readonly applier: Pick<Applier, "isBusy" | "beginLoad">;
+    readonly surroundings: Surroundings;
     readonly checksum?: Checksum | undefined;
   }) {
     const { id, machine, backend, config, checksum } = options;
@@ -79,6 +103,7 @@ export class Snapshots {
     this.#config = config;
     this.#outbox = options.outbox;
     this.#logWriter = options.writer;
+    this.#surroundings = options.surroundings;
     this.#hub = options.hub;
     this.#applier = options.applier;
     // Counted from the start of the log, not from the start of the member: a member that restarts often must compact
@@ -118,6 +143,7 @@ export class Snapshots {
   }
 
   start(to: MemberId): void {
+    this.#raft.snapshotBegan(to, this.#machine.appliedIndex);
     for (const chunk of this.#out.start(to, this.#raft.term)) this.#outbox.send(chunk);
   }
 
@@ -142,10 +168,12 @@ export class Snapshots {
   }
 
   tick(delivering?: readonly MemberId[]): void {
-    const { messages, aborted } = this.#out.tick(this.#raft.term, delivering);
+    const { messages, aborted } = this.#out.tick(this.#raft.term, delivering, this.#isResponding);
     for (const message of messages) this.#outbox.send(message);
     for (const to of aborted) this.#raft.snapshotAborted(to);
     this.#in.dropObsolete(this.#raft);
+    this.#keptTicks += 1;
+    if (this.#keptTicks >= releaseTimeouts * this.#config.electionTicks && !this.isInstalling) this.#dropEntries();
   }
 
   // ---- receiving ---------------------------------------------------------------------------------------------
@@ -196,13 +224,34 @@ export class Snapshots {
   /** The backend is durable up to `index`. Keeps `snapshotCatchUpEntries` entries before it for slow followers. */
   #compactLog(index: LogIndex): void {
     this.#compactedAt = index;
-    const base = this.#out.limitCompaction(indexOf(index - this.#config.snapshotCatchUpEntries));
+    this.#droppableIndex = indexOf(index - this.#config.snapshotCatchUpEntries);
+    this.#dropEntries();
+  }
+
+  #dropEntries(): void {
+    this.#keptTicks = 0;
+    const wanted = this.#droppableIndex;
+    if (wanted < this.#raft.firstIndex) return;
+    const bytesMax = this.#catchUpBytes();
+    const { isLost } = this.#surroundings;
+    const { index: base, beyondLimit } = this.#raft.limitCompaction({ wanted, bytesMax, isLost });
+    for (const id of beyondLimit) {
+      const text = "a follower lacks more entries than the leader keeps for it, and needs a snapshot";
+      this.#outbox.event({ type: "log", level: "warn", text, fields: { member: hexOf(id), bytesMax } });
+    }
     const term = this.#raft.termAt(base);
     if (base < this.#raft.firstIndex || term === undefined) return;
     reached("disk/log-compacted");
     this.#logWriter.compact({ index: base, term });
     this.#raft.compactTo(base);
     this.#outbox.event({ type: "logCompacted", firstIndex: this.#raft.firstIndex });
+  }
+
+  #catchUpBytes(): number {
+    if (this.#surroundings.isShortOfSpace()) return 0;
+    const { catchUpBytesMax, thresholdMax } = this.#config;
+    const worthKeeping = Math.max(Math.min(catchUpBytesMin, thresholdMax), this.#surroundings.backendBytes());
+    return Math.min(worthKeeping, catchUpBytesMax);
   }
 
   /** The backend is durable at the snapshot. The log can restart after it, and the leader can be told. */

@@ -28,7 +28,6 @@ import {
 } from "../ports.ts";
 import { isSameList } from "../raft/cluster-configuration.ts";
 import type { Configuration, SnapshotChunk, SnapshotChunkReply } from "../raft/message.ts";
-import { LogHolds } from "./log-holds.ts";
 import {
   ChunkWriter,
   checkChunk,
@@ -42,7 +41,10 @@ import {
 const windowChunks = 4;
 /** A transfer without progress is given up after this many election timeouts. */
 const giveUpTimeouts = 10;
-/** After the last chunk there is more time, because the receiver makes its backend durable. */
+/**
+ * There is more time after the last chunk, while the receiver makes its backend durable. The same holds before the first
+ * if the receiver responds otherwise: it refuses chunks while it loads an earlier snapshot.
+ */
 const installTimeouts = 60;
 
 export interface SnapshotSource {
@@ -85,7 +87,6 @@ export class SnapshotOutbox {
   readonly #checksum: Checksum | undefined;
   /** In id order, at most one for each follower. */
   readonly #transfers: Transfer[] = [];
-  readonly #holds = new LogHolds();
   #lastTransferId = 0;
   /** For metrics: see counts.ts. */
   readonly counts = new Map<MemberId, SnapshotCounts>();
@@ -125,7 +126,6 @@ export class SnapshotOutbox {
       receiverLostAll: false,
       lastTaken: undefined,
     };
-    this.#holds.begin(to, transfer.source.index);
     this.#transfers.push(transfer);
     this.#transfers.sort((a, b) => compareIds(a.to, b.to));
     reached("snapshot/two-transfers-at-once", this.#transfers.length > 1);
@@ -161,6 +161,7 @@ export class SnapshotOutbox {
   tick(
     term: Term,
     delivering?: readonly MemberId[],
+    isResponding?: (to: MemberId) => boolean,
   ): { readonly messages: readonly SnapshotChunk[]; readonly aborted: readonly MemberId[] } {
     if (this.#transfers.length === 0) return quiet;
     const messages: SnapshotChunk[] = [];
@@ -168,7 +169,8 @@ export class SnapshotOutbox {
     for (const transfer of this.#transfers) {
       if (transfer.term === term && delivering?.includes(transfer.to) === true) continue;
       transfer.idleTicks += 1;
-      const timeouts = transfer.window.length === 0 ? installTimeouts : giveUpTimeouts;
+      const mayBeLoading = transfer.acknowledged === 0 && isResponding?.(transfer.to) === true;
+      const timeouts = transfer.window.length === 0 || mayBeLoading ? installTimeouts : giveUpTimeouts;
       const spent = transfer.idleTicks >= timeouts * this.#config.electionTicks;
       if (spent || transfer.receiverLostAll || transfer.term !== term) aborted.push(transfer.to);
       else if (transfer.idleTicks % this.#resendTicks() === 0) {
@@ -186,20 +188,13 @@ export class SnapshotOutbox {
 
   /** The follower's log is known to reach that index. A transfer that ends there or before is no longer needed. */
   acknowledged(to: MemberId, matchIndex: LogIndex): void {
-    this.#holds.acknowledged(to, matchIndex);
     if (this.#transfers.length === 0) return;
     const transfer = this.#transfers.find((each) => each.to === to);
     if (transfer !== undefined && transfer.source.index <= matchIndex) this.#drop(to, "sent");
   }
 
-  /** Returns the index up to which the log may be compacted; see log-holds.ts. */
-  limitCompaction(wanted: LogIndex): LogIndex {
-    return this.#holds.limitCompaction(wanted);
-  }
-
   /** Ends all transfers, because leadership is lost. */
   stop(): void {
-    this.#holds.clear();
     reached("snapshot/sender-deposed", this.#transfers.length > 0);
     while (this.#transfers.length > 0) this.#drop((this.#transfers[0] as Transfer).to, "failed");
   }
@@ -211,7 +206,6 @@ export class SnapshotOutbox {
   #drop(to: MemberId, outcome: "sent" | "failed"): void {
     const position = this.#transfers.findIndex((each) => each.to === to);
     if (position < 0) return;
-    if (outcome === "failed") this.#holds.release(to);
     const counts = this.counts.get(to);
     if (counts !== undefined) {
       counts.sending -= 1;

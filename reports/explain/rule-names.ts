@@ -83,7 +83,8 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "a learner is never promoted": "promotion-overdue",
   "an upgrade or a downgrade goes wrong": "version-too-high version-overdue release-overdue",
   "a member can exhaust its memory or its links": `message-bytes window-exceeded uncommitted-bytes-exceeded
-    snapshot-floods-link watch-limit-exceeded`,
+    snapshot-floods-link watch-limit-exceeded log-kept-too-long`,
+  "a follower needs a snapshot without a reason": "needed-entries-dropped",
   "a member never finishes its background work": "never-rests compaction-never-ends",
   "a long step can delay heartbeats": "step-too-large",
   "a node exceeds a budget": "too-many-events too-much-output too-much-disk too-much-memory too-many-threads",

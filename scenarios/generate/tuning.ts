@@ -24,6 +24,7 @@ const simulatedKnobs: readonly Choices[] = [
   { appendsInFlightMax: [1, 2, 8], appendsInFlightBytesMax: [1, 2 * kib, 32 * kib] },
   { uncommittedBytesMax: [4 * kib, 64 * kib] },
   { snapshotEntries: [20, 100, 500], snapshotCatchUpEntries: [0, 5, 50], snapshotChunkBytes: [4 * kib, 32 * kib] },
+  { catchUpBytesMax: [4 * kib, 32 * kib] },
   { segmentBytesMax: [4 * kib, 64 * kib] },
   { readRetryMs: [100, 200] },
   { proposalsMax: [16, 64] },

@@ -102,6 +102,9 @@ function checkLogsShrink(run: EndedRun): void {
     const [host] = hosts;
     if (host === undefined) return;
     if (writes === 2 * attemptsMax) fail(host.name, "never-rests", `${surplusOfLog(host)} after ${writes} more writes`);
+    // A new leader keeps its log for two election timeouts, until it knows that an unstarted member does not respond.
+    if (writes === attemptsMax && host.member?.members.some(({ name }) => name === "") === true)
+      run.cluster.wait(2 * host.config.electionTicks * host.config.tickMs);
     accomplish(run, () => lastPut);
     run.cluster.wait(host.config.tickMs / 5);
   }

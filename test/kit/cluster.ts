@@ -106,7 +106,8 @@ export class TestCluster {
     readonly versions?: readonly string[];
   }) {
     this.versions = [...(options.versions ?? [])];
-    this.config = { ...defaultMemberConfig, ...options.config };
+    // Calls take no time here, so a member that is cut off would count as responding, and never need a snapshot.
+    this.config = { ...defaultMemberConfig, catchUpBytesMax: 0, ...options.config };
     const size = options.size + (options.learners ?? 0);
     this.#records = Array.from({ length: size }, (_, position) => ({
       memberId: memberIdOf(BigInt(position + 1)),

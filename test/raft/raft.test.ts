@@ -408,6 +408,22 @@ describe("snapshots", () => {
     expect(raft.progressOf(id(2))).toMatchObject({ state: "replicate", matchIndex: 6, nextIndex: 7 });
   });
 
+  test("the acknowledgement of an append does not begin a running transfer again", () => {
+    const raft = leaderWithFollowerBehind();
+    accept(raft, 0);
+    raft.snapshotBegan(id(2), indexOf(6));
+    accept(raft, 3);
+    expect(raft.takeReady().snapshotsWanted).toEqual([]);
+  });
+
+  test("a leader that gives up a transfer first asks whether the follower has installed the snapshot", () => {
+    const raft = leaderWithFollowerBehind();
+    accept(raft, 0);
+    raft.snapshotBegan(id(2), indexOf(6));
+    raft.snapshotAborted(id(2));
+    expect(raft.takeReady()).toMatchObject({ snapshotsWanted: [], messages: [{ type: "append", prevIndex: 6 }] });
+  });
+
   test("a leader that is deposed in the same step sends no snapshot", () => {
     const raft = leaderWithFollowerBehind();
     accept(raft, 3);

@@ -75,6 +75,11 @@ const snapshot = {
   faults: [at(2_000).kill("follower"), at(4_000).restart("all")],
   operation: put,
 };
+const lagging = (catchUpBytesMax: number) => ({
+  config: { ...snapshot.config, catchUpBytesMax },
+  faults: [at(2_900).pause("follower"), at(4_000).resume("all")],
+  operation: put,
+});
 const learner = at(1_500).addLearner("n4");
 const ignoresLinks = { config: { strictReconfig: false }, faulty: withSteps({ ignores: "peerLink" }) };
 
@@ -96,6 +101,8 @@ const cases: readonly Case[] = [
   { rule: "answer-without-quorum", operation: { op: "range", key: "k" }, faulty: withConfig({ leaseReads: true }) },
   { rule: "snapshot-mislabelled", ...snapshot, faulty: withSteps({ chunk: { snapshotIndex: indexOf(99) } }) },
   { rule: "snapshot-floods-link", ...snapshot, faulty: withSteps({ chunk: { chunk: 8 } }) },
+  { rule: "needed-entries-dropped", ...lagging(1_000_000), faulty: withConfig({ catchUpBytesMax: 0 }) },
+  { rule: "log-kept-too-long", ...lagging(300), faulty: withConfig({ catchUpBytesMax: 1_000_000 }) },
   {
     rule: "alarm-overdue",
     faults: [at(2_000).fillDisk("leader")],

@@ -181,6 +181,13 @@ describe("sending a snapshot", () => {
     expect(outbox.tick(term)).toEqual({ messages: [], aborted: [] });
   });
 
+  it("a receiver that responds has sixty election timeouts to take the first chunk", () => {
+    const { outbox } = begin(manyEntries(100));
+    outbox.start(followerId, term);
+    for (let tick = 1; tick < 240; tick++) expect(outbox.tick(term, [], () => true).aborted).toEqual([]);
+    expect(outbox.tick(term, [], () => true).aborted).toEqual([followerId]);
+  });
+
   it("chunks that are still on their way are not sent again, and their transfer continues", () => {
     const { outbox } = begin(manyEntries(100));
     const sent = outbox.start(followerId, term);

@@ -344,6 +344,11 @@ export const flagTable = {
     "5m",
     "Not in etcd. Interval between checkpoints of a lease. Leases with less time left have none.",
   ),
+  "snapshot-catchup-bytes": used(
+    "whole",
+    "0",
+    "Not in etcd. Upper limit for the log entries that a leader keeps, in memory and on disk, for followers that respond but lag. 0: a quarter of the heap limit, at most 1 GiB.",
+  ),
   "wal-segment-bytes": used(
     "whole",
     "64000000",

@@ -4,6 +4,7 @@
  * operators and scripts match them.
  */
 import { checkMemberConfig, defaultMemberConfig, type MemberConfig } from "../../../core/index.ts";
+import { heapLimitBytes } from "../../../reports/heap-size.ts";
 import type { LogFormat, LogLevel } from "../log/log.ts";
 import type { LogRotation } from "../log/log-rotation.ts";
 import { readConfigFile } from "./config-file.ts";
@@ -181,6 +182,9 @@ function interpret(given: Given): MemberFlags {
     leaseAllowanceTicks: whole("lease-allowance-ticks"),
     snapshotEntries: whole("snapshot-count"),
     snapshotCatchUpEntries: whole("snapshot-catchup-entries"),
+    catchUpBytesMax:
+      whole("snapshot-catchup-bytes") ||
+      Math.min(defaultMemberConfig.catchUpBytesMax, Math.floor(heapLimitBytes() / 4)),
     segmentBytesMax: whole("wal-segment-bytes"),
     requestBytesMax: whole("max-request-bytes"),
     txnOperationsMax: whole("max-txn-ops"),

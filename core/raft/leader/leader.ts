@@ -54,7 +54,7 @@ export function stepLeader(state: RaftState, leadership: Leadership, message: Ra
     case "heartbeatReply": {
       const progress = leadership.progressOf(message.from);
       if (progress === undefined || !progress.isCurrentIncarnation(message.incarnation)) return;
-      progress.recentActive = true;
+      progress.heard();
       progress.isFollowing = true;
       if (message.type === "appendAccepted") state.recovery.addRegistrations(message.registrations);
       if (message.type !== "appendRejected" && !message.isRecovering) beginCounting(state, leadership, progress);
@@ -94,6 +94,7 @@ export function tickLeader(state: RaftState, leadership: Leadership): void {
   leadership.readLease?.tick(state.nowMs);
   if (leadership.transferee !== undefined) tickTransfer(state, leadership, leadership.transferee);
   else if (hasConfigurationDue(state, leadership)) maybeAppendConfiguration(state, leadership);
+  for (const progress of leadership.peers) if (progress.respondingTicks > 0) progress.respondingTicks--;
   leadership.quorumTicks++;
   if (leadership.quorumTicks >= state.config.electionTicks) {
     leadership.quorumTicks = 0;

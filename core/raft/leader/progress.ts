@@ -18,6 +18,11 @@ import { Inflight } from "./inflight.ts";
 
 export type ProgressState = "probe" | "replicate" | "snapshot";
 
+/** Election timeouts for which a member counts as responding after its last message. */
+const respondingTimeouts = 2;
+/** The same after a message during a snapshot: a member that loads a large one may stall, and a repetition is costly. */
+const respondingTimeoutsAfterSnapshot = 10;
+
 export class Progress {
   readonly id: MemberId;
   state: ProgressState = "probe";
@@ -27,7 +32,7 @@ export class Progress {
   isCounted = false;
   /** Highest index that is durable there and matches the leader's log. Decreases only with a new incarnation. */
   matchIndex: LogIndex = noIndex;
-  /** First index of the next append; always > matchIndex. */
+  /** First index of the next append; always > matchIndex. During a transfer, it follows the snapshot. */
   nextIndex: LogIndex;
   /** In `probe`: an append was sent, and no reply to it or to a heartbeat has arrived since. */
   probeSent = false;
@@ -42,17 +47,22 @@ export class Progress {
   isFollowing = false;
   /** A message arrived since the last quorum check. */
   recentActive = false;
+  /** Ticks for which the log is still kept for this member: see retention.ts. */
+  respondingTicks = 0;
   /** Highest read round that this member confirmed in this leadership. */
   confirmedRound = 0;
   /** Highest of these rounds in which it promised to grant no vote for an election timeout. */
   promisedRound = 0;
   readonly inflight: Inflight;
+  private readonly electionTicks: number;
 
   constructor(options: {
     readonly id: MemberId;
     readonly nextIndex: LogIndex;
     readonly inFlight: ConstructorParameters<typeof Inflight>[0];
+    readonly electionTicks: number;
   }) {
+    this.electionTicks = options.electionTicks;
     this.id = options.id;
     this.nextIndex = options.nextIndex;
     this.inflight = new Inflight(options.inFlight);
@@ -61,6 +71,23 @@ export class Progress {
   /** The part of matchIndex that counts for commits. */
   get countedIndex(): LogIndex {
     return this.isCounted ? this.matchIndex : noIndex;
+  }
+
+  /** The member may need all entries after this one. */
+  get neededAfter(): LogIndex {
+    return this.state === "snapshot" ? indexOf(this.nextIndex - 1) : this.matchIndex;
+  }
+
+  /** A reply of the member arrived. */
+  heard(): void {
+    this.recentActive = true;
+    const timeouts = this.state === "snapshot" ? respondingTimeoutsAfterSnapshot : respondingTimeouts;
+    this.respondingTicks = Math.max(this.respondingTicks, timeouts * this.electionTicks);
+  }
+
+  /** The leadership begins. The member may lack entries, and has had no time to say so. */
+  awaitFirstReply(): void {
+    this.respondingTicks = respondingTimeouts * this.electionTicks;
   }
 
   /** The logs match up to `index`. Returns false if that was known. */

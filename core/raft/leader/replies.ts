@@ -43,7 +43,8 @@ export function handleAccepted(
     leadership.appendsDue = true;
   }
   if (!isHigher) return;
-  if (progress.state === "snapshot") {
+  // Appends from before the transfer may still be acknowledged. That must not begin the transfer again.
+  if (progress.state === "snapshot" && progress.matchIndex >= progress.neededAfter) {
     // The log was compacted beyond the snapshot during its transfer, so the follower needs another one.
     reached("snapshot/outdated-on-arrival");
     leadership.snapshotsWanted.push(progress.id);

@@ -48,6 +48,10 @@ export class Quota {
     return this.#isDiskFull;
   }
 
+  get isShortOfSpace(): boolean {
+    return this.#isDiskFull || this.#isMemoryFull;
+  }
+
   /** The world reports whether the disk is full. */
   note(isFull: boolean, nowMs: number): void {
     if (isFull === this.#isDiskFull) return;
@@ -79,7 +83,7 @@ export class Quota {
     const cost = quotaCost(request);
     if (cost === 0) return "pass";
     const { machine, config } = this.#options;
-    if (this.#isDiskFull || this.#isMemoryFull || machine.alarms.refusalOf(request) === "noSpace") return "refuse";
+    if (this.isShortOfSpace || machine.alarms.refusalOf(request) === "noSpace") return "refuse";
     return config.quotaBytes >= 0 && this.#sizeBytes + cost >= config.quotaBytes ? "raiseAlarm" : "pass";
   }
 

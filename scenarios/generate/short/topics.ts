@@ -79,6 +79,8 @@ const snapshots: TopicOf = (random) => ({
     snapshotEntries: oneOf(random, [1, 3, 8]),
     snapshotCatchUpEntries: oneOf(random, [0, 0, 2]),
     snapshotChunkBytes: oneOf(random, [128, 512, 4 * kib]),
+    // The members' own writes during one transfer must fit. Otherwise a follower never catches up, by design.
+    catchUpBytesMax: oneOf(random.fork("catchUpBytesMax"), [2 * kib, 2 * kib, 16 * kib, 1_024 * kib]),
   },
   // Only faults lose messages. Each lost chunk costs half an election timeout, and a snapshot may have a hundred.
   link: { minDelayMs: 1, maxDelayMs: oneOf(random, [2, 10]), lossPpm: 0, duplicatePpm: 10_000, reorderPpm: 10_000 },

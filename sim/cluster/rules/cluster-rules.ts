@@ -8,6 +8,7 @@ import type { Input, Output } from "../../../core/index.ts";
 import type { BrokenRule } from "../../../scenarios/check/verdict.ts";
 import type { MemberHost } from "../machine/member-host.ts";
 import { HeldWrites } from "./held-writes.ts";
+import { KeptLog } from "./kept-log.ts";
 import { LeaderDuties } from "./leader-duties.ts";
 import { LostLinks } from "./lost-links.ts";
 import { OpenStreams } from "./open-streams.ts";
@@ -24,6 +25,7 @@ interface ProcessRules {
   readonly requests: OperatorRequests;
   readonly streams: OpenStreams;
   readonly duties: LeaderDuties;
+  readonly log: KeptLog;
   readonly state: ReplicatedState;
   readonly work: StepWork;
 }
@@ -55,6 +57,7 @@ export class ClusterRules {
       requests: new OperatorRequests(watched, links.lost),
       streams: new OpenStreams(watched),
       duties: new LeaderDuties(watched),
+      log: new KeptLog(watched, links.lost),
       state: new ReplicatedState(watched, this.#states),
       work: new StepWork(watched),
     };
@@ -84,6 +87,7 @@ export class ClusterRules {
     rules.outputs.afterStep(outputs);
     rules.work.afterStep(inputs, outputs);
     if (sole !== undefined) rules.links.checkInput(sole, outputs);
+    rules.log.afterStep(inputs, outputs);
     rules.writes.afterStep(inputs, outputs);
     rules.requests.afterStep(sole, outputs);
     rules.streams.afterStep(inputs, outputs);

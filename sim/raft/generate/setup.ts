@@ -39,6 +39,8 @@ export function generateSetup(random: Random): RaftSetup {
       snapshotChunkBytes: oneOf(random, [8, 32, 100, 100]),
       segmentBytesMax: oneOf(random, [200, 200, 400, 2_000]),
       ...(withProbability(random, 20) && { thresholdMax: oneOf(random, [2, 3, 40]) }),
+      // An entry counts about 260 bytes. With little room, compactions pass followers, which then need snapshots.
+      catchUpBytesMax: oneOf(random.fork("catchUpBytesMax"), [0, 0, 600, 1_000_000]),
       ...(leaseReads && electionTicks > 4 && { leaseAllowanceTicks: oneOf(random, [2, 3]) }),
     },
   };

@@ -69,6 +69,7 @@ export class Process {
       config,
       outbox,
       writer,
+      surroundings: { backendBytes: () => 0, isShortOfSpace: () => false, isLost: () => false },
       hub: { isNotifying: false },
       applier: { isBusy: false, beginLoad: () => backend.reload() },
     });

@@ -56,6 +56,7 @@ const fieldsShape = objectOf({
     distrustDisk: trueOrFalse,
     leaseAllowanceTicks: atLeast(2),
     thresholdMax: atLeast(2),
+    catchUpBytesMax: atLeast(0),
   }),
 });
 export type RaftSetup = ValueOf<typeof fieldsShape>;

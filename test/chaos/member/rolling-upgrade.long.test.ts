@@ -1,5 +1,5 @@
 /*
- * Members of the last release and of this version work in one cluster. The release is built from the history of Git.
+ * Members of an earlier release and of this version work in one cluster. The release is built from the history of Git.
  */
 
 import { spawnSync } from "node:child_process";
@@ -10,6 +10,7 @@ import { catchUp, missWrites } from "../../bench/returning-follower.ts";
 import { BenchClient, healthy, leaderOf, ours, putOf, root, type Server, startCluster } from "../../bench/servers.ts";
 import { buildRelease } from "../../kit/release.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { snapshotsReceivedBy } from "./snapshot-counts.ts";
 
 const release = "9586b32";
 const shortLog = ["--snapshot-count", "20", "--snapshot-catchup-entries", "5"];
@@ -23,11 +24,6 @@ function releasedCommand(): readonly string[] {
 async function ask(server: Server, request: Request) {
   const client = new BenchClient(server.clientPort);
   return await client.ask(request, 60_000).finally(() => client.close());
-}
-
-async function snapshotsReceivedBy({ clientPort }: Server): Promise<number> {
-  const metrics = await (await fetch(`http://127.0.0.1:${clientPort}/metrics`)).text();
-  return Number(/^etcd_network_snapshot_receive_success\S* (\d+)$/m.exec(metrics)?.[1] ?? 0);
 }
 
 /** Writes at each member, and compares their histories. */
