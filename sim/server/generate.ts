@@ -2,6 +2,7 @@
  * Generates the setup and the steps of a run. Each run mixes a few features: kinds of calls, and faults around them.
  */
 import type { Random } from "../../core/index.ts";
+import { allKeys } from "../../scenarios/model/kv.ts";
 import { between, oneOf, withProbability } from "../../scenarios/random-values.ts";
 import { type Feature, featureSteps, type MixView } from "../steps/feature-mix.ts";
 import * as store from "../store/generate/actions.ts";
@@ -161,6 +162,13 @@ const watch: Action = (choose) => [
   },
 ];
 
+/** More watches of all keys at one member than a small budget serves in one step. */
+function* manyWatches(choose: ServerChoices): Steps {
+  const sender = choose.sender(100);
+  for (let left = 8; left > 0; left--) yield { step: "watch", ...allKeys, ...sender };
+  yield callOf(operations.put(choose), sender);
+}
+
 /** Uses a token at once, at a member that may not have applied its login. */
 function* freshToken(choose: ServerChoices, other: () => Steps): Steps {
   const [user, member] = [choose.user(), choose.anyMember()];
@@ -249,6 +257,7 @@ const features: readonly Feature<ServerChoices, ServerStep>[] = [
   { percent: 35, actions: [[4, byClient(read)]] },
   { percent: 25, actions: [[2, byOperator(compact)]] },
   { percent: 25, actions: [[2, watch]] },
+  { percent: 6, actions: [[1, manyWatches]] },
   {
     percent: 30, isDeep: true, first: callsOf(store.grantLeases),
     actions: [[3, byClient(leaseCall)], [2, keepAlives], [1, renewalBehindWrite], [1, (choose) => [wait(choose, 700, 1_400)]]],

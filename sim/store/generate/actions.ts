@@ -86,6 +86,28 @@ export function* writes(choose: Choices): Iterable<StoreStep> {
     yield callOf(choose, oneOf(choose.random, [put, put, put, deleteRange, deleteRange, someKeys])(choose), 80);
 }
 
+/** More watches of the same keys than a small budget serves in one step. Their events wait while other things happen. */
+export function* manyWatches(choose: Choices, other: () => Iterable<StoreStep>): Iterable<StoreStep> {
+  const member = choose.member();
+  for (let left = oneOf(choose.random, [5, 8, 16]); left > 0; left--) {
+    const options = { prevKv: choose.percent(25), progressNotify: choose.percent(50) };
+    yield {
+      step: "watch",
+      member,
+      stream: oneOf(choose.random, [1, 2]),
+      ...allKeys,
+      ...options,
+      ...choose.caller(100),
+    };
+  }
+  yield { step: "pace", member, pace: "slow" };
+  do {
+    yield* writes(choose);
+    yield* oneOf(choose.random, [streamStep, streamStep, compaction, longTick, other])(choose, other);
+  } while (choose.percent(40));
+  yield { step: "pace", member, pace: "fast" };
+}
+
 /** Lets watches fall behind, and asks for progress before they have caught up or ended. */
 export function* slowClient(choose: Choices, other: () => Iterable<StoreStep>): Iterable<StoreStep> {
   const stream = { member: choose.member(), stream: 1 };

@@ -45,6 +45,7 @@ const features: readonly Feature<Choices, StoreStep>[] = [
   { percent: 8, actions: [[4, byOperator(operations.alarmChange)], [2, act.changeSpace], [2, act.longTick]] },
   { percent: 8, isDeep: true, actions: [[8, byOperator(operations.memberListChange)]] },
   { percent: 8, isDeep: true, actions: [[12, byOperator(operations.versionChange)]] },
+  { percent: 8, actions: [[1, act.manyWatches]] },
   { percent: 30, actions: [[2, act.interruptedWork]] },
   { percent: 20, actions: [[2, act.overtakenReads]] },
   { percent: 20, actions: [[2, interruptedOperation]] },
