@@ -21,7 +21,7 @@ import type { FollowedLog } from "./followed-log.ts";
 import type { Caller, KeepAliveStep, Sender, WatchStep } from "./plan.ts";
 import { clientRequestOf, type Sent } from "./requests.ts";
 import { Call } from "./rules/call.ts";
-import { Exchange, isTransient, type Login, type Presented } from "./rules/exchange.ts";
+import { Exchange, isTransient, type Login, type Presented, type Situation } from "./rules/exchange.ts";
 import { fail } from "./rules/failure.ts";
 import { LeasePromises } from "./rules/lease-promises.ts";
 import { Retention } from "./rules/retention.ts";
@@ -45,6 +45,9 @@ interface OpenCall {
   readonly processes: readonly number[];
 }
 
+/** A member repeats a forwarded lease call, and each repetition may take a place at the leader. */
+const repetitionsMax = 4;
+
 export class Clients {
   readonly calls: SentCall[] = [];
   readonly #cluster: ServerCluster;
@@ -58,6 +61,9 @@ export class Clients {
   /** The replies of a step may still follow the close, so these streams stay in the list. */
   readonly #closed = new Set<Stream>();
   #newestIndex = 0;
+  #exchanges = 0;
+  /** When clients last gave up. A member keeps the place of such a read until its timeout. */
+  #gaveUpMs = Number.NEGATIVE_INFINITY;
 
   constructor(cluster: ServerCluster, log: FollowedLog, trace: WorldStart<unknown>["trace"]) {
     this.#cluster = cluster;
@@ -122,6 +128,7 @@ export class Clients {
 
   /** The clients of all open calls give up. */
   abandon(): void {
+    if (this.#open.length > 0) this.#gaveUpMs = this.#cluster.nowMs;
     for (const { id, call } of this.#open.splice(0)) {
       const { host, isConnected } = call.exchange;
       if (isConnected) host.step({ type: "clientGone", nowMs: host.nowMs, requestId: requestIdOf(id) });
@@ -133,6 +140,7 @@ export class Clients {
       const { host, isConnected } = stream.exchange;
       if (!isConnected || this.#closed.has(stream)) continue;
       this.#closed.add(stream);
+      if (stream.isWaiting) this.#gaveUpMs = this.#cluster.nowMs;
       host.step({ type: "streamClosed", nowMs: host.nowMs, streamId: streamIdOf(id) });
     }
   }
@@ -159,9 +167,29 @@ export class Clients {
     return () => isOpen() && stream.isWaiting;
   }
 
-  #exchange(host: MemberHost, caller: Caller): Exchange {
-    const presented = this.#presentedBy(caller);
-    return new Exchange({ host, presented, sentMs: this.#cluster.nowMs, newestIndex: this.#newestIndex }, this.#log);
+  #exchange(host: MemberHost, sender: Sender): Exchange {
+    this.#exchanges += 1;
+    const options = {
+      host,
+      presented: this.#presentedBy(sender),
+      sentMs: this.#cluster.nowMs,
+      requiresLeader: sender.requireLeader === true,
+      situation: () => this.#situationOf(exchange),
+      newestIndex: this.#newestIndex,
+    };
+    const exchange: Exchange = new Exchange(options, this.#log);
+    return exchange;
+  }
+
+  #situationOf(own: Exchange): Situation {
+    const { nowMs, calmSinceMs } = this.#cluster;
+    const { requestTimeoutMs, tickMs } = own.host.config;
+    const streams = this.#streams.map(({ stream }) => stream).filter((stream) => !this.#closed.has(stream));
+    const waiting = [...this.#open.map(({ call }) => call), ...streams.filter(({ isWaiting }) => isWaiting)];
+    // After a fault, the members may still work on any earlier request, and on repetitions of it.
+    const isKnown = nowMs - Math.max(calmSinceMs, this.#gaveUpMs) > requestTimeoutMs + tickMs;
+    const load = isKnown ? waiting.filter(({ exchange }) => exchange !== own).length : repetitionsMax * this.#exchanges;
+    return { nowMs, calmSinceMs, load, streams: streams.filter(({ exchange }) => exchange !== own).length };
   }
 
   /** A user without a login presents a certificate. Without `simpleTokens`, all tokens are signed. */

@@ -2,12 +2,14 @@
  * The simulated cluster of a run: the world of the cluster scope, with its invariants, but without its clients.
  */
 import { type Input, type Member, type Output, startMember } from "../../core/index.ts";
+import type { Fault } from "../../scenarios/plan/faults.ts";
 import { type Plan, planFormat, planVersion } from "../../scenarios/plan/plan.ts";
 import type { StartMember } from "../cluster/machine/host-world.ts";
 import type { MemberHost } from "../cluster/machine/member-host.ts";
 import { World } from "../cluster/world.ts";
 import { RuleError } from "../steps/small-scope.ts";
 import { learnersMax } from "../store/model/cluster.ts";
+import { Calm } from "./calm.ts";
 import { memberNames, type ServerSetup } from "./plan.ts";
 
 /** Short timeouts keep runs short. A `fill` is one large transaction. */
@@ -43,6 +45,7 @@ export class ServerCluster extends World {
   /** The member that must stop, because its data differs from that of the others. */
   inconsistent: MemberHost | undefined;
   readonly #starts: Starts;
+  readonly #calm = new Calm();
 
   constructor(setup: ServerSetup, seed: number) {
     const starts: Starts = { members: new Map(), forceNewCluster: false };
@@ -60,12 +63,24 @@ export class ServerCluster extends World {
     return this.timeUs / 1_000;
   }
 
+  /** Infinite while the cluster is disturbed. */
+  get calmSinceMs(): number {
+    return this.hosts.every(({ isUp }) => isUp) ? this.#calm.sinceMs : Number.POSITIVE_INFINITY;
+  }
+
+  override makeFault(fault: Fault, salt?: number): void {
+    this.#calm.noteFault(fault, this.nowMs);
+    super.makeFault(fault, salt);
+  }
+
   override stepped(host: MemberHost, inputs: readonly Input[], outputs: readonly Output[], sole?: Input): void {
     super.stepped(host, inputs, outputs, sole);
     // The members first start during the constructor of `World`, before this class has any field.
     if (this.onStep === undefined) return;
     const member = this.#starts.members.get(host.name);
-    if (member !== undefined) this.onStep({ host, member, sole, outputs });
+    if (member === undefined) return;
+    this.#calm.noteStep(member, inputs, outputs, this.nowMs);
+    this.onStep({ host, member, sole, outputs });
   }
 
   /** The process that runs on that machine. */

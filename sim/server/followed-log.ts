@@ -53,12 +53,15 @@ export class FollowedLog {
   readonly entries: Followed[] = [];
   /** Set once a final check has changed stored data, or begins to fill the quota. */
   allowedAlarm: "corrupt" | "noSpace" | undefined;
+  /** The members with the ids from 1 up to this one run. */
+  readonly initialMembers: number;
   /** By index. */
   readonly #states: ModelState[];
   readonly #proposals = new Map<string, Proposals>();
   readonly #passwords = new Set<string>();
 
   constructor(members: number) {
+    this.initialMembers = members;
     this.#states = [{ ...initialState, cluster: clusterOf(members) }];
   }
 

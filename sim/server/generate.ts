@@ -4,6 +4,7 @@
 import type { Random } from "../../core/index.ts";
 import { allKeys } from "../../scenarios/model/kv.ts";
 import { between, oneOf, withProbability } from "../../scenarios/random-values.ts";
+import { reliableAfterMs } from "../cluster/rules/operator-requests.ts";
 import { type Feature, featureSteps, type MixView } from "../steps/feature-mix.ts";
 import * as store from "../store/generate/actions.ts";
 import { Choices } from "../store/generate/choices.ts";
@@ -181,13 +182,14 @@ function* freshToken(choose: ServerChoices, other: () => Steps): Steps {
       yield "member" in step ? { ...step, member, user, token: "simple", overlaps: true } : step;
   }
   if (choose.percent(30)) yield callOf(operations.userChange(choose, user), choose.sender(100));
-  yield* [fault({ fault: "healNetwork" }), fault({ fault: "slowDisk", target: member, byMs: 0 }), wait(choose, 300)];
+  yield* [fault({ fault: "healNetwork" }), fault({ fault: "slowDisk", target: member, byMs: 0 })];
+  yield wait(choose, 300, 1_600);
 }
 
 function memberChange(choose: ServerChoices): Operation {
   if (choose.percent(20)) return { op: "moveMember", id: choose.memberId(50), host: choose.memberId(20) };
   const one = () => {
-    const change = oneOf(choose.random, ["addLearner", "addLearner", "remove", "promote", "promote", "demote"]);
+    const change = oneOf(choose.random, ["add", "addLearner", "addLearner", "remove", "promote", "promote", "demote"]);
     return {
       change,
       id: choose.memberId(change === "demote" ? 90 : change === "promote" ? 70 : change === "remove" ? 0 : 5),
@@ -195,6 +197,9 @@ function memberChange(choose: ServerChoices): Operation {
   };
   return { op: "changeMembers", changes: choose.percent(75) ? [one()] : [one(), one()] };
 }
+
+/** `strictReconfig` refuses most changes until the members have been connected for some time. */
+const settled = (choose: Choices): Steps => (choose.percent(40) ? [{ step: "wait", ms: reliableAfterMs }] : []);
 
 function downgrade(choose: ServerChoices): Operation {
   const minor = (choose.state.cluster.version ?? 7) - oneOf(choose.random, [1, 1, 1, 0, 2]);
@@ -266,11 +271,11 @@ const features: readonly Feature<ServerChoices, ServerStep>[] = [
     percent: 35, isDeep: true, first: callsOf(store.enableAuthentication),
     actions: [
       [3, byOperator(operations.userChange)], [2, byClient(operations.query)], [1, byClient((choose) => operations.login(choose))],
-      [1, freshToken], [1, callsOf(store.sharedLease)], [1, byClient(operations.sparseTxn)],
+      [2, freshToken], [1, callsOf(store.sharedLease)], [1, byClient(operations.sparseTxn)],
     ],
   },
   { percent: 12, actions: [[2, byOperator(operations.alarmChange)], [1, byClient(listAlarms)]] },
-  { percent: 15, isDeep: true, actions: [[3, byOperator(memberChange)]] },
+  { percent: 15, isDeep: true, first: settled, actions: [[3, byOperator(memberChange)]] },
   { percent: 10, actions: [[3, byOperator(downgrade)]] },
   { percent: 15, actions: [[1, transfer]] },
   { percent: 15, actions: [[1, impatience]] },

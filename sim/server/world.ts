@@ -14,6 +14,7 @@ import { ServerCluster } from "./cluster.ts";
 import { runFinalCheck } from "./final-check.ts";
 import { FollowedLog } from "./followed-log.ts";
 import { generateSteps } from "./generate.ts";
+import { checkRiskyChanges } from "./membership-check.ts";
 import {
   type CallStep,
   type KeepAliveStep,
@@ -34,6 +35,9 @@ export class ServerWorld implements StepWorld<ServerStep> {
   readonly #cluster: ServerCluster;
   readonly #log: FollowedLog;
   readonly #clients: Clients;
+  /** The ids that a step has tried to add as voters, although they never run, and those that it has tried to demote. */
+  #absentVoters: ReadonlySet<number> = new Set();
+  #demoted: ReadonlySet<number> = new Set();
   #performed = 0;
   /** The digest ends before the check of the rest, so that the digest of a plan does not depend on that check. */
   #finalDigest: number | undefined;
@@ -97,6 +101,7 @@ export class ServerWorld implements StepWorld<ServerStep> {
     runFinalCheck(run);
     this.#finalDigest = this.digest;
     runRestCheck(run);
+    checkRiskyChanges(run);
   }
 
   snapshots(): readonly MemberSnapshot[] {
@@ -128,22 +133,29 @@ export class ServerWorld implements StepWorld<ServerStep> {
       case "grantAnyLease":
       case "loggedRange":
         return planned;
-      case "changeMembers": {
-        // Only the initial members run. The cluster must keep them, and must not depend on another one.
-        const { changes } = planned;
-        const isSafe = changes.every(({ change, id }) => {
-          const isRunning = id <= this.#start.setup.members;
-          if (change === "promote") return isRunning || changes.length === 1;
-          return change === "remove" ? !isRunning : change !== "add" || isRunning;
-        });
-        return isSafe && changes.length > 0 ? planned : undefined;
-      }
+      case "changeMembers":
+        return this.#admitChanges(planned.changes) ? planned : undefined;
       default: {
         // The store scope has all other operations.
         const resolved = resolveOperation(this.#log.observed, planned);
         return isSent(resolved) ? resolved : undefined;
       }
     }
+  }
+
+  /** Only the initial members run. The cluster must keep them, and they must remain a majority of its voters. */
+  #admitChanges(changes: Extract<Sent, { op: "changeMembers" }>["changes"]): boolean {
+    const { members } = this.#start.setup;
+    const idsOf = (kind: string): number[] => changes.filter(({ change }) => change === kind).map(({ id }) => id);
+    const absentVoters = new Set([...this.#absentVoters, ...idsOf("add").filter((id) => id > members)]);
+    const demoted = new Set([...this.#demoted, ...idsOf("demote").filter((id) => id <= members)]);
+    const isSafe =
+      changes.length > 0 &&
+      idsOf("remove").every((id) => id > members) &&
+      (changes.length === 1 || idsOf("promote").every((id) => id <= members)) &&
+      (absentVoters.size === 0 || absentVoters.size < members - demoted.size);
+    if (isSafe) [this.#absentVoters, this.#demoted] = [absentVoters, demoted];
+    return isSafe;
   }
 }
 

@@ -19,11 +19,17 @@ import type { WatchedProcess } from "./watched-process.ts";
 type ClientRequest = Extract<Input, { type: "clientRequest" }>;
 
 /** etcd relies on a member once it has been connected for longer than this. */
-const reliableAfterMs = 5_000;
+export const reliableAfterMs = 5_000;
 /** etcd promotes a learner that holds this share of the leader's log. */
 const readyShare = 0.9;
 /** Faultline also promotes a connected learner that lacks at most this many entries. */
 const lackingEntriesMax = 10;
+
+const refusalsAsUnsafe = ["unhealthy", "notEnoughStarted", "badLeaderTransferee"] as const;
+/** The member may give that refusal or not. */
+const undecided = "undecided";
+/** For each refusal that applies: its reason, or {@link undecided}. A refusal for another reason misleads the operator. */
+type Risks = { readonly [Refusal in (typeof refusalsAsUnsafe)[number]]?: string | undefined };
 
 /** What a change does to the voters. */
 interface VoterChange {
@@ -66,36 +72,41 @@ export class OperatorRequests {
   }
 
   #checkRequest({ request, requestId, nowMs }: ClientRequest, outputs: readonly Output[]): void {
-    const risk = this.#riskOf(request, nowMs);
-    if (risk === undefined) return;
+    const risks = this.#risksOf(request, nowMs);
+    if (risks === undefined) return;
     const { fail } = this.#watched;
     const reply = outputs.flatMap((each) =>
       each.type === "reply" && each.requestId === requestId ? each.reply : [],
     )[0];
     const refusal = reply?.ok === false ? reply.refusal : undefined;
-    if (risk !== "none" && refusal === undefined)
+    const risk = Object.values(risks).find((each) => each !== undefined && each !== undecided);
+    if (risk !== undefined && refusal === undefined)
       fail("unsafe-request-accepted", `it accepted a ${request.type} request although ${risk}`);
-    if (risk === "none" && refusal !== undefined && refusalsAsUnsafe.includes(refusal))
-      fail("safe-request-refused", `it refused a safe ${request.type} request with ${refusal}`);
+    const named = refusalsAsUnsafe.find((each) => each === refusal);
+    if (named !== undefined && risks[named] === undefined)
+      fail("safe-request-refused", `it refused a ${request.type} request with ${named}, which does not apply`);
   }
 
-  /** Returns why the request is unsafe, or "none"; undefined if the member may accept it or refuse it. */
-  #riskOf(request: Request, nowMs: number): string | undefined {
+  /** Returns undefined for a request that this model does not decide. */
+  #risksOf(request: Request, nowMs: number): Risks | undefined {
     const { member, config } = this.#watched;
-    if (request.type === "moveLeader")
-      return member.raft.configuration.voters.includes(request.targetId) ? "none" : "its target is no voter";
+    if (request.type === "moveLeader") {
+      const isVoter = member.raft.configuration.voters.includes(request.targetId);
+      return isVoter ? {} : { badLeaderTransferee: "its target is no voter" };
+    }
     if (!config.strictReconfig) return undefined;
     switch (request.type) {
       case "memberAdd": {
         const staying = this.#voters();
         // A sole voter could never grow otherwise.
-        if (staying.length === 1) return request.isLearner || staying.every(hasStarted) ? "none" : undefined;
+        if (staying.length === 1) return request.isLearner || staying.every(hasStarted) ? {} : undefined;
         // etcd requires the connections for a learner that it would require for a voter.
         const change = { staying, added: 1 };
-        return (request.isLearner ? undefined : unstarted(change)) ?? this.#unreliable(change, nowMs) ?? "none";
+        const notEnoughStarted = request.isLearner ? undefined : unstarted(change);
+        return { notEnoughStarted, unhealthy: this.#unreliable(change, nowMs) };
       }
       case "memberRemove":
-        return this.#riskOfRemoval(request.memberId, nowMs);
+        return this.#risksOfRemoval(request.memberId, nowMs);
       case "memberReconfigure": {
         const { add, remove, promote, demote } = request;
         const staying = this.#members.filter(
@@ -105,7 +116,8 @@ export class OperatorRequests {
         const change = { staying, added: add.filter(({ isLearner }) => !isLearner).length };
         // In a joint configuration, the present voters decide too.
         const present = { staying: this.#voters(), added: 0 };
-        return unstarted(change) ?? this.#unreliable(change, nowMs) ?? this.#unreliable(present, nowMs) ?? "none";
+        const unhealthy = this.#unreliable(change, nowMs) ?? this.#unreliable(present, nowMs);
+        return { notEnoughStarted: unstarted(change), unhealthy };
       }
       default:
         // All other requests leave the voters as they are, except a promotion, which only the leader can check.
@@ -113,14 +125,15 @@ export class OperatorRequests {
     }
   }
 
-  #riskOfRemoval(removedId: MemberId, nowMs: number): string | undefined {
-    if (this.#members.some(({ memberId, isLearner }) => isLearner && memberId === removedId)) return "none";
+  #risksOfRemoval(removedId: MemberId, nowMs: number): Risks {
+    if (this.#members.some(({ memberId, isLearner }) => isLearner && memberId === removedId)) return {};
     const change = { staying: this.#voters().filter(({ memberId }) => memberId !== removedId), added: 0 };
+    const notEnoughStarted = unstarted(change);
     // The removal of a voter that is down takes no working voter away.
-    if (this.#connectedMs(removedId, nowMs) === undefined) return unstarted(change) ?? "none";
-    const risk = unstarted(change) ?? this.#unreliable(change, nowMs);
+    if (this.#connectedMs(removedId, nowMs) === undefined) return { notEnoughStarted };
     // etcd subtracts the removed voter from the reliable ones even if it is not among them.
-    return risk ?? (this.#isReliable(removedId, nowMs) ? "none" : undefined);
+    const isCounted = this.#isReliable(removedId, nowMs) && change.staying.length < this.#voters().length;
+    return { notEnoughStarted, unhealthy: this.#unreliable(change, nowMs) ?? (isCounted ? undefined : undecided) };
   }
 
   #unreliable(change: VoterChange, nowMs: number): string | undefined {
@@ -160,8 +173,6 @@ export class OperatorRequests {
     }
   }
 }
-
-const refusalsAsUnsafe: readonly string[] = ["unhealthy", "notEnoughStarted", "badLeaderTransferee"];
 
 /** A member publishes its name when it first starts. */
 const hasStarted = ({ name }: MemberRecord): boolean => name !== "";

@@ -24,19 +24,13 @@ import {
 } from "../followed-log.ts";
 import { type Sent, writeOf } from "../requests.ts";
 import { serverOperationText } from "../story.ts";
-import { type Exchange, isTransient } from "./exchange.ts";
+import type { Exchange } from "./exchange.ts";
 import { fail } from "./failure.ts";
 import { type Expected, expectedOfKeys, expectedOfRead, fieldsOf } from "./read-answers.ts";
+import { mayRefuse } from "./refusals.ts";
 
 /** A reply that the model allows, and the entry that has it as its outcome. */
 type Allowed = readonly [Expected, Followed?];
-
-/** These depend on connections and on the leader. `cluster/rules/operator-requests.ts` checks most of them. */
-const refusalsBySituation: { readonly [Op in Sent["op"]]?: readonly RefusalName[] } = {
-  changeMembers: ["unhealthy", "notEnoughStarted", "learnerNotReady", "memberNotFound", "changeUnderWay"],
-  moveMember: ["changeUnderWay"],
-  moveLeader: ["notLeader", "badLeaderTransferee"],
-};
 
 /** An entry also has the caller, and the hash of a password. */
 const entryBytesSlack = 100;
@@ -77,7 +71,8 @@ export class Call {
     const actual = reply.ok ? fieldsOf(sent, reply.header.revision, reply.answer) : reply.refusal;
     const allowed = this.#allowed();
     const match = allowed.find(([expected]) => fits(expected, actual));
-    if (match === undefined && (reply.ok || !isTransient(reply.refusal))) {
+    const type = this.#command !== undefined || sent.op === "login" ? "write" : "read";
+    if (match === undefined && (reply.ok || !mayRefuse(reply.refusal, { type, sent }, exchange, this.#log))) {
       const expected = [...new Set(allowed.map(([each]) => show(each)))].join("\n  or       ") || "no reply yet";
       const text = `${serverOperationText(sent)}: wrong reply\n  expected ${expected}\n  got      ${show(actual)}`;
       fail(exchange.host.name, "wrong-reply", text);
@@ -116,7 +111,6 @@ export class Call {
       ...(command === undefined ? this.#ofRead() : this.#ofWrite(command)),
       ...allowed,
       ...(exchange.mayLackToken ? [["invalidAuthToken"] as const] : []),
-      ...(refusalsBySituation[sent.op] ?? []).map((refusal): Allowed => [refusal]),
     ];
   }
 

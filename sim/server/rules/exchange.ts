@@ -9,6 +9,17 @@ import { refusalOfAccess } from "../../store/model/access.ts";
 import type { MemberStep } from "../cluster.ts";
 import type { FollowedLog } from "../followed-log.ts";
 
+/** What the simulator knows at the moment of a refusal. */
+export interface Situation {
+  readonly nowMs: number;
+  /** See ../calm.ts. */
+  readonly calmSinceMs: number;
+  /** An upper bound of the other requests for which any member may hold a place. */
+  readonly load: number;
+  /** The other open streams of all members. */
+  readonly streams: number;
+}
+
 /** An acknowledged login. */
 export interface Login {
   readonly user: string;
@@ -30,26 +41,36 @@ export class Exchange {
   readonly process: number;
   readonly presented: Presented;
   readonly sentMs: number;
+  readonly requiresLeader: boolean;
+  readonly situation: () => Situation;
   /** The applied index of the member at the request. */
   readonly fromIndex: number;
   /** The highest applied index of any member at the request. A linearizable reply shows no earlier state. */
   readonly newestIndex: number;
   readonly #log: FollowedLog;
   #toIndex: number;
+  #appliedIndex: number;
   #wasLearner = false;
   #wasVoter = false;
+  #wasFollower = false;
   #hasMetSlices = false;
   #mayLackToken = false;
 
-  constructor(options: Pick<Exchange, "host" | "presented" | "sentMs" | "newestIndex">, log: FollowedLog) {
+  constructor(
+    options: Pick<Exchange, "host" | "presented" | "sentMs" | "requiresLeader" | "situation" | "newestIndex">,
+    log: FollowedLog,
+  ) {
     const { host } = options;
     this.host = host;
     this.process = host.processNumber;
     this.presented = options.presented;
     this.sentMs = options.sentMs;
+    this.requiresLeader = options.requiresLeader;
+    this.situation = options.situation;
     this.newestIndex = options.newestIndex;
     this.fromIndex = host.member?.appliedIndex ?? 0;
     this.#toIndex = this.fromIndex;
+    this.#appliedIndex = this.fromIndex;
     this.#log = log;
     this.#noteMember();
   }
@@ -65,13 +86,15 @@ export class Exchange {
 
   /** Call it for each step of the member, before the outputs of the step are checked. */
   note({ member }: MemberStep, nowMs: number): void {
+    const appliedBefore = this.#appliedIndex;
+    this.#appliedIndex = member.appliedIndex;
     this.#toIndex = Math.min(this.#log.lastIndex, member.appliedIndex + (member.isApplying ? 1 : 0));
     this.#noteMember();
     const { login } = this.presented;
     if (login === undefined) return;
     // Tokens are not stored, and a call waits only for a limited time until the member has applied the login.
     const { snapshotsReceived, isInstalling } = member.counts;
-    const isLate = nowMs - this.sentMs >= this.host.config.requestTimeoutMs - 1;
+    const isLate = appliedBefore < login.index && nowMs - this.sentMs >= this.host.config.requestTimeoutMs - 1;
     this.#mayLackToken ||=
       login.processes[this.host.slot] !== this.process || snapshotsReceived.size > 0 || isInstalling || isLate;
   }
@@ -80,6 +103,7 @@ export class Exchange {
     const { member, memberId } = this.host;
     if (member?.raft.configuration.learners.includes(memberId) === true) this.#wasLearner = true;
     else this.#wasVoter = true;
+    this.#wasFollower ||= member?.raft.role !== "leader";
     this.#hasMetSlices ||= member?.isApplying === true;
   }
 
@@ -90,8 +114,8 @@ export class Exchange {
   }
 
   /** A learner refuses nearly everything. */
-  get roles(): { readonly wasLearner: boolean; readonly wasVoter: boolean } {
-    return { wasLearner: this.#wasLearner, wasVoter: this.#wasVoter };
+  get roles(): { readonly wasLearner: boolean; readonly wasVoter: boolean; readonly wasFollower: boolean } {
+    return { wasLearner: this.#wasLearner, wasVoter: this.#wasVoter, wasFollower: this.#wasFollower };
   }
 
   get mayLackToken(): boolean {

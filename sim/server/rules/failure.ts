@@ -3,7 +3,7 @@ import { RuleError } from "../../steps/small-scope.ts";
 /** Each comment says when the rule is broken. */
 export type Rule =
   // A write does not have the outcome of its entry, or a read, a refusal or a keep-alive fits no state that the member
-  // had meanwhile.
+  // had meanwhile. Or a refusal names a cause that did not exist, such as a timeout in a calm cluster.
   | "wrong-reply"
   // The log has a write that no client sent, that was sent less often, or that was refused for good.
   | "entry-without-call"

@@ -8,12 +8,15 @@ import { LeaseGrant } from "../../store/model/lease-grant.ts";
 import { show } from "../../store/rules/expect.ts";
 import type { FollowedLog } from "../followed-log.ts";
 import type { WatchStep } from "../plan.ts";
-import { type Exchange, isTransient } from "./exchange.ts";
+import type { Exchange } from "./exchange.ts";
 import { fail } from "./failure.ts";
 import type { LeasePromises } from "./lease-promises.ts";
+import { mayRefuse } from "./refusals.ts";
 
 export interface Stream {
   readonly exchange: Exchange;
+  /** The number of requests that the client sends. */
+  readonly requests: number;
   /** True while a request has no reply. */
   readonly isWaiting: boolean;
   check(reply: StreamReply, nowMs: number): void;
@@ -23,11 +26,17 @@ export interface Stream {
 type Access = ReturnType<Exchange["accessAt"]>;
 
 function checkRefusal(
-  { host, roles, mayLackToken }: Exchange,
+  { exchange, requests }: Stream,
+  log: FollowedLog,
   refusal: RefusalName | undefined,
   accesses: readonly Access[],
 ): void {
-  if (refusal !== undefined && (isTransient(refusal) || accesses.includes(refusal))) return;
+  const { host, roles, mayLackToken } = exchange;
+  if (
+    refusal !== undefined &&
+    (accesses.includes(refusal) || mayRefuse(refusal, { type: "stream", requests }, exchange, log))
+  )
+    return;
   if (refusal === "notSupportedForLearner" ? roles.wasLearner : refusal === "invalidAuthToken" && mayLackToken) return;
   fail(host.name, "wrong-reply", `it refuses a stream's request with ${refusal}, which does not apply`);
 }
@@ -43,6 +52,7 @@ const changeText = ({ kv, key, revision }: KvChange): string =>
 /** A stream with one watch. */
 export class WatchStream implements Stream {
   readonly exchange: Exchange;
+  readonly requests = 1;
   isWaiting = true;
   readonly #log: FollowedLog;
   readonly #keys: Pick<WatchStep, "key" | "rangeEnd">;
@@ -92,7 +102,7 @@ export class WatchStream implements Stream {
   }
 
   checkEnd(refusal: RefusalName | undefined): void {
-    checkRefusal(this.exchange, refusal, []);
+    checkRefusal(this, this.#log, refusal, []);
   }
 
   #checkCreation({ canceled, cancelReason, header }: WatchReply): void {
@@ -105,7 +115,7 @@ export class WatchStream implements Stream {
     const refusal = named.find(
       (each) => each !== undefined && each !== "allowed" && cancelReason.endsWith(refusals[each].text),
     );
-    if (canceled) checkRefusal(exchange, refusal === "allowed" ? undefined : refusal, accesses);
+    if (canceled) checkRefusal(this, this.#log, refusal === "allowed" ? undefined : refusal, accesses);
     else checkAllowed(exchange, accesses);
   }
 
@@ -118,6 +128,7 @@ export class WatchStream implements Stream {
 /** A stream with several keep-alives, which are answered in order. */
 export class KeepAliveStream implements Stream {
   readonly exchange: Exchange;
+  readonly requests: number;
   readonly #log: FollowedLog;
   readonly #promises: LeasePromises;
   readonly #leases: string[];
@@ -127,6 +138,7 @@ export class KeepAliveStream implements Stream {
     this.#log = log;
     this.#promises = promises;
     this.#leases = [...leases];
+    this.requests = leases.length;
   }
 
   get isWaiting(): boolean {
@@ -158,7 +170,7 @@ export class KeepAliveStream implements Stream {
 
   checkEnd(refusal: RefusalName | undefined): void {
     const accesses = this.#leases.flatMap((lease) => this.#accesses(lease));
-    checkRefusal(this.exchange, refusal, this.exchange.hasMetSlices ? [...accesses, "permissionDenied"] : accesses);
+    checkRefusal(this, this.#log, refusal, this.exchange.hasMetSlices ? [...accesses, "permissionDenied"] : accesses);
   }
 
   #accesses(lease: string): Access[] {

@@ -4,6 +4,9 @@ import { type Reply, revisionOf } from "../../../core/index.ts";
 import { AutoCompaction } from "../../../core/server/leader/auto-compaction.ts";
 import { CorruptionCheck } from "../../../core/server/leader/corruption.ts";
 import { LeadershipTransfers } from "../../../core/server/leadership-transfers.ts";
+import { PeerLinks } from "../../../core/server/peer-links.ts";
+import { Proposals } from "../../../core/server/proposals.ts";
+import { Reads } from "../../../core/server/reads.ts";
 import { Authenticator } from "../../../core/server/requests/authentication.ts";
 import { StreamRequestHandler } from "../../../core/server/requests/stream-request-handler.ts";
 import { Snapshots } from "../../../core/server/snapshots.ts";
@@ -69,19 +72,42 @@ test("a write that is acknowledged with another revision than that of its entry 
 });
 
 test("a write that is refused for good although it has an entry is reported", () => {
-  replaceReplies((reply) => (reply.answer.type === "put" ? { ok: false, refusal: "proposalDropped" } : reply));
+  replaceReplies((reply) => (reply.answer.type === "put" ? { ok: false, refusal: "tooManyRequests" } : reply));
   expect(ruleOf([put])).toBe("entry-without-call");
 });
 
-test("a kind of call that always times out is reported, but a single timeout is not", () => {
-  let timeouts = 1;
-  replaceReplies((reply) =>
-    reply.answer.type === "roleAdd" && timeouts-- > 0 ? { ok: false, refusal: "timedOut" } : reply,
+test("a kind of write that is always shed is reported, but a single refusal is not", () => {
+  const { propose } = Proposals.prototype;
+  const steps = [call({ op: "auth", change: "addRole", role: "r" })];
+  let refusals = 1;
+  vi.spyOn(Proposals.prototype, "propose").mockImplementation(function (this: Proposals, request, options) {
+    return request.type === "auth" && refusals-- > 0 ? "tooManyRequests" : propose.call(this, request, options);
+  });
+  expect(ruleOf(steps)).toBeUndefined();
+  refusals = Number.POSITIVE_INFINITY;
+  expect(ruleOf(steps)).toBe("never-answered");
+});
+
+test.each(["timedOut", "tooManyRequests", "noLeader", "notLeader", "leaderChanged", "unhealthy"] as const)(
+  "a single read that a calm cluster refuses with %s is reported",
+  (refusal) => {
+    let refusals = 1;
+    replaceReplies((reply) => (reply.answer.type === "hashKv" && refusals-- > 0 ? { ok: false, refusal } : reply));
+    expect(ruleOf([call({ op: "hashKv", revision: 0 })])).toBe("wrong-reply");
+  },
+);
+
+test("a read may time out at a member that is cut off, but not in a calm cluster", () => {
+  const read = call({ op: "range", key: "a" });
+  const wait: ServerStep = { step: "wait", ms: 2_000 };
+  expect(ruleOf([{ step: "fault", fault: { fault: "isolate", target: "n1" } }, read, wait])).toBeUndefined();
+  expectFound("wrong-reply", [wait, read, wait], {}, () => vi.spyOn(Reads.prototype, "proven").mockReturnValue([]));
+});
+
+test("a run without a membership change still shows that strictReconfig misjudges the connections", () => {
+  expectFound("unsafe-request-accepted", [{ step: "wait", ms: 6_000 }], { settings: {} }, () =>
+    vi.spyOn(PeerLinks.prototype, "connectedSince").mockReturnValue(undefined),
   );
-  expect(ruleOf([call({ op: "auth", change: "addRole", role: "r" })])).toBeUndefined();
-  vi.restoreAllMocks();
-  replaceReplies((reply) => (reply.answer.type === "hashKv" ? { ok: false, refusal: "timedOut" } : reply));
-  expect(ruleOf([call({ op: "hashKv", revision: 0 })])).toBe("never-answered");
 });
 
 /** The plan holds, and breaks the rule once `plant` has changed the core. */
