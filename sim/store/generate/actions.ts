@@ -5,9 +5,10 @@
 import { allKeys } from "../../../scenarios/model/kv.ts";
 import { oneOf } from "../../../scenarios/random-values.ts";
 import type { Action as ActionOf } from "../../steps/feature-mix.ts";
-import { type memberSteps, paces, type StepOperation, type StoreStep } from "../plan.ts";
+import { type MemberName, type memberSteps, paces, type StepOperation, type StoreStep } from "../plan.ts";
 import type { Choices, Draft } from "./choices.ts";
 import * as operations from "./operations.ts";
+import { twinOf } from "./twins.ts";
 
 export type Action = ActionOf<Choices, StoreStep>;
 
@@ -44,24 +45,47 @@ export const longTick = (choose: Choices): StoreStep[] => {
 export function* watches(choose: Choices, member = choose.member()): Iterable<StoreStep> {
   // Watches that start together share parts of history.
   const revisionBack = choose.percent(10) ? -1 - choose.random.below(3) : choose.revisionBack();
-  do {
-    const stream = oneOf(choose.random, [1, 1, 2]);
-    const step: Draft<Extract<StoreStep, { step: "watch" }>> = {
-      step: "watch",
-      member,
-      stream,
-      ...choose.range(25),
-      ...choose.caller(40),
-    };
-    if (choose.percent(70)) step.revisionBack = revisionBack;
-    if (choose.percent(15)) step.id = 1 + choose.random.below(3);
-    if (choose.percent(35)) step.prevKv = true;
-    if (choose.percent(15)) step.noPut = true;
-    if (choose.percent(15)) step.noDelete = true;
-    if (choose.percent(25)) step.progressNotify = true;
-    if (choose.percent(10)) step.wantsOneEvent = true;
+  let step = anyWatch(choose, member, revisionBack);
+  yield step;
+  while (choose.percent(40)) {
+    const next = anyWatch(choose, member, revisionBack);
+    step = choose.percent(50) ? twinOf(choose, step, next) : next;
     yield step;
-  } while (choose.percent(40));
+  }
+}
+
+/** Several watches catch up in the same rounds. Each differs from another one in a single field. */
+export function* twinWatches(choose: Choices): Iterable<StoreStep> {
+  const member = choose.member();
+  // Ranges differ only by keys that have changed.
+  for (const key of choose.someKeys(3)) yield callOf(choose, { op: "put", key, value: choose.value() }, 100);
+  const { revision, compactRevision } = choose.state.kv;
+  const readable = Math.max(0, revision - Math.max(1, compactRevision));
+  const fresh = (): WatchStep => ({ ...anyWatch(choose, member, choose.revisionBack()), ...choose.caller(100) });
+  const { id: _id, ...first } = { ...fresh(), revisionBack: Math.min(readable, 12) };
+  const crowd: WatchStep[] = [first];
+  for (let left = 2 + choose.random.below(3); left > 0; left--)
+    crowd.splice(choose.random.below(crowd.length + 1), 0, twinOf(choose, choose.anyOf(crowd) ?? first, fresh()));
+  // A watch catches up as soon as its client takes a reply, and would then be alone.
+  const stream = { member, stream: first.stream };
+  yield* [first, { step: "stall", ...stream }, ...crowd];
+  if (choose.percent(50)) yield tick;
+  yield { step: "resume", ...stream };
+}
+
+type WatchStep = Extract<StoreStep, { step: "watch" }>;
+
+function anyWatch(choose: Choices, member: MemberName, revisionBack: number): WatchStep {
+  const stream = oneOf(choose.random, [1, 1, 2]);
+  const step: Draft<WatchStep> = { step: "watch", member, stream, ...choose.range(25), ...choose.caller(40) };
+  if (choose.percent(70)) step.revisionBack = revisionBack;
+  if (choose.percent(15)) step.id = 1 + choose.random.below(3);
+  if (choose.percent(35)) step.prevKv = true;
+  if (choose.percent(15)) step.noPut = true;
+  if (choose.percent(15)) step.noDelete = true;
+  if (choose.percent(25)) step.progressNotify = true;
+  if (choose.percent(10)) step.wantsOneEvent = true;
+  return step;
 }
 
 export const streamStep: Action = (choose) => {
@@ -232,7 +256,8 @@ export function* overtakenReads(choose: Choices, other: () => Iterable<StoreStep
   let read: StepOperation = choose.percent(50) ? { op: "range", ...allKeys } : operations.read(choose);
   for (let left = oneOf(choose.random, [1, 2, 2, 3, 3, 10]); left > 0; left--) {
     yield callOf(choose, read, 70, member);
-    if (choose.percent(40)) read = operations.read(choose);
+    if (choose.percent(30)) read = twinOf(choose, read, read);
+    else if (choose.percent(40)) read = operations.read(choose);
   }
   const installsSnapshot = choose.percent(20);
   if (installsSnapshot) yield { step: "pace", member, pace: "cutOff" };

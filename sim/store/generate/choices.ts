@@ -80,6 +80,11 @@ export class Choices {
     return this.#last.key;
   }
 
+  /** At most that many different keys. */
+  someKeys(count: number): readonly string[] {
+    return someOf(this.random, this.#keys, Math.min(count, this.#keys.length));
+  }
+
   #anyKey(): string {
     return (this.percent(15) ? this.anyOf(this.state.kv.changes)?.key : undefined) ?? this.anyOf(this.#keys) ?? "a";
   }
@@ -95,8 +100,12 @@ export class Choices {
     return this.#last.range;
   }
 
-  #interval(): Keys {
-    const key = this.key();
+  /** A range that does not depend on earlier choices. */
+  otherRange(): Keys {
+    return this.#interval(this.#anyKey());
+  }
+
+  #interval(key = this.key()): Keys {
     if (this.percent(50)) return this.percent(50) ? allKeys : { key, rangeEnd: "\0" };
     const other = this.#anyKey();
     if (key < other || this.percent(8)) return { key, rangeEnd: other };

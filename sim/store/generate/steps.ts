@@ -9,6 +9,7 @@ import * as act from "./actions.ts";
 import { Choices, type WorldView } from "./choices.ts";
 import { interruptedOperation } from "./interruptions.ts";
 import * as operations from "./operations.ts";
+import { withTwinCalls } from "./twins.ts";
 
 const { byClient, byOperator, atMember } = act;
 
@@ -24,7 +25,7 @@ const features: readonly Feature<Choices, StoreStep>[] = [
   { percent: 15, actions: [[1, atMember("inspect")]] },
   { percent: 45, actions: [[2, act.compaction]] },
   {
-    percent: 45, isDeep: true, first: act.writes,
+    percent: 45, isDeep: true, first: act.writes, last: act.twinWatches,
     actions: [
       [2, (choose) => act.watches(choose)], [3, act.streamStep], [1, act.slowClient], [1, act.endedWatch],
       [2, act.shortTick],
@@ -71,5 +72,5 @@ export function* generateSteps(
   const { size, n2 } = world.setup;
   if (size === "large" && choose.state.kv.changes.length < 1_000) yield* act.manyKeys(choose);
   const steps = between(random, stepCounts[size]);
-  yield* featureSteps(choose, n2 === undefined ? featuresOfOne : features, { ...world, steps });
+  yield* withTwinCalls(choose, featureSteps(choose, n2 === undefined ? featuresOfOne : features, { ...world, steps }));
 }
