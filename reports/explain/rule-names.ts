@@ -26,7 +26,8 @@ const rulesByHarm: { readonly [harm: string]: string } = {
     log-end-misreported vote-for-outdated-log hint-below-commit impossible-message impossible-word copy-unnoticed
     commit-without-quorum committed-entry-removed electable-without-entry leader-incomplete log-term-fell`,
   "a member that lost data can spread the loss": `loss-unnoticed doubt-ignored check-ended-early counted-during-recovery
-    recovered-early evidence-withheld incarnation-fell incarnation-repeated later-incarnation-ignored`,
+    recovered-early evidence-withheld incarnation-fell incarnation-repeated later-incarnation-ignored
+    message-ignored`,
   "data appeared that no client wrote": "set-unexpected unwritten-value",
   "the revision rose without a client's write": "revision-without-author revision-beyond-writes",
   "a write took effect twice": "set-duplicate committed-twice",

@@ -78,7 +78,7 @@ export class Choices {
     return { step: this.below(2) === 0 ? "restoreDisk" : "restoreFiles", member, back };
   }
 
-  write(member: string): RaftStep {
+  write(member: string): Extract<RaftStep, { step: "write" }> {
     return { step: "write", member, commands: 1 + this.below(3), sizeBytes: 4 + this.below(this.#commandBytesMax - 3) };
   }
 

@@ -48,6 +48,33 @@ export function* crashAmongSegments(choose: Choices): Iterable<RaftStep> {
   if (choose.below(2) === 0) yield* restart(choose, member);
 }
 
+/**
+ * A leader that is cut off fills segments with entries, and its successor replaces them. The member then compacts after
+ * each write, so that the beginning of its log passes each segment. A copy of its disk is read before and after each sync.
+ */
+export function* replaceAmongSegments(choose: Choices): Iterable<RaftStep> {
+  const { cluster } = choose;
+  yield* elect(choose);
+  const member = choose.leading();
+  yield { step: "partition", members: [member] };
+  for (let writes = 1 + choose.below(4); writes > 0; writes--) yield choose.write(member);
+  yield* elect(choose, member);
+  if (choose.below(2) === 0) yield choose.write(cluster.leader?.name ?? member);
+  yield { step: "heal" };
+  yield { step: "run", ticks: 1 };
+  // The log store learns what its segments contain in one way from writes, and in another from a start.
+  if (choose.below(4) === 0) yield* restart(choose, member);
+  for (let rounds = 2 + choose.below(4); rounds > 0; rounds--) {
+    yield { step: "compact", member };
+    yield { step: "sync", member, writes: 1 };
+    yield { ...choose.write(choose.leading()), commands: 1 };
+    yield* deliverAll(choose, member);
+    yield { step: "probeCrash", member, seed: choose.seed() };
+    yield { step: "settle" };
+    yield { step: "probeCrash", member, seed: 0 };
+  }
+}
+
 /** The member connects to the others, as a real one does when it starts. */
 export function* connectAll({ cluster }: Choices, member: string): Iterable<RaftStep> {
   for (const { name, process } of cluster.members)

@@ -17,6 +17,7 @@ import {
   loseState,
   loseStateAheadOfQuorum,
   missChanges,
+  replaceAmongSegments,
   restart,
   restoreSoleVoter,
 } from "./episodes.ts";
@@ -47,6 +48,10 @@ export function* generateSteps(cluster: RaftCluster, random: Random, hasEnded: (
     yield* restoreSoleVoter(choose);
     // The first contacts between the two histories decide the outcome.
     length /= 3;
+  } else if (setup.logFormat && setup.voters > 2 && withProbability(random, 60)) {
+    // Later in a run, faults seldom leave a quorum for the successor.
+    yield* replaceAmongSegments(choose);
+    length /= 2;
   } else if (withProbability(random, 70)) yield* elect(choose);
 
   let moment = history.lastMoment;

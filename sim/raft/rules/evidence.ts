@@ -16,6 +16,8 @@ class Knowledge {
   readonly id: MemberId;
   /** The highest term in which that member has sent a message that needs a durable term. */
   term = 0;
+  /** The latest incarnation in which that member has asked this process. */
+  incarnation = 0;
   /** It has held all committed entries up to here. */
   heldIndex = 0;
   /** While the process leads: what that member had acknowledged after the last step. */
@@ -70,6 +72,7 @@ export class EvidenceRules {
     if (!isListed(raft.configuration, from)) return;
     const known = this.#knownOf(from);
     if (!withoutEvidence.includes(type)) known.term = Math.max(known.term, message.term);
+    if (type === "hello" || type === "register") known.incarnation = Math.max(known.incarnation, message.incarnation);
     if (type === "heartbeat") {
       const isAccepted = before.status !== "checking" && raft.leaderId === from && raft.term === message.term;
       if (isAccepted && message.knownMatch !== undefined)
@@ -116,10 +119,12 @@ export class EvidenceRules {
     }
   }
 
-  #checkAnswer({ to, seenTerm, matchIndex, matchTerm }: HelloReply): void {
+  #checkAnswer({ to, incarnation, seenTerm, matchIndex, matchTerm }: HelloReply): void {
     const { member, raft, history } = this.#subject;
     if (!isListed(raft.configuration, to)) return;
-    const { term, heldIndex } = this.#knownOf(to);
+    const { term, heldIndex, incarnation: latest } = this.#knownOf(to);
+    if (incarnation < latest)
+      fail("evidence-withheld", member, `reports incarnation ${incarnation} to n${to}, but has heard of ${latest}`);
     if (seenTerm < term)
       fail("evidence-withheld", member, `reports term ${seenTerm} to n${to}, but has seen it in term ${term}`);
     if (matchIndex < heldIndex)

@@ -18,6 +18,7 @@ import {
   TimeoutRule,
 } from "./elections.ts";
 import { EvidenceRules } from "./evidence.ts";
+import { checkLearned } from "./learning.ts";
 import { checkLimits } from "./limits.ts";
 import { ReadRules } from "./reads.ts";
 import { RecoveryRules } from "./recovery.ts";
@@ -69,6 +70,7 @@ export class Rules implements ProcessObserver {
     this.#timeout.received(message, this.#before);
     this.#evidence.received(message, this.#before, this.#isAlone);
     this.#recovery?.received(message, this.#before);
+    if (this.#divergence === undefined) checkLearned(this.#subject, message, this.#before);
     if (this.#divergence !== undefined) this.#divergence.received(message, this.#before);
     else if (type === "append") this.#replication.receivedAppend(message, this.#before);
     else if (type === "voteReply" || type === "preVoteReply")
