@@ -27,7 +27,8 @@ export function runFinalCheck(run: EndedRun): void {
   awaitAgreement(run);
   if (setup.finalCheck === "awaitCalls") awaitOpenCalls(run, "after the last fault");
   const byKind = new Map(undecided.map((call) => [`${call.sender.member} ${call.sent.op}`, call]));
-  for (const call of byKind.values()) decide(run, call);
+  // A voter that never starts would cost the sole survivor its majority.
+  for (const call of byKind.values()) if (survivor === undefined || !addsVoter(call.sent)) decide(run, call);
   for (const [slot, member] of memberNames.entries()) {
     const reads = slot === run.seed % setup.members || survivor !== undefined ? allReads : someReads;
     for (const sent of reads) decide(run, { sender: { member, user: "root" }, sent });
@@ -37,6 +38,9 @@ export function runFinalCheck(run: EndedRun): void {
   cluster.invariants.sweep(members, { whole: true });
   cluster.throwIfBroken();
 }
+
+const addsVoter = (sent: Sent): boolean =>
+  sent.op === "changeMembers" && sent.changes.some(({ change }) => change === "add");
 
 const someReads: readonly Sent[] = [lastPut, { op: "range", ...allKeys }];
 const allReads: readonly Sent[] = [...someReads, ...statusTopics.map((at): Sent => ({ op: "look", at }))];
