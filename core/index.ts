@@ -2,7 +2,7 @@
  * The entry point of core for all other folders.
  */
 export { releaseOf } from "./apply/cluster-version.ts";
-export { decodeCommand } from "./apply/command.ts";
+export { decodeCommand, isWrite } from "./apply/command.ts";
 export { keyEntryCheck, type LoggedRequest, logPlaceKeys, restoredLog, restoreState } from "./apply/restore.ts";
 export { assert, InvariantViolation, unreachable } from "./assert.ts";
 export type { AuthChange } from "./auth/change.ts";
@@ -67,6 +67,7 @@ export type * from "./raft/message.ts";
 export { Raft } from "./raft/raft.ts";
 export type * from "./raft/ready.ts";
 export { isDiskConfirmed } from "./raft/recovery/doubt.ts";
+export { type HistoryRecord, refusalOfStart } from "./raft/recovery/history-record.ts";
 export { nextIncarnation } from "./raft/recovery/next-incarnation.ts";
 export type { DiskEvidence } from "./raft/recovery/recovery-state.ts";
 export type * from "./request.ts";

@@ -162,7 +162,7 @@ export class Member extends MemberView {
     if (!this.#applier.isLoading) this.#continuePostponed();
     const { laterIncarnation, divergence } = this.#raft;
     if (laterIncarnation > 0) this.#outbox.push({ type: "staleIncarnation", incarnation: laterIncarnation });
-    if (divergence !== undefined) this.#end("diverged", divergenceText(divergence, this.#raft, this.members));
+    if (divergence !== undefined) this.#end("diverged", divergenceText(divergence, this.#raft.id, this.members));
     return this.#outbox.take();
   }
 

@@ -75,7 +75,10 @@ export type Output =
    * The world stops the member and starts it again with an incarnation above this one. This is the last output.
    */
   | { readonly type: "staleIncarnation"; readonly incarnation: number }
-  /** The member cannot continue. The world stops it and does not step it again. */
+  /**
+   * The member cannot continue. The world stops it and does not step it again. If the cause is `diverged`, the world first
+   * makes the reason durable, as `divergence` of the member's history record.
+   */
   | { readonly type: "stop"; readonly reason: string; readonly cause: StopCause };
 
 /**

@@ -14,6 +14,7 @@ export type * from "./raft/message.ts";
 export { Raft } from "./raft/raft.ts";
 export type { Ready } from "./raft/ready.ts";
 export { isDiskConfirmed } from "./raft/recovery/doubt.ts";
+export { type HistoryRecord, recordAtStart, refusalOfStart } from "./raft/recovery/history-record.ts";
 export { nextIncarnation } from "./raft/recovery/next-incarnation.ts";
 export type { DiskEvidence } from "./raft/recovery/recovery-state.ts";
 export { LogWriter, type WritableLog } from "./server/log-writer.ts";

@@ -68,6 +68,8 @@ export interface RunResult<Kind = Plan> {
   readonly varied?: true;
   /** The documented limit of core at which the run of a small scope ended early. Nothing was checked after it. */
   readonly limit?: string;
+  /** At that limit the cluster only made no progress. Absent: the run may have lost a write or a vote there. */
+  readonly blocked?: true;
   /** The simulator gave lost state back to a member, because no other member could reveal the loss. */
   readonly lossUndone?: true;
   /** Why the machine was too busy to decide all checks of a drill. Absent: it was not, or all were decided. */

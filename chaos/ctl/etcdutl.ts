@@ -24,6 +24,7 @@ import { readFlags } from "../member/flags/flags.ts";
 import { openLog } from "../member/log/log.ts";
 import { BackendError } from "../member/start-error.ts";
 import { addCompletionVerb } from "./completion.ts";
+import { divergedWritesOf } from "./diverged-writes.ts";
 import { addVersionVerb, runTool } from "./etcdctl/arguments.ts";
 import { timeMs } from "./etcdctl/global-flags.ts";
 import { printAs, tableText } from "./etcdctl/print.ts";
@@ -242,7 +243,8 @@ async function restoreFile(path: string, flags: RestoreFlags): Promise<void> {
     if (isWithin(path, join(dataDirectory, stagingNames.restore)))
       throw new SnapshotError(`${path} is a part of an interrupted restore; give the snapshot file`);
     if (flags.skipHashCheck !== true) file.checkHash();
-    await restore(file.database, { flags: read.flags, bumpRevisions: bump === 0 ? undefined : bump });
+    const logged = divergedWritesOf(source, file.database);
+    await restore(file.database, { flags: read.flags, bumpRevisions: bump === 0 ? undefined : bump, logged });
   } finally {
     file.close();
   }

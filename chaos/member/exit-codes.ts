@@ -5,10 +5,11 @@ import type { StopReason } from "./loop.ts";
 
 /**
  * `asked`: a signal, or the member was removed. `failed`: an operator's mistake, or a port that cannot be opened.
- * `broken`: a violated invariant; etcd's panics use 2 as well. `disk`: a failed disk. 74 is EX_IOERR, which tells a
- * supervisor that a restart alone does not help.
+ * `broken`: a violated invariant; etcd's panics use 2 as well. `refused`: a start on a directory that records a
+ * divergence. `disk`: a failed disk. 65 is EX_DATAERR and 74 is EX_IOERR: both tell a supervisor that a restart alone
+ * does not help.
  */
-export const exitCodes = { asked: 0, failed: 1, broken: 2, disk: 74 } as const;
+export const exitCodes = { asked: 0, failed: 1, broken: 2, refused: 65, disk: 74 } as const;
 
 export const exitCodeOf: { readonly [Kind in StopReason["kind"]]: number } = {
   disk: exitCodes.disk,

@@ -8,7 +8,7 @@ import type { Environment } from "./flags/flag-sources.ts";
 import { readFlags } from "./flags/flags.ts";
 import { type MemberSetup, RunningMember } from "./lifecycle.ts";
 import { type Log, openLog } from "./log/log.ts";
-import { BackendError, LogError, StartError } from "./start-error.ts";
+import { BackendError, DivergedError, LogError, StartError } from "./start-error.ts";
 import { tuneV8 } from "./v8-tuning.ts";
 import { etcdVersion } from "./version.ts";
 
@@ -56,7 +56,7 @@ export async function serve(
     }
     const cause = error instanceof StartError ? error.error : error.message;
     // Like etcd, log hints at the flags that are missing most often.
-    if (start === RunningMember.start && cause.includes("--initial-cluster")) {
+    if (start === RunningMember.start && !(error instanceof DivergedError) && cause.includes("--initial-cluster")) {
       log.warn("failed to start", { error: cause });
       log.warn("forgot to set --initial-cluster?");
       log.warn("forgot to set --initial-advertise-peer-urls?");
@@ -68,7 +68,7 @@ export async function serve(
           ? "cannot read data directory"
           : "failed to open the backend";
     log.fatal(message, { error: cause });
-    return exitCodes.failed;
+    return error instanceof DivergedError ? exitCodes.refused : exitCodes.failed;
   }
 }
 

@@ -17,7 +17,7 @@ import { messageOf } from "../../core/text.ts";
 import { watchHeap } from "./backend/heap-limit.ts";
 import { type StartedCore, startCore } from "./bootstrap/core-start.ts";
 import type { OpenedDirectory } from "./bootstrap/data-directory.ts";
-import { addedMemberId, writeIdentity } from "./bootstrap/identity.ts";
+import { addedMemberId, type StoredIdentity, writeIdentity } from "./bootstrap/identity.ts";
 import { MarkRenewal } from "./bootstrap/original-mark.ts";
 import { advanceTicks } from "./bootstrap/tick-advance.ts";
 import { CallBridge } from "./calls/call-bridge.ts";
@@ -74,6 +74,7 @@ export class MemberProcess {
   readonly ended: Promise<number | "again">;
   readonly #start: ProcessStart;
   readonly #member: Member;
+  readonly #identity: StoredIdentity;
   readonly #clock: MemberClock;
   readonly #passwords: Passwords;
   readonly #callBridge: CallBridge;
@@ -132,6 +133,7 @@ export class MemberProcess {
   private constructor(start: ProcessStart, core: StartedCore) {
     this.#start = start;
     this.#member = core.member;
+    this.#identity = core.identity;
     this.#clock = core.clock;
     this.ended = new Promise((resolve) => {
       this.#end = resolve;
@@ -321,7 +323,10 @@ export class MemberProcess {
       points: directory.points,
       onEvent: (event) => this.#note(event),
       onSent: (message) => this.#eventLog.sent(message),
-      onStop: (reason) => (reason.kind === "removed" ? this.#leave(reason.text) : this.#fail(reason)),
+      onStop: (reason) => {
+        if (reason.kind === "removed") this.#leave(reason.text);
+        else this.#fail(reason.kind === "diverged" ? this.#recordDivergence(reason) : reason);
+      },
       onLaterIncarnation: (incarnation) => this.#startAgain(incarnation),
       onCommit: (durationMs) => this.#metrics.noteCommit(durationMs),
       onStep: (atMs, inputs) => {
@@ -475,7 +480,7 @@ export class MemberProcess {
    */
   #startAgain(incarnation: number): void {
     this.#endAfter(async () => {
-      const { log, directory, flags } = this.#start;
+      const { log, directory } = this.#start;
       log.warn(
         "restarting: other members know a later incarnation of this member; either its data directory is an old copy and its clock is wrong, or another process runs on a copy of its data directory",
         {
@@ -483,11 +488,26 @@ export class MemberProcess {
           "later-start": incarnation,
         },
       );
-      writeIdentity(join(flags.dataDirectory, "member"), { ...directory.identity, incarnation });
+      this.#storeIdentity({ incarnation });
       this.#listeners.stopListening();
       const exitCode = await this.#close();
       return exitCode === exitCodes.asked ? "again" : exitCode;
     });
+  }
+
+  /** Makes the reason durable, so that no later start replaces the data. Returns the reason to report. */
+  #recordDivergence(reason: StopReason): StopReason {
+    try {
+      this.#storeIdentity({ history: { ...this.#identity.history, divergence: reason.text } });
+      return reason;
+    } catch (error) {
+      const failure = `the divergence could not be recorded (${messageOf(error)}), so nothing prevents the next start: do not start this member again`;
+      return { kind: "disk", text: `${failure}; ${reason.text}` };
+    }
+  }
+
+  #storeIdentity(changes: Partial<StoredIdentity>): void {
+    writeIdentity(join(this.#start.flags.dataDirectory, "member"), { ...this.#identity, ...changes });
   }
 
   /** @returns the exit code */

@@ -13,6 +13,13 @@ export class StartError extends Error {
   }
 }
 
+/** An earlier process of the member has stopped for its diverged history. */
+export class DivergedError extends StartError {
+  constructor(error: string) {
+    super("refusing to start: the history of this member differs from its cluster's", error);
+  }
+}
+
 /** An invalid backend. The message names the file. */
 export class BackendError extends Error {
   override readonly name = "BackendError";

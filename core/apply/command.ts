@@ -10,6 +10,7 @@ import { anonymous, type Identity } from "../auth/identity.ts";
 import { ByteReader, ByteWriter } from "../bytes/byte-io.ts";
 import type { ByteSlab } from "../bytes/byte-slab.ts";
 import { type LeaseId, leaseIdOf, type MemberId, memberIdOf } from "../ids.ts";
+import type { Entry } from "../raft/message.ts";
 import type {
   AlarmRequest,
   AlarmType,
@@ -90,6 +91,18 @@ export type ConfigurationRequest =
   | MemberPromoteRequest
   | ReconfigureCommand
   | LeaveJointCommand;
+
+/** The requests that members propose at each start or periodically. Their loss changes nothing that a client has written. */
+const housekeeping: readonly CommandRequest["type"][] = [
+  "publishMember",
+  "memberVersion",
+  "clusterVersion",
+  "leaseCheckpoint",
+];
+
+/** Whether a client may have been told that this entry took effect. */
+export const isWrite = ({ kind, data }: Pick<Entry, "kind" | "data">): boolean =>
+  kind !== "empty" && !housekeeping.includes(decodeCommand(data).request.type);
 
 export const isConfiguration = (request: CommandRequest): request is ConfigurationRequest =>
   request.type === "memberAdd" ||

@@ -27,8 +27,7 @@ export const clusterPoints = {
   "membership/joint-configuration-left": "A member completed a change of several members.",
   "membership/member-removed": "A member applied a removal.",
 
-  "recovery/committed-entries-requested":
-    "A former sole voter asked the leader for its committed entries, to compare them.",
+  "recovery/snapshot-requested": "A member that lost state as the sole voter asked a leader for a snapshot.",
   "recovery/heartbeat-for-previous-incarnation":
     "A heartbeat for a previous incarnation named a commit index beyond the follower's log.",
   "recovery/vote-withheld": "A recovering member ignored a vote request, because it was not registered yet.",

@@ -1,12 +1,13 @@
 /*
  * Creates the modules of one member and connects them. Each module receives only modules that were created before it.
  */
-import { encodeCommand } from "../apply/command.ts";
+import { encodeCommand, isWrite } from "../apply/command.ts";
 import type { Applied, StateMachine } from "../apply/state-machine.ts";
 import type { MemberConfig } from "../config.ts";
 import type { Backend, Checksum, Random } from "../ports.ts";
 import type { Entry } from "../raft/message.ts";
 import { Raft } from "../raft/raft.ts";
+import type { HistoryRecord } from "../raft/recovery/history-record.ts";
 import type { DiskEvidence } from "../raft/recovery/recovery-state.ts";
 import { Applier } from "../server/applier.ts";
 import { AttributePublisher } from "../server/attribute-publisher.ts";
@@ -46,6 +47,8 @@ export interface MemberOptions {
   readonly incarnation: number;
   /** Whether the disk is the one that the previous incarnation wrote. Default: `unknown`. */
   readonly disk?: DiskEvidence;
+  /** As the world has last stored it. Default: empty. */
+  readonly history?: HistoryRecord;
   readonly nowMs: number;
   /** Called after each applied operation on keys, leases, alarms or users, so that the world can measure it. */
   readonly onApplied?: (operation: string, ok: boolean) => void;
@@ -76,6 +79,8 @@ export function createModules(
     recoveryStatus: "checking",
     stateLoss: log.isDamaged ? "damaged entries" : undefined,
     disk: start.disk,
+    copiedInTerm: start.history?.copiedInTerm,
+    isWrite,
     hasRemovedMembers: machine.membership.hasRemovedMembers,
     leaveJoint: () =>
       encodeCommand({ id: { origin: memberId, incarnation, sequence: 0 }, request: { type: "leaveJoint" } }),

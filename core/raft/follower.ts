@@ -42,22 +42,23 @@ export function tickFollower(state: RaftState): void {
 
 function handleAppend(state: RaftState, message: Append): void {
   const { log, recovery } = state;
+  if (recovery.needsSnapshot) {
+    requestSnapshot(state, message.from);
+    return;
+  }
   if (!recovery.acceptsAppend(message)) return;
   reached("raft/append-before-compacted-log", message.prevIndex + 1 < log.firstIndex);
   // Every leader has all committed entries, so an append that begins before the commit index matches there. Its start may
   // be compacted here, and only entries after the commit index can be new.
-  const disagrees = message.prevIndex >= log.commitIndex && log.termAt(message.prevIndex) !== message.prevTerm;
-  if (disagrees || recovery.mustCompareBefore(message)) {
+  if (message.prevIndex >= log.commitIndex && log.termAt(message.prevIndex) !== message.prevTerm) {
     rejectAppend(state, message);
     return;
   }
-  if (recovery.needsSnapshotInsteadOf(message)) {
-    requestSnapshot(state, message.from);
-    return;
-  }
+  const lastNewIndex = message.prevIndex + message.entries.length;
   log.merge(message.entries);
-  log.commitTo(indexOf(Math.min(message.commitIndex, message.prevIndex + message.entries.length)));
-  state.sendAccepted(message.from, recovery.matchIndexOf(message));
+  log.commitTo(indexOf(Math.min(message.commitIndex, lastNewIndex)));
+  // Committed entries match too.
+  state.sendAccepted(message.from, indexOf(Math.max(lastNewIndex, log.commitIndex)));
   recovery.appendAccepted(message);
 }
 
@@ -66,12 +67,7 @@ function rejectAppend(state: RaftState, message: Append): void {
   // Committed entries match, so the hint need not be below the commit index.
   const conflict = log.conflictHint(message.prevIndex, message.prevTerm);
   reached("raft/append-rejected-for-term", message.prevIndex <= log.lastIndex && conflict < message.prevIndex);
-  const sharedIndex = state.recovery.procedure?.sharedIndex;
-  // While committed entries are compared, ask for them from the last one that is known to match. Begin after the commit
-  // index if the append does: the leader may have compacted everything before.
-  const isCompared = sharedIndex !== undefined && message.prevIndex <= log.commitIndex;
-  reached("recovery/committed-entries-requested", isCompared);
-  const hintIndex = isCompared ? sharedIndex : indexOf(Math.max(conflict, log.commitIndex));
+  const hintIndex = indexOf(Math.max(conflict, log.commitIndex));
   state.sendOnTerm({
     type: "appendRejected",
     from: state.id,
@@ -86,6 +82,7 @@ function rejectAppend(state: RaftState, message: Append): void {
 
 /** Requests a snapshot that replaces all committed entries. A leader that does not know this request ignores it. */
 function requestSnapshot(state: RaftState, to: MemberId): void {
+  reached("recovery/snapshot-requested");
   const { id: from, term, log, incarnation } = state;
   const hint = { hintIndex: log.commitIndex, hintTerm: log.termAt(log.commitIndex) ?? noTerm };
   state.sendOnTerm({ type: "appendRejected", from, to, term, rejectedIndex: noIndex, ...hint, incarnation });

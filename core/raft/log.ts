@@ -278,11 +278,6 @@ export class RaftLog {
     return undefined;
   }
 
-  /** Removes all uncommitted entries from memory. They stay on the disk until others are written in their place. */
-  dropUncommitted(): void {
-    if (this.lastIndex > this.commitIndex) this.cutFrom(indexOf(this.commitIndex + 1));
-  }
-
   private cutFrom(index: LogIndex): void {
     reached("raft/entries-cut-during-write", this.writtenIndex >= index && this.writtenIndex > this.stableIndex);
     reached("membership/change-overwritten", index > this.commitIndex && this.entryAt(index)?.kind === "configuration");

@@ -15,6 +15,7 @@ import type {
   AppliedConfiguration,
   Committed,
   Configuration,
+  Entry,
   EntryList,
   HardState,
   ImmediateMessage,
@@ -47,6 +48,10 @@ export interface RaftOptions {
   readonly stateLoss?: StateLoss | undefined;
   /** Default: `unknown`. */
   readonly disk?: DiskEvidence | undefined;
+  /** See recovery/history-record.ts. */
+  readonly copiedInTerm?: Term | undefined;
+  /** Whether a client may have been told that this entry took effect. Default: every entry that is not empty. */
+  readonly isWrite?: (entry: Entry) => boolean;
   /** Whether a member was ever removed, according to the applied state. */
   readonly hasRemovedMembers?: boolean;
   /** Whether that member has started before, according to the applied state. */
@@ -145,6 +150,8 @@ export class RaftState {
       registrations: hardState.registrations,
       hasServed: options.hasServed,
       wasVoter: options.wasVoter,
+      copiedInTerm: options.copiedInTerm,
+      isWrite: options.isWrite ?? (({ kind }) => kind !== "empty"),
     });
     this.recovery.configure([]);
   }

@@ -49,25 +49,13 @@ const trustFlags: { readonly [Why in Doubt]: string } = {
   distrusted: "--trust-data-dir in place of --distrust-data-dir",
 };
 
-/**
- * States the evidence, the possible causes and the remedy. Entries that only this member acknowledged are in no other
- * log, so the text asks the operator to keep a copy.
- */
-export function divergenceText(
-  divergence: Divergence,
-  { id, term }: Pick<RaftView, "id" | "term">,
-  members: readonly MemberRecord[],
-): string {
-  const evidence = evidenceText(divergence, nameOf(divergence.from, members));
-  if (divergence.type === "entries" && !divergence.wasAlone) {
-    const causes =
-      "this happens when the disk of another member is rolled back unnoticed (--distrust-data-dir prevents that if the member then starts) or loses synced writes, when its machine is restored from a snapshot with memory (no flag prevents that), or when --force-new-cluster is used there";
-    return `this member's history is not its cluster's: ${evidence}; the other members have elected a leader that lacks committed entries; ${causes}; this data directory may be the only one with these writes: keep a copy of it. To keep the history of the others, remove this member with "etcdctl member remove ${hexOf(id)}", move its data directory aside and add it again. To keep this one, stop the others, start this member with --force-new-cluster, move their data directories aside and add them again`;
-  }
+/** States the evidence, the possible causes and the remedies. Each later start repeats this text. */
+export function divergenceText(divergence: Divergence, id: MemberId, members: readonly MemberRecord[]): string {
   const causes =
-    "this happens when its disk is restored from a time before the others joined, or when --force-new-cluster is used while other members run";
-  const remedy = `the cluster continues without this member: move its data directory aside and keep it for entries that it acknowledged alone (in terms up to ${term}), remove it with "etcdctl member remove ${hexOf(id)}" on another member, and add it again`;
-  return `this member's history is not its cluster's: ${evidence}; ${causes}; ${remedy}`;
+    divergence.type === "entries"
+      ? "the other members have elected a leader that lacks committed entries; this happens when the disk of another member is rolled back unnoticed (--distrust-data-dir prevents that if the member then starts) or loses synced writes, when its machine is restored from a snapshot with memory (no flag prevents that), or when --force-new-cluster is used there"
+      : "this happens when its disk is restored from a time before the others joined, or when it is restored from a snapshot while the old members run";
+  return `this member's history is not its cluster's: ${evidenceText(divergence, members)}; ${causes}. This data directory may be the only one with some acknowledged writes, so keep it, and do not start this member on it again. To read those writes, run "faultline etcdutl snapshot restore DATA-DIR --skip-hash-check --data-dir NEW-DIR --initial-cluster-token NEW-TOKEN", and start a member on NEW-DIR; it is a cluster of its own. To replace this member, run "etcdctl member remove ${hexOf(id)}" on another member, move the data directory aside, and add the member again`;
 }
 
 /**
@@ -98,14 +86,17 @@ export function rollbackText(
   return `this member was rolled back while it ran: ${evidence}; this happens when its machine ${cause}. ${remedy}. Then ${end}`;
 }
 
-function evidenceText(divergence: Divergence, other: string): string {
+function evidenceText(divergence: Divergence, members: readonly MemberRecord[]): string {
+  const other = divergence.from === undefined ? "an earlier start" : nameOf(divergence.from, members);
   switch (divergence.type) {
     case "members":
       return `by its own list it is the only voter, but by entry ${divergence.index} of ${other} there are others`;
     case "leads":
       return `by its own list it is the only voter, but ${other} leads in term ${divergence.term}`;
+    case "loss":
+      return `by its own list it is the only voter, but ${other} has shown that it lost state`;
     case "entries":
-      return `entry ${divergence.index} is committed here in term ${divergence.ownTerm}, but ${other} has a different entry there, of term ${divergence.term}`;
+      return `entry ${divergence.index} is committed here in term ${divergence.ownTerm}, but the leader ${other} lacks it`;
     default:
       return unreachable(divergence);
   }

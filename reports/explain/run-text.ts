@@ -47,7 +47,11 @@ export function linesOfRun(
       ...(account.runs === 0 ? [] : linesOfAccount(account, verdict)),
       ...(isRecord ? [] : linesOfImpacts(run)),
       ...linesOfGaps({ verdict, account, untested: untoldOf({ ...run, untested }) }),
-      ...row("limit", run.limit && `the run ended early: ${run.limit}`),
+      ...row(
+        "limit",
+        run.limit &&
+          `the run ended early, and ${run.blocked ? "was only blocked" : "may have lost a write or a vote"}: ${run.limit}`,
+      ),
       ...row("undone", run.lossUndone && "a member got its lost state back, because no answer revealed the loss"),
       ...row("known", verdict === "holds" && run.known),
       ...row("expected", expectationText(run)),

@@ -88,6 +88,7 @@ export function jsonOfRun(
     ...(run.scope === undefined ? {} : { scope: run.scope }),
     ...(run.varied === undefined ? {} : { varied: run.varied }),
     ...(run.limit === undefined ? {} : { limit: run.limit }),
+    ...(run.blocked ? { blocked: run.blocked } : {}),
     ...(run.lossUndone ? { lossUndone: run.lossUndone } : {}),
     ...(run.known === undefined ? {} : { known: run.known }),
     ...(run.causes && {

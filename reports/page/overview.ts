@@ -135,13 +135,17 @@ function coverageSection(coverage: Coverage): string {
   const columns = { runs: "number", point: "name", meaning: "text" } as const;
   const rows = rarestFirst(coverage).map(({ runs, name, meaning }) => [countText(runs), name, meaning].map(escapeHtml));
   const reached = `${points.filter(({ runs }) => runs > 0).length} of ${points.length} points reached`;
-  const limits = coverage.limits.map(({ runs, name }) => [countText(runs), escapeHtml(name)]);
+  const limits = coverage.limits.map(({ runs, name, blocked }) => [
+    countText(runs),
+    blocked ? "blocked" : "possible loss",
+    escapeHtml(name),
+  ]);
   return [
     `<h2>Coverage</h2><p>Scopes: ${escapeHtml(mixText(coverage))}.</p>`,
     `<details><summary>${reached}</summary>${htmlTable(columns, rows)}</details>`,
     limits.length === 0
       ? ""
-      : `<details><summary>${limitsText(coverage)}</summary>${htmlTable({ runs: "number", limit: "text" }, limits)}</details>`,
+      : `<details><summary>${limitsText(coverage)}</summary>${htmlTable({ runs: "number", effect: "text", limit: "text" }, limits)}</details>`,
     lossUndoneRuns === 0 ? "" : `<p>${lossUndoneText(lossUndoneRuns)}.</p>`,
   ].join("\n");
 }

@@ -18,7 +18,10 @@ export const installations: { readonly [Name in Program]: Installation } = {
   faultline: {
     toolPrefix: "faultline-",
     toolsNote: "`etcdctl` is etcd's own, or `alias etcdctl=faultline-etcdctl`.",
-    restartLimits: ["# 74: the disk failed, and a restart alone does not help.", "RestartPreventExitStatus=74"],
+    restartLimits: [
+      "# A restart alone does not help if the history has diverged (65) or the disk has failed (74).",
+      "RestartPreventExitStatus=65 74",
+    ],
   },
   etcd: { toolPrefix: "", toolsNote: "With etcd 3.4, type `etcdctl` for `etcdutl`.", restartLimits: [] },
 };

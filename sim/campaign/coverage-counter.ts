@@ -10,7 +10,7 @@ import { arePointsRecorded, pointNames } from "./search/points.ts";
 
 export class CoverageCounter {
   readonly #scopes = scopeNames.map((name) => ({ name, runs: 0, wallMs: 0 }));
-  readonly #limits = new Map<string, number>();
+  readonly #limits = new Map<string, Coverage["limits"][number]>();
   readonly #points = Object.entries(coveragePoints).map(([name, meaning]) => ({ name, meaning, runs: 0 }));
   readonly #scenarios: readonly { readonly name: string; runs: number; missed: readonly string[] }[];
   /** The runs that have met each assertion of a Go server. */
@@ -27,7 +27,7 @@ export class CoverageCounter {
 
   get coverage(): Coverage {
     const scopes = this.#scopes.filter(({ runs }) => runs > 0);
-    const limits = [...this.#limits].map(([name, runs]) => ({ name, runs }));
+    const limits = [...this.#limits.values()];
     const files = this.#files.size > 0 && { files: Object.fromEntries(this.#files) };
     const counts = { ...files, scopes, limits, lossUndoneRuns: this.#lossUndoneRuns };
     const asserted = [...this.#assertions].map(([name, runs]) => ({
@@ -53,7 +53,10 @@ export class CoverageCounter {
       scope.wallMs += result.wallMs;
     }
     const limit = result.limit?.replace(/\bn\d+\b/g, "nX");
-    if (limit !== undefined) this.#limits.set(limit, (this.#limits.get(limit) ?? 0) + 1);
+    if (limit !== undefined) {
+      const runs = (this.#limits.get(limit)?.runs ?? 0) + 1;
+      this.#limits.set(limit, { name: limit, runs, ...(result.blocked && { blocked: true }) });
+    }
     if (result.lossUndone) this.#lossUndoneRuns += 1;
     for (const number of points) {
       const point = this.#points[number];

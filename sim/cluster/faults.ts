@@ -96,7 +96,10 @@ export class Faults {
   readonly #given = new Map<FaultEvent, Fault>();
   readonly #interrupts: Interrupts;
   readonly #world: FaultWorld;
-  readonly #copies = new Map<string, { readonly host: MemberHost; readonly copy: DiskCopy }>();
+  readonly #copies = new Map<
+    string,
+    { readonly host: MemberHost; readonly copy: DiskCopy; readonly wasSoleVoter: boolean }
+  >();
   #salt = 0;
 
   constructor(world: FaultWorld) {
@@ -219,12 +222,16 @@ export class Faults {
         network.setParameters(fault.law);
         return made(hosts, JSON.stringify(fault.law));
       case "copyDisk":
-        return this.#on(fault.target, (host) => this.#copies.set(fault.label, { host, copy: host.disk.copy() }));
+        return this.#on(fault.target, (host) =>
+          this.#copies.set(fault.label, { host, copy: host.disk.copy(), wasSoleVoter: isSoleVoter(host) }),
+        );
       case "restoreDisk":
       case "rollBackDisk": {
         const kept = this.#copies.get(fault.label);
         if (kept === undefined) return skipped(`there is no copy with the label "${fault.label}"`);
         if (isSoleVoter(kept.host)) return skipped(soleVoterText);
+        const hidesRestore = fault.fault === "rollBackDisk" || kept.copy.history.copiedInTerm !== undefined;
+        if (kept.wasSoleVoter && hidesRestore) return skipped(refusalText);
         kept.host.kill({ powerLoss: false }, "killed to restore an old disk");
         kept.host.disk.restore(kept.copy, { wholeDisk: fault.fault === "rollBackDisk" });
         return made([kept.host]);
@@ -392,3 +399,5 @@ function isSoleVoter({ member }: MemberHost): boolean {
   return member !== undefined && voters.length === 1 && outgoing.length === 0 && voters[0] === member.raft.id;
 }
 const soleVoterText = "it is the sole voter, so its acknowledged writes would be lost for ever";
+/** The scope raft tests that refusal. */
+const refusalText = "it was the sole voter and could not tell when it was restored, so it would refuse to start";

@@ -7,7 +7,7 @@ import { beliefsText } from "../../scenarios/history/beliefs.ts";
 import type { MemberSnapshot } from "../../scenarios/history/trace.ts";
 import { raftBeliefOf } from "../raft-belief.ts";
 import type { SmallScope, StepWorld, WorldStart } from "../steps/small-scope.ts";
-import { LimitReached } from "./failure.ts";
+import { Blocked, LimitReached } from "./failure.ts";
 import { runFinalCheck } from "./final/final-checks.ts";
 import { generateSetup } from "./generate/setup.ts";
 import { generateSteps } from "./generate/steps.ts";
@@ -42,6 +42,7 @@ class RaftWorld implements StepWorld<RaftStep> {
   readonly #cluster: RaftCluster;
   readonly #disks: DiskFaults;
   limit: string | undefined;
+  isBlocked = false;
   lossUndone = false;
 
   constructor(options: WorldStart<RaftSetup>) {
@@ -96,6 +97,7 @@ class RaftWorld implements StepWorld<RaftStep> {
     }
     this.#cluster.tracer?.line(`the run ends at a limit of recovery: ${error.message}`);
     this.limit = error.message;
+    this.isBlocked = error instanceof Blocked;
   }
 }
 

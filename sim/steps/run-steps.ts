@@ -17,6 +17,8 @@ export interface StepRun<Setup = unknown, Step = unknown> {
   readonly digest: number;
   /** See {@link StepWorld.limit}. */
   readonly limit: string | undefined;
+  /** See {@link StepWorld.isBlocked}. */
+  readonly isBlocked: boolean;
   /** See {@link StepWorld.lossUndone}. */
   readonly lossUndone: boolean;
   readonly broken: BrokenRule | undefined;
@@ -87,6 +89,7 @@ function run<Setup, Step>(
     events: world?.events ?? 0,
     digest: (world?.digest ?? 0) >>> 0,
     limit: world?.limit,
+    isBlocked: world?.isBlocked ?? false,
     lossUndone: world?.lossUndone ?? false,
     broken,
   };

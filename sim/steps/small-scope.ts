@@ -45,6 +45,8 @@ export interface StepWorld<Step> {
   readonly digest: number;
   /** Set when the faults have exceeded a documented limit of core. The world then ignores all further steps. */
   readonly limit?: string | undefined;
+  /** At that limit the cluster only makes no progress. At any other, it may have lost a write or a vote. */
+  readonly isBlocked?: boolean;
   /** Set when the world has given lost state back to a member, because no other member could reveal the loss. */
   readonly lossUndone?: boolean;
   /** The role and progress of each member, as one line. */

@@ -65,7 +65,7 @@ function resultOf(
     "steps" in given
       ? runSteps(small, given, { onStep })
       : runSeed(small, given.seed, { variations: given.variations, onStep });
-  const { plan, events, digest, limit, lossUndone, broken } = first;
+  const { plan, events, digest, limit, isBlocked, lossUndone, broken } = first;
   const checks = [resultOfRule("rules", broken, events, "no rule was broken")];
   if (verify) checks.push(resultOfRule("repeatable", differenceOf(small, first), events, "two runs of the plan agree"));
   return {
@@ -82,6 +82,7 @@ function resultOf(
     wallMs: Math.round(performance.now() - startedMs),
     operations: plan.steps.length,
     ...(limit === undefined ? {} : { limit }),
+    ...(isBlocked ? { blocked: true } : {}),
     ...(lossUndone ? { lossUndone } : {}),
   };
 }

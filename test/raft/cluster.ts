@@ -23,6 +23,7 @@ import { blankHardState } from "../../core/raft/hard-state.ts";
 import type { Configuration, Entry, HardState, RaftMessage, SnapshotChunk } from "../../core/raft/message.ts";
 import { Raft } from "../../core/raft/raft.ts";
 import type { Ready } from "../../core/raft/ready.ts";
+import { type HistoryRecord, recordAtStart, refusalOfStart } from "../../core/raft/recovery/history-record.ts";
 import type { DiskEvidence } from "../../core/raft/recovery/recovery-state.ts";
 import { divergenceText } from "../../core/server/recovery-status.ts";
 
@@ -35,6 +36,7 @@ export interface Disk {
   /** The applied state as of the last compaction or installed snapshot. */
   state: readonly Entry[];
   configuration: Configuration;
+  history: HistoryRecord;
 }
 
 type Write =
@@ -160,6 +162,13 @@ export class Cluster {
   }
 
   restart(node: Node, incarnation = node.incarnation + 1): void {
+    const { disk, evidence } = node;
+    if (refusalOfStart(disk.history) !== undefined) {
+      this.say(node, "refuses to start");
+      return;
+    }
+    const isSoleVoter = votersOf(disk.configuration).every((id) => id === node.id);
+    disk.history = recordAtStart(disk.history, { evidence, term: disk.hardState.term, isSoleVoter });
     node.isUp = true;
     node.incarnation = incarnation;
     node.applied = node.disk.state.slice();
@@ -241,8 +250,14 @@ export class Cluster {
     const { laterIncarnation, divergence } = node.raft;
     if (laterIncarnation === 0 && divergence === undefined) return;
     this.crash(node);
-    if (divergence !== undefined) this.say(node, `ends: ${divergenceText(divergence, node.raft, [])}`);
-    else this.say(node, `ends in incarnation ${node.incarnation}: others know incarnation ${laterIncarnation}`);
+    if (divergence === undefined) {
+      this.say(node, `ends in incarnation ${node.incarnation}: others know incarnation ${laterIncarnation}`);
+      return;
+    }
+    const text = divergenceText(divergence, node.id, []);
+    node.disk.history = { ...node.disk.history, divergence: text };
+    // Without the causes and the remedies.
+    this.say(node, `ends: ${text.slice(0, text.indexOf(";"))}`);
   }
 
   private carryOutReady(node: Node, ready: Ready): void {
@@ -330,6 +345,7 @@ export class Cluster {
       entries: [],
       state: [],
       configuration: this.options.configuration,
+      history: {},
     };
     const node = { id, disk, writes: [], applied: [], isUp: true, incarnation: 1, served: new Map<number, LogIndex>() };
     return { ...node, raft: this.newRaft(node) };
@@ -350,6 +366,7 @@ export class Cluster {
       incarnation: node.incarnation,
       recoveryStatus: this.options.asksOthers ? "checking" : "normal",
       disk: node.evidence,
+      copiedInTerm: disk.history.copiedInTerm,
       hasServed: () => false,
       wasVoter: (id) => this.votedBefore(node.id, id),
       ...(this.options.leavesJoint === true

@@ -57,9 +57,11 @@ test("a known loss next to a member in doubt does not advise a new cluster", () 
 });
 
 test("a member whose committed entries the others have lost does not blame its own disk", () => {
-  const entries = { from: memberIdOf(0xbn), index: indexOf(7), ownTerm: termOf(1), term: termOf(2) };
-  const textOf = (wasAlone: boolean): string =>
-    divergenceText({ type: "entries", ...entries, wasAlone }, { id, term: termOf(2) }, members);
-  expect(textOf(false)).toMatch(/the disk of another member is rolled back .* may be the only one with these writes/);
-  expect(textOf(true)).toMatch(/its disk is restored from a time before the others joined/);
+  const from = memberIdOf(0xbn);
+  expect(divergenceText({ type: "entries", from, index: indexOf(7), ownTerm: termOf(1) }, id, members)).toMatch(
+    /the disk of another member is rolled back .* may be the only one with some acknowledged writes/,
+  );
+  expect(divergenceText({ type: "loss", from }, id, members)).toMatch(
+    /its disk is restored from a time before the others/,
+  );
 });

@@ -104,7 +104,7 @@ function openBbolt(path: string): Source {
 }
 
 /** Returns a value of the bucket `meta` that starts with a number of 8 bytes; 0 if it is absent. */
-export function metaNumber(source: Source, name: "consistent_index" | "scheduledCompactRev"): number {
+export function metaNumber(source: Buckets, name: "consistent_index" | "scheduledCompactRev"): number {
   let number = 0;
   source.scan("meta", (key, value) => {
     if (Buffer.from(key).toString() === name && value.length >= 8)

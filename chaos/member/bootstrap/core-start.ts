@@ -2,6 +2,7 @@
  * Starts the core of a member from its data directory: replays the log on top of the backend.
  */
 
+import { join } from "node:path";
 import {
   type Checksum,
   hexOf,
@@ -23,10 +24,13 @@ import { realRandom } from "../random.ts";
 import { BackendError, replacementRemedy, StartError } from "../start-error.ts";
 import { etcdVersion } from "../version.ts";
 import type { OpenedDirectory } from "./data-directory.ts";
+import { type StoredIdentity, writeIdentity } from "./identity.ts";
 import { warnAboutPeerUrlMismatch } from "./peer-url-mismatch.ts";
 
 export interface StartedCore {
   readonly member: Member;
+  /** As it is stored now. */
+  readonly identity: StoredIdentity;
   readonly clock: MemberClock;
   readonly checksum: Checksum;
   readonly durable: DurableRecord;
@@ -43,7 +47,7 @@ export function startCore(start: {
   readonly directory: OpenedDirectory;
 }): StartedCore {
   const { flags, directory, log } = start;
-  const { memberId, clusterId, members, incarnation } = directory.identity;
+  const { memberId, clusterId, members, incarnation, history = {} } = directory.identity;
   log.info("starting an etcd server", {
     "etcd-version": etcdVersion,
     name: flags.name,
@@ -68,6 +72,7 @@ export function startCore(start: {
     checksum,
     incarnation,
     disk: directory.disk,
+    history,
     nowMs: clock.nowMs(),
     forceNewCluster: flags.forceNewCluster,
     onApplied: (operation, ok) => reportApplied(operation, ok),
@@ -77,6 +82,8 @@ export function startCore(start: {
     const hint = mayBeElsewhere ? "; if this member was started with --wal-dir before, give it again" : "";
     throw new StartError("cannot start", `${started.reason}${hint}`);
   }
+  const identity = { ...directory.identity, history: started.history };
+  if (started.history !== history) writeIdentity(join(flags.dataDirectory, "member"), identity);
   warnAboutPeerUrlMismatch(started.member.members, { memberId, flags, log });
   const durable = new DurableRecord(directory.points.durableRecordPath);
   if (flags.fsync) {
@@ -88,6 +95,7 @@ export function startCore(start: {
   directory.segments.splice(0);
   return {
     member: started.member,
+    identity,
     clock,
     checksum,
     durable,

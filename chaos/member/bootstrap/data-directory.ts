@@ -5,7 +5,7 @@
  *       member/
  *         reserve            disk space reserved for the log
  *         lock               held by the process that uses the directory
- *         identity.json      ids of the member; written last, so that a failed first start leaves no member
+ *         identity.json      ids and history record of the member; written last, so that a failed first start leaves no member
  *         original.json      tells this directory from its copies
  *         wal/               segments of the log
  *         wal-damaged/       damaged segments, kept for inspection; never read
@@ -18,7 +18,13 @@
 
 import { accessSync, constants, existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import type { ClusterId, DiskEvidence, MemberId, MemberRecord } from "../../../core/index.ts";
+import {
+  type ClusterId,
+  type DiskEvidence,
+  type MemberId,
+  type MemberRecord,
+  refusalOfStart,
+} from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import { syncPathTo } from "../../../reports/paths.ts";
 import { type LmdbBackend, openBackend } from "../backend.ts";
@@ -28,7 +34,7 @@ import { readSegments, type SegmentFile } from "../disk.ts";
 import type { MemberFlags } from "../flags/flags.ts";
 import type { ClusterEntry } from "../flags/initial-cluster.ts";
 import type { Log } from "../log/log.ts";
-import { replacementRemedy, StartError } from "../start-error.ts";
+import { DivergedError, replacementRemedy, StartError } from "../start-error.ts";
 import {
   beginIncarnation,
   bootstrapMembers,
@@ -109,6 +115,8 @@ export async function openDataDirectory(
       writeIdentity(memberDirectory, identity);
       return { identity, disk: "unknown", backend, segments, walDirectory, lock, reserve, points };
     }
+    const divergence = refusalOfStart(found.history ?? {});
+    if (divergence !== undefined) throw new DivergedError(divergence);
     const { explicit, clusterToken, initialCluster } = flags;
     const foreign = foreignDirectory(found, {
       name: flags.name,

@@ -12,10 +12,13 @@ import {
   type ClusterId,
   clusterIdOf,
   compareIds,
+  type HistoryRecord,
   hexOf,
   type MemberId,
   memberIdOf,
   nextIncarnation,
+  noTerm,
+  termOf,
 } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import { replaceFile } from "../disk/replace-file.ts";
@@ -94,7 +97,14 @@ export interface StoredIdentity {
   readonly isRestored?: boolean;
   /** Revision and hash of the restored content, as a phrase for messages. */
   readonly restoredFrom?: string;
+  readonly history?: HistoryRecord;
 }
+
+/**
+ * Format 2 is format 1 with `divergence`. Only a diverged member writes it, so that earlier releases refuse that directory
+ * too. They drop `copiedInTerm`, which is harmless.
+ */
+const formatMax = 2;
 
 export const identityPathOf = (memberDirectory: string): string => join(memberDirectory, "identity.json");
 
@@ -114,11 +124,13 @@ export function readIdentity(memberDirectory: string): StoredIdentity | { readon
     return { problem: `${path} cannot be read (${messageOf(error)}); check its owner, its permissions and the disk` };
   }
   const { format }: { readonly format?: unknown } = Object(found);
-  if (typeof format === "number" && format > 1)
+  if (typeof format === "number" && format > formatMax)
     return {
-      problem: `${path} has format ${format}, and this release reads format 1; start the release that wrote it`,
+      problem: `${path} has format ${format}, and this release reads formats up to ${formatMax}; start the release that wrote it`,
     };
-  if (!isStoredForm(found)) return problem("is not a member's identity of format 1");
+  if (!isStoredForm(found)) return problem(`is not a member's identity of format ${format === 2 ? 2 : 1}`);
+  // Other members of the same id may lack the content of a restored snapshot, so no later copy vouches for it.
+  const copiedInTerm = found.isRestored === true ? noTerm : found.copiedInTerm;
   return {
     memberId: memberIdOf(BigInt(`0x${found.memberId}`)),
     clusterId: clusterIdOf(BigInt(`0x${found.clusterId}`)),
@@ -129,6 +141,10 @@ export function readIdentity(memberDirectory: string): StoredIdentity | { readon
     incarnation: found.incarnation,
     ...(typeof found.restoredFrom === "string" ? { restoredFrom: found.restoredFrom } : {}),
     ...(found.isRestored === true ? { isRestored: true } : {}),
+    history: {
+      ...(copiedInTerm === undefined ? {} : { copiedInTerm: termOf(copiedInTerm) }),
+      ...(found.divergence === undefined ? {} : { divergence: found.divergence }),
+    },
   };
 }
 
@@ -144,7 +160,7 @@ const recordOf = (member: StoredMember): MemberRecord => ({
 export function writeIdentity(memberDirectory: string, identity: StoredIdentity): void {
   const path = identityPathOf(memberDirectory);
   const form: StoredForm = {
-    format: 1,
+    format: identity.history?.divergence === undefined ? 1 : 2,
     memberId: hexOf(identity.memberId),
     clusterId: hexOf(identity.clusterId),
     name: identity.name,
@@ -154,6 +170,7 @@ export function writeIdentity(memberDirectory: string, identity: StoredIdentity)
     incarnation: identity.incarnation,
     ...(identity.restoredFrom === undefined ? {} : { restoredFrom: identity.restoredFrom }),
     ...(identity.isRestored === true ? { isRestored: true } : {}),
+    ...identity.history,
   };
   replaceFile(path, `${JSON.stringify(form, undefined, 2)}\n`);
 }
@@ -202,7 +219,7 @@ const storedMember = ({ memberId, peerUrls }: MemberRecord): StoredMember => ({
 });
 
 interface StoredForm {
-  readonly format: 1;
+  readonly format: 1 | 2;
   readonly memberId: string;
   readonly clusterId: string;
   readonly name: string;
@@ -212,6 +229,8 @@ interface StoredForm {
   readonly incarnation: number;
   readonly isRestored?: boolean;
   readonly restoredFrom?: string;
+  readonly copiedInTerm?: number;
+  readonly divergence?: string;
 }
 
 function isStoredForm(value: unknown): value is StoredForm {
@@ -221,7 +240,8 @@ function isStoredForm(value: unknown): value is StoredForm {
   const areMembers = (members: readonly StoredMember[] | undefined): boolean =>
     Array.isArray(members) && members.every((member) => isId(member?.memberId) && Array.isArray(member?.peerUrls));
   return (
-    form.format === 1 &&
+    (form.format === 1 ? form.divergence === undefined : form.format === 2 && typeof form.divergence === "string") &&
+    (form.copiedInTerm === undefined || (Number.isSafeInteger(form.copiedInTerm) && form.copiedInTerm >= 0)) &&
     isId(form.memberId) &&
     isId(form.clusterId) &&
     typeof form.name === "string" &&

@@ -1,31 +1,24 @@
 /*
- * Detects a member whose history is not that of its cluster. This happens to a sole voter whose disk is restored from the
- * time before other members joined, and to a forced new cluster next to members that still run. The histories cannot be
- * joined: entries acknowledged in either are committed there. So the member stops before it acknowledges more. Proofs:
- * 1. Another member has applied the same entry as this one, or a later one, and has other members in its configuration.
- * 2. This member leads as the sole voter, and another member leads in the same term or a later one.
- * 3. A leader sends a different entry for an index that is committed here.
+ * Detects a member whose history is not that of its cluster. The histories cannot be joined: entries acknowledged in either
+ * are committed there. So the member stops, and refuses each later start (history-record.ts). There are two ways:
+ * - A leader contradicts an entry that is committed here. A majority has lost that entry, or has been told to continue
+ *   without this member.
+ * - A sole voter learns that it has lost state, and may have acknowledged writes since. Its disk was restored from the time
+ *   before other members joined. It compares no entries: both histories can have the same index and term for different
+ *   entries, and either log may be compacted. Without such writes it replaces its state by a snapshot.
  *
- * Proof 2 is valid because a later leader would hold the entry that made this member the sole voter, and would need its
- * vote, which it does not give while it leads.
- *
- * Such a leader sends only `hello` to a member that has not answered yet. A refusal with its higher term would depose a
+ * A sole voter sends only `hello` to a member that has not answered yet. A refusal with its higher term would depose a
  * working leader, and a learner of its configuration may be a voter of the cluster. It reports no commit index to
  * candidates, which may have another, uncommitted entry with the same index and term, and would commit it.
- *
- * With two histories, an equal index and term no longer imply an equal entry: both leaders may write in the same term.
- * So such a leader serves only members that follow it. When it recovers, it compares all its entries with those of the
- * leader, and takes a snapshot if it has compacted its log.
  * Tests: the interaction files whose names contain `sole-voter`, and
  * test/sim/raft/plans/commit-of-another-history.json.
  */
 
-import { equalBytes } from "../../bytes/bytes.ts";
 import { reached } from "../../coverage/reached.ts";
-import { indexOf, type LogIndex, type MemberId } from "../../ids.ts";
+import { indexOf, type LogIndex, type MemberId, noTerm, type Term } from "../../ids.ts";
 import { isSameConfiguration, votersOf } from "../cluster-configuration.ts";
 import type { Append, AppliedConfiguration, Entry, HelloReply, RaftMessage, SnapshotChunk } from "../message.ts";
-import type { MemberState, RecoveryProcedure } from "./recovery-state.ts";
+import type { MemberState, OtherHistory } from "./recovery-state.ts";
 
 /**
  * Asks another member what it knows, if this member is the sole voter. A checking member asks anyway. The question waits
@@ -38,13 +31,15 @@ export function queryAsSoleVoter(state: MemberState, to: MemberId): void {
 }
 
 /**
- * Handles a message to a leader that is the sole voter. Such a leader follows no other one, and answers only members that
- * are known to follow it.
+ * Handles a message to a sole voter. It follows no other leader, and answers only members that are known to follow it. That
+ * holds before its election too, unless its log has a change that may end its time as the sole voter.
  *
  * @returns whether the message is done
  */
 export function stepAsSoleVoter(state: MemberState, message: RaftMessage): boolean {
-  if (!state.cluster.isSoleVoter || state.leadership === undefined) return false;
+  const { cluster, leadership, log, recovery } = state;
+  if (!cluster.isSoleVoter || recovery.status !== "normal") return false;
+  if (leadership === undefined && log.firstUnappliedConfiguration(log.lastIndex) !== undefined) return false;
   reached(
     "recovery/sole-voter-challenged",
     message.type === "heartbeat" || message.type === "preVote" || message.type === "vote",
@@ -64,7 +59,7 @@ export function stepAsSoleVoter(state: MemberState, message: RaftMessage): boole
     case "appendRejected":
     case "heartbeatReply":
       // The sender may follow another leader of the same term, or answer a previous incarnation of this member.
-      if (state.leadership.progressOf(message.from)?.isFollowing === true) return false;
+      if (leadership?.progressOf(message.from)?.isFollowing === true) return false;
       queryAsSoleVoter(state, message.from);
       return true;
     default:
@@ -74,36 +69,28 @@ export function stepAsSoleVoter(state: MemberState, message: RaftMessage): boole
 }
 
 /**
- * Handles the answer to {@link queryAsSoleVoter}. If it proves no divergence, this leader tells a previous leader that its
+ * Handles the answer to {@link queryAsSoleVoter}. If it shows no other history, this leader tells a previous leader that its
  * term is over, and begins to replicate to a learner.
+ *
+ * A leader of the same or a later term belongs to another history. In this one, it would hold the entry that made this
+ * member the sole voter, and would need its vote, which it does not give while it leads.
  */
-export function handleSoleVoterReply(state: MemberState, reply: HelloReply): void {
+export function handleSoleVoterReply(state: MemberState, reply: HelloReply): OtherHistory | undefined {
   const { from, term, incarnation, leads, applied } = reply;
-  if (incarnation !== state.incarnation || !state.cluster.isSoleVoter) return;
-  const { leadership, recovery } = state;
-  if (hasOtherMembers(state, applied)) recovery.divergence ??= { type: "members", from, index: applied.index };
-  else if (leadership === undefined) return;
-  else if (leads && term >= state.term) recovery.divergence ??= { type: "leads", from, term };
-  else if (leads) state.rejectOldLeader(from);
+  if (incarnation !== state.incarnation || !state.cluster.isSoleVoter) return undefined;
+  if (hasOtherMembers(state, applied)) return { type: "members", from, index: applied.index };
+  const { leadership } = state;
+  if (leadership === undefined) return undefined;
+  if (leads && term >= state.term) return { type: "leads", from, term };
+  if (leads) state.rejectOldLeader(from);
   else if (!namesUnknownVoter(state, applied)) leadership.beginFollowing(from);
+  return undefined;
 }
 
-/** Proof 1. If this log does not reach that entry, its member may merely be behind. */
-function hasOtherMembers(state: MemberState, { index, configuration }: AppliedConfiguration): boolean {
+/** Whether another member has applied this member's last change or a later entry, and has other members there. */
+export function hasOtherMembers(state: MemberState, { index, configuration }: AppliedConfiguration): boolean {
   const since = lastChange(state);
   return since !== undefined && index >= since && !isSameConfiguration(configuration, state.cluster.configuration);
-}
-
-/** Proof 1 for a member that is checking or recovering. If true, the member must stop instead of recovering. */
-export function provesDivergence(
-  state: MemberState,
-  { from, applied }: { readonly from: MemberId; readonly applied: AppliedConfiguration },
-): boolean {
-  if (!state.cluster.isSoleVoter || applied.index > state.log.lastIndex || !hasOtherMembers(state, applied)) {
-    return false;
-  }
-  state.recovery.divergence ??= { type: "members", from, index: applied.index };
-  return true;
 }
 
 /** An index from which on this member's configuration is the present one; undefined while a change is not applied. */
@@ -137,102 +124,60 @@ export function commitNextChange({ cluster, log }: MemberState): void {
 }
 
 /**
- * Begins to compare all entries of a recovering sole voter with the leader's. The sole voter committed them without another
- * member, up to the next membership change; the commit index on its disk can be too low. Later entries are dropped. The
- * comparison cannot begin at the entry of its configuration: it may have added and removed a learner while it was alone.
+ * A sole voter has learned that its cluster went on without its disk. It stops if it may have acknowledged writes since.
+ * Otherwise it has at most the entries that each start writes. They may be applied, and may have the index and the term of
+ * other entries of the cluster, so only a snapshot can replace them.
+ *
+ * @returns whether it may recover
  */
-export function compareOwnEntries(state: MemberState, procedure: RecoveryProcedure): void {
-  const { cluster, log } = state;
-  if (!cluster.isSoleVoter) return;
-  reached("recovery/sole-voter-lost-state");
-  procedure.sharedIndex = indexOf(log.firstIndex - 1);
-  let ownIndex = log.appliedIndex;
-  while (ownIndex < log.lastIndex) {
-    ownIndex = indexOf(ownIndex + 1);
-    if (log.entryAt(ownIndex)?.kind === "configuration") break;
-  }
-  log.commitTo(ownIndex);
-  log.dropUncommitted();
-}
-
-const lastIndexOf = ({ prevIndex, entries }: Append): LogIndex => indexOf(prevIndex + entries.length);
-
-/** An append that begins where the logs match was accepted: they match up to its end. */
-export function recordCompared(state: MemberState, procedure: RecoveryProcedure, append: Append): void {
-  recordComparedTo(state, procedure, lastIndexOf(append));
-}
-
-/** The logs match up to this index. The comparison ends at the commit index. */
-export function recordComparedTo({ log }: MemberState, procedure: RecoveryProcedure, lastNewIndex: LogIndex): void {
-  if (procedure.sharedIndex === undefined || lastNewIndex <= procedure.sharedIndex) return;
-  procedure.sharedIndex = lastNewIndex < log.commitIndex ? lastNewIndex : undefined;
-}
-
-/** The index up to which an accepted append proves that the logs match. */
-export function comparedIndex({ log, recovery }: MemberState, append: Append): LogIndex {
-  const lastNewIndex = lastIndexOf(append);
-  const sharedIndex = recovery.procedure?.sharedIndex;
-  // Committed entries match too, unless they are being compared.
-  if (sharedIndex === undefined) return lastNewIndex > log.commitIndex ? lastNewIndex : log.commitIndex;
-  return lastNewIndex < sharedIndex ? lastNewIndex : sharedIndex;
-}
-
-/** Whether the logs may differ before an append that begins at `prevIndex`. */
-export const isUncompared = ({ sharedIndex }: RecoveryProcedure, prevIndex: LogIndex): boolean =>
-  sharedIndex !== undefined && prevIndex > sharedIndex;
-
-/**
- * Whether an append ends the comparison of a sole voter that has compacted its log. The remaining entries are equal, but
- * the compacted ones may differ, so only a snapshot gives this member the state of its cluster. It does not stop, because
- * its disk may be a harmless old copy.
- */
-export const needsSnapshot = (
-  { cluster, log }: MemberState,
-  { sharedIndex }: RecoveryProcedure,
-  append: Append,
-): boolean =>
-  sharedIndex !== undefined && cluster.isSoleVoter && log.firstIndex > 1 && lastIndexOf(append) >= log.commitIndex;
-
-/**
- * Whether the comparison may skip the entries of a snapshot that this member has committed already. It may if its own log
- * has made the leader a voter, and other voters have since helped to commit an entry. Without this rule:
- * 1. n1 adds the voter n2 and loses state. It restarts with a backend from before the change, so it begins to compare.
- * 2. n2 leads and has compacted its log, so it can send only a snapshot. n1 waits for one beyond its commit index.
- * 3. n2 can commit nothing without n1, so both wait forever.
- * The change alone proves nothing, because a restored sole voter can add n2 a second time. The rule is no proof
- * either: that member can first add a new voter, which then helps it. README.md has this among its limits.
- * Tests: former-sole-voter-skips-compacted.txt, diverged-sole-voter-{adds-voter-again,had-other-voter}.txt.
- */
-export const sharesSnapshot = (
-  { cluster, log }: MemberState,
-  { hasSharedCommit }: RecoveryProcedure,
-  { from, snapshotIndex, snapshotTerm }: SnapshotChunk,
-): boolean =>
-  hasSharedCommit && cluster.voterIds.includes(from) && (log.termAt(snapshotIndex) ?? snapshotTerm) === snapshotTerm;
-
-/** Proof 3. If true, the append must not be accepted. Every legitimate leader holds all committed entries. */
-export function contradictsCommitted(state: MemberState, { from, prevIndex, prevTerm, entries }: Append): boolean {
+export function mayLeaveOwnHistory(state: MemberState, other: OtherHistory): boolean {
   const { log, recovery } = state;
-  // Appends in steady operation begin at the commit index or after it.
-  if (prevIndex > log.commitIndex) return false;
-  const wasAlone = recovery.mayHaveOwnHistory;
-  const ownTerm = log.termAt(prevIndex);
-  if (ownTerm !== undefined && ownTerm !== prevTerm) {
-    recovery.divergence ??= { type: "entries", from, index: prevIndex, ownTerm, term: prevTerm, wasAlone };
+  reached("recovery/sole-voter-lost-state");
+  // If the other history differs within the copy, the copy was made after the restore.
+  const differingTerm = other.type === "members" ? log.termAt(other.index) : undefined;
+  const { copiedInTerm = noTerm } = recovery;
+  if (!hasWritesAfter(state, (differingTerm ?? Number.POSITIVE_INFINITY) <= copiedInTerm ? noTerm : copiedInTerm)) {
+    // The snapshot must end after all of these entries.
+    log.commitTo(log.lastIndex);
     return true;
   }
-  for (let position = 0; position < entries.length; position++) {
-    const entry = entries[position] as Entry;
-    if (entry.index > log.commitIndex) return false;
-    // The term of the entry before the first one is known too.
-    const term = log.termAt(entry.index);
-    const own = recovery.procedure?.sharedIndex === undefined ? undefined : log.entryAt(entry.index);
-    if (term === undefined || (term === entry.term && (own === undefined || isSameEntry(own, entry)))) continue;
-    recovery.divergence ??= { type: "entries", from, index: entry.index, ownTerm: term, term: entry.term, wasAlone };
-    return true;
+  recovery.divergence ??= other;
+  return false;
+}
+
+/** Whether an entry of a later term is a write, or is compacted and may have been one. */
+function hasWritesAfter({ log, recovery }: MemberState, term: Term): boolean {
+  for (let index = log.lastIndex; (log.termAt(index) ?? noTerm) > term; index = indexOf(index - 1)) {
+    const entry = log.entryAt(index);
+    if (entry === undefined || recovery.isWrite(entry)) return true;
   }
   return false;
 }
 
-/** Within one history, equal index and term imply equal entries. Two histories need this comparison. */
-const isSameEntry = (one: Entry, other: Entry): boolean => one.kind === other.kind && equalBytes(one.data, other.data);
+/** Whether a leader has another entry at a committed index. Every legitimate leader holds all committed entries. */
+export function contradictsCommitted(state: MemberState, { from, prevIndex, prevTerm, entries }: Append): boolean {
+  const { commitIndex } = state.log;
+  // Appends in steady operation begin at the commit index or after it.
+  if (prevIndex > commitIndex) return false;
+  if (contradicts(state, from, { index: prevIndex, term: prevTerm })) return true;
+  for (let position = 0; position < entries.length; position++) {
+    const entry = entries[position] as Entry;
+    if (entry.index > commitIndex) return false;
+    if (contradicts(state, from, entry)) return true;
+  }
+  return false;
+}
+
+/** As {@link contradictsCommitted}, for the last entry of a snapshot. Its earlier entries cannot be compared. */
+export const snapshotContradictsCommitted = (state: MemberState, chunk: SnapshotChunk): boolean =>
+  contradicts(state, chunk.from, { index: chunk.snapshotIndex, term: chunk.snapshotTerm });
+
+/** The terms in a log never decrease, so an entry after the commit index has at least the term of the last committed one. */
+function contradicts(state: MemberState, from: MemberId, { index, term }: Pick<Entry, "index" | "term">): boolean {
+  const { log, recovery } = state;
+  const ownIndex = index < log.commitIndex ? index : log.commitIndex;
+  const ownTerm = log.termAt(ownIndex);
+  if (ownTerm === undefined || term === ownTerm || (index > ownIndex && term > ownTerm)) return false;
+  recovery.divergence ??= { type: "entries", from, index: ownIndex, ownTerm };
+  return true;
+}

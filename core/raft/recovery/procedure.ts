@@ -14,10 +14,16 @@ import { withRegistration } from "../hard-state.ts";
 import type { LogEnd } from "../log.ts";
 import type { Append, AppliedConfiguration, Configuration, HelloReply, RegisterReply } from "../message.ts";
 import { majorityOf } from "../quorum.ts";
-import { commitNextChange, compareOwnEntries, namesUnknownVoter, provesDivergence } from "./divergence.ts";
+import { commitNextChange, hasOtherMembers, mayLeaveOwnHistory, namesUnknownVoter } from "./divergence.ts";
 import { doubtOf, isCertainlyAlone, isOnlyInDoubt } from "./doubt.ts";
 import { addRegistrations } from "./evidence.ts";
-import { type MemberState, RecoveryProcedure, type RecoveryStart, type StateLoss } from "./recovery-state.ts";
+import {
+  type MemberState,
+  type OtherHistory,
+  RecoveryProcedure,
+  type RecoveryStart,
+  type StateLoss,
+} from "./recovery-state.ts";
 
 /**
  * Starts the procedure when the member starts. Not needed for the only voter of a new cluster, for a member that has always
@@ -34,20 +40,46 @@ export function beginRecovery(state: MemberState, start: RecoveryStart): void {
   state.recovery.procedure = new RecoveryProcedure();
   state.recovery.procedure.doubt = doubtOf(state, start);
   state.recovery.status = isRecovering ? "recovering" : "checking";
-  commitNextChange(state);
   if (isRecovering) {
     reached("recovery/continued-after-restart", stateLoss === undefined);
     state.recovery.procedure.stateLoss = stateLoss ?? "found by a previous incarnation";
     registerItself(state);
-    compareOwnEntries(state, state.recovery.procedure);
   }
+  continueReplay(state, state.recovery.procedure);
   askAll(state, state.recovery.procedure);
+}
+
+/**
+ * Called at the start and after entries were applied. The member believes no answer and follows no leader until it has
+ * applied the membership changes that it knows to be committed. Its backend may lag behind them.
+ */
+export function continueReplay(state: MemberState, procedure: RecoveryProcedure): void {
+  if (!procedure.isReplaying) return;
+  commitNextChange(state);
+  if (state.log.hasUnappliedConfiguration()) return;
+  procedure.isReplaying = false;
+  if (state.recovery.status === "recovering" && state.cluster.isSoleVoter)
+    procedure.needsSnapshot = mayLeaveOwnHistory(state, { type: "loss", from: undefined });
+}
+
+/** A sole voter has learned of another history, while it was checking or later. It stops, or recovers from a snapshot. */
+export function leaveOwnHistory(state: MemberState, other: OtherHistory, stateLoss: StateLoss = "entries"): void {
+  if (!mayLeaveOwnHistory(state, other)) return;
+  // It has given no vote and no acknowledgement to the other members, so it can keep its incarnation.
+  state.becomeFollower(state.term, undefined);
+  state.recovery.procedure ??= new RecoveryProcedure();
+  const { procedure } = state.recovery;
+  procedure.isReplaying = false;
+  procedure.needsSnapshot = true;
+  procedure.stateLoss = stateLoss;
+  becomeRecovering(state, procedure);
 }
 
 /** Repeats unanswered questions. */
 export function tickRecovery(state: MemberState, procedure: RecoveryProcedure): void {
   procedure.ticks++;
   procedure.asked.clear();
+  if (procedure.isReplaying) return;
   const isChecking = state.recovery.status === "checking";
   if (isChecking) maybeFinishChecking(state, procedure);
   else maybeRegistered(state, procedure);
@@ -94,10 +126,9 @@ const othersAskedMax = 8;
  * Tests: old-configuration.txt, configuration-without-this-member.txt, registration-waits-for-change.txt.
  */
 function newestConfiguration(state: MemberState, procedure: RecoveryProcedure): Configuration {
-  const { applied, sharedIndex } = procedure;
+  const { applied, needsSnapshot } = procedure;
   // A sole voter commits entries alone, so a higher applied index does not make its configuration newer.
-  const isOwnInDoubt = state.cluster.isSoleVoter && sharedIndex !== undefined;
-  const isNewer = applied !== undefined && (isOwnInDoubt || applied.index > state.log.appliedIndex);
+  const isNewer = applied !== undefined && (needsSnapshot || applied.index > state.log.appliedIndex);
   return isNewer ? applied.configuration : state.cluster.configuration;
 }
 
@@ -164,7 +195,7 @@ function containsChange(state: MemberState, procedure: RecoveryProcedure, log: L
  * Test: test/sim/raft/plans/election-with-former-voter.json.
  */
 export function handleHelloReply(state: MemberState, procedure: RecoveryProcedure, message: HelloReply): void {
-  if (message.incarnation !== state.incarnation || provesDivergence(state, message)) return;
+  if (message.incarnation !== state.incarnation) return;
   learnConfiguration(state, procedure, message.applied);
   recordChange(procedure, message.applied, message.term);
   // A former voter does not register this member, but may have voted with it (counterexample 8).
@@ -172,13 +203,23 @@ export function handleHelloReply(state: MemberState, procedure: RecoveryProcedur
   // Once a loss is known, only the configuration and the term of later answers matter.
   if (state.recovery.status !== "checking") return;
   addRegistrations(state, message.registrations, message.applied);
-  procedure.stateLoss = findStateLoss(state, message);
-  if (procedure.stateLoss !== undefined) {
-    reached("recovery/empty-disk-detected", procedure.stateLoss === "everything");
-    reached("recovery/lost-term-detected", procedure.stateLoss === "term");
-    reached("recovery/lost-entries-detected", procedure.stateLoss === "entries");
-    compareOwnEntries(state, procedure);
-    becomeRecovering(state, procedure);
+  const stateLoss = findStateLoss(state, message);
+  if (stateLoss !== undefined) {
+    reached("recovery/empty-disk-detected", stateLoss === "everything");
+    reached("recovery/lost-term-detected", stateLoss === "term");
+    reached("recovery/lost-entries-detected", stateLoss === "entries");
+    const { from, applied } = message;
+    if (state.cluster.isSoleVoter) {
+      const isListed = hasOtherMembers(state, applied);
+      leaveOwnHistory(
+        state,
+        isListed ? { type: "members", from, index: applied.index } : { type: "loss", from },
+        stateLoss,
+      );
+    } else {
+      procedure.stateLoss = stateLoss;
+      becomeRecovering(state, procedure);
+    }
     return;
   }
   procedure.answered.add(message.from);
@@ -190,7 +231,6 @@ export function handleRegisterReply(state: MemberState, message: RegisterReply):
   const { procedure } = state.recovery;
   if (procedure === undefined || state.recovery.status !== "recovering" || message.incarnation !== state.incarnation)
     return;
-  if (provesDivergence(state, message)) return;
   if (message.isRecovering) procedure.uncertain.add(message.from);
   else if (message.round === procedure.round) procedure.uncertain.delete(message.from);
   learnConfiguration(state, procedure, message.applied);
@@ -260,7 +300,8 @@ export function isUpToDate(state: MemberState, procedure: RecoveryProcedure, can
   return (
     missingVoters(state, procedure) === 0 &&
     isAtLeastAsUpToDate(candidate, registeredEnd(state, procedure)) &&
-    isAtLeastAsUpToDate(candidate, committedEnd(state))
+    // The last entries of a former sole voter are in no other log. The earlier ones precede the change that it has lost.
+    (procedure.needsSnapshot || isAtLeastAsUpToDate(candidate, committedEnd(state)))
   );
 }
 
@@ -306,8 +347,6 @@ export function recordAgreement(state: MemberState, procedure: RecoveryProcedure
 export function maybeRecovered(state: MemberState, procedure: RecoveryProcedure): void {
   const { log } = state;
   if (!procedure.isRegistered || procedure.leaderTerm !== state.term) return;
-  // In a diverged history, an entry of the leader's term need not be the leader's.
-  if (procedure.sharedIndex !== undefined) return;
   const durableMatchIndex = log.stableIndex < procedure.agreedIndex ? log.stableIndex : procedure.agreedIndex;
   if (durableMatchIndex < procedure.target || log.termAt(durableMatchIndex) !== procedure.leaderTerm) return;
   if (missingVoters(state, procedure) === 0) becomeNormal(state);
@@ -383,7 +422,7 @@ const reconnectMs = 1_200;
 
 /**
  * How long a sole voter waits for other members before it counts as normal. Without `soleVoterAtOnce` its election timeout
- * is up to 2 E ticks anyway. It keeps checking until then, because a loss found later can only stop it (divergence.ts).
+ * is up to 2 E ticks anyway. It keeps checking until then, because a loss found after a write can only stop it.
  */
 function soleVoterWaitTicks({ config }: MemberState): number {
   const reconnectTicks = Math.ceil(reconnectMs / config.tickMs);
@@ -435,16 +474,17 @@ function findStateLoss(state: MemberState, reply: HelloReply): StateLoss | undef
   }
   if (reply.seenTerm > state.term) return "term";
   if (reply.matchIndex > log.lastIndex) return "entries";
-  // A sole voter must hold every entry that added a voter: each was committed with its acknowledgement.
-  if (
-    state.cluster.isSoleVoter &&
-    reply.applied.index > log.lastIndex &&
-    votersOf(reply.applied.configuration).length > 1
-  )
-    return "entries";
-  if (state.cluster.isSoleVoter && namesUnknownVoter(state, reply.applied)) return "entries";
+  if (state.cluster.isSoleVoter && contradictsSoleVoter(state, reply.applied)) return "entries";
   const term = log.termAt(reply.matchIndex);
   return term !== undefined && reply.matchTerm !== noTerm && term !== reply.matchTerm ? "entries" : undefined;
+}
+
+/** A sole voter must hold every entry that added a voter: each was committed with its acknowledgement. */
+function contradictsSoleVoter(state: MemberState, applied: AppliedConfiguration): boolean {
+  if (namesUnknownVoter(state, applied)) return true;
+  return applied.index > state.log.lastIndex
+    ? votersOf(applied.configuration).length > 1
+    : hasOtherMembers(state, applied);
 }
 
 /** Keeps this member's own registration, because others may lose theirs (counterexample 5). */

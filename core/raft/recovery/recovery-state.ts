@@ -7,7 +7,14 @@ import { type LogIndex, type MemberId, noIndex, noTerm, type Term } from "../../
 import type { ClusterConfiguration } from "../cluster-configuration.ts";
 import type { Leadership } from "../leadership.ts";
 import type { LogEnd, RaftLog } from "../log.ts";
-import type { AppliedConfiguration, Configuration, ImmediateMessage, RaftMessage, Registration } from "../message.ts";
+import type {
+  AppliedConfiguration,
+  Configuration,
+  Entry,
+  ImmediateMessage,
+  RaftMessage,
+  Registration,
+} from "../message.ts";
 
 /** What recovery uses of the Raft state. */
 export interface MemberState {
@@ -63,8 +70,10 @@ export interface RecoveryState {
   laterIncarnation: number;
   /** Evidence that this member's history is not that of its cluster. The member must stop. */
   divergence: Divergence | undefined;
-  /** Whether this member may have committed entries alone that its cluster does not have. */
-  readonly mayHaveOwnHistory: boolean;
+  /** See history-record.ts. */
+  readonly copiedInTerm: Term | undefined;
+  /** Whether a client may have been told that this entry took effect. */
+  readonly isWrite: (entry: Entry) => boolean;
   /** Whether that member has started before, according to the applied state of this one. */
   readonly hasServed: (id: MemberId) => boolean;
   /** Whether that learner or removed member voted before, according to the applied state of this one. */
@@ -116,13 +125,10 @@ export class RecoveryProcedure {
   target: LogIndex = noIndex;
   /** This log matches that leader's up to here. */
   agreedIndex: LogIndex = noIndex;
-  /**
-   * Set while committed entries of this member may differ from the cluster's, because it was the only voter. Up to this
-   * index the log matches the leader's; later entries are not compared yet. See divergence.ts.
-   */
-  sharedIndex: LogIndex | undefined;
-  /** Since it was last the sole voter, this member has applied an entry that it cannot have committed alone. */
-  hasSharedCommit = false;
+  /** Committed membership changes on the disk are not applied yet, so it is open whether this member is the sole voter. */
+  isReplaying = true;
+  /** This member has lost state as the sole voter, and no snapshot has replaced its entries yet. See divergence.ts. */
+  needsSnapshot = false;
 }
 
 /** What a member knows of another one. No field ever decreases. */
@@ -148,16 +154,16 @@ export class PeerEvidence {
   }
 }
 
-/** Evidence that this member and `from` have different histories, in the order of the proofs. */
-export type Divergence = { readonly from: MemberId } & (
-  | { readonly type: "members"; readonly index: LogIndex }
-  | { readonly type: "leads"; readonly term: Term }
-  | {
-      readonly type: "entries";
-      readonly index: LogIndex;
-      readonly ownTerm: Term;
-      readonly term: Term;
-      /** This member may have committed its entry as the sole voter. Otherwise a quorum had it, and others have lost it. */
-      readonly wasAlone: boolean;
-    }
-);
+/** How a sole voter has learned that its cluster went on without its disk. */
+export type OtherHistory =
+  /** `from` has applied that entry, and has other members. */
+  | { readonly type: "members"; readonly from: MemberId; readonly index: LogIndex }
+  | { readonly type: "leads"; readonly from: MemberId; readonly term: Term }
+  /** `from` knows a term or entries that this member lacks. Undefined: the log says so. */
+  | { readonly type: "loss"; readonly from: MemberId | undefined };
+
+/** Evidence that this member may have acknowledged writes that its cluster lacks. */
+export type Divergence =
+  | OtherHistory
+  /** The leader `from` lacks the entry that is committed here with that index and term. */
+  | { readonly type: "entries"; readonly from: MemberId; readonly index: LogIndex; readonly ownTerm: Term };

@@ -5,22 +5,16 @@
  * procedure.ts has the procedure, README.md the proof.
  */
 import { reached } from "../../coverage/reached.ts";
-import type { LogIndex, MemberId } from "../../ids.ts";
+import type { MemberId, Term } from "../../ids.ts";
 import { noRegistrations } from "../hard-state.ts";
 import type { LogEnd } from "../log.ts";
-import type { Append, RaftMessage, Registration, SnapshotChunk } from "../message.ts";
+import type { Append, Entry, HelloReply, RaftMessage, Registration, SnapshotChunk } from "../message.ts";
 import type { RecoveryView } from "../ready.ts";
 import {
-  commitNextChange,
-  comparedIndex,
   contradictsCommitted,
   handleSoleVoterReply,
-  isUncompared,
-  needsSnapshot,
   queryAsSoleVoter,
-  recordCompared,
-  recordComparedTo,
-  sharesSnapshot,
+  snapshotContradictsCommitted,
   stepAsSoleVoter,
 } from "./divergence.ts";
 import { isOnlyInDoubt } from "./doubt.ts";
@@ -29,9 +23,11 @@ import { checkOwnIncarnation } from "./incarnations.ts";
 import {
   askOnContact,
   beginRecovery,
+  continueReplay,
   handleHelloReply,
   handleRegisterReply,
   isUpToDate,
+  leaveOwnHistory,
   maybeRecovered,
   missingAnswers,
   recordAgreement,
@@ -57,6 +53,8 @@ export interface RecoveryOptions {
   readonly hasServed: (id: MemberId) => boolean;
   /** Whether that learner or removed member voted before, according to the applied state of this one. */
   readonly wasVoter: (id: MemberId) => boolean;
+  readonly copiedInTerm: Term | undefined;
+  readonly isWrite: (entry: Entry) => boolean;
 }
 
 export class Recovery implements RecoveryState {
@@ -76,12 +74,16 @@ export class Recovery implements RecoveryState {
   divergence: Divergence | undefined;
   readonly hasServed: (id: MemberId) => boolean;
   readonly wasVoter: (id: MemberId) => boolean;
+  readonly copiedInTerm: Term | undefined;
+  readonly isWrite: (entry: Entry) => boolean;
 
   constructor(state: MemberState, options: RecoveryOptions) {
     this.state = state;
     this.registrations = options.registrations;
     this.hasServed = options.hasServed;
     this.wasVoter = options.wasVoter;
+    this.copiedInTerm = options.copiedInTerm;
+    this.isWrite = options.isWrite;
   }
 
   /** The member starts and does not know whether its disk holds everything that it acknowledged. */
@@ -134,14 +136,14 @@ export class Recovery implements RecoveryState {
         handleHello(state, message);
         return false;
       case "helloReply":
-        if (procedure === undefined) handleSoleVoterReply(state, message);
-        else handleHelloReply(state, procedure, message);
+        if (procedure === undefined) this.handleSoleVoterReply(message);
+        else if (!procedure.isReplaying) handleHelloReply(state, procedure, message);
         return false;
       case "register":
         handleRegister(state, message);
         return false;
       case "registerReply":
-        handleRegisterReply(state, message);
+        if (procedure?.isReplaying === false) handleRegisterReply(state, message);
         return false;
       default:
         // All other messages belong to plain Raft.
@@ -150,9 +152,21 @@ export class Recovery implements RecoveryState {
     }
   }
 
-  /** False while this member is checking, and for messages that a sole voter must not process. */
+  private handleSoleVoterReply(reply: HelloReply): void {
+    const other = handleSoleVoterReply(this.state, reply);
+    if (other === undefined) return;
+    leaveOwnHistory(this.state, other);
+    if (this.procedure !== undefined) handleHelloReply(this.state, this.procedure, reply);
+  }
+
+  /**
+   * False while this member is checking, and for messages that a sole voter must not process. Also false after a divergence,
+   * because a snapshot can arrive in the same step.
+   */
   allows(message: RaftMessage): boolean {
-    return this.status !== "checking" && !stepAsSoleVoter(this.state, message);
+    if (this.status === "checking" || this.divergence !== undefined || this.procedure?.isReplaying === true)
+      return false;
+    return !stepAsSoleVoter(this.state, message);
   }
 
   /** False until a recovering member is registered: it may have given a vote that it no longer knows. */
@@ -162,7 +176,12 @@ export class Recovery implements RecoveryState {
 
   /** Whether this member may have committed entries alone that its cluster does not have. */
   get mayHaveOwnHistory(): boolean {
-    return this.state.cluster.isSoleVoter || this.procedure?.sharedIndex !== undefined;
+    return this.state.cluster.isSoleVoter || this.needsSnapshot;
+  }
+
+  /** Whether the entries of this member may differ from those of its cluster, so that it accepts only a snapshot. */
+  get needsSnapshot(): boolean {
+    return this.procedure?.needsSnapshot === true;
   }
 
   /** Whether this member may vote for a candidate with that log. */
@@ -177,30 +196,14 @@ export class Recovery implements RecoveryState {
     return !contradictsCommitted(this.state, append);
   }
 
-  /** Whether the entries before an append must be compared first, because this member was the only voter. */
-  mustCompareBefore(append: Append): boolean {
-    return this.procedure !== undefined && isUncompared(this.procedure, append.prevIndex);
+  /** As {@link acceptsAppend}. */
+  acceptsSnapshot(chunk: SnapshotChunk): boolean {
+    return this.needsSnapshot || !snapshotContradictsCommitted(this.state, chunk);
   }
 
-  /** Whether the append would continue a log whose beginning cannot be compared, because it is compacted. */
-  needsSnapshotInsteadOf(append: Append): boolean {
-    return this.procedure !== undefined && needsSnapshot(this.state, this.procedure, append);
-  }
-
-  /** An append was accepted: returns the index up to which this log is known to match the leader's. */
-  matchIndexOf(append: Append): ReturnType<typeof comparedIndex> {
-    if (this.procedure !== undefined) recordCompared(this.state, this.procedure, append);
-    return comparedIndex(this.state, append);
-  }
-
-  /** A snapshot contains nothing new: returns the index up to which this log matches the leader's, if that is known. */
-  matchIndexBeside(snapshot: SnapshotChunk): LogIndex | undefined {
-    const { state, procedure } = this;
-    // Committed entries match, unless they are being compared.
-    if (procedure?.sharedIndex === undefined) return state.log.commitIndex;
-    if (!sharesSnapshot(state, procedure, snapshot)) return undefined;
-    recordComparedTo(state, procedure, snapshot.snapshotIndex);
-    return snapshot.snapshotIndex;
+  /** A snapshot has replaced the state of this member. */
+  installed(): void {
+    if (this.procedure !== undefined) this.procedure.needsSnapshot = false;
   }
 
   /** Records how far the log agrees with the leader's. Recovery may end with this append. */
@@ -215,17 +218,7 @@ export class Recovery implements RecoveryState {
 
   /** Entries were applied. */
   applied(): void {
-    if (this.procedure === undefined) return;
-    const { cluster, log } = this.state;
-    // A sole voter needs no help to commit the change that adds a voter. Each later entry needs another voter.
-    const kind = log.entryAt(log.appliedIndex)?.kind;
-    if (!cluster.isSoleVoter && kind !== undefined && kind !== "configuration") this.procedure.hasSharedCommit = true;
-    commitNextChange(this.state);
-  }
-
-  /** A membership change is about to be applied. The present voters have committed it. */
-  beforeChange(): void {
-    if (this.procedure !== undefined) this.procedure.hasSharedCommit = !this.state.cluster.isSoleVoter;
+    if (this.procedure !== undefined) continueReplay(this.state, this.procedure);
   }
 
   /** Takes over registrations that another member sent with a vote or an acknowledgement. */

@@ -3,7 +3,7 @@
  */
 import { counted } from "../../../core/text.ts";
 import { sumOfStates, type TriedPoints } from "../../../scenarios/findings/account.ts";
-import { amountText, durationText } from "../../html.ts";
+import { amountText, countText, durationText } from "../../html.ts";
 import { details, type Line, row } from "../screen.ts";
 
 export interface Coverage {
@@ -12,8 +12,8 @@ export interface Coverage {
   /** The hash of each file of the tested program that a native run has read. Shards must agree on them. */
   readonly files?: { readonly [name: string]: string };
   readonly scopes: readonly { readonly name: string; readonly runs: number; readonly wallMs: number }[];
-  /** Runs that ended early at a documented limit of core, for each limit. */
-  readonly limits: readonly { readonly name: string; readonly runs: number }[];
+  /** Runs that ended early at a documented limit of core, for each limit. Unless `blocked`, they may have lost data. */
+  readonly limits: readonly { readonly name: string; readonly runs: number; readonly blocked?: true }[];
   /** Runs in which the simulator undid a loss of state that no member could detect. A shard's file may lack it. */
   readonly lossUndoneRuns?: number;
   /** Every point, with the number of runs that reached it. Empty if points were not recorded. */
@@ -78,11 +78,11 @@ export function missedPoints({ scenarios }: Coverage): readonly string[] {
 export const mixText = ({ scopes }: Coverage): string =>
   scopes.map(({ name, runs, wallMs }) => `${name} ${amountText(runs, "run")} in ${durationText(wallMs)}`).join(", ");
 
-export const limitsText = ({ limits }: Coverage): string =>
-  `${amountText(
-    limits.reduce((sum, { runs }) => sum + runs, 0),
-    "run",
-  )} ended early at a documented limit of recovery`;
+export function limitsText({ limits }: Coverage): string {
+  const sum = (rows: Coverage["limits"]): number => rows.reduce((total, { runs }) => total + runs, 0);
+  const [all, blocked] = [sum(limits), sum(limits.filter((limit) => limit.blocked))];
+  return `${amountText(all, "run")} ended early at a documented limit of recovery: ${countText(all - blocked)} may have lost a write or a vote, ${countText(blocked)} only blocked the cluster`;
+}
 
 export const lossUndoneText = (runs: number): string =>
   `${amountText(runs, "run")} gave a member its lost state back, because no answer revealed the loss`;

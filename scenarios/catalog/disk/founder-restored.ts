@@ -18,7 +18,7 @@ const founder = "n1";
 export default scenario({
   name: "founder-restored",
   why: "An initial member restored from the time when it was alone does not serve alone while the others are running.",
-  reaches: ["recovery/sole-voter-lost-state", "recovery/committed-entries-requested"],
+  reaches: ["recovery/sole-voter-lost-state", "recovery/snapshot-requested"],
   cluster: { voters: 1, spares: 2, config: catchingUp },
   faults: ({ random, spares, safetyMs }) => {
     const part = (from: number, to: number): number =>

@@ -4,7 +4,14 @@
  *
  * The disk outlives processes. Its owner schedules the ends of syncs and reports them to the member.
  */
-import { type DiskEvidence, type LogOperation, type Random, type WriteId, writeIdOf } from "../../../core/index.ts";
+import {
+  type DiskEvidence,
+  type HistoryRecord,
+  type LogOperation,
+  type Random,
+  type WriteId,
+  writeIdOf,
+} from "../../../core/index.ts";
 import { SimBackend } from "../../backend/backend.ts";
 import { combine32, remainder } from "../../random.ts";
 import { kinds } from "../event-kinds.ts";
@@ -16,6 +23,7 @@ export interface DiskCopy {
   readonly backend: SimBackend;
   readonly incarnation: number;
   readonly evidence: DiskEvidence;
+  readonly history: HistoryRecord;
 }
 
 export interface HostDiskOptions {
@@ -43,6 +51,8 @@ export class HostDisk {
   incarnation = 0;
   /** What a real member would find out about its files. */
   evidence: DiskEvidence = "unknown";
+  /** Durable as soon as it is set. */
+  history: HistoryRecord = {};
   #slowByUs = 0;
   #syncRunning = false;
   /** Highest write that needs a sync and is not covered by the running one; 0: none. */
@@ -162,8 +172,8 @@ export class HostDisk {
 
   /** @param unsynced 0: only what is certain to survive a power loss. Default: everything */
   copy(unsynced?: 0): DiskCopy {
-    const { incarnation, evidence } = this;
-    return { disk: this.#disk.copy(unsynced), backend: this.#backend.copy(unsynced), incarnation, evidence };
+    const { incarnation, evidence, history } = this;
+    return { disk: this.#disk.copy(unsynced), backend: this.#backend.copy(unsynced), incarnation, evidence, history };
   }
 
   /**
@@ -176,6 +186,7 @@ export class HostDisk {
     this.#disk = copy.disk.copy();
     this.#backend = copy.backend.copy();
     this.incarnation = copy.incarnation;
+    this.history = copy.history;
   }
 
   /** No process may be running. */
@@ -183,6 +194,7 @@ export class HostDisk {
     this.#disk = new SimDisk();
     this.#backend = new SimBackend();
     this.incarnation = 0;
+    this.history = {};
     this.evidence = "unknown";
   }
 

@@ -5,6 +5,7 @@
 import type {
   AlarmRecord,
   ClusterId,
+  HistoryRecord,
   Input,
   Member,
   MemberConfig,
@@ -42,10 +43,13 @@ export interface SimMember
   readonly hasPostponed: boolean;
   stepAll(inputs: readonly Input[]): readonly Output[];
 }
-export type StartMember = (
-  start: MemberStart,
-) =>
-  | { readonly ok: true; readonly member: SimMember; readonly outputs: readonly Output[] }
+export type StartMember = (start: MemberStart) =>
+  | {
+      readonly ok: true;
+      readonly member: SimMember;
+      readonly outputs: readonly Output[];
+      readonly history?: HistoryRecord;
+    }
   | { readonly ok: false; readonly reason: string };
 
 export type PasswordWork = Extract<Output, { readonly type: "hashPassword" | "checkPassword" }>;

@@ -167,6 +167,7 @@ export class MemberHost {
         random: options.random.fork(`life/${this.processNumber}`),
         incarnation: this.disk.incarnation,
         disk: this.disk.evidence,
+        history: this.disk.history,
         nowMs: this.nowMs,
       }),
     );
@@ -178,6 +179,7 @@ export class MemberHost {
         this.#world.memberFailed(this, "member-refused-to-start", started.reason, started.reason);
       return;
     }
+    this.disk.history = started.history ?? this.disk.history;
     this.member = started.member;
     this.#world.processStarted(this);
     const randomValue = combine32(combine32(options.seed, this.slot), this.processNumber);
@@ -443,6 +445,7 @@ export class MemberHost {
         this.start();
         return;
       case "stop":
+        if (output.cause === "diverged") this.disk.history = { ...this.disk.history, divergence: output.reason };
         if (output.cause === "removed") world.removedItself(this);
         else world.memberFailed(this, "member-stopped", output.reason, output.reason);
         this.kill({ powerLoss: false }, `stopped: ${output.reason}`);

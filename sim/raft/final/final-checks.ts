@@ -49,7 +49,7 @@ export function runFinalCheck(cluster: RaftCluster): void {
   const { state } = leader;
   cluster.tick(leader);
   settle(cluster);
-  if (!leader.isLeader || leader.raft?.lastIndex !== state.index || members.some(({ isStopped }) => isStopped)) return;
+  if (!leader.isLeader || leader.raft?.lastIndex !== state.index || members.some(({ isGone }) => isGone)) return;
   const followers = members.filter(({ id }) => id !== leader.id && isVoter(leader.state.configuration, id));
   const [follower] = someOf(random, followers, 1);
   withControlRun(cluster, () => {

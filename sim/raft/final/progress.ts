@@ -33,20 +33,20 @@ export function runUntilWorking(cluster: RaftCluster, cutOff: readonly Member[] 
   const { members, history } = cluster;
   const commandsBefore = history.committedCommands.size;
   for (let round = 0; round < roundsMax; round++) {
-    for (const member of members) cluster.start(member);
+    for (const member of members) if (!member.hasDiverged) cluster.start(member);
     if (cluster.setup.recovery && round % 10 === 3) reconnect(cluster);
     runRounds(cluster, 1);
     const { leader } = cluster;
     if (round % 20 === 19) checkRecoveryIsPossible(members, history);
     if (leader === undefined || cutOff.includes(leader)) continue;
-    // A restored sole voter can compare its log only once the cluster has as many entries.
+    // A restored sole voter gets a snapshot only once the cluster has more entries.
     if (history.committedCommands.size === commandsBefore || round % 10 === 9) {
       cluster.write(leader);
       settle(cluster);
     }
     const { configuration } = leader.state;
     const isDone = (member: Member): boolean =>
-      member.isStopped || cutOff.includes(member) || !isListed(configuration, member.id) || follows(member, leader);
+      member.isGone || cutOff.includes(member) || !isListed(configuration, member.id) || follows(member, leader);
     if (
       leader.isLeader &&
       leader.raft?.holdsProposals === false &&

@@ -6,6 +6,7 @@
 import {
   clusterIdOf,
   type DiskEvidence,
+  type HistoryRecord,
   type LogOperation,
   type MemberConfig,
   type MemberId,
@@ -41,6 +42,8 @@ export class Disk {
   incarnation = 0;
   /** What a real member would find out about its files. */
   evidence: DiskEvidence = "unknown";
+  /** Durable as soon as it is set. */
+  history: HistoryRecord = {};
   unfinished: DiskWrite[] = [];
   #segments: SimDisk | undefined;
   /** Changes that a crash has interrupted. The next start shows how many of them have survived. */
@@ -116,6 +119,7 @@ export class Disk {
     copy.backend = this.backend;
     copy.incarnation = this.incarnation;
     copy.evidence = this.evidence;
+    copy.history = this.history;
     copy.unfinished = [...this.unfinished];
     copy.#segments = this.#segments?.copy();
     copy.#interrupted = this.#interrupted;

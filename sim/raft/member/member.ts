@@ -3,6 +3,7 @@
  */
 
 import {
+  type Entry,
   isDiskConfirmed,
   type MemberConfig,
   type MemberId,
@@ -10,6 +11,8 @@ import {
   Raft,
   type Random,
   type RegisterReply,
+  recordAtStart,
+  refusalOfStart,
 } from "../../../core/raft-only.ts";
 import { SimRandom } from "../../random.ts";
 import { fail, LimitReached } from "../failure.ts";
@@ -53,6 +56,8 @@ export class Member {
   readonly incarnations: number[] = [];
   /** It must not start. */
   isStopped = false;
+  /** It has exited because its history has diverged. It is started again, and must refuse. */
+  hasDiverged = false;
   /** Number of further inputs that belong to its current step. */
   batchedInputs = 0;
   /** It crashes after that many further outputs. */
@@ -89,6 +94,10 @@ export class Member {
   get state(): MachineState {
     return this.process === undefined ? this.disk.backend.state : this.process.backend.state;
   }
+  /** It takes no part in the rest of the run. */
+  get isGone(): boolean {
+    return this.isStopped || this.hasDiverged;
+  }
   get isLeader(): boolean {
     return this.process?.raft.role === "leader";
   }
@@ -101,8 +110,10 @@ export class Member {
     return this.hasLostState && (this.ownHistory !== undefined || this.raft?.recoveryStatus !== "normal");
   }
 
-  start(): Process {
+  /** @returns undefined if it refuses to start */
+  start(): Process | undefined {
     const { disk } = this;
+    if (refusalOfStart(disk.history) !== undefined) return undefined;
     const { config, setup, snapshots } = this.#environment;
     this.#beginIncarnation();
     this.receivedReports = [];
@@ -110,6 +121,11 @@ export class Member {
     this.hasBeenInDoubt ||= this.isInDoubt;
     const log = disk.open(this, config);
     const backend = new StateBackend(this, disk.backend, snapshots);
+    disk.history = recordAtStart(disk.history, {
+      evidence: disk.evidence,
+      term: disk.log.hardState.term,
+      isSoleVoter: isSoleVoter(backend.state.configuration, this.id),
+    });
     const raft = new Raft({
       id: this.id,
       configuration: backend.state.configuration,
@@ -123,6 +139,7 @@ export class Member {
       incarnation: disk.incarnation,
       recoveryStatus: setup.recovery ? "checking" : "normal",
       disk: disk.evidence,
+      copiedInTerm: disk.history.copiedInTerm,
       hasRemovedMembers: backend.state.removed.length > 0,
       hasServed: () => false,
       wasVoter: (id) => backend.state.voted.includes(id),
@@ -196,10 +213,11 @@ export class Member {
 
 /** What a restored sole voter has done next to its cluster. */
 export interface OwnHistory {
-  /** It has committed a command alone. */
-  hasWritten: boolean;
-  /** A snapshot replaces its state without a comparison. */
-  hasReceivedSnapshot: boolean;
-  /** Highest index that a leader has sent to it. */
-  offeredIndex: number;
+  /** The last write that it has committed alone. */
+  lastWrite: Pick<Entry, "index" | "term"> | undefined;
+  /** Its disk cannot show that it has appended no write since the restore. */
+  mayHaveWritten: boolean;
+  /** The end of the restored log, and the last snapshot that the restored backend had received. */
+  readonly restoredIndex: number;
+  readonly installedAt: number;
 }

@@ -1,12 +1,14 @@
 /*
  * Rules for a member whose disk was restored from the time when it was the sole voter. It may lead alone next to its
- * cluster. It must not affect the other members, and must stop or recover once it hears from them.
- * Source: core/raft/recovery/README.md, "A diverged sole voter".
+ * cluster. It must not affect the other members, and must stop or recover once it hears from them. It must stop
+ * if it has committed a write alone, and recover if its disk shows that it has appended none.
+ * Source: core/raft/recovery/README.md, "A diverged history".
  */
 
-import type { RaftMessage, Ready } from "../../../core/raft-only.ts";
+import type { Entry, RaftMessage, Ready } from "../../../core/raft-only.ts";
 import { fail } from "../failure.ts";
-import type { OwnHistory } from "../member/member.ts";
+import { isSoleVoter } from "../member/configuration.ts";
+import type { Member, OwnHistory } from "../member/member.ts";
 import { checkLimitsOfCounting } from "./limits.ts";
 import type { EarlierState, Subject } from "./subject.ts";
 
@@ -21,13 +23,8 @@ export class DivergenceRules {
 
   received(message: RaftMessage, before: EarlierState): void {
     const { member, raft } = this.#subject;
-    const own = this.#own;
-    if (message.type === "append")
-      own.offeredIndex = Math.max(own.offeredIndex, message.prevIndex + message.entries.length);
-    else if (message.type === "snapshotChunk") {
-      own.offeredIndex = Math.max(own.offeredIndex, message.snapshotIndex);
-      own.hasReceivedSnapshot ||= member.process?.isInstalling === true;
-    } else if (
+    if (member.process?.isInstalling === true) this.#checkNothingIsLost("replaces its state by a snapshot");
+    if (
       message.type === "helloReply" &&
       before.status === "checking" &&
       message.incarnation === member.disk.incarnation
@@ -57,26 +54,52 @@ export class DivergenceRules {
       type === "preVoteReply" ||
       type === "registerReply";
     if (counts && raft.recoveryStatus === "normal") checkLimitsOfCounting(this.#subject);
-    if (type === "appendAccepted" && message.matchIndex > this.#own.offeredIndex) {
-      fail(
-        "acknowledged-not-compared",
-        member,
-        `acknowledges index ${message.matchIndex}, but leaders have sent only ${this.#own.offeredIndex}`,
-      );
-    }
+    // Its own entries may have the index and the term of other entries of its cluster.
+    const hasOwnEntries = isSoleVoter(raft.configuration, raft.id) && raft.lastIndex > this.#own.restoredIndex;
+    if (type === "appendAccepted" && hasOwnEntries)
+      fail("own-entries-kept", member, "acknowledges entries, but no snapshot has replaced its own");
   }
 
-  ready({ committed }: Ready): void {
+  ready({ entries, committed }: Ready): void {
     const { raft } = this.#subject;
-    this.#own.hasWritten ||=
-      raft.role === "leader" && committed.some(({ kind, term }) => kind === "command" && term === raft.term);
+    if (!isSoleVoter(raft.configuration, raft.id)) return;
+    const own = this.#own;
+    const isOwnWrite = ({ kind, index }: Entry): boolean => kind !== "empty" && index > own.restoredIndex;
+    own.mayHaveWritten ||= entries.some(isOwnWrite);
+    own.lastWrite = committed.findLast(isOwnWrite) ?? own.lastWrite;
+  }
+
+  stepped(): void {
+    const { member, raft } = this.#subject;
+    const own = this.#own;
+    own.mayHaveWritten ||= raft.firstIndex > own.restoredIndex + 1;
+    if (raft.divergence !== undefined && !own.mayHaveWritten)
+      fail("correct-member-ended", member, "stops, although it is a copy that has appended no write since the restore");
   }
 
   /** From now on the rules of plain Raft apply, which compare its entries and its state with those of the cluster. */
   recovered(): void {
-    const { member } = this.#subject;
-    if (this.#own.hasWritten && !this.#own.hasReceivedSnapshot)
-      fail("lost-without-notice", member, "rejoins its cluster, which lacks the commands that it committed alone");
-    member.ownHistory = undefined;
+    this.#checkNothingIsLost("rejoins its cluster");
+    this.#subject.member.ownHistory = undefined;
   }
+
+  #checkNothingIsLost(action: string): void {
+    const { lastWrite } = this.#own;
+    if (lastWrite === undefined) return;
+    fail(
+      "lost-without-notice",
+      this.#subject.member,
+      `${action}, and loses entry ${lastWrite.index}, which it committed alone`,
+    );
+  }
+}
+
+/** A member that has exited for its diverged history was started again. It must have refused, and still have its writes. */
+export function checkRefusal(member: Member): void {
+  const { process, disk, ownHistory } = member;
+  if (process !== undefined) fail("diverged-member-started", member, "starts again after its history has diverged");
+  if (ownHistory?.lastWrite === undefined) return;
+  const { index, term } = ownHistory.lastWrite;
+  if (!disk.holds(index, term) || disk.backend.installedAt !== ownHistory.installedAt)
+    fail("lost-without-notice", member, `has stopped, but its disk lacks entry ${index}, which it committed alone`);
 }

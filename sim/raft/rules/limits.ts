@@ -5,7 +5,7 @@
  */
 
 import type { AppliedConfiguration, MemberId, RegisterReply } from "../../../core/raft-only.ts";
-import { LimitReached } from "../failure.ts";
+import { Blocked, LimitReached } from "../failure.ts";
 import { hasMajority, hasQuorum, isListed, isVoter } from "../member/configuration.ts";
 import type { LogEnd, Member } from "../member/member.ts";
 import { isBehind, logEndOf } from "./elections.ts";
@@ -77,16 +77,18 @@ function checkReportedLogs(members: readonly Member[], voterIds: readonly Member
 
 /** Checks a cluster that makes no progress. */
 export function checkRecoveryIsPossible(members: readonly Member[], history: History): void {
+  if (!hasQuorum(history.state.configuration, (id) => !history.of(id).member.hasDiverged))
+    throw new Blocked("no quorum exists without a member that refuses to start");
   const isWaiting = ({ mayLackState, isOnlyInDoubt }: Member): boolean => mayLackState || isOnlyInDoubt;
   if (!members.some(isWaiting)) return;
   const hasDoubts = members.some(({ isOnlyInDoubt }) => isOnlyInDoubt);
   if (!hasDoubts && members.some(({ ownHistory }) => ownHistory !== undefined)) return;
   // A voter registers only members of its own configuration.
   const isSilent = (id: MemberId): boolean => {
-    const { isStopped, state } = history.of(id).member;
+    const { isGone, state } = history.of(id).member;
     const isUnknown = (other: Member): boolean =>
       isWaiting(other) && isVoter(history.state.configuration, other.id) && !isListed(state.configuration, other.id);
-    return isStopped || members.some(isUnknown);
+    return isGone || members.some(isUnknown);
   };
   const hasKnownLoss = ({ mayLackState, isOnlyInDoubt }: Member): boolean => mayLackState && !isOnlyInDoubt;
   for (const { configuration } of [history.state, ...members.map(({ state }) => state)]) {
@@ -104,13 +106,13 @@ export function checkRecoveryIsPossible(members: readonly Member[], history: His
       return isSilent(id) || hasKnownLoss(member) || (member.isOnlyInDoubt && !canRecover);
     };
     if (hasMajority(configuration.voters, isMissing) || hasMajority(configuration.outgoing, isMissing))
-      throw new LimitReached("too few voters can register a recovering member");
+      throw new Blocked("too few voters can register a recovering member");
   }
   const { configuration, voted } = history.state;
   checkReportedLogs(members, configuration.voters);
   const intact = members.filter((one) => isVoter(configuration, one.id) && !isSilent(one.id) && !hasKnownLoss(one));
   if (intact.every(({ state }) => state.index < history.configurationIndex))
-    throw new LimitReached("no voter with intact state has applied the last membership change");
+    throw new Blocked("no voter with intact state has applied the last membership change");
   for (const {
     id,
     name,
@@ -118,6 +120,6 @@ export function checkRecoveryIsPossible(members: readonly Member[], history: His
   } of members) {
     if (!voted.includes(id) || isVoter(configuration, id)) continue;
     if (intact.every(({ disk }) => isBehind(logEndOf(disk.log), logEndOf(log))))
-      throw new LimitReached(`only the former voter ${name} has entries that may be committed`);
+      throw new Blocked(`only the former voter ${name} has entries that may be committed`);
   }
 }

@@ -62,6 +62,12 @@ export class ReadRules {
     for (const readContext of readsAborted) this.#own.reads.delete(readContext);
   }
 
+  /** A restored sole voter answers from its own history until it hears from its cluster. */
+  readyAlone({ readStates, readsAborted }: Ready): void {
+    for (const { readContext } of readStates) this.#own.reads.delete(readContext);
+    for (const readContext of readsAborted) this.#own.reads.delete(readContext);
+  }
+
   #checkAnswer(readContext: number, readIndex: LogIndex): void {
     const { member, raft, history } = this.#subject;
     const read = this.#own.reads.get(readContext);

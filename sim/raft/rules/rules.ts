@@ -6,6 +6,7 @@
 import type { MemberId, RaftMessage, Ready } from "../../../core/raft-only.ts";
 import { RuleError } from "../../steps/small-scope.ts";
 import { fail } from "../failure.ts";
+import { isSoleVoter } from "../member/configuration.ts";
 import type { ProcessObserver } from "../member/observer.ts";
 import { DivergenceRules } from "./divergence.ts";
 import { checkDurability, checkSuccessor } from "./durability.ts";
@@ -69,6 +70,8 @@ export class Rules implements ProcessObserver {
     if (type === "heartbeat") this.#reads.receivedHeartbeat(message);
     this.#timeout.received(message, this.#before);
     this.#evidence.received(message, this.#before, this.#isAlone);
+    // A sole voter can begin to recover after it has led.
+    if (this.#subject.raft.recoveryStatus !== "normal") this.#recovery ??= new RecoveryRules(this.#subject);
     this.#recovery?.received(message, this.#before);
     if (this.#divergence === undefined) checkLearned(this.#subject, message, this.#before);
     if (this.#divergence !== undefined) this.#divergence.received(message, this.#before);
@@ -126,7 +129,10 @@ export class Rules implements ProcessObserver {
     if (this.#divergence === undefined) {
       this.#replication.ready(ready);
       this.#reads.ready(ready);
-    } else this.#divergence.ready(ready);
+    } else {
+      this.#divergence.ready(ready);
+      this.#reads.readyAlone(ready);
+    }
   }
 
   sent(message: RaftMessage): void {
@@ -141,6 +147,7 @@ export class Rules implements ProcessObserver {
     const { member, raft, history } = this.#subject;
     this.#evidence.stepped();
     this.#recovery?.stepped();
+    this.#divergence?.stepped();
     if (this.#divergence !== undefined) return;
     if (raft.role === "leader") {
       // A sole voter wins at once but sends nothing until its term is durable. A crash before that undoes the leadership.
@@ -151,8 +158,14 @@ export class Rules implements ProcessObserver {
     history.invariants.afterStep(member.slot, this.#watched);
     const { broken } = history.invariants;
     if (broken !== undefined) throw new RuleError(broken.rule, broken.text, broken.member);
-    if (raft.divergence !== undefined)
-      fail("correct-member-ended", member, `takes its history for diverged from that of n${raft.divergence.from}`);
+    // A sole voter that has lost state cannot know that it has not led since.
+    const mayRefuse = member.hasLostState && isSoleVoter(raft.configuration, member.id);
+    if (raft.divergence !== undefined && (raft.divergence.type === "entries" || !mayRefuse))
+      fail(
+        "correct-member-ended",
+        member,
+        `takes its history for diverged, by evidence of type ${raft.divergence.type}`,
+      );
     if (raft.laterIncarnation > 0 && !member.incarnations.includes(raft.laterIncarnation)) {
       fail(
         "correct-member-ended",

@@ -16,6 +16,7 @@ import type { ProcessObserver } from "../member/observer.ts";
 import type { ProcessOutput } from "../member/outputs.ts";
 import type { Process, Request } from "../member/process.ts";
 import { memberCount, memberNames, type RaftSetup } from "../plan/setup.ts";
+import { checkRefusal } from "../rules/divergence.ts";
 import { History } from "../rules/history.ts";
 import { Rules } from "../rules/rules.ts";
 import { Clocks } from "./clocks.ts";
@@ -76,8 +77,9 @@ export class RaftCluster implements SharedState {
 
   start(member: Member): void {
     if (!this.canStart(member)) return;
-    this.tracer?.line(...act(member.name, `starts`));
+    this.tracer?.line(...act(member.name, member.hasDiverged ? "is started again, and must refuse" : "starts"));
     member.start();
+    if (member.hasDiverged) checkRefusal(member);
     this.endStep(member);
   }
 
@@ -204,7 +206,13 @@ export class RaftCluster implements SharedState {
       ),
     );
     member.crash(0);
-    if (divergence === undefined) member.disk.incarnation = laterIncarnation;
-    else member.isStopped = true;
+    if (divergence === undefined) {
+      member.disk.incarnation = laterIncarnation;
+      return;
+    }
+    member.disk.history = { ...member.disk.history, divergence: divergence.type };
+    member.hasDiverged = true;
+    // A supervisor does this.
+    this.start(member);
   }
 }

@@ -103,7 +103,12 @@ export class DiskFaults {
       if (disk.lastIndex === 0 || !this.#canContinueWithout(member)) return;
       // A member that restarted with the configuration from before its promotion would follow the sole voter.
       for (const other of cluster.members) other.disk.backend = other.process?.backend.image ?? other.disk.backend;
-      member.ownHistory = { hasWritten: false, hasReceivedSnapshot: false, offeredIndex: 0 };
+      member.ownHistory = {
+        lastWrite: undefined,
+        mayHaveWritten: disk.evidence !== "copied" || disk.history.copiedInTerm !== undefined,
+        restoredIndex: disk.lastIndex,
+        installedAt: disk.backend.installedAt,
+      };
     }
     cluster.crash(member, 0);
     cluster.tracer?.line(`the disk of ${member.name} is replaced: ${disk.log.describe()}`, { kind: "fault" });
@@ -119,6 +124,7 @@ export class DiskFaults {
     const { setup, members, history } = this.#cluster;
     return (
       setup.recovery &&
+      !member.hasDiverged &&
       history.soleCommitter !== member &&
       members.every(({ ownHistory }) => ownHistory === undefined) &&
       members.filter((other) => other !== member && other.hasLostState).length < losersMax &&

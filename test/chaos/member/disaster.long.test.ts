@@ -3,7 +3,7 @@
  * started with the flags of a new cluster.
  */
 
-import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
@@ -76,39 +76,6 @@ async function joins(cluster: RealCluster, position: number, name: string) {
   await member.logged("serving client traffic insecurely");
   return { member, clientPort };
 }
-
-test("an old copy of an initial member that led alone stops when it meets the others, and names a remedy", async () => {
-  const cluster = await start(1);
-  const client = clientOf(cluster.clientPorts[0]);
-  const [founder] = cluster.members;
-  if (founder === undefined) throw new Error("no founder");
-  const [data, copy] = [join(cluster.directory, "m1"), join(cluster.directory, "copy")];
-  await replyOf(client, putOf("before", "1"));
-  await founder.end("SIGTERM");
-  cpSync(data, copy, { recursive: true });
-  founder.start();
-  const { member: other } = await joins(cluster, 0, "m2");
-  await replyOf(client, putOf("together", "1"));
-  for (const member of [other, founder]) await member.end("SIGTERM");
-  // No other member is there to notify it.
-  rmSync(data, { recursive: true });
-  cpSync(copy, data, { recursive: true });
-  founder.start();
-  await founder.logged("serving client traffic insecurely", 3);
-  await replyOf(client, putOf("alone", "1"));
-  other.start();
-  expect(await founder.ended()).toEqual({ exitCode: 2, signal: null });
-  const fatal = founder.log
-    .split("\n")
-    .find((line) => line.includes("stopping: the history of this member differs from its cluster's"));
-  expect(fatal).toMatch(/by its own list it is the only voter, but by entry \d+ of [0-9a-f]+ there are others/);
-  expect(fatal).toMatch(/remove it with \\"etcdctl member remove [0-9a-f]+\\" on another member, and add it again/);
-  // It cannot join again: the start detects its old identity, and the entries it wrote alone contradict those of the
-  // leader.
-  founder.start();
-  expect(await founder.ended()).toEqual({ exitCode: 2, signal: null });
-  expect(founder.log.split("stopping: the history of this member differs from its cluster's")).toHaveLength(3);
-});
 
 describe("force-new-cluster", () => {
   test("the surviving member continues with all its data; old members are refused, and new ones can join", async () => {

@@ -75,6 +75,7 @@ const limitsOfPlans: { readonly [name: string]: string } = {
   "election-is-on-no-disk.json": "too many voters have old copies of their disks",
   "reported-log-exists-nowhere.json":
     "a majority has lost state, and a log that one of them had reported exists nowhere",
+  "sole-voter-by-log-is-restored.json": "no quorum exists without a member that refuses to start",
   "vote-after-lost-change.json": "no voter with intact state has applied the last membership change",
 };
 test.each(readdirSync(plans))("the plan %s breaks no rule, and reaches only its known limit", (name) => {

@@ -129,6 +129,11 @@ test("faultline bugs names the scope and the rule that find a bug, and its page 
 
 test("runs that end at a limit of recovery or undo a loss are marked and counted", async () => {
   const { runs, stderr } = await faultline("sim --scope raft --seeds 120 --jobs 1 --json");
-  expect(stderr).toContain(`limits   ${runs.filter(({ limit }) => limit !== undefined).length} runs ended early`);
+  const limited = runs.filter(({ limit }) => limit !== undefined);
+  const blocked = limited.filter((run) => run.blocked).length;
+  expect(stderr).toContain(`limits   ${limited.length} runs ended early`);
+  expect(stderr.replace(/\s+/g, " ")).toContain(
+    `${limited.length - blocked} may have lost a write or a vote, ${blocked} only blocked the cluster`,
+  );
   expect(stderr).toContain(`undone   ${runs.filter(({ lossUndone }) => lossUndone).length} runs gave`);
 });
