@@ -1,6 +1,6 @@
 /*
  * A cluster of the newest release is upgraded to this version, one member at a time, under the load and the checks of a
- * drill. The release is built from the history of Git.
+ * drill. The release is built from the history of Git, unless FAULTLINE_RELEASE_BUILD names a built checkout of it.
  */
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -67,8 +67,10 @@ test("a cluster of the newest release is upgraded under a drill, with snapshots 
   skip,
 }) => {
   const hasRelease = spawnSync("git", ["cat-file", "-e", release], { cwd: root }).status === 0;
-  skip(!hasRelease, `the history of this checkout lacks commit ${release}`);
-  const released = [process.execPath, join(buildRelease(release, temporaryFolder()), "dist/faultline.js"), "etcd"];
+  const given = process.env["FAULTLINE_RELEASE_BUILD"];
+  skip(given === undefined && !hasRelease, `the history of this checkout lacks commit ${release}`);
+  const built = given ?? buildRelease(release, temporaryFolder());
+  const released = [process.execPath, join(built, "dist/faultline.js"), "etcd"];
   // A member runs the command that the target has at its start.
   const target: { name: string; command: readonly string[] } = { name: "upgrade", command: released };
   const cluster = await startCluster(target, 3, flags);
