@@ -180,6 +180,33 @@ export function* loseStateAheadOfQuorum(choose: Choices): Iterable<RaftStep> {
   yield { step: "heal" };
 }
 
+/** A member loses its disk while a candidate that has its vote waits for further votes. */
+export function* loseStateDuringCampaign(choose: Choices): Iterable<RaftStep> {
+  const { cluster } = choose;
+  yield* elect(choose);
+  yield { step: "settle" };
+  const candidate = choose.running(cluster.leader?.name);
+  const voter = choose.find(({ name, isLeader, process }) => name !== candidate && !isLeader && process !== undefined);
+  if (voter === undefined) return;
+  const pair = [candidate, voter.name];
+  // A transfer begins a campaign at once, and no voter ignores it for the sake of its leader.
+  yield { step: "transfer", member: choose.leading(), to: candidate };
+  yield* exchangeWithin(choose, pair);
+  yield { step: "wipeDisk", member: voter.name };
+  yield { step: "start", member: voter.name };
+  yield* exchangeWithin(choose, pair);
+  // The other votes arrive one by one, so that each may be the one that decides.
+  for (const { name } of cluster.members) if (!pair.includes(name)) yield* exchangeWithin(choose, [name, candidate]);
+}
+
+/** Only these members write and receive, twice each. Messages to the others stay in flight. */
+function* exchangeWithin(choose: Choices, members: readonly string[]): Iterable<RaftStep> {
+  for (const member of [...members, ...members]) {
+    yield* deliverAll(choose, member);
+    yield { step: "sync", member, writes: 3 };
+  }
+}
+
 /** n1 grows its cluster to three voters. Then it gets back its first disk, and may lead alone next to the others. */
 export function* restoreSoleVoter(choose: Choices): Iterable<RaftStep> {
   const { cluster } = choose;

@@ -16,6 +16,7 @@ import {
   fallBehind,
   loseState,
   loseStateAheadOfQuorum,
+  loseStateDuringCampaign,
   missChanges,
   replaceAmongSegments,
   restart,
@@ -51,6 +52,9 @@ export function* generateSteps(cluster: RaftCluster, random: Random, hasEnded: (
   } else if (setup.logFormat && setup.voters > 2 && withProbability(random, 60)) {
     // Later in a run, faults seldom leave a quorum for the successor.
     yield* replaceAmongSegments(choose);
+    length /= 2;
+  } else if (setup.recovery && setup.voters > 3 && withProbability(random, 30)) {
+    yield* loseStateDuringCampaign(choose);
     length /= 2;
   } else if (withProbability(random, 70)) yield* elect(choose);
 

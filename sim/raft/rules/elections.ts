@@ -4,6 +4,7 @@
 
 import {
   indexOf,
+  type MemberId,
   noTerm,
   type PreVote,
   type PreVoteReply,
@@ -14,7 +15,7 @@ import {
 } from "../../../core/raft-only.ts";
 import { fail } from "../failure.ts";
 import { hasQuorum, isVoter } from "../member/configuration.ts";
-import type { LogModel } from "../member/log-model.ts";
+import { hasRegistration, type LogModel } from "../member/log-model.ts";
 import type { EarlierState, Subject } from "./subject.ts";
 
 export type LogEnd = Pick<Vote, "lastIndex" | "lastTerm">;
@@ -35,14 +36,15 @@ export function checkNewRole({ member, raft, history }: Subject, before: Earlier
     fail("candidate-without-vote", member, `becomes ${role} in term ${term}, although it does not count as a voter`);
   }
   if (role === "leader") {
-    if (
-      !hasQuorum(
-        raft.configuration,
-        (id) => id === raft.id || history.of(id).votes[term] === raft.id || history.of(id).member.hasLostState,
-      )
-    ) {
+    const hasVoted = (id: MemberId): boolean => {
+      const voter = history.of(id);
+      // A registration of a later incarnation voids the vote.
+      const next = { memberId: id, incarnation: (voter.voteIncarnations[term] ?? 0) + 1 };
+      if (hasRegistration(raft.hardState.registrations, next)) return false;
+      return voter.votes[term] === raft.id || voter.member.hasLostState;
+    };
+    if (!hasQuorum(raft.configuration, (id) => id === raft.id || hasVoted(id)))
       fail("elected-without-quorum", member, `leads term ${term} without the votes of a quorum`);
-    }
     return;
   }
   if (role === "candidate" && before.role === "preCandidate") return;
@@ -88,12 +90,13 @@ export function checkVote(
 }
 
 /** A member votes once in a term, even if it restarts. */
-export function recordVote({ member, history }: Subject, { term, to }: VoteReply): void {
-  const { votes } = history.of(member.id);
+export function recordVote({ member, history }: Subject, { term, to, incarnation }: VoteReply): void {
+  const { votes, voteIncarnations } = history.of(member.id);
   // Recovery may repeat a vote that no candidate can count any more.
   if ((votes[term] ?? to) !== to && !member.hasLostState)
     fail("voted-twice", member, `votes for n${votes[term]} and for n${to} in term ${term}`);
   votes[term] = to;
+  voteIncarnations[term] = Math.max(voteIncarnations[term] ?? 0, incarnation);
   history.lastMoment = { kind: "voted", member };
 }
 

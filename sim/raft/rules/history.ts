@@ -28,6 +28,8 @@ export interface MemberHistory {
   promisedUntilTick: number;
   /** By term: the candidate to which it has sent its vote. */
   readonly votes: MemberId[];
+  /** By term: the latest of its incarnations that has sent a vote. */
+  readonly voteIncarnations: number[];
   /** Highest number of a snapshot chunk that it has asked for. */
   highestChunkAsked: number;
 }
@@ -83,6 +85,7 @@ export class History {
       confirmedAt: 0,
       promisedUntilTick: 0,
       votes: [],
+      voteIncarnations: [],
       highestChunkAsked: 0,
     }));
   }
