@@ -62,7 +62,7 @@ const featuresOfOne = features.map((feature): typeof snapshots =>
   feature === snapshots ? { percent: 0, actions: [[1, (choose) => act.crash(choose)]] } : feature,
 );
 
-const stepCounts = { short: { min: 10, max: 40 }, long: { min: 80, max: 200 }, large: { min: 8, max: 20 } };
+const stepCounts = { short: { min: 8, max: 34 }, long: { min: 80, max: 200 }, large: { min: 8, max: 20 } };
 
 export function* generateSteps(
   random: Random,
