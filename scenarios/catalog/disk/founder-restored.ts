@@ -1,6 +1,6 @@
 /*
  * Restores the initial member of a cluster from a copy of its disk that was taken while it was the only member, as a
- * snapshot of a virtual machine from the first day does. According to that copy it is the sole voter. It could lead at
+ * backup of its files from the first day does. According to that copy it is the sole voter. It could lead at
  * once, answer reads and accept writes that no other member ever receives.
  *
  * It must wait until the others had time to contact it, and recover from them (core/raft/recovery/recovery.ts). The
