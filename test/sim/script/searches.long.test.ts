@@ -48,6 +48,18 @@ test("the correct Raft holds and repeats, in a Node without addons", () => {
   expectExit(temporaryFolder(), words, 0, /^holds +12 runs/m);
 });
 
+test("a correct Raft that changes its voters keeps the promise raft", () => {
+  const cwd = temporaryFolder();
+  const target = `${join(root, "test/planted/ts-raft-members/store.ts")}:counter=${join(cwd, "changes")}`;
+  expectExit(
+    cwd,
+    [commandFile, "sim", "--target", target, "--search-runs", "6"],
+    0,
+    /raft,.* 6 runs.*^holds +6 runs/ms,
+  );
+  expect(new Set(readFileSync(join(cwd, "changes"), "utf8").split("\n")).size).toBeGreaterThan(20);
+});
+
 test("the example of init fails in vitest, and holds in both worlds after its repair", () => {
   // vitest would transform a linked package as if it were a part of the project.
   const cwd = temporaryFolder({
