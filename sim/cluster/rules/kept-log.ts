@@ -5,8 +5,7 @@
  * - `needed-entries-dropped`: a leader keeps what a responding follower lacks, if that is within the limit.
  * - `log-kept-too-long`: entries stay only within the limit, and only for a follower that lacks them and is not silent.
  *
- * The rules measure silence and sizes themselves. They leave a margin between the shortest and the longest patience of a
- * leader, and between the lowest and the highest limit.
+ * The rules measure silence and sizes themselves. They leave a margin between the lowest and the highest limit.
  */
 import {
   type Input,
@@ -21,13 +20,15 @@ import type { WatchedProcess } from "./watched-process.ts";
 
 const entryOverheadBytes = 256;
 const limitBytesMin = 64 * 1024 * 1024;
-/** In election timeouts: a follower responds if it was silent for less than the first, and not after the second. */
-const [respondingTimeouts, silentTimeouts] = [2, 10];
+/** The silence after which a follower no longer responds, in election timeouts. */
+const respondingTimeouts = 2;
+const respondingTimeoutsAfterSnapshot = 10;
 
 /** What this leader has exchanged with one follower in its term. */
 interface Follower {
   heardAtTick: number | undefined;
   incarnation: number;
+  wasSentSnapshot: boolean;
   /** Its message or a change of its link is among the inputs of that step, so its state at a compaction is unknown. */
   changedInStep: number;
   /** The newest transfer, until the follower rejects an append or restarts. */
@@ -99,7 +100,7 @@ export class KeptLog {
   #followerOf(id: MemberId): Follower {
     const known = this.#followers.get(id);
     if (known !== undefined) return known;
-    const follower = { heardAtTick: undefined, incarnation: 0, changedInStep: 0, transfer: undefined };
+    const follower = { heardAtTick: undefined, incarnation: 0, wasSentSnapshot: false, changedInStep: 0, transfer: undefined };
     this.#followers.set(id, follower);
     return follower;
   }
@@ -123,7 +124,9 @@ export class KeptLog {
   #noteChunk({ to, transferId, snapshotIndex }: SnapshotChunk): void {
     if (transferId <= this.#lastTransferId) return;
     this.#lastTransferId = transferId;
-    this.#followerOf(to).transfer = { index: snapshotIndex, beganInStep: this.#steps };
+    const follower = this.#followerOf(to);
+    follower.wasSentSnapshot = true;
+    follower.transfer = { index: snapshotIndex, beganInStep: this.#steps };
   }
 
   /** Entries that a snapshot replaced count as nothing. They are before the log. */
@@ -174,7 +177,8 @@ export class KeptLog {
       const follower = this.#followers.get(id);
       if (follower?.changedInStep === this.#steps) return true;
       const silentTicks = this.#ticks - Math.max(follower?.heardAtTick ?? 0, this.#changedAtTick);
-      const isSilent = silentTicks > silentTimeouts * config.electionTicks + 1 && progress.state !== "snapshot";
+      const timeouts = follower?.wasSentSnapshot === true ? respondingTimeoutsAfterSnapshot : respondingTimeouts;
+      const isSilent = silentTicks > timeouts * config.electionTicks + 1 && progress.state !== "snapshot";
       return !isSilent && progress.matchIndex < raft.firstIndex && progress.nextIndex >= raft.firstIndex;
     });
     if (!isNeeded) fail("log-kept-too-long", `${kept}, although no responding follower can use the first of them`);
