@@ -75,7 +75,8 @@ export class EvidenceRules {
     if (type === "hello" || type === "register") known.incarnation = Math.max(known.incarnation, message.incarnation);
     if (type === "heartbeat") {
       const isAccepted = before.status !== "checking" && raft.leaderId === from && raft.term === message.term;
-      if (isAccepted && message.knownMatch !== undefined)
+      // A member that has become the sole voter no longer follows its leader.
+      if (isAccepted && message.knownMatch !== undefined && !isSoleVoter(raft.configuration, raft.id))
         this.#learn(message.knownMatch.memberId, message.knownMatch.index);
     } else if (type === "hello") {
       // The leader no longer counts what the previous incarnation acknowledged, but must still tell the new one.
