@@ -100,7 +100,13 @@ export class KeptLog {
   #followerOf(id: MemberId): Follower {
     const known = this.#followers.get(id);
     if (known !== undefined) return known;
-    const follower = { heardAtTick: undefined, incarnation: 0, wasSentSnapshot: false, changedInStep: 0, transfer: undefined };
+    const follower = {
+      heardAtTick: undefined,
+      incarnation: 0,
+      wasSentSnapshot: false,
+      changedInStep: 0,
+      transfer: undefined,
+    };
     this.#followers.set(id, follower);
     return follower;
   }
