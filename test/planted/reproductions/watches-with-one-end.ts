@@ -4,7 +4,7 @@
  */
 import { expect } from "vitest";
 import { streamIdOf } from "../../../core/ids.ts";
-import { WatchHub } from "../../../core/watch/hub.ts";
+import { TestHub } from "../../kit/hub.ts";
 import { TestMachine } from "../../kit/member-kit.ts";
 import { putOf, watchFrom } from "../../kit/requests.ts";
 
@@ -12,7 +12,7 @@ export function reproduce(): void {
   const member = new TestMachine({ watchRevisionsPerReplyMax: 4 });
   for (const key of "abcdefgh") member.answer(putOf(key));
   const seen: number[] = [];
-  const hub = new WatchHub({
+  const hub = new TestHub({
     source: member.machine.store,
     config: member.config,
     emit: (_id, { events }) => seen.push(...events.map(({ keyValue }) => keyValue.modRevision)),
