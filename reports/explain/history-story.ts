@@ -84,8 +84,12 @@ export function storyOfHistory(
   const writers = writersOf(evidence, pairs).filter((pair) => !evidence.includes(pair) && !isTold(pair));
   // A cycle is a complete proof, so other transactions and their logged errors only distract.
   const isCycle = violation.cycle !== undefined;
+  // A state from the start of the nodes has the time 0, like the first calls, but it precedes them.
+  const isOfStart = violation.changes !== undefined && violation.atMs === 0;
   const context =
-    others.length <= otherCallsMax && !isCycle ? others : [...compactionBehind(violation, others), ...open];
+    others.length <= otherCallsMax && !isCycle && !isOfStart
+      ? others
+      : [...compactionBehind(violation, others), ...open];
   const span = (loss && spanOf(loss, history)) ?? { fromMs: 0, toMs: endMs };
   const { member } = violation;
   const members =

@@ -8,6 +8,7 @@ import { type Conclusion, conclusionOf, notApplicable, notTested } from "../driv
 import type { Server } from "../drive/server.ts";
 import { exactIdentityOf, printable } from "../log/identity.ts";
 import { describeValue } from "../shape.ts";
+import { coverageOf } from "./coverage.ts";
 import { attempt, isThenable, Mistake } from "./mistake.ts";
 import type { Invariant, ObservedNode } from "./observed.ts";
 import { RaftWatch, type WatchedRun } from "./raft/raft-watch.ts";
@@ -25,15 +26,15 @@ type Seen = { -readonly [Field in keyof ObservedNode]: ObservedNode[Field] };
 
 /** For each step of a node, call `note` and then `check`. */
 export class Invariants {
-  /** Whether any node has shown a state. */
-  hasStates = false;
-  /** Whether any node has offered to. */
+  /** Whether any node has offered to show a state. */
   hasOffers = false;
   readonly #parts: InvariantParts;
   readonly #raft: RaftWatch | undefined;
   /** Those that have held so far. */
   readonly #open: Map<string, Invariant>;
   readonly #nodes: ReadonlyMap<string, Seen>;
+  /** The names of those that have shown a state. */
+  readonly #shown = new Set<string>();
   readonly #changes = new StateChanges();
   readonly #violations: Violation[] = [];
   #judged = 0;
@@ -45,6 +46,11 @@ export class Invariants {
     this.#nodes = new Map(
       parts.names.map((name) => [name, { name, state: undefined, starts: 0, isPaused: false, isDamaged: false }]),
     );
+  }
+
+  /** Whether any node has shown a state. */
+  get hasStates(): boolean {
+    return this.#shown.size > 0;
   }
 
   /** False if no rule and no invariant would look at a state. */
@@ -83,7 +89,7 @@ export class Invariants {
     if (isThenable(given)) throw new Mistake("its function is asynchronous; return the state at once");
     const [node, state] = [this.#nodes.get(name), given ?? undefined];
     if (node !== undefined) node.state = state;
-    this.hasStates ||= state !== undefined;
+    if (state !== undefined) this.#shown.add(name);
     this.#raft?.note(name, state);
     if (state !== undefined && this.hasOwn)
       attempt("a field of the state", () => this.#changes.note(name, state, this.#parts.nowMs));
@@ -121,12 +127,17 @@ export class Invariants {
       return this.hasOffers && !promisesRaft
         ? notTested('the nodes call observe, but the store file has neither invariants nor the promise "raft"')
         : notApplicable("the store file states none");
-    const evidence = `${names.map((name) => `"${exactIdentityOf(name)}"`).join(", ")} held after each step of each node`;
-    return conclusionOf({
+    const evidence = `${names.map((name) => `"${exactIdentityOf(name)}"`).join(", ")} held after each step of each node that shows a state`;
+    const conclusion = conclusionOf({
       violations: this.#violations,
       judged: this.#judged,
       evidence,
       lack: "no node has shown a state",
     });
+    if (conclusion.type !== "holds") return conclusion;
+    // An invariant can be about a single node, so one state is evidence.
+    const silent = this.#parts.names.filter((name) => !this.#shown.has(name));
+    const effect = "no invariant has seen it or compared it with another node; if one concerns it, call observe there";
+    return { ...conclusion, ...coverageOf("own-invariants", { names: this.#parts.names, silent, effect }) };
   }
 }

@@ -27,7 +27,7 @@ export interface RaftState {
   readonly applied?: number | undefined;
   /** Of the state machine after the entry `applied`. Faultline reads it once for each `applied`, so it can be a getter. */
   readonly hash?: string | number | undefined;
-  /** Those of the node's present configuration. Default: all nodes that call `observe`. */
+  /** Those of the node's present configuration. Default: all nodes of the store file. */
   readonly voters?: Iterable<RaftId> | undefined;
   /** In a joint configuration: the voters of the old one. */
   readonly outgoingVoters?: Iterable<RaftId> | null | undefined;

@@ -4,8 +4,10 @@
  */
 import { budgetsCheck } from "../budget/excess.ts";
 import { budgetRanges } from "../budget/limits.ts";
+import { furtherChecks } from "../check/further-checks.ts";
 import { checkTable, commandsRow } from "../drive/checks/table.ts";
 import type { Untested } from "../findings/untested.ts";
+import { isCheckName } from "../plan/checks.ts";
 import { kindsOfFault } from "../plan/counted-faults.ts";
 import { allKinds, type FaultMenu, faultNameShape, kindsNamed } from "../plan/fault-names.ts";
 import type { CountedKind } from "../plan/fault-traits.ts";
@@ -44,7 +46,26 @@ export const storeMenu: FaultMenu = {
 /** An entry can also name a check, or a single fault of plans. */
 function issueOfName(name: string, place: string): ValidationIssue | undefined {
   if (faultsOfStores.some((fault) => fault === name)) return undefined;
-  return faultNameShape(storeMenu, ["interrupt", ...checkNames])(name, place);
+  const issue = faultNameShape(storeMenu, ["interrupt", ...checkNames])(name, place);
+  const fixed = issue && whyNotExcluded(name);
+  return fixed ? { place, problem: `cannot be excluded, because ${fixed.reason}`, remedy: fixed.remedy } : issue;
+}
+
+/** For a name outside the table of checks. Returns undefined if it is no check at all. */
+function whyNotExcluded(name: string): { readonly reason: string; readonly remedy: string } | undefined {
+  if (name === budgetsCheck)
+    return {
+      reason: "a run could then be endless",
+      remedy: `raise one of ${Object.keys(budgetRanges).join(", ")} in limits`,
+    };
+  if (name === "result-types")
+    return {
+      reason: "no other check can judge a result of a wrong type",
+      remedy: "make the function throw an Error for such an answer; the call then has an unknown outcome",
+    };
+  return isCheckName(name) || Object.hasOwn(furtherChecks, name)
+    ? { reason: "this check is about the run itself or about another kind of target", remedy: "remove the entry" }
+    : undefined;
 }
 
 const exceptShape: Shape = (value, place) => {
@@ -56,10 +77,6 @@ const exceptShape: Shape = (value, place) => {
     };
   }
   for (const [name, reason] of Object.entries(value)) {
-    if (name === budgetsCheck) {
-      const remedy = `raise one of ${Object.keys(budgetRanges).join(", ")} in limits`;
-      return { place: `${place}.${name}`, problem: "cannot be excluded, because a run could then be endless", remedy };
-    }
     const issue = issueOfName(name, `${place}.${name}`);
     if (issue !== undefined) return issue;
     if (reason !== undefined && (typeof reason !== "string" || reason.trim() === "")) {

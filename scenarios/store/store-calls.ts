@@ -23,13 +23,16 @@ export type StoreResult<Value = unknown> = { readonly value: Value } | { readonl
 
 /**
  * Calls a function for the node at that position. It never calls `done` before it returns. After the call was given up, a
- * result that still arrives has no meaning.
+ * result that still arrives has no meaning for the history.
+ *
+ * @param late gets the error for such a result of a wrong type, unless `close` of the file can have caused that result
  */
 export type StoreCall = <Name extends StoreMethod>(
   method: Name,
   node: number,
   args: ArgsOf<Name>,
   done: (result: StoreResult<ValueOf<Name>>) => void,
+  late?: (error: StoreError) => void,
 ) => Cancel;
 
 export interface CallWorld {
@@ -61,7 +64,7 @@ export class StoreCalls {
     this.#connections = nodes.map(() => new Connections((connection) => this.#close(connection)));
   }
 
-  readonly call: StoreCall = (method, position, args, done) => {
+  readonly call: StoreCall = (method, position, args, done, late) => {
     const [store, nodes, { settle, wait, detoursOf, dropClient }] = [this.#store, this.#nodes, this.#world];
     const [node, connections] = [nodes[position], this.#connections[position]];
     assert(node !== undefined && connections !== undefined, "the store has a node at each position", position);
@@ -72,6 +75,7 @@ export class StoreCalls {
     const fail = (error: StoreError): void => {
       if (error.isMistake && !allowsMistakes) this.#world.failed(error);
       if (!isAbandoned) done({ error });
+      else if (error.isWrongResult && store.close === undefined) late?.(error);
     };
     const run = (connection: Connection | undefined): void => {
       busy = connection;

@@ -35,15 +35,20 @@ export class WrongResults {
     this.#nowMs = nowMs;
   }
 
-  /** Returns a function that makes the same calls, and notes their wrong results. */
+  /** Returns a function that makes the same calls, and notes their wrong results, also after their timeouts. */
   watching(call: StoreCall, names: readonly string[]): StoreCall {
-    return (method, node, args, done) =>
-      call(method, node, args, (result) => {
-        const isWrong = "error" in result && result.error.isWrongResult && !storeFunctions[method].allowsMistakes;
+    return (method, node, args, done) => {
+      const note = (error: StoreError): void => {
+        const isWrong = error.isWrongResult && !storeFunctions[method].allowsMistakes;
         if (isWrong && this.#nowMs !== undefined && !this.#found.has(method))
-          this.#found.set(method, { error: result.error, node: names[node] ?? "", args, atMs: this.#nowMs() });
+          this.#found.set(method, { error, node: names[node] ?? "", args, atMs: this.#nowMs() });
+      };
+      const noteAndPass: typeof done = (result) => {
+        if ("error" in result) note(result.error);
         done(result);
-      });
+      };
+      return call(method, node, args, noteAndPass, note);
+    };
   }
 
   /** Returns a result only if the check is violated. */

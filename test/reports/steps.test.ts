@@ -206,3 +206,12 @@ test("the evidence of a repeated event is its second delivery", () => {
     { atMs: 60, isEvidence: true },
   ]);
 });
+
+test("a rule that the states break while the nodes start lists none of the first calls", () => {
+  const call = { type: "call", atMs: 0, id: 1, client: 1, member: "n1", operation: { op: "range", key: "k" } } as const;
+  const callsAt = (atMs: number) => {
+    const violation = { rule: "r", text: "", calls: [], watches: [], member: "n1", atMs, changes: [] };
+    return storyOfHistory([...historyOf("sim", []), call], violation, []).filter((step) => step.call === 1).length;
+  };
+  expect([callsAt(0), callsAt(5)]).toEqual([0, 1]);
+});

@@ -16,7 +16,7 @@ export interface Committed {
 
 /** One for each run. */
 export class Cluster {
-  /** By name: the nodes that have called `observe`. */
+  /** By name: all nodes of the run, also those that have shown no state. */
   readonly members = new Map<string, Member>();
   /** By id. A node that has taken another id leaves its old member here. */
   readonly owners = new Map<string, Member>();
@@ -30,6 +30,20 @@ export class Cluster {
   /** The leader of the highest term, and its last configuration as a leader. */
   newest: { readonly term: number; readonly configuration: Configuration | undefined } | undefined;
 
+  constructor(names: readonly string[]) {
+    for (const name of names) this.add(name);
+  }
+
+  /** The names of the nodes that have shown no state so far. Each may be a voter or a leader, or may not run Raft at all. */
+  get silent(): string[] {
+    return [...this.members.values()].filter(({ shown }) => shown === undefined).map(({ name }) => name);
+  }
+
+  /** Whether a node that shows no state can be the leader of that term. */
+  mayHaveSilentLeader(term: number): boolean {
+    return !this.leaders.has(term) && this.silent.length > 0;
+  }
+
   /** Replaces the member of that name. */
   add(name: string): Member {
     const member = new Member(name);
@@ -40,9 +54,10 @@ export class Cluster {
   readonly nameOf = (id: string): string => this.owners.get(id)?.name ?? `"${id}"`;
 
   /**
-   * Whether the members that agree are a majority. Without a configuration, all members vote.
+   * Whether the members that agree are a majority. Without a configuration, all members vote. That includes the silent ones:
+   * each rule gives them the answer that favours the server, so counting one that is no voter never breaks a rule.
    *
-   * @param agrees gets undefined for a voter that has shown no state
+   * @param agrees gets undefined for an id that no node has shown
    */
   isMajority(configuration: Configuration | undefined, agrees: (member: Member | undefined) => boolean): boolean {
     const halves = configuration?.halves.map((half) => half.map((id) => this.owners.get(id))) ?? [

@@ -4,8 +4,9 @@
  */
 
 import type { Violation } from "../../check/verdict.ts";
-import { type Conclusion, conclusionOf } from "../../drive/checks/conclusion.ts";
+import { type Conclusion, conclusionOf, notTested } from "../../drive/checks/conclusion.ts";
 import type { Untested } from "../../findings/untested.ts";
+import { coverageOf } from "../coverage.ts";
 import { Mistake } from "../mistake.ts";
 import { Cluster, isVoter } from "./cluster.ts";
 import { Journal } from "./journal.ts";
@@ -41,7 +42,7 @@ const parts = ["state-differs", "raft's elections", "raft's log"];
 /** One for each run. */
 export class RaftWatch {
   readonly #run: WatchedRun;
-  readonly #cluster = new Cluster();
+  readonly #cluster: Cluster;
   readonly #journal: Journal;
   readonly #damaged = new Set<string>();
   #breach: Breach | undefined;
@@ -52,6 +53,7 @@ export class RaftWatch {
 
   constructor(run: WatchedRun) {
     this.#run = run;
+    this.#cluster = new Cluster(run.names);
     this.#journal = new Journal(run.nowMs, this.#cluster.nameOf);
   }
 
@@ -96,9 +98,26 @@ export class RaftWatch {
     const violations = this.#violation === undefined ? [] : [this.#violation];
     const lack = "no node has shown that it is the leader, or that an entry is committed";
     const conclusion = conclusionOf({ violations, judged: leaders.size + committed.size, evidence, lack });
-    if (conclusion.type !== "holds") return conclusion;
+    const [{ names }, { silent, owners }] = [this.#run, this.#cluster];
+    if (conclusion.type === "violated" || owners.size === 0) return conclusion;
+    const hasVoters = [...owners.values()].some(({ shown }) => shown?.configuration !== undefined);
+    const effect = hasVoters
+      ? "the rules assume the best about it; if it runs Raft, make it show its state"
+      : "the rules count it as a voter that agrees with each leader; if it runs Raft, make it show its state, and otherwise add voters to the states of the others";
+    const nodes = coverageOf("raft", { names, silent, effect });
+    if (conclusion.type !== "holds") return { ...conclusion, gaps: nodes.gaps };
+    if (this.#lacksSecondNode)
+      return { ...notTested("only one node has shown a state, so no rule across nodes could fail"), gaps: nodes.gaps };
     const gaps = this.#gaps();
-    return { ...conclusion, gaps, parts: parts.filter((part) => !gaps.some(({ name }) => name === part)) };
+    const tested = parts.filter((part) => !gaps.some(({ name }) => name === part));
+    return { ...conclusion, gaps: [...nodes.gaps, ...gaps], parts: [...tested, ...nodes.parts] };
+  }
+
+  /** One node is enough only if it is the whole group. */
+  get #lacksSecondNode(): boolean {
+    const { members, silent, owners, newest } = this.#cluster;
+    if (silent.length === 0 || members.size - silent.length > 1) return false;
+    return newest?.configuration?.halves.flat().some((id) => !owners.has(id)) ?? true;
   }
 
   #gaps(): Untested[] {
@@ -135,15 +154,11 @@ export class RaftWatch {
       throw new Mistake(`its id "${now.id}" is also that of ${owner.name}; give each node its own`);
     if (owner !== member) owners.set(now.id, member);
     for (const vote of [now.vote, now.stored?.vote]) {
-      if (vote === undefined || owners.has(vote) || !this.#knowsAllIds) continue;
+      if (vote === undefined || owners.has(vote) || this.#cluster.silent.length > 0) continue;
       const ids = [...owners.keys()].join(", ");
       throw new Mistake(`its vote "${vote}" is none of the ids ${ids}; give the id of the candidate, or null`);
     }
     return member;
-  }
-
-  get #knowsAllIds(): boolean {
-    return this.#run.names.every((name) => this.#cluster.members.get(name)?.shown !== undefined);
   }
 
   #follow(member: Member, now: Shown): void {
@@ -185,6 +200,14 @@ export class RaftWatch {
 
   /** An operator may empty a node that is no voter any more, and add it again. */
   #noteLoss(member: Member, breach: Breach): void {
+    const { members, silent } = this.#cluster;
+    // A leader that shows no state may have removed it. Then only the configurations of the others tell.
+    member.wasRemoved ||=
+      silent.length > 0 &&
+      [...members.values()].some(
+        ({ shown, former }) =>
+          former && isVoter(member, former.configuration) && !isVoter(member, shown?.configuration),
+      );
     this.#hasExcusedLoss ||= member.wasRemoved;
     if (member.wasRemoved) member.hasLostState = true;
     else this.#object(breach);

@@ -38,7 +38,10 @@ export function brokenPromise(cluster: Cluster, member: Member, now: Shown): Bre
   const leader = cluster.leaders.get(term);
   // A candidate that has given up needs its own vote no more. Some servers record the elected leader as their vote.
   const chosen = now.vote === undefined ? undefined : cluster.owners.get(now.vote);
-  const isForLeader = chosen !== undefined && (leader === undefined ? chosen.isAhead : leader === chosen);
+  const isForLeader =
+    chosen === undefined
+      ? now.vote !== undefined && cluster.mayHaveSilentLeader(term)
+      : leader === chosen || (leader === undefined && chosen.isAhead);
   if (vote === now.id ? leader !== member : isForLeader) return undefined;
   const first =
     vote === now.id
@@ -161,12 +164,14 @@ function fallingPair(name: string, first: Entry, next: Entry): Breach | undefine
 /**
  * A majority has stored a committed entry. A follower does not show the configuration with which its leader has counted.
  * Neither does a leader that changes its voters in the same callback, because it can be the sole voter in between.
+ * The configuration of a leader that shows no state is unknown.
  */
 export function missingCopies(cluster: Cluster, member: Member, now: Shown, entry: Committed): Breach | undefined {
   const hasStored = (voter: Member | undefined): boolean => voter?.mayHaveStored(entry.index, entry.term) ?? true;
   const isJustified = ({ shown, former }: Member): boolean =>
     entry.index <= (former?.commit ?? 0) || (shown !== undefined && cluster.isMajority(shown.configuration, hasStored));
   if (now.isLeader ? isJustified(member) : [...cluster.members.values()].some(isJustified)) return undefined;
+  if (now.configuration !== undefined && cluster.mayHaveSilentLeader(now.term)) return undefined;
   const holders = onlyText(cluster.votersWith(now.configuration, hasStored));
   const text = `${member.name} commits ${entryText(entry)}, but ${holders} can have it on disk, which is no majority`;
   return { rule: "commit-without-quorum", text, nodes: [member.name], indexes: [entry.index], terms: [entry.inTerm] };
@@ -185,6 +190,9 @@ export function electableWithoutEntry(cluster: Cluster): Breach | undefined {
     if (candidate.isUnknown || shown === undefined || log.holds(entry.index, entry.term)) continue;
     const { configuration } = shown;
     if (configuration?.key !== cluster.newest?.configuration?.key || !isVoter(candidate, configuration)) continue;
+    // A leader that shows no state may have changed the voters.
+    if (configuration !== undefined && (cluster.newest?.term ?? 0) < entry.inTerm && cluster.silent.length > 0)
+      continue;
     const lastTerm = cluster.lastTermOf(candidate) ?? 0;
     const wouldVote = (voter: Member | undefined): boolean => {
       if (voter === undefined || voter.isUnknown) return false;

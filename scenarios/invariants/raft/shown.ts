@@ -98,7 +98,7 @@ function hardStateOf(fields: Fields, prefix: string): HardState {
 function countOf(value: unknown, field: string): number {
   const count = typeof value === "bigint" ? Number(value) : value;
   if (typeof count === "number" && Number.isSafeInteger(count) && count >= -1) return Math.max(0, count);
-  throw wrong(field, value, "a whole number");
+  throw wrong(field, value, "a whole number below 2^53");
 }
 
 function idOf(value: unknown, field: string): string {

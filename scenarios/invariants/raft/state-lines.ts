@@ -21,7 +21,7 @@ export const isStateLine = (line: string): boolean => marker.test(line);
 /** One for each run. */
 export class StateLines {
   readonly #watch: RaftWatch;
-  /** By node: the error for its last line, which was no JSON. The end of a process can cut a line, so only a further line proves a mistake. */
+  /** By node: the error for its last line, which was no JSON. The end of a process can cut a line, so it is a mistake only if the node goes on. */
   readonly #unreadable = new Map<string, string>();
   #hasStates = false;
 
@@ -34,6 +34,11 @@ export class StateLines {
     this.#watch.started(name, isDamaged);
   }
 
+  /** A process of that node has ended, and its output has been read. */
+  ended(name: string): void {
+    this.#unreadable.delete(name);
+  }
+
   /** @param line one for which `isStateLine` holds @throws Mistake */
   read(name: string, line: string): void {
     const earlier = this.#unreadable.get(name);
@@ -43,7 +48,7 @@ export class StateLines {
     const { index = 0, 0: found = "" } = marker.exec(line) ?? {};
     const json = line.slice(index + found.length).replace(colours, "");
     try {
-      this.#watch.note(name, stateOf(JSON.parse(json)));
+      this.#watch.note(name, stateOf(parseExactly(json)));
       this.#hasStates = true;
     } catch (thrown) {
       if (thrown instanceof Mistake) throw new Mistake(errorText(thrown.message));
@@ -55,7 +60,10 @@ export class StateLines {
     }
   }
 
+  /** @throws Mistake */
   conclude(): Conclusion {
+    const [unclosed] = this.#unreadable.values();
+    if (unclosed !== undefined) throw new Mistake(unclosed);
     if (!this.#hasStates)
       return notTested('no node has printed its state, as a line with "faultline-raft " and then JSON');
     const conclusion = this.#watch.conclude();
@@ -66,6 +74,12 @@ export class StateLines {
       : `if the server is correct, ${orderRemedy}`;
     return { ...conclusion, violations: [{ ...violation, remedy }] };
   }
+}
+
+/** An integer that a number would round, such as a 64-bit id or hash, becomes a string. @throws SyntaxError */
+function parseExactly(json: string): unknown {
+  const isRounded = (token: string): boolean => /^-?[1-9]\d*$/.test(token) && !Number.isSafeInteger(Number(token));
+  return JSON.parse(json.replace(/"(?:[^"\\]|\\.)*"?|-?\d[\d.eE+-]*/g, (it) => (isRounded(it) ? `"${it}"` : it)));
 }
 
 /** Whether the text lacks the brace that closes it. */

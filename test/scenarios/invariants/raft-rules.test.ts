@@ -5,6 +5,7 @@
 
 import { describe, expect, test } from "vitest";
 import { raft } from "../../../scenarios/drive/checks/invariants.ts";
+import { Invariants } from "../../../scenarios/invariants/invariants.ts";
 import type { RaftState } from "../../../scenarios/invariants/observed.ts";
 import { RaftWatch } from "../../../scenarios/invariants/raft/raft-watch.ts";
 
@@ -13,11 +14,12 @@ type Change = Partial<Omit<RaftState, "termAt" | "lastIndex">> & { readonly log?
 /** The node changes some fields, or something happens to it. "cut": a kill ends its callback. */
 type Step = readonly [node: number, change: Change | "restart" | "damage" | "cut"];
 
-function watchOf(steps: readonly Step[], { nodes = 3, except = "" } = {}) {
+function watchOf(steps: readonly Step[], { nodes = 3, except = "", silent = [0] } = {}) {
   const names = Array.from({ length: nodes }, (_, at) => `n${at + 1}`);
   const watch = new RaftWatch({ names, nowMs: () => 0, excepts: (rule) => rule === except });
   const states = new Map<number, Change>();
   for (const [id, change] of [...names.map((_, at): Step => [at + 1, {}]), ...steps]) {
+    if (silent.includes(id)) continue;
     if (change === "cut") watch.note(`n${id}`, undefined);
     else if (typeof change === "string") watch.started(`n${id}`, change === "damage");
     else {
@@ -299,6 +301,68 @@ test("a state without the field vote is a mistake, and so is a leader before any
   expect(note({ vote: undefined })).not.toThrow();
   expect(note({ vote: undefined, isLeader: true })).toThrow("no node has ever shown a vote");
   expect(violationOf([[1, { term: 1, isLeader: true }]], { nodes: 1 })).toBeUndefined();
+});
+
+describe("a node that shows no state", () => {
+  const viaThird: Step[] = [...elect(1, 1, 3), [1, { log: [1], commit: 1 }]];
+  const voters = (ids: number[], ...nodes: number[]) => nodes.map((node): Step => [node, { voters: ids }]);
+  const five = voters([1, 2, 3, 4, 5], 1, 2, 4, 5);
+
+  test.each<readonly [string, readonly Step[], number]>([
+    ["may have voted and stored an entry", viaThird, 3],
+    [
+      "may be the leader that another records as its vote",
+      [
+        [1, { term: 1, vote: 2 }],
+        [1, { vote: 3 }],
+      ],
+      3,
+    ],
+    ["may have committed with other voters", [...five, [1, { term: 1, vote: 3, log: [1], commit: 1 }]], 5],
+    ["may have removed a voter", [...five, [2, { term: 1, vote: 3 }], ...voters([1, 3, 4, 5], 1), [2, { term: 0 }]], 5],
+  ])("%s", (_, steps, nodes) => {
+    expect(violationOf(steps, { nodes, silent: [3] })).toBeUndefined();
+  });
+
+  test("is listed with the remedy", () => {
+    const { type, gaps = [], parts } = watchOf(viaThird, { silent: [3] }).conclude();
+    expect([type, gaps[0]?.name, gaps[0]?.reason]).toEqual([
+      "holds",
+      "raft at n3",
+      expect.stringContaining("add voters"),
+    ]);
+    expect(parts?.filter((part) => part.startsWith("raft at"))).toEqual(["raft at n1", "raft at n2"]);
+  });
+
+  test("may show its vote only after the election", () => {
+    const watch = watchOf(viaThird, { silent: [3] });
+    watch.note("n3", { id: 3, term: 1, vote: 1, isLeader: false, commit: 0, lastIndex: 1, termAt: () => 1 });
+    expect(watch.conclude()).toMatchObject({ type: "holds", gaps: [{ name: "state-differs" }] });
+  });
+
+  test("hides no rule if voters shows that it is a proxy", () => {
+    for (const [rule, steps] of Object.entries(broken))
+      expect(violationOf([...voters([1, 2, 3], 1, 2, 3), ...steps], { nodes: 4, silent: [4] })?.rule).toBe(rule);
+    expect(violationOf(committed, { nodes: 4, silent: [4] })).toBeUndefined();
+  });
+
+  test("leaves raft untested if only one node shows a state, unless that is the sole voter", () => {
+    const gaps = [{ name: "raft at n2" }, { name: "raft at n3" }];
+    expect(watchOf(viaThird, { silent: [2, 3] }).conclude()).toMatchObject({ type: "notTested", gaps });
+    expect(watchOf([...voters([1], 1), ...viaThird], { silent: [2, 3] }).conclude().type).toBe("holds");
+  });
+
+  test("is listed for the invariants of the store file too", () => {
+    const run = { names: ["n1", "n2"], nowMs: () => 0, excepts: () => false, isPaused: () => false };
+    const invariants = new Invariants({ ...run, promisesRaft: false, invariants: { any: () => true } });
+    invariants.note("n1", {});
+    invariants.check("n1");
+    const check = invariants.offers.invariants;
+    expect("conclude" in check && check.conclude()).toMatchObject({
+      type: "holds",
+      gaps: [{ name: "own-invariants at n2" }],
+    });
+  });
 });
 
 test("a callback costs a few calls of termAt, however long the log is", () => {

@@ -14,6 +14,7 @@ function conclusionOf(...steps: readonly string[]) {
   const lines = new StateLines({ names: ["n1"], nowMs: () => 0, excepts: () => false });
   for (const step of steps) {
     if (step === "restart") lines.started("n1", { isDamaged: false });
+    else if (step === "end") lines.ended("n1");
     else lines.read("n1", step);
   }
   return lines.conclude();
@@ -76,6 +77,20 @@ test.each([
   expect(conclusionOf(line)).toMatchObject({ evidence: expect.stringContaining("4 committed entries") });
 });
 
+test("integers above 2^53 are read exactly, and digits in a string stay as they are", () => {
+  const [a, b] = ["10276657743932975437", "10276657743932975438"];
+  const hashed = (hash: string) =>
+    lineOf({ terms: [[1, 3]], applied: 6, hash: 0, note: `"${a}` }).replace('"hash":0', `"hash":${hash}`);
+  expect(conclusionOf(hashed(a), "restart", hashed(`"${a}"`)).type).toBe("holds");
+  expect(conclusionOf(hashed(a), "restart", hashed(b))).toMatchObject({
+    violations: [{ rule: "state-differs", text: expect.stringContaining(b) }],
+  });
+  const votingFor = (id: string) => compacted.replace('"id":1', `"id":${a}`).replace('"vote":1', `"vote":${id}`);
+  expect(() => conclusionOf(votingFor(a), votingFor(b))).toThrow(
+    `its vote "${b}" is none of the ids ${a}`,
+  );
+});
+
 test("a line that only mentions the word stays in the log", () => {
   expect(isStateLine("started with --faultline-raft true")).toBe(false);
 });
@@ -87,6 +102,8 @@ test("the check is not tested without a line", () => {
 test("the end of a process may cut its last line, but no other line may be unreadable", () => {
   const cut = compacted.slice(0, 30);
   expect(conclusionOf(compacted, cut, "restart", compacted).type).toBe("holds");
+  expect(conclusionOf(compacted, cut, "end").type).toBe("holds");
+  expect(() => conclusionOf(compacted, cut)).toThrow("it is no JSON");
   expect(() => conclusionOf(cut, compacted)).toThrow(`it is no JSON; print one whole object on each line\n  ${cut}`);
 });
 

@@ -79,11 +79,13 @@ export class StoreCluster extends Cluster {
   }
 
   /** A failure of the file ends the run. */
-  readonly #call: StoreCall = (method, node, args, done) =>
-    this.host.call(method, node, args, (result) => {
+  readonly #call: StoreCall = (method, node, args, done, late) => {
+    const checked: typeof done = (result) => {
       if (this.host.failure !== undefined) this.#broken?.(this.host.failure);
       done(result);
-    });
+    };
+    return this.host.call(method, node, args, checked, late);
+  };
 
   /** @throws OptionError */
   async load(): Promise<void> {

@@ -38,6 +38,8 @@ export class StoreProcess {
   /** Resolves when the process accepts requests, or has ended. */
   readonly #started: Promise<unknown>;
   readonly #ended: Promise<void>;
+  /** By the id of a call that was given up: the receiver of its result, if that has a wrong type. */
+  readonly #abandoned = new Map<number, Parameters<StoreCall>[4]>();
   readonly #waiting = new Map<number, { readonly method: Method; readonly settle: (result: StoreResult) => void }>();
   readonly #blocks = new BlockWatch(() => this.#tell("ping"));
   /** Ends the messages that point to the file's output. */
@@ -109,7 +111,7 @@ export class StoreProcess {
       if (this.#waiting.has(id)) this.#tell({ abandon: id });
       this.#waiting.get(id)?.settle(failure(method, message));
     };
-    return { result, cancel };
+    return { id, result, cancel };
   }
 
   /** The time limit begins when the process has started. The result never rejects. */
@@ -137,10 +139,13 @@ export class StoreProcess {
   }
 
   /** For the pure code that calls a store. */
-  readonly call: StoreCall = (method, node, args, done) => {
-    const { result, cancel } = this.#send(method, [node, ...args]);
+  readonly call: StoreCall = (method, node, args, done, late) => {
+    const { id, result, cancel } = this.#send(method, [node, ...args]);
     void result.then(done as (result: StoreResult) => void);
-    return () => cancel();
+    return () => {
+      if (late !== undefined && this.#waiting.has(id)) this.#abandoned.set(id, late);
+      cancel();
+    };
   };
 
   /** Call it after reading `failure`, because it ends the process. */
@@ -160,7 +165,12 @@ export class StoreProcess {
     } else if ("mistake" in message) {
       const isFinding = message.mistake.isWrongResult && this.#pings !== undefined;
       if (!isFinding) this.#failure ??= new OptionError(errorText(message.mistake, this.file));
-    } else if ("result" in message) this.#waiting.get(message.id)?.settle(message.result);
+    } else if ("result" in message) {
+      const { id, result } = message;
+      this.#waiting.get(id)?.settle(result);
+      if ("error" in result && result.error.isWrongResult) this.#abandoned.get(id)?.(result.error);
+      this.#abandoned.delete(id);
+    }
   }
 
   #tell(request: HostRequest): void {

@@ -66,15 +66,28 @@ export class StoreNode extends GuestNode {
     return wasPaused;
   }
 
+  override kill(how: { readonly powerLoss: boolean }): string | undefined {
+    const loss = super.kill(how);
+    this.#parts.states?.ended?.(this.name);
+    return loss;
+  }
+
   protected launch(options: Launch): GuestProcess {
     const { programs, commands, logs = [], states } = this.#parts;
     states?.started(this.name, this.times);
     const onLine: Launch["onLine"] = (line, processId) => {
       if (!states?.takeLine(this.name, line)) options.onLine(line, processId);
     };
+    const ending =
+      (tell: Launch["onExit"] | undefined): Launch["onExit"] =>
+      (exit) => {
+        states?.ended?.(this.name);
+        tell?.(exit);
+      };
+    const listeners = { onLine, onExit: ending(options.onExit), onProcessExit: ending(options.onProcessExit) };
     const matchers = logs.map((pattern) => matcherOf(posix.join(dataDirectory, pattern)));
     const isLogFile = (path: string): boolean => matchers.some((matcher) => matcher.test(path));
-    const guest = startCommands(programs, commands, { ...options, onLine, isLogFile, giveUp: this.stage.giveUp });
+    const guest = startCommands(programs, commands, { ...options, ...listeners, isLogFile, giveUp: this.stage.giveUp });
     if (guest instanceof NativeGuest) this.#hostFiles.push(guest.kernel.files.host);
     return guest;
   }

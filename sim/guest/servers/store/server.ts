@@ -60,13 +60,14 @@ export class GuestStore extends StoreServer implements GuestServer {
       return node === undefined ? [] : new StoreNode(stage, planned, { ...node, stopMs: facts.limits?.stopMs, states });
     });
     const slowCallsMs: number[] = [];
-    const timedCall: StoreCall = (method, node, args, done) => {
+    const timedCall: StoreCall = (method, node, args, done, late) => {
       const beganMs = timeline.nowMs;
-      return call(method, node, args, (result) => {
+      const timed: typeof done = (result) => {
         const tookMs = Math.ceil(timeline.nowMs - beganMs);
         if ("value" in result && tookMs > callMsOf(facts.limits)) slowCallsMs.push(tookMs);
         done(result);
-      });
+      };
+      return call(method, node, args, timed, late);
     };
     super(facts, {
       ...{

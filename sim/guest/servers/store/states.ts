@@ -2,6 +2,7 @@
  * Joins the states that the nodes of a store show with the promise `raft` and the invariants of its file.
  */
 
+import { notTested } from "../../../../scenarios/drive/checks/conclusion.ts";
 import type { Server } from "../../../../scenarios/drive/server.ts";
 import { Invariants } from "../../../../scenarios/invariants/invariants.ts";
 import { Mistake } from "../../../../scenarios/invariants/mistake.ts";
@@ -28,6 +29,8 @@ interface Surroundings {
 export interface NodeStates {
   readonly checks: Partial<Server["states"]>;
   started(name: string, times: { readonly isDamaged: boolean }): void;
+  /** A process of that node has ended. */
+  ended?(name: string): void;
   /** Returns whether that line of the node's output was a state. */
   takeLine(name: string, line: string): boolean;
 }
@@ -60,17 +63,21 @@ export function printedStatesOf(store: Store, surroundings: Surroundings): NodeS
   const run = watchedRunOf(store, stage);
   if (!store.promises.includes("raft") || run.excepts("raft")) return undefined;
   const lines = new StateLines(run);
+  const unlessMistaken = <Result>(work: () => Result): Result | undefined => {
+    try {
+      return work();
+    } catch (thrown) {
+      if (!(thrown instanceof Mistake)) throw thrown;
+      return void fail(`${file.name}: ${thrown.message}`);
+    }
+  };
   return {
-    checks: { raft: lines },
+    checks: { raft: { conclude: () => unlessMistaken(() => lines.conclude()) ?? notTested("a state line is wrong") } },
+    ended: (name) => lines.ended(name),
     started: (name, times) => lines.started(name, times),
     takeLine(name, line) {
       if (!isStateLine(line)) return false;
-      try {
-        if (!isOver(surroundings)) lines.read(name, line);
-      } catch (thrown) {
-        if (!(thrown instanceof Mistake)) throw thrown;
-        fail(`${file.name}: ${thrown.message}`);
-      }
+      if (!isOver(surroundings)) unlessMistaken(() => lines.read(name, line));
       return true;
     },
   };

@@ -72,7 +72,9 @@ export class StoreRun {
       await this.#requireLiveClient(world);
       if (world.run.isComplete) requireStates(this.#sandbox.scripts.observation, this.#store.script);
       if (this.#printed.length > 0) options.onPrinted?.(this.#printed);
-      return look(world);
+      const result = look(world);
+      if (this.#failure !== undefined) throw new BuildError(this.#failure);
+      return result;
     } catch (error) {
       if (!(error instanceof BuildError) || this.#printed.length === 0) throw error;
       const lines = this.#printed.join("\n").split("\n").slice(-printedLines.inError);

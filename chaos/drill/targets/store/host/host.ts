@@ -76,7 +76,13 @@ function handle(request: HostRequest): void {
         (outcome) => answer("value" in outcome ? outcome : { error: errorOf(method, outcome.thrown) }),
       );
     } else if (calls === undefined) answer({ error: plainError(method, "the file is not loaded") });
-    else running.set(id, calls.call(method, Number(args[0]), args.slice(1) as ArgsOf<StoreMethod>, answer));
+    else {
+      const given = args.slice(1) as ArgsOf<StoreMethod>;
+      running.set(
+        id,
+        calls.call(method, Number(args[0]), given, answer, (error) => answer({ error })),
+      );
+    }
   }
 }
 

@@ -1,0 +1,39 @@
+/*
+ * The check `result-types`, for results that arrive after their calls were given up, and its name in `except`.
+ */
+
+import { expect, test } from "vitest";
+import { contractFields } from "../../scenarios/store/contract.ts";
+import type { Store } from "../../scenarios/store/store.ts";
+import { type CallWorld, StoreCalls } from "../../scenarios/store/store-calls.ts";
+import { WrongResults } from "../../scenarios/store/wrong-results.ts";
+
+/** A read is given up, and then returns that value. */
+function rulesAfterLate(value: unknown, more: Pick<Store, "close"> = {}): string[] {
+  const store: Store = Object({ connect: () => ({}), read: () => value, ...more });
+  const pending: (() => void)[] = [];
+  const settle: CallWorld["settle"] = (work, done) => void pending.push(() => done({ value: work() }));
+  const node = { name: "n1", id: 1, host: "", ports: {}, directory: "" };
+  const wrong = new WrongResults("store.ts");
+  wrong.begin(() => 0);
+  const call = wrong.watching(new StoreCalls(store, [node], { settle, failed: () => undefined }).call, ["n1"]);
+  const cancel = call("read", 0, ["k"], () => expect.unreachable("the call was given up"));
+  pending.shift()?.();
+  cancel();
+  for (const step of pending) step();
+  return wrong.checks([]).flatMap(({ violations }) => violations.map(({ rule }) => rule));
+}
+
+test("a late result of a wrong type is a finding, unless closing the client can have caused it", () => {
+  expect(rulesAfterLate(7)).toEqual(["wrong-result-type"]);
+  expect(rulesAfterLate("a")).toEqual([]);
+  expect(rulesAfterLate(7, { close: () => undefined })).toEqual([]);
+});
+
+test.each([
+  ["result-types", "no other check can judge"],
+  ["exercises", "another kind of target"],
+  ["run-complete", "about the run itself"],
+])("except refuses the check %s with its reason", (name, reason) => {
+  expect(contractFields["except"]?.({ [name]: "known" }, "except")?.problem).toContain(reason);
+});
