@@ -73,5 +73,6 @@ test("the promise raft holds in random runs of the core", () => {
   const seeds = Array.from({ length: 200 }, (_, at) => at + 1);
   const runs = seeds.map((seed) => ({ seed, ...conclusionOf(seed) }));
   expect(runs.filter(({ type }) => type === "violated").slice(0, 3)).toEqual([]);
-  expect(runs.filter(({ parts }) => parts?.length === 3).length).toBeGreaterThan(seeds.length / 2);
+  const wanted = ["state-differs", "raft's elections", "raft's log"];
+  expect(runs.filter(({ parts }) => wanted.every((part) => parts?.includes(part))).length).toBeGreaterThan(seeds.length / 2);
 });
