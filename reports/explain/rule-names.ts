@@ -27,7 +27,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
     commit-without-quorum committed-entry-removed electable-without-entry leader-incomplete log-term-fell`,
   "a member that lost data can spread the loss": `loss-unnoticed doubt-ignored check-ended-early counted-during-recovery
     recovered-early evidence-withheld incarnation-fell incarnation-repeated later-incarnation-ignored
-    message-ignored`,
+    message-ignored own-entries-kept diverged-member-started`,
   "data appeared that no client wrote": "set-unexpected unwritten-value",
   "the revision rose without a client's write": "revision-without-author revision-beyond-writes",
   "a write took effect twice": "set-duplicate committed-twice",

@@ -31,7 +31,7 @@ test.for<[string, (line: number) => string]>([
     "twins.py",
     (line) => `Traceback (most recent call last):\n  File "/ci/twins.py", line ${line}, in load\nAssertionError`,
   ],
-  ["twins.js", (line) => `TypeError: x is not a function\n    at load (/ci/twins.js:${line}:9)`],
+  ["twin-lines.js", (line) => `TypeError: x is not a function\n    at load (/ci/twin-lines.js:${line}:9)`],
 ])("of two equal lines in %s, only the accepted one is excused, wherever an edit moves it", ([file, logOf]) => {
   const source = "open(index)\nrequire(ok)\nopen(log)\nrequire(ok)\n";
   const path = temporaryFolder({ [`src/${file}`]: source });

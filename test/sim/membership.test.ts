@@ -108,7 +108,8 @@ describe("a member that stops because it was removed", () => {
       faults: [{ atMs: 0, fault: { fault: "disarmAlarms" } }],
       phases: { ...plan.phases, safetyMs: 8_000 },
     });
-    world.run(5_000);
+    // A member refuses a removal until its connections have been stable for 5 s.
+    world.run(5_500);
     return world;
   }
 
