@@ -1,6 +1,6 @@
 /*
  * Records since when a cluster is calm: all members run without a fault and follow one leader, which neither transfers
- * its leadership nor sends a snapshot. A calm cluster loses no message and no reply.
+ * its leadership nor sends a snapshot, and no proposal arrives too late. A calm cluster loses no message and no reply.
  */
 import { type Input, type Member, type MemberId, type Output, Raft } from "../../core/index.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
@@ -10,6 +10,8 @@ export class Calm {
   /** The members that lacked a leader, or transferred their leadership, after their last step. */
   readonly #unsettled = new Set<MemberId>();
   readonly #lostLinks = new Set<string>();
+  /** The highest number of a forwarded proposal that has arrived, by receiver, sender and incarnation. */
+  readonly #sequences = new Map<string, number>();
   #isPartitioned = false;
   #term = 0;
   #disturbedMs = 0;
@@ -39,6 +41,22 @@ export class Calm {
     }
     if (raft.term !== this.#term || outputs.some(isSnapshotChunk)) this.#disturbedMs = nowMs;
     this.#term = raft.term;
+  }
+
+  /** A leader takes a proposal for a duplicate if it arrives after one whose number is higher by `window` or more. */
+  noteProposals(
+    inputs: readonly Input[],
+    { window, nowMs }: { readonly window: number; readonly nowMs: number },
+  ): void {
+    for (const input of inputs) {
+      if (input.type !== "peerMessage") continue;
+      const { message } = input;
+      if (message.type !== "propose" && message.type !== "proposeConfiguration") continue;
+      const path = `${message.to} ${message.from} ${message.incarnation}`;
+      const highest = Math.max(this.#sequences.get(path) ?? 0, message.sequence);
+      this.#sequences.set(path, highest);
+      if (message.sequence <= highest - window) this.#disturbedMs = nowMs;
+    }
   }
 }
 

@@ -80,6 +80,7 @@ export class ServerCluster extends World {
     const member = this.#starts.members.get(host.name);
     if (member === undefined) return;
     this.#calm.noteStep(member, inputs, outputs, this.nowMs);
+    this.#calm.noteProposals(inputs, { window: host.config.thresholdMax, nowMs: this.nowMs });
     this.onStep({ host, member, sole, outputs });
   }
 
