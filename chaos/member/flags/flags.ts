@@ -17,6 +17,7 @@ import { type FlagName, type FlagRow, flagTable, formerFlags } from "./flag-tabl
 import { type ClusterEntry, initialClusterOf } from "./initial-cluster.ts";
 import { logRotationOf } from "./log-rotation-config.ts";
 import { readMaintenanceFlags } from "./maintenance-flags.ts";
+import { rangeErrorOf } from "./setting-flags.ts";
 import { checkSchemes, flagsWithoutEffect, type TlsOptions, tlsOptionsOf } from "./tls-flags.ts";
 import { readTokenOptions, type TokenOptions } from "./token-options.ts";
 import { advertisedUrls, type ListenAddress, listenAddresses, listOf } from "./urls.ts";
@@ -201,7 +202,7 @@ function interpret(given: Given): MemberFlags {
   if (trustsDataDirectory && config.distrustDisk)
     refuse("--trust-data-dir contradicts --distrust-data-dir; give only one");
   const wrong = checkMemberConfig(config);
-  if (wrong !== undefined) refuse(`a flag is out of range: ${wrong}`);
+  if (wrong !== undefined) refuse(rangeErrorOf(wrong));
   const logLevel = text("log-level");
   if (!isLogLevel(logLevel)) return refuse(`unrecognized level: "${logLevel}"`);
   checkOldStore(text("v2-deprecation"));

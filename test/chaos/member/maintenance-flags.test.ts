@@ -98,3 +98,10 @@ test("consistency checks are off by default", () => {
     on,
   );
 });
+
+test.each(["snapshot-catchup-bytes", "snapshot-count", "wal-segment-bytes", "compaction-batch-limit"])(
+  "a value of --%s that is out of range is refused under the name of the flag",
+  (flag) => {
+    expect(refusal(`--${flag}=100000000000000`)).toMatch(new RegExp(`^--${flag} is out of range: `));
+  },
+);
