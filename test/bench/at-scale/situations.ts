@@ -159,6 +159,7 @@ async function observed<Result>(
     { unit: "CPU ms, longest stall", value: probed.stallMs },
     { unit: "ms, slowest write", value: written.slowestMs },
     { unit: "failed writes", value: written.failed },
+    { unit: "writes left out while 256 waited", value: written.leftOut },
     { unit: "changes of term", value: (await termOf(cluster)) - raftTerm },
     { unit: "anonymous MB of the leader", value: probed.anonymousMb },
     { unit: "resident MB of the leader", value: probed.residentMb },

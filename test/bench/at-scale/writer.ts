@@ -14,6 +14,8 @@ export interface Writes {
 export interface Written {
   slowestMs: number;
   failed: number;
+  /** Due writes that were not sent, because too many were waiting. */
+  leftOut: number;
 }
 
 /** While so many writes wait, the writes that are due are left out. */
@@ -26,7 +28,7 @@ export async function underWrites<Result>(
   body: () => Promise<Result>,
 ): Promise<[Written, Result]> {
   const client = new BenchClient(server.clientPort);
-  const written: Written = { slowestMs: 0, failed: 0 };
+  const written: Written = { slowestMs: 0, failed: 0, leftOut: 0 };
   const reasons = new Set<string>();
   const waiting = new Set<Promise<void>>();
   const write = async (number: number): Promise<void> => {
@@ -45,6 +47,7 @@ export async function underWrites<Result>(
       const call: Promise<void> = write(next).then(() => void waiting.delete(call));
       waiting.add(call);
     }
+    written.leftOut += due - next;
     next = due;
   }, 10);
   try {
