@@ -4,7 +4,6 @@
  */
 
 import { type CheckResult, resultOf, type Violation } from "../check/verdict.ts";
-import { shortened } from "../drive/logs/crash-log.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import type { StoreCall } from "./store-calls.ts";
 import type { StoreError } from "./store-error.ts";
@@ -66,7 +65,7 @@ function violationOf(
   const message = `${error.in}: ${error.message}`;
   // The history lacks the calls of the checks, such as `isLeader`.
   const end = history.find((it) => it.type === "return" && it.outcome === "unknown" && it.error === message);
-  const call = shortened(`${error.in}(${args.map((it) => JSON.stringify(it) ?? "undefined").join(", ")})`);
+  const call = `${error.in}(${args.map(argumentText).join(", ")})`;
   return {
     rule: "wrong-result-type",
     text: `${call} at ${node} has a result of a wrong type: ${error.message}`,
@@ -75,3 +74,11 @@ function violationOf(
     remedy: `either the server has answered wrongly, or ${error.in} in ${file} does not handle this answer; if the answer means that the call has failed, throw an Error`,
   };
 }
+
+const textLengthMax = 40;
+
+/** Cuts each text before it is quoted, because a report needs both quotation marks to find the end of a value. */
+const argumentText = (argument: unknown): string =>
+  JSON.stringify(argument, (_key, value: unknown) =>
+    typeof value === "string" && value.length > textLengthMax ? `${value.slice(0, textLengthMax)}…` : value,
+  ) ?? "undefined";

@@ -3,13 +3,14 @@
  */
 
 import { expect, test } from "vitest";
+import type { Violation } from "../../scenarios/check/verdict.ts";
 import { contractFields } from "../../scenarios/store/contract.ts";
 import type { Store } from "../../scenarios/store/store.ts";
 import { type CallWorld, StoreCalls } from "../../scenarios/store/store-calls.ts";
 import { WrongResults } from "../../scenarios/store/wrong-results.ts";
 
 /** A read is given up, and then returns that value. */
-function rulesAfterLate(value: unknown, more: Pick<Store, "close"> = {}): string[] {
+function violationsAfterLate(value: unknown, more: Pick<Store, "close"> = {}, key = "k"): Violation[] {
   const store: Store = Object({ connect: () => ({}), read: () => value, ...more });
   const pending: (() => void)[] = [];
   const settle: CallWorld["settle"] = (work, done) => void pending.push(() => done({ value: work() }));
@@ -17,12 +18,20 @@ function rulesAfterLate(value: unknown, more: Pick<Store, "close"> = {}): string
   const wrong = new WrongResults("store.ts");
   wrong.begin(() => 0);
   const call = wrong.watching(new StoreCalls(store, [node], { settle, failed: () => undefined }).call, ["n1"]);
-  const cancel = call("read", 0, ["k"], () => expect.unreachable("the call was given up"));
+  const cancel = call("read", 0, [key], () => expect.unreachable("the call was given up"));
   pending.shift()?.();
   cancel();
   for (const step of pending) step();
-  return wrong.checks([]).flatMap(({ violations }) => violations.map(({ rule }) => rule));
+  return wrong.checks([]).flatMap(({ violations }) => violations);
 }
+
+const rulesAfterLate = (value: unknown, more: Pick<Store, "close"> = {}): string[] =>
+  violationsAfterLate(value, more).map(({ rule }) => rule);
+
+test("a long argument is cut inside its quotation marks", () => {
+  const [violation] = violationsAfterLate(7, {}, "k".repeat(1_000));
+  expect(violation?.text).toMatch(/^read\("k{40}…"\) at n1 has a result of a wrong type/);
+});
 
 test("a late result of a wrong type is a finding, unless closing the client can have caused it", () => {
   expect(rulesAfterLate(7)).toEqual(["wrong-result-type"]);
