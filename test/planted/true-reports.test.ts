@@ -8,7 +8,8 @@ import { readBugs } from "./command/planted-bugs.ts";
 import { loadSources } from "./load-sources.ts";
 
 const bugs = readBugs();
-const seedsMax = 10;
+/** Without invariants, the rarest of these bugs shows in about one seed of five. */
+const seedsMax = 30;
 
 // Without invariants, a run goes on until its clients see the harm.
 test.for([

@@ -49,7 +49,7 @@ test("a watch with a small window reports each reply that it read, and gets ever
 });
 
 test("a cluster that reaches its quota gets free space before the end of the run", () => {
-  const config = { quotaBytes: 28 * 1_024, autoCompactionRevisions: 50, autoCompactionCheckMs: 1_000 };
+  const config = { quotaBytes: 28 * 1_024, autoCompactionRevisions: 50, autoCompactionCheckMs: 2_000 };
   // Without this, deletes of clients would free space.
   const grows = new Set(["put", "range"]);
   const { verdict, checks, history } = runQuietly(config, 10_000, ({ operation }) => grows.has(operation.op));
