@@ -16,5 +16,5 @@ export function fail(rule: string, member: Named, text: string): never {
 /** The run has reached a documented limit of recovery, so no rule applies to the rest of it. */
 export class LimitReached extends Error {}
 
-/** A limit at which the cluster makes no progress. All steps were checked, and none has lost a write or a vote. */
+/** A limit at which the cluster makes no progress. All steps were checked, and some disk holds every committed entry. */
 export class Blocked extends LimitReached {}

@@ -75,10 +75,19 @@ function checkReportedLogs(members: readonly Member[], voterIds: readonly Member
     throw new LimitReached("a majority has lost state, and a log that one of them had reported exists nowhere");
 }
 
+/** A disk with the last committed entry has all others. The later entries of a restored sole voter are its own. */
+function holdsCommitted({ disk, ownHistory }: Member, { state, committedTerms }: History): boolean {
+  return state.index <= (ownHistory?.restoredIndex ?? state.index) && disk.holds(state.index, committedTerms[state.index]);
+}
+
 /** Checks a cluster that makes no progress. */
 export function checkRecoveryIsPossible(members: readonly Member[], history: History): void {
+  const blocked = (reason: string): LimitReached =>
+    members.some((member) => holdsCommitted(member, history))
+      ? new Blocked(reason)
+      : new LimitReached(`${reason}, and a committed entry is on no disk`);
   if (!hasQuorum(history.state.configuration, (id) => !history.of(id).member.hasDiverged))
-    throw new Blocked("no quorum exists without a member that refuses to start");
+    throw blocked("no quorum exists without a member that refuses to start");
   const isWaiting = ({ mayLackState, isOnlyInDoubt }: Member): boolean => mayLackState || isOnlyInDoubt;
   if (!members.some(isWaiting)) return;
   const hasDoubts = members.some(({ isOnlyInDoubt }) => isOnlyInDoubt);
@@ -106,13 +115,13 @@ export function checkRecoveryIsPossible(members: readonly Member[], history: His
       return isSilent(id) || hasKnownLoss(member) || (member.isOnlyInDoubt && !canRecover);
     };
     if (hasMajority(configuration.voters, isMissing) || hasMajority(configuration.outgoing, isMissing))
-      throw new Blocked("too few voters can register a recovering member");
+      throw blocked("too few voters can register a recovering member");
   }
   const { configuration, voted } = history.state;
   checkReportedLogs(members, configuration.voters);
   const intact = members.filter((one) => isVoter(configuration, one.id) && !isSilent(one.id) && !hasKnownLoss(one));
   if (intact.every(({ state }) => state.index < history.configurationIndex))
-    throw new Blocked("no voter with intact state has applied the last membership change");
+    throw blocked("no voter with intact state has applied the last membership change");
   for (const {
     id,
     name,
@@ -120,6 +129,6 @@ export function checkRecoveryIsPossible(members: readonly Member[], history: His
   } of members) {
     if (!voted.includes(id) || isVoter(configuration, id)) continue;
     if (intact.every(({ disk }) => isBehind(logEndOf(disk.log), logEndOf(log))))
-      throw new Blocked(`only the former voter ${name} has entries that may be committed`);
+      throw blocked(`only the former voter ${name} has entries that may be committed`);
   }
 }
