@@ -24,13 +24,13 @@ import { readFlags } from "../member/flags/flags.ts";
 import { openLog } from "../member/log/log.ts";
 import { BackendError } from "../member/start-error.ts";
 import { addCompletionVerb } from "./completion.ts";
-import { divergedWritesOf } from "./diverged-writes.ts";
 import { addVersionVerb, runTool } from "./etcdctl/arguments.ts";
 import { timeMs } from "./etcdctl/global-flags.ts";
 import { printAs, tableText } from "./etcdctl/print.ts";
 import { CtlError, ctlExit } from "./failure.ts";
 import { locate } from "./inspect/source.ts";
 import { addInspectVerbs } from "./inspect/verbs.ts";
+import { loggedWritesOf } from "./logged-writes.ts";
 import { openSnapshot } from "./open-snapshot.ts";
 import { ProtoError } from "./proto-fields.ts";
 import { restore } from "./restore.ts";
@@ -190,6 +190,7 @@ interface RestoreFlags {
   readonly initialClusterToken: string;
   readonly initialAdvertisePeerUrls: string;
   readonly skipHashCheck?: boolean;
+  readonly applyLog?: boolean;
   readonly bumpRevision: number;
   readonly markCompacted?: boolean;
 }
@@ -208,6 +209,7 @@ function addRestore(snapshot: Command): void {
     .option("--initial-cluster-token <token>", "token of the new cluster", "etcd-cluster")
     .option("--initial-advertise-peer-urls <urls>", "peer URLs of this member", "http://localhost:2380")
     .option("--skip-hash-check", "accept a source without a hash: a data directory, or a copy of a db file")
+    .option("--apply-log", "also restore the writes that only the log of a data directory has, acknowledged or not")
     .option("--bump-revision <n>", "increase the revision by this number", wholeNumber({ min: 0, max: 2 ** 52 }), 0)
     .option("--mark-compacted", "mark all revisions up to the new one as compacted; requires --bump-revision")
     .option("--initial-memory-map-size <bytes>", "accepted for compatibility; has no effect")
@@ -243,7 +245,8 @@ async function restoreFile(path: string, flags: RestoreFlags): Promise<void> {
     if (isWithin(path, join(dataDirectory, stagingNames.restore)))
       throw new SnapshotError(`${path} is a part of an interrupted restore; give the snapshot file`);
     if (flags.skipHashCheck !== true) file.checkHash();
-    const logged = divergedWritesOf(source, file.database);
+    const { logged, warning } = loggedWritesOf(source, file.database, flags.applyLog === true);
+    if (warning !== undefined) log.warn("the restored member may lack acknowledged writes", { reason: warning });
     await restore(file.database, { flags: read.flags, bumpRevisions: bump === 0 ? undefined : bump, logged });
   } finally {
     file.close();
