@@ -17,6 +17,8 @@ export const exitCodeOf: { readonly [Kind in StopReason["kind"]]: number } = {
   invariant: exitCodes.broken,
   inconsistent: exitCodes.broken,
   diverged: exitCodes.broken,
+  // The supervisor must not start it again.
+  divergedUnrecorded: exitCodes.disk,
   rolledBack: exitCodes.broken,
   removed: exitCodes.asked,
 };
@@ -27,6 +29,7 @@ export const stopTexts: { readonly [Kind in StopReason["kind"]]: string } = {
   invariant: "panic",
   inconsistent: "panic",
   diverged: "the history of this member differs from its cluster's",
+  divergedUnrecorded: "the history of this member differs from its cluster's, and that could not be recorded",
   rolledBack: "a running member was rolled back",
   removed: "the member was removed",
 };

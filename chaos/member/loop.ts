@@ -67,7 +67,7 @@ export interface LoopOptions {
  * inconsistency.
  */
 export interface StopReason {
-  readonly kind: "disk" | "listener" | "invariant" | StopCause;
+  readonly kind: "disk" | "listener" | "invariant" | "divergedUnrecorded" | StopCause;
   readonly text: string;
 }
 

@@ -74,7 +74,6 @@ export class MemberProcess {
   readonly ended: Promise<number | "again">;
   readonly #start: ProcessStart;
   readonly #member: Member;
-  readonly #identity: StoredIdentity;
   readonly #clock: MemberClock;
   readonly #passwords: Passwords;
   readonly #callBridge: CallBridge;
@@ -133,7 +132,6 @@ export class MemberProcess {
   private constructor(start: ProcessStart, core: StartedCore) {
     this.#start = start;
     this.#member = core.member;
-    this.#identity = core.identity;
     this.#clock = core.clock;
     this.ended = new Promise((resolve) => {
       this.#end = resolve;
@@ -497,17 +495,25 @@ export class MemberProcess {
 
   /** Makes the reason durable, so that no later start replaces the data. Returns the reason to report. */
   #recordDivergence(reason: StopReason): StopReason {
+    const changes = { history: { divergence: reason.text } };
     try {
-      this.#storeIdentity({ history: { ...this.#identity.history, divergence: reason.text } });
+      try {
+        this.#storeIdentity(changes);
+      } catch {
+        // The disk may be full. Any other failure happens again, and is reported then.
+        this.#start.directory.reserve.release();
+        this.#storeIdentity(changes);
+      }
       return reason;
     } catch (error) {
       const failure = `the divergence could not be recorded (${messageOf(error)}), so nothing prevents the next start: do not start this member again`;
-      return { kind: "disk", text: `${failure}; ${reason.text}` };
+      return { kind: "divergedUnrecorded", text: `${failure}; ${reason.text}` };
     }
   }
 
   #storeIdentity(changes: Partial<StoredIdentity>): void {
-    writeIdentity(join(this.#start.flags.dataDirectory, "member"), { ...this.#identity, ...changes });
+    const { flags, directory } = this.#start;
+    writeIdentity(join(flags.dataDirectory, "member"), { ...directory.identity, ...changes });
   }
 
   /** @returns the exit code */

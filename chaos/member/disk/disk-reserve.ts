@@ -66,7 +66,7 @@ export class DiskReserve {
     this.#isReserved = found?.isFile() === true && found.size >= this.#reserveBytes;
     if (this.#freeBytes() < this.#lowBytes) {
       this.#isFull = true;
-      this.#releaseReserve();
+      this.release();
     } else this.#reserve();
   }
 
@@ -110,7 +110,7 @@ export class DiskReserve {
 
   /** Frees the reserve for the log, unless it is free already. */
   takeReserve(): void {
-    this.#releaseReserve();
+    this.release();
     this.#noteFull();
   }
 
@@ -161,7 +161,8 @@ export class DiskReserve {
     return this.#isReserved;
   }
 
-  #releaseReserve(): void {
+  /** Frees the reserve, and does not notify the owner. */
+  release(): void {
     rmSync(this.#file, { force: true });
     this.#isReserved = false;
   }
