@@ -12,7 +12,7 @@ import { hexOf, type MemberId } from "./ids.ts";
 import type { MemberOptions } from "./member/modules.ts";
 import { Member } from "./member.ts";
 import type { Output } from "./output.ts";
-import { type HistoryRecord, recordAtStart, refusalOfStart } from "./raft/recovery/history-record.ts";
+import { refusalOfStart } from "./raft/recovery/history-record.ts";
 import type { MemberRecord } from "./request.ts";
 import { versionOf } from "./server/member-identity.ts";
 import type { DoubtfulBytes, LogSegment } from "./storage/log-store.ts";
@@ -38,8 +38,6 @@ export type MemberStarted =
        * output.
        */
       readonly doubtful: readonly DoubtfulBytes[];
-      /** Store it before any output, unless it is the object that was given. */
-      readonly history: HistoryRecord;
     }
   /**
    * The member cannot start from this disk. The reason names what is wrong, where, and the remedy. Nothing was changed.
@@ -50,8 +48,7 @@ export type MemberStarted =
 export function startMember(start: MemberStart): MemberStarted {
   const wrong = checkMemberConfig(start.config);
   if (wrong !== undefined) return { ok: false, reason: `configuration: ${wrong}` };
-  const { history: stored = {} } = start;
-  const refusal = refusalOfStart(stored);
+  const refusal = refusalOfStart(start.history ?? {});
   if (refusal !== undefined) return { ok: false, reason: refusal };
   const machine = new StateMachine({ backend: start.backend, config: start.config, bootstrapMembers: start.members });
   const own = releaseOf(versionOf(start.identity));
@@ -88,9 +85,7 @@ export function startMember(start: MemberStart): MemberStarted {
       : opened;
   if (!log.ok) return log;
   reached("membership/started-in-joint-configuration", configuration.outgoing.length > 0);
-  const isSoleVoter = !configuration.voters.some(isVoterElsewhere);
-  const history = recordAtStart(stored, { evidence: start.disk, term: opened.hardState.term, isSoleVoter });
-  return { ok: true, ...Member.start({ ...start, history }, machine, log), doubtful: log.doubtful, history };
+  return { ok: true, ...Member.start(start, machine, log), doubtful: log.doubtful };
 }
 
 /**

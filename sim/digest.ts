@@ -103,7 +103,8 @@ export class Digest implements FieldVisitor {
     this.#ids(learners);
   }
 
-  registrations(registrations: readonly Registration[]): void {
+  registrations(registrations: readonly Registration[], soleIncarnations?: readonly number[]): void {
+    if (soleIncarnations !== undefined) for (const incarnation of soleIncarnations) this.add(incarnation);
     this.#mix(registrations.length);
     for (const { memberId, incarnation } of registrations) {
       this.id("member", memberId);

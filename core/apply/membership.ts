@@ -5,21 +5,23 @@
  * through the log before it serves clients.
  *
  * Stored form: key = hex id, value = etcd's JSON. Its id is a plain number that JSON.parse would round, so it is
- * written by hand and read from the key. `wasVoter` is not etcd's, because etcd has no demotion. Source: etcd v3 API,
- * Cluster; etcd's backend contents, bucket members.
+ * written by hand and read from the key. `wasVoter` is not etcd's, because etcd has no demotion. Neither is
+ * `soleTerms`, which is stored here because a restore from a snapshot drops this bucket. Source: etcd v3 API, Cluster;
+ * etcd's backend contents, bucket members.
  */
 
 import { assert, unreachable } from "../assert.ts";
 import { utf8Decode, utf8Encode } from "../bytes/bytes.ts";
 import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
-import { compareIds, hexOf, type MemberId, memberIdOf } from "../ids.ts";
+import { compareIds, hexOf, type MemberId, memberIdOf, type Term, termOf } from "../ids.ts";
 import type { Backend } from "../ports.ts";
 import { isSameList } from "../raft/cluster-configuration.ts";
 import type { Configuration } from "../raft/message.ts";
+import { type SoleTerm, withSoleTerm } from "../raft/recovery/sole-terms.ts";
 import type { Answer, MemberRecord } from "../request.ts";
 import { withFields } from "../with-fields.ts";
-import type { ConfigurationRequest, ReconfigureCommand } from "./command.ts";
+import type { ConfigurationRequest, ProposalId, ReconfigureCommand } from "./command.ts";
 import { afterChange, decodeJoint, encodeJoint, type Joint, jointKey, refusalOfReconfigure } from "./joint.ts";
 
 type Storage = Pick<Backend, "scan" | "get" | "put" | "delete">;
@@ -31,6 +33,7 @@ export class Membership {
   /** In id order. */
   #known: readonly MemberRecord[] = [];
   readonly #removed = new Set<MemberId>();
+  readonly #soleTerms = new Map<MemberId, readonly SoleTerm[]>();
   /** Set while the old and the new voters decide together. */
   #joint: Joint | undefined;
 
@@ -41,8 +44,11 @@ export class Membership {
 
   reload(): void {
     const records: MemberRecord[] = [];
+    this.#soleTerms.clear();
     this.#backend.scan("members", { from: new Uint8Array(1), to: undefined }, (key, value) => {
-      records.push(decodeMember(key, value));
+      const { record, soleTerms } = decodeMember(key, value);
+      records.push(record);
+      this.#soleTerms.set(record.memberId, soleTerms);
       return true;
     });
     this.#known = records.sort(compareMembers);
@@ -90,6 +96,28 @@ export class Membership {
 
   get(memberId: MemberId): MemberRecord | undefined {
     return this.#known.find((record) => record.memberId === memberId);
+  }
+
+  /** The last terms in which that member was the sole voter, oldest first. */
+  soleTermsOf(memberId: MemberId): readonly SoleTerm[] {
+    return this.#soleTerms.get(memberId) ?? [];
+  }
+
+  /** Records the term of an applied command, if the sole voter has proposed it. */
+  noteProposal({ origin, incarnation }: ProposalId, term: Term): void {
+    let voter: MemberRecord | undefined;
+    for (const record of this.#known) {
+      if (record.isLearner) continue;
+      if (voter !== undefined) return;
+      voter = record;
+    }
+    // The commands of every forced new cluster have incarnation 0, so they identify no history.
+    if (voter?.memberId !== origin || this.#joint !== undefined || incarnation === 0) return;
+    const known = this.soleTermsOf(origin);
+    const terms = withSoleTerm(known, { term, incarnation });
+    if (terms === known) return;
+    this.#soleTerms.set(origin, terms);
+    this.#store(voter);
   }
 
   /** Stores the initial members of a new cluster. The list must be empty. */
@@ -200,6 +228,7 @@ export class Membership {
     this.#backend.delete("members", key);
     this.#backend.put("membersRemoved", key, utf8Encode("removed"));
     this.#removed.add(memberId);
+    this.#soleTerms.delete(memberId);
     this.#known = this.#known.filter((record) => record.memberId !== memberId);
   }
 
@@ -220,26 +249,36 @@ export class Membership {
 
   #store(record: MemberRecord): void {
     assert(record.memberId !== 0n, "a stored member has an id");
-    this.#backend.put("members", utf8Encode(hexOf(record.memberId)), encodeMember(record));
+    this.#backend.put(
+      "members",
+      utf8Encode(hexOf(record.memberId)),
+      encodeMember(record, this.soleTermsOf(record.memberId)),
+    );
   }
 }
 
 const compareMembers = (a: MemberRecord, b: MemberRecord): number => compareIds(a.memberId, b.memberId);
 
-function encodeMember(record: MemberRecord): Uint8Array {
+function encodeMember(record: MemberRecord, soleTerms: readonly SoleTerm[]): Uint8Array {
   const fields = [`"id":${BigInt.asUintN(64, record.memberId)}`, `"peerURLs":${JSON.stringify(record.peerUrls)}`];
   if (record.isLearner) fields.push(`"isLearner":true`);
   if (record.wasVoter === true) fields.push(`"wasVoter":true`);
   if (record.name !== "") fields.push(`"name":${JSON.stringify(record.name)}`);
   if (record.clientUrls.length > 0) fields.push(`"clientURLs":${JSON.stringify(record.clientUrls)}`);
+  if (soleTerms.length > 0)
+    fields.push(`"soleTerms":${JSON.stringify(soleTerms.map(({ term, incarnation }) => [term, incarnation]))}`);
   return utf8Encode(`{${fields.join(",")}}`);
 }
 
-function decodeMember(key: Uint8Array, value: Uint8Array): MemberRecord {
+function decodeMember(
+  key: Uint8Array,
+  value: Uint8Array,
+): { readonly record: MemberRecord; readonly soleTerms: readonly SoleTerm[] } {
   const fields: unknown = JSON.parse(utf8Decode(value));
   assert(typeof fields === "object" && fields !== null, "a stored member is a JSON object");
-  const stored: { [name in "peerURLs" | "isLearner" | "wasVoter" | "name" | "clientURLs"]?: unknown } = fields;
-  return {
+  const stored: { [name in "peerURLs" | "isLearner" | "wasVoter" | "name" | "clientURLs" | "soleTerms"]?: unknown } =
+    fields;
+  const record: MemberRecord = {
     memberId: memberIdOf(BigInt(`0x${utf8Decode(key)}`)),
     name: typeof stored.name === "string" ? stored.name : "",
     peerUrls: textsOf(stored.peerURLs),
@@ -247,6 +286,13 @@ function decodeMember(key: Uint8Array, value: Uint8Array): MemberRecord {
     isLearner: stored.isLearner === true,
     ...(stored.wasVoter === true ? { wasVoter: true } : {}),
   };
+  return { record, soleTerms: Array.isArray(stored.soleTerms) ? stored.soleTerms.map(decodeSoleTerm) : [] };
+}
+
+function decodeSoleTerm(pair: unknown): SoleTerm {
+  const [term, incarnation]: readonly unknown[] = Array.isArray(pair) ? pair : [];
+  assert(typeof term === "number" && typeof incarnation === "number", "a stored sole term is a pair of numbers");
+  return { term: termOf(term), incarnation };
 }
 
 function textsOf(value: unknown): readonly string[] {

@@ -191,6 +191,8 @@ export class StateMachine {
       return this.#applyInSlices(entry, id, identity, request);
     }
     this.#noteApplied(entry);
+    // Each start publishes the member before it serves, so the commands above need not count.
+    this.membership.noteProposal(id, entry.term);
     switch (request.type) {
       case "publishMember": {
         const known = this.membership.publish(request.memberId, request);

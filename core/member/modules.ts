@@ -79,7 +79,7 @@ export function createModules(
     recoveryStatus: "checking",
     stateLoss: log.isDamaged ? "damaged entries" : undefined,
     disk: start.disk,
-    copiedInTerm: start.history?.copiedInTerm,
+    soleTermsOf: (id) => machine.membership.soleTermsOf(id),
     isWrite,
     hasRemovedMembers: machine.membership.hasRemovedMembers,
     leaveJoint: () =>

@@ -31,6 +31,7 @@ import {
   readRegistrations,
   readTerm,
 } from "./parts.ts";
+import { splitSoleIncarnations } from "./sole-incarnations.ts";
 import { MessageWriter } from "./writer.ts";
 
 /** Increase this when the encoding of a message changes. Members of different versions cannot communicate. */
@@ -324,7 +325,7 @@ function readRaftMessage(
         hasServed,
         leads,
         applied,
-        registrations: readRegistrations(reader),
+        ...splitSoleIncarnations(readRegistrations(reader)),
       };
     }
     default:

@@ -57,7 +57,8 @@ class FieldPrinter implements FieldVisitor {
     this.#print(name, `[${describeConfiguration(configuration)}]`);
   }
 
-  registrations(registrations: readonly Registration[]): void {
+  registrations(registrations: readonly Registration[], soleIncarnations: readonly number[] = []): void {
+    if (soleIncarnations.length > 0) this.#print("sole-incarnations", `(${soleIncarnations.join(" ")})`);
     if (registrations.length === 0) return;
     this.#print("registered", `(${registrations.map((one) => `${hexOf(one.memberId)}:${one.incarnation}`).join(" ")})`);
   }

@@ -36,7 +36,7 @@ export interface FieldVisitor {
   position(name: string, index: LogIndex, term: Term): void;
   entries(entries: readonly Entry[]): void;
   configuration(name: string, configuration: Configuration): void;
-  registrations(registrations: readonly Registration[]): void;
+  registrations(registrations: readonly Registration[], soleIncarnations?: readonly number[]): void;
   round(round: number, flag: RoundFlag | undefined): void;
   knownMatch(match: KnownMatch | undefined): void;
   /** Keys or commands. */
@@ -158,7 +158,7 @@ export function visitFields(visitor: FieldVisitor, message: PeerMessage): void {
       visitor.flag("has-served", message.hasServed);
       visitor.flag("leads", message.leads);
       visitApplied(visitor, message.applied);
-      visitor.registrations(message.registrations);
+      visitor.registrations(message.registrations, message.soleIncarnations);
       return;
     case "register":
       visitor.count("term", message.term);

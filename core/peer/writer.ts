@@ -6,6 +6,7 @@ import type { LogIndex, MemberId, Term } from "../ids.ts";
 import type { CompactionHash } from "../mvcc/hash.ts";
 import type { Configuration, Entry, KnownMatch, Registration } from "../raft/message.ts";
 import { type FieldVisitor, type RoundFlag, roundFlags } from "./fields.ts";
+import { joinSoleIncarnations } from "./sole-incarnations.ts";
 
 export class MessageWriter implements FieldVisitor {
   readonly #bytes: ByteWriter;
@@ -74,9 +75,11 @@ export class MessageWriter implements FieldVisitor {
     this.#ids(learners);
   }
 
-  registrations(registrations: readonly Registration[]): void {
-    this.#bytes.varint(registrations.length);
-    for (const { memberId, incarnation } of registrations) {
+  registrations(registrations: readonly Registration[], soleIncarnations?: readonly number[]): void {
+    const joined =
+      soleIncarnations === undefined ? registrations : joinSoleIncarnations({ registrations, soleIncarnations });
+    this.#bytes.varint(joined.length);
+    for (const { memberId, incarnation } of joined) {
       this.#bytes.id(memberId);
       this.#bytes.varint(incarnation);
     }

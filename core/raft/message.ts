@@ -219,6 +219,8 @@ export interface HelloReply extends Addressed {
   readonly matchTerm: Term;
   /** The receiver has started before. */
   readonly hasServed: boolean;
+  /** The last incarnations in which the receiver was the sole voter of the sender's history. See recovery/sole-terms.ts. */
+  readonly soleIncarnations: readonly number[];
   /** The sender leads its term. */
   readonly leads: boolean;
   /** Tells the receiver which members to ask: those that it knows may all be gone. */

@@ -26,6 +26,7 @@ import { promiseMsOf } from "./read-lease.ts";
 import type { ReadState, Role } from "./ready.ts";
 import { Recovery } from "./recovery/recovery.ts";
 import type { DiskEvidence, StateLoss } from "./recovery/recovery-state.ts";
+import type { SoleTerm } from "./recovery/sole-terms.ts";
 
 export interface RaftOptions {
   readonly id: MemberId;
@@ -48,8 +49,8 @@ export interface RaftOptions {
   readonly stateLoss?: StateLoss | undefined;
   /** Default: `unknown`. */
   readonly disk?: DiskEvidence | undefined;
-  /** See recovery/history-record.ts. */
-  readonly copiedInTerm?: Term | undefined;
+  /** The last terms in which that member was the sole voter, according to the applied state. Default: none. */
+  readonly soleTermsOf?: (id: MemberId) => readonly SoleTerm[];
   /** Whether a client may have been told that this entry took effect. Default: every entry that is not empty. */
   readonly isWrite?: (entry: Entry) => boolean;
   /** Whether a member was ever removed, according to the applied state. */
@@ -150,7 +151,7 @@ export class RaftState {
       registrations: hardState.registrations,
       hasServed: options.hasServed,
       wasVoter: options.wasVoter,
-      copiedInTerm: options.copiedInTerm,
+      soleTermsOf: options.soleTermsOf ?? (() => []),
       isWrite: options.isWrite ?? (({ kind }) => kind !== "empty"),
     });
     this.recovery.configure([]);

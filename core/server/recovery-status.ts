@@ -55,7 +55,7 @@ export function divergenceText(divergence: Divergence, id: MemberId, members: re
     divergence.type === "entries"
       ? "the other members have elected a leader that lacks committed entries; this happens when the disk of another member is rolled back unnoticed (--distrust-data-dir prevents that if the member then starts) or loses synced writes, when its machine is restored from a snapshot with memory (no flag prevents that), or when --force-new-cluster is used there"
       : "this happens when its disk is restored from a time before the others joined, or when it is restored from a snapshot while the old members run";
-  return `this member's history is not its cluster's: ${evidenceText(divergence, members)}; ${causes}. This data directory may be the only one with some acknowledged writes, so keep it, and do not start this member on it again. To read those writes, run "faultline etcdutl snapshot restore DATA-DIR --skip-hash-check --data-dir NEW-DIR --initial-cluster-token NEW-TOKEN", and start a member on NEW-DIR; it is a cluster of its own. To replace this member, run "etcdctl member remove ${hexOf(id)}" on another member, move the data directory aside, and add the member again`;
+  return `this member's history is not its cluster's: ${evidenceText(divergence, members)}; ${causes}. This data directory may be the only one with some acknowledged writes, so keep it, and do not start this member on it again. To read those writes, run "faultline etcdutl snapshot restore DATA-DIR --skip-hash-check --apply-log --data-dir NEW-DIR --initial-cluster-token NEW-TOKEN", and start a member on NEW-DIR; it is a cluster of its own. If this member has a --wal-dir, first copy the directory "wal" from there into DATA-DIR/member. To replace this member, run "etcdctl member remove ${hexOf(id)}" on another member, move the data directory and any --wal-dir aside, and add the member again. If the others are no majority without it, follow "faultline runbook lost-quorum --print" on one of them`;
 }
 
 /**
@@ -87,7 +87,7 @@ export function rollbackText(
 }
 
 function evidenceText(divergence: Divergence, members: readonly MemberRecord[]): string {
-  const other = divergence.from === undefined ? "an earlier start" : nameOf(divergence.from, members);
+  const other = nameOf(divergence.from, members);
   switch (divergence.type) {
     case "members":
       return `by its own list it is the only voter, but by entry ${divergence.index} of ${other} there are others`;

@@ -230,8 +230,7 @@ export class Faults {
         const kept = this.#copies.get(fault.label);
         if (kept === undefined) return skipped(`there is no copy with the label "${fault.label}"`);
         if (isSoleVoter(kept.host)) return skipped(soleVoterText);
-        const hidesRestore = fault.fault === "rollBackDisk" || kept.copy.history.copiedInTerm !== undefined;
-        if (kept.wasSoleVoter && hidesRestore) return skipped(refusalText);
+        if (kept.wasSoleVoter && fault.fault === "rollBackDisk") return skipped(refusalText);
         kept.host.kill({ powerLoss: false }, "killed to restore an old disk");
         kept.host.disk.restore(kept.copy, { wholeDisk: fault.fault === "rollBackDisk" });
         return made([kept.host]);
@@ -400,4 +399,4 @@ function isSoleVoter({ member }: MemberHost): boolean {
 }
 const soleVoterText = "it is the sole voter, so its acknowledged writes would be lost for ever";
 /** The scope raft tests that refusal. */
-const refusalText = "it was the sole voter and could not tell when it was restored, so it would refuse to start";
+const refusalText = "it was the sole voter and would serve at once, so it could take writes and then refuse to start";

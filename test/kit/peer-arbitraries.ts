@@ -165,6 +165,7 @@ export const arbitraries: {
     matchIndex: index,
     matchTerm: term,
     hasServed: fc.boolean(),
+    soleIncarnations: fc.array(count, { maxLength: 16 }),
     leads: fc.boolean(),
     applied: fc.record({ index, configuration }),
     registrations,

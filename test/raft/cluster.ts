@@ -23,8 +23,9 @@ import { blankHardState } from "../../core/raft/hard-state.ts";
 import type { Configuration, Entry, HardState, RaftMessage, SnapshotChunk } from "../../core/raft/message.ts";
 import { Raft } from "../../core/raft/raft.ts";
 import type { Ready } from "../../core/raft/ready.ts";
-import { type HistoryRecord, recordAtStart, refusalOfStart } from "../../core/raft/recovery/history-record.ts";
+import { type HistoryRecord, refusalOfStart } from "../../core/raft/recovery/history-record.ts";
 import type { DiskEvidence } from "../../core/raft/recovery/recovery-state.ts";
+import { type SoleTerm, withSoleTerm } from "../../core/raft/recovery/sole-terms.ts";
 import { divergenceText } from "../../core/server/recovery-status.ts";
 
 /** What survives a crash. */
@@ -108,6 +109,8 @@ export class Cluster {
   private readonly config: MemberConfig;
   /** State machine contents of sent snapshots, by transfer. */
   private readonly snapshots: (readonly Entry[])[] = [];
+  /** The incarnation of the leader that appended each entry, by its description. A real command contains it. */
+  private readonly proposers = new Map<string, number>();
 
   constructor(options: ClusterOptions) {
     this.options = options;
@@ -162,13 +165,10 @@ export class Cluster {
   }
 
   restart(node: Node, incarnation = node.incarnation + 1): void {
-    const { disk, evidence } = node;
-    if (refusalOfStart(disk.history) !== undefined) {
+    if (refusalOfStart(node.disk.history) !== undefined) {
       this.say(node, "refuses to start");
       return;
     }
-    const isSoleVoter = votersOf(disk.configuration).every((id) => id === node.id);
-    disk.history = recordAtStart(disk.history, { evidence, term: disk.hardState.term, isSoleVoter });
     node.isUp = true;
     node.incarnation = incarnation;
     node.applied = node.disk.state.slice();
@@ -263,6 +263,8 @@ export class Cluster {
   private carryOutReady(node: Node, ready: Ready): void {
     this.inFlight.push(...ready.messages);
     const { hardState, entries } = ready;
+    for (const text of entries.map((entry) => describeEntry(entry)))
+      if (!this.proposers.has(text)) this.proposers.set(text, node.incarnation);
     if (hardState !== undefined || entries.length > 0) {
       assert(ready.mustSync || entries.length === 0, "entries are synced");
       this.write(node, { type: "log", hardState, entries, messages: [...ready.messagesAfterPersist] });
@@ -302,6 +304,18 @@ export class Cluster {
     const changes = this.node(by).applied.filter((entry) => entry.kind === "configuration");
     const lists = [this.options.configuration, ...changes.map((entry) => readConfiguration(entry.data))];
     return lists.some((list) => votersOf(list).includes(id));
+  }
+
+  /** The terms in which that member was the sole voter, according to the entries that `by` has applied. */
+  private soleTerms(by: MemberId, id: MemberId): readonly SoleTerm[] {
+    let { configuration } = this.options;
+    let terms: readonly SoleTerm[] = [];
+    for (const entry of this.node(by).applied) {
+      if (entry.kind === "configuration") configuration = readConfiguration(entry.data);
+      if (entry.kind !== "command" || votersOf(configuration).some((voter) => voter !== id)) continue;
+      terms = withSoleTerm(terms, { term: entry.term, incarnation: this.proposers.get(describeEntry(entry)) ?? 0 });
+    }
+    return terms;
   }
 
   private write(node: Node, write: Write): void {
@@ -366,7 +380,7 @@ export class Cluster {
       incarnation: node.incarnation,
       recoveryStatus: this.options.asksOthers ? "checking" : "normal",
       disk: node.evidence,
-      copiedInTerm: disk.history.copiedInTerm,
+      soleTermsOf: (id) => this.soleTerms(node.id, id),
       hasServed: () => false,
       wasVoter: (id) => this.votedBefore(node.id, id),
       ...(this.options.leavesJoint === true

@@ -62,6 +62,6 @@ test("a member whose committed entries the others have lost does not blame its o
     /the disk of another member is rolled back .* may be the only one with some acknowledged writes/,
   );
   expect(divergenceText({ type: "loss", from }, id, members)).toMatch(
-    /its disk is restored from a time before the others/,
+    /its disk is restored from a time before the others.* --apply-log .* has a --wal-dir, first copy .* no majority .* lost-quorum/,
   );
 });

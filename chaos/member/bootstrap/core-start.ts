@@ -2,7 +2,6 @@
  * Starts the core of a member from its data directory: replays the log on top of the backend.
  */
 
-import { join } from "node:path";
 import {
   type Checksum,
   hexOf,
@@ -24,13 +23,10 @@ import { realRandom } from "../random.ts";
 import { BackendError, replacementRemedy, StartError } from "../start-error.ts";
 import { etcdVersion } from "../version.ts";
 import type { OpenedDirectory } from "./data-directory.ts";
-import { type StoredIdentity, writeIdentity } from "./identity.ts";
 import { warnAboutPeerUrlMismatch } from "./peer-url-mismatch.ts";
 
 export interface StartedCore {
   readonly member: Member;
-  /** As it is stored now. */
-  readonly identity: StoredIdentity;
   readonly clock: MemberClock;
   readonly checksum: Checksum;
   readonly durable: DurableRecord;
@@ -82,8 +78,6 @@ export function startCore(start: {
     const hint = mayBeElsewhere ? "; if this member was started with --wal-dir before, give it again" : "";
     throw new StartError("cannot start", `${started.reason}${hint}`);
   }
-  const identity = { ...directory.identity, history: started.history };
-  if (started.history !== history) writeIdentity(join(flags.dataDirectory, "member"), identity);
   warnAboutPeerUrlMismatch(started.member.members, { memberId, flags, log });
   const durable = new DurableRecord(directory.points.durableRecordPath);
   if (flags.fsync) {
@@ -95,7 +89,6 @@ export function startCore(start: {
   directory.segments.splice(0);
   return {
     member: started.member,
-    identity,
     clock,
     checksum,
     durable,

@@ -17,8 +17,6 @@ import {
   type MemberId,
   memberIdOf,
   nextIncarnation,
-  noTerm,
-  termOf,
 } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import { replaceFile } from "../disk/replace-file.ts";
@@ -102,7 +100,7 @@ export interface StoredIdentity {
 
 /**
  * Format 2 is format 1 with `divergence`. Only a diverged member writes it, so that earlier releases refuse that directory
- * too. They drop `copiedInTerm`, which is harmless.
+ * too.
  */
 const formatMax = 2;
 
@@ -129,8 +127,6 @@ export function readIdentity(memberDirectory: string): StoredIdentity | { readon
       problem: `${path} has format ${format}, and this release reads formats up to ${formatMax}; start the release that wrote it`,
     };
   if (!isStoredForm(found)) return problem(`is not a member's identity of format ${format === 2 ? 2 : 1}`);
-  // Other members of the same id may lack the content of a restored snapshot, so no later copy vouches for it.
-  const copiedInTerm = found.isRestored === true ? noTerm : found.copiedInTerm;
   return {
     memberId: memberIdOf(BigInt(`0x${found.memberId}`)),
     clusterId: clusterIdOf(BigInt(`0x${found.clusterId}`)),
@@ -141,10 +137,7 @@ export function readIdentity(memberDirectory: string): StoredIdentity | { readon
     incarnation: found.incarnation,
     ...(typeof found.restoredFrom === "string" ? { restoredFrom: found.restoredFrom } : {}),
     ...(found.isRestored === true ? { isRestored: true } : {}),
-    history: {
-      ...(copiedInTerm === undefined ? {} : { copiedInTerm: termOf(copiedInTerm) }),
-      ...(found.divergence === undefined ? {} : { divergence: found.divergence }),
-    },
+    history: found.divergence === undefined ? {} : { divergence: found.divergence },
   };
 }
 
@@ -229,7 +222,6 @@ interface StoredForm {
   readonly incarnation: number;
   readonly isRestored?: boolean;
   readonly restoredFrom?: string;
-  readonly copiedInTerm?: number;
   readonly divergence?: string;
 }
 
@@ -241,7 +233,6 @@ function isStoredForm(value: unknown): value is StoredForm {
     Array.isArray(members) && members.every((member) => isId(member?.memberId) && Array.isArray(member?.peerUrls));
   return (
     (form.format === 1 ? form.divergence === undefined : form.format === 2 && typeof form.divergence === "string") &&
-    (form.copiedInTerm === undefined || (Number.isSafeInteger(form.copiedInTerm) && form.copiedInTerm >= 0)) &&
     isId(form.memberId) &&
     isId(form.clusterId) &&
     typeof form.name === "string" &&

@@ -5,7 +5,8 @@
  *   without this member.
  * - A sole voter learns that it has lost state, and may have acknowledged writes since. Its disk was restored from the time
  *   before other members joined. It compares no entries: both histories can have the same index and term for different
- *   entries, and either log may be compacted. Without such writes it replaces its state by a snapshot.
+ *   entries, and either log may be compacted. It replaces its state by a snapshot only if the answer shows that the cluster
+ *   has all of its writes (sole-terms.ts).
  *
  * A sole voter sends only `hello` to a member that has not answered yet. A refusal with its higher term would depose a
  * working leader, and a learner of its configuration may be a voter of the cluster. It reports no commit index to
@@ -19,6 +20,7 @@ import { indexOf, type LogIndex, type MemberId, noTerm, type Term } from "../../
 import { isSameConfiguration, votersOf } from "../cluster-configuration.ts";
 import type { Append, AppliedConfiguration, Entry, HelloReply, RaftMessage, SnapshotChunk } from "../message.ts";
 import type { MemberState, OtherHistory } from "./recovery-state.ts";
+import { lastSharedTerm } from "./sole-terms.ts";
 
 /**
  * Asks another member what it knows, if this member is the sole voter. A checking member asks anyway. The question waits
@@ -123,20 +125,22 @@ export function commitNextChange({ cluster, log }: MemberState): void {
   }
 }
 
+/** Whether the sender belongs to a cluster that went on with other voters. A learner may follow this member instead. */
+export const namesOtherVoter = ({ id }: MemberState, { applied }: HelloReply): boolean =>
+  votersOf(applied.configuration).some((voter) => voter !== id);
+
 /**
- * A sole voter has learned that its cluster went on without its disk. It stops if it may have acknowledged writes since.
- * Otherwise it has at most the entries that each start writes. They may be applied, and may have the index and the term of
- * other entries of the cluster, so only a snapshot can replace them.
+ * A sole voter has learned from `reply` that its cluster went on without its disk. It stops if it may have acknowledged
+ * writes that the cluster lacks. Otherwise it has at most the entries that each start writes. They may be applied, and may
+ * have the index and the term of other entries of the cluster, so only a snapshot can replace them.
  *
  * @returns whether it may recover
  */
-export function mayLeaveOwnHistory(state: MemberState, other: OtherHistory): boolean {
+export function mayLeaveOwnHistory(state: MemberState, reply: HelloReply, other: OtherHistory): boolean {
   const { log, recovery } = state;
   reached("recovery/sole-voter-lost-state");
-  // If the other history differs within the copy, the copy was made after the restore.
-  const differingTerm = other.type === "members" ? log.termAt(other.index) : undefined;
-  const { copiedInTerm = noTerm } = recovery;
-  if (!hasWritesAfter(state, (differingTerm ?? Number.POSITIVE_INFINITY) <= copiedInTerm ? noTerm : copiedInTerm)) {
+  const shared = namesOtherVoter(state, reply) ? reply.soleIncarnations : [];
+  if (!hasWritesAfter(state, lastSharedTerm(recovery.soleTermsOf(state.id), shared))) {
     // The snapshot must end after all of these entries.
     log.commitTo(log.lastIndex);
     return true;

@@ -14,7 +14,13 @@ import { withRegistration } from "../hard-state.ts";
 import type { LogEnd } from "../log.ts";
 import type { Append, AppliedConfiguration, Configuration, HelloReply, RegisterReply } from "../message.ts";
 import { majorityOf } from "../quorum.ts";
-import { commitNextChange, hasOtherMembers, mayLeaveOwnHistory, namesUnknownVoter } from "./divergence.ts";
+import {
+  commitNextChange,
+  hasOtherMembers,
+  mayLeaveOwnHistory,
+  namesOtherVoter,
+  namesUnknownVoter,
+} from "./divergence.ts";
 import { doubtOf, isCertainlyAlone, isOnlyInDoubt } from "./doubt.ts";
 import { addRegistrations } from "./evidence.ts";
 import {
@@ -58,18 +64,23 @@ export function continueReplay(state: MemberState, procedure: RecoveryProcedure)
   commitNextChange(state);
   if (state.log.hasUnappliedConfiguration()) return;
   procedure.isReplaying = false;
-  if (state.recovery.status === "recovering" && state.cluster.isSoleVoter)
-    procedure.needsSnapshot = mayLeaveOwnHistory(state, { type: "loss", from: undefined });
+  procedure.needsProof = state.recovery.status === "recovering" && state.cluster.isSoleVoter;
 }
 
 /** A sole voter has learned of another history, while it was checking or later. It stops, or recovers from a snapshot. */
-export function leaveOwnHistory(state: MemberState, other: OtherHistory, stateLoss: StateLoss = "entries"): void {
-  if (!mayLeaveOwnHistory(state, other)) return;
+export function leaveOwnHistory(
+  state: MemberState,
+  reply: HelloReply,
+  other: OtherHistory,
+  stateLoss: StateLoss = "entries",
+): void {
+  if (!mayLeaveOwnHistory(state, reply, other)) return;
   // It has given no vote and no acknowledgement to the other members, so it can keep its incarnation.
   state.becomeFollower(state.term, undefined);
   state.recovery.procedure ??= new RecoveryProcedure();
   const { procedure } = state.recovery;
   procedure.isReplaying = false;
+  procedure.needsProof = false;
   procedure.needsSnapshot = true;
   procedure.stateLoss = stateLoss;
   becomeRecovering(state, procedure);
@@ -200,6 +211,8 @@ export function handleHelloReply(state: MemberState, procedure: RecoveryProcedur
   recordChange(procedure, message.applied, message.term);
   // A former voter does not register this member, but may have voted with it (counterexample 8).
   if (message.term > procedure.highestTerm) procedure.highestTerm = message.term;
+  if (procedure.needsProof && namesOtherVoter(state, message))
+    leaveOwnHistory(state, message, { type: "loss", from: message.from }, procedure.stateLoss);
   // Once a loss is known, only the configuration and the term of later answers matter.
   if (state.recovery.status !== "checking") return;
   addRegistrations(state, message.registrations, message.applied);
@@ -213,6 +226,7 @@ export function handleHelloReply(state: MemberState, procedure: RecoveryProcedur
       const isListed = hasOtherMembers(state, applied);
       leaveOwnHistory(
         state,
+        message,
         isListed ? { type: "members", from, index: applied.index } : { type: "loss", from },
         stateLoss,
       );
@@ -454,7 +468,8 @@ function askAll(state: MemberState, procedure: RecoveryProcedure): void {
 function ask(state: MemberState, procedure: RecoveryProcedure, to: MemberId): void {
   procedure.asked.add(to);
   const { id: from, term, incarnation } = state;
-  if (state.recovery.status === "checking") {
+  const mayNeedProof = procedure.needsProof || (procedure.isReplaying && state.cluster.isSoleVoter);
+  if (state.recovery.status === "checking" || mayNeedProof) {
     state.messages.push({ type: "hello", from, to, term, incarnation });
     return;
   }

@@ -15,6 +15,7 @@ import type {
   RaftMessage,
   Registration,
 } from "../message.ts";
+import type { SoleTerm } from "./sole-terms.ts";
 
 /** What recovery uses of the Raft state. */
 export interface MemberState {
@@ -70,8 +71,8 @@ export interface RecoveryState {
   laterIncarnation: number;
   /** Evidence that this member's history is not that of its cluster. The member must stop. */
   divergence: Divergence | undefined;
-  /** See history-record.ts. */
-  readonly copiedInTerm: Term | undefined;
+  /** The last terms in which that member was the sole voter, according to the applied state of this one. */
+  readonly soleTermsOf: (id: MemberId) => readonly SoleTerm[];
   /** Whether a client may have been told that this entry took effect. */
   readonly isWrite: (entry: Entry) => boolean;
   /** Whether that member has started before, according to the applied state of this one. */
@@ -127,6 +128,11 @@ export class RecoveryProcedure {
   agreedIndex: LogIndex = noIndex;
   /** Committed membership changes on the disk are not applied yet, so it is open whether this member is the sole voter. */
   isReplaying = true;
+  /**
+   * This member is the sole voter, and an earlier start has found a loss. The disk does not say whether the cluster has its
+   * writes, so it takes no part until an answer to `hello` decides that.
+   */
+  needsProof = false;
   /** This member has lost state as the sole voter, and no snapshot has replaced its entries yet. See divergence.ts. */
   needsSnapshot = false;
 }
@@ -159,8 +165,8 @@ export type OtherHistory =
   /** `from` has applied that entry, and has other members. */
   | { readonly type: "members"; readonly from: MemberId; readonly index: LogIndex }
   | { readonly type: "leads"; readonly from: MemberId; readonly term: Term }
-  /** `from` knows a term or entries that this member lacks. Undefined: the log says so. */
-  | { readonly type: "loss"; readonly from: MemberId | undefined };
+  /** `from` knows a term or entries that this member lacks, or has other voters after such a loss. */
+  | { readonly type: "loss"; readonly from: MemberId };
 
 /** Evidence that this member may have acknowledged writes that its cluster lacks. */
 export type Divergence =

@@ -5,7 +5,7 @@
  * procedure.ts has the procedure, README.md the proof.
  */
 import { reached } from "../../coverage/reached.ts";
-import type { MemberId, Term } from "../../ids.ts";
+import type { MemberId } from "../../ids.ts";
 import { noRegistrations } from "../hard-state.ts";
 import type { LogEnd } from "../log.ts";
 import type { Append, Entry, HelloReply, RaftMessage, Registration, SnapshotChunk } from "../message.ts";
@@ -43,6 +43,7 @@ import {
   type RecoveryState,
   type RecoveryStatus,
 } from "./recovery-state.ts";
+import type { SoleTerm } from "./sole-terms.ts";
 
 /** Limits the members outside of the configuration that this member keeps evidence of; the oldest are dropped. */
 const unknownPeersMax = 16;
@@ -53,7 +54,7 @@ export interface RecoveryOptions {
   readonly hasServed: (id: MemberId) => boolean;
   /** Whether that learner or removed member voted before, according to the applied state of this one. */
   readonly wasVoter: (id: MemberId) => boolean;
-  readonly copiedInTerm: Term | undefined;
+  readonly soleTermsOf: (id: MemberId) => readonly SoleTerm[];
   readonly isWrite: (entry: Entry) => boolean;
 }
 
@@ -74,7 +75,7 @@ export class Recovery implements RecoveryState {
   divergence: Divergence | undefined;
   readonly hasServed: (id: MemberId) => boolean;
   readonly wasVoter: (id: MemberId) => boolean;
-  readonly copiedInTerm: Term | undefined;
+  readonly soleTermsOf: (id: MemberId) => readonly SoleTerm[];
   readonly isWrite: (entry: Entry) => boolean;
 
   constructor(state: MemberState, options: RecoveryOptions) {
@@ -82,7 +83,7 @@ export class Recovery implements RecoveryState {
     this.registrations = options.registrations;
     this.hasServed = options.hasServed;
     this.wasVoter = options.wasVoter;
-    this.copiedInTerm = options.copiedInTerm;
+    this.soleTermsOf = options.soleTermsOf;
     this.isWrite = options.isWrite;
   }
 
@@ -143,7 +144,7 @@ export class Recovery implements RecoveryState {
         handleRegister(state, message);
         return false;
       case "registerReply":
-        if (procedure?.isReplaying === false) handleRegisterReply(state, message);
+        if (procedure?.isReplaying === false && !procedure.needsProof) handleRegisterReply(state, message);
         return false;
       default:
         // All other messages belong to plain Raft.
@@ -155,7 +156,7 @@ export class Recovery implements RecoveryState {
   private handleSoleVoterReply(reply: HelloReply): void {
     const other = handleSoleVoterReply(this.state, reply);
     if (other === undefined) return;
-    leaveOwnHistory(this.state, other);
+    leaveOwnHistory(this.state, reply, other);
     if (this.procedure !== undefined) handleHelloReply(this.state, this.procedure, reply);
   }
 
@@ -164,8 +165,9 @@ export class Recovery implements RecoveryState {
    * because a snapshot can arrive in the same step.
    */
   allows(message: RaftMessage): boolean {
-    if (this.status === "checking" || this.divergence !== undefined || this.procedure?.isReplaying === true)
-      return false;
+    const { procedure } = this;
+    if (this.status === "checking" || this.divergence !== undefined) return false;
+    if (procedure !== undefined && (procedure.isReplaying || procedure.needsProof)) return false;
     return !stepAsSoleVoter(this.state, message);
   }
 

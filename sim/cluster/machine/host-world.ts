@@ -5,7 +5,6 @@
 import type {
   AlarmRecord,
   ClusterId,
-  HistoryRecord,
   Input,
   Member,
   MemberConfig,
@@ -43,13 +42,10 @@ export interface SimMember
   readonly hasPostponed: boolean;
   stepAll(inputs: readonly Input[]): readonly Output[];
 }
-export type StartMember = (start: MemberStart) =>
-  | {
-      readonly ok: true;
-      readonly member: SimMember;
-      readonly outputs: readonly Output[];
-      readonly history?: HistoryRecord;
-    }
+export type StartMember = (
+  start: MemberStart,
+) =>
+  | { readonly ok: true; readonly member: SimMember; readonly outputs: readonly Output[] }
   | { readonly ok: false; readonly reason: string };
 
 export type PasswordWork = Extract<Output, { readonly type: "hashPassword" | "checkPassword" }>;

@@ -179,7 +179,6 @@ export class MemberHost {
         this.#world.memberFailed(this, "member-refused-to-start", started.reason, started.reason);
       return;
     }
-    this.disk.history = started.history ?? this.disk.history;
     this.member = started.member;
     this.#world.processStarted(this);
     const randomValue = combine32(combine32(options.seed, this.slot), this.processNumber);

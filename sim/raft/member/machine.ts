@@ -12,12 +12,14 @@ import {
   type MemberId,
   noIndex,
   noTerm,
+  type SoleTerm,
   type Term,
+  withSoleTerm,
 } from "../../../core/raft-only.ts";
 import { combine32 } from "../../random.ts";
 import type { RaftSetup } from "../plan/setup.ts";
 import { changeKinds, type MemberChange } from "../plan/step.ts";
-import { idOfSlot, isListed, slotOfName } from "./configuration.ts";
+import { idOfSlot, isListed, isSoleVoter, slotOfName } from "./configuration.ts";
 
 export interface MachineState {
   readonly index: LogIndex;
@@ -29,6 +31,8 @@ export interface MachineState {
   readonly removed: readonly MemberId[];
   /** Members that are or were voters. */
   readonly voted: readonly MemberId[];
+  /** By member id. Commands name no incarnation, but each is unique, so the hash stands for it. */
+  readonly soleTerms: { readonly [id: number]: readonly SoleTerm[] };
 }
 
 export function initialState(setup: RaftSetup): MachineState {
@@ -43,6 +47,7 @@ export function initialState(setup: RaftSetup): MachineState {
     configuration: { voters, outgoing: [], learners },
     removed: [],
     voted: voters,
+    soleTerms: {},
   };
 }
 
@@ -67,7 +72,7 @@ export const decodeChanges = (data: Uint8Array): MemberChange[] =>
   });
 
 export function applyEntry(state: MachineState, { index, term, kind, data }: Entry): MachineState {
-  let { configuration, removed, voted } = state;
+  let { configuration, removed, voted, soleTerms } = state;
   // 30 bits fit into a small integer of V8.
   const hash = combine32(state.hash ^ decodeNumber(data), index * 31 + term) >>> 2;
   if (kind === "configuration") {
@@ -76,7 +81,12 @@ export function applyEntry(state: MachineState, { index, term, kind, data }: Ent
     removed = [...removed, ...[...voters, ...outgoing, ...learners].filter((id) => !isListed(configuration, id))];
     voted = [...voted, ...configuration.voters.filter((id) => !voted.includes(id))];
   }
-  return { index, term, hash, configuration, removed, voted };
+  const [voter] = configuration.voters;
+  if (kind === "command" && voter !== undefined && isSoleVoter(configuration, voter)) {
+    const terms = withSoleTerm(soleTerms[Number(voter)] ?? [], { term, incarnation: hash });
+    soleTerms = { ...soleTerms, [Number(voter)]: terms };
+  }
+  return { index, term, hash, configuration, removed, voted, soleTerms };
 }
 
 /** An impossible change has no effect. */

@@ -11,7 +11,6 @@ import {
   Raft,
   type Random,
   type RegisterReply,
-  recordAtStart,
   refusalOfStart,
 } from "../../../core/raft-only.ts";
 import { SimRandom } from "../../random.ts";
@@ -121,11 +120,6 @@ export class Member {
     this.hasBeenInDoubt ||= this.isInDoubt;
     const log = disk.open(this, config);
     const backend = new StateBackend(this, disk.backend, snapshots);
-    disk.history = recordAtStart(disk.history, {
-      evidence: disk.evidence,
-      term: disk.log.hardState.term,
-      isSoleVoter: isSoleVoter(backend.state.configuration, this.id),
-    });
     const raft = new Raft({
       id: this.id,
       configuration: backend.state.configuration,
@@ -139,7 +133,7 @@ export class Member {
       incarnation: disk.incarnation,
       recoveryStatus: setup.recovery ? "checking" : "normal",
       disk: disk.evidence,
-      copiedInTerm: disk.history.copiedInTerm,
+      soleTermsOf: (id) => backend.state.soleTerms[Number(id)] ?? [],
       hasRemovedMembers: backend.state.removed.length > 0,
       hasServed: () => false,
       wasVoter: (id) => backend.state.voted.includes(id),
@@ -215,8 +209,10 @@ export class Member {
 export interface OwnHistory {
   /** The last write that it has committed alone. */
   lastWrite: Pick<Entry, "index" | "term"> | undefined;
-  /** Its disk cannot show that it has appended no write since the restore. */
+  /** Its disk and the answers cannot show that the cluster has all of its writes. */
   mayHaveWritten: boolean;
+  /** They show it up to this term. A compacted entry of a later term may have been a write. */
+  readonly sharedTerm: number;
   /** The end of the restored log, and the last snapshot that the restored backend had received. */
   readonly restoredIndex: number;
   readonly installedAt: number;

@@ -1,11 +1,11 @@
 /*
  * Rules for a member whose disk was restored from the time when it was the sole voter. It may lead alone next to its
  * cluster. It must not affect the other members, and must stop or recover once it hears from them. It must stop
- * if it has committed a write alone, and recover if its disk shows that it has appended none.
+ * if it has committed a write alone, and recover if its disk and the answers show that the cluster has all its writes.
  * Source: core/raft/recovery/README.md, "A diverged history".
  */
 
-import type { Entry, RaftMessage, Ready } from "../../../core/raft-only.ts";
+import { type Entry, indexOf, type RaftMessage, type Ready } from "../../../core/raft-only.ts";
 import { fail } from "../failure.ts";
 import { isSoleVoter } from "../member/configuration.ts";
 import type { Member, OwnHistory } from "../member/member.ts";
@@ -72,9 +72,9 @@ export class DivergenceRules {
   stepped(): void {
     const { member, raft } = this.#subject;
     const own = this.#own;
-    own.mayHaveWritten ||= raft.firstIndex > own.restoredIndex + 1;
+    own.mayHaveWritten ||= (raft.termAt(indexOf(raft.firstIndex - 1)) ?? 0) > own.sharedTerm;
     if (raft.divergence !== undefined && !own.mayHaveWritten)
-      fail("correct-member-ended", member, "stops, although it is a copy that has appended no write since the restore");
+      fail("correct-member-ended", member, "stops, although its cluster is known to have all of its writes");
   }
 
   /** From now on the rules of plain Raft apply, which compare its entries and its state with those of the cluster. */

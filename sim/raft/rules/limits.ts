@@ -77,7 +77,9 @@ function checkReportedLogs(members: readonly Member[], voterIds: readonly Member
 
 /** A disk with the last committed entry has all others. The later entries of a restored sole voter are its own. */
 function holdsCommitted({ disk, ownHistory }: Member, { state, committedTerms }: History): boolean {
-  return state.index <= (ownHistory?.restoredIndex ?? state.index) && disk.holds(state.index, committedTerms[state.index]);
+  return (
+    state.index <= (ownHistory?.restoredIndex ?? state.index) && disk.holds(state.index, committedTerms[state.index])
+  );
 }
 
 /** Checks a cluster that makes no progress. */

@@ -6,7 +6,7 @@
 import { fail } from "../failure.ts";
 import { hasQuorum, isListed, isSoleVoter } from "../member/configuration.ts";
 import { Disk } from "../member/disk.ts";
-import { applyEntry } from "../member/machine.ts";
+import { applyEntry, type MachineState } from "../member/machine.ts";
 import type { Member } from "../member/member.ts";
 import type { RaftCluster } from "./cluster.ts";
 
@@ -24,7 +24,11 @@ export class DiskFaults {
   }
 
   copy(member: Member): void {
-    if (member.ownHistory !== undefined || !member.disk.isCertain) return;
+    if (member.ownHistory !== undefined) {
+      this.#move(member);
+      return;
+    }
+    if (!member.disk.isCertain) return;
     const disk = member.disk.copy();
     disk.losePower(0, undefined);
     // A world may commit the backend at any time. Without that, the copy of an added member would seldom list it.
@@ -43,6 +47,10 @@ export class DiskFaults {
    * @param what restored files look like copies; those of a whole disk do not
    */
   restore(member: Member, back: number, what: "files" | "whole disk"): void {
+    if (member.ownHistory !== undefined && what === "files") {
+      this.#move(member);
+      return;
+    }
     const copies = this.#copies.filter((copy) => copy.member === member);
     const copy = copies[Math.max(0, copies.length - 1 - back)];
     if (copy === undefined) return;
@@ -96,6 +104,13 @@ export class DiskFaults {
     return true;
   }
 
+  /** Moves the files of a restored sole voter by a copy. It loses nothing, but the copy may hide the restore. */
+  #move(member: Member): void {
+    this.#cluster.crash(member, 0);
+    this.#cluster.tracer?.line(`the files of ${member.name} are moved by a copy`, { kind: "fault" });
+    member.disk.evidence = "copied";
+  }
+
   #replace(member: Member, disk: Disk): void {
     const cluster = this.#cluster;
     if (!this.#mayLose(member, disk)) return;
@@ -103,9 +118,11 @@ export class DiskFaults {
       if (disk.lastIndex === 0 || !this.#canContinueWithout(member)) return;
       // A member that restarted with the configuration from before its promotion would follow the sole voter.
       for (const other of cluster.members) other.disk.backend = other.process?.backend.image ?? other.disk.backend;
+      const sharedTerm = sharedTermOf(member, disk, cluster.history.state);
       member.ownHistory = {
         lastWrite: undefined,
-        mayHaveWritten: disk.evidence !== "copied" || disk.history.copiedInTerm !== undefined,
+        mayHaveWritten: disk.log.entries.some(({ kind, term }) => kind !== "empty" && term > sharedTerm),
+        sharedTerm,
         restoredIndex: disk.lastIndex,
         installedAt: disk.backend.installedAt,
       };
@@ -151,6 +168,12 @@ export class DiskFaults {
       members.every((other) => !isListed(configuration, other.id) || isCurrent(other))
     );
   }
+}
+
+/** The last term of the member as the sole voter in this backend, if the cluster has it too; otherwise 0. */
+function sharedTermOf({ id }: Member, { backend }: Disk, cluster: MachineState): number {
+  const last = backend.state.soleTerms[Number(id)]?.at(-1);
+  return cluster.soleTerms[Number(id)]?.find(({ incarnation }) => incarnation === last?.incarnation)?.term ?? 0;
 }
 
 /** Whether the member is the sole voter in the backend, and no entry of the log changes that. */

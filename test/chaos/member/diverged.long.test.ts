@@ -4,7 +4,18 @@
  */
 
 import { spawnSync } from "node:child_process";
-import { cpSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -115,11 +126,18 @@ class Machine {
     cpSync(`${this.data}.copy`, this.data, { recursive: true });
   }
 
+  /** As `mv` between two file systems. */
+  move(): void {
+    renameSync(this.data, `${this.data}.moved`);
+    cpSync(`${this.data}.moved`, this.data, { recursive: true });
+    rmSync(`${this.data}.moved`, { recursive: true });
+  }
+
   /** The next start finds another boot of the machine. */
   async reboot(): Promise<void> {
     const path = join(this.data, "member", "original.json");
     await waitUntil(
-      () => readFileSync(path, "utf8").includes('"boot"'),
+      () => existsSync(path) && readFileSync(path, "utf8").includes('"boot"'),
       () => "the mark of an original",
     );
     await this.kill();
@@ -178,12 +196,15 @@ async function expectRefusal(machine: Machine, flags: readonly string[] = []): P
   const member = machine.start({ isBlocked: true, flags });
   expect(await member.ended()).toEqual({ exitCode: 65, signal: null });
   expect(contentOf(machine.data)).toEqual(before);
-  return JSON.parse(member.log.trim().split("\n").at(-1) ?? "").error;
+  return fatalLineOf(member).error;
 }
 
+const fatalLineOf = ({ log }: RealMember): { readonly msg: string; readonly error: string } =>
+  JSON.parse(log.split("\n").findLast((line) => line.includes('"fatal"')) ?? "");
+
 /** Follows the message: restores the directory of `diverged` for `reader`, and expects the 20 puts there. */
-async function expectReadable(diverged: Machine, reader: Machine): Promise<void> {
-  const command = /run "faultline etcdutl ([^"]+)"/.exec(await expectRefusal(diverged))?.[1] ?? "";
+async function expectReadable(diverged: Machine, reader: Machine, message?: string): Promise<void> {
+  const command = /run "faultline etcdutl ([^"]+)"/.exec(message ?? (await expectRefusal(diverged)))?.[1] ?? "";
   const words = command.replace("DATA-DIR", diverged.data).replace("NEW-DIR", reader.data).split(" ");
   expect(await etcdutl(words)).toBe(0);
   await reader.start().logged(serves);
@@ -247,6 +268,65 @@ test.each(["before", "after"])(
   },
 );
 
+test("a first member that is rolled back unnoticed keeps its writes after a move by a copy", async () => {
+  const { n1, spare } = await grownCluster();
+  n1.restore();
+  await disguiseAsOriginal(join(n1.data, "member", "wal"));
+  await n1.start({ isBlocked: true }).logged(serves);
+  await n1.put("alone", 20);
+  await n1.process?.end("SIGTERM");
+  n1.move();
+  n1.start();
+  await expectStop(n1);
+  await expectReadable(n1, spare);
+});
+
+/** A restored first member whose 20 puts are only in its log. It stops once its peer port opens. */
+async function aboutToDiverge() {
+  const { n1, spare } = await grownCluster();
+  n1.restore();
+  const member = n1.start({ isBlocked: true, flags: ["--backend-batch-interval=1h"] });
+  await member.logged(serves);
+  await n1.put("alone", 20);
+  return { n1, spare, member, newIdentity: join(n1.data, "member", "identity.json.tmp") };
+}
+
+test("a member frees its reserve to record a divergence on a full disk", async () => {
+  const { n1, newIdentity } = await aboutToDiverge();
+  const reserve = join(n1.data, "member", "reserve");
+  expect(existsSync(reserve)).toBe(true);
+  // The first write fails with ENOSPC, and removes the link.
+  symlinkSync("/dev/full", newIdentity);
+  n1.openPeerPort();
+  await expectStop(n1);
+  expect(existsSync(reserve)).toBe(false);
+  await expectRefusal(n1);
+});
+
+test("a member that cannot record its divergence says so, and its message still leads to the writes", async () => {
+  const { n1, spare, member, newIdentity } = await aboutToDiverge();
+  mkdirSync(newIdentity);
+  n1.openPeerPort();
+  expect(await member.ended()).toEqual({ exitCode: 74, signal: null });
+  const { msg, error } = fatalLineOf(member);
+  expect(msg).toBe("stopping: the history of this member differs from its cluster's, and that could not be recorded");
+  await expectReadable(n1, spare, error);
+});
+
+test("a restore without --apply-log warns about the writes that only the log has", async () => {
+  const [n1, reader] = await machines();
+  n1.cluster = [...flagsOf([n1], "new"), "--backend-batch-interval=1h"];
+  await n1.start().logged(serves);
+  await n1.put("alone", 20);
+  await n1.kill();
+  const words = ["etcdutl", "snapshot", "restore", n1.data, "--skip-hash-check", "--data-dir", reader.data];
+  const restored = spawnSync(process.execPath, [join(root, "dist/faultline.js"), ...words], { encoding: "utf8" });
+  expect(restored.status).toBe(0);
+  expect(restored.stderr).toMatch(/"warn".*the last 20 writes are only in the log .* with --apply-log/);
+  await reader.start().logged(serves);
+  expect(await reader.count("alone")).toBe(0);
+});
+
 test("a member from `etcdutl snapshot restore` keeps its writes when the old members return", async () => {
   const { n1, n2, n3, spare } = await grownCluster();
   await Promise.all([n2.kill(), n3.kill()]);
@@ -264,11 +344,12 @@ test("a member from `etcdutl snapshot restore` keeps its writes when the old mem
   await expectReadable(n1, spare);
 });
 
-test.each(["at its start", "after it has served"])(
+test.each(["at its start", "after it has served", "after an unnoticed rollback"])(
   "a restored first member without writes recovers %s",
   async (when) => {
     const { n1 } = await grownCluster();
     n1.restore();
+    if (when === "after an unnoticed rollback") await disguiseAsOriginal(join(n1.data, "member", "wal"));
     const member = n1.start({ isBlocked: when !== "at its start" });
     if (when !== "at its start") {
       await member.logged(serves);
@@ -281,29 +362,34 @@ test.each(["at its start", "after it has served"])(
   },
 );
 
-test("a copy from 0.5.0 recovers among members of 0.5.0, and 0.5.0 refuses a diverged directory", async ({ skip }) => {
+test("0.5.0 reads the answers of this version, and an upgrade keeps the writes that 0.5.0 has stopped for", async ({
+  skip,
+}) => {
   if (spawnSync("git", ["cat-file", "-e", lastRelease], { cwd: root }).status !== 0) skip("Git lacks the release");
   const program = join(buildRelease(lastRelease, temporaryFolder()), "dist/faultline.js");
   const shell = `exec "${process.execPath}" "${program}" etcd "$@"`;
-  const { n1, n2 } = await grownCluster(shell);
-  n1.restore();
-  n1.shell = undefined;
-  await n1.start().logged("this member has recovered its lost state");
-  await n1.process?.end("SIGTERM");
-  n1.shell = shell;
-  await n1.start().logged(serves);
-  expect(await n1.count("together")).toBe(120);
+  const { n1: downgraded } = await grownCluster();
+  downgraded.restore();
+  downgraded.shell = shell;
+  const recovering = downgraded.start();
+  await recovering.logged("this member has recovered its lost state");
+  await recovering.logged(serves);
+  expect(await downgraded.count("together")).toBe(120);
 
-  await n1.process?.end("SIGTERM");
+  const { n1, n2, spare } = await grownCluster(shell);
   n1.restore();
-  n1.shell = undefined;
   await n1.start({ isBlocked: true }).logged(serves);
-  await n1.put("alone", 1);
-  n1.openPeerPort();
+  await n1.put("alone", 20);
+  await n1.process?.end("SIGTERM");
+  expect(await n1.start().ended()).toEqual({ exitCode: 2, signal: null });
+  n1.move();
+  n1.shell = undefined;
+  n1.start();
   await expectStop(n1);
+  await expectReadable(n1, spare);
   n1.shell = shell;
-  const downgraded = n1.start({ isBlocked: true });
-  expect(await downgraded.ended()).toEqual({ exitCode: 1, signal: null });
-  expect(downgraded.log).toContain("has format 2, and this release reads format 1");
+  const refusing = n1.start({ isBlocked: true });
+  expect(await refusing.ended()).toEqual({ exitCode: 1, signal: null });
+  expect(refusing.log).toContain("has format 2, and this release reads format 1");
   expect(await n2.count("alone")).toBe(0);
 });

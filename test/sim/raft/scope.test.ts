@@ -68,6 +68,8 @@ test("a setup that breaks an assumption is refused", () => {
 const plans = new URL("plans/", import.meta.url);
 const planNamed = (name: string) => JSON.parse(readFileSync(new URL(name, plans), "utf8"));
 const limitsOfPlans: { readonly [name: string]: string } = {
+  "blocked-with-lost-entries.json":
+    "too few voters can register a recovering member, and a committed entry is on no disk",
   "doubting-member-was-the-sole-voter.json": "too many voters have old copies of their disks",
   "former-voter-answers-for-a-sole-voter.json":
     "an old copy is from a time when its member was the sole voter, and no later voter answers",
@@ -81,6 +83,11 @@ const limitsOfPlans: { readonly [name: string]: string } = {
 test.each(readdirSync(plans))("the plan %s breaks no rule, and reaches only its known limit", (name) => {
   const { broken, limit } = runSteps(raftScope, planNamed(name));
   expect({ broken, limit }).toEqual({ broken: undefined, limit: limitsOfPlans[name] });
+});
+
+test("a blocked run counts as only blocked if a disk holds every committed entry", () => {
+  expect(runSteps(raftScope, planNamed("vote-after-lost-change.json")).isBlocked).toBe(true);
+  expect(runSteps(raftScope, planNamed("blocked-with-lost-entries.json")).isBlocked).not.toBe(true);
 });
 
 test("a restart ends the wait for a reported log that exists nowhere", () => {
