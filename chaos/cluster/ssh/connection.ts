@@ -48,8 +48,17 @@ const firstPauseMs = 1_000;
 const lastOutputMs = 200;
 const errorLengthMax = 2_000;
 
-/** ssh uses the first value of an option, so the operator's options override these. */
-const standardOptions = ["BatchMode=yes", "ConnectTimeout=10", "ServerAliveInterval=5", "EscapeChar=none"];
+/**
+ * ssh uses the first value of an option, so `ssh-options` override these, and these override the operator's configuration.
+ * Behind a shared master, `ServerAliveInterval` has no effect, and each new login would use the same dead connection.
+ */
+const standardOptions = [
+  "BatchMode=yes",
+  "ConnectTimeout=10",
+  "ServerAliveInterval=5",
+  "EscapeChar=none",
+  "ControlPath=none",
+];
 
 const keepInput = ["-o", "StdinNull=no"];
 let knowsStdinNull: boolean | undefined;

@@ -5,7 +5,8 @@ import { execFileSync } from "node:child_process";
 import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
-import { closeConnections, loginWaitMs } from "../../../chaos/cluster/ssh/connection.ts";
+import { programNamed } from "../../../chaos/cluster/programs.ts";
+import { closeConnections, loginWaitMs, sshWordsOf } from "../../../chaos/cluster/ssh/connection.ts";
 import {
   commandOn,
   connectionTo,
@@ -86,6 +87,19 @@ test("an answer does not damage the followed line that it interrupts, and the fo
   await following;
   expect(lines).toEqual(["first half"]);
   await expect(run("kill -0 $(cat pid)")).rejects.toThrow("No such process");
+});
+
+const ssh = programNamed("ssh");
+
+test.skipIf(ssh === undefined)("the real ssh, if installed, uses a master only if ssh-options name it", () => {
+  const config = join(temporaryFolder({ config: "ControlMaster auto\nControlPath /configured\n" }), "config");
+  // With -G, ssh prints its settings, and does not connect.
+  const pathWith = (...options: string[]) => {
+    const route = { login: "a.invalid", sshOptions: ["-G", "-F", config, ...options], usesSudo: false };
+    const settings = execFileSync(ssh ?? "", sshWordsOf(route, "sh").slice(1), { encoding: "utf8", stdio: "pipe" });
+    return /^controlpath (.*)/m.exec(settings)?.[1];
+  };
+  expect([pathWith(), pathWith("-S", "/named"), pathWith("-o", "ControlPath=/named")]).toEqual([undefined, "/named", "/named"]);
 });
 
 test("repeated logins stay below the six in 30 s that ufw refuses", () => {
