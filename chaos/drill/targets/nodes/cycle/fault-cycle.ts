@@ -39,11 +39,15 @@ const exitLoggedWithinMs = 5_000;
 /** The usual time from the beginning of a repair until its node answers. */
 const repairTakesMs = 5_000;
 
-export class NodeCycle implements FaultCycle {
+/** What the table of faults has decided for one fault. */
+export interface Order {
+  readonly places: readonly Place[];
+  readonly repairs: readonly NodeFault[];
+}
+
+export class NodeCycle implements Omit<FaultCycle, "carryOut"> {
   readonly halt = new Signal();
   readonly slowness: number;
-  /** What the table of faults has decided for the current fault. */
-  readonly order: { readonly places: Place[]; readonly repairs: NodeFault[] } = { places: [], repairs: [] };
   /** The faults whose commands have succeeded. */
   readonly made: NodeFault[] = [];
   /** Why the cycle has halted, in order. */
@@ -101,10 +105,9 @@ export class NodeCycle implements FaultCycle {
     });
   }
 
-  carryOut(fault: Fault, decided: FaultResult): Work<FaultResult> {
+  carryOut(fault: Fault, { places, repairs }: Order, decided: FaultResult): Work<FaultResult> {
     return this.#inTurn(async () => {
-      const faults = nodeFaultsOf(fault, this.order.places.splice(0));
-      const repairs = this.order.repairs.splice(0);
+      const faults = nodeFaultsOf(fault, places);
       this.#isHealing = fault.fault === "healAll";
       const reason = (await this.#repair((it) => repairs.includes(it))) ?? this.#whyUnsafe(faults);
       if (reason !== undefined) return skipped(reason, decided.members);

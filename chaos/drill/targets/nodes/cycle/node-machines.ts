@@ -1,6 +1,6 @@
 /*
- * An operator's nodes as the table of faults sees them. Each method only adds places or repairs to an order. The cycle
- * then carries it out, with the commands in the row of the fault.
+ * An operator's nodes as the table of faults sees them. A row of the table can call several methods, so each only adds places
+ * or repairs to a draft. The cycle gets the finished order, and carries it out with the commands in the row of the fault.
  */
 import { skipped } from "../../../../../scenarios/drive/fault-effect.ts";
 import { foreignMachines } from "../../../../../scenarios/drive/foreign-machines.ts";
@@ -11,19 +11,22 @@ import type { Fault } from "../../../../../scenarios/plan/faults.ts";
 import { workOf } from "../../../load/promises.ts";
 import { type CommandName, damages, shapeOf } from "../file/damages.ts";
 import type { Place } from "../file/fault-rows.ts";
+import type { NodeFault } from "../file/node-fault.ts";
 import { notOnNodes, whyNotOnNodes } from "../file/node-plan.ts";
 import type { Nodes } from "../observe/node-service.ts";
 import { probeMs } from "../observe/probes.ts";
-import type { NodeCycle } from "./fault-cycle.ts";
+import type { NodeCycle, Order } from "./fault-cycle.ts";
 
 export function nodeMachines({ file, control, service }: Nodes, cycle: NodeCycle): Machines {
   const names = file.nodes.map(({ name }) => name);
   const named = (chosen: readonly string[]) => file.nodes.filter(({ name }) => chosen.includes(name));
+  const draft: { readonly places: Place[]; readonly repairs: NodeFault[] } = { places: [], repairs: [] };
+  const takeOrder = (): Order => ({ places: draft.places.splice(0), repairs: draft.repairs.splice(0) });
   const hit = (chosen: readonly string[], more: Omit<Place, "node"> = {}): void =>
-    void cycle.order.places.push(...named(chosen).map((node) => ({ node, ...more })));
+    void draft.places.push(...named(chosen).map((node) => ({ node, ...more })));
   const repair = (command: CommandName, chosen: readonly string[]): boolean => {
     const due = control.due.filter((it) => damages[it.damage].repair === command && chosen.includes(it.node.name));
-    cycle.order.repairs.push(...due);
+    draft.repairs.push(...due);
     return due.length > 0;
   };
   const delay = (links: readonly Link[], fault: Fault): void => {
@@ -35,7 +38,14 @@ export function nodeMachines({ file, control, service }: Nodes, cycle: NodeCycle
   let copyCount = 0;
   return {
     ...foreignMachines(names, notOnNodes),
-    cycle,
+    cycle: {
+      halt: cycle.halt,
+      slowness: cycle.slowness,
+      prepare: (fault) => cycle.prepare(fault),
+      carryOut: (fault, decided) => cycle.carryOut(fault, takeOrder(), decided),
+      settle: () => cycle.settle(),
+      isAway: (name) => cycle.isAway(name),
+    },
     whyNot: (fault) => whyNotOnNodes(file, fault),
     stateOf: (name) => control.stateOf(name),
     candidates: () =>
@@ -106,7 +116,7 @@ export function nodeMachines({ file, control, service }: Nodes, cycle: NodeCycle
       restoreDisk({ label }) {
         const made = cycle.made.find(({ damage, copy }) => damage === "copy" && copy === copies.get(label));
         if (made === undefined) return ready(skipped(`no disk was copied as "${label}"`));
-        cycle.order.places.push(made);
+        draft.places.push(made);
         return ready({ members: [made.node.name], detail: `killed, disk replaced by "${label}"` });
       },
     },
