@@ -1,14 +1,20 @@
 /*
  * `faultline init --nodes`. Here `ssh` runs its script on a folder that stands for the host's /proc and its programs.
  */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { chmodSync, existsSync, readFileSync, symlinkSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { afterEach, expect, test, vi } from "vitest";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { parse } from "yaml";
+import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { programNamed } from "../../../chaos/cluster/programs.ts";
 import { init } from "../../../entry/commands/real-commands.ts";
+import { Authority } from "../../kit/certificates.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
+import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
 
 type Files = { readonly [path: string]: string };
 
@@ -147,7 +153,49 @@ test("without a list of members the file follows initial-cluster, and the output
   const words = ["etcd", "--initial-cluster=m1=http://a.invalid:1,m2=http://b.invalid:1,m1=http://c.invalid:1"];
   const { file, stdout } = await discover({ ...running(words), members: "" });
   expect(file.nodes).toMatchObject([{ endpoint: "http://a.invalid:2379" }, { endpoint: "http://b.invalid:2379" }]);
-  expect(stdout).toContain("they come from initial-cluster");
+  expect(stdout).toContain("they come from initial-cluster, which lacks all later ones; add each further voter");
+});
+
+const curl = programNamed("curl");
+const lacking = ["curl", "openssl"].find((name) => programNamed(name) === undefined);
+const whyNoEtcd = whyNoStockEtcd ?? (lacking && `${lacking} is not installed`);
+
+test("the TLS peer port of a real etcd lists the members, with and without curl", async ({ skip }) => {
+  skip(whyNoEtcd !== undefined, whyNoEtcd);
+  const folder = temporaryFolder();
+  const authority = await Authority.create(folder);
+  const { certFile, keyFile } = await authority.issue("peer", { commonName: "m2", hosts: ["127.0.0.1"] });
+  const [client, peer] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const flags = Object.entries({
+    name: "m2",
+    "data-dir": join(folder, "data"),
+    "listen-client-urls": `http://${client}`,
+    "advertise-client-urls": "http://m2.invalid:2379",
+    "listen-peer-urls": `https://${peer}`,
+    "initial-advertise-peer-urls": `https://${peer}`,
+    "initial-cluster": `m2=https://${peer}`,
+    "peer-cert-file": certFile,
+    "peer-key-file": keyFile,
+    "peer-trusted-ca-file": authority.caFile,
+    "peer-client-cert-auth": true,
+    "heartbeat-interval": 20,
+    "election-timeout": 100,
+  }).map(([flag, value]) => `--${flag}=${value}`);
+  const server = spawn(stockEtcd.binary, flags, { stdio: ["ignore", "ignore", "pipe"] });
+  const exit = once(server, "exit");
+  onTestFinished(async () => void (await Promise.all([exit, server.kill("SIGKILL")])));
+  let log = "";
+  server.stderr.on("data", (text) => {
+    log += text;
+  });
+  await waitUntil(() => log.includes("ready to serve client requests"), "the start of etcd");
+  const withoutCurl = { ssh: programs.ssh.replace('"s,', '"s,-v curl,-v absent,; s,'), curl: "exit 1" };
+  for (const host of [{ curl: `exec ${curl} "$@"` }, withoutCurl]) {
+  const { file, stdout, stderr } = await discover({ ...running(["etcd", ...flags]), ...host });
+  // Only the peer port knows the advertised URL, so a file that follows initial-cluster cannot have it.
+  expect(file?.nodes, stderr).toEqual([{ endpoint: "http://m2.invalid:2379", ssh: "second.invalid" }]);
+  expect(stdout).not.toContain("initial-cluster");
+  }
 });
 
 test("authentication adds a user, and a separate log rules out stale snapshots", async () => {

@@ -116,7 +116,8 @@ test.each<[boolean, PlannedFault[]]>([
   [true, [now.killAll()]],
 ])("keep-quorum refuses: %s for %j", (isRefused, faults) => {
   const file = threeNodes({ ...preset, allow: ["lostDisk"], "keep-quorum": true });
-  expect(quorumProblemOf(file, { scenario: "mine", seed: 1, faults }) !== undefined).toBe(isRefused);
+  const advice = expect.stringMatching(/more voters than .*, add them; otherwise .*keep-quorum: false/);
+  expect(quorumProblemOf(file, { scenario: "mine", seed: 1, faults })).toEqual(isRefused ? advice : undefined);
 });
 
 test("a dry run lists the cuts of a partition with roles for each node", () => {

@@ -93,6 +93,39 @@ describe.skipIf(process.platform !== "linux")("the preset, whose scripts need Li
     expect(read("calls")).toMatch(/^date -s @\d{10}\.\d{3}$/m);
   });
 
+  test("the server is paused during its copy, and only then", async () => {
+    const { make, read } = nodeWith(quirk("cp", "cat proc/7/status >during"));
+    await make("arm", "copy");
+    expect([read("during"), read("proc/7/status")]).toEqual(["State: T", "State: S"]);
+  });
+
+  test("a copy needs twice the size of the data", async () => {
+    const free = (size: number) => quirk("df", `printf 'head\\n/dev/sda 9 9 ${size} /\\n'; exit`);
+    const message = /needs 2 MiB of free space, but .* has 1 MiB/;
+    const { check, make, data } = nodeWith(free(1));
+    await expect(check(["copy"])).rejects.toThrow(message);
+    await expect(make("arm", "copy")).rejects.toThrow(message);
+    expect(data()).toEqual({ member: "old" });
+    await nodeWith(free(2)).check(["copy"]);
+  });
+
+  test("a fault and the timer's repair both hold the node's lock", async () => {
+    const tryLock = 'flock -n run/faultline-drill-etcd true || echo "$1" >>locked';
+    const { make, fireTimer, read } = nodeWith({
+      quirk: `case $call in "systemctl kill"* | "systemctl start"*) ${tryLock} ;; esac`,
+    });
+    await make("arm", "kill");
+    await fireTimer();
+    expect(read("locked")).toBe("kill\nstart");
+  });
+
+  test("the data directory is synced after a copy, after a restore, and after the swap back", async () => {
+    const { make, fireTimer, read } = nodeWith(quirk("sync .", '(cd "$OLDPWD" && echo *) >>synced'));
+    await make("arm", "copy", "kill", "restore");
+    await fireTimer();
+    expect(read("synced")?.split("\n")).toEqual(["member member.copy", "member member.before-copy", "member member.copy"]);
+  });
+
   const restored = { member: "old", "member.before-copy": "new" };
   const startAndCrash = "systemctl start --no-block etcd; systemctl kill --signal=KILL etcd";
 
@@ -121,8 +154,21 @@ describe.skipIf(process.platform !== "linux")("the preset, whose scripts need Li
   const initScript = { "unit/MainPID": "0", "unit/RemainAfterExit": "yes" };
   const tool = (...words: string[]) => ({ "proc/7/comm": `${words[0]}\n`, "proc/7/cmdline": words.join("\0") });
   const listenerIn = (group: string) => ({ listeners: "pid=8", "proc/8/cgroup": `0::/system.slice/${group}\n` });
+  /** The unit has the process 8 too. */
+  const sparing = (program: string, parent: number): Files => ({
+    "unit/KillMode": "process",
+    "proc/8/cgroup": "0::/system.slice/etcd.service\n",
+    "proc/8/comm": `${program}\n`,
+    "proc/8/status": `PPid:\t${parent}\n`,
+  });
+  const generated = { "unit/UnitFileState": "generated" };
 
   test.each<[string, Damage, Files]>([
+    ["would also hit containerd-shim,", "kill", sparing("containerd-shim", 1)],
+    ["would also hit containerd,", "pause", sparing("containerd", 7)],
+    ["would also hit backup,", "copy", { ...sparing("backup", 1), "unit/KillMode": "none" }],
+    ["WantedBy=default.target", "reboot", generated],
+    ["enable it", "reboot", { "unit/UnitFileState": "enabled-runtime", wanted: "  etcd.service\n" }],
     ["has no main process", "kill", initScript],
     ["remove RefuseManualStart", "kill", { "unit/CanStart": "no" }],
     ["remove RefuseManualStop", "stop", { "unit/CanStop": "no" }],
@@ -139,6 +185,10 @@ describe.skipIf(process.platform !== "linux")("the preset, whose scripts need Li
 
   test.each<[string, Files]>([
     ["a plain server", {}],
+    ["a server with a child", sparing("worker", 7)],
+    ["a server below its script", { ...sparing("sh", 1), "unit/MainPID": "8" }],
+    ["a helper that ends with the unit", { ...sparing("logger", 1), "unit/KillMode": "mixed" }],
+    ["a generated unit that the default target wants", { ...generated, wanted: "default.target\n  etcd.service\n" }],
     ["a container inside the unit", { ...tool("conmon"), "proc/8/cgroup": "0::/etcd.service/libpod-payload-1f\n" }],
   ])("the preflight accepts %s, and changes nothing", async (_, files) => {
     const { check, read } = nodeWith(files);
@@ -146,8 +196,13 @@ describe.skipIf(process.platform !== "linux")("the preset, whose scripts need Li
     expect(
       read("calls")
         ?.split("\n")
-        .filter((it) => !/^(id|ss) |show|list|is-active|route get|--version/.test(it)),
+        .filter((it) => !/^(id|ss|df) |show|list|is-active|route get|--version/.test(it)),
     ).toEqual([]);
+  });
+
+  test("the operator's own signals may serve a unit with other programs", async () => {
+    const commands = { kill: ":", pause: ":" };
+    await expect(nodeWith(sparing("containerd-shim", 1), { commands }).check(["kill", "pause", "stop"])).resolves.toBe("");
   });
 
   test("the server of an init script is resumed, and its exits and its log count as untested", async () => {

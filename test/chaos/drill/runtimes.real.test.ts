@@ -40,9 +40,10 @@ function startProcess(): number {
 const stateOf = (pid: number): string => /State:\s(\w)/.exec(readProc(pid, "status") ?? "")?.[1] ?? "gone";
 const untilState = (pid: number, state: string) => waitUntil(() => stateOf(pid) === state, `the state ${state}`);
 
-type Kind = "docker" | "unit" | "pod";
+type Kind = "docker" | "podman" | "unit" | "pod";
 const keysOf = {
   docker: { systemd: undefined, docker: "db" },
+  podman: { systemd: undefined, podman: "db" },
   unit: { podman: "db" },
   pod: { systemd: undefined, "static-pod": "etcd" },
 };
@@ -51,7 +52,7 @@ const keysOf = {
 function nodeWith(kind: Kind, changes: Files = {}) {
   const server = startProcess();
   const parent = startProcess();
-  const group = { docker: `docker-${id}`, unit: `libpod-${id}`, pod: `pod1f.slice/cri-containerd-${id}` }[kind];
+  const group = { docker: "docker", podman: "libpod", unit: "libpod", pod: "pod1f.slice/cri-containerd" }[kind];
   const files: Files = {
     engine,
     "container/State.Status": "running",
@@ -63,12 +64,12 @@ function nodeWith(kind: Kind, changes: Files = {}) {
     "container/project": "",
     "container/events": "",
     "container/log": "",
-    "SERVER/cgroup": `0::/${group}.scope\n`,
+    "SERVER/cgroup": `0::/${group}-${id}.scope\n`,
     "SERVER/exe": "",
     "SERVER/status": `PPid:\t${parent}\n`,
     "SERVER/fdinfo/3": "mnt_id:\t31\n",
     "SERVER/mountinfo": volume,
-    "PARENT/comm": { docker: "runc\n", unit: "conmon\n", pod: "containerd-shim\n" }[kind],
+    "PARENT/comm": { docker: "runc\n", podman: "runc\n", unit: "conmon\n", pod: "containerd-shim\n" }[kind],
     "PARENT/cmdline": `k8s.io\0${id}\0`,
     "PARENT/cgroup": "0::/system.slice/etcd.service\n",
     "proc/8/comm": "kubelet\n",
@@ -155,6 +156,17 @@ describe.skipIf(process.platform !== "linux")("the runtimes, whose scripts need 
     "proc/10/cmdline": "/bin/bash\0/usr/local/bin/etcd\0",
     quirk: 'case $call in "systemctl show -p MainPID"*) echo MainPID=10; exit ;; esac',
   };
+  /** As on Flatcar. */
+  const clientOfProxy = {
+    ...clientOfScript,
+    "PARENT/comm": "runc\n",
+    "proc/9/status": "PPid:\t11\n",
+    "proc/11/cmdline": "/usr/libexec/sdnotify-proxy\0/run/notify\0docker\0run\0",
+    "proc/11/status": "PPid:\t10\n",
+  };
+  const unlessStopped = { "container/HostConfig.RestartPolicy.Name": "unless-stopped", enabled: "podman-restart\n" };
+  const startsAtBoot = { ...unlessStopped, "unit/ExecStart": "podman start --all --filter should-start-on-boot=true" };
+  const kubeletOfRke2 = { "proc/8/cgroup": "0::/system.slice/rke2-server.service\n" };
   const composeUp = {
     "container/project": "/srv/db",
     "proc/9/comm": "docker-compose\n",
@@ -169,7 +181,13 @@ describe.skipIf(process.platform !== "linux")("the runtimes, whose scripts need 
     ["docker", "an orchestrator", { "container/Config.Labels": "map[com.docker.swarm.task:]" }],
     ["docker", "add systemd: etcd", { "PARENT/comm": "conmon\n" }],
     ["docker", "add systemd: etcd", clientOfScript],
+    ["docker", "add systemd: etcd", clientOfProxy],
     ["docker", "compose up waits", composeUp],
+    ["podman", "would not start after a reboot", unlessStopped],
+    ["podman", "would not start after a reboot", { ...startsAtBoot, enabled: "" }],
+    ["podman", "would not start after a reboot", { ...startsAtBoot, "container/HostConfig.RestartPolicy.Name": "no" }],
+    ["pod", "enable the unit rke2-server", { ...kubeletOfRke2, enabled: "kubelet\n" }],
+    ["pod", "enable the unit kubelet", {}],
     ["docker", "would not start after a reboot", {}],
     ["docker", "outside any lasting volume", ownFiles],
     ["unit", "outside any lasting volume", { "SERVER/mountinfo": volume.replace("/srv", `/volumes/${id}/_data`) }],
@@ -183,6 +201,16 @@ describe.skipIf(process.platform !== "linux")("the runtimes, whose scripts need 
   ])("%s: the preflight says %j", async (kind, reason, changes) => {
     const checking = nodeWith(kind, changes).check("kill", "reboot");
     await expect(checking).rejects.toMatchObject({ reason: expect.stringContaining(reason) });
+  });
+
+  test.each<[Kind, string, Files]>([
+    ["unit", "a client below a script and sdnotify-proxy", clientOfProxy],
+    ["podman", "unless-stopped, which its unit starts", startsAtBoot],
+    ["podman", "always", { ...unlessStopped, "container/HostConfig.RestartPolicy.Name": "always" }],
+    ["pod", "the kubelet of RKE2", { ...kubeletOfRke2, enabled: "rke2-server\n" }],
+    ["pod", "a kubelet outside its unit", { "proc/8/cgroup": "0::/kube\n", enabled: "kubelet\n" }],
+  ])("%s: the preflight of a reboot accepts %s", async (kind, _, changes) => {
+    await expect(nodeWith(kind, changes).check("kill", "reboot")).resolves.toBe("");
   });
 
   /** Follows the node's log. `ends` has the reason and the last lines of each exit. */

@@ -15,7 +15,7 @@ import { temporaryFolder } from "../../kit/temporary-folder.ts";
 export type Files = { readonly [path: string]: string };
 
 const utilities =
-  "awk cat cp cut df du find flock grep head mkdir mkfifo mktemp mv readlink rm rmdir sed seq setsid sh sort stat tail timeout touch tr true wc";
+  "awk cat cut du find flock grep head mkdir mkfifo mktemp mv readlink rm rmdir sed seq setsid sh sort stat tail timeout touch tr true wc";
 
 /** The folder `unit` has a file for each property of the unit. Its server is the process 7. */
 const systemctl = `state() { echo $1 >unit/SubState; echo $2 >unit/MainPID; }
@@ -28,6 +28,8 @@ case $* in
   "kill --signal=KILL etcd" | "stop "*" etcd") state dead 0 ;;
   "start --no-block etcd") grep -q running unit/SubState || { state running 7; echo 1$(cat unit/ExecMainPID) >unit/ExecMainPID; } ;;
   "is-active --quiet etcd") grep -q running unit/SubState ;;
+  list-dependencies*default.target) cat wanted ;;
+  "is-enabled --quiet "*) grep -qxF $3 enabled ;;
   "is-active --quiet "*) [ -e $3 ] ;;
   "stop "*.timer) rm $2 ;;
   daemon-reload) cat run/systemd/system/*/* 2>/dev/null | sed -n 's/^RestartPreventExitStatus=//p' >unit/RestartPreventExitStatus ;;
@@ -53,6 +55,8 @@ const standIns = {
   id: "echo 0",
   unshare: 'shift; "$@"',
   date: `case $2 in @*) echo "0 seconds" >offset ;; ?*) echo "$2" >offset ;; *) ${programNamed("date")} -d "$(cat offset)" "$1" ;; esac`,
+  cp: `cd "$OLDPWD"; exec ${programNamed("cp")} "$@"`,
+  df: `exec ${programNamed("df")} "$@"`,
   docker: ". ./engine",
   podman: ". ./engine",
   "iptables-legacy-save": "",
@@ -70,6 +74,8 @@ const properties = {
   InvocationID: "1",
   NeedDaemonReload: "no",
   FailureAction: "none",
+  KillMode: "control-group",
+  ExecStart: "",
   RemainAfterExit: "no",
   CanStart: "yes",
   CanStop: "yes",
@@ -90,6 +96,8 @@ const healthy: Files = {
   listeners: 'users:(("etcd",pid=7,fd=3))\n',
   version: "systemd 236\n",
   offset: "0 seconds\n",
+  wanted: "default.target\n  my-etcd.service\n",
+  enabled: "",
   journal: "",
   rules: "",
   policy: "accept",
@@ -102,7 +110,8 @@ const healthy: Files = {
 };
 
 /**
- * The file `calls` lists the calls of the stand-ins. Each first runs the script `quirk`, with its call in `$call`.
+ * The file `calls` lists the calls of the stand-ins. Each first runs the script `quirk`, with its call in `$call` and its
+ * directory in `$OLDPWD`.
  *
  * @param files replace those of a healthy node
  * @param settings further keys of the node

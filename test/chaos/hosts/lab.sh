@@ -20,12 +20,11 @@ lab_make() {
   printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$root/usr/sbin/policy-rc.d"
   install -D -m 644 /dev/stdin "$root/etc/tiny-initramfs/tiny-initramfs.conf" \
     <<<'AUTO_MODULES=no MICROCODE=no INCLUDE_MODULES=virtio_pci,virtio_blk,virtio_net,ext4'
-  # The machines have no curl, so init --nodes needs openssl to ask a port with TLS.
   # The masked units and generators only make a boot, a reload or a login slow.
   DEBIAN_FRONTEND=noninteractive unshare --fork --pid --mount chroot "$root" sh -ec '
     mount -t proc proc /proc
     eatmydata apt-get install -y --no-install-recommends linux-image-cloud-amd64 tiny-initramfs \
-      systemd-sysv dbus openssh-server nftables iproute2 procps openssl etcd-server etcd-client \
+      systemd-sysv dbus openssh-server nftables iproute2 procps openssl curl etcd-server etcd-client \
       sudo docker.io docker-cli docker-buildx apparmor ufw fish systemd-timesyncd zookeeperd \
       podman netavark crun iptables
     apt-get clean

@@ -99,6 +99,7 @@ describe.skipIf(whyNot)(whyNot ?? "runtimes on an emulated host", { timeout: lab
         expect(init).toMatchObject({ code: 0, stderr: "" });
         const written: Written = parse(readFileSync(join(folder, "staging.yaml"), "utf8"));
         expect(written).toMatchObject(keys);
+        expect(init.stdout).not.toContain("initial-cluster");
         for (const [, fetch] of init.stdout.matchAll(/beside the file: (ssh .*)/g))
           await lab("run", "sh", "-c", `cd ${folder} && ${fetch}`);
         const file = withLocalMembers(written);

@@ -2,7 +2,8 @@
 #   nothing      no server
 #   etcd         Debian's etcd under its own unit
 #   hardened     /usr/local/bin/etcd (see lab.sh install) under that unit, with a configuration file and with client
-#                certificates on both ports. ufw is active and limits logins, and admin's shell is fish
+#                certificates on both ports. ufw is active and limits logins, and admin's shell is fish.
+#                The initial-cluster of machine 1 lists only that member
 #   slow         Debian's etcd, whose further starts take 30 s
 #   member       Faultline's member under faultline.service
 #   zookeeper    Debian's ZooKeeper under its init script
@@ -94,6 +95,8 @@ END
   ufw allow 2379,2390/tcp
   ufw --force enable
   start etcd
+  # As on kubeadm's first host, the setting lists only this member. etcd ignores it once it has data.
+  [ "$n" != 1 ] || { sed -i '/^initial-cluster:/s/,.*//' /etc/etcd.yaml && sync; }
 }
 
 set_up_slow() {

@@ -6,7 +6,7 @@ import { shellWord } from "../../../../core/text.ts";
 import { isRecord } from "../../../../scenarios/shape.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import { ask, type Host } from "./host.ts";
-import type { ServerProcess } from "./server-process.ts";
+import { isContained, type ServerProcess } from "./server-process.ts";
 import type { PortSettings, ServerSettings } from "./server-settings.ts";
 
 export interface Address {
@@ -34,11 +34,14 @@ export interface ClusterFacts {
 export const urlOf = ({ scheme, host, port }: Address): string =>
   `${scheme}://${host.includes(":") ? `[${host}]` : host}:${port}`;
 
-/** `request METHOD PATH BODY` uses the variables of `variablesOf`. A minimal installation has no curl. */
+/**
+ * `request METHOD PATH BODY` uses the variables of `variablesOf`. A minimal installation has no curl. etcd's peer port offers
+ * HTTP/2 in its TLS handshake, but does not serve the members with it.
+ */
 const requestFunction = `
 request() {
   if command -v curl >/dev/null; then
-    curl -q -gsk -m 20 --noproxy '*' \${cert:+--cert "$cert" --key "$key"} \${3:+-d "$3"} "$url$2"
+    curl -q -gsk --http1.1 -m 20 --noproxy '*' \${cert:+--cert "$cert" --key "$key"} \${3:+-d "$3"} "$url$2"
     return
   fi
   printf '%s %s HTTP/1.0\\r\\nHost: localhost\\r\\nContent-Length: %s\\r\\n\\r\\n%s' "$1" "$2" \${#3} "$3" | case $url in
@@ -61,7 +64,7 @@ export async function readClusterFacts(
   settings: ServerSettings,
 ): Promise<ClusterFacts> {
   // A container listens in its own network, where the programs of the host can reach it.
-  const shell = server.runtime.isContained ? `nsenter -t ${server.pid} -n sh` : "sh";
+  const shell = isContained(server) ? `nsenter -t ${server.pid} -n sh` : "sh";
   const script = [
     `${variablesOf(settings.peer)} && request GET /members`,
     `${variablesOf(settings.client)} && ${askForUser}`,

@@ -13,5 +13,5 @@ export const discoverNodes: DiscoverNodes = ({ login, unit }) =>
   withHost(login, async (host) => {
     const server = await findServer(host, unit);
     const settings = await readSettings(host, server);
-    return draftOf({ host, runtime: server.runtime, settings, ...(await readClusterFacts(host, server, settings)) });
+    return draftOf({ host, server, settings, ...(await readClusterFacts(host, server, settings)) });
   });

@@ -5,14 +5,15 @@ import { posix } from "node:path";
 import { counted, shellWord } from "../../../../core/text.ts";
 import type { NodesDraft } from "../../../../reports/init/init-command.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
+import { keysOf } from "../../targets/nodes/file/supervisor.ts";
 import { type Address, type ClusterFacts, type ListedMember, urlOf } from "./cluster-facts.ts";
 import type { Host } from "./host.ts";
-import type { Runtime } from "./server-runtime.ts";
+import type { ServerProcess } from "./server-process.ts";
 import type { ServerSettings } from "./server-settings.ts";
 
 interface Findings extends ClusterFacts {
   readonly host: Host;
-  readonly runtime: Runtime;
+  readonly server: ServerProcess;
   readonly settings: ServerSettings;
 }
 
@@ -65,8 +66,9 @@ function votersOf({ host, members }: Findings): Voter[] {
   return voters;
 }
 
-function nodes({ host, runtime, settings, members, isCurrent }: Findings, voters: readonly Voter[]): Section {
+function nodes({ host, server, settings, members, isCurrent }: Findings, voters: readonly Voter[]): Section {
   const { name, dataDirectory, electionTimeoutMs } = settings;
+  const keys = keysOf(server.supervisor);
   const lineOf = (voter: Voter, position: number): string => {
     const fields = [
       `endpoint: ${quoted(urlOf(voter.client))}`,
@@ -79,10 +81,10 @@ function nodes({ host, runtime, settings, members, isCurrent }: Findings, voters
   const learners = members.length - voters.length;
   return {
     lines: [
-      `# The settings are those of ${quoted(host.login)}. A node can have its own ${Object.keys(runtime.keys).join(", ")}, sudo, data-dir and peer-ports.`,
+      `# The settings are those of ${quoted(host.login)}. A node can have its own ${Object.keys(keys).join(", ")}, sudo, data-dir and peer-ports.`,
       "nodes:",
       ...voters.map(lineOf),
-      ...Object.entries(runtime.keys).map(([key, value]) =>
+      ...Object.entries(keys).map(([key, value]) =>
         commented(`${key}: ${quoted(value)}`, "the drill kills, pauses and starts this server"),
       ),
       `sudo: ${host.needsSudo}`,
@@ -93,20 +95,20 @@ function nodes({ host, runtime, settings, members, isCurrent }: Findings, voters
     remarks: [
       {
         label: "found",
-        text: `${counted(voters.length, "voter")}; ${runtime.title} has its data in ${quoted(dataDirectory)}`,
+        text: `${counted(voters.length, "voter")}; ${server.title} has its data in ${quoted(dataDirectory)}`,
       },
       ...remarkIf(learners > 0, "note", `the file leaves out ${counted(learners, "learner")}`),
       ...remarkIf(
         !isCurrent,
         "check",
-        "the peer port did not list the members, so they come from initial-cluster; compare them with etcdctl member list",
+        "the peer port did not list the members, so they come from initial-cluster, which lacks all later ones; add each further voter of etcdctl member list to the file",
       ),
       ...remarkIf(
         voters.length > 1 && /\/volumes\/[\da-f]{64}\//.test(dataDirectory),
         "check",
         "the volume is anonymous, so its path differs on each host; give each other node its own data-dir",
       ),
-      ...Object.entries({ ...runtime.keys, "data-dir": dataDirectory }).flatMap(([key, value]) =>
+      ...Object.entries({ ...keys, "data-dir": dataDirectory }).flatMap(([key, value]) =>
         remarkIf(
           voters.length > 1 && value.includes(name),
           "check",
@@ -118,9 +120,9 @@ function nodes({ host, runtime, settings, members, isCurrent }: Findings, voters
 }
 
 /** The folder of kubeadm's certificates for etcd. Undefined for any other server. */
-function kubeadmFolderOf({ runtime, settings }: Findings): string | undefined {
+function kubeadmFolderOf({ server, settings }: Findings): string | undefined {
   const { caFile } = settings.client;
-  return "static-pod" in runtime.keys && caFile?.endsWith("/etcd/ca.crt") ? posix.dirname(caFile) : undefined;
+  return server.supervisor.type === "staticPod" && caFile?.endsWith("/etcd/ca.crt") ? posix.dirname(caFile) : undefined;
 }
 
 /** etcd requires a client certificate whenever it has a trusted CA, also without client-cert-auth. */

@@ -3,17 +3,27 @@
  */
 import { posix } from "node:path";
 import { OptionError } from "../../../cluster/cluster-error.ts";
+import { keysOf } from "../../targets/nodes/file/supervisor.ts";
+import type { ScannedProcess, Supervised } from "../../targets/nodes/runtimes/recognition.ts";
+import { recognize, runtimeOf } from "../../targets/nodes/runtimes/runtimes.ts";
 import { ask, type Host } from "./host.ts";
-import { type Runtime, runtimeOf, type ScannedProcess } from "./server-runtime.ts";
 
-export interface ServerProcess extends ScannedProcess {
-  readonly runtime: Runtime;
+interface ProcessFacts extends ScannedProcess {
+  /** It is the main process of its unit. */
+  readonly isMain: boolean;
   readonly words: readonly string[];
   /** The variables that begin with ETCD_, each as NAME=VALUE. */
   readonly variables: readonly string[];
   readonly directory: string;
 }
 
+export interface ServerProcess extends ProcessFacts, Supervised {
+  /** For messages, such as "the unit etcd". */
+  readonly title: string;
+}
+
+const noServer =
+  "neither etcd nor Faultline's member runs there as a process of its own; start it, or give the login of a running member. If another program contains etcd, as k3s does, write the nodes file with your own commands";
 const answersPerProcess = 7;
 const scan = `
 command -v systemctl >/dev/null || { echo "the host has no systemd; write the nodes file with your own commands" >&2; exit 1; }
@@ -33,32 +43,37 @@ done`;
 export async function findServer(host: Host, wanted: string | undefined): Promise<ServerProcess> {
   const refuse = (problem: string) => new OptionError(`${host.login}: ${problem}`);
   const processes = processesIn(await ask(host, scan)).filter(({ words }) => isServer(words));
-  const all = await Promise.all(processes.map(async (it) => ({ ...it, runtime: await runtimeOf(host, it) })));
-  const servers = all.filter(({ runtime }) => runtime.names.length > 0);
-  if (servers.length === 0) {
-    throw refuse(
-      all[0]?.runtime.problem ??
-        "neither etcd nor Faultline's member runs there; start it, or give the login of a running member",
-    );
-  }
-  const names = [...new Set(servers.map(({ runtime }) => runtime.names[0]))].join(", ");
+  const all = await Promise.all(
+    processes.map(async (it) => ({ ...it, ...(await recognize(it, (script) => ask(host, script))) })),
+  );
+  const servers = all.flatMap((it) => ("supervisor" in it ? { ...it, title: runtimeOf(it.supervisor).title } : []));
+  if (servers.length === 0) throw refuse(all[0]?.problem ?? noServer);
+  const names = [...new Set(servers.map((it) => namesOf(it)[0]))].join(", ");
   const [found, ...others] = servers.filter(
-    ({ runtime }) => wanted === undefined || runtime.names.includes(wanted.replace(/\.service$/, "")),
+    (it) => wanted === undefined || namesOf(it).includes(wanted.replace(/\.service$/, "")),
   );
   if (found === undefined) throw refuse(`no etcd runs in "${wanted}"; give --unit one of: ${names}`);
-  const { title, problem } = found.runtime;
-  if (others.some(({ runtime }) => runtime.title !== title))
-    throw refuse(`several servers run there; give --unit one of: ${names}`);
+  const { title, problem } = found;
+  if (others.some((it) => it.title !== title)) throw refuse(`several servers run there; give --unit one of: ${names}`);
   if (others.length > 0) throw refuse(`${title} runs several members; write the nodes file with your own commands`);
   if (problem !== undefined) throw refuse(problem);
   // A server that was started by hand can belong to the unit of sshd or cron, which a drill must not kill.
-  if (!found.runtime.isContained && !found.isMain && wanted === undefined) {
+  if (!isContained(found) && !found.isMain && wanted === undefined) {
     throw refuse(`etcd is not the main process of its unit; if a drill may kill that whole unit, add --unit ${names}`);
   }
   return found;
 }
 
-const processesIn = (answers: readonly string[]): Omit<ServerProcess, "runtime">[] =>
+/** Whether the server has its own file system. */
+export const isContained = ({ supervisor }: ServerProcess): boolean => supervisor.type !== "unit";
+
+/** The values of --unit that choose the server. */
+const namesOf = ({ supervisor, alias }: Supervised): string[] => [
+  ...Object.values(keysOf(supervisor)),
+  ...(alias === undefined ? [] : [alias]),
+];
+
+const processesIn = (answers: readonly string[]): ProcessFacts[] =>
   Array.from({ length: answers.length / answersPerProcess }, (_, position) => {
     const [pid, unit = "", main, words = "", variables = "", directory = "", cgroup = ""] = answers.slice(
       position * answersPerProcess,

@@ -10,7 +10,7 @@ import { isRecord } from "../../../../scenarios/shape.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import { ask, type Host } from "./host.ts";
 import { readHostPaths, type ToHost } from "./host-paths.ts";
-import type { ServerProcess } from "./server-process.ts";
+import { isContained, type ServerProcess } from "./server-process.ts";
 
 /** The client port or the peer port. The files are absolute paths on the host. */
 export interface PortSettings {
@@ -38,7 +38,7 @@ type Lookup = (flag: string) => string | undefined;
 
 /** @throws OptionError if the configuration file cannot be read, or the data is in no volume */
 export async function readSettings(host: Host, server: ServerProcess): Promise<ServerSettings> {
-  const toHost: ToHost = server.runtime.isContained ? await readHostPaths(host, server.pid) : (path) => path;
+  const toHost: ToHost = isContained(server) ? await readHostPaths(host, server.pid) : (path) => path;
   const inServer = (path: string): string => posix.resolve("/", server.directory, path);
   const absolute = (path: string | undefined) =>
     path && (toHost(inServer(path)) ?? `/proc/${server.pid}/root${inServer(path)}`);
@@ -54,14 +54,14 @@ export async function readSettings(host: Host, server: ServerProcess): Promise<S
   const electionTimeoutMs = Number(value("election-timeout") ?? 1_000);
   if (!Number.isInteger(electionTimeoutMs)) {
     throw new OptionError(
-      `${host.login}: the election-timeout of ${server.runtime.title} is not a whole number; correct it`,
+      `${host.login}: the election-timeout of ${server.title} is not a whole number; correct it`,
     );
   }
   const dataInServer = inServer(value("data-dir") ?? `${name}.etcd`);
   const dataDirectory = toHost(dataInServer);
   if (dataDirectory === undefined) {
     throw new OptionError(
-      `${host.login}: the data directory ${dataInServer} of ${server.runtime.title} is outside any volume; move it to a named volume or a directory of the host`,
+      `${host.login}: the data directory ${dataInServer} of ${server.title} is outside any volume; move it to a named volume or a directory of the host`,
     );
   }
   return {

@@ -63,7 +63,7 @@ export function quorumProblemOf(file: NodesFile, plan: Pick<Plan, "faults" | "sc
     absent = [...afterRepair(absent, fault), ...(row?.takes(file) ?? []).map((target) => ({ target, repair }))];
     const targets = absent.map(({ target }) => target).filter((it, at, all) => isRole(it) || all.indexOf(it) === at);
     if (2 * targets.length < file.nodes.length) continue;
-    return `scenario ${plan.scenario} with seed ${plan.seed} could take the quorum: after its ${fault.fault} at ${atMs} ms, ${targets.join(" and ")} would be away, of ${file.nodes.length} nodes; choose another scenario, or set keep-quorum: false in ${file.path}`;
+    return `scenario ${plan.scenario} with seed ${plan.seed} could take the quorum: after its ${fault.fault} at ${atMs} ms, ${targets.join(" and ")} would be away, of ${file.nodes.length} nodes; if the cluster has more voters than ${file.path}, add them; otherwise choose another scenario, or set keep-quorum: false`;
   }
   return undefined;
 }

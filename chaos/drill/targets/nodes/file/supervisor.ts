@@ -40,3 +40,11 @@ export function conflictingKeysOf(keys: Keys): string[] {
   const allowed = "systemd" in keys && !("static-pod" in keys) ? 2 : 1;
   return given.length > allowed ? given : [];
 }
+
+/** The inverse of `supervisorOf`. A unit comes before its container. */
+export function keysOf(supervisor: Supervisor): { readonly [key: string]: string } {
+  if (supervisor.type === "unit") return { systemd: supervisor.name };
+  if (supervisor.type === "staticPod") return { "static-pod": supervisor.name };
+  const { unit, engine, name } = supervisor;
+  return { ...(unit !== undefined && { systemd: unit }), [engine]: name };
+}

@@ -2,16 +2,12 @@
  * The runtime of a server in a container of Docker or Podman. Either the engine starts it, or a unit of systemd does.
  */
 import { shellWord } from "../../../../../core/text.ts";
-import {
-  composeRemedy,
-  isUnderComposeUp,
-  projectTemplate,
-  unitOfContainer,
-} from "../../../../cluster/ssh/container-unit.ts";
 import type { Damage } from "../file/damages.ts";
 import type { Node } from "../file/nodes-file.ts";
 import type { Engine } from "../file/supervisor.ts";
 import { checkVolume, listensOnHost, readContainerLog, signalProcesses } from "./contained.ts";
+import { isUnderComposeUp, projectTemplate, unitOfContainer } from "./container-unit.ts";
+import { type Ask, containerIdOf, type Recognition, type ScannedProcess, unsupported } from "./recognition.ts";
 import { fail, type LogSource, needsProgram, pausedFacts, portsOf, presetMakes, type Runtime } from "./runtime.ts";
 import { unitRuntime } from "./unit.ts";
 
@@ -39,6 +35,9 @@ const linesMax = 20_000;
 
 const inspect = ({ engine, name }: Container, template: string): string =>
   `${engine} container inspect -f '${template}' ${name}`;
+
+const has = (container: Container, template: string, pattern: string): string =>
+  `${inspect(container, template)} | grep -Eq '${pattern}'`;
 
 /** It fails without the engine, and finds nothing without the container. Podman's monitor has a cgroup of another name. */
 const findProcesses = ({ engine, name }: Container): string =>
@@ -98,7 +97,7 @@ export function containerInUnit(container: Container, unit: string): Runtime {
     checks: (node, needed) => [
       ...ofUnit.checks(node, needed),
       ...containerChecks(container, node, true),
-      `[ "$unit" = ${unit} ] || ${fail(`the unit ${unit} does not wait for the container ${name}; correct systemd, or remove that key if ${engine} restarts the container itself`)}`,
+      `[ "$unit" = ${unit} ] || ${fail(`the unit ${unit} does not wait for the container ${name}, or only through a program such as supervisord; correct systemd, or remove that key if ${engine} restarts the container itself`)}`,
     ],
   };
 }
@@ -119,23 +118,60 @@ function containerChecks(container: Container, node: Node, isReplaced: boolean):
 }
 
 function engineChecks(container: Container, node: Node, needed: readonly Damage[]): string[] {
-  const { engine, name } = container;
-  const { atBoot } = engines[engine];
-  const has = (template: string, pattern: string): string => `${inspect(container, template)} | grep -Eq '${pattern}'`;
+  const { name } = container;
   const ends = needed.some((it) => it === "kill" || it === "stop" || it === "reboot");
   return [
     `[ -z "$unit" ] || { echo "the unit $unit runs the container ${name}; add systemd: $unit to the nodes file" >&2; exit 1; }`,
-    `! ${has("{{.Config.Labels}}", "com.docker.swarm.task|com.hashicorp.nomad|io.kubernetes.pod")} ||
+    ...ownerChecks(container, { ends }),
+    ...(presetMakes(node, needed, ["reboot"]) ? [checkStartAtBoot(container)] : []),
+  ];
+}
+
+/** They fail if another program would replace or delete a container without a unit. @param ends a fault ends its process */
+function ownerChecks(container: Container, { ends }: { readonly ends: boolean }): string[] {
+  const { engine, name } = container;
+  return [
+    `! ${has(container, "{{.Config.Labels}}", "com.docker.swarm.task|com.hashicorp.nomad|io.kubernetes.pod")} ||
   ${fail(`an orchestrator would replace the container ${name}; write your own commands instead of the key ${engine}`)}`,
     ends &&
-      `! ${isUnderComposeUp(inspect(container, projectTemplate))} || ${fail(`compose up waits for the container ${name}, and would end at a kill; ${composeRemedy}`)}`,
+      `! ${isUnderComposeUp(inspect(container, projectTemplate))} || ${fail(`compose up waits for the container ${name}, and would end at a kill; start it with up --detach, or write your own commands`)}`,
     ends &&
-      `! ${has("{{.HostConfig.AutoRemove}}", "true")} ||
+      `! ${has(container, "{{.HostConfig.AutoRemove}}", "true")} ||
   ${fail(`the container ${name} was started with --rm, so a kill would delete it; create it again without --rm`)}`,
-    presetMakes(node, needed, ["reboot"]) &&
-      `${has("{{.HostConfig.RestartPolicy.Name}}", engine === "docker" ? "always|unless-stopped" : "always")} && systemctl is-enabled --quiet ${atBoot} ||
-  ${fail(`the container ${name} would not start after a reboot; give it the restart policy always and enable ${atBoot}.service, or take powerLoss out of allow`)}`,
   ].filter((check) => check !== false);
+}
+
+/** Podman's unit starts the containers with the policy `unless-stopped` only if it has the filter of Podman 5.8. */
+function checkStartAtBoot(container: Container): string {
+  const { atBoot } = engines[container.engine];
+  const hasPolicy = (pattern: string): string => has(container, "{{.HostConfig.RestartPolicy.Name}}", pattern);
+  const isStarted =
+    container.engine === "docker"
+      ? hasPolicy("always|unless-stopped")
+      : `{ ${hasPolicy("always")} || { ${hasPolicy("unless-stopped")} &&
+  systemctl show --value -p ExecStart ${atBoot} | grep -q should-start-on-boot; }; }`;
+  return `${isStarted} && systemctl is-enabled --quiet ${atBoot} ||
+  ${fail(`the container ${container.name} would not start after a reboot; give it the restart policy always and enable ${atBoot}.service, or take powerLoss out of allow`)}`;
+}
+
+/** Returns undefined for a process outside any container. */
+export async function recognizeContainer(server: ScannedProcess, ask: Ask): Promise<Recognition | undefined> {
+  const id = containerIdOf(server);
+  if (id === undefined) return undefined;
+  const title = `container ${id.slice(0, 12)}`;
+  if (server.cgroup.includes("/user@")) return unsupported(`in the rootless ${title}, which is not supported`);
+  const [, group] = new RegExp(`(docker|libpod)(?:-payload)?[-/]${id}`).exec(server.cgroup) ?? [];
+  if (group === undefined) return unsupported(`in the ${title}, whose runtime is neither Docker nor Podman`);
+  const engine: Engine = group === "docker" ? group : "podman";
+  const [name = "", unit] = await ask(`${unitOfContainer}
+name=$(${inspect({ engine, name: id }, "{{.Name}}")}) || exit
+echo "\${name#/}" | answer
+unit_of_container ${id} "\${name#/}" | answer`);
+  const supervisor = { type: "container", name, engine, unit: unit || undefined } as const;
+  if (supervisor.unit !== undefined) return { supervisor };
+  const checks = ownerChecks(supervisor, { ends: true }).join("\n");
+  const [errors = ""] = await ask(`errors=$({ ${checks}\n} 2>&1) || printf %s "$errors" | tail -n 1 | answer`);
+  return { supervisor, ...(errors !== "" && { problem: errors }) };
 }
 
 /**

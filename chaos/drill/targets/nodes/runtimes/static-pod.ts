@@ -9,6 +9,7 @@ import { shellWord } from "../../../../../core/text.ts";
 import type { Damage } from "../file/damages.ts";
 import type { Node } from "../file/nodes-file.ts";
 import { checkVolume, listensOnHost, readContainerLog, signalProcesses } from "./contained.ts";
+import { type Ask, containerIdOf, type Recognition, type ScannedProcess, unsupported } from "./recognition.ts";
 import { fail, pausedFacts, portsOf, presetMakes, type Runtime } from "./runtime.ts";
 
 /** The kubelet doubles its pause before each restart, from 10 s to this. */
@@ -96,9 +97,35 @@ function podChecks(name: string, node: Node, needed: readonly Damage[]): string[
     `${listensOnHost(node)} ||
   ${fail(`the container ${name} is not the server on the host's port ${portsOf(node).join(" or ")}; correct static-pod in the nodes file`)}`,
     checkVolume(`the static pod of ${name}`, true),
-    presetMakes(node, needed, ["reboot"]) &&
-      `systemctl is-enabled --quiet kubelet || ${fail("the kubelet would not start after a reboot; enable it, or take powerLoss out of allow")}`,
+    presetMakes(node, needed, ["reboot"]) && checkKubeletAtBoot,
   ].filter((check) => check !== false);
+}
+
+/** The kubelet of RKE2 is a child in the unit rke2-server. A kubelet can also move itself out of its unit's cgroup. */
+const checkKubeletAtBoot = `unit=$(for file in $(grep -lsx kubelet /proc/[0-9]*/comm); do
+  sed -nE 's,.*/([^/]+)\\.service(/.*)?$,\\1,p' \${file%/comm}/cgroup
+done 2>/dev/null | head -n 1)
+systemctl is-enabled --quiet \${unit:=kubelet} ||
+  { echo "the kubelet would not start after a reboot; enable the unit $unit, or take powerLoss out of allow" >&2; exit 1; }`;
+
+/**
+ * Returns undefined for a process outside any pod. The log of a container is /var/log/pods/NAMESPACE_POD_ID/CONTAINER/N.log.
+ */
+export async function recognizePod(server: ScannedProcess, ask: Ask): Promise<Recognition | undefined> {
+  const id = containerIdOf(server);
+  if (id === undefined || !server.cgroup.includes("kubepods")) return undefined;
+  const [log = "", parents = ""] = await ask(`readlink /var/log/containers/*-${id}.log | answer
+process=${server.pid}
+while process=$(grep -s ^PPid: /proc/$process/status | cut -f 2) && [ "\${process:-0}" -gt 1 ]; do
+  tr '\\0' ' ' </proc/$process/cmdline
+done | answer`);
+  const [, pod = "", podId = "", name = ""] = /_([^_/]+)_([^_/]+)\/([^/]+)\/\d+\.log$/.exec(log) ?? [];
+  if (name === "") return unsupported("in a pod that has no log below /var/log/pods");
+  if (podId.includes("-"))
+    return unsupported(`in the pod ${pod}, which is not static`, `follow "A StatefulSet" in the manual's runtimes.md`);
+  if (!/containerd-shim.*k8s\.io/.test(parents))
+    return unsupported(`in the static pod ${pod}, but containerd is the only supported runtime of the kubelet`);
+  return { supervisor: { type: "staticPod", name }, alias: pod };
 }
 
 /**

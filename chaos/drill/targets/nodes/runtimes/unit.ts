@@ -4,6 +4,7 @@
 import type { Damage } from "../file/damages.ts";
 import type { Node } from "../file/nodes-file.ts";
 import { journalOf } from "./journal.ts";
+import { type Recognition, type ScannedProcess, unsupported } from "./recognition.ts";
 import { fail, findListeners, pausedFacts, portsOf, presetMakes, type Runtime } from "./runtime.ts";
 
 /** Expands to a property of the unit. */
@@ -41,6 +42,11 @@ export const unitRuntime = (unit: string, { runsContainer = false } = {}): Runti
   log: journalOf(unit),
   checks: (node, needed) => unitChecks(node, unit, needed, runsContainer),
 });
+
+export const recognizeUnit = ({ unit }: ScannedProcess): Recognition =>
+  /^\w[\w.:@-]*$/.test(unit)
+    ? { supervisor: { type: "unit", name: unit } }
+    : unsupported("there, but not as a service of systemd");
 
 /**
  * The drop-in keeps systemd from restarting a killed server at once, and leaves its reaction to crashes as it is. Its
@@ -81,6 +87,7 @@ function unitChecks(node: Node, unit: string, needed: readonly Damage[], runsCon
     expect("LoadState", "loaded", `it has no unit ${unit}; correct systemd in the nodes file`),
     expect("Id", `${unit}.service`, `${unit} is only an alias; set systemd to the name that systemctl status prints`),
     !runsContainer && (!("kill" in commands) || makes("pause", "copy")) && checkServer(node, unit),
+    !runsContainer && makes("kill", "pause", "copy") && checkBystanders(node, unit),
     expect("SubState", "running", `the unit ${unit} does not run; start it, or correct systemd in the nodes file`),
     expect(
       "NeedDaemonReload",
@@ -100,14 +107,38 @@ function unitChecks(node: Node, unit: string, needed: readonly Damage[], runsCon
     makes("stop", "restore") &&
       expect("CanStop", "yes", `systemd refuses to stop ${unit} by hand; remove RefuseManualStop`),
     startsAfter("kill", "stop") && checkBound(unit),
-    makes("reboot") &&
-      expect(
-        "UnitFileState",
-        "enabled",
-        `${unit} would not start after a reboot; enable it, or take powerLoss out of allow`,
-      ),
+    makes("reboot") && checkStartAtBoot(unit),
   ].filter((check) => check !== false);
 }
+
+/** A generated unit, such as that of a Quadlet, cannot be enabled. Its generator lets a target want it instead. */
+const checkStartAtBoot = (unit: string): string => `case ${show(unit, "UnitFileState")} in
+  enabled) ;;
+  generated) systemctl list-dependencies --plain --full default.target | awk '{ print $NF }' | grep -qxF ${unit}.service ||
+    ${fail(`${unit} would not start after a reboot; let the default target want it (in a Quadlet, with WantedBy=default.target), or take powerLoss out of allow`)} ;;
+  *) ${fail(`${unit} would not start after a reboot; enable it, or take powerLoss out of allow`)} ;;
+esac`;
+
+/**
+ * `systemctl kill` signals each process of the unit, whatever its `KillMode` is. With the modes `process` and `none`, some of
+ * them are meant to outlive the server: k3s has containerd and the shims of all pods in its unit. The main process, the
+ * listeners and their descendants count as the server, except containerd. Each unit of an init script has the mode `process`,
+ * so the mode means nothing without a main process.
+ */
+const checkBystanders = (node: Node, unit: string): string => `main=${show(unit, "MainPID")}
+${findListeners(portsOf(node))}
+is_of_server() {
+  ! grep -qs ^containerd $1/comm || return 1
+  until printf '%s\\n' /proc/$main $listeners | grep -qxF $1; do
+    parent=$(grep -s ^PPid: $1/status | cut -f 2)
+    [ "\${parent:-0}" -gt 1 ] || return 1
+    set -- /proc/$parent
+  done
+}
+[ "$main" = 0 ] || case ${show(unit, "KillMode")} in process | none) for process in ${processesOf(unit)}; do
+  is_of_server $process || ! program=$(cat $process/comm 2>/dev/null) ||
+    { echo "a signal to the unit ${unit} would also hit $program, which its KillMode spares; write the commands kill, pause and resume, and for stale snapshots copy and restore" >&2; exit 1; }
+done ;; esac`;
 
 /** systemd stops a unit with `BindsTo` when the server exits, and starts it again only if the server's unit asks for it. */
 const checkBound = (unit: string): string => `for bound in ${show(unit, "BoundBy")}; do

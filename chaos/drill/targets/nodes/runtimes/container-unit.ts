@@ -5,18 +5,21 @@
 
 /**
  * Defines the shell function `unit_of_container ID NAME`, which prints that unit without ".service", or nothing. The unit's
- * main process is Podman's monitor, a client that waits for the container, or a shell script that waits for that client.
- * Another parent, such as supervisord, may run further programs, which a stop of its unit would end.
+ * main process is Podman's monitor, a client that waits for the container, or a chain of wrappers that wait for that client:
+ * shell scripts, and the sdnotify-proxy of Flatcar. Another parent, such as supervisord, may run further programs, which a stop
+ * of its unit would end.
  */
 export const unitOfContainer = `unit_of_container() {
   for tool in $(grep -lsxE 'conmon|podman|docker' /proc/[0-9]*/comm | sed 's,/comm$,,'); do
     words=$(tr '\\0' '\\n' <$tool/cmdline) || continue
     printf '%s\\n' "$words" | grep -qxFe "$1" -e "$2" -e "--name=$2" || continue
     grep -qsx conmon $tool/comm || printf '%s\\n' "$words" | grep -qxE 'run|start' || continue
-    parent=$(grep -s ^PPid: $tool/status | cut -f 2)
-    tr '\\0' '\\n' </proc/$parent/cmdline | head -n 1 | grep -Eqx '(.*/)?(ba|da|a|k|z)?sh' || parent=
+    parent=\${tool##*/} chain=\${tool##*/}
+    while parent=$(grep -s ^PPid: /proc/$parent/status | cut -f 2) &&
+      tr '\\0' '\\n' </proc/\${parent:-none}/cmdline | head -n 1 | grep -Eqx '(.*/)?((ba|da|a|k|z)?sh|sdnotify-proxy)'
+    do chain="$chain|$parent"; done
     for owner in $(sed -nE 's,.*/([^/]+)\\.service(/.*)?$,\\1,p' $tool/cgroup | head -n 1); do
-      if systemctl show -p MainPID -- "$owner.service" | grep -qxE "MainPID=(\${tool##*/}|\${parent:-none})"; then echo "$owner"; return; fi
+      if systemctl show -p MainPID -- "$owner.service" | grep -qxE "MainPID=($chain)"; then echo "$owner"; return; fi
     done
   done 2>/dev/null
 }`;
@@ -38,4 +41,3 @@ export const isUnderComposeUp = (printProject: string): string => `(
 )`;
 
 export const projectTemplate = '{{index .Config.Labels "com.docker.compose.project.working_dir"}}';
-export const composeRemedy = "start it with up --detach, or write your own commands";
