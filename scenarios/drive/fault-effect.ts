@@ -21,7 +21,7 @@ export const phaseEnded =
   "the fault phase ended before its turn; raise durationMs of the scenario, or failoverMs of a store file";
 
 /** What came of a fault. `skipped`: it was not made, and `detail` gives the reason. */
-export interface FaultResult extends Pick<FaultEvent, "losses" | "started" | "isUnfinished"> {
+export interface FaultResult extends Pick<FaultEvent, "losses" | "started" | "isUnfinished" | "isPause"> {
   readonly members: readonly string[];
   readonly detail: string;
   readonly skipped?: boolean;
@@ -47,12 +47,13 @@ export const skipped = (detail: string, members: readonly string[] = []): FaultR
 
 /** The event of a history that tells what came of a fault. */
 export function faultEventOf(fault: string, result: FaultResult, atMs: number): FaultEvent {
-  const { members, detail, powerLoss, losses, started, isUnfinished } = result;
+  const { members, detail, powerLoss, losses, started, isUnfinished, isPause } = result;
   const facts = {
     ...(powerLoss && { powerLoss }),
     ...(losses && { losses }),
     ...(started && { started }),
     ...(isUnfinished && { isUnfinished }),
+    ...(isPause && { isPause }),
   };
   const word = result.skipped === true ? "skipped" : "done";
   return { type: "fault", atMs, fault, members, result: word, ...facts, detail };

@@ -26,7 +26,7 @@ export function idleWrittenFaults(
       const why =
         whyHarmless(own, reached.slice(0, position), nodes) ??
         (reached.slice(position + 1).some((next) => undoesAtOnce(next, own)) ? undoneAtOnce : reasons.get(own.event)) ??
-        (isUnusedCopy(fault, planned.slice(at + 1)) ? unusedCopy : undefined);
+        (!own.event.isPause && isUnusedCopy(fault, planned.slice(at + 1)) ? unusedCopy : undefined);
       if (why === undefined) return [];
       const name =
         fault.fault === "linkLaw" ? "links" : fault.fault === "kill" && fault.powerLoss ? "powerLoss" : fault.fault;

@@ -83,8 +83,12 @@ export function tallyOfHistory(history: readonly HistoryEvent[], sources: FaultS
 const isOfFolder = (history: readonly HistoryEvent[]): boolean =>
   history.find((event) => event.type === "meta")?.tested?.commands !== undefined;
 
-function kindOfEvent({ fault: name, powerLoss, detail }: FaultEvent, source: Source | undefined): string | undefined {
+function kindOfEvent(
+  { fault: name, powerLoss, isPause, detail }: FaultEvent,
+  source: Source | undefined,
+): string | undefined {
   if (detail === peerPartitionText) return "peerPartition";
+  if (isPause) return "pause";
   if (source !== undefined) return source.isFollowUp ? undefined : countedKindOf(source);
   if (!countsAsFault(name, false)) return undefined;
   if (!isFaultName(name)) return name;

@@ -15,7 +15,10 @@ export interface Latency {
 
 export function faultCountsOf(history: readonly HistoryEvent[]): FaultCounts {
   const counts: { [fault: string]: number } = {};
-  for (const { fault } of madeFaults(history)) counts[fault] = (counts[fault] ?? 0) + 1;
+  for (const { fault, isPause } of madeFaults(history)) {
+    const name = isPause ? "pause" : fault;
+    counts[name] = (counts[name] ?? 0) + 1;
+  }
   return counts;
 }
 

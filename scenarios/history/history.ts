@@ -235,6 +235,8 @@ export interface FaultEvent {
   readonly started?: readonly string[];
   /** For a defragmentation: the member has not reported its end. */
   readonly isUnfinished?: true;
+  /** For a copy on an operator's nodes: its node may have stood still meanwhile, so it counts as a pause. */
+  readonly isPause?: true;
   /** For a stall: a thread of a native program sleeps, and not a goroutine. */
   readonly isOfThread?: true;
   /** This event follows the end of the run. It says that an earlier fault, recorded as done, had no observed effect. */

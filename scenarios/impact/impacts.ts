@@ -132,7 +132,7 @@ function windowsOf({ history, outcomes }: MeasuredRun, finalMs: number): Window[
   const periods = faultPeriodsOf(made.map(asOutage));
   const beganMsOf = (atMs: number): number => outcomes.find((it) => it.atMs === atMs)?.beganMs ?? atMs;
   const faults = made
-    .filter(({ fault, atMs }) => countsAsFault(fault, false) && beganMsOf(atMs) < finalMs)
+    .filter(({ fault, atMs, isPause }) => (isPause || countsAsFault(fault, false)) && beganMsOf(atMs) < finalMs)
     .filter(
       ({ fault, atMs }) => !outcomes.some((it) => it.atMs === atMs && it.fault.fault === fault && isRepair(it.fault)),
     )

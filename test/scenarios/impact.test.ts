@@ -124,6 +124,14 @@ test("the limit also applies before the first fault, and in a run without faults
   expect(measured([], []).check(1)).toMatchObject({ judged: 0, violations: [] });
 });
 
+test("a copy has a row and the blame for its gap only if it pauses its node", () => {
+  const copy = { type: "fault", fault: "copyDisk", members: ["n3"], atMs: 1_050, result: "done", detail: "" } as const;
+  const paused = measured([], [...outage, { ...copy, isPause: true }]);
+  expect(paused.impacts).toMatchObject([{ fault: "copyDisk", nodes: ["n3"], writeGap: { ms: 3_000 } }]);
+  expect(paused.check(2_000).detail).toMatch(/^after the fault copyDisk at n3,/);
+  expect(measured([], [...outage, copy]).impacts).toEqual([]);
+});
+
 test("a gap violates the limit only if it was too long before a node went away against the plan", () => {
   const { check } = measured([kill], outage);
   expect([1_050, 3_500].map((hitMs) => check(2_000, true, hitMs).verdict)).toEqual(["unknown", "violated"]);

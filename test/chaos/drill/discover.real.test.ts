@@ -191,10 +191,10 @@ test("the TLS peer port of a real etcd lists the members, with and without curl"
   await waitUntil(() => log.includes("ready to serve client requests"), "the start of etcd");
   const withoutCurl = { ssh: programs.ssh.replace('"s,', '"s,-v curl,-v absent,; s,'), curl: "exit 1" };
   for (const host of [{ curl: `exec ${curl} "$@"` }, withoutCurl]) {
-  const { file, stdout, stderr } = await discover({ ...running(["etcd", ...flags]), ...host });
-  // Only the peer port knows the advertised URL, so a file that follows initial-cluster cannot have it.
-  expect(file?.nodes, stderr).toEqual([{ endpoint: "http://m2.invalid:2379", ssh: "second.invalid" }]);
-  expect(stdout).not.toContain("initial-cluster");
+    const { file, stdout, stderr } = await discover({ ...running(["etcd", ...flags]), ...host });
+    // Only the peer port knows the advertised URL, so a file that follows initial-cluster cannot have it.
+    expect(file?.nodes, stderr).toEqual([{ endpoint: "http://m2.invalid:2379", ssh: "second.invalid" }]);
+    expect(stdout).not.toContain("initial-cluster");
   }
 });
 

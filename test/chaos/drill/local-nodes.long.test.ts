@@ -91,6 +91,16 @@ describe("three nodes of stock etcd", () => {
     expect({ code, run }, stderr).toMatchObject({ code: 0, run: { cluster: allServe } });
   });
 
+  test("a leader hands over before a slow copy, which has a row", async () => {
+    const copy = "kill -STOP $(cat {container}.pid); sleep 6; kill -CONT $(cat {container}.pid)";
+    const begin = await startNodes();
+    const { code, stderr, run } = await begin([at(1_000).copyDisk("leader", "old")], { copy, restore: ":" }).ended;
+    expect(run.impacts, stderr).toMatchObject([{ fault: "copyDisk" }]);
+    expect(run.impacts[0].lasted.ms).toBeGreaterThan(5_000);
+    expect(stderr).toMatch(/made +1 fault: 1 copyDisk.*moved the leadership from n. to n. before the copy/s);
+    expect({ code, run }, stderr).toMatchObject({ code: 0, run: { cluster: allServe } });
+  });
+
   test("a pause that also reaches another node is unknown, and the cluster gets no blame for its gap", async () => {
     const faults = [at(2_000).pause("n2"), at(8_000).resume("n2"), at(9_000).kill("n1")];
     const commands = { pause: "kill -STOP $(cat {container}.pid n3.pid)", resume: "kill -CONT $(cat {container}.pid)" };

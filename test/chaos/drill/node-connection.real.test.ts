@@ -99,7 +99,11 @@ test.skipIf(ssh === undefined)("the real ssh, if installed, uses a master only i
     const settings = execFileSync(ssh ?? "", sshWordsOf(route, "sh").slice(1), { encoding: "utf8", stdio: "pipe" });
     return /^controlpath (.*)/m.exec(settings)?.[1];
   };
-  expect([pathWith(), pathWith("-S", "/named"), pathWith("-o", "ControlPath=/named")]).toEqual([undefined, "/named", "/named"]);
+  expect([pathWith(), pathWith("-S", "/named"), pathWith("-o", "ControlPath=/named")]).toEqual([
+    undefined,
+    "/named",
+    "/named",
+  ]);
 });
 
 test("repeated logins stay below the six in 30 s that ufw refuses", () => {

@@ -4,6 +4,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { ClusterError } from "../../../chaos/cluster/cluster-error.ts";
 import { promiseOf } from "../../../chaos/drill/load/promises.ts";
 import { NodeControl } from "../../../chaos/drill/targets/nodes/control/node-control.ts";
 import { NodeProcess } from "../../../chaos/drill/targets/nodes/cycle/node-process.ts";
@@ -26,7 +27,10 @@ import { logsIn, now } from "./scripted-drill.ts";
 
 const names = ["n1", "n2", "n3"];
 
-/** The first node that is up leads. A file `NAME.sick` keeps a running node from serving. */
+/**
+ * The first node that is up leads. A file `NAME.sick` keeps a running node from serving, and a file `stuck`
+ * keeps the leadership from moving.
+ */
 async function nodesWith(scripts: { readonly [name: string]: string } = {}, settings = (_folder: string) => ({})) {
   catchOutput();
   const folder = temporaryFolder({ sent: "" });
@@ -54,8 +58,9 @@ async function nodesWith(scripts: { readonly [name: string]: string } = {}, sett
     answersAlone: true,
     isAlive: async ({ name }) => !has(name),
     serves: async ({ name }) => (!has(name) && !has(`${name}.sick`)) || refused.push(name) === 0,
-    async moveLeadership() {
-      writeFileSync(join(folder, "moved"), "");
+    async moveLeadership(among) {
+      if (has("stuck")) throw new ClusterError("it is stuck");
+      writeFileSync(join(folder, "moved"), among.map(({ name }) => name).join());
       return "n3";
     },
   };
@@ -77,6 +82,7 @@ async function nodesWith(scripts: { readonly [name: string]: string } = {}, sett
     close,
     stateOf: open.stateOf,
     endOf: open.foreign.endOf,
+    observed: open.foreign.observed,
     refused,
     path: (name: string) => join(folder, name),
     sent: () => readFileSync(join(folder, "sent"), "utf8").match(/.+/g) ?? [],
@@ -193,6 +199,37 @@ test("a failure of steady counts although the run ends first", async () => {
   const closing = close();
   writeFileSync(path("ends"), "");
   expect((await closing).cluster.problem).toContain("the command steady fails");
+});
+
+test("only a leader hands over before its copy, and the copy counts as a pause", async () => {
+  const { make, path, close } = await nodesWith({ copy: "cat moved >{container}.saw || :", restore: ":" });
+  expect(await make(now.copyDisk("n2", "a"), now.copyDisk("n1", "b"))).toMatchObject({ isPause: true });
+  expect(["n2.saw", "n1.saw"].map((name) => readFileSync(path(name), "utf8"))).toEqual(["", "n2,n3,n1"]);
+  expect((await close()).cluster.notes).toContain("the drill moved the leadership from n1 to n3 before the copy");
+});
+
+test("a leader that cannot hand over is not copied", async () => {
+  const { make, path, sent } = await nodesWith({ copy: ":", restore: ":" });
+  writeFileSync(path("stuck"), "");
+  expect(await make(now.copyDisk("n1", "a"))).toMatchObject({
+    skipped: true,
+    detail: expect.stringContaining("stuck"),
+  });
+  expect(sent()).toEqual([]);
+});
+
+test("the outage during a copy is measured, and a later one does not replace it", async () => {
+  const copy = "touch {container}; until [ -e go ]; do sleep 0.05; done; rm {container}";
+  const { make, path, refused, observed, close } = await nodesWith({ copy, restore: ":" });
+  const copying = make(now.copyDisk("n2", "a"));
+  await waitUntil(() => refused.length > 2, "several reads during the copy");
+  writeFileSync(path("go"), "");
+  await copying;
+  const killedMs = performance.now();
+  await make(now.kill("n2"));
+  await waitUntil(() => refused.length > 12, "a longer outage");
+  expect((await close()).cluster.notes.join()).not.toContain("the copy of n2 lasted");
+  expect(observed?.().faults.map(({ fromMs }) => fromMs < killedMs)).toEqual([false, true]);
 });
 
 const snapshots = { copy: ":", restore: "touch old", start: "[ -e old ] && [ ! -e moved ] || rm -f {container}" };

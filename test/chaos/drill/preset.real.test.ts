@@ -13,8 +13,13 @@ import {
 import { NodeProcesses } from "../../../chaos/drill/targets/nodes/cycle/node-processes.ts";
 import { type Damage, damageNames } from "../../../chaos/drill/targets/nodes/file/damages.ts";
 import type { NodeFault } from "../../../chaos/drill/targets/nodes/file/node-fault.ts";
+import { checkNodes } from "../../../chaos/drill/targets/nodes/preflight.ts";
 import { preflightScript } from "../../../chaos/drill/targets/nodes/preset/preset.ts";
 import { tryRepairs } from "../../../chaos/drill/targets/nodes/repair-trial.ts";
+import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
+import { at } from "../../../scenarios/plan/timeline.ts";
+import { printedBy } from "../../kit/printed.ts";
+import { patientPlanOf } from "./patient-plan.ts";
 import { type Files, standInNode } from "./stand-in-node.ts";
 
 const all = damageNames.filter((name) => name !== "arm");
@@ -99,14 +104,30 @@ describe.skipIf(process.platform !== "linux")("the preset, whose scripts need Li
     expect([read("during"), read("proc/7/status")]).toEqual(["State: T", "State: S"]);
   });
 
+  test("the preflight, and so the dry run, names the size of the data that a plan copies", async () => {
+    const { file, node } = nodeWith();
+    const drilled = {
+      ...file,
+      nodes: ["n1", "n2", "n3"].map((name) => ({ ...node, name })),
+      allowed: ["lostDisk" as const],
+    };
+    const check = (fault: PlannedFault) =>
+      printedBy(() => checkNodes(drilled, [patientPlanOf({ faults: [fault], safetyMs: 1_000 })]).then(() => 0));
+    expect((await check(at(0).copyDisk("n1", "old"))).stderr).toContain(
+      "note     n1: its data has 1 MiB; a copy pauses",
+    );
+    expect((await check(at(0).kill("n1"))).stderr).toBe("");
+  });
+
   test("a copy needs twice the size of the data", async () => {
     const free = (size: number) => quirk("df", `printf 'head\\n/dev/sda 9 9 ${size} /\\n'; exit`);
     const message = /needs 2 MiB of free space, but .* has 1 MiB/;
-    const { check, make, data } = nodeWith(free(1));
+    const { check, make, data, write } = nodeWith(free(2));
+    await check(["copy"]);
+    write("quirk", free(1)["quirk"] ?? "");
     await expect(check(["copy"])).rejects.toThrow(message);
     await expect(make("arm", "copy")).rejects.toThrow(message);
     expect(data()).toEqual({ member: "old" });
-    await nodeWith(free(2)).check(["copy"]);
   });
 
   test("a fault and the timer's repair both hold the node's lock", async () => {
@@ -123,7 +144,11 @@ describe.skipIf(process.platform !== "linux")("the preset, whose scripts need Li
     const { make, fireTimer, read } = nodeWith(quirk("sync .", '(cd "$OLDPWD" && echo *) >>synced'));
     await make("arm", "copy", "kill", "restore");
     await fireTimer();
-    expect(read("synced")?.split("\n")).toEqual(["member member.copy", "member member.before-copy", "member member.copy"]);
+    expect(read("synced")?.split("\n")).toEqual([
+      "member member.copy",
+      "member member.before-copy",
+      "member member.copy",
+    ]);
   });
 
   const restored = { member: "old", "member.before-copy": "new" };
@@ -202,7 +227,9 @@ describe.skipIf(process.platform !== "linux")("the preset, whose scripts need Li
 
   test("the operator's own signals may serve a unit with other programs", async () => {
     const commands = { kill: ":", pause: ":" };
-    await expect(nodeWith(sparing("containerd-shim", 1), { commands }).check(["kill", "pause", "stop"])).resolves.toBe("");
+    await expect(nodeWith(sparing("containerd-shim", 1), { commands }).check(["kill", "pause", "stop"])).resolves.toBe(
+      "\n",
+    );
   });
 
   test("the server of an init script is resumed, and its exits and its log count as untested", async () => {

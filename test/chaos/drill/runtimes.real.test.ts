@@ -210,7 +210,7 @@ describe.skipIf(process.platform !== "linux")("the runtimes, whose scripts need 
     ["pod", "the kubelet of RKE2", { ...kubeletOfRke2, enabled: "rke2-server\n" }],
     ["pod", "a kubelet outside its unit", { "proc/8/cgroup": "0::/kube\n", enabled: "kubelet\n" }],
   ])("%s: the preflight of a reboot accepts %s", async (kind, _, changes) => {
-    await expect(nodeWith(kind, changes).check("kill", "reboot")).resolves.toBe("");
+    await expect(nodeWith(kind, changes).check("kill", "reboot")).resolves.toBe("\n");
   });
 
   /** Follows the node's log. `ends` has the reason and the last lines of each exit. */

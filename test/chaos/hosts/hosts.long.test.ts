@@ -307,7 +307,7 @@ describe.skipIf(whyNot)(whyNot ?? "emulated hosts", { timeout: labMsMax }, () =>
     expect(output.code, output.stderr).toBe(0);
     if (setUp !== "hardened") return;
 
-    // The scenario may have restored the leader, which does not panic.
+    // The restored node may have become the leader since its copy, and then does not panic.
     const paths = Object.fromEntries(Object.entries(files).map(([key, name]) => [key, join(folder, name)]));
     const file = { ...parse(readFileSync(join(folder, "staging.yaml"), "utf8")), ...paths };
     const ofFollower = [at(500).copyDisk("follower", "old"), ...restore.slice(1), at(5_000).restart("all")];

@@ -138,7 +138,7 @@ describe.skipIf(whyNot)(whyNot ?? "runtimes on an emulated host", { timeout: lab
         expect(
           run?.impacts?.map(({ fault }) => fault),
           output.stderr,
-        ).toEqual(expect.arrayContaining(["pause", "isolate", "slowLinks", "terminate", "restoreDisk"]));
+        ).toEqual(expect.arrayContaining(["copyDisk", "pause", "isolate", "slowLinks", "terminate", "restoreDisk"]));
         expect(run?.checks.filter(({ verdict }) => verdict !== "holds")).toEqual([]);
         expect(output).toMatchObject({ code: 0, stdout: expect.stringContaining("that crash is the known panic") });
         expect(await on(1, leftovers)).toBe("");

@@ -53,9 +53,7 @@ export async function readSettings(host: Host, server: ServerProcess): Promise<S
   const name = value("name") ?? "default";
   const electionTimeoutMs = Number(value("election-timeout") ?? 1_000);
   if (!Number.isInteger(electionTimeoutMs)) {
-    throw new OptionError(
-      `${host.login}: the election-timeout of ${server.title} is not a whole number; correct it`,
-    );
+    throw new OptionError(`${host.login}: the election-timeout of ${server.title} is not a whole number; correct it`);
   }
   const dataInServer = inServer(value("data-dir") ?? `${name}.etcd`);
   const dataDirectory = toHost(dataInServer);

@@ -81,7 +81,8 @@ function cellsOf({ atMs, fault, row, whyNot }: PlannedStep): string[] {
   const values = Object.values(fields).flatMap((it) => (typeof it === "boolean" ? [] : JSON.stringify(it)));
   const commands = row?.damages.toReversed().join(" and ") || "the due repairs";
   const title = `${"powerLoss" in fault && fault.powerLoss ? "powerLoss" : name}(${values.join(", ")})`;
-  return [`${(atMs / 1_000).toFixed(1)} s`, title, whyNot === undefined ? `runs ${commands}` : `skipped: ${whyNot}`];
+  const action = `runs ${commands}${name === "copyDisk" ? "; a leader hands over first" : ""}`;
+  return [`${(atMs / 1_000).toFixed(1)} s`, title, whyNot === undefined ? action : `skipped: ${whyNot}`];
 }
 
 /** @param steps give each copy its number */

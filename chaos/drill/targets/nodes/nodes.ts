@@ -138,12 +138,12 @@ async function open(file: DrilledFile, options: ClusterOptions): Promise<OpenTar
 }
 
 function serviceOf({ nodes, electionTimeoutMs }: NodesFile, cluster: Cluster, admin: AdminClient): NodeService {
-  const moveLeadership = async (avoided: Node, signal: AbortSignal): Promise<string> => {
+  const moveLeadership = async (among: readonly Node[], signal: AbortSignal): Promise<string> => {
     const statusOf = async ({ name, endpoint }: Node) => {
       const { header, leaderId } = await admin.call({ type: "status" }, { endpoints: [endpoint], signal });
       return { name, endpoint, memberId: header.memberId, leads: header.memberId === leaderId };
     };
-    const others = await Promise.all(nodes.filter((node) => node !== avoided).map(statusOf));
+    const others = await Promise.all(among.map(statusOf));
     const [leader, next] = [others.find(({ leads }) => leads), others.find(({ leads }) => !leads)];
     if (leader === undefined || next === undefined) throw new ClusterError("the other nodes have no leader");
     await admin.call({ type: "moveLeader", targetId: next.memberId }, { endpoints: [leader.endpoint], signal });
@@ -160,7 +160,7 @@ function serviceOf({ nodes, electionTimeoutMs }: NodesFile, cluster: Cluster, ad
       return result?.type === "bytes" || (result?.type === "status" && /^(?:etcdserver|auth): /.test(result.text));
     },
     serves: (node, timeoutMs) => cluster.serves(nodes.indexOf(node), timeoutMs),
-    moveLeadership: (avoided) => within({ timeoutMs: healthyWithinMs }, (signal) => moveLeadership(avoided, signal)),
+    moveLeadership: (among) => within({ timeoutMs: healthyWithinMs }, (signal) => moveLeadership(among, signal)),
   };
 }
 

@@ -12,6 +12,7 @@ import type { Damage } from "./file/damages.ts";
 import { neededDamagesOf, stepsOf } from "./file/node-plan.ts";
 import type { Node, NodesFile } from "./file/nodes-file.ts";
 import { problemOfSteady } from "./observe/steady.ts";
+import { notesIn } from "./preset/links.ts";
 import { preflightScript } from "./preset/preset.ts";
 
 /** Also names the faults that will be skipped. @returns what it has checked @throws ClusterError with a line for each node */
@@ -50,7 +51,8 @@ async function problemsOf(file: NodesFile, node: Node, needed: readonly Damage[]
   const peers = file.nodes.filter((it) => it !== node);
   const script = node.supervisor === undefined ? "true" : preflightScript(node, peers, needed);
   try {
-    await runCommand(commandOn(file, node, { script }), file.commandSeconds);
+    const output = await runCommand(commandOn(file, node, { script }), file.commandSeconds);
+    for (const note of notesIn(output)) process.stderr.write(`note     ${node.name}: ${note}\n`);
     return [];
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;

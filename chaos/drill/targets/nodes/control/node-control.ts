@@ -12,7 +12,7 @@ import type { ProcessState } from "../../../../cluster/process/supervisor.ts";
 import { damageNames, damages } from "../file/damages.ts";
 import type { DrilledFile, NodeFault } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
-import { notePrefix } from "../preset/links.ts";
+import { notesIn } from "../preset/links.ts";
 import { DueRepairs, repairPauseSeconds } from "./due-repairs.ts";
 import {
   CommandError,
@@ -202,8 +202,8 @@ export class NodeControl {
       if (command === undefined || !this.#active.has(fault) || tried.has(command.line)) return;
       tried.add(command.line);
       const beganMs = Date.now();
-      for (const line of (await runCommand(command, this.#file.commandSeconds)).split("\n"))
-        if (line.startsWith(notePrefix)) this.#notes.add(`${fault.node.name}: ${line.slice(notePrefix.length)}`);
+      for (const note of notesIn(await runCommand(command, this.#file.commandSeconds)))
+        this.#notes.add(`${fault.node.name}: ${note}`);
       this.lastRepairs.set(fault.node, command);
       for (const [other, unsettledUntilMs] of this.#active) {
         const isSame = other.node === fault.node && repairCommandOf(this.#file, other)?.line === command.line;

@@ -17,6 +17,7 @@ import { halted } from "../../../../../scenarios/drive/paced-faults.ts";
 import { type End, killedBy } from "../../../../../scenarios/drive/process-ends.ts";
 import { Signal, type Work } from "../../../../../scenarios/drive/work.ts";
 import { type Fault, isRepair } from "../../../../../scenarios/plan/faults.ts";
+import { ClusterError } from "../../../../cluster/cluster-error.ts";
 import type { ProcessState } from "../../../../cluster/process/supervisor.ts";
 import { workOf } from "../../../load/promises.ts";
 import { CommandError } from "../control/node-commands.ts";
@@ -29,6 +30,7 @@ import { FaultLengths } from "../observe/fault-lengths.ts";
 import { disturbs, Health } from "../observe/health.ts";
 import type { NodeObserver } from "../observe/node-observer.ts";
 import type { Nodes } from "../observe/node-service.ts";
+import { probeMs } from "../observe/probes.ts";
 import { Steady } from "../observe/steady.ts";
 import { type Effect, makeWithEffect } from "./fault-effect.ts";
 import type { NodeProcesses } from "./node-processes.ts";
@@ -238,6 +240,10 @@ export class NodeCycle implements Omit<FaultCycle, "carryOut"> {
       if (lack !== undefined) return { lack };
       this.recovery.beginRestore(first);
     }
+    if (first.damage === "copy") {
+      const lack = await this.#handOver(first.node);
+      if (lack !== undefined) return { lack };
+    }
     const serving = servingOf(file, [...control.due, ...faults]);
     const away = faults.flatMap(({ node, peer }) => (peer === undefined || !serving.includes(node) ? node : []));
     const ending = faults.filter(({ damage }) => damages[damage].state === "down");
@@ -256,10 +262,33 @@ export class NodeCycle implements Omit<FaultCycle, "carryOut"> {
       return effect;
     }
     this.made.push(...faults);
-    this.lengths.add(effect.visible ?? [], commandMs);
+    if (first.damage === "copy") this.lengths.addEnded(effect.visible ?? [], commandMs);
+    else this.lengths.add(effect.visible ?? [], commandMs);
     if (first.damage === "restore" && first.node.commands.restore !== undefined) this.#processes.skipLog(first.node);
     await Promise.all(ending.map((fault) => this.#noteOwnEnd(fault)));
     return effect;
+  }
+
+  /**
+   * Moves the leadership away from a node that a copy will pause. The pause of a leader would stop all writes until an
+   * election, which the plan has not asked for.
+   *
+   * @returns why the copy must not follow
+   */
+  async #handOver(node: Node): Promise<string | undefined> {
+    const { file, control, service } = this.#nodes;
+    const majority = majorityOf(file, control.due);
+    if (!majority.includes(node) || (await service.cluster.leader(probeMs)) !== node.name) return undefined;
+    const others = majority.filter((it) => it !== node && !this.recovery.away.has(it));
+    try {
+      const leader = await service.moveLeadership?.([...others, node]);
+      this.recovery.notes.push(`the drill moved the leadership from ${node.name} to ${leader} before the copy`);
+    } catch (error) {
+      if (!(error instanceof ClusterError)) throw error;
+      return `the copy would pause the leader, and the leadership could not be moved: ${error.message}`;
+    }
+    await this.#untilHealthy();
+    return this.#ending.signal.aborted ? halted : undefined;
   }
 
   /**

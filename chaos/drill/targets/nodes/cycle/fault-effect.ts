@@ -42,6 +42,7 @@ export async function makeWithEffect(
   if (first.damage === "cut") return cut(nodes, observer, faults);
   if (first.damage === "jump-clock") return jumpClock(nodes, first);
   await nodes.control.make(faults);
+  if (first.damage === "copy") return { visible: [{ fault: first, track: observer.of(first.node).answers }] };
   return first.damage === "delay" ? effectOfDelays(nodes, faults) : {};
 }
 

@@ -111,7 +111,7 @@ export function nodeMachines({ file, control, service }: Nodes, cycle: NodeCycle
         const copy = `faultline-${file.runId}-${++copyCount}`;
         copies.set(label, copy);
         hit([name], { copy });
-        return ready({ members: [name], detail: `disk copied as "${label}"` });
+        return ready({ members: [name], detail: `disk copied as "${label}"`, isPause: true });
       },
       restoreDisk({ label }) {
         const made = cycle.made.find(({ damage, copy }) => damage === "copy" && copy === copies.get(label));

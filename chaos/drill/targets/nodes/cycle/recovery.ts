@@ -139,10 +139,10 @@ export class Recovery {
   }
 
   async #startUnderNewLeader(node: Node): Promise<boolean> {
-    const [{ control, service }, { processes, onFailure }] = [this.#nodes, this.#observers];
+    const [{ file, control, service }, { processes, onFailure }] = [this.#nodes, this.#observers];
     const what = `${node.name} ${processes.crashed.has(node) ? "crashed" : "did not serve"} on its old data`;
     try {
-      const leader = await service.moveLeadership?.(node);
+      const leader = await service.moveLeadership?.(file.nodes.filter((it) => it !== node));
       this.notes.push(`${what}, so the drill moved the leadership to ${leader} and started ${node.name} again`);
       if (this.#hasPanicked) this.notes.push(`that crash is ${panicText}`);
       else if (!processes.crashed.has(node))

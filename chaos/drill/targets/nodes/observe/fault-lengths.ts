@@ -21,6 +21,8 @@ interface TimedFault extends VisibleFault {
 /** All times are those of `performance.now()`. */
 export class FaultLengths {
   readonly #faults: TimedFault[] = [];
+  /** Those that have ended with their own commands. */
+  readonly #ended: TimedFault[] = [];
   readonly #lateMs: number;
 
   /** @param lateMs a fault that outlasts the beginning of its repair by more than this gets a note */
@@ -31,6 +33,13 @@ export class FaultLengths {
   /** Call it when the effect is seen. @param commandMs when the commands began */
   add(visible: readonly VisibleFault[], commandMs: number): void {
     this.#faults.push(...visible.map((it) => ({ ...it, commandMs })));
+  }
+
+  /** As `add`, for an outage that ends with its own command, such as the pause of a copy. */
+  addEnded(visible: readonly VisibleFault[], commandMs: number): void {
+    this.#ended.push(
+      ...visible.map((it) => ({ ...it, commandMs, repair: { atMs: performance.now(), isLast: false } })),
+    );
   }
 
   /** Call it before the commands of a repair. */
@@ -45,7 +54,7 @@ export class FaultLengths {
   }
 
   get observed(): ObservedFault[] {
-    return this.#faults.flatMap((made) => periodOf(made) ?? []);
+    return [...this.#faults, ...this.#ended].flatMap((made) => periodOf(made) ?? []);
   }
 
   /** A sentence for each fault that has not lasted as planned. */

@@ -28,8 +28,8 @@ export interface NodeService {
   readonly needsOnlyMajority: boolean;
   /** The usual time of an election. */
   readonly failoverMs: number;
-  /** Moves the leadership to a node other than this one. Returns the new leader. @throws ClusterError */
-  moveLeadership?(avoided: Node): Promise<string>;
+  /** Moves the leadership from one of these nodes to the first other one, and returns its name. @throws ClusterError */
+  moveLeadership?(among: readonly Node[]): Promise<string>;
 }
 
 /** The nodes during one run. */

@@ -18,7 +18,7 @@ export const asidePathOf = (copy: Copy): string => `${copy.dataDir}/${asideNameO
 
 /**
  * Enters the data directory, which a container knows under another path. It demands twice the size of the data, so that the
- * server can still write after the copy.
+ * server can still write after the copy. It sets `$size` to that size in MiB.
  */
 export const checkData = (
   runtime: Runtime,
@@ -30,7 +30,8 @@ for process in $processes; do stat -L -c %d:%i $process/fd/* 2>/dev/null || :; d
   ${fail(`${runtime.name} has no log open below ${dataDir}/member/wal; correct data-dir, or write the commands copy and restore`)}
 [ "$(stat -c %m . member member/* | sort -u | wc -l)" = 1 ] && [ -z "$(find member -type l)" ] ||
   ${fail(`${dataDir}/member has a mount or a symbolic link; write the commands copy and restore`)}
-needed=$((2 * $(du -sm member | cut -f1))) free=$(df -Pm . | awk 'NR == 2 { print $4 }')
+size=$(du -sm member | cut -f1)
+needed=$((2 * size)) free=$(df -Pm . | awk 'NR == 2 { print $4 }')
 [ "$free" -ge "$needed" ] ||
   { echo "a copy of its data needs $needed MiB of free space, but $PWD has $free MiB; free some space" >&2; exit 1; }`;
 

@@ -62,8 +62,10 @@ const ownQueue: Leftover = {
 /** What partitions and delays create. */
 export const leftoversOfLinks = (preset: Preset): Leftover[] => [ownTable(preset), ownQueue];
 
-/** A repair begins a line of its output with this, to add a note to the result. */
+/** A repair or the preflight begins a line of its output with this, to give the operator a note. */
 export const notePrefix = "note: ";
+export const notesIn = (output: string): string[] =>
+  output.split("\n").flatMap((line) => (line.startsWith(notePrefix) ? line.slice(notePrefix.length) : []));
 
 /** A reload of the firewall or the network can end a fault early. The fault has left a file of its name. */
 const remove = (preset: Preset, fault: string, { name, test, repair }: Leftover): string =>

@@ -9,7 +9,7 @@ import type { Node } from "../file/nodes-file.ts";
 import { fail, filterOf, type Leftover, needsProgram } from "../runtimes/runtime.ts";
 import { runtimeOf } from "../runtimes/runtimes.ts";
 import { type Copy, checkData, copy, discard, recover, restore } from "./data.ts";
-import { cut, delay, findDevice, findPeer, heal, leftoversOfLinks, undelay } from "./links.ts";
+import { cut, delay, findDevice, findPeer, heal, leftoversOfLinks, notePrefix, undelay } from "./links.ts";
 import { arm, disarm, leftoversOfTimer, lockedText, type Preset, rebootMarkOf, stateDirOf } from "./timer.ts";
 
 function given<Value>(value: Value | undefined): Value {
@@ -59,7 +59,10 @@ export const leftoversOf = (preset: Preset): Leftover[] => [...leftoversOfLinks(
 /** For `systemd-run --collect` and `journalctl --output-fields`. */
 const systemdVersionMin = 236;
 
-/** Returns a script that changes nothing, and fails with a remedy unless the preset can make these damages on the node. */
+/**
+ * Returns a script that changes nothing, and fails with a remedy unless the preset can make these damages on the node. It may
+ * print notes.
+ */
 export function preflightScript(node: Node, peers: readonly Node[], needed: readonly Damage[]): string {
   const runtime = runtimeOf(given(node.supervisor));
   const ofDamages: { readonly [Name in Damage]?: () => readonly string[] } = {
@@ -75,7 +78,10 @@ export function preflightScript(node: Node, peers: readonly Node[], needed: read
       ...peers.map(findDevice),
       checkPeerPorts(node),
     ],
-    copy: () => [checkData(runtime, given(node.dataDir))],
+    copy: () => [
+      checkData(runtime, given(node.dataDir)),
+      `echo "${notePrefix}its data has $size MiB; a copy pauses the server until all of it is copied"`,
+    ],
     "jump-clock": () => [
       `! systemctl is-active --quiet systemd-timesyncd || ${fail("systemd-timesyncd would undo a clock jump at once; stop it for the drill, or take clockAhead and clockBack out of allow")}`,
     ],
