@@ -12,7 +12,7 @@ export const runbook = async (argv: readonly string[]): Promise<number> =>
   (await import("../../chaos/runbook/commands/runbook-command.ts")).run(argv, compileEtcd);
 export const init = async (argv: readonly string[]): Promise<number> =>
   (await import("../../reports/init/init-command.ts")).runInit(argv, async (host) =>
-    (await import("../../chaos/drill/commands/discover/discover.ts")).discoverNodes(host),
+    (await import("../../chaos/drill/targets/nodes/discover/discover.ts")).discoverNodes(host),
   );
 
 export const compileEtcd: CompileEtcd = async (target, name) =>

@@ -2,14 +2,19 @@
  * Turns the findings on one host into the text of a nodes file, and into remarks for the operator.
  */
 import { posix } from "node:path";
-import { counted, shellWord } from "../../../../core/text.ts";
-import type { NodesDraft } from "../../../../reports/init/init-command.ts";
-import { OptionError } from "../../../cluster/cluster-error.ts";
-import { keysOf } from "../../targets/nodes/file/supervisor.ts";
+import { counted, shellWord } from "../../../../../core/text.ts";
+import { OptionError } from "../../../../cluster/cluster-error.ts";
+import { keysOf } from "../file/supervisor.ts";
 import { type Address, type ClusterFacts, type ListedMember, urlOf } from "./cluster-facts.ts";
 import type { Host } from "./host.ts";
 import type { ServerProcess } from "./server-process.ts";
 import type { ServerSettings } from "./server-settings.ts";
+
+/** The text of a nodes file, and the remarks about it. */
+export interface Draft {
+  readonly text: string;
+  readonly remarks: readonly { readonly label: string; readonly text: string }[];
+}
 
 interface Findings extends ClusterFacts {
   readonly host: Host;
@@ -25,7 +30,7 @@ interface Voter extends ListedMember {
 /** Some lines of the file, with the remarks about them. */
 interface Section {
   readonly lines: readonly string[];
-  readonly remarks: NodesDraft["remarks"];
+  readonly remarks: Draft["remarks"];
 }
 
 /** A JSON string is valid YAML. Only ASCII remains, because YAML has further line breaks. */
@@ -36,7 +41,7 @@ const isRemote = ({ host }: Address): boolean => !/^(?:localhost|127\.[\d.]+|0\.
 const remarkIf = (applies: boolean, label: string, text: string) => (applies ? [{ label, text }] : []);
 
 /** @throws OptionError if a drill could not reach the voters, or not tell their hosts apart */
-export function draftOf(findings: Findings): NodesDraft {
+export function draftOf(findings: Findings): Draft {
   const voters = votersOf(findings);
   const sections = [nodes(findings, voters), tls(findings, voters), user(findings), limits(findings)];
   return {

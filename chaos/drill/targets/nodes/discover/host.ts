@@ -1,10 +1,10 @@
 /*
  * Runs scripts that only read on one host, as root. The host needs nothing but ssh, sh and the basic utilities.
  */
-import { shellWord } from "../../../../core/text.ts";
-import { OptionError } from "../../../cluster/cluster-error.ts";
-import { programNamed } from "../../../cluster/programs.ts";
-import { Connection, sshFailed, sudoRemedyOf } from "../../../cluster/ssh/connection.ts";
+import { shellWord } from "../../../../../core/text.ts";
+import { OptionError } from "../../../../cluster/cluster-error.ts";
+import { programNamed } from "../../../../cluster/programs.ts";
+import { Connection, sshFailed, sudoRemedyOf } from "../../../../cluster/ssh/connection.ts";
 
 export interface Host {
   readonly login: string;

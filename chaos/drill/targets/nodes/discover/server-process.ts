@@ -2,10 +2,10 @@
  * Finds the running etcd or member of Faultline on a host.
  */
 import { posix } from "node:path";
-import { OptionError } from "../../../cluster/cluster-error.ts";
-import { keysOf } from "../../targets/nodes/file/supervisor.ts";
-import type { ScannedProcess, Supervised } from "../../targets/nodes/runtimes/recognition.ts";
-import { recognize, runtimeOf } from "../../targets/nodes/runtimes/runtimes.ts";
+import { OptionError } from "../../../../cluster/cluster-error.ts";
+import { keysOf } from "../file/supervisor.ts";
+import type { ScannedProcess, Supervised } from "../runtimes/recognition.ts";
+import { recognize, runtimeOf } from "../runtimes/runtimes.ts";
 import { ask, type Host } from "./host.ts";
 
 interface ProcessFacts extends ScannedProcess {

@@ -5,9 +5,9 @@
 import { createRequire } from "node:module";
 import { posix } from "node:path";
 import type * as Yaml from "yaml";
-import { messageOf, shellWord } from "../../../../core/text.ts";
-import { isRecord } from "../../../../scenarios/shape.ts";
-import { OptionError } from "../../../cluster/cluster-error.ts";
+import { messageOf, shellWord } from "../../../../../core/text.ts";
+import { isRecord } from "../../../../../scenarios/shape.ts";
+import { OptionError } from "../../../../cluster/cluster-error.ts";
 import { ask, type Host } from "./host.ts";
 import { readHostPaths, type ToHost } from "./host-paths.ts";
 import { isContained, type ServerProcess } from "./server-process.ts";

@@ -2,9 +2,9 @@
  * Asks a running member for the members of its cluster, and whether it requires a user. The requests are made on its host
  * with its own certificates, so no key leaves the host. The list comes from the peer port, which needs no user.
  */
-import { shellWord } from "../../../../core/text.ts";
-import { isRecord } from "../../../../scenarios/shape.ts";
-import { OptionError } from "../../../cluster/cluster-error.ts";
+import { shellWord } from "../../../../../core/text.ts";
+import { isRecord } from "../../../../../scenarios/shape.ts";
+import { OptionError } from "../../../../cluster/cluster-error.ts";
 import { ask, type Host } from "./host.ts";
 import { isContained, type ServerProcess } from "./server-process.ts";
 import type { PortSettings, ServerSettings } from "./server-settings.ts";
