@@ -35,6 +35,7 @@ jobs:
           - checks
           - drills
           - drill-targets
+          - procedures
           - hosts
           - runtimes
           - docker

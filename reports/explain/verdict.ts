@@ -50,6 +50,8 @@ export function findingOf({
   // The failure of a user's program or procedure says nothing about the members.
   const ofUser = [programCheck, procedureEvent];
   if (checks.every((check) => ofUser.includes(check.name) || check.verdict !== "violated")) return undefined;
+  // A wrong procedure, such as one that wipes the volumes, also violates the other checks.
+  if (checks.some((check) => check.name === procedureEvent && check.verdict === "violated")) return undefined;
   if (verdict !== "violated" || world !== "real" || isOwnTarget(target) || namesStore(target)) return undefined;
   const isOfWatches = checks.every((check) => check.name === "watch" || check.verdict !== "violated");
   const hint = isOfWatches ? "; if your release is known for this bug, accept it with --accepted DIR" : "";

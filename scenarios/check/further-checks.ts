@@ -74,11 +74,12 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
   },
   "cluster-health": {
     meaning:
-      "On your own nodes, each repair brings its node back, and neither an untouched node nor the command steady fails.",
+      "On your own nodes, each repair brings its node back, neither an untouched node nor the command steady fails, and etcd ends as well as it began.",
     addedBy: ["drill"],
   },
   procedure: {
-    meaning: "On your own nodes, the command after -- succeeds, steady does not fail, and each node serves afterwards.",
+    meaning:
+      "On your own nodes, the command after -- succeeds, steady does not fail, and the cluster ends as well as it began. With keep-quorum, it keeps its quorum.",
     addedBy: ["drill"],
   },
   situations: {

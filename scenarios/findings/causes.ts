@@ -13,6 +13,7 @@ import { type CheckResult, findsHangs, type Violation, withoutValues } from "../
 import { printable } from "../log/identity.ts";
 import type { RunCause, RunResult } from "../run.ts";
 import { watchCircumstanceOf } from "./circumstances.ts";
+import { isOfClusterState, stateExplains } from "./cluster-state.ts";
 import { Consequences, continuesWatch } from "./consequences.ts";
 import { isOfDeviatingNode } from "./disagreements.ts";
 import { circumstancesIn } from "./fault-evidence.ts";
@@ -72,7 +73,7 @@ export function recordableCausesOf(finding: Finding): string[] {
   return isVague ? former : [...new Set([cause, ...former, ...(broader ?? [])])];
 }
 
-/** All causes of a run, with their circumstances. Those of the stored data come first. */
+/** All causes of a run, with their circumstances. The state of an operator's cluster comes first, then the stored data. */
 export function findingsOf(whole: CheckedRun): Finding[] {
   const run = whole.checks.some(isExpected)
     ? { ...whole, checks: whole.checks.filter((it) => !isExpected(it)) }
@@ -100,9 +101,11 @@ export function findingsOf(whole: CheckedRun): Finding[] {
     }
   }
   const findings = new Map<string, Finding>();
-  for (const evidence of [...ofStore, ...others]) {
+  const ofState = others.filter(isOfClusterState);
+  for (const evidence of [...ofState, ...ofStore, ...others]) {
     const cause = causeTextOf(evidence);
-    const follows = evidence.origin && causeTextOf(evidence.origin);
+    const origin = evidence.origin ?? ofState.find((state) => stateExplains(state, evidence));
+    const follows = origin && causeTextOf(origin);
     if (findings.has(cause)) continue;
     const mechanism = mechanismOf(evidence, ofStore);
     findings.set(cause, {

@@ -35,6 +35,7 @@ import {
   unreported,
   type Watch,
 } from "./operations.ts";
+import { ranOnNodes } from "./tested.ts";
 /** Pairs calls with their returns and numbers the keys, which is the form that the checks read. */
 export function compileHistory(events: readonly HistoryEvent[]): CompactHistory {
   const keys = sortedKeys(events);
@@ -79,7 +80,7 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
           op.revision = event.revision;
           op.answer = event.answer;
           if (event.answer.op !== op.step.source.op) malformed ??= `call ${event.id} is answered by another kind`;
-          if (op.role === "ordered" && event.revision === unreported) revisioned = false;
+          if (op.role === "ordered" && event.revision === unreported && !countsFromStart(meta)) revisioned = false;
         }
         break;
       }
@@ -151,6 +152,10 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
     malformed,
   };
 }
+
+/** Release 0.5.0 gave negative revisions to an operator's etcd that had lost its data, so -1 is a revision there. */
+const countsFromStart = (meta: HistoryMeta | undefined): boolean =>
+  meta !== undefined && meta.startRevision !== unreported && ranOnNodes(meta);
 
 function columnsOf(ops: readonly Op[]): Pick<CompactHistory, "columns" | "orderedCount" | "writesMax"> {
   const count = ops.length;

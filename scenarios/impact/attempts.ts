@@ -2,7 +2,7 @@
  * The calls that show whether a cluster serves, and the gaps between its acknowledged writes.
  */
 
-import type { CallEvent, HistoryEvent, Operation, ReturnEvent } from "../history/history.ts";
+import type { CallEvent, HistoryEvent, Operation, OperationAnswer, ReturnEvent } from "../history/history.ts";
 import { answerWrote } from "../history/operations.ts";
 import { isStoreWrite } from "../workload/index.ts";
 
@@ -38,15 +38,18 @@ export function callsIn(history: readonly HistoryEvent[]): (readonly [CallEvent,
   return history.filter((event) => event.type === "call").map((call) => [call, returns.get(call.id)]);
 }
 
-export const acknowledgesWrite = (event: ReturnEvent): boolean =>
-  event.outcome === "ok" && answerWrote(event.answer) === true;
+/** A delete does not count, because etcd accepts it while its alarm NOSPACE refuses each put. */
+export const acknowledgesWrite = (event: ReturnEvent): boolean => event.outcome === "ok" && hasStored(event.answer);
+
+const hasStored = (answer: OperationAnswer): boolean =>
+  answer.op === "txn" ? answer.responses.some(hasStored) : answer.op !== "deleteRange" && answerWrote(answer) === true;
 
 const mayWrite = (operation: Operation): boolean =>
   operation.op === "txn"
     ? [...operation.success, ...operation.failure].some(mayWrite)
     : operation.op === "put" || operation.op === "deleteRange" || isStoreWrite(operation);
 
-/** Leaves out an accepted write that changed nothing, because a store may answer it without its peers. */
+/** Leaves out an accepted write that stored nothing, because a store may answer it without its peers. */
 export function attemptsIn(history: readonly HistoryEvent[]): Attempt[] {
   const lastMs = lastMsOf(history);
   return callsIn(history).flatMap(([{ operation, member, atMs }, returned]): Attempt | [] => {

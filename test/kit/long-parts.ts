@@ -28,6 +28,7 @@ const patterns = {
   checks: "(budget|harness/checks)/.*",
   drills: "chaos/drill/(drill|drill-command|exercises|faults|search-command)",
   "drill-targets": "chaos/drill/(folder|nodes|local-nodes|offers|server|store)|chaos/run/.*",
+  procedures: "chaos/drill/procedure/.*",
   hosts: "chaos/hosts/hosts",
   runtimes: "chaos/hosts/runtimes",
   docker: "chaos/hosts/docker",

@@ -56,6 +56,16 @@ function measured(
 const kill: Step = ["kill", "n1", 1_000, 1_010];
 const before = [role("n1", 0, "leader", 1), ...puts("n1", 0, 1_000)];
 
+test("an accepted delete does not end a gap, because etcd takes it while it refuses each put", () => {
+  const deletion = put("n1", 3_000, 3_000, true).map((event): Event => {
+    if (event.type === "call") return { ...event, operation: { op: "deleteRange", key: "k" } };
+    const isOk = event.type === "return" && event.outcome === "ok";
+    return isOk ? { ...event, answer: { op: "deleteRange", deleted: 1 } } : event;
+  });
+  const { longestGap } = measured([], [...before, ...puts("n1", 1_100, 5_000, false), ...deletion]);
+  expect(longestGap).toMatchObject({ fromMs: 1_000, toMs: 5_000, end: "never" });
+});
+
 test("a failover that is over before the fault's command returns belongs to that fault, and not to the next", () => {
   const { impacts, check } = measured(
     [

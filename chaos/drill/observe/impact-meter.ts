@@ -117,7 +117,8 @@ function probesOf({ recorder }: Run, drill: MeteredDrill): Probes {
     },
     *call(kind, name) {
       const node = names.indexOf(name);
-      if (kind === "write") return audited !== undefined && (yield* audited.writeAt(node)) === undefined;
+      if (kind === "write")
+        return audited !== undefined && (yield* audited.putAt?.(node) ?? audited.writeAt(node)) === undefined;
       // A learner refuses linearizable reads, and so do the followers of some stores.
       const mayRefuse = cluster.isLearner(name) || server.finalReads?.readsAt === "leader";
       if (mayRefuse && audited !== undefined) return (yield* audited.whyNotReady(node)) === undefined;

@@ -16,6 +16,7 @@ import {
   type Op,
   type Step,
 } from "../../history/operations.ts";
+import { ranOnNodes } from "../../history/tested.ts";
 import { quoteBytes, quoteKey } from "../../workload/texts.ts";
 import type { CheckContext } from "../context.ts";
 import type { CheckResult, Violation } from "../verdict.ts";
@@ -43,15 +44,15 @@ export function checkDurable(context: CheckContext): CheckResult {
   const { history } = context;
   const violations = replacedWrites(history);
   const writes = lastWrites(history);
-  const reads = finalReads(history);
+  const views = [history.ops, ...finalOpsOfEachNode(history)].map((ops) => finalReads(history, ops));
   let judged = 0;
   for (let key = 0; key < history.keys.length; key++) {
     const write = writes[key];
-    const read = reads[key];
+    if (write === undefined) continue;
     // A read that was called before the write returned need not show it.
-    if (write === undefined || read === undefined || read.op.call < write.op.ret) continue;
-    judged++;
-    const lost = lostWrite(history, key, write, read);
+    const reads = views.flatMap((view) => view[key] ?? []).filter(({ op }) => op.call >= write.op.ret);
+    if (reads.length > 0) judged++;
+    const [lost] = reads.flatMap((read) => lostWrite(history, key, write, read) ?? []);
     if (lost !== undefined) violations.push(lost);
   }
   const byId = new Map(violations.length === 0 ? [] : history.ops.map((op) => [op.id, op]));
@@ -199,10 +200,17 @@ function lastWrites(history: CompactHistory): (LastWrite | undefined)[] {
   return last;
 }
 
+/** An operator's cluster can split. Each part then has writes that another lacks, whichever part is read last. */
+function finalOpsOfEachNode({ meta, clusterEvents, ops }: CompactHistory): Op[][] {
+  const final = clusterEvents.find(({ event }) => event.type === "phase" && event.phase === "final");
+  if (meta === undefined || final === undefined || !ranOnNodes(meta)) return [];
+  return meta.members.map((name) => ops.filter(({ member, call }) => member === name && call > final.at));
+}
+
 /** Returns for each key the last linearizable read that covers it completely. */
-function finalReads(history: CompactHistory): (FinalRead | undefined)[] {
+function finalReads(history: CompactHistory, ops: readonly Op[]): (FinalRead | undefined)[] {
   const last: (FinalRead | undefined)[] = new Array(history.keys.length).fill(undefined);
-  for (const op of history.ops) {
+  for (const op of ops) {
     const { step, answer } = op;
     if (op.role !== "ordered" || answer?.op !== "range" || step.source.op !== "range") continue;
     if (step.revision > 0 || step.source.keysOnly === true || step.source.countOnly === true || answer.more) continue;

@@ -26,6 +26,8 @@ export interface AuditedServer {
    * @param timeFactor the call may take this many times as long as usual
    */
   writeAt(node: number, timeFactor?: number): Work<string | undefined>;
+  /** As `writeAt`, but it fails whenever a put would. Absent: `writeAt` does so. */
+  readonly putAt?: (node: number) => Work<string | undefined>;
   /** Why no key exists for `writeAt`, which must not be called then. Absent: there is one. */
   readonly whyNoWrite?: string | undefined;
   /** Writes again, and returns the other nodes that the client calls before this one has answered. Absent: it calls none. */

@@ -3,7 +3,7 @@
  */
 import type { AuditedServer } from "../../drive/checks/audited.ts";
 import type { CallResult, MemberClient } from "../../drive/clients/member-client.ts";
-import { within } from "../../drive/work.ts";
+import { type Work, within } from "../../drive/work.ts";
 import type { Later } from "../../later.ts";
 import type { PlannedMember } from "../../plan/plan.ts";
 import { requestOf } from "../../session/convert.ts";
@@ -21,6 +21,16 @@ export interface AuditedMembers extends Pick<AuditedServer, "whyNotReady" | "lea
 
 /** The key does not exist. So the request passes through the log, but changes no revision and reaches no watcher. */
 const emptyWrite = requestOf({ op: "deleteRange", key: "\u00ffaudit" });
+/**
+ * Its put is in the branch that never runs, so it changes no revision either. etcd still admits it as a put: it passes
+ * through the log, and the quota and the alarms refuse it.
+ */
+const emptyPut = requestOf({
+  op: "txn",
+  compares: [],
+  success: [],
+  failure: [{ op: "put", key: "\u00ffaudit", value: "" }],
+});
 const answerMs = 2_000;
 
 /** A cluster with a learner or a spare member gets no write, because its majority may be changing. */
@@ -37,6 +47,12 @@ export function auditedEtcdOf({
     ({ config: { distrustDisk, initialCorruptCheck } }) => distrustDisk || initialCorruptCheck,
   );
   const writersMin = awaitsAll ? planned.length : (planned.length >> 1) + 1;
+  function* send(request: typeof emptyWrite, node: number): Work<string | undefined> {
+    const client = clients[node];
+    const result = client && (yield* within<CallResult>(later, answerMs, (done) => client.call(request, {}, done)));
+    if (result === undefined) return `no answer within ${answerMs} ms`;
+    return result.type === "reply" ? undefined : result.type === "status" ? result.text : "no connection";
+  }
   return {
     failoverMs: Math.max(...planned.map(electionMsOfMember)),
     needsOnlyMajority: planned.length >= 3,
@@ -44,13 +60,8 @@ export function auditedEtcdOf({
     survivesPauses: true,
     writersAmong: (calm) =>
       calm.length >= writersMin && planned.every((_, position) => isVoter(position)) ? calm : [],
-    *writeAt(node) {
-      const client = clients[node];
-      const result =
-        client && (yield* within<CallResult>(later, answerMs, (done) => client.call(emptyWrite, {}, done)));
-      if (result === undefined) return `no answer within ${answerMs} ms`;
-      return result.type === "reply" ? undefined : result.type === "status" ? result.text : "no connection";
-    },
+    writeAt: (node) => send(emptyWrite, node),
+    putAt: (node) => send(emptyPut, node),
     whyNotReady,
     leader,
   };

@@ -4,18 +4,18 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { memberIdOf, refusals } from "../../../../core/index.ts";
+import { refusals } from "../../../../core/index.ts";
 import { shellWord } from "../../../../core/text.ts";
 import { unaryCalls } from "../../../../core/wire/calls.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { ClusterState } from "../../../../scenarios/run.ts";
-import { memberListText } from "../../../client/member-names.ts";
-import { AdminClient, CallError, needsToken, type Retrying, within } from "../../../cluster/admin-client.ts";
+import { AdminClient, CallError, type Retrying, within } from "../../../cluster/admin-client.ts";
 import { ClusterError } from "../../../cluster/cluster-error.ts";
-import { Cluster, emptyRead } from "../../members/cluster.ts";
+import { Cluster } from "../../members/cluster.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
 import { dropFlags, versionsOf } from "../running.ts";
 import type { Aftermath, OpenTarget, Problem, Target } from "../target.ts";
+import { ClusterTests, healthyWithinMs, isAboutUser, storeMark, testStart } from "./cluster-state/cluster-tests.ts";
 import { NodeControl } from "./control/node-control.ts";
 import { lockEtcd, refuseLocked } from "./drill-lock.ts";
 import { commandLinesOf } from "./dry-run.ts";
@@ -24,7 +24,7 @@ import type { DrilledFile } from "./file/node-fault.ts";
 import { abilitiesOnNodes, capabilitiesOnNodes, neededDamagesOf, planOnNodes } from "./file/node-plan.ts";
 import type { Node, NodesFile } from "./file/nodes-file.ts";
 import { quorumProblemOf } from "./file/quorum.ts";
-import { KeyScope } from "./keys/key-scope.ts";
+import { KeyScope, keysOfDrills, prefixOf } from "./keys/key-scope.ts";
 import { LoggedInClient } from "./keys/logged-in-client.ts";
 import { OtherWriters, withoutOtherWriters } from "./keys/other-writers.ts";
 import { ScopedClient } from "./keys/scoped-client.ts";
@@ -33,7 +33,7 @@ import { openNodes } from "./open-nodes.ts";
 import { checkNodes } from "./preflight.ts";
 import { tryRepairs } from "./repair-trial.ts";
 
-const healthyWithinMs = 20_000;
+const answerMs = 3_000;
 const cleanWithinMs = 120_000;
 
 export const nodesTarget = (file: NodesFile): Target => ({
@@ -51,7 +51,7 @@ export const nodesTarget = (file: NodesFile): Target => ({
     const checked = await checkNodes(file, plans);
     await atStart(file, signal, async (retrying) => {
       await refuseLocked(admin, retrying);
-      await checkCluster(file, admin, retrying.signal);
+      await testStart({ file, admin, mark: keysOfDrills }, retrying.signal);
       await tellSkippedFaults(file, admin, plans);
     }).finally(() => admin.close());
     return [...checked, "each voter serves"].join(", ");
@@ -78,8 +78,7 @@ async function atStart<Result>(file: NodesFile, outer: AbortSignal, work: (retry
   } catch (error) {
     if (!(error instanceof CallError)) throw error;
     const node = file.nodes.find(({ endpoint }) => error.message.startsWith(`${endpoint}: `));
-    const isAboutUser = needsToken.test(error.reason) || error.reason === refusals.authFailed.text;
-    const remedy = isAboutUser
+    const remedy = isAboutUser(error.reason)
       ? "the cluster requires a user with the role root; set user and password"
       : "a drill begins only when every node serves; repair the cluster, or check endpoint, cacert, cert and key";
     throw new ClusterError(
@@ -97,14 +96,20 @@ async function open(file: DrilledFile, options: ClusterOptions): Promise<OpenTar
   const release = async (): Promise<void> => {
     for (const step of releases.toReversed()) await step();
   };
+  let mark: string | undefined;
   try {
-    const revision = await atStart(file, options.signal, async (retrying) => {
-      const applied = await checkCluster(file, admin, retrying.signal);
+    const id = randomBytes(8).readBigUInt64BE() >> 2n;
+    const versionOf = async (node: number) => unscoped[node]?.version({ timeoutMs: answerMs });
+    const tested = { file, admin, mark: prefixOf(id), versionOf };
+    const start = await atStart(file, options.signal, async (retrying) => {
+      await testStart(tested, retrying.signal);
       releases.push(await lockEtcd(admin, retrying, unscoped));
-      return applied;
+      await storeMark(tested, retrying);
+      mark = tested.mark;
+      return testStart(tested, retrying.signal);
     });
     const limits = new ReleaseLimits(await versionsOf(unscoped));
-    const scope = new KeyScope(randomBytes(8).readBigUInt64BE() >> 2n, revision);
+    const scope = new KeyScope(id, Math.min(...start.map(({ answer }) => answer.revision)));
     const control = new NodeControl(file, options.directory);
     const cluster = new Cluster(
       { names: file.nodes.map(({ name }) => name) },
@@ -112,7 +117,8 @@ async function open(file: DrilledFile, options: ClusterOptions): Promise<OpenTar
       options,
     );
     releases.push(() => cluster.close());
-    const nodes = await openNodes({ file, control, service: serviceOf(file, cluster, admin) }, options);
+    const service = { ...serviceOf(file, cluster, admin), tests: new ClusterTests(tested, start) };
+    const nodes = await openNodes({ file, control, service }, options);
     cluster.stateOf = nodes.stateOf;
     const writers = new OtherWriters(unscoped, scope);
     const close = async (): Promise<Aftermath> => {
@@ -132,6 +138,11 @@ async function open(file: DrilledFile, options: ClusterOptions): Promise<OpenTar
       close: () => close().finally(release),
     };
   } catch (error) {
+    if (mark !== undefined) {
+      const deletion = { type: "deleteRange", key: Buffer.from(mark), rangeEnd: undefined, prevKv: false } as const;
+      if (!(await unscoped[0]?.ask(deletion, { timeoutMs: answerMs })))
+        process.stderr.write(`faultline: the drill's key ${mark} remains\n`);
+    }
     await release();
     throw error;
   }
@@ -152,7 +163,6 @@ function serviceOf({ nodes, electionTimeoutMs }: NodesFile, cluster: Cluster, ad
   return {
     ...{ cluster, readsNeedMajority: true, needsOnlyMajority: true, failoverMs: electionTimeoutMs },
     answersAlone: true,
-    clients: cluster.clients,
     async isAlive(node, timeoutMs) {
       // A login needs a quorum, so the request has no token, and a refusal by etcd counts as an answer.
       const client = cluster.clients[nodes.indexOf(node)];
@@ -194,31 +204,4 @@ function deletionOf({ nodes, credentials }: NodesFile, { prefix }: KeyScope): st
   const options = { endpoints: nodes.map(({ endpoint }) => endpoint).join(), cacert, cert, key, user: user?.name };
   const flags = Object.entries(options).flatMap(([name, value]) => (value ? `--${name}=${shellWord(value)}` : []));
   return `etcdctl del --prefix ${prefix} ${flags.join(" ")}`;
-}
-
-const readEverywhere = ({ nodes }: NodesFile, admin: AdminClient, signal: AbortSignal) =>
-  Promise.all(
-    nodes.map(async ({ endpoint }) => (await admin.call(emptyRead, { endpoints: [endpoint], signal })).header),
-  );
-
-/** Checks that the nodes are exactly the voters of one cluster. @returns a revision that all of them have applied */
-async function checkCluster(file: NodesFile, admin: AdminClient, signal: AbortSignal): Promise<number> {
-  const headers = await readEverywhere(file, admin, signal);
-  const endpoints = file.nodes.map(({ endpoint }) => endpoint);
-  const { members, header } = await admin.call({ type: "memberList", linearizable: true }, { endpoints, signal });
-  const voters = members.filter(({ isLearner }) => !isLearner);
-  const ids = headers.filter(({ clusterId }) => clusterId === header.clusterId).map(({ memberId }) => memberId);
-  if (voters.length !== headers.length || !voters.every(({ memberId }) => ids.includes(memberId))) {
-    throw new ClusterError(
-      `${file.path} must list each voter of one cluster once; the voters are ${memberListText(voters)}`,
-    );
-  }
-  const [alarm] = (
-    await admin.call({ type: "alarm", action: "get", memberId: memberIdOf(0n), alarm: "none" }, { endpoints, signal })
-  ).alarms;
-  if (alarm !== undefined) {
-    const name = file.nodes[ids.indexOf(alarm.memberId)]?.name ?? "a member";
-    throw new ClusterError(`${name} has the alarm ${alarm.alarm}; remove its cause, and run etcdctl alarm disarm`);
-  }
-  return Math.min(...headers.map(({ revision }) => revision));
 }

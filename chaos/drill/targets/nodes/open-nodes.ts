@@ -7,6 +7,8 @@ import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { ClusterState } from "../../../../scenarios/run.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
 import { withoutMissedLimits } from "../../observe/busy-machine.ts";
+import { type ClusterTests, healthyWithinMs } from "./cluster-state/cluster-tests.ts";
+import { type Comparison, compareWithStart, wellText } from "./cluster-state/comparison.ts";
 import { repairCommandOf } from "./control/node-commands.ts";
 import { NodeCycle } from "./cycle/fault-cycle.ts";
 import { nodeMachines } from "./cycle/node-machines.ts";
@@ -49,11 +51,20 @@ export async function openNodes(nodes: Nodes, options: ClusterOptions): Promise<
       const wasAway = recovery.away.size > 0 || health.hitMs.size > 0;
       await cycle.close().finally(() => observer.close());
       const untested = [...(await processes.close()), ...gapsOfRestore(cycle, processes)];
-      const cluster = await repairAndDescribe(nodes, cycle, await apparentFaultsOf(cycle, observer));
+      const repaired = await repairAndDescribe(nodes, cycle, await apparentFaultsOf(cycle, observer));
+      const { tests } = nodes.service;
+      const comparison = tests && (await compareAtEnd(tests, repaired.problem === undefined ? healthyWithinMs : 0));
+      const ofHealth = checksOfHealth(repaired, comparison, cycle.made.length);
+      const problem = repaired.problem ?? ofHealth[0]?.violations[0]?.text;
+      const cluster = {
+        ...repaired,
+        notes: [...repaired.notes, ...(comparison?.notes ?? [])],
+        ...(problem && { problem }),
+      };
       const revise = (checks: readonly CheckResult[]): CheckResult[] => [
         ...(wasAway ? checks.map(withoutMissedLimits) : checks),
         ...cycle.faultsWithoutEffect.slice(0, 1).map((detail) => unknownResult("faults-take-effect", 0, detail)),
-        ...checksOfHealth(cluster, cycle.made.length),
+        ...ofHealth,
       ];
       return { cluster, untested, revise };
     },
@@ -111,9 +122,18 @@ function gapsOfRestore({ recovery: { restored } }: NodeCycle, { crashed }: NodeP
   return [{ kind: "check", name: "faults-take-effect", reason, isLasting: true }];
 }
 
-/** A wrong command and a broken server both keep a node away, so the drill cannot blame the server. */
-function checksOfHealth({ problem }: ClusterState, faults: number): CheckResult[] {
+async function compareAtEnd(tests: ClusterTests, withinMs: number): Promise<Comparison> {
+  const endMs = performance.now() + withinMs;
+  return compareWithStart(tests.start, await tests.end(await tests.untilVotersServe(() => performance.now() < endMs)));
+}
+
+/** A wrong command and a broken server both keep a node away, so the drill cannot blame the server for that. */
+function checksOfHealth({ problem }: ClusterState, comparison: Comparison | undefined, faults: number): CheckResult[] {
   const name = "cluster-health";
-  if (problem !== undefined) return [unknownResult(name, faults, problem)];
+  const { damages: found = [], absences = [], doubts = [] } = comparison ?? {};
+  const violations = problem === undefined ? [...found, ...absences] : found;
+  const doubt = problem ?? doubts.join("; ");
+  if (violations.length === 0 && doubt !== "") return [unknownResult(name, faults, doubt)];
+  if (comparison !== undefined) return [resultOf(name, violations, Math.max(1, faults), wellText)];
   return faults === 0 ? [] : [resultOf(name, [], faults, "each node served again after its repair")];
 }

@@ -6,7 +6,7 @@ import { checkPlanOfProcedure, procedureOf } from "../../../../chaos/drill/comma
 import { generateDrill } from "../../../../chaos/drill/record/drill-plans.ts";
 import { Track } from "../../../../chaos/drill/targets/nodes/observe/track.ts";
 import { programOf } from "../../../../chaos/drill/targets/nodes/procedure/command.ts";
-import { msWithoutMajority, outagesOf } from "../../../../chaos/drill/targets/nodes/procedure/outages.ts";
+import { outagesOf } from "../../../../chaos/drill/targets/nodes/procedure/outages.ts";
 import { procedureScenarioOf } from "../../../../chaos/drill/targets/nodes/procedure/plan.ts";
 import type { Attempt } from "../../../../scenarios/impact/attempts.ts";
 
@@ -54,21 +54,6 @@ test("one late answer is no outage", () => {
   runs.missed({ askedMs: 0, atMs: 500, isRefusal: false });
   runs.answered({ askedMs: 0, atMs: 600 });
   expect(outagesOf("n1", { runs, serves: trackOf() }, [])).toEqual([]);
-});
-
-test.each([true, false])("no majority answers while half of the nodes miss their probes (refused: %s)", (isRefusal) => {
-  const silentFor = (...periods: readonly (readonly [fromMs: number, toMs: number])[]): number =>
-    msWithoutMajority(
-      periods.map(([fromMs, toMs]) => {
-        const runs = new Track();
-        for (let atMs = fromMs; atMs <= toMs; atMs += 250) runs.missed({ askedMs: atMs, atMs, isRefusal });
-        runs.answered({ askedMs: toMs + 250, atMs: toMs + 250 });
-        return { runs };
-      }),
-    );
-  expect(silentFor([0, 2_000], [1_500, 3_500], [3_000, 5_000])).toBe(0);
-  expect(silentFor([0, 5_000], [1_000, 9_000], [8_500, 9_500])).toBe(3_000);
-  expect(silentFor([0, 3_000], [1_000, 4_000], [2_500, 5_000], [6_000, 9_000], [6_000, 9_000])).toBe(0);
 });
 
 const flags = { target: "nodes:staging.yaml", out: "out" };

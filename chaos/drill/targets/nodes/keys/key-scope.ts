@@ -24,6 +24,11 @@ import { afterPrefix } from "../../../../ctl/etcdctl/operands.ts";
 type KvRequest = Exclude<TxnOperation, { type: "empty" }>;
 type KvAnswer = TxnResponse["answer"];
 
+export const keysOfDrills = "/faultline-drill/";
+
+/** The prefix is itself a key that no request of a plan can name, so the drill uses it for its own tests. */
+export const prefixOf = (id: bigint): string => `${keysOfDrills}${id.toString(16)}/`;
+
 export class KeyScope {
   readonly prefix: string;
   /** All keys of the scope, as the store names them. */
@@ -39,7 +44,7 @@ export class KeyScope {
   constructor(id: bigint, startRevision: number) {
     this.#id = id;
     this.startRevision = startRevision;
-    this.prefix = `/faultline-drill/${id.toString(16)}/`;
+    this.prefix = prefixOf(id);
     const key = Buffer.from(this.prefix);
     this.keys = { key, rangeEnd: afterPrefix(key) };
   }
@@ -87,7 +92,7 @@ export class KeyScope {
         return {
           ...answer,
           hashRevision: this.#ownRevision(answer.hashRevision),
-          compactRevision: Math.max(-1, this.#ownRevision(answer.compactRevision)),
+          compactRevision: this.#ownRevision(answer.compactRevision) || -1,
         };
       default:
         // The other answers have no keys or revisions.
@@ -117,7 +122,8 @@ export class KeyScope {
   range({ key, rangeEnd }: KeyRange): KeyRange {
     if (rangeEnd === undefined || rangeEnd.length === 0) return { key: this.#storeKey(key), rangeEnd };
     const hasNoEnd = rangeEnd.length === 1 && rangeEnd[0] === 0;
-    return { key: this.#storeKey(key), rangeEnd: hasNoEnd ? this.keys.rangeEnd : this.#storeKey(rangeEnd) };
+    const first = key.length === 0 ? Uint8Array.of(0) : key;
+    return { key: this.#storeKey(first), rangeEnd: hasNoEnd ? this.keys.rangeEnd : this.#storeKey(rangeEnd) };
   }
 
   /** An offset keeps the order of ids, which a transaction can compare. */
@@ -134,8 +140,9 @@ export class KeyScope {
     return revision > 0 ? revision + this.startRevision - 1 : revision;
   }
 
+  /** Each revision from before the run becomes 0. A negative one could be taken for "not reported". */
   #ownRevision(revision: number): Revision {
-    return revisionOf(revision > 0 ? revision - this.startRevision + 1 : revision);
+    return revisionOf(revision > 0 ? Math.max(0, revision - this.startRevision + 1) : revision);
   }
 
   readonly #storeKey = (key: Uint8Array): Uint8Array => Buffer.concat([this.keys.key, key]);

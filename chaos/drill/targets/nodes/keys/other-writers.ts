@@ -35,6 +35,8 @@ export class OtherWriters {
   /** All events up to this revision have arrived. */
   #revision: number;
   #wasCompacted = false;
+  /** The first revision that has changed keys of the drill and other keys. */
+  #mixed: number | undefined;
 
   /** @param clients one for each node, without a scope */
   constructor(clients: readonly EtcdClient[], scope: KeyScope) {
@@ -55,7 +57,7 @@ export class OtherWriters {
     }
     this.#closing.abort();
     const wasCompacted = this.#wasCompacted || (await this.#isStartCompacted());
-    const mixed = [...this.#others].find((revision) => this.#own.has(revision));
+    const mixed = this.#mixed;
     const problems = [
       wasCompacted && "the store was compacted during the drill",
       isBehind() && "the drill cannot tell whether another client wrote, because no node has sent the last events",
@@ -98,9 +100,14 @@ export class OtherWriters {
   #note({ events, compactRevision }: WatchReply): void {
     const { prefix, startRevision } = this.#scope;
     if (compactRevision > 0) this.#wasCompacted = true;
+    // The parts of a split cluster use the same revisions, so only one reply shows that two changes belong together.
+    const wasOwn = new Map<number, boolean>();
     for (const { keyValue } of events) {
       const isOwn = Buffer.from(keyValue.key).toString().startsWith(prefix);
-      (isOwn ? this.#own : this.#others).add(keyValue.modRevision - startRevision + 1);
+      const revision = keyValue.modRevision - startRevision + 1;
+      (isOwn ? this.#own : this.#others).add(revision);
+      if (wasOwn.get(revision) === !isOwn) this.#mixed ??= revision;
+      wasOwn.set(revision, isOwn);
       this.#revision = Math.max(this.#revision, keyValue.modRevision);
     }
   }

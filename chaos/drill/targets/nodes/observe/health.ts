@@ -24,6 +24,9 @@ const limits = {
 };
 /** etcd 3.4 can lose a read index at a failover. All reads then wait for 5 s plus two election timeouts. */
 const lostReadIndexMs = 5_000;
+/** The longest time for which elections may keep a node with a majority from serving. */
+export const serviceLimitMsOf = ({ failoverMs, answersAlone }: Nodes["service"]): number =>
+  Math.max(limits.service.msMin, limits.service.elections * failoverMs) + (answersAlone ? lostReadIndexMs : 0);
 /** One slow answer proves nothing, and a stall of the drill's own process causes only one miss. */
 const missesMin = 3;
 
@@ -124,7 +127,7 @@ export class Health {
   limitMsOf(node: Node): number {
     const { file, service } = this.#nodes;
     if (this.recovering.has(node)) return returnMsOf(file, node);
-    return this.#msOf("service") + (service.answersAlone ? lostReadIndexMs : 0);
+    return serviceLimitMsOf(service);
   }
 
   /** Reports that the node has not served within its limit. */

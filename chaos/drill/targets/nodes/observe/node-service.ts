@@ -5,6 +5,7 @@
 import type { ProcessState } from "../../../../cluster/process/supervisor.ts";
 import type { Cluster } from "../../../members/cluster.ts";
 import type { Aftermath, ForeignNodes } from "../../target.ts";
+import type { ClusterTests } from "../cluster-state/cluster-tests.ts";
 import type { NodeControl } from "../control/node-control.ts";
 import type { DrilledFile } from "../file/node-fault.ts";
 import type { Node } from "../file/nodes-file.ts";
@@ -14,8 +15,8 @@ type Probe = (node: Node, timeoutMs: number) => Promise<boolean>;
 
 export interface NodeService {
   readonly cluster: Pick<Cluster, "leader" | "candidates" | "status">;
-  /** One for each node. Absent: the nodes lack etcd's API. */
-  readonly clients?: Cluster["clients"];
+  /** Absent: the nodes lack etcd's API. */
+  readonly tests?: ClusterTests;
   /** The request that needs the least from its process. */
   readonly isAlive: Probe;
   /** The process answers that request also without its peers. */

@@ -4,21 +4,26 @@
  */
 import { join } from "node:path";
 import { assert } from "../../../../../core/index.ts";
-import { type CheckResult, resultOf, unknownResult, type Violation } from "../../../../../scenarios/check/verdict.ts";
+import { type CheckResult, resultOf, unknownResult, violationBy } from "../../../../../scenarios/check/verdict.ts";
 import { foreignMachines } from "../../../../../scenarios/drive/foreign-machines.ts";
 import { commandLog, procedureEvent } from "../../../../../scenarios/history/procedure.ts";
 import type { ClusterState } from "../../../../../scenarios/run.ts";
 import type { ClusterOptions, Words } from "../../../members/cluster-options.ts";
 import { withoutMissedLimits } from "../../../observe/busy-machine.ts";
+import { type ClusterTests, healthyWithinMs } from "../cluster-state/cluster-tests.ts";
+import { type Comparison, compareWithStart, wellText } from "../cluster-state/comparison.ts";
+import { type End, isFailure } from "../cluster-state/survey.ts";
 import type { NodesFile } from "../file/nodes-file.ts";
+import { serviceLimitMsOf } from "../observe/health.ts";
 import { NodeObserver } from "../observe/node-observer.ts";
 import type { Nodes, OpenNodes } from "../observe/node-service.ts";
 import { secondsText } from "../observe/track.ts";
 import { type CommandEnd, lineOf, runCommand } from "./command.ts";
-import { notesOfMembers, readMembers } from "./members.ts";
-import { msWithoutMajority, outagesOf } from "./outages.ts";
+import { outagesOf } from "./outages.ts";
 import { endText, ProcedureCycle } from "./procedure-cycle.ts";
 import { noLimitText } from "./procedure-target.ts";
+import { lossText, quorumLossesOf } from "./quorum-losses.ts";
+import { VoterLog } from "./voter-log.ts";
 
 export async function openProcedure(
   { file, service }: Pick<Nodes, "file" | "service">,
@@ -27,13 +32,14 @@ export async function openProcedure(
 ): Promise<OpenNodes> {
   assert(directory !== undefined, "a procedure has a run directory");
   const logFile = join(directory, commandLog);
-  const before = await readMembers(service.clients);
+  const { tests } = service;
   const observer = new NodeObserver(file.nodes, service);
   const announceAndRun = (): Promise<CommandEnd> => {
     process.stderr.write(`command  ${lineOf(words)}\n`);
     return runCommand(words, logFile);
   };
-  const cycle = new ProcedureCycle(file, { observer, signal, runCommand: announceAndRun });
+  const cycle = new ProcedureCycle(file, { observer, tests, signal, runCommand: announceAndRun });
+  const voters = new VoterLog(file.nodes, observer, tests);
   const names = file.nodes.map(({ name }) => name);
   return {
     stateOf: () => "running",
@@ -42,63 +48,95 @@ export async function openProcedure(
       observed: () => ({
         reads: observer.reads,
         faults: [],
-        hitMs: Infinity,
+        hitMs: voters.leftMs,
         outages: file.nodes.flatMap((node) => outagesOf(node.name, observer.of(node), observer.reads)),
       }),
     },
     async close() {
       await cycle.close().finally(() => observer.close());
-      const [after, leader] = await Promise.all([readMembers(service.clients), service.cluster.leader()]);
+      const period = { fromMs: cycle.beganMs, toMs: performance.now() };
+      const [leader] = await Promise.all([service.cluster.leader(), voters.close()]);
+      const last = tests && (await endOf(tests, cycle));
+      if (last !== undefined) voters.add(last.members);
+      const comparison = tests && last ? compareWithStart(tests.start, last) : comparisonOfStore(file, cycle);
+      const losses = quorumLossesOf({
+        nodes: file.nodes.map((node) => ({ name: node.name, ...observer.of(node) })),
+        ...{ voters: voters.samples, period },
+        electionsMs: service.readsNeedMajority ? serviceLimitMsOf(service) : undefined,
+      }).map(lossText);
       const { end, problem } = cycle;
+      const nodeOf = (name: string, endpoint: string, serves: boolean) => {
+        const state = serves ? `serves${name === leader ? " as the leader" : ""}` : "does not serve";
+        return { name, endpoint, serves, state };
+      };
       const cluster: ClusterState = {
-        nodes: file.nodes.map(({ name, endpoint }) => {
-          const serves = !cycle.isAway(name);
-          const state = serves ? `serves${name === leader ? " as the leader" : ""}` : "does not serve";
-          return { name, endpoint, serves, state };
-        }),
+        nodes: [
+          ...file.nodes.map(({ name, endpoint }) => nodeOf(name, endpoint, !cycle.isAway(name))),
+          ...[...(last?.others.values() ?? [])].flatMap(({ name, endpoint, answer }) =>
+            isFailure(answer) ? [] : { name, endpoint, serves: true, state: "serves" },
+          ),
+        ],
         commands: [],
         notes: [
           ...(end ? [`the command ${endText(end)} after ${secondsText(end.ms)}; its output is in ${logFile}`] : []),
-          ...notesOfMembers(file, { before, after }),
-          ...notesOfAvailability(file, observer),
+          ...comparison.notes,
+          ...(file.keepsQuorum ? [] : losses.map((text) => `${text}; with keep-quorum: true, that fails the run`)),
+          ...(file.failoverLimitMs === undefined ? [noLimitText(file.path)] : []),
         ],
         ...(end && { procedure: { command: lineOf(words), exitCode: end.exitCode, signal: end.signal } }),
         ...(problem && { problem }),
       };
+      const unreached =
+        voters.leftMs < Infinity
+          ? [`no node of ${file.path} is a voter any more, so the load has lost the cluster`]
+          : [];
+      const check = checkProcedure(cycle, {
+        ...comparison,
+        doubts: [...comparison.doubts, ...unreached],
+        losses: file.keepsQuorum ? losses : [],
+        well: tests ? wellText : "each node served afterwards",
+      });
       const revise = (checks: readonly CheckResult[]): CheckResult[] => [
         ...(cycle.away.length > 0 ? checks.map(withoutMissedLimits) : checks),
-        checkProcedure(file, cycle),
+        check,
       ];
       return { cluster, untested: [], revise };
     },
   };
 }
 
-/** Only `failover-limit` judges these facts, so a run can hold despite them. */
-function notesOfAvailability({ path, nodes, failoverLimitMs }: NodesFile, observer: NodeObserver): string[] {
-  const ms = msWithoutMajority(nodes.map((node) => observer.of(node)));
-  return [
-    ...(ms > 0 ? [`no majority of the nodes answered for at least ${secondsText(ms)}`] : []),
-    ...(failoverLimitMs === undefined ? [noLimitText(path)] : []),
-  ];
+/** A voter that has missed `command-timeout` gets no further time. */
+async function endOf(tests: ClusterTests, { overdue, isComplete }: ProcedureCycle): Promise<End> {
+  const endMs = performance.now() + (isComplete ? healthyWithinMs : 0);
+  return tests.end(overdue ?? (await tests.untilVotersServe(() => performance.now() < endMs)));
 }
 
-function checkProcedure({ commandSeconds }: NodesFile, cycle: ProcedureCycle): CheckResult {
-  const { end, problem, unsteady, away, isComplete } = cycle;
+/** A store file shows only whether its nodes serve. */
+function comparisonOfStore({ commandSeconds }: NodesFile, { away }: ProcedureCycle): Comparison {
+  const text = `does not serve ${commandSeconds} s after the end of the command; read its log, or raise command-timeout`;
+  const absences = away.map(({ name }) => ({ ...violationBy("node-stays-away", `${name} ${text}`), member: name }));
+  return { damages: [], absences, doubts: [], notes: [] };
+}
+
+interface Findings extends Comparison {
+  /** The losses of the quorum that the file forbids. */
+  readonly losses: readonly string[];
+  /** What holds if there is no other finding. */
+  readonly well: string;
+}
+
+function checkProcedure(cycle: ProcedureCycle, { damages, absences, doubts, losses, well }: Findings): CheckResult {
+  const { end, problem, unsteady, isComplete } = cycle;
   // The signal that has interrupted the drill has also reached the command.
   if (end === undefined || !isComplete)
     return unknownResult(procedureEvent, 0, problem ?? "the run was interrupted before the nodes served again");
-  const violation = (rule: string, text: string): Violation => ({ rule, text, calls: [], watches: [] });
   const violations = [
-    ...(end.exitCode === 0 ? [] : [violation("procedure-failed", `the command ${endText(end)}; read ${commandLog}`)]),
-    ...away.map(({ name }) => ({
-      ...violation(
-        "node-stays-away",
-        `${name} does not serve ${commandSeconds} s after the end of the command; read its log, or raise command-timeout`,
-      ),
-      member: name,
-    })),
-    ...(unsteady === undefined ? [] : [violation("steady-failed", unsteady)]),
+    ...damages,
+    ...(end.exitCode === 0 ? [] : [violationBy("procedure-failed", `the command ${endText(end)}; read ${commandLog}`)]),
+    ...absences,
+    ...losses.map((text) => violationBy("quorum-lost", `${text}; keep-quorum forbids that`)),
+    ...(unsteady === undefined ? [] : [violationBy("steady-failed", unsteady)]),
   ];
-  return resultOf(procedureEvent, violations, 1, "the command succeeded, and each node served afterwards");
+  if (violations.length === 0 && doubts.length > 0) return unknownResult(procedureEvent, 1, doubts.join("; "));
+  return resultOf(procedureEvent, violations, 1, `the command succeeded, and ${well}`);
 }

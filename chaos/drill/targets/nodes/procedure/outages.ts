@@ -9,8 +9,6 @@ import { lengthMsOf, type Outage } from "../observe/track.ts";
 
 /** After an election, the nodes begin to serve at slightly different times. */
 const aloneMsMin = 1_000;
-/** A probe still fails while its client waits to connect again, although the server is back. */
-const reconnectMsMax = 1_000;
 
 interface Period {
   readonly fromMs: number;
@@ -45,25 +43,6 @@ export function outagesOf(
     }
   }
   return joined;
-}
-
-/**
- * Returns the longest time for which no majority of the nodes answered the probes; 0 if there was none. A node counts from
- * its first missed probe until shortly before its last one, so the result is a lower bound.
- */
-export function msWithoutMajority(tracks: readonly Pick<NodeTracks, "runs">[]): number {
-  const silences = tracks.flatMap(({ runs }) =>
-    runs.outages.flatMap(({ misses }): Period[] => {
-      const [first, last] = [misses[0], misses.at(-1)];
-      return first && last ? [{ fromMs: first.atMs, toMs: last.askedMs - reconnectMsMax }] : [];
-    }),
-  );
-  const silentMin = Math.ceil(tracks.length / 2);
-  const lengths = silences.map(({ fromMs }) => {
-    const ends = silences.filter((it) => it.fromMs <= fromMs).map(({ toMs }) => toMs);
-    return (ends.sort((a, b) => b - a)[silentMin - 1] ?? fromMs) - fromMs;
-  });
-  return Math.max(0, ...lengths);
 }
 
 const periodOf = ({ fromMs, misses, toMs = fromMs + lengthMsOf(misses) }: Outage): Period => ({ fromMs, toMs });

@@ -1,6 +1,6 @@
 /*
  * The cycle of a run around an operator's command. It makes no fault and no repair: it waits until the nodes serve, runs the
- * command, and waits until they serve again. Any state of a node is right meanwhile.
+ * command, and waits until the voters serve again. Any state of a node is right meanwhile.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import type { FaultResult } from "../../../../../scenarios/drive/fault-effect.ts";
@@ -9,6 +9,9 @@ import { atOnce, ready, Signal, type Work } from "../../../../../scenarios/drive
 import type { Fault } from "../../../../../scenarios/plan/faults.ts";
 import { ClusterError } from "../../../../cluster/cluster-error.ts";
 import { workOf } from "../../../load/promises.ts";
+import type { ClusterTests } from "../cluster-state/cluster-tests.ts";
+import { awaitedIn } from "../cluster-state/comparison.ts";
+import { isFailure, type Survey } from "../cluster-state/survey.ts";
 import type { Node, NodesFile } from "../file/nodes-file.ts";
 import type { NodeObserver } from "../observe/node-observer.ts";
 import { probeMs } from "../observe/probes.ts";
@@ -18,12 +21,18 @@ import type { CommandEnd } from "./command.ts";
 /** The load must have written keys before the command can lose them. */
 const warmUpMs = 2_000;
 const tellEveryMs = 15_000;
+/** The time in which the clients of the load reach a member that serves. */
+const reconnectMs = 10_000;
+
+/** Returns whether the wait for these nodes goes on. */
+type Wait = (awaited: readonly string[]) => boolean;
 
 export const endText = ({ exitCode, signal }: CommandEnd): string =>
   exitCode === null ? `was ended by ${signal}` : `exited with code ${exitCode}`;
 
 interface Surroundings {
   readonly observer: NodeObserver;
+  readonly tests: ClusterTests | undefined;
   /** That of Ctrl-C. */
   readonly signal: AbortSignal;
   /** @throws ClusterError if the command cannot be started */
@@ -33,6 +42,8 @@ interface Surroundings {
 export class ProcedureCycle implements FaultCycle {
   readonly halt = new Signal();
   readonly slowness: number;
+  /** When the command started. */
+  beganMs = Infinity;
   /** Undefined until the command has exited. */
   end: (CommandEnd & { readonly ms: number }) | undefined;
   /** Why the command has not run. */
@@ -41,10 +52,13 @@ export class ProcedureCycle implements FaultCycle {
   unsteady: string | undefined;
   /** The nodes that did not serve at the end of the last wait. */
   away: readonly Node[] = [];
+  /** The last survey of the wait after the command, if a voter did not serve in time. */
+  overdue: Survey | undefined;
   /** The drill has waited for the nodes until they served, or for their whole time. */
   isComplete = false;
   readonly #file: NodesFile;
   readonly #observer: NodeObserver;
+  readonly #tests: ClusterTests | undefined;
   readonly #runCommand: () => Promise<CommandEnd>;
   readonly #steady: Steady;
   #running: Promise<void> | undefined;
@@ -52,10 +66,11 @@ export class ProcedureCycle implements FaultCycle {
   /** Aborted: the command must not start, and its end proves nothing. */
   readonly #ending: AbortSignal;
 
-  constructor(file: NodesFile, { observer, signal, runCommand }: Surroundings) {
+  constructor(file: NodesFile, { observer, tests, signal, runCommand }: Surroundings) {
     this.#ending = AbortSignal.any([signal, this.#closing.signal]);
     this.#file = file;
     this.#observer = observer;
+    this.#tests = tests;
     this.#runCommand = runCommand;
     this.slowness = observer.slowness;
     this.#steady = new Steady(file, (problem) => {
@@ -105,9 +120,9 @@ export class ProcedureCycle implements FaultCycle {
       return;
     }
     record("the command starts");
-    const beganMs = performance.now();
+    this.beganMs = performance.now();
     try {
-      this.end = { ...(await this.#runCommand()), ms: performance.now() - beganMs };
+      this.end = { ...(await this.#runCommand()), ms: performance.now() - this.beganMs };
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
       this.problem = error.message;
@@ -115,32 +130,47 @@ export class ProcedureCycle implements FaultCycle {
     }
     record(`the command ${endText(this.end)}`);
     if (this.end.exitCode !== 0) process.stderr.write(`command  ${endText(this.end)}\n`);
-    this.away = await this.#awayAfter(commandSeconds * 1_000);
+    const goesOn = this.#waitOf(commandSeconds * 1_000);
+    const survey = await this.#tests?.untilVotersServe(goesOn);
+    // A node that is no voter any more never serves again.
+    const gone = this.#file.nodes.filter((_, at) => isFailure(survey?.nodes[at]?.answer ?? {}));
+    const others = this.#file.nodes.filter((node) => !gone.includes(node));
+    this.away = [...gone, ...(await this.#awayAmong(others, survey ? this.#waitOf(reconnectMs) : goesOn))];
     if (this.#ending.aborted) return;
-    if (this.away.length === 0) await this.#steady.run();
+    if (survey && awaitedIn(this.#tests?.start ?? [], survey).length > 0) this.overdue = survey;
+    if (survey ? this.overdue === undefined : this.away.length === 0) await this.#steady.run();
     this.isComplete = true;
   }
 
-  /** Waits until all nodes serve at the same time. Only reads that begin now count. @returns those that do not serve */
-  async #awayAfter(limitMs: number): Promise<Node[]> {
+  #awayAfter(limitMs: number): Promise<Node[]> {
+    return this.#awayAmong(this.#file.nodes, this.#waitOf(limitMs));
+  }
+
+  /** Waits until these nodes serve at the same time. Only reads that begin now count. @returns those that do not serve */
+  async #awayAmong(nodes: readonly Node[], goesOn: Wait): Promise<Node[]> {
     const beganMs = performance.now();
     const away = (): Node[] =>
-      this.#file.nodes.filter((node) => {
+      nodes.filter((node) => {
         const { serves } = this.#observer.of(node);
         return !serves.hasAnsweredSince(beganMs) || serves.outage !== undefined;
       });
-    let tellsAtMs = beganMs + tellEveryMs;
-    await this.#observer.until((nowMs) => {
-      const leftMs = beganMs + (this.#ending.aborted ? Math.min(limitMs, probeMs) : limitMs) - nowMs;
-      if (leftMs <= 0 || away().length === 0) return true;
-      if (nowMs < tellsAtMs) return false;
-      tellsAtMs += tellEveryMs;
-      const names = away().map(({ name }) => name);
-      process.stderr.write(
-        `waiting  for ${names.join(", ")} to serve, for up to ${Math.ceil(leftMs / 1_000)} s more\n`,
-      );
-      return false;
-    });
+    await this.#observer.until(() => away().length === 0 || !goesOn(away().map(({ name }) => name)));
     return away();
+  }
+
+  /** Begins a wait that an interruption shortens, and that the operator hears about. */
+  #waitOf(limitMs: number): Wait {
+    const beganMs = performance.now();
+    let tellsAtMs = beganMs + tellEveryMs;
+    return (awaited) => {
+      const nowMs = performance.now();
+      const leftMs = beganMs + (this.#ending.aborted ? Math.min(limitMs, probeMs) : limitMs) - nowMs;
+      if (leftMs > 0 && nowMs >= tellsAtMs) {
+        tellsAtMs += tellEveryMs;
+        const seconds = Math.ceil(leftMs / 1_000);
+        process.stderr.write(`waiting  for ${awaited.join(", ")} to serve, for up to ${seconds} s more\n`);
+      }
+      return leftMs > 0;
+    };
   }
 }

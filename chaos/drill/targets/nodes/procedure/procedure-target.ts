@@ -30,7 +30,8 @@ export function withProcedure(target: Target, file: NodesFile, command: Words): 
 export const noLimitText = (path: string): string =>
   `${path} has no failover-limit, so no gap in the writes fails the run`;
 
-function dryRunOf({ path, nodes, steady, commandSeconds, failoverLimitMs }: NodesFile, procedure: Words): string[] {
+function dryRunOf(file: NodesFile, procedure: Words): string[] {
+  const { path, nodes, steady, commandSeconds, failoverLimitMs, keepsQuorum } = file;
   const names = nodes.map(({ name }) => name).join(", ");
   return [
     `the command, on this machine in ${process.cwd()}, with its output in ${commandLog}:`,
@@ -38,7 +39,10 @@ function dryRunOf({ path, nodes, steady, commandSeconds, failoverLimitMs }: Node
     "",
     ...(steady === undefined ? [] : ["steady, on this machine:", `    ${steady}`, ""]),
     `note     the drill only calls ${names} as a client; it logs in to none, and starts none`,
-    `note     each node must serve within ${commandSeconds} s after the command`,
+    `note     each voter must serve within ${commandSeconds} s after the command`,
+    keepsQuorum
+      ? "note     the command must keep the quorum"
+      : `note     ${path} lacks keep-quorum: true, so a loss of the quorum alone does not fail the run`,
     failoverLimitMs === undefined
       ? `note     ${noLimitText(path)}`
       : `note     the writes may stop for at most ${failoverLimitMs} ms`,

@@ -1,0 +1,122 @@
+/*
+ * The comparison of an operator's cluster with its start, and the account of a cluster that has lost its data.
+ */
+import { expect, test } from "vitest";
+import { compareWithStart } from "../../../chaos/drill/targets/nodes/cluster-state/comparison.ts";
+import type { End, Failure, Place, Serving } from "../../../chaos/drill/targets/nodes/cluster-state/survey.ts";
+import { KeyScope } from "../../../chaos/drill/targets/nodes/keys/key-scope.ts";
+import { clusterIdOf, type MemberRecord, memberIdOf, revisionOf, termOf } from "../../../core/index.ts";
+import { harmOfRule } from "../../../reports/explain/rule-names.ts";
+import { checkHistory } from "../../../reports/files/history/check-history.ts";
+import { resultOf, violationBy } from "../../../scenarios/check/verdict.ts";
+import { findingsOf } from "../../../scenarios/findings/causes.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import { kv, Recorder } from "../../check/history-kit.ts";
+
+const memberOf = (id: number, rest: Partial<MemberRecord> = {}): MemberRecord => ({
+  ...{ memberId: memberIdOf(BigInt(id)), name: `n${id}`, isLearner: false },
+  ...{ peerUrls: [`http://n${id}:2380`], clientUrls: [`http://n${id}:2379`], ...rest },
+});
+const [m1, m2, m3, m4] = [memberOf(1), memberOf(2), memberOf(3), memberOf(4)];
+const three = [m1, m2, m3];
+
+const servingOf = (
+  { name, memberId }: MemberRecord,
+  members: readonly MemberRecord[],
+  rest: Partial<Serving> = {},
+): Place<Serving> => ({
+  ...{ name, endpoint: name },
+  answer: { clusterId: clusterIdOf(7n), memberId, revision: 1, hasMark: true, version: "3.7.5", members, ...rest },
+});
+const start = three.map((it) => servingOf(it, three));
+const silence: Failure = { reason: "no answer", isOfUser: false };
+const denial: Failure = { reason: "etcdserver: permission denied", isOfUser: true };
+const failing = (name: string, answer = silence): Place => ({ name, endpoint: name, answer });
+
+/** Each node of the file serves if it is a voter. */
+function endWith(members: readonly MemberRecord[], rest: Partial<End> = {}, answer: Partial<Serving> = {}): End {
+  const nodes = three.map((it) => (members.includes(it) ? servingOf(it, members, answer) : failing(it.name)));
+  return { nodes, others: new Map(), members, put: undefined, alarms: [], ...rest };
+}
+
+const moved = [m1, m2, m4];
+const withN4 = (place: Place): End => endWith(moved, { others: new Map([[m4.memberId, place]]) });
+const withN3 = (place: Place): End => endWith(three, { nodes: [...start.slice(0, 2), place] });
+const unstarted = memberOf(4, { name: "", clientUrls: [] });
+const full = { reason: "etcdserver: mvcc: database space exceeded", isOfUser: false };
+
+test.each<readonly [string, End]>([
+  ["nothing has changed", endWith(three)],
+  ["a member is replaced at a new address", withN4(servingOf(m4, moved))],
+  ["a learner has not started", endWith([...three, { ...unstarted, isLearner: true }])],
+])("the cluster is well if %s", (_, end) => {
+  expect(compareWithStart(start, end)).toMatchObject({ damages: [], absences: [], doubts: [] });
+});
+
+test.each<readonly [string, string, End]>([
+  ["the cluster has lost its data", "missing at n1, n2, n3", endWith(three, {}, { hasMark: false })],
+  ["another cluster has replaced yours", "and now has 8", endWith(three, {}, { clusterId: clusterIdOf(8n) })],
+  ["the cluster has split", "n1, n2 in 7 with 3 voters; n3 in 7 with 1 voter", withN3(servingOf(m3, [m3]))],
+  [
+    "the cluster has an alarm",
+    "n3 has the alarm NOSPACE, and a put fails",
+    endWith(three, { put: full, alarms: [{ memberId: m3.memberId, alarm: "noSpace" }] }),
+  ],
+  ["the cluster takes no put", "a put fails (no answer)", endWith(three, { put: silence })],
+  ["a node does not serve at the end", "n3 does not serve", withN3(failing("n3"))],
+  ["the cluster tolerates fewer failures", "has never started", endWith([...three, unstarted])],
+  ["the cluster tolerates fewer failures", "tolerates none: it has 2 voters", endWith([m1, m2])],
+  ["the cluster tolerates fewer failures", "it has 2 voters", endWith([m1, m2, { ...m3, isLearner: true }])],
+])("%s: %s", (headline, text, end) => {
+  const { damages, absences } = compareWithStart(start, end);
+  const found = [...damages, ...absences].map((it) => [harmOfRule(it.rule), it.text]);
+  expect(found).toEqual([[headline, expect.stringContaining(text)]]);
+});
+
+test.each<readonly [string, End]>([
+  ["whether the voter n4 (http://n4:2379) serves", withN4(failing("n4"))],
+  ["whether n3 serves (etcdserver: permission denied)", withN3(failing("n3", denial))],
+  ["cannot read the alarms", endWith(three, { alarms: denial })],
+  ["may not put", endWith(three, { put: denial })],
+])("the cluster gets no blame for what the drill cannot see: %s", (text, end) => {
+  expect(compareWithStart(start, end)).toMatchObject({
+    damages: [],
+    absences: [],
+    doubts: [expect.stringContaining(text)],
+  });
+});
+
+test("a revision from before the run is 0", () => {
+  const header = { clusterId: clusterIdOf(7n), memberId: m1.memberId, raftTerm: termOf(2) };
+  const own = [1, 3, 4, 5].map((it) => new KeyScope(1n, 5).header({ ...header, revision: revisionOf(it) }).revision);
+  expect(own).toEqual([0, 0, 0, 1]);
+});
+
+const onNodes = ({ events }: Recorder): HistoryEvent[] =>
+  events.map((it) => (it.type === "meta" ? { ...it, world: "real", target: "nodes:nodes.yaml" } : it));
+const lostIn = (history: readonly HistoryEvent[]): number | undefined =>
+  checkHistory(history).checks.find(({ name }) => name === "durable")?.violations[0]?.losses?.total;
+const written = (): Recorder => new Recorder().put(1, "j", "v", 2).put(2, "k", "w", 3).phase("final");
+
+test.each([0, -1, -1_501])("the writes of a wiped cluster are lost if it reports the revision %i", (revision) => {
+  expect(lostIn(onNodes(written().get(3, "j", revision).get(4, "k", revision)))).toBe(2);
+});
+
+test("a write that one part of a split cluster lacks is lost, although the last read has it", () => {
+  expect(
+    lostIn(
+      onNodes(
+        written()
+          .get(3, "k", 0, undefined, false, "a")
+          .get(4, "k", 3, kv("k", "w", 3), false, "c"),
+      ),
+    ),
+  ).toBe(1);
+});
+
+test("the loss of the data is the first cause of a run, and the wrong answers follow from it", () => {
+  const history = onNodes(written().get(3, "k", 0));
+  const checks = [...checkHistory(history).checks, resultOf("procedure", [violationBy("data-lost", "")], 1, "")];
+  const causes = findingsOf({ history, checks }).flatMap(({ cause, follows }) => (follows === undefined ? cause : []));
+  expect(causes).toEqual(["procedure: data-lost"]);
+});

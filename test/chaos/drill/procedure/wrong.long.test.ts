@@ -1,0 +1,112 @@
+/*
+ * Procedures that harm a cluster of stock etcd, or take it out of the drill's sight, each with its verdict.
+ */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { beforeEach, describe, expect, test } from "vitest";
+import { whyNoStockEtcd } from "../../stock-etcd.ts";
+import { drill, replacement } from "./procedure-drill.ts";
+
+beforeEach(({ skip }) => skip(whyNoStockEtcd !== undefined, whyNoStockEtcd));
+
+const kill = (...names: readonly string[]): string =>
+  `kill -KILL $(cat ${names.map((name) => `${name}.pid`).join(" ")}); ${names.map((name) => `node stop ${name} || :`).join("; ")}`;
+const killAll = kill("n1", "n2", "n3");
+const startAll = "for name in n1 n2 n3; do node start $name; done";
+const settings = { "keep-quorum": true, "command-timeout": 20, "failover-limit": undefined };
+const headlineIn = (stderr: string): string | undefined => /^failure +(.*)/m.exec(stderr)?.[1];
+const someLost = /^lost +at least \d+ acknowledged write/m;
+
+describe.concurrent("a procedure", () => {
+  test("a quota below the size of the data raises an alarm, and the gap shows it", async ({ onTestFinished }) => {
+    const script = `${kill("n3")}; node start n3 --quota-backend-bytes 20000
+      until etcdctl --endpoints $client_n1 alarm list | grep NOSPACE; do sleep 0.5; done; sleep 6`;
+    const limited = { ...settings, "failover-limit": 5_000 };
+    const { code, stderr, run, rules, failed } = await (await drill(script, limited, { onFinished: onTestFinished }))
+      .ended;
+    expect({ code, rules }, stderr).toEqual({ code: 1, rules: ["alarm-raised"] });
+    expect(headlineIn(stderr), stderr).toContain("the cluster has an alarm");
+    expect(stderr).toContain("has the alarm NOSPACE");
+    expect(failed).toContain("failover-limit violated");
+    expect(run.unavailableMs).toBeGreaterThan(6_000);
+  });
+
+  test.for([3, 1_500])(
+    "empty volumes lose the data of a cluster with %i writes",
+    async (writes, { onTestFinished }) => {
+      const script = `${killAll}; rm -r n1 n2 n3; ${startAll}`;
+      const { cwd, ended } = await drill(script, settings, { writes, onFinished: onTestFinished });
+      const { code, stderr, run, rules } = await ended;
+      expect([code, rules?.[0]], stderr).toEqual([1, "data-lost"]);
+      expect(headlineIn(stderr), stderr).toContain("the cluster has lost its data");
+      expect(stderr).toMatch(someLost);
+      expect(readFileSync(join(cwd, run.run, "history.jsonl"), "utf8")).not.toMatch(/"(mod|create|start)?revision":-/i);
+    },
+  );
+
+  test("a member that starts alone on an empty volume splits the cluster", async ({ onTestFinished }) => {
+    const script = `${kill("n1")}; rm -r n1; MEMBERS=n1=$peer_n1 node start n1 --initial-cluster-token other; node wait n1`;
+    const { code, stderr, rules } = await (await drill(script, settings, { writes: 500, onFinished: onTestFinished }))
+      .ended;
+    expect({ code, rules }, stderr).toEqual({ code: 1, rules: ["cluster-split"] });
+    expect(headlineIn(stderr), stderr).toContain("the cluster has split");
+    expect(stderr).toMatch(someLost);
+  });
+
+  test.for([
+    ["a restart of all members at once", "quorum-lost", `${killAll}; sleep 1; ${startAll}`],
+    [
+      "a rolling restart that does not wait for slow starts",
+      "quorum-lost",
+      "for name in n1 n2 n3; do node stop $name; (sleep 10; node start $name) & done; wait",
+    ],
+    ["a new voter that never starts", "tolerance-fell", "ctl member add m4 --peer-urls $peer_n4"],
+    ["a removal without a replacement", "tolerance-fell", "node stop n3; ctl member remove $(id $peer_n3)"],
+  ] as const)("%s breaks only the rule %s", async ([, rule, script], { onTestFinished }) => {
+    const { code, stderr, rules, failed } = await (await drill(script, settings, { onFinished: onTestFinished })).ended;
+    expect({ code, failed, rules: [...new Set(rules)] }, stderr).toEqual({
+      code: 1,
+      failed: ["procedure violated"],
+      rules: [rule],
+    });
+  });
+
+  test("without keep-quorum, two stopped members hold, and the note agrees with the gap", async ({
+    onTestFinished,
+  }) => {
+    const script = "kill $(cat n1.pid); sleep 0.5; node stop n2; node stop n1; sleep 8; node start n1; node start n2";
+    const { code, stderr, run } = await (
+      await drill(script, { "failover-limit": undefined }, { onFinished: onTestFinished })
+    ).ended;
+    expect(code, stderr).toBe(0);
+    const seconds = /no quorum for about ([\d.]+) s/.exec(run.cluster?.notes.join() ?? "")?.[1];
+    expect(Math.abs(Number(seconds) * 1_000 - (run.unavailableMs ?? 0)), stderr).toBeLessThan(2_000);
+  });
+
+  test("a new voter that the drill cannot reach is unknown", async ({ onTestFinished }) => {
+    // Nothing listens on the old peer port of n3.
+    const script = replacement("--advertise-client-urls $peer_n3");
+    const { stderr, run, failed } = await (await drill(script, settings, { onFinished: onTestFinished })).ended;
+    expect(failed, stderr).toEqual(["procedure unknown"]);
+    expect(run.checks).toContainEqual(
+      expect.objectContaining({ detail: expect.stringContaining("cannot tell from its machine whether the voter n4") }),
+    );
+  });
+
+  test("a replacement of all members at new addresses is unknown", async ({ onTestFinished }) => {
+    const script = `for old in n1 n2 n3; do
+        eval "client=\\$client_$old peer=\\$peer_$old"; new=new_$old
+        new_client=http://127.0.0.2:\${client##*:} new_peer=http://127.0.0.2:\${peer##*:}
+        { echo; echo "client_$new=$new_client peer_$new=$new_peer"; } >>cluster.sh
+        node stop $old; ctl member remove $(id $peer); ctl member add $new --peer-urls $new_peer
+        members=$(echo $members | sed "s|$old=$peer|$new=$new_peer|")
+        MEMBERS=$members node start $new --initial-cluster-state existing; node wait $new
+        eval "client_$old=$new_client"
+      done`;
+    const limited = { ...settings, "failover-limit": 10_000 };
+    const { stderr, run } = await (await drill(script, limited, { onFinished: onTestFinished })).ended;
+    expect(run.verdict, stderr).toBe("unknown");
+    expect(stderr).toContain("no node of nodes.json is a voter any more");
+    expect(run.cluster?.nodes.filter(({ serves }) => serves)).toHaveLength(3);
+  });
+});
