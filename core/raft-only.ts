@@ -17,7 +17,7 @@ export { isDiskConfirmed } from "./raft/recovery/doubt.ts";
 export { type HistoryRecord, refusalOfStart } from "./raft/recovery/history-record.ts";
 export { nextIncarnation } from "./raft/recovery/next-incarnation.ts";
 export type { DiskEvidence } from "./raft/recovery/recovery-state.ts";
-export { type SoleTerm, withSoleTerm } from "./raft/recovery/sole-terms.ts";
+export { type SoleTerm, withEndOfTerm, withSoleTerm } from "./raft/recovery/sole-terms.ts";
 export { LogWriter, type WritableLog } from "./server/log-writer.ts";
 export { Snapshots } from "./server/snapshots.ts";
 export { type LogPlace, noPlace, type OpenedLog, openLog } from "./storage/open-log.ts";

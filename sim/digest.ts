@@ -103,8 +103,14 @@ export class Digest implements FieldVisitor {
     this.#ids(learners);
   }
 
-  registrations(registrations: readonly Registration[], soleIncarnations?: readonly number[]): void {
-    if (soleIncarnations !== undefined) for (const incarnation of soleIncarnations) this.add(incarnation);
+  registrations(
+    registrations: readonly Registration[],
+    soleIncarnations?: readonly { incarnation: number; endIndex: number }[],
+  ): void {
+    for (const { incarnation, endIndex } of soleIncarnations ?? []) {
+      this.add(incarnation);
+      this.add(endIndex);
+    }
     this.#mix(registrations.length);
     for (const { memberId, incarnation } of registrations) {
       this.id("member", memberId);

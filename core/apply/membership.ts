@@ -14,11 +14,11 @@ import { assert, unreachable } from "../assert.ts";
 import { utf8Decode, utf8Encode } from "../bytes/bytes.ts";
 import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
-import { compareIds, hexOf, type MemberId, memberIdOf, type Term, termOf } from "../ids.ts";
+import { compareIds, hexOf, indexOf, type LogIndex, type MemberId, memberIdOf, type Term, termOf } from "../ids.ts";
 import type { Backend } from "../ports.ts";
 import { isSameList } from "../raft/cluster-configuration.ts";
 import type { Configuration } from "../raft/message.ts";
-import { type SoleTerm, withSoleTerm } from "../raft/recovery/sole-terms.ts";
+import { type SoleTerm, withEndOfTerm, withSoleTerm } from "../raft/recovery/sole-terms.ts";
 import type { Answer, MemberRecord } from "../request.ts";
 import { withFields } from "../with-fields.ts";
 import type { ConfigurationRequest, ProposalId, ReconfigureCommand } from "./command.ts";
@@ -118,6 +118,17 @@ export class Membership {
     if (terms === known) return;
     this.#soleTerms.set(origin, terms);
     this.#store(voter);
+  }
+
+  /** Call this before the first entry of a term is applied, with the entry before it. */
+  noteEndOfTerm(last: { readonly term: Term; readonly index: LogIndex }): void {
+    for (const record of this.#known) {
+      const known = this.soleTermsOf(record.memberId);
+      const terms = withEndOfTerm(known, last);
+      if (terms === known) continue;
+      this.#soleTerms.set(record.memberId, terms);
+      this.#store(record);
+    }
   }
 
   /** Stores the initial members of a new cluster. The list must be empty. */
@@ -266,7 +277,9 @@ function encodeMember(record: MemberRecord, soleTerms: readonly SoleTerm[]): Uin
   if (record.name !== "") fields.push(`"name":${JSON.stringify(record.name)}`);
   if (record.clientUrls.length > 0) fields.push(`"clientURLs":${JSON.stringify(record.clientUrls)}`);
   if (soleTerms.length > 0)
-    fields.push(`"soleTerms":${JSON.stringify(soleTerms.map(({ term, incarnation }) => [term, incarnation]))}`);
+    fields.push(
+      `"soleTerms":${JSON.stringify(soleTerms.map(({ term, incarnation, endIndex }) => [term, incarnation, endIndex]))}`,
+    );
   return utf8Encode(`{${fields.join(",")}}`);
 }
 
@@ -289,10 +302,13 @@ function decodeMember(
   return { record, soleTerms: Array.isArray(stored.soleTerms) ? stored.soleTerms.map(decodeSoleTerm) : [] };
 }
 
-function decodeSoleTerm(pair: unknown): SoleTerm {
-  const [term, incarnation]: readonly unknown[] = Array.isArray(pair) ? pair : [];
-  assert(typeof term === "number" && typeof incarnation === "number", "a stored sole term is a pair of numbers");
-  return { term: termOf(term), incarnation };
+function decodeSoleTerm(stored: unknown): SoleTerm {
+  const [term, incarnation, endIndex]: readonly unknown[] = Array.isArray(stored) ? stored : [];
+  assert(
+    typeof term === "number" && typeof incarnation === "number" && typeof endIndex === "number",
+    "a stored sole term has three numbers",
+  );
+  return { term: termOf(term), incarnation, endIndex: indexOf(endIndex) };
 }
 
 function textsOf(value: unknown): readonly string[] {

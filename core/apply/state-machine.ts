@@ -245,6 +245,7 @@ export class StateMachine {
   }
 
   #noteApplied(entry: Entry): void {
+    if (entry.term !== this.#term) this.membership.noteEndOfTerm({ term: this.#term, index: this.#index });
     this.#index = entry.index;
     this.#backend.put("meta", consistentIndexKey, bytesOfCount(entry.index));
     if (entry.term === this.#term) return;

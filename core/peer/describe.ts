@@ -5,7 +5,7 @@
 import { hexOf, type LogIndex, type Term } from "../ids.ts";
 import type { CompactionHash } from "../mvcc/hash.ts";
 import { describeConfiguration, describeData, describeEntry } from "../raft/describe.ts";
-import type { Configuration, Entry, KnownMatch, Registration } from "../raft/message.ts";
+import type { Configuration, Entry, KnownMatch, Registration, SoleIncarnation } from "../raft/message.ts";
 import { type FieldVisitor, type RoundFlag, visitFields } from "./fields.ts";
 import type { PeerMessage } from "./message.ts";
 
@@ -57,8 +57,9 @@ class FieldPrinter implements FieldVisitor {
     this.#print(name, `[${describeConfiguration(configuration)}]`);
   }
 
-  registrations(registrations: readonly Registration[], soleIncarnations: readonly number[] = []): void {
-    if (soleIncarnations.length > 0) this.#print("sole-incarnations", `(${soleIncarnations.join(" ")})`);
+  registrations(registrations: readonly Registration[], soleIncarnations: readonly SoleIncarnation[] = []): void {
+    const sole = soleIncarnations.map(({ incarnation, endIndex }) => `${incarnation}:${endIndex}`);
+    if (sole.length > 0) this.#print("sole-incarnations", `(${sole.join(" ")})`);
     if (registrations.length === 0) return;
     this.#print("registered", `(${registrations.map((one) => `${hexOf(one.memberId)}:${one.incarnation}`).join(" ")})`);
   }

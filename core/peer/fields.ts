@@ -13,6 +13,7 @@ import type {
   Entry,
   KnownMatch,
   Registration,
+  SoleIncarnation,
 } from "../raft/message.ts";
 import type { PeerMessage } from "./message.ts";
 
@@ -36,7 +37,7 @@ export interface FieldVisitor {
   position(name: string, index: LogIndex, term: Term): void;
   entries(entries: readonly Entry[]): void;
   configuration(name: string, configuration: Configuration): void;
-  registrations(registrations: readonly Registration[], soleIncarnations?: readonly number[]): void;
+  registrations(registrations: readonly Registration[], soleIncarnations?: readonly SoleIncarnation[]): void;
   round(round: number, flag: RoundFlag | undefined): void;
   knownMatch(match: KnownMatch | undefined): void;
   /** Keys or commands. */

@@ -4,7 +4,7 @@
 import { ByteWriter } from "../bytes/byte-io.ts";
 import type { LogIndex, MemberId, Term } from "../ids.ts";
 import type { CompactionHash } from "../mvcc/hash.ts";
-import type { Configuration, Entry, KnownMatch, Registration } from "../raft/message.ts";
+import type { Configuration, Entry, KnownMatch, Registration, SoleIncarnation } from "../raft/message.ts";
 import { type FieldVisitor, type RoundFlag, roundFlags } from "./fields.ts";
 import { joinSoleIncarnations } from "./sole-incarnations.ts";
 
@@ -75,7 +75,7 @@ export class MessageWriter implements FieldVisitor {
     this.#ids(learners);
   }
 
-  registrations(registrations: readonly Registration[], soleIncarnations?: readonly number[]): void {
+  registrations(registrations: readonly Registration[], soleIncarnations?: readonly SoleIncarnation[]): void {
     const joined =
       soleIncarnations === undefined ? registrations : joinSoleIncarnations({ registrations, soleIncarnations });
     this.#bytes.varint(joined.length);

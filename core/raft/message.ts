@@ -220,7 +220,7 @@ export interface HelloReply extends Addressed {
   /** The receiver has started before. */
   readonly hasServed: boolean;
   /** The last incarnations in which the receiver was the sole voter of the sender's history. See recovery/sole-terms.ts. */
-  readonly soleIncarnations: readonly number[];
+  readonly soleIncarnations: readonly SoleIncarnation[];
   /** The sender leads its term. */
   readonly leads: boolean;
   /** Tells the receiver which members to ask: those that it knows may all be gone. */
@@ -294,3 +294,10 @@ export type ImmediateMessage =
   | Exclude<RaftMessage, { readonly type: MessageAfterPersist["type"] }>
   | (VoteReply & { readonly granted: false })
   | DurableAcknowledgement;
+
+/** An incarnation of a sole voter that has proposed a command in its term. */
+export interface SoleIncarnation {
+  readonly incarnation: number;
+  /** The last entry of that term in this history; 0 while no later term has begun. */
+  readonly endIndex: LogIndex;
+}

@@ -243,7 +243,10 @@ describe("membership", () => {
     membership.bootstrap([memberRecord(voter), memberRecord(learner, { isLearner: true })]);
     const note = (origin: typeof voter, term: number, incarnation: number) =>
       membership.noteProposal({ origin, incarnation, sequence: 0 }, termOf(term));
-    for (let term = 1; term <= 20; term++) note(voter, term, 100 + term);
+    for (let term = 1; term <= 20; term++) {
+      note(voter, term, 100 + term);
+      membership.noteEndOfTerm({ term: termOf(term), index: indexOf(10 * term) });
+    }
     note(voter, 20, 7);
     note(learner, 21, 8);
     note(voter, 21, 0);
@@ -252,7 +255,11 @@ describe("membership", () => {
     membership.publish(voter, { name: "renamed", clientUrls: [] });
     const reopened = new Membership(backend);
     reopened.reload();
-    const expected = Array.from({ length: 16 }, (_none, at) => ({ term: 5 + at, incarnation: 105 + at }));
+    const expected = Array.from({ length: 16 }, (_none, at) => ({
+      term: 5 + at,
+      incarnation: 105 + at,
+      endIndex: 50 + 10 * at,
+    }));
     expect([reopened.soleTermsOf(voter), reopened.soleTermsOf(learner)]).toEqual([expected, []]);
   });
 

@@ -165,7 +165,9 @@ export const arbitraries: {
     matchIndex: index,
     matchTerm: term,
     hasServed: fc.boolean(),
-    soleIncarnations: fc.array(count, { maxLength: 16 }),
+    soleIncarnations: fc.array(fc.record({ incarnation: count, endIndex: index }, { noNullPrototype: true }), {
+      maxLength: 16,
+    }),
     leads: fc.boolean(),
     applied: fc.record({ index, configuration }),
     registrations,

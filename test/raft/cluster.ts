@@ -25,7 +25,7 @@ import { Raft } from "../../core/raft/raft.ts";
 import type { Ready } from "../../core/raft/ready.ts";
 import { type HistoryRecord, refusalOfStart } from "../../core/raft/recovery/history-record.ts";
 import type { DiskEvidence } from "../../core/raft/recovery/recovery-state.ts";
-import { type SoleTerm, withSoleTerm } from "../../core/raft/recovery/sole-terms.ts";
+import { type SoleTerm, withEndOfTerm, withSoleTerm } from "../../core/raft/recovery/sole-terms.ts";
 import { divergenceText } from "../../core/server/recovery-status.ts";
 
 /** What survives a crash. */
@@ -310,7 +310,10 @@ export class Cluster {
   private soleTerms(by: MemberId, id: MemberId): readonly SoleTerm[] {
     let { configuration } = this.options;
     let terms: readonly SoleTerm[] = [];
+    let previous: Entry | undefined;
     for (const entry of this.node(by).applied) {
+      if (previous !== undefined && previous.term !== entry.term) terms = withEndOfTerm(terms, previous);
+      previous = entry;
       if (entry.kind === "configuration") configuration = readConfiguration(entry.data);
       if (entry.kind !== "command" || votersOf(configuration).some((voter) => voter !== id)) continue;
       terms = withSoleTerm(terms, { term: entry.term, incarnation: this.proposers.get(describeEntry(entry)) ?? 0 });

@@ -16,11 +16,11 @@
  */
 
 import { reached } from "../../coverage/reached.ts";
-import { indexOf, type LogIndex, type MemberId, noTerm, type Term } from "../../ids.ts";
+import { indexOf, type LogIndex, type MemberId, noTerm } from "../../ids.ts";
 import { isSameConfiguration, votersOf } from "../cluster-configuration.ts";
 import type { Append, AppliedConfiguration, Entry, HelloReply, RaftMessage, SnapshotChunk } from "../message.ts";
 import type { MemberState, OtherHistory } from "./recovery-state.ts";
-import { lastSharedTerm } from "./sole-terms.ts";
+import { type SharedPart, sharedPartOf } from "./sole-terms.ts";
 
 /**
  * Asks another member what it knows, if this member is the sole voter. A checking member asks anyway. The question waits
@@ -140,7 +140,7 @@ export function mayLeaveOwnHistory(state: MemberState, reply: HelloReply, other:
   const { log, recovery } = state;
   reached("recovery/sole-voter-lost-state");
   const shared = namesOtherVoter(state, reply) ? reply.soleIncarnations : [];
-  if (!hasWritesAfter(state, lastSharedTerm(recovery.soleTermsOf(state.id), shared))) {
+  if (!hasWritesAfter(state, sharedPartOf(recovery.soleTermsOf(state.id), shared))) {
     // The snapshot must end after all of these entries.
     log.commitTo(log.lastIndex);
     return true;
@@ -149,9 +149,13 @@ export function mayLeaveOwnHistory(state: MemberState, reply: HelloReply, other:
   return false;
 }
 
-/** Whether an entry of a later term is a write, or is compacted and may have been one. */
-function hasWritesAfter({ log, recovery }: MemberState, term: Term): boolean {
-  for (let index = log.lastIndex; (log.termAt(index) ?? noTerm) > term; index = indexOf(index - 1)) {
+/** Whether an entry after the shared part is a write, or is compacted and may have been one. */
+function hasWritesAfter({ log, recovery }: MemberState, { term, indexMax }: SharedPart): boolean {
+  for (
+    let index = log.lastIndex;
+    index > indexMax || (log.termAt(index) ?? noTerm) > term;
+    index = indexOf(index - 1)
+  ) {
     const entry = log.entryAt(index);
     if (entry === undefined || recovery.isWrite(entry)) return true;
   }

@@ -36,7 +36,7 @@ function answerHello(state: MemberState, to: MemberId): void {
     matchIndex: evidence.matchIndex,
     matchTerm: evidence.matchTerm,
     hasServed: recovery.hasServed(to),
-    soleIncarnations: recovery.soleTermsOf(to).map(({ incarnation }) => incarnation),
+    soleIncarnations: recovery.soleTermsOf(to).map(({ incarnation, endIndex }) => ({ incarnation, endIndex })),
     leads: state.leadership !== undefined,
     applied: state.applied,
     registrations: recovery.registrations,

@@ -14,6 +14,7 @@ import {
   noTerm,
   type SoleTerm,
   type Term,
+  withEndOfTerm,
   withSoleTerm,
 } from "../../../core/raft-only.ts";
 import { combine32 } from "../../random.ts";
@@ -73,6 +74,8 @@ export const decodeChanges = (data: Uint8Array): MemberChange[] =>
 
 export function applyEntry(state: MachineState, { index, term, kind, data }: Entry): MachineState {
   let { configuration, removed, voted, soleTerms } = state;
+  if (term !== state.term)
+    soleTerms = Object.fromEntries(Object.entries(soleTerms).map(([id, terms]) => [id, withEndOfTerm(terms, state)]));
   // 30 bits fit into a small integer of V8.
   const hash = combine32(state.hash ^ decodeNumber(data), index * 31 + term) >>> 2;
   if (kind === "configuration") {

@@ -3,6 +3,7 @@
  * ignored if it is known in advance to exceed the limits in core/raft/recovery/README.md.
  */
 
+import type { SoleTerm } from "../../../core/raft-only.ts";
 import { fail } from "../failure.ts";
 import { hasQuorum, isListed, isSoleVoter } from "../member/configuration.ts";
 import { Disk } from "../member/disk.ts";
@@ -118,10 +119,17 @@ export class DiskFaults {
       if (disk.lastIndex === 0 || !this.#canContinueWithout(member)) return;
       // A member that restarted with the configuration from before its promotion would follow the sole voter.
       for (const other of cluster.members) other.disk.backend = other.process?.backend.image ?? other.disk.backend;
-      const sharedTerm = sharedTermOf(member, disk, cluster.history.state);
+      const shared = sharedTermOf(member, disk, cluster.history.state);
+      const sharedTerm = shared?.term ?? 0;
+      // The original may have lost the end of that term in a crash, after the copy was made.
+      const lastShared = shared === undefined || shared.endIndex === 0 ? disk.lastIndex : shared.endIndex;
       member.ownHistory = {
         lastWrite: undefined,
-        mayHaveWritten: disk.log.entries.some(({ kind, term }) => kind !== "empty" && term > sharedTerm),
+        mayHaveWritten:
+          disk.lastIndex - disk.log.entries.length > lastShared ||
+          disk.log.entries.some(
+            ({ kind, term, index }) => kind !== "empty" && (term > sharedTerm || index > lastShared),
+          ),
         sharedTerm,
         restoredIndex: disk.lastIndex,
         installedAt: disk.backend.installedAt,
@@ -170,10 +178,10 @@ export class DiskFaults {
   }
 }
 
-/** The last term of the member as the sole voter in this backend, if the cluster has it too; otherwise 0. */
-function sharedTermOf({ id }: Member, { backend }: Disk, cluster: MachineState): number {
+/** The last term of the member as the sole voter in this backend, as the cluster has it; undefined if it lacks that term. */
+function sharedTermOf({ id }: Member, { backend }: Disk, cluster: MachineState): SoleTerm | undefined {
   const last = backend.state.soleTerms[Number(id)]?.at(-1);
-  return cluster.soleTerms[Number(id)]?.find(({ incarnation }) => incarnation === last?.incarnation)?.term ?? 0;
+  return cluster.soleTerms[Number(id)]?.find(({ incarnation }) => incarnation === last?.incarnation);
 }
 
 /** Whether the member is the sole voter in the backend, and no entry of the log changes that. */

@@ -211,6 +211,28 @@ async function expectReadable(diverged: Machine, reader: Machine, message?: stri
   expect(await reader.count("alone")).toBe(20);
 }
 
+test("an original that went on after its copy was made stops when it meets the cluster of that copy", async () => {
+  const [n1, n2, n3] = await machines();
+  n1.cluster = flagsOf([n1], "new");
+  await n1.start().logged(serves);
+  await n1.put("before", 3);
+  n1.copy();
+  await n1.put("alone", 20);
+  await n1.process?.end("SIGTERM");
+  renameSync(n1.data, `${n1.data}.original`);
+  cpSync(`${n1.data}.copy`, n1.data, { recursive: true });
+  await n1.start().logged(serves);
+  await add(n2, [n1]);
+  await add(n3, [n1, n2]);
+  await n1.process?.end("SIGTERM");
+  await n2.put("together", 120);
+  rmSync(n1.data, { recursive: true });
+  renameSync(`${n1.data}.original`, n1.data);
+  n1.start();
+  await expectStop(n1);
+  await expectRefusal(n1);
+});
+
 test("after two disks are rolled back, the third member keeps its writes until an operator replaces it", async () => {
   const [n1, n2, n3, reader] = await machines();
   const all = [n1, n2, n3];
