@@ -1,6 +1,7 @@
 /*
  * Creates the modules of one member and connects them. Each module receives only modules that were created before it.
  */
+
 import { encodeCommand, isWrite } from "../apply/command.ts";
 import type { Applied, StateMachine } from "../apply/state-machine.ts";
 import type { MemberConfig } from "../config.ts";
@@ -9,6 +10,7 @@ import type { Entry } from "../raft/message.ts";
 import { Raft } from "../raft/raft.ts";
 import type { HistoryRecord } from "../raft/recovery/history-record.ts";
 import type { DiskEvidence } from "../raft/recovery/recovery-state.ts";
+import { withKnownEnds } from "../raft/recovery/sole-terms.ts";
 import { Applier } from "../server/applier.ts";
 import { AttributePublisher } from "../server/attribute-publisher.ts";
 import { ForwardedProposals } from "../server/forwarded-proposals.ts";
@@ -79,7 +81,7 @@ export function createModules(
     recoveryStatus: "checking",
     stateLoss: log.isDamaged ? "damaged entries" : undefined,
     disk: start.disk,
-    soleTermsOf: (id) => machine.membership.soleTermsOf(id),
+    soleTermsOf: (id) => withKnownEnds(machine.membership.soleTermsOf(id), machine.appliedTerm),
     isWrite,
     hasRemovedMembers: machine.membership.hasRemovedMembers,
     leaveJoint: () =>

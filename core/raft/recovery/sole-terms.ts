@@ -30,6 +30,10 @@ export function withEndOfTerm(
   return [...terms.slice(0, -1), { term: ended.term, incarnation: ended.incarnation, endIndex: last.index }];
 }
 
+/** Releases up to 0.5.0 keep the list, but end a term without recording where. Such a term proves nothing. */
+export const withKnownEnds = (terms: readonly SoleTerm[], appliedTerm: Term): readonly SoleTerm[] =>
+  terms.filter(({ term, endIndex }) => endIndex !== 0 || term === appliedTerm);
+
 /** Another history has a member's entries up to this term, but none of them after this index. */
 export interface SharedPart {
   readonly term: Term;
