@@ -74,5 +74,7 @@ test("the promise raft holds in random runs of the core", () => {
   const runs = seeds.map((seed) => ({ seed, ...conclusionOf(seed) }));
   expect(runs.filter(({ type }) => type === "violated").slice(0, 3)).toEqual([]);
   const wanted = ["state-differs", "raft's elections", "raft's log"];
-  expect(runs.filter(({ parts }) => wanted.every((part) => parts?.includes(part))).length).toBeGreaterThan(seeds.length / 2);
+  expect(runs.filter(({ parts }) => wanted.every((part) => parts?.includes(part))).length).toBeGreaterThan(
+    seeds.length / 2,
+  );
 });

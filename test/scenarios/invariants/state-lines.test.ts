@@ -86,9 +86,7 @@ test("integers above 2^53 are read exactly, and digits in a string stay as they 
     violations: [{ rule: "state-differs", text: expect.stringContaining(b) }],
   });
   const votingFor = (id: string) => compacted.replace('"id":1', `"id":${a}`).replace('"vote":1', `"vote":${id}`);
-  expect(() => conclusionOf(votingFor(a), votingFor(b))).toThrow(
-    `its vote "${b}" is none of the ids ${a}`,
-  );
+  expect(() => conclusionOf(votingFor(a), votingFor(b))).toThrow(`its vote "${b}" is none of the ids ${a}`);
 });
 
 test("a line that only mentions the word stays in the log", () => {

@@ -62,7 +62,7 @@ const wrongStates = {
   loops() { for (;;); },
 };
 // For the promise raft, n1 poses as a sole voter whose term is the epoch.
-const asRaft = () => ({ id: 1, term: epoch, vote: 1, isLeader: epoch > 0, commit: 0, lastIndex: 0, termAt() {} });
+const asRaft = () => ({ id: 1, term: epoch, vote: 1, isLeader: epoch > 0, commit: 0, lastIndex: 0, termAt() {}, voters: [1] });
 if (shows === "raft") host === first && globalThis.faultline?.observe(asRaft);
 else if (mode !== "silent" && mode !== "unobserved") globalThis.faultline?.observe(wrongStates[mode] ?? state);
 
