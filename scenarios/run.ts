@@ -7,6 +7,7 @@ import type { BrokenRule, CheckResult, VerdictWord } from "./check/verdict.ts";
 import type { ExcusedFailure } from "./findings/excused-failures.ts";
 import type { Tally } from "./findings/tally.ts";
 import type { Traits } from "./findings/traits.ts";
+import type { UnmetNeed } from "./findings/unmet-need.ts";
 import type { Skipped, Untested } from "./findings/untested.ts";
 import type { FaultImpact } from "./history/fault-impact.ts";
 import type { FaultCounts, Latency } from "./history/figures.ts";
@@ -35,6 +36,8 @@ export interface RunResult<Kind = Plan> {
   readonly verdict: VerdictWord;
   /** All that the run did not test. Absent in old files. */
   readonly untested?: readonly Untested[];
+  /** Set if a run with `inProcess` is unknown because a node has needed more than this process offers. */
+  readonly unmetNeed?: UnmetNeed;
   /** The number of errors that were no violations, by their excuse. */
   readonly excused?: { readonly [what: string]: number };
   /** The failed tests of a suite among them. */

@@ -4,6 +4,7 @@
 
 import process from "node:process";
 import { assert } from "../../../core/index.ts";
+import type { UnmetNeed } from "../../../scenarios/findings/unmet-need.ts";
 import { loopRemedy } from "../../../scenarios/store/node-script.ts";
 import type { Launch } from "../machine/process.ts";
 import { isTimeLimit } from "../world/watchdog.ts";
@@ -20,7 +21,7 @@ const nativeAdvice = "without inProcess, or with --guest native, the file runs i
 /** The CPU time that one callback may take, with its ticks and promise jobs. */
 export const callbackMsMax = 10_000;
 
-type Start = Launch & { giveUp(reason: string): void };
+type Start = Launch & { giveUp(reason: string, need?: UnmetNeed): void };
 
 /** It changes nothing in its thread until the first process starts. */
 export class ScriptHost {
@@ -58,8 +59,9 @@ export class ScriptHost {
     };
     const refuse = (action: string): void => {
       const { caller } = ScriptProgram.of(invocation.script);
-      const place = caller === undefined ? "" : ` at ${caller}`;
-      start.giveUp(`${start.machine.name} ${action}${place}, which inProcess does not simulate; ${nativeAdvice}`);
+      const [node, phrase] = [start.machine.name, caller === undefined ? action : `${action} at ${caller}`];
+      const reason = `${node} ${phrase}, which inProcess does not simulate; ${nativeAdvice}`;
+      start.giveUp(reason, { node, kind: "part", phrase });
     };
     this.#giveUp = start.giveUp;
     this.#restoreClock ??= hideRealClock();
@@ -99,7 +101,8 @@ export class ScriptHost {
     const problem = author
       ? `a node has defined ${name} so that no restart can remove it; make it configurable`
       : `a node or the client has changed ${name}, which all of them share; change it while the modules load`;
-    this.#giveUp?.(`${problem}; ${nativeAdvice}`);
+    const need = { node: "a node", kind: "part", phrase: `changes ${name}, which all nodes share` } as const;
+    this.#giveUp?.(`${problem}; ${nativeAdvice}`, need);
   }
 
   /** Undoes all changes to the thread. */

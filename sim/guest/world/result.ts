@@ -34,6 +34,7 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
   return {
     ...result,
     ...(largeBudgets.length > 0 && { baseline: { ...result.baseline, largeBudgets } }),
+    ...(world.unmetNeed && result.verdict === "unknown" && { unmetNeed: world.unmetNeed }),
     ...server.filesRead?.(),
     ...(server.storyOf &&
       result.verdict === "violated" && { story: withHistoryCalls(server.storyOf(result.history), result) }),

@@ -9,6 +9,7 @@ import type { DiskUses } from "../../../scenarios/disk/disk-use.ts";
 import type { NodeEvent } from "../../../scenarios/drive/events.ts";
 import type { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import type { End } from "../../../scenarios/drive/process-ends.ts";
+import type { UnmetNeed } from "../../../scenarios/findings/unmet-need.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -40,7 +41,7 @@ export interface Stage {
   readonly started: (node: string) => void;
   readonly ended: (node: string, end: End) => void;
   /** Ends the run without a verdict. */
-  readonly giveUp: (reason: string) => void;
+  readonly giveUp: (reason: string, need?: UnmetNeed) => void;
 }
 
 /** A line of a node's log, as its server understands it. */

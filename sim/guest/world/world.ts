@@ -17,6 +17,7 @@ import { isCrash, showsBugAtStart } from "../../../scenarios/drive/process-exit.
 import { Run } from "../../../scenarios/drive/run.ts";
 import { type MissedLimit, runOn } from "../../../scenarios/drive/run-on.ts";
 import { launch, ready, type Work } from "../../../scenarios/drive/work.ts";
+import type { UnmetNeed } from "../../../scenarios/findings/unmet-need.ts";
 import type { Inquiry } from "../../../scenarios/folder/search/points.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import type { Goroutine } from "../../../scenarios/log/go-stacks.ts";
@@ -103,6 +104,8 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   readonly calm = new Map<GuestNode, readonly Goroutine[]>();
   /** Why the run cannot give a verdict. */
   obstacle: string | undefined;
+  /** The obstacle as data, if a script has needed more than this thread offers. */
+  unmetNeed: UnmetNeed | undefined;
   /** Of all nodes together. */
   installedSnapshots = 0;
   /** It has reached `untilMs`. */
@@ -162,7 +165,8 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
       emit: (event) => this.#emit(event),
       record: (event) => this.run.record(event),
       started: (name) => this.run.started(name),
-      giveUp: (reason) => {
+      giveUp: (reason, need) => {
+        if (this.obstacle === undefined) this.unmetNeed = need;
         this.obstacle ??= reason;
       },
     };
