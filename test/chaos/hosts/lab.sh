@@ -77,7 +77,7 @@ make_product_disk() (
   node -p 'Object.entries(require("./package-lock.json").packages)
     .flatMap(([path, { dev }]) => (dev || !fs.existsSync(path) ? [] : path)).join("\n")' |
     xargs cp -a --parents -t "$LAB/product" package.json entry dist chaos/member/faultline.service
-  cp "$(command -v node)" "$LAB/product"
+  "$here/copy-node.sh" "$LAB/product"
   mke2fs -q -t ext4 -O ^has_journal -d "$LAB/product" "$LAB/product.disk" 1G
   rm -r "$LAB/product"
 )

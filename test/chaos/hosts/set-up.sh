@@ -107,7 +107,7 @@ set_up_slow() {
 }
 
 set_up_member() {
-  ln -sf /opt/node /usr/local/bin/node
+  ln -sf /opt/bin/node /usr/local/bin/node
   ln -sf /opt/entry/bin/faultline-etcd.mjs /usr/local/bin/faultline-etcd
   cp /opt/chaos/member/faultline.service $units
   environment 10.0.0. "$n" >/etc/default/faultline

@@ -32,7 +32,7 @@ cp node_modules/faultline/package.json "$work/stage"
 (cd "$work/stage" && sh -ec "$(sed -n 's/^RUN \(npm .*\)/\1/p' "$work/project/node_modules/faultline/Dockerfile")")
 
 cd "$work/node"
-cp "$(command -v node)" usr/local/bin
+"$here/copy-node.sh" usr/local
 cp -r "$(dirname "$(realpath "$(command -v npm)")")/.." usr/local/lib/node_modules/npm
 for name in npm npx; do ln -s "../lib/node_modules/npm/bin/$name-cli.js" "usr/local/bin/$name"; done
 printf 'offline=true\nregistry=%s\n' "$(npm config get registry)" >root/.npmrc
