@@ -27,7 +27,7 @@ export function linesOfUntested(untested: readonly Untested[]): string[] {
   const others = untested.filter((entry) => !isIdle(entry));
   // The user knows the faults that a setting leaves out, so they give way if the lines do not suffice.
   const rankOf = ({ kind, isRequired }: Untested): number =>
-    isRequired ? 0 : kind === "fault" && others.length > linesMax ? 2 : 1;
+    isRequired ? 0 : (kind === "fault" || kind === "missing") && others.length > linesMax ? 2 : 1;
   const sorted = others.toSorted((a, b) => rankOf(a) - rankOf(b));
   return [
     ...sorted.slice(0, linesMax).map(untestedText),
@@ -69,7 +69,8 @@ export function linesOfGaps(
       .split(" or ")
       .some((kind) => never.includes(kind));
   const named = entriesOf("name").filter(({ kind, name }) => !(kind === "fault" && isAmongNever(name)));
-  const urgent = entriesOf("reason").sort((a, b) => Number(b.isRequired === true) - Number(a.isRequired === true));
+  const rankOf = ({ kind, isRequired }: Untested): number => (isRequired ? 0 : kind === "missing" ? 2 : 1);
+  const urgent = entriesOf("reason").sort((a, b) => rankOf(a) - rankOf(b));
   const lines = [
     ...firstRows("untested", urgent.map(untestedText), reasonsShownMax),
     ...row("untested", namesText([...never.map((name) => ({ kind: "fault", name }) as const), ...named])),

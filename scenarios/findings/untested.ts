@@ -18,6 +18,7 @@ export interface Untested {
     | "flag"
     | "test"
     | "file"
+    | "missing"
     | "error"
     | "doubt";
   /** For example the name of the check, the fault or the file. */
@@ -89,12 +90,25 @@ export function untestedIn(history: readonly HistoryEvent[]): Untested[] {
 export const keyOfUntested = ({ kind, name, reason }: Untested): string =>
   `${kind}\n${name}\n${kind === "doubt" ? "" : reason}`;
 
+/** A list has at most so many entries for what the machines of nodes lack, and one for the rest. */
+export const missingMax = 100;
+const furtherMissing: Untested = {
+  kind: "missing",
+  name: "others",
+  reason: `the list has only the first ${missingMax}`,
+  isLasting: true,
+};
+
 /** Adds the counts of equal entries. */
 export function sumUntested(all: readonly Untested[]): Untested[] {
   const sums = new Map<string, Untested>();
-  for (const entry of all) {
+  let missing = 0;
+  for (const given of all) {
+    const isNew = given.kind === "missing" && !sums.has(keyOfUntested(given));
+    const entry = isNew && ++missing > missingMax ? furtherMissing : given;
     const key = keyOfUntested(entry);
     const sum = sums.get(key);
+    if (entry.kind === "missing" && sum?.isWarning) continue;
     sums.set(
       key,
       sum === undefined || entry.isLasting ? entry : { ...sum, ...entry, count: (sum.count ?? 1) + (entry.count ?? 1) },

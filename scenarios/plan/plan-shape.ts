@@ -270,6 +270,7 @@ export const planShape = objectOf(
             damagedItem: name,
             refusedValue: name,
             writesAtEachNode: trueOrFalse,
+            doesWithout: listOf(name),
             doesNotRepeat: trueOrFalse,
             largeBudgets: listOf(oneOfTexts(budgetNames)),
           },

@@ -211,6 +211,8 @@ export interface Baseline {
   readonly largeBudgets?: readonly BudgetName[];
   /** Each of several nodes has accepted a write, so not only a leader does. */
   readonly writesAtEachNode?: true;
+  /** The nodes with `inProcess` have worked although their machines lack these, such as "reads /etc/hosts". */
+  readonly doesWithout?: readonly string[];
   /** Two simulated runs of the trial differed. */
   readonly doesNotRepeat?: true;
 }

@@ -13,6 +13,7 @@ export function withBaseline<Facts extends StoreFacts>(store: Facts, baseline: B
     startMs,
     callMs,
     doesNotRepeat: _ofWorld,
+    doesWithout: _ofMachines,
     largeBudgets: _ofBudgets,
     damagedItem: _ofTrial,
     ...learned

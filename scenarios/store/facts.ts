@@ -111,6 +111,7 @@ const storeShape = objectOf(
     logs: listOf(logPattern),
     go: goPackages,
     inProcess: trueOrFalse,
+    absent: listOf(name),
     ...Object.fromEntries(storeFunctions.filter(isOfFile).map((each) => [each, aFunction])),
     ...workloadFields,
     ...contractFields,
@@ -151,6 +152,8 @@ function problemOf(described: Store): string | undefined {
     return "store.initialize: with inProcess, only start runs a command; write these files in prepare";
   if (described.inProcess && described.logs !== undefined)
     return "store.logs: with inProcess, only the output of a node is its log; print these lines, and remove logs";
+  if (!described.inProcess && described.absent !== undefined)
+    return "store.absent: only the machines of inProcess lack files and programs; remove it";
   if (ports.length === 0 || new Set(ports).size < ports.length) {
     return 'store.ports: give each port one name, such as ["client", "peer"]';
   }

@@ -123,6 +123,11 @@ export interface Store<Port extends string = string, Client = unknown, State = u
    * `["node", FILE, …]` with a module in TypeScript or JavaScript. A drill runs it as a real process.
    */
   readonly inProcess?: boolean;
+  /**
+   * With `inProcess`: the paths, packages, addons and programs that your real machines lack too. Their absence then
+   * excuses no failure. A folder stands for all files in it.
+   */
+  readonly absent?: readonly string[];
 
   /** Fills the node's directory before its first start. These files count as synced. */
   prepare?(node: StoreNode<Port>, nodes: StoreNodes<Port>): Awaitable<unknown>;

@@ -6,6 +6,7 @@ import type { Random } from "../../../core/index.ts";
 import type { Assertion } from "../../../scenarios/drive/assertions.ts";
 import type { Calls } from "../../../scenarios/drive/excuses/evidence.ts";
 import type { Exit } from "../../../scenarios/drive/exit.ts";
+import type { Absences } from "../../../scenarios/findings/absences.ts";
 import type { Descriptor } from "./descriptors.ts";
 import type { Machine } from "./machine.ts";
 
@@ -23,6 +24,8 @@ export interface GuestExit extends Exit {
 export interface Launch {
   /** Gets the name of each call on files that the simulator refuses, although Linux may offer it. */
   readonly onRefusedFileCall?: (name: string) => void;
+  /** Gets what the machine of a script lacks. */
+  readonly absences?: Pick<Absences, "note" | "noteLastWords">;
   readonly machine: Machine;
   readonly random: Random;
   /** Whether the lines in the file with this absolute path belong to the log. */

@@ -1,20 +1,52 @@
 /*
- * The errors of Node for what the machine of a node lacks.
+ * The errors of Node for code that the machine of a node lacks. Each function notes the absence, and returns the error.
  */
 
+import { basename } from "node:path";
 import type { ScriptProcess } from "./loop/process.ts";
 
 /** Returns the error of `require` on a machine without that addon. */
 export function missingAddon(owner: ScriptProcess, file: string): Error {
-  return owner.refuse(`loads a native addon (${file})`);
+  const mark = `Cannot find module '${file}'`;
+  owner.lack({ kind: "addon", subject: file, action: `loads a native addon (${file})`, mark });
+  return requireErrorOf(owner, mark);
+}
+
+/** Returns the error of `process.dlopen`. */
+export function missingLibrary(owner: ScriptProcess, path: string): Error {
+  const [subject, mark] = [basename(path), `${path}: cannot open shared object file`];
+  owner.lack({ kind: "addon", subject, action: `loads a native addon (${subject})`, mark });
+  return Object.assign(new Error(`${mark}: No such file or directory`), { code: "ERR_DLOPEN_FAILED" });
 }
 
 /** Returns the error for a module that is not installed. */
 export function missingModule(
-  _owner: ScriptProcess,
+  owner: ScriptProcess,
   specifier: string,
   { isImport }: { readonly from?: string; readonly isImport: boolean },
 ): Error {
-  const code = isImport ? "ERR_MODULE_NOT_FOUND" : "MODULE_NOT_FOUND";
-  return Object.assign(new Error(`Cannot find ${isImport ? "package" : "module"} '${specifier}'`), { code });
+  const isPath = /^[./]|^file:/.test(specifier);
+  const name = isImport && !isPath ? `package '${packageOf(specifier)}'` : `module '${specifier}'`;
+  const mark = `Cannot find ${name}`;
+  owner.lack({ kind: "package", subject: specifier, action: `loads "${specifier}"`, mark });
+  if (!isImport) return requireErrorOf(owner, mark);
+  return Object.assign(new Error(`${mark} imported from ${importerOf(owner)}`), { code: "ERR_MODULE_NOT_FOUND" });
+}
+
+/** Returns the error of `process.binding` in a release of Node without that module. */
+export function missingBinding(owner: ScriptProcess, name: unknown): Error {
+  const mark = `No such module: ${name}`;
+  owner.lack({ kind: "part", subject: "process.binding", action: `uses process.binding("${name}")`, mark });
+  return new Error(mark);
+}
+
+const packageOf = (specifier: string): string => /^(?:@[^/]*\/)?[^/]*/.exec(specifier)?.[0] ?? specifier;
+
+/** As in a stack, the path is relative. A whole one would make a log depend on the computer. */
+const importerOf = (owner: ScriptProcess): string => owner.launch.caller()?.replace(/:\d+:\d+.*/, "") ?? "node";
+
+function requireErrorOf(owner: ScriptProcess, problem: string): Error {
+  const importer = importerOf(owner);
+  const error = new Error(`${problem}\nRequire stack:\n- ${importer}`);
+  return Object.assign(error, { code: "MODULE_NOT_FOUND", requireStack: [importer] });
 }

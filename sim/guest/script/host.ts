@@ -57,15 +57,16 @@ export class ScriptHost {
       properties.show(view);
       this.#wake();
     };
+    const caller = (): string | undefined => ScriptProgram.of(invocation.script).caller;
     const refuse = (action: string): void => {
-      const { caller } = ScriptProgram.of(invocation.script);
-      const [node, phrase] = [start.machine.name, caller === undefined ? action : `${action} at ${caller}`];
+      const place = caller();
+      const [node, phrase] = [start.machine.name, place === undefined ? action : `${action} at ${place}`];
       const reason = `${node} ${phrase}, which inProcess does not simulate; ${nativeAdvice}`;
       start.giveUp(reason, { node, kind: "part", phrase });
     };
     this.#giveUp = start.giveUp;
     this.#restoreClock ??= hideRealClock();
-    const started = new ScriptProcess({ ...start, enter, refuse }, (owner) =>
+    const started = new ScriptProcess({ ...start, enter, refuse, caller }, (owner) =>
       properties.outside(() => boot(owner, invocation, { properties, view })),
     );
     const faultline = this.observation.globalOf(started, view, ScriptProgram.of(invocation.script));

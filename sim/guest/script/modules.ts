@@ -10,6 +10,8 @@ import { builtinModules, createRequire, isBuiltin } from "node:module";
 import process from "node:process";
 import { promisify } from "node:util";
 import { ipText } from "../machine/net/addresses.ts";
+import { missingAddon } from "./absences.ts";
+import { childProcessesOf } from "./child-processes.ts";
 import { userId } from "./files/functions.ts";
 import { readFile } from "./files/read-file.ts";
 import { unknownMembersOf } from "./known-members.ts";
@@ -54,8 +56,7 @@ export class Modules {
     const resolve = (specifier: string): string => this.#outside(() => createRequire(place).resolve(specifier));
     const require = (specifier: string): unknown => {
       if (isBuiltin(specifier)) return this.builtIn(specifier);
-      if (/^native:|\.node$/.test(specifier))
-        this.#owner.refuse(`loads a native addon (${specifier.replace(/^native:/, "")})`);
+      if (/^native:|\.node$/.test(specifier)) throw missingAddon(this.#owner, specifier.replace(/^native:/, ""));
       if (specifier.endsWith(".json")) return JSON.parse(readFileSync(resolve(specifier), "utf8"));
       return this.#owner.refuse(`loads "${specifier}" with createRequire or by a computed name`);
     };
@@ -87,6 +88,7 @@ export class Modules {
     const { functions, promises } = this.#timers;
     const makers: Record<string, () => object> = {
       async_hooks: () => ({ AsyncResource, AsyncLocalStorage: storageClassOf(owner) }),
+      child_process: () => childProcessesOf(owner),
       dgram: () => dgramOf(owner),
       // Each name has one address, so no order matters.
       dns: () => ({

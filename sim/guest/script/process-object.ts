@@ -11,6 +11,7 @@ import { Readable, Writable } from "node:stream";
 import { inspect } from "node:util";
 import { sdkVariablesOf } from "../../../scenarios/drive/sdk-output.ts";
 import { sdkDirectory } from "../native/files/file-system.ts";
+import { missingBinding, missingLibrary } from "./absences.ts";
 import type { clocksOf } from "./clocks.ts";
 import { Failure, type FileCalls } from "./files/file-calls.ts";
 import { userId } from "./files/functions.ts";
@@ -58,6 +59,12 @@ export class ProcessObject implements Lifecycle {
     const owner = this.#owner;
     return {
       getBuiltinModule,
+      binding(name: unknown): never {
+        throw missingBinding(owner, name);
+      },
+      dlopen(_module: unknown, path: string): never {
+        throw missingLibrary(owner, path);
+      },
       nextTick(work: (...values: unknown[]) => void, ...values: unknown[]): void {
         requireCallback(work);
         if (owner.admits("nextTick", tickEvents)) real.nextTick(() => owner.guard(() => work(...values)));
@@ -196,6 +203,10 @@ function factsOf(owner: ScriptProcess, { words, variables, clocks, files }: Proc
     memoryUsage: Object.assign(() => ({ ...memory }), { rss: () => memory.rss }),
     resourceUsage: () => Object.fromEntries(Object.keys(real.resourceUsage()).map((name) => [name, 0])),
     cpuUsage: () => ({ user: 0, system: 0 }),
+    // The loaders of addons ask it for the C library.
+    report: refusing(owner, "process.report", real.report, {
+      getReport: () => ({ header: { glibcVersionRuntime: "2.36" }, sharedObjects: [] }),
+    }),
     setSourceMapsEnabled: () => undefined,
   };
 }

@@ -20,7 +20,7 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
   // A script can also leave the simulation during the checks after its plan.
   const hasEscaped = world.isInProcess && world.obstacle !== undefined && met === undefined;
   const incomplete = run.isComplete && !hasEscaped ? [] : [unknownResult(runCompleteCheck, 0, obstacle)];
-  const result = run.result({
+  const checked = run.result({
     ofHistory: checksOfHistory(world),
     ofWorld: excess === undefined ? incomplete : resultsOfExcess(excess),
     // The excess is the reason for a lack of evidence, so the advice of such a check would mislead.
@@ -29,12 +29,16 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
     blockedIn: world.blockedIn,
     installedSnapshots: world.installedSnapshots,
   });
+  const needing = {
+    ...checked,
+    ...(world.unmetNeed && checked.verdict === "unknown" && { unmetNeed: world.unmetNeed }),
+  };
+  const result = server.absences?.judge(needing, world.obstacle) ?? needing;
   const { digest, events, atMs } = ending;
   const largeBudgets = (isFaultless(world.plan) && world.budgets?.demanded) || [];
   return {
     ...result,
     ...(largeBudgets.length > 0 && { baseline: { ...result.baseline, largeBudgets } }),
-    ...(world.unmetNeed && result.verdict === "unknown" && { unmetNeed: world.unmetNeed }),
     ...server.filesRead?.(),
     ...(server.storyOf &&
       result.verdict === "violated" && { story: withHistoryCalls(server.storyOf(result.history), result) }),

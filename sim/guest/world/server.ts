@@ -8,6 +8,7 @@ import type { Operations, Operator } from "../../../scenarios/drive/machines.ts"
 import type { Origin } from "../../../scenarios/drive/run.ts";
 import type { Server } from "../../../scenarios/drive/server.ts";
 import type { Work } from "../../../scenarios/drive/work.ts";
+import type { Absences } from "../../../scenarios/findings/absences.ts";
 import type { Survey } from "../../../scenarios/folder/search/points.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
@@ -42,6 +43,8 @@ export interface GuestServer extends Server {
   readonly isOwnMember?: boolean;
   /** The simulator itself carries out the asynchronous file calls of its nodes. */
   readonly hasThreadPools?: boolean;
+  /** What the machines of its scripts have lacked. */
+  readonly absences?: Absences;
   /** Absent: it has no store file. */
   readonly store?: StoreFacts;
   readonly budgetTerms: BudgetTerms;

@@ -19,6 +19,10 @@ const refused = (source: string, action: string): Case => ({
   source: `try { ${source} } catch {} console.log("goes on");`,
   expected: { lines: [], obstacle: expect.stringMatching(`^lone ${action} at case-\\d+.mts:2:.*without inProcess`) },
 });
+const missing = (source: string, code: string): Case => ({
+  source: `try { ${source} } catch (error) { console.log(error.code ?? error.message); }`,
+  expected: { lines: [code], code: 0 },
+});
 const twice = (source: string, lines: readonly unknown[], how?: Partial<LoneTask>): Case => ({
   source,
   starts: 2,
@@ -139,11 +143,13 @@ const cases: Record<string, Case> = {
     source: "setTimeout(() => { Map.prototype.count = 1; });",
     expected: { lines: [], code: 0, obstacle: expect.stringContaining("has changed Map.prototype.count") },
   },
-  "a child process": refused('require("child_process").execSync("true")', "uses child_process.execSync"),
+  "a child process": missing('require("child_process").execSync("true")', "ENOENT"),
+  "a child of Node": refused('require("child_process").spawn(process.execPath)', "starts another process of Node"),
+  "a fork": refused('require("child_process").fork("a.js")', "uses child_process.fork"),
   "a worker": refused('new (require("worker_threads").Worker)("", { eval: true })', "uses worker_threads.Worker"),
-  "a native addon": refused('require("./addon.node")', "loads a native addon \\(./addon.node\\)"),
-  "process.dlopen": refused('process.dlopen({}, "addon.node")', "uses process.dlopen"),
-  "process.binding": refused('process.binding("fs")', "uses process.binding"),
+  "a native addon": missing('require("./addon.node")', "MODULE_NOT_FOUND"),
+  "process.dlopen": missing('process.dlopen({}, "addon.node")', "ERR_DLOPEN_FAILED"),
+  "process.binding": missing('process.binding("fs")', "No such module: fs"),
   TLS: refused('require("tls").createServer()', "uses tls.createServer"),
   "fetch with TLS": refused(
     'await fetch("https://localhost:" + net.createServer().listen().address().port)',
@@ -171,16 +177,22 @@ const cases: Record<string, Case> = {
     expected: { lines: [], obstacle: expect.stringContaining("imports with eval or Function") },
   },
   "a random key": refused('require("crypto").generateKeyPairSync("ed25519")', "generates a key .*"),
-  "a write to the project": refused('fs.writeFileSync(import.meta.dirname + "/escaped", "")', "changes .*escaped .*"),
-  "a promised write to it": refused(
-    'await fs.promises.mkdir(import.meta.dirname + "/escaped")',
-    "changes .*escaped .*",
-  ),
+  "a write to the project": missing('fs.writeFileSync(import.meta.dirname + "/escaped", "")', "EACCES"),
+  "a promised write to it": missing('await fs.promises.mkdir(import.meta.dirname + "/escaped")', "EACCES"),
   "a write to it with a callback": {
-    source: 'fs.appendFile(import.meta.dirname + "/escaped", "", () => console.log("goes on"));',
-    expected: { lines: [], obstacle: expect.stringMatching(/^lone changes .*escaped /) },
+    source: 'fs.appendFile(import.meta.dirname + "/escaped", "", (error) => console.log(error.code));',
+    expected: { lines: ["EACCES"], code: 0 },
   },
-  "a file elsewhere": refused('fs.existsSync("/elsewhere")', "reads /elsewhere .*"),
+  "a removal in it": missing("fs.rmSync(import.meta.filename, { recursive: true, force: true })", "EACCES"),
+  "a folder that it has": missing(
+    "fs.mkdirSync(import.meta.dirname, { recursive: true }); fs.mkdirSync(import.meta.dirname)",
+    "EEXIST",
+  ),
+  "new folders elsewhere": missing('fs.mkdirSync("/faultline-test/a", { recursive: true })', "EACCES"),
+  "the files of the real computer do not exist": {
+    source: 'console.log(["/etc", "/etc/passwd", "/proc/self/status", "/sys", "/bin/sh"].some(fs.existsSync));',
+    expected: { lines: ["false"], code: 0 },
+  },
 };
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-script-"));

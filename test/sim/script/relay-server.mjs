@@ -1,12 +1,12 @@
 // n1 keeps the keys, and the other nodes pass each call on to it. The mode adds one mistake, mostly after a restart.
-import { execSync } from "node:child_process";
+import { fork } from "node:child_process";
 import { createSocket } from "node:dgram";
 import fs from "node:fs";
 import { connect, createServer } from "node:net";
 
 const [mode, directory, host, port, first] = process.argv.slice(2);
 const mistakes = {
-  child: () => execSync("true"),
+  child: () => fork("true"),
   crash: () => undefined.field,
   late: () => Object.assign(Map.prototype, { shared: 1 }),
   loop: async () => { for (;;) await null; },

@@ -34,7 +34,7 @@ export function check(error: number): void {
 }
 
 const { O_WRONLY, O_RDWR, O_CREAT, O_EXCL, O_TRUNC, O_APPEND, O_DIRECTORY, O_NOFOLLOW, O_SYNC, O_DSYNC } = constants;
-const simulatedPath = /^\/(?:(?:data|tmp|dev)(?:\/|$)|$)/;
+const simulatedPath = /^\/(?:(?:data|tmp)(?:\/|$)|(?:dev)?$)/;
 
 /** Each method throws a `Failure` where Linux returns an error. */
 export class FileCalls {
@@ -53,8 +53,13 @@ export class FileCalls {
     this.#project = project;
   }
 
-  /** A real process would see other files too, so their absence must not decide a run. */
-  find(path: string, { follows = true, changes = false } = {}): Found {
+  /**
+   * Outside its disk, the machine has only the files of the project, which the node cannot change. A real one has more,
+   * so each miss there is noted.
+   *
+   * @param how.creates the call may add the name
+   */
+  find(path: string, { follows = true, changes = false, creates = false, mustBeNew = false } = {}): Found {
     const whole = path.startsWith("/") || path === "" ? path : `${this.directory}/${path}`;
     const found = lookUp(this.#disk, this.#disk.tree.root, whole, follows);
     if (typeof found !== "number" && (found.node ?? found.device) !== undefined) return found;
@@ -64,8 +69,12 @@ export class FileCalls {
     // A project may itself lie in /tmp or /data.
     const mayBeNew = isSimulated && typeof found !== "number";
     const isReal = this.#project.covers(plain) || this.#project.liesBelow(plain);
-    if (changes ? !mayBeNew && (isReal || !isSimulated) : !isReal && !isSimulated)
-      this.#owner.refuse(`${changes ? "changes" : "reads"} ${plain} outside its directory`);
+    if (changes && !mayBeNew && (isReal || !isSimulated)) {
+      if (mustBeNew && this.#existsOutside(plain)) throw new Failure(errno.EEXIST);
+      this.#lack(plain, true);
+      throw new Failure(this.#existsOutside(creates ? posix.dirname(plain) : plain) ? errno.EACCES : errno.ENOENT);
+    }
+    if (!changes && !isReal && !isSimulated) this.#lack(plain, false);
     const node = isReal && !changes ? this.#project.nodeAt(plain) : undefined;
     if (node !== undefined) {
       this.#ofProject.add(node);
@@ -110,7 +119,11 @@ export class FileCalls {
     const isWritable = has(O_WRONLY | O_RDWR);
     const mustCreate = has(O_CREAT) && has(O_EXCL);
     const changes = isWritable || has(O_TRUNC);
-    const found = this.find(path, { follows: !mustCreate && !has(O_NOFOLLOW), changes: changes || has(O_CREAT) });
+    const found = this.find(path, {
+      follows: !mustCreate && !has(O_NOFOLLOW),
+      changes: changes || has(O_CREAT),
+      creates: has(O_CREAT),
+    });
     if (mustCreate && (found.node ?? found.device) !== undefined) throw new Failure(errno.EEXIST);
     const stream = found.device && streamOf(found.device, descriptors, launch.random.fork(`device/${++this.#devices}`));
     if (stream !== undefined) return descriptors.add(stream);
@@ -189,11 +202,19 @@ export class FileCalls {
 
   /** Gives a node a name that must be new. */
   *link(path: string, node: TreeNode): Steps {
-    yield* this.#create(this.find(path, { follows: false, changes: true }), node, true);
+    yield* this.#create(this.find(path, { follows: false, changes: true, creates: true, mustBeNew: true }), node, true);
   }
 
   *makeDirectory(path: string, mode: number): Steps {
     yield* this.link(path, this.#disk.tree.newDirectory(mode & ~this.umask));
+  }
+
+  /** Fails for a new folder outside the disk, before a recursive `mkdir` asks for each folder above it. */
+  checkNewFolders(path: string): void {
+    const plain = posix.resolve(this.directory, path);
+    if (simulatedPath.test(plain) || leadsToSdkFile(plain) || this.#existsOutside(plain)) return;
+    this.#lack(plain, true);
+    throw new Failure(errno.EACCES);
   }
 
   *remove(path: string, isDirectory: boolean): Steps {
@@ -207,7 +228,7 @@ export class FileCalls {
 
   *rename(oldPath: string, newPath: string): Steps {
     const from = this.find(oldPath, { follows: false, changes: true }).place;
-    const to = this.find(newPath, { follows: false, changes: true }).place;
+    const to = this.find(newPath, { follows: false, changes: true, creates: true }).place;
     if (from === undefined || to === undefined) throw new Failure(errno.EBUSY);
     check(refusalOfChange(from) || refusalOfChange(to));
     const apply = () => this.#disk.tree.rename({ from, to });
@@ -225,6 +246,18 @@ export class FileCalls {
     };
     yield { call: "create", path: pathOf({ place }), apply };
     return other ?? node;
+  }
+
+  #existsOutside(plain: string): boolean {
+    const isReal = this.#project.covers(plain) || this.#project.liesBelow(plain);
+    return plain === "/" || (isReal && this.#project.nodeAt(plain) !== undefined);
+  }
+
+  #lack(plain: string, hasEffect: boolean): void {
+    // Each process has another id.
+    const subject = plain.replace(/^\/proc\/\d+(?=\/|$)/, "/proc/self");
+    const action = `${hasEffect ? "changes" : "reads"} ${subject}`;
+    this.#owner.lack({ kind: "file", subject, action, mark: plain, hasEffect });
   }
 
   #sdkNodeAt(path: string): TreeNode {

@@ -148,6 +148,7 @@ function nameFunctionsOf(calls: FileCalls, { machine, launch }: ScriptProcess): 
   const typeAt = (path: string) => unlessFailing(() => calls.nodeAt(path).type);
   /** Returns the first directory that it has created. */
   function* makeAll(path: string, mode: number): Steps<string | undefined> {
+    calls.checkNewFolders(path);
     const first = typeAt(posix.dirname(path)) ? undefined : yield* makeAll(posix.dirname(path), mode);
     try {
       yield* calls.makeDirectory(path, mode);
@@ -158,9 +159,10 @@ function nameFunctionsOf(calls: FileCalls, { machine, launch }: ScriptProcess): 
     }
   }
   function* removeAll(path: string): Steps {
-    const node = unlessFailing(() => calls.nodeAt(path, { follows: false, changes: true }));
-    if (node?.type === "directory") for (const name of [...node.entries.keys()]) yield* removeAll(`${path}/${name}`);
-    if (node !== undefined) yield* calls.remove(path, node.type === "directory");
+    if (unlessFailing(() => calls.nodeAt(path, { follows: false })) === undefined) return;
+    const node = calls.nodeAt(path, { follows: false, changes: true });
+    if (node.type === "directory") for (const name of [...node.entries.keys()]) yield* removeAll(`${path}/${name}`);
+    yield* calls.remove(path, node.type === "directory");
   }
   // libuv sorts the names.
   function list(path: string): readonly (readonly [string, TreeNode])[] {

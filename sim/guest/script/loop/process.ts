@@ -6,8 +6,10 @@
 
 import { AsyncResource } from "node:async_hooks";
 import { StringDecoder } from "node:string_decoder";
+import { inspect } from "node:util";
 import { type ExitStatus, statusOfCommand } from "../../../../scenarios/drive/exit.ts";
 import { LineStreams } from "../../../../scenarios/drive/line-streams.ts";
+import type { Absence } from "../../../../scenarios/findings/absences.ts";
 import { testedReleases } from "../../../node-internals/probe.ts";
 import { noteClockRead, readOnly, refuseChange } from "../../../sandbox/read-only.ts";
 import { Descriptors } from "../../machine/descriptors.ts";
@@ -33,6 +35,8 @@ export interface ScriptLaunch extends Launch {
   enter(process: ScriptProcess): void;
   /** Ends the run without a verdict. It runs inside the call that is not simulated. */
   refuse(action: string): void;
+  /** The place of the running code in the sources. */
+  caller(): string | undefined;
 }
 
 /** Is thrown through a program whose process has ended inside a call. The program can catch it, and gains nothing. */
@@ -43,6 +47,8 @@ const usualFrames = 10;
 const callbackNs = 20_000;
 /** About the time that Node needs to start. */
 const startNs = 30_000_000;
+/** Output that is at most this old can be the reason of an exit. */
+const lastWordsNs = 10_000_000;
 /** The time up to which the last process of each machine has computed. The next one must not see an earlier clock. */
 const busyUntilNs = new WeakMap<Machine, number>();
 
@@ -89,6 +95,9 @@ export class ScriptProcess implements GuestProcess {
   #isScheduled = false;
   /** The time up to which it has computed, or waited in a synchronous call. */
   #ownNs: number;
+  #lastOutput: { readonly lines: readonly string[]; readonly atNs: number } | undefined;
+  /** A handler of `uncaughtException` may end the process later. */
+  #lastUncaught: unknown;
 
   /** @param boot sets up the program's view of Node, and queues its top level */
   constructor(launch: ScriptLaunch, boot: (process: ScriptProcess) => Lifecycle) {
@@ -144,6 +153,7 @@ export class ScriptProcess implements GuestProcess {
       this.giveUp(`meets a part of this release of Node that fails ("${thrown.message}"; ${testedReleases})`);
     // The compiler does not see an import in a text that the program builds.
     if (Object(thrown).code === "ERR_VM_DYNAMIC_IMPORT_CALLBACK_MISSING") this.giveUp("imports with eval or Function");
+    this.#lastUncaught = thrown;
     if (!this.hasEnded) this.#lifecycle.onUncaught(thrown, rejected);
   }
 
@@ -189,11 +199,17 @@ export class ScriptProcess implements GuestProcess {
     throw ended;
   }
 
+  /** The program has asked for something that its machine lacks, and gets Node's ordinary error. */
+  lack(absence: Absence): void {
+    if (!this.hasEnded && !readOnly.isOn) this.launch.absences?.note(this.machine.name, absence, this.launch.caller);
+  }
+
   /** Writes to the standard output or error. */
   print(fd: number, bytes: Uint8Array): number {
     if (!this.admits("write")) return bytes.length;
     this.machine.timeline.note(`print ${this.machine.name}`, bytes);
     const lines = this.#lines.add(fd, bytes);
+    this.#lastOutput = { lines, atNs: this.machine.timeline.nowNs };
     for (const line of this.machine.meter?.noteOutput(bytes.length, lines) ?? lines)
       if (!this.hasEnded) this.launch.onLine(line);
     return bytes.length;
@@ -201,10 +217,20 @@ export class ScriptProcess implements GuestProcess {
 
   /** The process ends by itself. @param lastLines they stay out of the digest */
   exit(code: number, status: ExitStatus = statusOfCommand(code), lastLines: readonly string[] = []): void {
-    for (const line of [...this.#lines.flush(), ...lastLines]) if (!this.hasEnded) this.launch.onLine(line);
+    const rest = this.#lines.flush();
+    for (const line of [...rest, ...lastLines]) if (!this.hasEnded) this.launch.onLine(line);
     if (this.hasEnded) return;
     this.kill(false);
+    const words = lastLines.length > 0 ? lastLines : [...this.#lastWords, ...rest];
+    if (status.type !== "signal") this.launch.absences?.noteLastWords(words.join("\n"));
     this.launch.onExit({ code, status });
+  }
+
+  /** What may explain an exit without an uncaught error. */
+  get #lastWords(): readonly string[] {
+    const { lines = [], atNs = 0 } = this.#lastOutput ?? {};
+    const handled = this.#lastUncaught === undefined ? [] : [inspect(this.#lastUncaught, { customInspect: false })];
+    return [...handled, ...(this.machine.timeline.nowNs - atNs <= lastWordsNs ? lines : [])];
   }
 
   pause(): void {

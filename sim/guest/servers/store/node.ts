@@ -5,6 +5,7 @@
 import { posix } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { matcherOf } from "../../../../scenarios/drive/log-files.ts";
+import type { Absences } from "../../../../scenarios/findings/absences.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import type { Source } from "../../../../scenarios/run.ts";
 import type { GuestProcess, Launch } from "../../machine/process.ts";
@@ -27,6 +28,7 @@ export interface NodeParts extends Pick<PreparedNode, "commands" | "files"> {
   readonly wallMs: number | undefined;
   readonly stopMs: number | undefined;
   readonly states?: NodeStates | undefined;
+  readonly absences?: Absences;
 }
 
 /** Go's library, and the packages in which a stall differs little from a slow network or a slow log. */
@@ -73,7 +75,7 @@ export class StoreNode extends GuestNode {
   }
 
   protected launch(options: Launch): GuestProcess {
-    const { programs, commands, logs = [], states } = this.#parts;
+    const { programs, commands, logs = [], states, absences } = this.#parts;
     states?.started(this.name, this.times);
     const onLine: Launch["onLine"] = (line, processId) => {
       if (!states?.takeLine(this.name, line)) options.onLine(line, processId);
@@ -87,7 +89,11 @@ export class StoreNode extends GuestNode {
     const listeners = { onLine, onExit: ending(options.onExit), onProcessExit: ending(options.onProcessExit) };
     const matchers = logs.map((pattern) => matcherOf(posix.join(dataDirectory, pattern)));
     const isLogFile = (path: string): boolean => matchers.some((matcher) => matcher.test(path));
-    const guest = startCommands(programs, commands, { ...options, ...listeners, isLogFile, giveUp: this.stage.giveUp });
+    const guest = startCommands(programs, commands, {
+      ...{ ...options, ...listeners, ...(absences && { absences }) },
+      isLogFile,
+      giveUp: this.stage.giveUp,
+    });
     if (guest instanceof NativeGuest) this.#hostFiles.push(guest.kernel.files.host);
     return guest;
   }

@@ -5,6 +5,7 @@
 import { assert } from "../../../../core/index.ts";
 import { type BudgetTerms, termsOfStore } from "../../../../scenarios/budget/limits.ts";
 import { launch, type Work } from "../../../../scenarios/drive/work.ts";
+import { Absences } from "../../../../scenarios/findings/absences.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { RunResult, Snapshot } from "../../../../scenarios/run.ts";
@@ -47,6 +48,7 @@ export class GuestStore extends StoreServer implements GuestServer {
   readonly hasThreadPools: boolean;
   readonly budgetTerms: BudgetTerms;
   readonly snapshots: readonly Snapshot[];
+  readonly absences: Absences;
   readonly #stage: Stage;
   readonly #untested: StoreParts["untested"];
   readonly #project: Project | undefined;
@@ -55,9 +57,11 @@ export class GuestStore extends StoreServer implements GuestServer {
 
   constructor(stage: Stage, { target, facts, file, call, untested, states, ...parts }: StoreParts) {
     const { plan, timeline, random } = stage;
+    const absences = new Absences(facts.absent);
+    const shared = { stopMs: facts.limits?.stopMs, states, absences };
     const nodes = plan.members.flatMap((planned, position) => {
       const node = parts.nodes[position];
-      return node === undefined ? [] : new StoreNode(stage, planned, { ...node, stopMs: facts.limits?.stopMs, states });
+      return node === undefined ? [] : new StoreNode(stage, planned, { ...node, ...shared });
     });
     const slowCallsMs: number[] = [];
     const timedCall: StoreCall = (method, node, args, done, late) => {
@@ -83,6 +87,7 @@ export class GuestStore extends StoreServer implements GuestServer {
       states: states?.checks,
     });
     this.#stage = stage;
+    this.absences = absences;
     this.hasThreadPools = plan.store?.inProcess === true;
     this.budgetTerms = termsOfStore(facts.limits, editableFileOf(file.name));
     this.#project = parts.nodes[0]?.programs.project;
@@ -108,6 +113,7 @@ export class GuestStore extends StoreServer implements GuestServer {
       const heading = `the log of ${late.node} ${lines.length > 0 ? "ends with:" : "is empty"}`;
       return [late.problem, ...node.reportRefusals(), heading, ...lines].join("\n");
     }
+    this.absences.hasStarted = true;
     // A kernel would write the files of a first start within half a minute, and many servers rely on that.
     for (const { machine } of this.nodes) machine.disk.tree.syncAll();
     yield* this.learnRoles();

@@ -1,0 +1,176 @@
+/*
+ * Records what the machines of nodes with `inProcess` have lacked, and decides whether a failure of the run still counts.
+ *
+ * No run can show what a node would have done with the missing thing. So an absence makes each failure unknown, unless
+ * there is evidence that the node does without it. That evidence is void if the node ends with the error, or hands it to
+ * a client.
+ */
+
+import { type CheckResult, runCompleteCheck, unknownResult } from "../check/verdict.ts";
+import type { HistoryEvent } from "../history/history.ts";
+import type { RunResult } from "../run.ts";
+import { isTrial } from "../store/trial.ts";
+import { verdictOfRun } from "./run-verdict.ts";
+import type { UnmetNeed } from "./unmet-need.ts";
+import { missingMax, type Untested } from "./untested.ts";
+
+/** One use of something that the machine of a node lacks. */
+export interface Absence {
+  readonly kind: UnmetNeed["kind"];
+  /** A path, or the name of a package or a program, as the field `absent` of a store file has it. */
+  readonly subject: string;
+  /** For example "reads /etc/hosts". */
+  readonly action: string;
+  /** The text by which a log or an answer shows its error. */
+  readonly mark: string;
+  /** The call would have changed something, so a later step can miss its effect. */
+  readonly hasEffect?: boolean;
+}
+
+interface Met extends Absence {
+  readonly place: string | undefined;
+  /** The last node that has met it. */
+  node: string;
+  /** When the nodes have met it: before all of them served for the first time, or after that. */
+  isOfFirstStart: boolean;
+  isLater: boolean;
+  /** A node has ended with its error. */
+  isFatal: boolean;
+}
+
+type Judged = Pick<
+  RunResult,
+  "scenario" | "plan" | "history" | "checks" | "verdict" | "untested" | "baseline" | "unmetNeed"
+>;
+
+/** Most real machines lack these too. */
+const containerMarks = /^\/(?:\.dockerenv|\.dockerinit|run\/\.containerenv)$/;
+const systemFacts = /^\/(?:(?:proc|sys)(?:\/|$)|(?:etc|usr\/lib)\/[\w-]+-release$)/;
+/** A place costs a stack, so a call that repeats gets one only this often. */
+const placesMax = 30;
+
+/** The absences of one run. */
+export class Absences {
+  /** All nodes have served once. */
+  hasStarted = false;
+  readonly #declared: readonly string[];
+  /** The one that was met last is the last. */
+  readonly #met = new Map<string, Met>();
+  readonly #repeats = new Map<string, { count: number; place: string | undefined }>();
+
+  /** @param declared the field `absent` of the store file */
+  constructor(declared: readonly string[] = []) {
+    this.#declared = declared.map((it) => it.replace(/\/$/, ""));
+  }
+
+  note(node: string, absence: Absence, placeOf: () => string | undefined): void {
+    if (this.#declared.some((it) => `${absence.subject}/`.startsWith(`${it}/`))) return;
+    const repeats = this.#repeats.get(absence.action) ?? { count: 0, place: undefined };
+    // One more entry stands for all that the list cannot take, and no evidence clears it.
+    if (repeats.count === 0 && this.#repeats.size > missingMax) return;
+    const isBeyond = repeats.count === 0 && this.#repeats.size === missingMax;
+    if (++repeats.count <= placesMax) repeats.place = placeOf();
+    this.#repeats.set(absence.action, repeats);
+    const key = `${absence.action}\n${repeats.place}`;
+    const met = this.#met.get(key) ?? {
+      ...{ ...absence, ...(isBeyond && { hasEffect: true }), place: repeats.place },
+      ...{ node, isOfFirstStart: false, isLater: false, isFatal: false },
+    };
+    met.node = node;
+    met[this.hasStarted ? "isLater" : "isOfFirstStart"] = true;
+    this.#met.delete(key);
+    this.#met.set(key, met);
+  }
+
+  /** A process has ended by itself. @param text its uncaught error, or what it has printed just before */
+  noteLastWords(text: string): void {
+    for (const met of this.#met.values()) met.isFatal ||= mentions(text, met.mark);
+  }
+
+  /** Lists the absences as not tested, and makes a failure unknown that one of them may have caused. */
+  judge<Run extends Judged>(run: Run, obstacle: string | undefined): Run {
+    const all = [...this.#met.values()];
+    if (all.length === 0) return run;
+    const errors = errorsIn(run.history);
+    const shown = all.filter(({ isFatal, mark }) => isFatal || errors.some((text) => mentions(text, mark)));
+    const tolerated = run.plan.store?.baseline?.doesWithout ?? [];
+    const suspects = all.filter((it) => !this.#isProbe(it) && (it.hasEffect || !tolerated.includes(it.action)));
+    const cause = likeliestOf(shown) ?? likeliestOf(suspects);
+    const isViolated = run.verdict === "violated";
+    const hasNotStarted = !this.hasStarted && obstacle !== undefined && run.unmetNeed === undefined;
+    const hasFailed = isViolated || hasNotStarted || (isTrial(run) && shown.length > 0);
+    const isExcused = hasFailed && cause !== undefined;
+    const listed = all.map((it) => entryOf(it, isViolated && !isExcused && !isOrdinary(it)));
+    const untested = [...(run.untested ?? []), ...listed];
+    if (isExcused) return withoutViolations({ ...run, untested }, cause, shown.length > 0);
+    const doesWithout = isTrial(run) && !hasFailed && obstacle === undefined ? toleratedAmong(suspects) : [];
+    return { ...run, untested, ...(doesWithout.length > 0 && { baseline: { ...run.baseline, doesWithout } }) };
+  }
+
+  #isProbe(met: Met): boolean {
+    const asksForFacts = met.kind === "package" || met.kind === "part" || systemFacts.test(met.subject);
+    return isOrdinary(met) || (asksForFacts && !met.hasEffect && met.isOfFirstStart && this.hasStarted);
+  }
+}
+
+/** A package has the same experience on most real machines. */
+function isOrdinary({ kind, subject, place = "", hasEffect }: Met): boolean {
+  const isOfPackage = /^[^,]*node_modules/.test(place);
+  return !hasEffect && (containerMarks.test(subject) || (isOfPackage && (kind === "package" || kind === "part")));
+}
+
+/** A program that runs while the node serves, such as `sync`, is no probe. */
+function toleratedAmong(all: readonly Met[]): string[] {
+  const needed = all.filter((it) => it.hasEffect || (it.kind === "program" && it.isLater)).map(({ action }) => action);
+  return [...new Set(all.map(({ action }) => action))].filter((action) => !needed.includes(action));
+}
+
+/** A real process would miss a package too, so any other absence promises more of a run with native guests. */
+const likeliestOf = (all: readonly Met[]): Met | undefined =>
+  all.findLast(({ hasEffect }) => hasEffect) ?? all.findLast(({ kind }) => kind !== "package") ?? all.at(-1);
+
+const errorsIn = (history: readonly HistoryEvent[]): string[] => [
+  ...new Set(history.flatMap((event) => (event.type === "return" && event.outcome !== "ok" ? event.error : []))),
+];
+
+/** A path must not count as a part of a longer one. */
+const mentions = (text: string, mark: string): boolean =>
+  text
+    .split(mark)
+    .some((after, at, parts) => at > 0 && !/^\.?[\w/-]/.test(after) && !/[\w.]$/.test(parts[at - 1] ?? ""));
+
+const phraseOf = ({ action, place }: Met): string => (place === undefined ? action : `${action} at ${place}`);
+
+const lackOf = ({ kind }: Met): string =>
+  kind === "package" ? "which is not installed" : "which the simulated machine lacks";
+
+function entryOf(met: Met, isWarning: boolean): Untested {
+  return {
+    kind: "missing",
+    name: met.subject,
+    reason: `a node ${phraseOf(met)}, ${lackOf(met)}`,
+    isLasting: true,
+    ...(isWarning && { isWarning }),
+  };
+}
+
+function withoutViolations<Run extends Judged>(run: Run, cause: Met, isShown: boolean): Run {
+  const { node, kind, subject } = cause;
+  const phrase = phraseOf(cause);
+  const remedy = kind === "package" ? "Install it" : "Give --guest native";
+  const reason = [
+    `${node} ${phrase}, ${lackOf(cause)}, and ${isShown ? "fails with that error" : "that may be why the run fails"}.`,
+    `${remedy}, or add absent: [${JSON.stringify(subject)}] to the store file if your real machines lack it too`,
+  ].join(" ");
+  const earlier = run.checks.find(({ name }) => name === runCompleteCheck);
+  const doubted = (check: CheckResult): CheckResult =>
+    check.verdict === "violated"
+      ? unknownResult(check.name, check.judged, `without ${subject}, ${check.detail}`)
+      : check;
+  const checks = [
+    unknownResult(runCompleteCheck, 0, earlier === undefined ? reason : `${reason}\n${earlier.detail}`),
+    ...run.checks.filter((check) => check !== earlier).map(doubted),
+  ];
+  const untested = run.untested?.filter(({ name }) => name !== runCompleteCheck);
+  return { ...run, ...verdictOfRun({ ...run, checks, untested }), unmetNeed: run.unmetNeed ?? { node, kind, phrase } };
+}
