@@ -28,13 +28,13 @@ function withoutMiddle<Item, Shown>(
   ];
 }
 
-/** Returns undefined for a violation that is not about isolation. */
+/** Returns undefined for a violation that is not about isolation, and has no argument. */
 export function cyclePicture({
   cycle = [],
   argument,
   levels,
 }: Pick<Violation, "cycle" | "argument" | "levels">): Markup | undefined {
-  if (cycle.length === 0 && levels === undefined) return undefined;
+  if (cycle.length === 0 && levels === undefined && argument === undefined) return undefined;
   const steps = withoutMiddle(
     cycle,
     ({ call, name, lines, kind, reason }) =>

@@ -73,13 +73,21 @@ function lostText(runs: readonly RecordedDrill[]): string {
 }
 
 /** A lost write can show in any of these. */
-const checksOfData = ["durable", "linearizable", "replicas", "final-reads", ...Object.keys(byStoreCheck(() => 0))];
+const checksOfData = [
+  "durable",
+  "convergence",
+  "linearizable",
+  "replicas",
+  "final-reads",
+  ...Object.keys(byStoreCheck(() => 0)),
+];
 
 /** Undefined if the run shows that no write is lost. Without the final reads, `durable` knows only earlier ones. */
 function doubtAboutWrites({ checks }: RecordedDrill): string | undefined {
   const failed = checks.find(({ name, verdict }) => verdict !== "holds" && checksOfData.includes(name));
   if (failed !== undefined) return `the check ${failed.name} is ${failed.verdict}`;
-  const untested = ["durable", "final-reads"].find((name) => !checks.some((it) => it.name === name && hasEvidence(it)));
+  const ofLosses = checks.some(({ name }) => name === "convergence") ? "convergence" : "durable";
+  const untested = [ofLosses, "final-reads"].find((name) => !checks.some((it) => it.name === name && hasEvidence(it)));
   return untested && `the check ${untested} was not tested`;
 }
 

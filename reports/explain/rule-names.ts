@@ -61,7 +61,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "unauthorized access": "allowed-without-right token-outlives-password",
   "a valid call was refused": "refused-with-right safe-request-refused failed-request",
   "a call was wrongly allowed or refused": "wrong-permission wrong-identity wrong-quota quota-ignored",
-  "members disagree": `replica-hash hashes-differ revision-differs state-differs users-differ logs-differ
+  "members disagree": `replica-hash replicas-differ hashes-differ revision-differs state-differs users-differ logs-differ
     committed-differs`,
   "a corruption alarm is wrong or missing": "corruption-alarm alarm-overdue corruption-missed",
   "split brain": "two-leaders",

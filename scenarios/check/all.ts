@@ -9,6 +9,7 @@ import { type CheckName, checkNames, isCheckName } from "../plan/checks.ts";
 import { byStoreCheck } from "../workload/index.ts";
 import { CheckContext, type CheckOptions, defaultCheckOptions } from "./context.ts";
 import { requireEvidence } from "./evidence.ts";
+import { checkConvergence } from "./guarantees/convergence.ts";
 import { checkCorruption } from "./guarantees/corruption.ts";
 import { checkDurable } from "./guarantees/durable.ts";
 import { checkLeases } from "./guarantees/leases.ts";
@@ -80,6 +81,11 @@ const definitions: { readonly [Name in CheckName]: CheckDefinition } = {
     meaning:
       "The CORRUPT alarm is raised for every member whose data changed and for no other, and no write is accepted after it.",
     run: checkCorruption,
+  },
+  convergence: {
+    meaning:
+      "All nodes end with the same value of a key, and no acknowledged write gives way to nothing or to a value that it had seen.",
+    run: ({ history }) => checkConvergence(history),
   },
   ...byStoreCheck((workload) => ({
     meaning: workload.texts.meaning,

@@ -2,9 +2,11 @@
  * Runs the checks of a plan on the history of its run. The simulator, the drill and `faultline check` all use this
  * function and this budget, so that a history has the same verdict everywhere.
  */
+import { compileHistory } from "../history/compile-history.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import type { Plan } from "../plan/plan.ts";
 import { withExpectedViolation } from "./expected-violation.ts";
+import { withMergeRemedy } from "./guarantees/convergence.ts";
 import { withLostWritesFirst } from "./guarantees/lost-writes.ts";
 import { checksOfPlan, checksOfSettings } from "./of-plan.ts";
 import type { CheckBudget, CheckResult } from "./verdict.ts";
@@ -21,7 +23,15 @@ export function checkRun(
   plan: Plan,
   budget: CheckBudget = runBudget,
 ): readonly CheckResult[] {
-  const results = checksOfPlan(plan).map((check) => check.check(history, budget));
+  // A store that orders its writes merges none.
+  const mayMerge = !plan.checks.includes("linearizable") && !plan.checks.includes("convergence");
+  const results = checksOfPlan(plan)
+    .map((check) => check.check(history, budget))
+    .map((it) =>
+      mayMerge && it.name === "durable" && it.verdict === "violated"
+        ? withMergeRemedy(it, compileHistory(history))
+        : it,
+    );
   return withExpectedViolation(withLostWritesFirst(results), plan.meant);
 }
 

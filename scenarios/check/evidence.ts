@@ -13,7 +13,7 @@ import { isUnimplemented } from "../history/call-errors.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import { crashesIn } from "../history/member-crashes.ts";
 import { answerWrote, type CompactHistory, type Op, unreported } from "../history/operations.ts";
-import type { CheckName } from "../plan/checks.ts";
+import { type CheckName, lossChecks } from "../plan/checks.ts";
 import { type AnyStoreWorkload, byStoreCheck, isStoreWrite, storeWorkloads, workloadOf } from "../workload/index.ts";
 import { type CheckResult, hasEvidence, lackingResult, noAnswerText, untestedResult } from "./verdict.ts";
 
@@ -27,6 +27,13 @@ interface Evidence {
   /** The errors of the calls that only this check needs. */
   readonly errorsIn?: (history: CompactHistory) => readonly string[];
 }
+
+const ofLastingWrites: Evidence = {
+  lack: "no key was read after its last acknowledged write",
+  attemptsIn: (history) =>
+    unanswered("puts", (op) => op.step.kind === "put")(history) ??
+    storeWorkloads.map((it) => unansweredOf(it, "writes")(history)).find((text) => text !== undefined),
+};
 
 const evidence: { readonly [Name in CheckName]: Evidence } = {
   linearizable: {
@@ -60,12 +67,8 @@ const evidence: { readonly [Name in CheckName]: Evidence } = {
     errorsIn: errorsOf((op) => op.step.source.op === "hashKv"),
     isIn: (_history, judged) => judged >= 2,
   },
-  durable: {
-    lack: "no key was read after its last acknowledged write",
-    attemptsIn: (history) =>
-      unanswered("puts", (op) => op.step.kind === "put")(history) ??
-      storeWorkloads.map((it) => unansweredOf(it, "writes")(history)).find((text) => text !== undefined),
-  },
+  durable: ofLastingWrites,
+  convergence: ofLastingWrites,
   progress: { lack: "the history has no phase after the healing" },
   locks: {
     lack: "clients saw the holder of a lock less than twice",
@@ -105,7 +108,7 @@ function requireCrash(result: CheckResult, history: CompactHistory): CheckResult
 export function withoutFiles(checks: readonly CheckResult[]): CheckResult[] {
   const lack = "no node has a file in its directory after a write; in start, make it the server's data directory";
   return checks.map((check) =>
-    check.name === "durable" && check.verdict === "holds" && hasEvidence(check)
+    lossChecks.includes(check.name) && check.verdict === "holds" && hasEvidence(check)
       ? lackingResult(check.name, lack)
       : check,
   );

@@ -14,6 +14,7 @@ import { checkSituations, situationsOf } from "../findings/situations.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { HistoryEvent, HistoryMeta } from "../history/history.ts";
 import { procedureEvent } from "../history/procedure.ts";
+import { lossChecks } from "../plan/checks.ts";
 import { type Fault, isRepair } from "../plan/faults.ts";
 import { machineVersionOf } from "../plan/machine-version.ts";
 import type { LeftOut, Plan } from "../plan/plan.ts";
@@ -213,7 +214,7 @@ export class Run {
       ? this.#driveOwn(ownLoad.drive(this, faults))
       : this.#drive({ plan: { ...plan, faults }, recorder: this.recorder, nowMs }, beside);
     this.#machines?.recordIdleFaults?.();
-    const isDurable = this.plan.checks.includes("durable");
+    const isDurable = this.plan.checks.some((name) => lossChecks.includes(name));
     this.#faultChecks = this.log.conclude({ history: this.recorder.history, signs: yield* signs(), isDurable });
     this.#phase = "afterPlan";
     const isHealthy = !outcome.interrupted && outcome.missing.length === 0;

@@ -7,7 +7,16 @@ import type { Evidence } from "./store-findings.ts";
 
 const checksOfState = [procedureEvent, "cluster-health"];
 const checksOfService = ["progress", "failover-limit"];
-const checksOfData = ["linearizable", "durable", "replicas", "serializable", "watch", "leases", "final-reads"];
+const checksOfData = [
+  "linearizable",
+  "durable",
+  "convergence",
+  "replicas",
+  "serializable",
+  "watch",
+  "leases",
+  "final-reads",
+];
 
 /** By rule: the checks that such a state violates too. */
 const explainedChecks = new Map([

@@ -8,6 +8,7 @@ import type { CheckResult, Violation } from "../check/verdict.ts";
 import { groupMap } from "../grouping.ts";
 import { returnText } from "../history/operation-text.ts";
 import { unreported } from "../history/operations.ts";
+import { lossChecks } from "../plan/checks.ts";
 import { conditions } from "../workload/conditions/conditions.ts";
 import { storeWorkloads } from "../workload/index.ts";
 import { type FailedRun, StoreOnset, type WatchCircumstance } from "./circumstances.ts";
@@ -57,7 +58,7 @@ export interface StoreFinding extends Evidence {
 
 export type CheckedRun = FailedRun & { readonly checks: readonly CheckResult[] };
 
-export const storeChecks = ["linearizable", "durable", "replicas"];
+export const storeChecks = ["linearizable", "durable", "convergence", "replicas"];
 const damageRules = [
   ...["revision-claimed-twice", "revision-without-author", "revision-before-start"],
   ...["lost-write", "replica-hash"],
@@ -76,8 +77,8 @@ const violationsOf = ({ checks }: CheckedRun, name: string): readonly Violation[
   checks.find((check) => check.name === name && check.verdict === "violated")?.violations ?? [];
 
 /** The first lost write of each episode. The results of earlier releases mark none. */
-function episodesOf(run: CheckedRun): readonly Violation[] {
-  const all = violationsOf(run, "durable").filter(({ rule }) => rule !== "unwritten-value");
+function episodesOf(run: CheckedRun, check = "durable"): readonly Violation[] {
+  const all = violationsOf(run, check).filter(({ rule }) => rule !== "unwritten-value" && rule !== "replicas-differ");
   const firsts = all.filter(({ losses }) => losses !== undefined);
   return firsts.length > 0 ? firsts : all.slice(0, 1);
 }
@@ -99,11 +100,13 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
   const circumstances = stale.map((violation) => ({ violation, ...ofLastCalls(ask, violation) }));
   // If reads are stale without a fault, then no fault is evidence for a mechanism.
   const needsFault = circumstances.every(followsFault);
-  const lost = episodesOf(run).map((violation) =>
-    own(
-      "durable",
-      violation,
-      ask((faults) => faults.ofLosses(violation)?.faults ?? []),
+  const lost = lossChecks.flatMap((check) =>
+    episodesOf(run, check).map((violation) =>
+      own(
+        check,
+        violation,
+        ask((faults) => faults.ofLosses(violation)?.faults ?? []),
+      ),
     ),
   );
   const answers = [
@@ -141,11 +144,24 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
   return [
     ...lost,
     ...reads,
+    ...violationsOf(run, "convergence")
+      .filter(({ rule }) => rule === "replicas-differ")
+      .slice(0, 1)
+      .map((violation) => own("convergence", violation, ofDifference(run, violation))),
     ...violationsOf(run, "replicas")
       .slice(0, 1)
       .map((violation) => own("replicas", violation, { circumstance: "" })),
     ...storeWorkloads.flatMap(({ name }) => findingsOfWorkload(run, name, ask)).map((it) => afterReads(run, it, reads)),
   ];
+}
+
+/** The reads come long after the harm, so only a restart separates the bugs of recovery from those of replication. */
+function ofDifference({ history }: CheckedRun, { calls }: Violation): Circumstances {
+  const members = history.flatMap((it) => (it.type === "call" && calls.includes(it.id) ? it.member : []));
+  const hasRestarted = history.some((it) => it.type === "life" && it.event === "ended" && members.includes(it.member));
+  return hasRestarted
+    ? { circumstance: "after a restart", faults: ["after a restart"] }
+    : { circumstance: "", faults: [] };
 }
 
 /** A disagreement without signs says less about a bug than a wrong answer of the same node. */

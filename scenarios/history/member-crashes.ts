@@ -11,6 +11,15 @@ export interface MemberCrash {
 
 const endingFaults: readonly string[] = ["kill", "killAll", "terminate", "shutDown"];
 
+/** Each end and each start of a member. Either of the two can be missing or late in a drill, so both count. */
+export const restartsIn = (history: CompactHistory): { readonly at: number; readonly member: string }[] =>
+  [
+    ...crashesIn(history).flatMap(({ at, members }) => members.map((member) => ({ at, member }))),
+    ...history.clusterEvents.flatMap(({ at, event }) =>
+      event.type === "life" && event.event === "started" ? { at, member: event.member } : [],
+    ),
+  ].sort((a, b) => a.at - b.at);
+
 /** A crash can occur twice, as the end of a process and as the fault that caused it. */
 export const crashesIn = ({ clusterEvents }: CompactHistory): MemberCrash[] =>
   clusterEvents.flatMap(({ at, event }) => {

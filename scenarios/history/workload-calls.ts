@@ -3,6 +3,7 @@
  */
 import { isOfWorkload } from "../workload/index.ts";
 import type { Call, Calls, Tagged, Workload } from "../workload/workload.ts";
+import { restartsIn } from "./member-crashes.ts";
 import { opText } from "./operation-text.ts";
 import { type CompactHistory, finalPositionOf, type Op } from "./operations.ts";
 
@@ -14,4 +15,5 @@ export const callsOf = <Request extends Tagged, Answer extends Tagged>(
 ): Calls<Request, Answer> => ({
   calls: history.ops.map(callOf).filter((call) => isOfWorkload(workload, call)),
   finalAt: finalPositionOf(history),
+  restarts: restartsIn(history),
 });

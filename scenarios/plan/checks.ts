@@ -4,7 +4,9 @@
 import { type StoreCheck, storeWorkloads } from "../workload/index.ts";
 
 const standard = ["linearizable", "watch", "leases", "serializable", "replicas", "durable", "progress"] as const;
-const names = [...standard, "locks", "rights", "retention", "corruption"] as const;
+/** The checks that apply to etcd's API. */
+export const etcdChecks = [...standard, "locks", "rights", "retention", "corruption"] as const;
+const names = [...etcdChecks, "convergence"] as const;
 
 /** A workload of store files adds a check with its own name. */
 export type CheckName = (typeof names)[number] | StoreCheck;
@@ -13,6 +15,9 @@ export type CheckName = (typeof names)[number] | StoreCheck;
 export const checkNames: readonly string[] = [...names, ...storeWorkloads.map(({ name }) => name)];
 
 export const isCheckName = (name: string): name is CheckName => checkNames.includes(name);
+
+/** The checks that report lost writes. */
+export const lossChecks: readonly string[] = ["durable", "convergence"] satisfies CheckName[];
 
 /** The checks of every scenario, unless it explains why one does not apply. */
 export const standardChecks: readonly string[] = standard;

@@ -62,6 +62,7 @@ const rangeOptions: Fields = {
   limit: wholeNumber({ min: 0, max: 1_000_000_000 }),
   serializable: trueOrFalse,
   monotonic: trueOrFalse,
+  merges: trueOrFalse,
   keysOnly: trueOrFalse,
   countOnly: trueOrFalse,
   sortOrder: oneOfTexts(["ascend", "descend"]),

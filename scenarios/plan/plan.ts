@@ -52,7 +52,7 @@ export interface PlannedTxn {
   readonly failure: readonly PlannedKvOperation[];
 }
 /** Reads at the newest revision that this client saw minus `revisionBack`. */
-export interface PlannedPastRange extends Omit<RangeOperation, "revision" | "monotonic"> {
+export interface PlannedPastRange extends Omit<RangeOperation, "revision" | "monotonic" | "merges"> {
   readonly revisionBack: number;
 }
 /** Compacts at the newest revision that this client saw minus `revisionBack`. */

@@ -30,7 +30,7 @@ import {
   workloads,
   workloadsOf,
 } from "../workload/index.ts";
-import type { Offer, Probes } from "../workload/workload.ts";
+import { lastingPromiseOf, lastingPromises, type Offer, type Probes } from "../workload/workload.ts";
 import { contractFields, contractOf, contractProblemOf, excepts } from "./contract.ts";
 import { type Settings, textsOfSettings, type VariedSettings } from "./settings.ts";
 import type { ReleasedSwitches, Store, StoreNode } from "./store.ts";
@@ -39,7 +39,7 @@ const storeFunctions = [
   ...(["prepare", "initialize", "start", "close", "setUp", "isReady", "isLeader", "restore", "isNotDone"] as const),
   ...workloadMethods,
 ];
-export const storePromises = [...workloads.flatMap(({ promises }) => promises), "durable", "raft"];
+export const storePromises = [...workloads.flatMap(({ promises }) => promises), ...lastingPromises, "raft"];
 
 /** The data of a store, and the names of its optional functions. */
 export interface StoreFacts
@@ -47,6 +47,7 @@ export interface StoreFacts
       Store,
       "nodes" | "connect" | "operations" | "invariants" | keyof ReleasedSwitches | (typeof storeFunctions)[number]
     >,
+    Pick<Offer, "hasEdits">,
     Pick<Baseline, "withoutFailover" | "withoutDeletes" | "itemBytesMax" | "refusedValue" | "writesAtEachNode"> {
   /** Of all groups together. */
   readonly nodes: number;
@@ -179,7 +180,8 @@ function faultProblemOf(store: StoreFacts): string | undefined {
   if (positionsByGroup(store).some(({ length }) => length < 3)) {
     return `store.survivesDamage: only a minority is damaged, so it needs three nodes${store.groups ? " in each group" : ""}`;
   }
-  if (!promises.includes("durable")) return 'store.survivesDamage: no check would show a loss; also promise "durable"';
+  if (!lastingPromiseOf({ promises }))
+    return 'store.survivesDamage: no check would show a loss; also promise "durable"';
   return excepts(store, "kill")
     ? 'store.survivesDamage: a node is killed for its damage; remove "kill" from except'
     : undefined;
@@ -188,8 +190,11 @@ function faultProblemOf(store: StoreFacts): string | undefined {
 function workloadProblemOf(store: StoreFacts): string | undefined {
   const offered = workloadsOf(store);
   const lasting = offered.filter(({ finalWritesOf }) => finalWritesOf !== undefined);
-  if (offered.length > 0 && lasting.length === 0 && store.promises.includes("durable")) {
-    return `store.promises: "durable" does not apply to ${offered[0]?.needs}, whose own check shows a loss; remove it`;
+  const promised = lastingPromiseOf(store);
+  if (offered.length > 0 && lasting.length === 0 && promised !== undefined) {
+    if (store.hasEdits)
+      return `store.promises: "${promised}" is about keys and lists, and afterHealing compares the edits; add write and read, or remove it`;
+    return `store.promises: "${promised}" does not apply to ${offered[0]?.needs}, whose own check shows a loss; remove it`;
   }
   const problems = workloads.map((workload) => {
     const own = workload.problemOf?.(store, lasting.length === 1);

@@ -16,6 +16,7 @@ import {
 import type { Pace } from "../plan/profile.ts";
 import { someOf } from "../random-values.ts";
 import {
+  type AnyStoreWorkload,
   isOffered,
   isOfStore,
   type StoreRequest,
@@ -25,6 +26,7 @@ import {
 } from "../workload/index.ts";
 import { largeBytesMax, largeName, sizeOfValue } from "../workload/large-values.ts";
 import { readOf, registers } from "../workload/registers/registers.ts";
+import { merges } from "../workload/workload.ts";
 import { canDelete, largeItemsOf, valueBytesMaxOf } from "./data-limits.ts";
 import type { StoreFacts } from "./facts.ts";
 import { callsPerSecond, compareAndSet, storeLoad } from "./search/store-load.ts";
@@ -54,6 +56,7 @@ export function loadOnStore(
   const promised = [
     ...workloadsOf(store).flatMap((it) => it.checksOf(store)),
     ...store.promises.filter((it) => it === "durable"),
+    ...(merges(store) ? ["convergence"] : []),
   ];
   return {
     checks: [...checkNames.filter((name) => promised.includes(name)), ...(canWrite(store) ? ["progress"] : [])],
@@ -89,8 +92,10 @@ const callsPerStoreCall = 4;
 
 /** The calls of other workloads take the place of calls of keys, so every load and every topic of a search tests them. */
 function storeRequestsOf({ clients, checks }: Plan, store: StoreFacts, random: Random): Map<PlannedCall, StoreRequest> {
-  const offered = storeWorkloads.filter((it) => isOffered(it, store) && !(it.onlyObserves && canWrite(store)));
-  const planners = offered.map((it) => it.plannerOf(store, random));
+  const isIdle = ({ onlyObserves }: AnyStoreWorkload): boolean => onlyObserves === true && canWrite(store);
+  // Only observations during the run show that edits have an effect. They take the place of reads.
+  const offered = storeWorkloads.filter((it) => isOffered(it, store) && (!isIdle(it) || store.hasEdits));
+  const planners = offered.map((it) => ({ requestOf: it.plannerOf(store, random), onlyReads: isIdle(it) }));
   // A plan with such a check is already fitted.
   const isFitted = offered.some(({ name }) => checks.includes(name));
   const hasKeys = isOffered(registers, store);
@@ -101,8 +106,9 @@ function storeRequestsOf({ clients, checks }: Plan, store: StoreFacts, random: R
     if (isOfStore(operation)) requests.set(call, storeWorkloadOf(operation).promised?.(operation, store) ?? operation);
     else if (!hasKeys || (!isFitted && id % callsPerStoreCall === 0)) {
       const large = operation.op === "put" ? largeItemOf(id, sizeOfValue(operation.value)) : undefined;
-      for (const planner of someOf(random, planners, 1))
-        requests.set(call, planner({ id, isRead: operation.op === "range", large }));
+      const isRead = operation.op === "range";
+      const fitting = planners.filter(({ onlyReads }) => isRead || !onlyReads);
+      for (const { requestOf } of someOf(random, fitting, 1)) requests.set(call, requestOf({ id, isRead, large }));
     }
   }
   return requests;
@@ -131,7 +137,7 @@ function isStoreCall(operation: PlannedOperation): boolean {
   if (isOfStore(operation)) return true;
   const hasOnly = (...fields: string[]) =>
     Object.keys(operation).every((field) => ["op", "key", ...fields].includes(field));
-  if (operation.op === "range") return hasOnly("serializable", "monotonic");
+  if (operation.op === "range") return hasOnly("serializable", "monotonic", "merges");
   if (operation.op === "put") return hasOnly("value", "prevKv");
   if (operation.op === "deleteRange") return hasOnly();
   const put = operation.op === "txn" ? operation.success[0] : undefined;

@@ -223,7 +223,7 @@ export class StoreServer implements Server {
     const remedy =
       isBeyondException && violation.endedAtMs !== undefined
         ? `the field except in ${this.#world.file.name} does not cover this end; it never allows a runtime error, or exits that go on after the faults`
-        : legalIf && `if ${legalIf}, write except: { "${name}": "the reason" } in ${file}`;
+        : (violation.remedy ?? (legalIf && `if ${legalIf}, write except: { "${name}": "the reason" } in ${file}`));
     return { ...violation, ...(limitRemedy && { limitRemedy }), ...(remedy && { remedy }) };
   }
 

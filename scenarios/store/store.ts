@@ -84,7 +84,7 @@ export interface Store<Port extends string = string, Client = unknown, State = u
   /** A name for each port of a node. Clients use the first. */
   readonly ports: readonly [Port, ...Port[]];
   /** The guarantees that the drill checks. It always checks progress after healing, and that nodes stay up. */
-  readonly promises: readonly (WorkloadPromise | "durable" | "raft")[];
+  readonly promises: readonly (WorkloadPromise | "durable" | "causal-convergence" | "raft")[];
   /**
    * Each gets the states that the nodes give to `globalThis.faultline?.observe`, after each callback of a node. The
    * simulator evaluates the file once for each run, so a variable of the file can remember earlier states.

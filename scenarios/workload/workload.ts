@@ -16,7 +16,19 @@ export interface Tagged {
 export interface Offer {
   readonly has: readonly string[];
   readonly promises: readonly string[];
+  /** Its model checks no output, so only its conditions judge what the calls of the model have done. */
+  readonly hasEdits?: boolean;
 }
+
+/** The promises that no acknowledged write is lost. They differ only in the order of the writes of a key. */
+export const lastingPromises = ["durable", "causal-convergence"] as const;
+
+/** Returns the first of these that the store has. */
+export const lastingPromiseOf = ({ promises }: Pick<Offer, "promises">) =>
+  lastingPromises.find((promise) => promises.includes(promise));
+
+/** Whether either of two concurrent writes of a key may win. */
+export const merges = ({ promises }: Pick<Offer, "promises">): boolean => promises.includes("causal-convergence");
 
 export interface Call<Request = Tagged, Answer = Tagged> {
   readonly id: number;
@@ -39,6 +51,8 @@ export interface Calls<Request, Answer> {
   readonly calls: readonly Call<Request, Answer>[];
   /** The position at which the final reads begin. */
   readonly finalAt: number;
+  /** The positions at which a member has ended or started, in order. Absent: there are none. */
+  readonly restarts?: readonly { readonly at: number; readonly member: string }[];
 }
 
 /** A transaction of a cycle, and why it must precede the next one. */
@@ -200,7 +214,7 @@ export interface Workload<Request extends Tagged, Answer extends Tagged, Method 
   rewritesOf(request: Request, store: Offer): readonly Rewrite<Method>[];
   /** The calls that follow all final reads. They need no node. */
   closingOf?(history: Calls<Request, Answer>): readonly Request[];
-  /** Absent: the promise "durable" does not apply to it. */
+  /** Absent: the `lastingPromises` do not apply to it. */
   finalWritesOf?(history: Calls<Request, Answer>): FinalWrites;
   /** Returns a problem if a run without faults does not show the effect of each function. No check could then fail. */
   missingEffectOf?(history: Calls<Request, Answer>, store: Offer): string | undefined;
@@ -250,7 +264,7 @@ export interface StoreWorkload<Request extends Tagged, Answer extends Tagged, Me
   /** For shrinking: the keys of a request that has several, and the requests that are one step simpler. */
   keysOf?(request: Request): readonly string[];
   simplerOf?(request: Request): readonly Request[];
-  /** It never writes, so it gets slots only if the store has no other workload. */
+  /** It never writes, so it gets slots only if the store has edits, or no other workload. */
   readonly onlyObserves?: true;
   writes(item: Request | Answer): boolean;
   requestText(request: Request): string;

@@ -25,7 +25,7 @@ import { type Damage, type Subject, stalls } from "./damage/subject.ts";
 import { watch } from "./damage/watch-damages.ts";
 import * as own from "./damage/workload-runs.ts";
 
-const coreDamages: { readonly [Name in Exclude<CheckName, StoreCheck>]: readonly Damage[] } = {
+const coreDamages: { readonly [Name in Exclude<CheckName, StoreCheck | "convergence">]: readonly Damage[] } = {
   linearizable: keys.linearizable,
   watch,
   leases,
@@ -55,6 +55,7 @@ const keyDamages: readonly StoreRow[] = [
   { without: "linearizable-reads", check: "serializable", damages: store.staleReads },
   { promise: "monotonic-reads", check: "serializable", damages: store.monotonicReads },
   { promise: "durable", check: "durable", damages: store.durable },
+  { promise: "causal-convergence", check: "convergence", damages: store.convergence },
   { check: "progress", damages: stalls },
 ];
 
@@ -125,6 +126,7 @@ const stores = [
       const run = (seed: number) => storeRun(seed, !promises.includes("linearizable-reads"));
       return { kind: "keys", promises, all: keyDamages, run };
     }),
+  { kind: "keys", promises: ["causal-convergence"], all: keyDamages, run: (seed: number) => storeRun(seed, true) },
   { kind: "keys", promises: ["monotonic-reads"], all: keyDamages.filter(({ promise }) => promise), run: monotonicRun },
   ...subsetsOf(listWorkload.promises).map((set) => {
     const promises: StorePromise[] = [...set, "durable"];

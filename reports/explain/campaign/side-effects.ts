@@ -2,8 +2,10 @@
  * Finds the failures that are probably side effects of another. One bug can lose a write and also stall a node, and their
  * traits have nothing in common. A campaign still shows the link, because both occur in the same runs.
  */
+
 import { storeChecks } from "../../../scenarios/findings/store-findings.ts";
 import { compareText } from "../../../scenarios/history/operations.ts";
+import { lossChecks } from "../../../scenarios/plan/checks.ts";
 import type { RunCause } from "../../../scenarios/run.ts";
 import { conditions } from "../../../scenarios/workload/conditions/conditions.ts";
 
@@ -42,7 +44,7 @@ export function originsOfSideEffects(groups: readonly Group[]): Map<string, stri
 /** Crashes, losses and busy loops are specific. A halt is specific if it has a logged error or a blocked function. */
 function gradeOf({ causes }: Group): Grade {
   const isSpecific = ({ traits, mechanism, check }: RunCause): boolean =>
-    traits?.family === undefined || mechanism !== undefined || check === "durable" || check === "idle";
+    traits?.family === undefined || mechanism !== undefined || lossChecks.includes(check) || check === "idle";
   if (causes.some(isSpecific)) return "specific";
   if (causes.some(isOfData)) return "wrongRead";
   return causes.every(({ check }) => check === conditions.name) ? "disagreement" : "plainHalt";

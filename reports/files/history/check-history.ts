@@ -193,7 +193,10 @@ function resultsOf({ name, contents, format, plan }: History, options: CheckOpti
   const isOfCore = contents.events.some((event) => event.type === "meta" && simulatesOwnCore(event));
   if (plan !== undefined) return (isOfCore ? checkRunOfCore : checkRun)(contents.events, plan, budget);
   const used = new Set(contents.events.map((event) => event.type === "call" && workloadOf(event.operation)));
-  const own = checkNames.filter((check) => storeWorkloads.every((it) => it.name !== check || used.has(it)));
+  const merges = contents.events.some((it) => it.type === "call" && it.operation.op === "range" && it.operation.merges);
+  const own = checkNames
+    .filter((check) => storeWorkloads.every((it) => it.name !== check || used.has(it)))
+    .filter((check) => check !== (merges ? "durable" : "convergence"));
   const names = format === "faultline" ? own : ["linearizable", "watch"];
   return withLostWritesFirst((checksByNames(names) ?? []).map((one) => one.check(contents.events, budget)));
 }

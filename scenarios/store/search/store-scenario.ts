@@ -11,11 +11,13 @@ import type { WorldProfile } from "../../plan/profile.ts";
 import { openingMs } from "../../plan/rounds.ts";
 import type { Scenario, Variant, Workload } from "../../plan/scenario.ts";
 import { oneOf, withProbability } from "../../random-values.ts";
+import { merges } from "../../workload/workload.ts";
 import { excepts } from "../contract.ts";
 import { largestValueBytesOf } from "../data-limits.ts";
 import type { StoreFacts } from "../facts.ts";
 import { contention } from "./contention.ts";
 import { eachFault } from "./each-fault.ts";
+import { handovers } from "./handovers.ts";
 import { longOutages } from "./long-outages.ts";
 import type { Choice } from "./parts.ts";
 import { eachPattern } from "./patterns.ts";
@@ -202,6 +204,7 @@ const workloadOf =
     // If reads may be stale, only a comparison shows the order of writes, and few of those in a round succeed.
     const needsOrder = store.has.includes("compareAndSet") && !store.promises.includes("linearizable-reads");
     const ordered = needsOrder ? [{ fromMs: 0, calls: 4, sources: [ownUpdates(1)] }] : [];
-    const clients = clientsOf([opening, ...volleys, probes, probes, ...ordered], [], shape, context);
+    const merged = merges(store) ? handovers(context, failoverMsOf(store)) : [];
+    const clients = clientsOf([opening, ...volleys, probes, probes, ...ordered, ...merged], [], shape, context);
     return { clients: [...clients, ...(hasContention ? contention(store)(clients, context, shape) : [])], watches: [] };
   };

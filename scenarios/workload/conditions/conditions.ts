@@ -6,7 +6,7 @@
 import { counted } from "../../../core/text.ts";
 import { groupMap } from "../../grouping.ts";
 import { someOf } from "../../random-values.ts";
-import { aFunction, name, namedOf, objectOf, wholeNumber } from "../../shape.ts";
+import { aFunction, name, namedOf, objectOf, trueOrFalse, wholeNumber } from "../../shape.ts";
 import { anyJson, differenceText, jsonOf, jsonText, shownJson } from "../json.ts";
 import type { Anomaly, Awaitable, Calls, Judgement, Offer, StoreWorkload } from "../workload.ts";
 
@@ -20,6 +20,7 @@ export interface ConditionFile<Client, Node, Nodes> {
 
 type ConditionOffer = Offer & {
   readonly conditions?: readonly string[];
+  readonly nodes?: number;
 };
 
 export interface ConditionRequest {
@@ -27,6 +28,8 @@ export interface ConditionRequest {
   readonly condition: string;
   /** Tells the series of final reads apart. Each must end in agreement, because a restart between two can cure a node. */
   readonly series?: number;
+  /** The store has edits. They may leave an empty text or a sum of 0, so only false and null deny the condition. */
+  readonly ofEdits?: true;
 }
 export interface ConditionAnswer {
   readonly op: "observe";
@@ -50,16 +53,21 @@ export const conditions = {
             own[condition]?.(client, node, nodes),
           conditions: Object.keys(own),
         },
+  problemOf: ({ hasEdits, nodes }: ConditionOffer) =>
+    hasEdits && nodes === 1
+      ? "store.model.calls: no call has allows, and one node always agrees with itself, so no check could fail; add nodes, or give one call allows"
+      : undefined,
   checksOf: () => ["conditions"],
 
   requestShapes: {
-    observe: objectOf({ op: name, condition: name }, { series: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }) }),
+    observe: objectOf(
+      { op: name, condition: name },
+      { series: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }), ofEdits: trueOrFalse },
+    ),
   },
   answerShapes: { observe: objectOf({ op: name, value: anyJson }) },
-  plannerOf: (store: ConditionOffer, random) => () => ({
-    op: "observe",
-    condition: someOf(random, store.conditions ?? [], 1)[0] ?? "",
-  }),
+  plannerOf: (store: ConditionOffer, random) => () =>
+    observationOf(someOf(random, store.conditions ?? [], 1)[0] ?? "", store),
   misfitOf: ({ condition }, store: ConditionOffer) =>
     store.conditions?.includes(condition) ? undefined : `afterHealing has no condition "${condition}"`,
   invocationOf: ({ condition }) => ({
@@ -77,14 +85,16 @@ export const conditions = {
     (store.conditions ?? []).map((condition) => {
       /** The first answer of the current round. */
       let expected: string | undefined;
+      const request = { ...observationOf(condition, store), series: calls.length };
       const awaited = ({ value }: ConditionAnswer) => {
         expected ??= jsonText(value);
-        if (value && jsonText(value) === expected) return undefined;
+        if (!denies(request, value) && jsonText(value) === expected) return undefined;
         expected = undefined;
         return "agreement" as const;
       };
-      return { request: { op: "observe", condition, series: calls.length }, awaited, isOfEachNode: true };
+      return { request, awaited, isOfEachNode: true };
     }),
+  missingEffectOf: (history, { hasEdits }) => (hasEdits && !showsChange(history) ? withoutChange : undefined),
   check: checkConditions,
 
   writes: () => false,
@@ -99,6 +109,26 @@ export const conditions = {
   },
   harms: { "condition-false": "a condition does not hold after healing", "nodes-disagree": "members disagree" },
 } as const satisfies StoreWorkload<ConditionRequest, ConditionAnswer, keyof typeof conditionFunctions>;
+
+const observationOf = (condition: string, { hasEdits }: Offer): ConditionRequest => ({
+  op: "observe",
+  condition,
+  ...(hasEdits && { ofEdits: true }),
+});
+
+const denies = ({ ofEdits }: ConditionRequest, value: unknown): boolean =>
+  ofEdits ? value === false || value === null : !value;
+
+const withoutChange =
+  "in the run without faults no edit changed what afterHealing returns, so the replicas could not differ; correct model.calls, or let a condition return the content that they edit";
+
+/** Whether a node has returned two different contents for one condition. */
+function showsChange({ calls }: Calls<ConditionRequest, ConditionAnswer>): boolean {
+  const contents = calls.filter(({ request, answer }) => answer !== undefined && !denies(request, answer.value));
+  return [...groupMap(contents, ({ member, request }) => `${member} ${request.condition}`).values()].some(
+    (answers) => new Set(answers.map(({ answer }) => jsonText(answer?.value))).size > 1,
+  );
+}
 
 function observedOf(result: unknown): unknown {
   if (result === undefined)
@@ -127,7 +157,7 @@ function compareAnswers(calls: Calls<ConditionRequest, ConditionAnswer>["calls"]
     const answers = [...lastByMember.values()];
     const [first] = answers;
     const condition = first?.call.request.condition ?? "";
-    const denied = answers.find(({ value }) => !value);
+    const denied = answers.find(({ call, value }) => denies(call.request, value));
     const other = answers.find(({ value }) => jsonText(value) !== jsonText(first?.value));
     if (denied !== undefined || answers.length > 1 || first?.value === true) judged++;
     const shown = denied ? [denied] : first && other ? [first, other] : [];

@@ -5,7 +5,7 @@
 import { listOf, name, objectOf, oneOfTexts, text, trueOrFalse, wholeNumber } from "../../shape.ts";
 import { namedValue, wholeValue } from "../large-values.ts";
 import { itemsText } from "../texts.ts";
-import { type Awaitable, notFalse, type Offer, type StoreWorkload, wayOf } from "../workload.ts";
+import { type Awaitable, lastingPromiseOf, notFalse, type Offer, type StoreWorkload, wayOf } from "../workload.ts";
 import {
   acknowledgedWithout,
   itemsOf,
@@ -102,7 +102,7 @@ export const lists = {
   },
 
   finalReadsOf(history, store) {
-    const catchesUp = store.promises.includes("durable");
+    const catchesUp = lastingPromiseOf(store) !== undefined;
     return [...listCallsOf(history)].map(([list, calls]) => ({
       request: readOf(list, store),
       isFresh: store.promises.includes("fresh-lists"),

@@ -4,6 +4,8 @@
  *
  * The model is code, which only the file's process has. So a run ends with one call of `checkModel` for each key. Its
  * answer is part of the history, and the check then needs no file.
+ *
+ * The calls of a model without `allows` are edits. Nothing checks their outputs, and `afterHealing` compares the replicas.
  */
 
 import { counted } from "../../../core/text.ts";
@@ -12,21 +14,27 @@ import { anyJson, cutJson, differenceText, jsonOf, shownJson } from "../json.ts"
 import { quoteText } from "../texts.ts";
 import type { Anomaly, Awaitable, Call, Calls, Judgement, Offer, StoreWorkload } from "../workload.ts";
 import { wayOf } from "../workload.ts";
-import { type CallFacts, callPlanner } from "./planner.ts";
+import { type CallFacts, callPlanner, editPlanner } from "./planner.ts";
 import { keepsOrder, type ModelCall, type ModelVerdict, type Rule, searchOrder } from "./search.ts";
 
 interface CallOfModel<Client, State> extends Rule<State> {
   /** Makes the call, and returns its output as JSON. Each key is an object of its own, which begins in the initial state. */
   run(client: Client, key: string, input: unknown): Awaitable<unknown>;
-  /** Each call gets one of these. Absent: a call with `step` gets a number that no other has, and a read gets null. */
+  /**
+   * Each call gets one of these. Absent: a call with `step` gets a number that no other has, and a read gets null. An edit
+   * gets a random integer below one million.
+   */
   readonly inputs?: readonly unknown[];
 }
 
 export interface ModelFile<Client, State> {
-  /** Calls of your own, whose outputs must fit one order that respects real time. */
+  /**
+   * Calls of your own, whose outputs must fit one order that respects real time. Calls that have only `run` are edits of
+   * replicas, which `afterHealing` must compare.
+   */
   readonly model?: {
-    /** States are JSON. */
-    readonly initial: State;
+    /** States are JSON. Edits need none. */
+    readonly initial?: State;
     readonly calls: { readonly [name: string]: CallOfModel<Client, NoInfer<State>> };
     /** True: the store has only one such object, so the calls ignore their key. */
     readonly single?: boolean;
@@ -46,6 +54,8 @@ export type ModelRequest =
       readonly key: string;
       readonly input: unknown;
       readonly writes: boolean;
+      /** The model checks no output. */
+      readonly unchecked?: true;
     }
   | { readonly op: "checkModel"; readonly key: string; readonly calls: readonly ModelCall[] };
 export type ModelAnswer =
@@ -70,38 +80,43 @@ export const model = {
   fields: {
     model: objectOf(
       {
-        initial: anyJson,
         calls: namedOf(objectOf({ run: aFunction }, { step: aFunction, allows: aFunction, inputs: listOf(anyJson) })),
       },
-      { single: trueOrFalse },
+      { initial: anyJson, single: trueOrFalse },
     ),
   },
-  expand({ model: own }: ModelFile<unknown, unknown>) {
+  expand({ model: own, afterHealing }: ModelFile<unknown, unknown> & { readonly afterHealing?: object }) {
     if (own === undefined) return {};
     const calls = Object.entries(own.calls);
     const empty = calls.find(([, { inputs }]) => inputs?.length === 0);
     if (empty) throw new Error(`store.model.calls.${empty[0]}.inputs: it is empty; add an input, or remove it`);
-    if (calls.every(([, { step }]) => !step))
+    const [hasSteps, hasEdits] = [calls.some(([, { step }]) => step), calls.every(([, { allows }]) => !allows)];
+    if (!hasSteps && (!hasEdits || calls.length === 0))
       throw new Error("store.model.calls: no call changes the state; give one a step");
-    if (calls.every(([, { allows }]) => !allows))
-      throw new Error("store.model.calls: every output is right, so no check could fail; give one call allows");
+    if (hasEdits && afterHealing === undefined)
+      throw new Error(
+        "store.model.calls: every output is right, so no check could fail; give one call allows, or compare the replicas in afterHealing",
+      );
+    if (!hasEdits && !("initial" in own)) throw new Error("store.model.initial: is missing; add the first state");
     return {
       model: (client: unknown, call: string, key: string, input: unknown) =>
         own.calls[call]?.run(client, key, jsonOf(input)),
       checkModel: (all: readonly ModelCall[]) => searchOrder(own.initial, own.calls, all),
       modelCalls: calls.map(([call, { step, inputs }]) => ({
         name: call,
-        writes: step !== undefined,
+        writes: step !== undefined || !hasSteps,
         ...(inputs && { inputs: inputs.map(jsonOf) }),
-        ...(keepsOrder(own.initial, own.calls, call, inputs?.map(jsonOf)) && { keepsOrder: true }),
+        ...(!hasEdits && keepsOrder(own.initial, own.calls, call, inputs?.map(jsonOf)) && { keepsOrder: true }),
       })),
-      hasSingleModel: own.single === true,
+      // Only the search for an order needs all calls of an object in the history, and so forbids probes.
+      hasSingleModel: own.single === true && !hasEdits,
+      ...(hasEdits && { hasEdits }),
     };
   },
-  checksOf: () => ["model"],
+  checksOf: ({ hasEdits }) => (hasEdits ? [] : ["model"]),
 
   requestShapes: {
-    invoke: objectOf({ op, name, key: name, input: anyJson, writes: trueOrFalse }),
+    invoke: objectOf({ op, name, key: name, input: anyJson, writes: trueOrFalse }, { unchecked: trueOrFalse }),
     checkModel: objectOf({
       op,
       key: name,
@@ -116,10 +131,14 @@ export const model = {
       unknown: objectOf({ op, verdict: name }),
     }),
   },
-  plannerOf({ modelCalls = [], hasSingleModel }: ModelOffer, random) {
-    const callOf = callPlanner(modelCalls, hasSingleModel === true, random);
-    return (slot) => ({ op: "invoke", ...callOf(slot) });
+  plannerOf(store: ModelOffer, random) {
+    const { modelCalls = [], hasSingleModel, hasEdits } = store;
+    const callOf = hasEdits
+      ? editPlanner(modelCalls, random)
+      : callPlanner(modelCalls, hasSingleModel === true, random);
+    return (slot) => promised({ op: "invoke", ...callOf(slot) }, store);
   },
+  promised,
   misfitOf: (request, { modelCalls = [] }: ModelOffer) =>
     request.op === "invoke" && modelCalls.every((call) => call.name !== request.name)
       ? `the model has no call "${request.name}"`
@@ -177,15 +196,15 @@ export const model = {
         })),
     ),
   closingOf: (history) => [...byKey(history)].map(([key, calls]) => ({ op: "checkModel", key, calls })),
-  missingEffectOf(history, { modelCalls = [] }: ModelOffer) {
+  missingEffectOf(history, { modelCalls = [], hasEdits }: ModelOffer) {
     const answered = new Set(
       history.calls.flatMap(({ request, answer }) => (answer && request.op === "invoke" ? request.name : [])),
     );
     const unanswered = modelCalls.find((call) => !answered.has(call.name));
     if (unanswered) return `in the run without faults model.calls.${unanswered.name} never returned; correct its run`;
-    return checkModel(history).judged > 0
+    return hasEdits || checkModel(history).judged > 0
       ? undefined
-      : "in the run without faults the model allowed each output in every state, so no check could fail; make allows depend on the state, and step change it";
+      : "in the run without faults the model allowed each output in every state, so no check could fail; make allows depend on the state, and step change it. To demand only that replicas converge, remove allows, and compare them in afterHealing";
   },
   check: checkModel,
 
@@ -205,11 +224,18 @@ export const model = {
   harms: { "model-rejects": "an output contradicts the model" },
 } as const satisfies StoreWorkload<ModelRequest, ModelAnswer, keyof typeof modelFunctions>;
 
-/** The calls that may have had an effect or have an output. */
+function promised(request: ModelRequest, { hasEdits }: Offer): ModelRequest {
+  if (request.op !== "invoke") return request;
+  const { unchecked: _, ...call } = request;
+  return hasEdits ? { ...call, unchecked: true } : call;
+}
+
+/** The checked calls that may have had an effect or have an output. */
 function byKey({ calls }: ModelHistory): Map<string, ModelCall[]> {
   const keys = new Map<string, ModelCall[]>();
   for (const { id, request, answer, outcome, call, ret } of calls) {
-    if (request.op !== "invoke" || outcome === "failed" || (outcome === "unknown" && !request.writes)) continue;
+    if (request.op !== "invoke" || request.unchecked) continue;
+    if (outcome === "failed" || (outcome === "unknown" && !request.writes)) continue;
     const ofKey = keys.get(request.key) ?? [];
     keys.set(request.key, ofKey);
     ofKey.push({

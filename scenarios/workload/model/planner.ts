@@ -42,6 +42,22 @@ export function callPlanner(calls: readonly CallFacts[], isSingle: boolean, rand
   };
 }
 
+const editInputs = 1_000_000;
+
+/** Returns the edits of one plan. The plan has their random inputs, so shrinking and drills repeat them. */
+export const editPlanner =
+  (calls: readonly CallFacts[], random: Random) =>
+  ({ isRead }: Slot) => {
+    const [call] = someOf(
+      random,
+      preferring(calls, ({ writes }) => writes !== isRead),
+      1,
+    );
+    assert(call !== undefined, "a model has a call");
+    const [input = call.writes ? random.below(editInputs) : null] = someOf(random, call.inputs ?? [], 1);
+    return { name: call.name, key: "m0", input, writes: call.writes };
+  };
+
 const preferring = (calls: readonly CallFacts[], isPreferred: (call: CallFacts) => boolean): readonly CallFacts[] =>
   calls.some(isPreferred) ? calls.filter(isPreferred) : calls;
 

@@ -54,7 +54,8 @@ export function checkRecorded(
       );
     }
     const writes = model.calls[request.name]?.step !== undefined;
-    return [{ ...call, request: { ...request, writes, key: model.single ? "" : request.key } }];
+    const { unchecked: _, ...checked } = request;
+    return [{ ...call, request: { ...checked, writes, key: model.single ? "" : request.key } }];
   });
   const limits = { steps: steps / stepCost, bytes: searchBytesMax };
   const verdicts = searchKeys(model.initial, model.calls, workload.closingOf({ ...history, calls }), limits);

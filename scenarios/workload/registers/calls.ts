@@ -25,6 +25,8 @@ export interface RangeOperation {
   readonly serializable?: boolean;
   /** A store promises that this read shows no older value than the earlier reads of its connection. */
   readonly monotonic?: boolean;
+  /** A store promises "causal-convergence" for the key. */
+  readonly merges?: boolean;
   readonly keysOnly?: boolean;
   readonly countOnly?: boolean;
   readonly sortOrder?: "ascend" | "descend";

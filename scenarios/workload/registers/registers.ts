@@ -4,7 +4,15 @@
  */
 import { describeValue } from "../../shape.ts";
 import { namedValue, wholeValue } from "../large-values.ts";
-import { type Awaitable, notFalse, type Offer, type Refusal, type Workload } from "../workload.ts";
+import {
+  type Awaitable,
+  lastingPromiseOf,
+  merges,
+  notFalse,
+  type Offer,
+  type Refusal,
+  type Workload,
+} from "../workload.ts";
 import {
   compareAndSetAnswer,
   foundAnswer,
@@ -13,6 +21,8 @@ import {
   type RegisterRequest,
   unreported,
 } from "./calls.ts";
+import { CausalOrder } from "./causal-order.ts";
+import { convergenceOf } from "./convergence.ts";
 import { missingEffectOf } from "./effects.ts";
 import { rewritesOf } from "./rewrites.ts";
 import { finalValuesOf, RegisterWrites } from "./writes.ts";
@@ -60,7 +70,8 @@ export const registers = {
     if (!has.includes("write") && !has.includes("compareAndSet")) {
       return canRead ? "store.read: no call writes a key; add write or compareAndSet, or remove read" : undefined;
     }
-    const unread = promises.find((it) => !canRead && (it.endsWith("-reads") || (it === "durable" && isAlone)));
+    const lasting = isAlone ? lastingPromiseOf({ promises }) : undefined;
+    const unread = promises.find((it) => !canRead && (it.endsWith("-reads") || it === lasting));
     if (unread !== undefined) return `store.promises: "${unread}" cannot be checked without read; add read`;
     if (!canRead && !has.includes("compareAndSet")) {
       return "store: no call shows whether a write took effect, so no check could fail; add read or compareAndSet";
@@ -108,17 +119,23 @@ export const registers = {
   finalReadsOf(history, store) {
     const writes = new RegisterWrites(history);
     const catchesUp = store.promises.includes("durable");
-    return (store.has.includes("read") ? writes.keys : []).map((key) => ({
-      request: readOf(key, store),
-      isFresh: store.promises.includes("linearizable-reads"),
-      awaited: (answer) =>
-        catchesUp && answer.op === "range" ? writes.replacing(key, answer.kvs[0]?.value) : undefined,
-      differenceOf(...answers) {
-        const values = new Set(answers.map((answer) => (answer.op === "range" ? answer.kvs[0]?.value : undefined)));
-        const writers = [...values].flatMap((value) => writes.writerOf(key, value) ?? []);
-        return catchesUp && values.size > 1 ? writers.sort((a, b) => a.call - b.call).at(-1) : undefined;
-      },
-    }));
+    const keys = store.has.includes("read") ? writes.keys : [];
+    const order = merges(store) ? new CausalOrder(history) : undefined;
+    return keys.map((key) => {
+      const converged = order && convergenceOf(order, key);
+      return {
+        request: readOf(key, store),
+        isFresh: store.promises.includes("linearizable-reads"),
+        awaited: (answer) =>
+          converged?.(answer) ??
+          (catchesUp && answer.op === "range" ? writes.replacing(key, answer.kvs[0]?.value) : undefined),
+        differenceOf(...answers) {
+          const values = new Set(answers.map((answer) => (answer.op === "range" ? answer.kvs[0]?.value : undefined)));
+          const writers = [...values].flatMap((value) => writes.writerOf(key, value) ?? []);
+          return catchesUp && values.size > 1 ? writers.sort((a, b) => a.call - b.call).at(-1) : undefined;
+        },
+      };
+    });
   },
   rewritesOf,
   finalWritesOf: finalValuesOf,
@@ -127,8 +144,9 @@ export const registers = {
 
 /** A read that may be stale is marked as serializable. */
 export function readOf(key: string, { promises }: Offer): RangeOperation {
-  if (promises.includes("linearizable-reads")) return { op: "range", key };
-  return { op: "range", key, serializable: true, ...(promises.includes("monotonic-reads") && { monotonic: true }) };
+  const read = { op: "range", key, ...(merges({ promises }) && { merges: true }) } as const;
+  if (promises.includes("linearizable-reads")) return read;
+  return { ...read, serializable: true, ...(promises.includes("monotonic-reads") && { monotonic: true }) };
 }
 
 /** Some clients return false for a missing key, and others for a refusal. */

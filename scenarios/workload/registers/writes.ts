@@ -12,7 +12,7 @@ import { refusedWriterOf } from "./refusals.ts";
 export type RegisterCall = Call<RegisterRequest, RegisterAnswer>;
 export type RegisterHistory = Calls<RegisterRequest, RegisterAnswer>;
 
-interface Write {
+export interface Write {
   readonly op: RegisterCall;
   /** Undefined: it deletes the key. */
   readonly value: string | undefined;
@@ -42,6 +42,11 @@ export class RegisterWrites {
   /** All keys that a client has tried to write. */
   get keys(): string[] {
     return [...this.#byKey.keys()];
+  }
+
+  /** The writes of the key that may have taken effect, in the order of their calls. */
+  of(key: string): readonly Write[] {
+    return this.#byKey.get(key) ?? [];
   }
 
   /** The call that may have stored this value, or the last delete for the absent key. Undefined if there is none. */
@@ -91,29 +96,31 @@ function valueText(writes: RegisterWrites, key: string, value: string | undefine
   return writes.writerOf(key, value) ? `the earlier ${text}` : `the ${text}, which no accepted call wrote`;
 }
 
+export interface LastRead {
+  readonly op: Call;
+  /** Undefined: the key is absent. */
+  readonly value: string | undefined;
+}
+
+/** By key: the last of the final reads through each member. */
+export function lastReadsOf({ calls, finalAt }: RegisterHistory): Map<string, LastRead[]> {
+  const byKey = new Map<string, Map<string, LastRead>>();
+  for (const op of calls) {
+    const { request, answer } = op;
+    if (op.call <= finalAt || answer?.op !== "range" || request.op !== "range" || request.rangeEnd !== undefined)
+      continue;
+    byKey.set(request.key, (byKey.get(request.key) ?? new Map()).set(op.member, { op, value: answer.kvs[0]?.value }));
+  }
+  return new Map(Array.from(byKey, ([key, byMember]) => [key, [...byMember.values()]]));
+}
+
 /** A write is lost if the last read of its key through each member shows an earlier value. One such member may only lag. */
 export function finalValuesOf(history: RegisterHistory): FinalWrites {
   const writes = new RegisterWrites(history);
-  const lastReads = new Map<string, Map<string, { readonly op: Call; readonly value: string | undefined }>>();
-  for (const op of history.calls) {
-    const { request, answer } = op;
-    if (
-      op.call <= history.finalAt ||
-      answer?.op !== "range" ||
-      request.op !== "range" ||
-      request.rangeEnd !== undefined
-    )
-      continue;
-    lastReads.set(
-      request.key,
-      (lastReads.get(request.key) ?? new Map()).set(op.member, { op, value: answer.kvs[0]?.value }),
-    );
-  }
-  const judged = [...lastReads].filter(([key]) => writes.acknowledged(key).length > 0);
+  const judged = [...lastReadsOf(history)].filter(([key]) => writes.acknowledged(key).length > 0);
   const kept: Call[] = [];
   const wrong: Anomaly[] = [];
-  const found = judged.flatMap(([key, byMember]) => {
-    const reads = [...byMember.values()];
+  const found = judged.flatMap(([key, reads]) => {
     const [read] = reads;
     const lost = read && writes.replacing(key, read.value);
     const newest = reads.find(({ value }) => writes.replacing(key, value) === undefined);

@@ -12,6 +12,7 @@ import { quoteText } from "../texts.ts";
 import {
   type Awaitable,
   type FinalWrites,
+  lastingPromiseOf,
   notFalse,
   type Offer,
   type StoreWorkload,
@@ -154,7 +155,7 @@ export const transactions = {
       all.every(({ item }) => sizeOfValue(item) > item.length) ? key : [],
     );
     const keys = [...byKey.keys()].filter((key) => !large.includes(key));
-    const catchesUp = store.promises.includes("durable");
+    const catchesUp = lastingPromiseOf(store) !== undefined;
     const groups = Array.from({ length: Math.ceil(keys.length / keysPerFinalRead) }, (_, group) =>
       keys.slice(group * keysPerFinalRead, (group + 1) * keysPerFinalRead),
     );

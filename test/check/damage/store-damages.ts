@@ -96,13 +96,25 @@ const olderThanSeen: Wrong = (subject, key, read) => {
 };
 export const monotonicReads = [wrongRead(["an older value than its connection has seen", olderThanSeen])];
 
-export const durable: readonly Damage[] = [...stale, ...unwritten].map(([what, wrong]) =>
-  damage(`the final reads return ${what}`, (subject) => {
+/** @param nodes how many of the nodes give the wrong answer */
+const wrongFinalReads = ([what, wrong]: readonly [string, Wrong], nodes?: number): Damage =>
+  damage(`${nodes ?? "all"} of the final reads of a key return ${what}`, (subject) => {
     const finals = subject.ops.filter(({ call }) => call > subject.positionOf("final"));
     return [...new Set(finals.flatMap((op) => keyOf(op) ?? []))].flatMap((key) => {
       const own = finals.filter((op) => keyOf(op) === key);
       const values = own[0] && writesOf(subject, key).some(isAcknowledged) ? wrong(subject, key, own[0]) : [];
-      return values.map((value) => own.map((op) => subject.answer(op, foundAnswer(key, value))));
+      return values.map((value) => own.slice(0, nodes).map((op) => subject.answer(op, foundAnswer(key, value))));
     });
-  }),
-);
+  });
+
+export const durable: readonly Damage[] = [...stale, ...unwritten].map((wrong) => wrongFinalReads(wrong));
+
+const replacedAtItsNode: Wrong = (subject, key) => {
+  const all = writesOf(subject, key).filter(isAcknowledged);
+  return valuesOf(all.filter(({ member, ret }) => all.some((later) => later.member === member && later.call > ret)));
+};
+export const convergence: readonly Damage[] = [
+  wrongFinalReads(["a value that its own node has replaced", replacedAtItsNode]),
+  wrongFinalReads(["no key", () => [undefined]]),
+  ...stale.map((wrong) => wrongFinalReads(wrong, 1)),
+];

@@ -33,6 +33,7 @@ export const subjects: { readonly [check: string]: Subjects | typeof ofEtcd | ty
   linearizable: { flaw: "invents" },
   serializable: { flaw: "invents", settings: { workload: "stale-keys" } },
   durable: { flaw: "forgets" },
+  convergence: { flaw: "forgets", settings: { workload: "merged-keys" } },
   progress: { flaw: "read-only" },
   lists: { flaw: "invents", settings: { workload: "lists" } },
   transactions: { flaw: "invents", settings: { workload: "transactions" } },

@@ -5,8 +5,7 @@
 
 import { assert } from "../../../../core/index.ts";
 import { tableLines } from "../../../../core/text.ts";
-import { checkNames } from "../../../../scenarios/plan/checks.ts";
-import { storeWorkloads } from "../../../../scenarios/workload/index.ts";
+import { etcdChecks } from "../../../../scenarios/plan/checks.ts";
 import { seededRandom } from "../../../member/random.ts";
 import type { Launcher, MemberSetup } from "../../members/member-processes.ts";
 import { openLocal } from "../local.ts";
@@ -73,8 +72,7 @@ function apiLines(api: ServerApi): string[] {
     const why = api.lacking[feature];
     return [title, why === undefined ? "yes" : `no   ${why}`];
   });
-  const ofEtcd = checkNames.filter((check) => storeWorkloads.every(({ name }) => name !== check));
-  const [left, lost] = [true, false].map((can) => ofEtcd.filter((check) => canCheck(api, check) === can));
+  const [left, lost] = [true, false].map((can) => etcdChecks.filter((check) => canCheck(api, check) === can));
   return [
     "calls that the server answers as etcd does; drills leave out the others, and the settings of scenarios:",
     ...tableLines(rows).map((line) => `  ${line}`),

@@ -20,6 +20,7 @@ import type { StoreFault, StoreNodes } from "../../../../scenarios/store/store.t
 import { storeFitting } from "../../../../scenarios/store/store-fitting.ts";
 import { editableFileOf } from "../../../../scenarios/store/store-name.ts";
 import { trialOf } from "../../../../scenarios/store/trial.ts";
+import { lastingPromiseOf } from "../../../../scenarios/workload/workload.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import { freePorts } from "../../../cluster/link/free-ports.ts";
 import type { Command } from "../../../cluster/link/links.ts";
@@ -107,7 +108,8 @@ export function storeTarget(name: string, store: LoadedStore, { buildGo, ...setu
   };
 }
 
-const needsFiles = (store: LoadedStore): boolean => store.promises.includes("durable") && survives(store, "powerLoss");
+const needsFiles = (store: LoadedStore): boolean =>
+  lastingPromiseOf(store) !== undefined && survives(store, "powerLoss");
 
 const possibleAbilities: readonly Ability[] = [
   ...(["processes", "cut", "loss", "delay", "slowLinks", "clog", "clockJump"] as const),

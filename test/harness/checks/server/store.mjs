@@ -10,6 +10,7 @@ const { read, write, append, readAll, transact, model, afterHealing } = function
 const workloads = {
   keys: { read, write, promises: ["linearizable-writes", "linearizable-reads", "durable"] },
   "stale-keys": { read, write, promises: ["durable"] },
+  "merged-keys": { read, write, promises: ["causal-convergence"] },
   lists: { append, readAll, promises: ["total-order"] },
   transactions: { transact, promises: ["strict-serializable"] },
   model: { model, promises: [] },
