@@ -45,6 +45,7 @@ const optionsShape = objectOf({}, {
   ),
   faults: listOf(plannedFaultShape),
   target: name,
+  guest: oneOfTexts(["process", "wasm", "native"]),
   out: name,
   signal,
 } satisfies { readonly [Field in keyof RunScenarioOptions]-?: Shape });
@@ -65,7 +66,9 @@ export interface PlanSource {
 /** @throws TypeError that names the wrong option */
 export function requireOptions(options: RunScenarioOptions): void {
   requireShape(optionsShape, options, "options");
-  const { world = "sim", target } = options;
+  const { world = "sim", target, guest } = options;
+  if (guest !== undefined && (world === "real" || target === undefined))
+    throw new TypeError("options.guest: it applies only to a store file in the simulator; remove it");
   if (world === "sim" && target !== undefined && !namesStore(target))
     throw new TypeError(
       'options.target: the simulator takes only a store file here; add world: "real", or use faultline sim --target',

@@ -51,9 +51,14 @@ type Run = Omit<RunResult, "plan">;
 
 const hasFailed = (run: Run): boolean => !passes(run) && !testedTooLittle(run);
 
-async function storeOf({ world, target, out = defaultOut }: RunScenarioOptions): Promise<SimulatedStore | undefined> {
+async function storeOf({
+  world,
+  target,
+  guest,
+  out = defaultOut,
+}: RunScenarioOptions): Promise<SimulatedStore | undefined> {
   if (world === "real" || target === undefined) return undefined;
-  return (await import("./simulated-store.ts")).simulatedStoreOf(target, out);
+  return (await import("./simulated-store.ts")).simulatedStoreOf(target, guest, out);
 }
 
 /** A seed of a store's search has hundreds of parts, and no property test shrinks them. */

@@ -12,6 +12,7 @@ import type { RunResult } from "../../scenarios/run.ts";
 import { isPromised } from "../../scenarios/store/search/repertoire.ts";
 import { readStoreName } from "../../scenarios/store/store-name.ts";
 import { Pool } from "../../sim/campaign/pool.ts";
+import type { GuestKind } from "../../sim/campaign/store-guests.ts";
 import { tryTarget } from "../../sim/commands/simulated-trial.ts";
 import { SimulatedWorld } from "../../sim/commands/simulated-world.ts";
 import { keptScript } from "../../sim/guest/servers/store/store-script.ts";
@@ -34,19 +35,25 @@ const pool = new Pool({ jobs: 1, mode: defaultMode, plannedRuns: 0, areRunsLong:
 const stores = new Map<string, Promise<SimulatedStore>>();
 
 /** Compiles each target once. @param out gets a run without faults that fails @throws an error for the user */
-export function simulatedStoreOf(target: string, out: string): Promise<SimulatedStore> {
-  const key = `${process.cwd()} ${target}`;
-  const store = stores.get(key) ?? load(target, out);
+export function simulatedStoreOf(target: string, kind: GuestKind | undefined, out: string): Promise<SimulatedStore> {
+  const key = `${process.cwd()} ${kind} ${target}`;
+  const store = stores.get(key) ?? load(target, kind, out);
   stores.set(key, store);
   return store;
 }
 
-async function load(target: string, out: string): Promise<SimulatedStore> {
+async function load(target: string, kind: GuestKind | undefined, out: string): Promise<SimulatedStore> {
   const named = readStoreName(target);
   // A replay names its directory after the target of the plan, and a failed run must know that directory.
-  const given = await pool.loadStore("problem" in named || !existsSync(named.name) ? target : plannedTargetOf(target));
+  const text = "problem" in named || !existsSync(named.name) ? target : plannedTargetOf(target);
+  const given = await pool.loadStore(text, kind);
   const world = new SimulatedWorld({ out, mode: defaultMode, signal });
-  const { guest, warned } = await tryTarget(given, { pool, world, isForced: false });
+  const { guest, warned } = await tryTarget(given, {
+    pool,
+    world,
+    isForced: false,
+    fallBack: kind === undefined ? (_, need) => pool.loadStore(text, { need }) : undefined,
+  });
   if (warned !== undefined) process.stderr.write(`faultline: ${warned.warning}\n`);
   const { planOf, searched } = subjectOf(guest);
   const { facts } = keptScript(given.store).stored;

@@ -16,6 +16,11 @@ export interface RunScenarioOptions {
   readonly faults?: readonly ProgramFault[];
   /** The server, as in `--target`. The simulator takes only a store file. Default: Faultline's member. */
   readonly target?: string;
+  /**
+   * How the simulator runs the nodes of a store file, as in `--guest`. Default: "process" for a file with `inProcess`,
+   * "wasm" for Go packages, and "native" if the nodes cannot run that way.
+   */
+  readonly guest?: "process" | "wasm" | "native";
   /** The directory for drills and for failed simulations. Default: "reports/out". */
   readonly out?: string;
   /** Ends the runs early, and stops the processes of a drill. The promise is then rejected. */

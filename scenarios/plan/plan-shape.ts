@@ -278,6 +278,7 @@ export const planShape = objectOf(
         ),
         fetch: oneOfTexts(["node"]),
         inProcess: trueOrFalse,
+        need: name,
         native: objectOf(
           { files: listOf(objectOf({ name, hash: name })), processor: name },
           {

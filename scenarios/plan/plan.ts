@@ -178,6 +178,8 @@ export interface PlannedStore {
   readonly native?: NativePrograms;
   /** The nodes are scripts in the simulator's process, and `hash` covers them too. */
   readonly inProcess?: true;
+  /** Why a file with `inProcess` runs as native guests, if the user has not asked for them. The phrase follows "because". */
+  readonly need?: string;
   readonly baseline?: Baseline;
 }
 

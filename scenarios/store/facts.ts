@@ -149,10 +149,6 @@ function problemOf(described: Store): string | undefined {
   const { go, start, ports } = described;
   if (go !== undefined && start === undefined) return "store.go: no command uses it; add start";
   if (described.inProcess && go !== undefined) return "store.inProcess: it is for JavaScript; remove it, or remove go";
-  if (described.inProcess && described.initialize !== undefined)
-    return "store.initialize: with inProcess, only start runs a command; write these files in prepare";
-  if (described.inProcess && described.logs !== undefined)
-    return "store.logs: with inProcess, only the output of a node is its log; print these lines, and remove logs";
   if (!described.inProcess && described.absent !== undefined)
     return "store.absent: only the machines of inProcess lack files and programs; remove it";
   if (ports.length === 0 || new Set(ports).size < ports.length) {
@@ -257,6 +253,15 @@ function countsOf(nodes: Store["nodes"]): Pick<StoreFacts, "nodes" | "groups"> {
 export function identityAt({ groups }: Pick<StoreFacts, "groups">, position: number): Pick<StoreNode, "id" | "group"> {
   const group = groups?.[position];
   return { id: position + 1, ...(group !== undefined && { group }) };
+}
+
+/** The names of the file's checks that read the states of the nodes. */
+export function checksOfStates(store: StoreFacts): readonly string[] {
+  const stated = [
+    ...(store.promises.includes("raft") ? ["raft"] : []),
+    ...(store.invariants ? ["own-invariants"] : []),
+  ];
+  return stated.filter((check) => !excepts(store, check));
 }
 
 /** Without groups, all nodes form one. */

@@ -8,6 +8,10 @@ import { splitCommand } from "./command.ts";
 /** Ends the reason of a run whose node never waits. A report adds the command, because only it knows the run's directory. */
 export const loopRemedy = "to find the loop, replay the run with --debug, and pause it in the debugger";
 
+/** Ends each message about a need that the baseline run has not shown. */
+export const nativeRemedy =
+  'to run the nodes as native guests, give --guest native to faultline sim, or guest: "native" to runScenario';
+
 /** A module with all its imports, for the simulator. It is plain data. */
 export interface NodeScript {
   /** The real path of the module, and that of the folder whose files it may read. */
@@ -33,30 +37,68 @@ export interface ScriptCommand {
   readonly variables: ReadonlyMap<string, string>;
 }
 
-/** @param commands what `start` has returned for one node */
-export function scriptCommandOf(
-  commands: readonly (readonly string[])[],
-): ScriptCommand | { readonly problem: string } {
+/**
+ * Returns the command for the simulator's process, or else why the node needs a real one, as a phrase without a subject.
+ *
+ * @param commands what `start` has returned for one node
+ */
+export function scriptCommandOf(commands: readonly (readonly string[])[]): ScriptCommand | { readonly need: string } {
   const { words, variables } = splitCommand(commands[0] ?? []);
-  const [program = "", file = "", ...args] = words;
-  const problemOf = (problem: string) => ({ problem: `start: with inProcess, ${problem}, or remove inProcess` });
-  if (commands.length > 1) return problemOf("a node has one process; return one command");
-  if (!/(?:^|[\\/])node(?:js|\.exe)?$/.test(program) || file === "")
-    return problemOf(`"${words.slice(0, 2).join(" ")}" cannot run; return ["node", "server.ts", …]`);
-  if (file.startsWith("-"))
-    return problemOf(`node takes no option such as ${file}, and TypeScript needs none; put the file first`);
-  return { file, args, variables };
+  const [program = "", file, ...args] = words;
+  if (commands.length > 1) return { need: `has ${commands.length} commands` };
+  if (!isNode(program)) return { need: `runs the program ${program}` };
+  if (file === undefined) return { need: "runs node without a module" };
+  return file.startsWith("-") ? { need: `gives node the option ${file}` } : { file, args, variables };
 }
 
-/** Returns the command with the compiled module in place of its script. */
-export const withScript = (command: readonly string[], { args }: ScriptCommand, file: string): readonly string[] =>
-  command.toSpliced(command.length - args.length - 1, 1, "--enable-source-maps", file);
+const isNode = (program: string): boolean => /(?:^|[\\/])node(?:js|\.exe)?$/.test(program);
+
+/** The module that the command gives to Node. Undefined if it runs another program, or no file. */
+export function moduleOf(command: readonly string[]): string | undefined {
+  const position = positionOfModule(command);
+  return position === undefined ? undefined : command[position];
+}
+
+/** Returns the command with the compiled form of its module. @param paths of those forms, by the names of the modules */
+export function withCompiledModule(
+  command: readonly string[],
+  paths: Readonly<Record<string, string>>,
+): readonly string[] {
+  const position = positionOfModule(command);
+  const path = position === undefined ? undefined : paths[command[position] ?? ""];
+  return position === undefined || path === undefined
+    ? command
+    : command.toSpliced(position, 1, "--enable-source-maps", path);
+}
+
+const preloadOptions = ["-r", "--require", "--import", "--loader", "--experimental-loader"];
+const optionWithoutModule = /^(?:-e|-p|-pe|--eval|--print|--run)(?:=|$)/;
+
+/** Each release of Node adds options that take a value. So after an option, only its ending identifies the module. */
+function positionOfModule(command: readonly string[]): number | undefined {
+  const { words } = splitCommand(command);
+  if (!isNode(words[0] ?? "")) return undefined;
+  for (const [at, word] of words.entries()) {
+    if (optionWithoutModule.test(word)) return undefined;
+    if (at === 0 || word.startsWith("-") || preloadOptions.includes(words[at - 1] ?? "")) continue;
+    if (at === 1 || /\.[cm]?[jt]sx?$/.test(word)) return command.length - words.length + at;
+  }
+  return undefined;
+}
 
 /** The fault that the plans of nodes in the simulator's process omit. */
 export const withoutStalls: Untested = {
   kind: "fault",
   name: "stall",
   reason: "with inProcess, a node has one thread, and no callback can be suspended; --guest native has this fault",
+  isLasting: true,
+};
+
+/** The fault that those nodes lose as native guests. */
+export const withoutLateFileCalls: Untested = {
+  kind: "fault",
+  name: "lateFileCalls",
+  reason: "the nodes run as native guests, and only nodes in the simulator's process have this fault",
   isLasting: true,
 };
 

@@ -119,8 +119,8 @@ export interface Store<Port extends string = string, Client = unknown, State = u
    */
   readonly go?: { readonly [command: string]: string };
   /**
-   * The simulator runs the nodes in its own process, where a debugger and `runScenario` reach them. `start` must return
-   * `["node", FILE, …]` with a module in TypeScript or JavaScript. A drill runs it as a real process.
+   * Faultline compiles the module of each command `["node", FILE, …]`. The simulator runs it in its own process, where a
+   * debugger reaches it. If a node needs a real process, all nodes run as native guests instead.
    */
   readonly inProcess?: boolean;
   /**

@@ -29,6 +29,7 @@ import { adviceOnArchitecture } from "./other-system.ts";
 import type { Pool } from "./pool.ts";
 import { readPlan } from "./read-plan.ts";
 import { shrinkFailure } from "./shrink-failure.ts";
+import type { GuestKind } from "./store-guests.ts";
 
 /** What the runs of stored plans need. */
 export interface ExchangeMeans {
@@ -43,13 +44,15 @@ export class FailureExchange {
   readonly #known: KnownFailures;
   readonly #mode: RunMode;
   readonly #target: string | undefined;
+  readonly #kind: GuestKind | undefined;
   /** The failures that were known at the start. */
   readonly knownNames: readonly string[];
   /** Directory name by signature, for failures that occur with this code. */
   readonly #names = new Map<string, string>();
 
-  /** @param target replaces the programs of the known plans */
-  constructor(known: KnownFailures, mode: RunMode, target?: string) {
+  /** @param target replaces the programs of the known plans @param kind the value of `--guest` */
+  constructor(known: KnownFailures, mode: RunMode, target?: string, kind?: GuestKind) {
+    this.#kind = kind;
     this.#target = target;
     this.#known = known;
     this.#mode = mode;
@@ -136,7 +139,7 @@ export class FailureExchange {
   async #load(file: string): Promise<AnyPlan> {
     const plan = readPlan(file);
     try {
-      return await withPresentBuilds(plan, this.#target);
+      return await withPresentBuilds(this.#kind === "native" ? withoutNeed(plan) : plan, this.#target);
     } catch (error) {
       if (!(error instanceof Error) || error.name !== "UsageError") throw error;
       const remedy = `If this plan is obsolete, delete ${dirname(file)}, also from the cache of your CI system.`;
@@ -159,6 +162,13 @@ export class FailureExchange {
     const { repeat: _repeat, varied: _varied, ...ofFile } = result;
     return ofFile;
   }
+}
+
+/** A user who asks for native guests accepts the loss of checks, also for the plans of an earlier fallback. */
+function withoutNeed(plan: AnyPlan): AnyPlan {
+  if (!isGuestPlan(plan) || plan.store === undefined) return plan;
+  const { need: _accepted, ...store } = plan.store;
+  return { ...plan, store };
 }
 
 function signatureOf(result: RunResult<unknown>): string | undefined {

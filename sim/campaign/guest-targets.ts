@@ -42,15 +42,20 @@ export function warnOfWithoutInvariants(flags: { readonly withoutInvariants?: tr
     process.stderr.write("faultline: --without-invariants applies only to Faultline's own core: leave it out\n");
 }
 
+const otherUses = {
+  wasm: "etcd@RELEASE always runs as WebAssembly",
+  process: "it is for a store file with inProcess",
+  native: "--target etcd runs a binary natively",
+} satisfies Record<GuestKind, string>;
+
 /** Returns undefined for Faultline's own core. @throws UsageError */
 export async function guestOfTarget(target = "faultline", kind?: GuestKind): Promise<GuestTarget | undefined> {
   if (namesFolder(target)) return folderTargetOf(target, kind);
   if (namesStore(target)) return storeTargetOf(target, kind);
   const nativeBuild = nativeMembers.get(target);
-  if (nativeBuild !== undefined && kind !== "wasm") return { builds: [nativeBuild()] };
+  if (nativeBuild !== undefined && (kind ?? "native") === "native") return { builds: [nativeBuild()] };
   if (kind !== undefined) {
-    const other = kind === "wasm" ? "etcd@RELEASE always runs as WebAssembly" : "--target etcd runs a binary natively";
-    throw new UsageError(`--guest ${kind} does not apply to --target ${target}: leave it out; ${other}`);
+    throw new UsageError(`--guest ${kind} does not apply to --target ${target}: leave it out; ${otherUses[kind]}`);
   }
   const builds = await buildsOfTarget(target);
   return builds && { builds };
@@ -58,7 +63,7 @@ export async function guestOfTarget(target = "faultline", kind?: GuestKind): Pro
 
 async function folderTargetOf(target: string, kind?: GuestKind): Promise<GuestTarget> {
   const { compose, ...parsed } = parseFolderTarget(target);
-  const lack = kind === "wasm" ? "--guest wasm is given; leave it out" : whyNoNativeGuests();
+  const lack = (kind ?? "native") === "native" ? whyNoNativeGuests() : `--guest ${kind} is given; leave it out`;
   if (lack !== undefined) throw new UsageError(`the commands of ${target} must run as native guests, but ${lack}`);
   const find: FindCertificates = (paths, contents) => findCertificates(paths, contents, Date.now());
   const read = compose
@@ -160,16 +165,17 @@ function tellOtherChecks(recorded: Plan, present: Plan, target: string): void {
   if (before !== now) process.stderr.write(`${target} has the checks ${now}, but the plan ran with ${before}\n`);
 }
 
-/** A plan keeps its machine, and gets no class archives if it had none, also with a repaired server or file. */
+/** A plan keeps its machine and its need, and gets no class archives if it had none, also with a repaired server or file. */
 function asItRan<Changed extends Plan>(original: Plan, changed: Changed): Changed {
   // No native member of etcd has run on the earlier machines.
   const isNewKind = changed.store === undefined && nativeOf(changed) !== undefined && nativeOf(original) === undefined;
   const machine = isGuestPlan(original) && !isNewKind ? machineVersionOf(original) : newestMachine;
   const { store } = changed;
-  if (store?.native === undefined || original.store === undefined || original.store.native?.classArchives)
-    return { ...changed, machine };
-  const { classArchives: _unused, ...native } = store.native;
-  return { ...changed, machine, store: { ...store, native } };
+  if (store?.native === undefined || original.store === undefined) return { ...changed, machine };
+  const { classArchives: _unused, ...withoutArchives } = store.native;
+  const native = original.store.native?.classArchives ? store.native : withoutArchives;
+  const { need } = original.store;
+  return { ...changed, machine, store: { ...store, native, ...(need && { need }) } };
 }
 
 /** @throws UsageError */
@@ -203,7 +209,7 @@ function withOwnMembers(plan: GuestPlan): GuestPlan {
 async function withOwnStore(plan: GuestPlan, planned: PlannedStore): Promise<GuestPlan> {
   const { store, builds } = await storeTargetOf(
     presentTargetOf(planned),
-    planned.native ? "native" : planned.inProcess ? undefined : "wasm",
+    planned.native ? "native" : planned.inProcess ? "process" : "wasm",
     machineVersionOf(plan),
   );
   const members = plan.members.map(({ name }) => name);

@@ -16,6 +16,7 @@ import { scenarioScope } from "../scopes.ts";
 import { firstLimitMsOf } from "./endless-run.ts";
 import { rememberingOn } from "./remembered-runs.ts";
 import { SlowRuns } from "./slow-runs.ts";
+import type { GuestChoice } from "./store-guests.ts";
 import { setV8Flags, youngGenerationMb } from "./v8-flags.ts";
 import {
   type Batch,
@@ -149,10 +150,13 @@ export class Pool {
   }
 
   /** Compiles and evaluates a store file on one of its threads. @throws UsageError */
-  async loadStore(target: string): Promise<Exclude<Awaited<ReturnType<typeof loadStore>>, Refusal>> {
+  async loadStore(
+    target: string,
+    choice: GuestChoice,
+  ): Promise<Exclude<Awaited<ReturnType<typeof loadStore>>, Refusal>> {
     this.#starting ??= startThreads(this.#options, this.slowRuns);
     const threads: Piscina = await this.#starting;
-    const loaded: Awaited<ReturnType<typeof loadStore>> = await threads.run(target, { name: "loadStore" });
+    const loaded: Awaited<ReturnType<typeof loadStore>> = await threads.run({ target, choice }, { name: "loadStore" });
     if ("usageError" in loaded) throw new UsageError(loaded.usageError);
     return loaded;
   }

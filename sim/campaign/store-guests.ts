@@ -1,6 +1,7 @@
 /*
  * Chooses the kind of guest for the nodes of a store, and compiles its Go packages for that kind.
- * WebAssembly comes first, because only it has the stalls and stacks of goroutines, and the check of leaks.
+ * WebAssembly comes first, because only it has the stalls and stacks of goroutines, and the check of leaks. For a file
+ * with `inProcess`, the simulator's process comes first. Nodes that cannot run that way become native guests.
  */
 
 import { ownBuildFiles } from "../../reports/cli/bundles.ts";
@@ -9,8 +10,13 @@ import { termsOfStore } from "../../scenarios/budget/limits.ts";
 import type { MachineVersion } from "../../scenarios/plan/machine-version.ts";
 import type { NativePrograms } from "../../scenarios/plan/plan.ts";
 import { programOf, versionIn } from "../../scenarios/store/command.ts";
-import type { StoreFacts } from "../../scenarios/store/facts.ts";
-import { withoutStalls } from "../../scenarios/store/node-script.ts";
+import { checksOfStates, type StoreFacts } from "../../scenarios/store/facts.ts";
+import {
+  nativeRemedy,
+  scriptCommandOf,
+  withoutLateFileCalls,
+  withoutStalls,
+} from "../../scenarios/store/node-script.ts";
 import { buildCommand } from "../guest/compile/build-command.ts";
 import { hashOf } from "../guest/compile/cache.ts";
 import { NoWebAssembly } from "../guest/compile/go/build-error.ts";
@@ -35,9 +41,11 @@ import { buildEach, nativeBuildsOf } from "./store-builds.ts";
 import { compiledFilesOf, scriptsOf } from "./store-scripts.ts";
 
 /** The values of `--guest`. */
-export const guestKinds = ["wasm", "native"] as const;
+export const guestKinds = ["wasm", "process", "native"] as const;
 /** How the nodes of a store run. */
 export type GuestKind = (typeof guestKinds)[number];
+/** `need`: native guests, because the baseline run in the process has shown that need. Undefined: the first possible kind. */
+export type GuestChoice = GuestKind | { readonly need: string } | undefined;
 
 interface StoreOrder {
   /** The text of `--target`, and the name of its file. */
@@ -55,6 +63,16 @@ interface StoreGuests
   readonly builds: readonly Build[];
   /** Absent: the nodes run as WebAssembly, or as `scripts`. */
   readonly native?: NativePrograms;
+  /** See `PlannedStore`. */
+  readonly need?: string;
+}
+
+/** Native guests in place of the kind that the user may expect. */
+interface Fallback {
+  /** A sentence that "so it" can continue. */
+  readonly why: string;
+  /** What the runs lose. It follows "without". */
+  readonly loss: string;
 }
 
 const versionMsMax = 10_000;
@@ -66,17 +84,21 @@ const buildOf = ({ source, command, version, hash }: Required<Omit<Build, "nativ
   hash,
 });
 
-/** @param kind undefined: WebAssembly if it is possible @throws UsageError, BuildError */
-export async function guestsOfStore(order: StoreOrder, kind: GuestKind | undefined): Promise<StoreGuests> {
+/** @throws UsageError, BuildError */
+export async function guestsOfStore(order: StoreOrder, kind: GuestChoice): Promise<StoreGuests> {
   const { target, name, facts, nodes, machine } = order;
   const { go = {} } = facts;
   requireUse(order);
   if (facts.inProcess && kind !== "wasm") return scriptGuests(order, kind);
+  if (kind === "process")
+    throw new UsageError(
+      `${name} cannot run in the simulator's process: add inProcess: true to it, or leave that choice out`,
+    );
   if (kind === "native") return nativeGuests(order);
   const problem = whyNotWebAssembly(nodes, Object.keys(go));
   if (problem !== undefined && kind === "wasm")
     throw new UsageError(`${name} cannot run as WebAssembly: ${problem}; give --guest native`);
-  if (problem !== undefined) return nativeGuests(order, facts.go && problem);
+  if (problem !== undefined) return nativeGuests(order, facts.go && withoutWebAssembly(name, problem));
   try {
     const advice =
       kind === "wasm" ? `to run it natively, give --guest native; ${drillAdvice(target)}` : drillAdvice(target);
@@ -92,32 +114,57 @@ export async function guestsOfStore(order: StoreOrder, kind: GuestKind | undefin
     };
   } catch (error) {
     if (kind === "wasm" || !(error instanceof NoWebAssembly)) throw error;
-    return nativeGuests(order, error.reason);
+    return nativeGuests(order, withoutWebAssembly(name, error.reason));
   }
 }
 
-/** For a file with `inProcess`. Without `--guest native`, it needs nothing of the operating system. */
-async function scriptGuests(order: StoreOrder, kind: "native" | undefined): Promise<StoreGuests> {
+const withoutWebAssembly = (name: string, reason: string): Fallback => ({
+  why: `${name} cannot run as WebAssembly (${reason})`,
+  loss: "the stalls of goroutines and the check of leaks",
+});
+
+/** For a file with `inProcess`. In the process, it needs nothing of the operating system. */
+async function scriptGuests(order: StoreOrder, kind: Exclude<GuestChoice, "wasm">): Promise<StoreGuests> {
   const { name, facts, nodes, machine } = order;
-  if (kind === "native") {
-    const compiledFiles = await compiledFilesOf(name, nodes);
-    return { ...(await nativeGuests({ ...order, nodes: withCompiledFiles(nodes, compiledFiles) })), compiledFiles };
+  if (kind === "native") return compiledGuests(order);
+  const need = typeof kind === "object" ? kind.need : statedNeedOf(order);
+  if (need !== undefined) {
+    const why = `${name} needs a real process (${need})`;
+    if (kind === "process") throw new UsageError(`${why}, but it must run in the simulator's process; ${nativeRemedy}`);
+    const checks = checksOfStates(facts).map((check) => `the check ${check}, `);
+    const loss = `${checks.join("")}the fault lateFileCalls and the JavaScript debugger of --debug`;
+    return { ...(await compiledGuests(order, { why, loss })), need };
   }
   const ofNodes = nodes.map((node) => inputsOf({ builds: [], isNative: false, machine }, node.commands, node.files));
   const inputs = hashOf(JSON.stringify([facts, ofNodes, ownBuildFiles(), process.version]));
-  return { builds: [], untested: [withoutStalls], inputs, sources: [], scripts: await scriptsOf(name, nodes) };
+  return { builds: [], untested: [withoutStalls], inputs, sources: [], scripts: await scriptsOf(nodes) };
 }
 
-/** @param why set if the file has Go packages, whose user may expect WebAssembly */
-async function nativeGuests(order: StoreOrder, why?: string): Promise<StoreGuests> {
+/** The need of a real process that the file shows without a run. */
+function statedNeedOf({ facts, nodes }: StoreOrder): string | undefined {
+  for (const [position, { commands }] of nodes.entries()) {
+    const command = scriptCommandOf(commands);
+    if ("need" in command) return `n${position + 1} ${command.need}`;
+  }
+  if (facts.has.includes("initialize")) return "the store file has initialize";
+  return facts.logs && "the store file has logs";
+}
+
+/** Native guests that run the compiled forms of their modules. */
+async function compiledGuests(order: StoreOrder, fallback?: Fallback): Promise<StoreGuests> {
+  const compiledFiles = await compiledFilesOf(order.nodes);
+  const guests = await nativeGuests({ ...order, nodes: withCompiledFiles(order.nodes, compiledFiles) }, fallback);
+  return { ...guests, compiledFiles, untested: [withoutLateFileCalls] };
+}
+
+async function nativeGuests(order: StoreOrder, fallback?: Fallback): Promise<StoreGuests> {
   const { target, name, path, facts, nodes, machine } = order;
   const { go = {}, install } = facts;
   const lack = whyNoNativeGuests();
-  const subject = why === undefined ? name : `${name} cannot run as WebAssembly (${why}), so it`;
+  const subject = fallback === undefined ? name : `${fallback.why}, so it`;
   if (lack !== undefined)
     throw new UsageError(`${subject} must run as a native guest, but ${lack}\n${drillAdvice(target)}`);
-  if (why !== undefined)
-    process.stderr.write(`${subject} runs natively, without the stalls of goroutines and the check of leaks\n`);
+  if (fallback !== undefined) process.stderr.write(`${subject} runs natively, without ${fallback.loss}\n`);
   const programs = nodes.flatMap(({ initialize, commands }) => [...initialize, ...commands].map(programOf));
   const missing = programs.find((program) => !Object.hasOwn(go, program) && findProgram(program) === undefined);
   if (missing !== undefined) {

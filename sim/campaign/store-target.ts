@@ -20,17 +20,17 @@ import { type PreparedNode, prepareNodes } from "../guest/servers/store/preparat
 import { drillAdvice } from "../guest/servers/store/store-run.ts";
 import { keepScript, type StoreCode, StoreScript } from "../guest/servers/store/store-script.ts";
 import type { GuestTarget } from "../guest/world/target.ts";
-import { type GuestKind, guestsOfStore } from "./store-guests.ts";
+import { type GuestChoice, guestsOfStore } from "./store-guests.ts";
 
 interface Evaluated {
   readonly facts: StoreFacts;
   readonly nodes: readonly PreparedNode[];
 }
 
-/** @param kind undefined: WebAssembly if it is possible @throws UsageError, BuildError */
+/** @throws UsageError, BuildError */
 export async function storeTargetOf(
   text: string,
-  kind?: GuestKind,
+  kind?: GuestChoice,
   machine: MachineVersion = newestMachine,
 ): Promise<Required<Pick<GuestTarget, "builds" | "store">>> {
   const named = readStoreName(text);
@@ -40,12 +40,15 @@ export async function storeTargetOf(
   const bundled = { name, path, settings, ...(await bundleStore(path, advice)) };
   const hash = hashOf(JSON.stringify([bundled.hash, settings]));
   const { facts, nodes, keptFiles } = await describedBy(bundled, hash);
-  const { builds, native, ...learned } = await guestsOfStore({ target: text, name, path, facts, nodes, machine }, kind);
+  const { builds, native, need, ...learned } = await guestsOfStore(
+    { target: text, name, path, facts, nodes, machine },
+    kind,
+  );
   const target = plannedTargetOf(text);
   const ofScripts = Object.values(learned.scripts ?? {}).map((script) => script.hash);
   const store: PlannedStore = learned.scripts
     ? { target, hash: hashOf([hash, ...ofScripts].join()), inProcess: true }
-    : { target, hash, ...(native && { native }) };
+    : { target, hash, ...(native && { native }), ...(need && { need }) };
   keepScript(store, { ...bundled, target: text, facts, ...learned, ...(keptFiles && { keptFiles }) });
   return { builds, store };
 }

@@ -31,6 +31,7 @@ import type { ScenarioRecipe } from "./search/guided-search.ts";
 import { type Recording, record } from "./search/point-recorder.ts";
 import { pointsOf, type ReachedPoints } from "./search/points.ts";
 import { reportingProgress } from "./slow-runs.ts";
+import type { GuestChoice } from "./store-guests.ts";
 import { storeTargetOf } from "./store-target.ts";
 
 /** What a thread needs to generate and run one plan. */
@@ -82,7 +83,8 @@ export type BatchOutcome = readonly TaskOutcome[] | Refusal;
 export type TraceTask = { readonly plan: Plan } & Omit<TraceOptions, "debug" | "onDisks">;
 
 /** Evaluates a store file for a caller whose own globals must not be replaced. */
-export const loadStore = (target: string) => storeTargetOf(target).catch(usageErrorOf);
+export const loadStore = ({ target, choice }: { readonly target: string; readonly choice: GuestChoice }) =>
+  storeTargetOf(target, choice).catch(usageErrorOf);
 
 /** Makes the trace of a plan. */
 export const runTrace = ({ plan, ...options }: TraceTask): Promise<Trace | Refusal> =>
@@ -239,7 +241,7 @@ export function originOf(task: RunTask, mode: RunMode): Pick<RunResult, "repeat"
   const builtIn = scopes[scope].isSmall ? ["--scope", scope] : guest?.folder ? [] : [scenario];
   const source = file === undefined ? builtIn : ["--from", file.path];
   const subject = guest && subjectOf(guest);
-  const target = subject === undefined ? [] : ["--target", subject.name];
+  const target = subject === undefined ? [] : ["--target", subject.name, ...(subject.flags ?? [])];
   if (guest?.fileSystem !== undefined) target.push("--file-system", guest.fileSystem);
   const repeat = faultlineLine(
     ["sim", ...source, "--seed", String(seed), ...target, ...flagsOfMode(mode)],

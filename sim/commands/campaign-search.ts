@@ -30,14 +30,18 @@ export function* firstRuns(batches: CampaignSearch["batches"], runs: number): Ge
 }
 
 export function searchOf(options: ChosenSearch, { guest, flags }: Campaign): CampaignSearch {
-  if (options.turns.length > 0) return { batches: inTurn(options) };
+  if (options.turns.length > 0) return { batches: inTurn(options, guest) };
   return guest === undefined ? ofCore(options, flags.known) : { batches: ofGuest(options, guest) };
 }
 
-function* inTurn({ turns, firstSeed, seedStep }: ChosenSearch): Generator<readonly RunTask[]> {
+/** @param guest with what its trial has learned */
+function* inTurn(
+  { turns, firstSeed, seedStep }: ChosenSearch,
+  guest: Campaign["guest"],
+): Generator<readonly RunTask[]> {
   for (let seed = firstSeed; ; ) {
     for (const task of turns) {
-      yield [{ ...task, seed }];
+      yield [{ ...task, seed, guest }];
       seed += seedStep;
     }
   }

@@ -98,9 +98,13 @@ export interface Campaign {
   readonly search: ChosenSearch | undefined;
   readonly mode: RunMode;
   readonly jobs: number;
-  /** `config` is equal for all shards of one campaign. `blob` is the path of the result file. */
+  /** The result of `configWith` is equal for all shards of one campaign. `blob` is the path of the result file. */
   readonly shard:
-    | (Shard & { readonly config: string; readonly blob: string; readonly dateMs?: number | undefined })
+    | (Shard & {
+        readonly configWith: (tried: GuestTarget | undefined) => string;
+        readonly blob: string;
+        readonly dateMs?: number | undefined;
+      })
     | undefined;
   /** `drills`: the most drills in which each shrunk failure of a Go server is tried. */
   readonly shrinking: ShrinkLimits & { readonly drills: number };
@@ -180,7 +184,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
     shard: shard && {
       ...shard,
       dateMs: folder?.wallMs,
-      config: configOf(selection, flags),
+      configWith: (tried) => configOf({ ...selection, guest: tried }, flags),
       blob: flags.blob ?? join(flags.out ?? defaultOut, shardFileOf(shard)),
     },
     shrinking: shrinkLimitsOf(flags, isOfGuest),

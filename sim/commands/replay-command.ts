@@ -210,7 +210,9 @@ function debugOf(plan: AnyPlan, member: string | true, { untilMs, out, attach }:
   const names = isGuestPlan(plan) && nativeOf(plan) ? plan.members.map(({ name }) => name) : [];
   if (names.length === 0)
     throw new UsageError("--debug needs the plan of native guests; for WebAssembly, use --goroutines");
-  if (member === true) throw new UsageError(`--debug needs a node: give one of ${names.join(", ")}`);
+  const need = isGuestPlan(plan) ? plan.store?.need : undefined;
+  const why = need === undefined ? "" : `. The plan has native guests and no JavaScript debugger, because ${need}`;
+  if (member === true) throw new UsageError(`--debug needs a node: give one of ${names.join(", ")}${why}`);
   if (!names.includes(member)) throw new UsageError(`--debug ${member}: give one of ${names.join(", ")}`);
   if (untilMs === undefined) throw new UsageError("--debug needs a time: add --until-ms");
   if (attach) return { member };

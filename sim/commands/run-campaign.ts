@@ -26,6 +26,7 @@ import type { PointSearchOptions } from "../campaign/folder/folder-runs.ts";
 import { PointSearch } from "../campaign/point-search.ts";
 import { type FinishedTask, Pool } from "../campaign/pool.ts";
 import { arePointsRecorded } from "../campaign/search/points.ts";
+import { storeTargetOf } from "../campaign/store-target.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import type { GuestTarget } from "../guest/world/target.ts";
 import { scopes } from "../scopes.ts";
@@ -69,7 +70,8 @@ class Simulation {
     this.#signal = signal;
     this.#hooks = hooks;
     this.#known = openKnownFailures({ known });
-    const exchange = this.#known && new FailureExchange(this.#known, mode, guest && subjectOf(guest).name);
+    const exchange =
+      this.#known && new FailureExchange(this.#known, mode, guest && subjectOf(guest).name, campaign.flags.guest);
     this.#exchange = exchange;
     this.#counter = new CoverageCounter(scenarios, guest === undefined);
     this.#pool = new Pool({
@@ -118,7 +120,8 @@ class Simulation {
         { world, extent: 0, run: () => (this.#mayKeepThreads ? world.adopt(this.#pool) : this.#pool.close()) },
       ];
       return await runCampaign({
-        ...{ stages, shrinking, out, shard, json, causes, known: this.#known, text: "stderr", signal: this.#signal },
+        shard: shard && shardOf(shard, this.#campaign.guest),
+        ...{ stages, shrinking, out, json, causes, known: this.#known, text: "stderr", signal: this.#signal },
         verbose,
         coverage: () => ({ ...this.#counter.coverage, ...(this.#points && { tried: this.#points.tried }) }),
         neededRuns: neededRunsOf(this.#campaign),
@@ -155,9 +158,14 @@ class Simulation {
   }
 
   async #runTrial(): Promise<WarnedTrial | undefined> {
-    const { guest: given, mode } = this.#campaign;
+    const { guest: given, mode, flags } = this.#campaign;
     if (given === undefined) return undefined;
-    const { guest, warned } = await tryTarget(given, { pool: this.#pool, world: this.#world, isForced: mode.verify });
+    const { guest, warned } = await tryTarget(given, {
+      pool: this.#pool,
+      world: this.#world,
+      isForced: mode.verify,
+      fallBack: flags.guest === undefined ? (target, need) => storeTargetOf(target, { need }) : undefined,
+    });
     this.#campaign = { ...this.#campaign, guest };
     return warned;
   }
@@ -261,6 +269,12 @@ class Simulation {
     return listed.map(({ name, meaning, runs }) => `${countText(runs).padStart(9)} runs  ${name}: ${meaning}`);
   }
 }
+
+/** The trial may have changed the kind of guest, and shards with different kinds must not be merged. */
+const shardOf = ({ configWith, ...shard }: NonNullable<Campaign["shard"]>, guest: GuestTarget | undefined) => ({
+  ...shard,
+  config: configWith(guest),
+});
 
 /** A search ends after this many runs in a row exceed a budget. They are costly, and it can no longer hold. */
 const runawaysMax = 2;

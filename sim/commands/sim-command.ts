@@ -86,7 +86,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(
       new Option(
         "--guest <kind>",
-        "run the nodes of a store file as WebAssembly or as native Linux programs (default: wasm for Go packages that compile to it, and this process for a file with inProcess); native also turns --target faultline into faultline-native",
+        "run the nodes of a store file only as WebAssembly, in this process, or as native Linux programs (default: wasm for Go packages, process for a file with inProcess, and native if the nodes cannot run that way); native also turns --target faultline into faultline-native",
       ).choices(guestKinds),
     )
     .addOption(

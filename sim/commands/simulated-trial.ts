@@ -1,6 +1,7 @@
 /*
  * The trial of a simulated store. It runs twice, so that a server whose runs do not repeat says so before the search.
  * The cache keeps the outcome until the store file, a file that the nodes have read, or Faultline itself changes.
+ * If nodes in the simulator's process turn out to need a real one, the trial begins again with native guests.
  */
 
 import { assert } from "../../core/index.ts";
@@ -28,6 +29,8 @@ export interface TrialMeans {
   readonly world: SimulatedWorld;
   /** Ignores a remembered outcome. */
   readonly isForced: boolean;
+  /** Provides the same target as native guests. Undefined: the user has chosen the kind of guest. @throws UsageError */
+  readonly fallBack: ((target: string, need: string) => Promise<GuestTarget>) | undefined;
 }
 
 /** The target with what its trial has learned. */
@@ -60,6 +63,9 @@ export async function tryTarget(given: GuestTarget, means: TrialMeans): Promise<
   }
   const { guest, warned, run } = await tryWithLimits(given, means);
   if (run === undefined) return { guest };
+  const need = needOf(run);
+  if (need !== undefined && means.fallBack !== undefined)
+    return tryTarget({ ...given, ...(await means.fallBack(target, need)) }, means);
   const cost = costLine(guest, run);
   tell(cost);
   const compared = known ?? (await compareWithSecond(run, means.pool));
@@ -69,6 +75,10 @@ export async function tryTarget(given: GuestTarget, means: TrialMeans): Promise<
   memory.store({ value, sources: [...sources, ...(run.sources ?? []), ...usedAs("read", ownBuildFiles())] });
   return { guest: withOutcome(given, value), warned };
 }
+
+/** A package that is not installed would be missing in a real process too. */
+const needOf = ({ unmetNeed }: RunResult): string | undefined =>
+  unmetNeed === undefined || unmetNeed.kind === "package" ? undefined : `${unmetNeed.node} ${unmetNeed.phrase}`;
 
 function withOutcome(guest: GuestTarget, { baseline, difference }: Outcome): GuestTarget {
   if (difference === undefined) return afterTrial(guest, baseline);
@@ -85,11 +95,12 @@ async function tryWithLimits(
   const trial = subject.trial?.();
   if (trial === undefined) return { guest: given };
   let last: RunResult<GuestPlan> | undefined;
+  const fallsBack = (run: RunResult): boolean => means.fallBack !== undefined && needOf(run) !== undefined;
   const run = async (plan: Plan): Promise<TriedRun | undefined> => {
     assert(isGuestPlan(plan), "the plan of a simulated trial has guests");
     const result = await means.pool.runOnGuests(plan, { isExplained: true });
     last = result && { ...result, plan };
-    if (last === undefined || trial.measuredIn(last) !== undefined) return undefined;
+    if (last === undefined || fallsBack(last) || trial.measuredIn(last) !== undefined) return undefined;
     const hasExceeded = hasExceededBudget(last);
     const incomplete = last.checks.find(({ name }) => name === runCompleteCheck && !hasExceeded);
     const found = incomplete === undefined || hasCrashed(last) ? trial.judge(last) : { problem: incomplete.detail };
@@ -102,7 +113,7 @@ async function tryWithLimits(
     Undecided: UsageError,
   });
   const guest = afterTrial(given, last?.baseline);
-  const measured = last && trial.measuredIn(last);
+  const measured = last && !fallsBack(last) ? trial.measuredIn(last) : undefined;
   if (measured === undefined) return { guest, warned, run: last };
   tell(measured);
   // The plans of the trial depend on the limits too. Each limit is measured only once.

@@ -11,7 +11,7 @@ import type { Excused } from "../excuses/ledger.ts";
 export type Conclusion = (
   | { readonly type: "holds"; readonly judged: number; readonly evidence: string }
   | { readonly type: "violated"; readonly judged: number; readonly violations: readonly [Violation, ...Violation[]] }
-  | { readonly type: "notTested"; readonly reason: string; readonly doesNotApply?: true }
+  | ({ readonly type: "notTested" } & Pick<Untested, "reason" | "doesNotApply" | "isRequired">)
 ) & {
   /** The names of its parts that had evidence, such as single assertions. */
   readonly parts?: readonly string[];
@@ -64,7 +64,13 @@ export function resultsOf(name: string, conclusion: Conclusion): Results {
       return {
         checks: [],
         untested: [
-          { kind: "check", name, reason: conclusion.reason, ...(conclusion.doesNotApply && { doesNotApply: true }) },
+          {
+            kind: "check",
+            name,
+            reason: conclusion.reason,
+            ...(conclusion.doesNotApply && { doesNotApply: true }),
+            ...(conclusion.isRequired && { isRequired: true }),
+          },
           ...gaps,
         ],
         excused,

@@ -15,6 +15,8 @@ export interface GuestSubject {
   readonly name: string;
   /** The environment variables that belong to that name. Absent: none. */
   readonly selection?: Variables | undefined;
+  /** The flags with which `faultline sim` runs the same kind of guest again. Absent: none. */
+  readonly flags?: readonly string[];
   readonly profile: WorldProfile;
   /** The scenario among whose seeds a search chooses. */
   readonly searched: GuidedScenario;

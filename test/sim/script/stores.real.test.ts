@@ -83,11 +83,9 @@ test.each([
   ["storm", "violated", /n1 exceeds the budget .* it keeps sending messages/],
 ])("the mode %s is %s", expectVerdict);
 
-test.each([
-  ["missing.ts", "missing.ts is no file; give the path"],
-  ["--import", "node takes no option such as --import"],
-])("a command with %s gets an error", async (server, message) => {
-  await expect(runScenario(load, { target: `${file}:server=${server}` })).rejects.toThrow(message);
+test("a command with a missing module gets an error", async () => {
+  const target = `${file}:server=missing.ts`;
+  await expect(runScenario(load, { target })).rejects.toThrow("missing.ts is no file; give the path");
 });
 
 test("a debugger gets the sources and stops in a node, and the run stays the same", async () => {

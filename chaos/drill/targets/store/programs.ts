@@ -8,7 +8,7 @@ import { isExecutable } from "../../../../reports/paths.ts";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
 import { programOf, versionIn } from "../../../../scenarios/store/command.ts";
 import { startMsOf } from "../../../../scenarios/store/limits.ts";
-import { scriptCommandOf, withScript } from "../../../../scenarios/store/node-script.ts";
+import { moduleOf, withCompiledModule } from "../../../../scenarios/store/node-script.ts";
 import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
 import { logExcerpt } from "../../../cluster/process/crash-reason.ts";
 import { runProgram } from "../../../cluster/process/run-program.ts";
@@ -90,24 +90,23 @@ export class StorePrograms {
   }
 
   /** With `inProcess`, it replaces a module in TypeScript by its compiled form. @throws an error for the user */
-  async runnable(commands: readonly (readonly string[])[], directory: string): Promise<typeof commands> {
+  async runnable(command: readonly string[]): Promise<readonly string[]> {
     const { inProcess, file } = this.#store;
-    if (!inProcess) return commands;
-    const command = scriptCommandOf(commands);
-    if ("problem" in command) throw new OptionError(`${file.name}: ${command.problem}`);
-    if (!this.#modules.has(command.file)) this.#modules.set(command.file, file.compileNode?.(command.file));
-    const code = await this.#modules.get(command.file);
-    if (code === undefined) return commands;
-    const path = join(directory, `node-${[...this.#modules.keys()].indexOf(command.file)}.mjs`);
+    const name = inProcess ? moduleOf(command) : undefined;
+    if (name === undefined) return command;
+    if (!this.#modules.has(name)) this.#modules.set(name, file.compileNode?.(name));
+    const code = await this.#modules.get(name);
+    if (code === undefined) return command;
+    const path = join(this.#directory, `node-${[...this.#modules.keys()].indexOf(name)}.mjs`);
     if (!existsSync(path)) writeFileSync(path, code);
-    return commands.map((words) => withScript(words, command, path));
+    return withCompiledModule(command, { [name]: path });
   }
 
   /** Runs the commands of the file's `initialize`. @throws OptionError if one fails */
   async initialize(commands: readonly (readonly string[])[], interruption: AbortSignal): Promise<void> {
     for (const words of commands) {
       this.note(words);
-      const [program = "", ...args] = words;
+      const [program = "", ...args] = await this.runnable(words);
       const signal = AbortSignal.timeout(onThisMachine(Math.max(initializeMs, startMsOf(this.#store))));
       const { exitCode, stdout, stderr } = await runProgram([this.#builtPathOf(program) ?? program, ...args], {
         signal: AbortSignal.any([signal, interruption]),

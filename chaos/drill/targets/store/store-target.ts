@@ -180,17 +180,16 @@ async function open(
   const shared = options.machine?.network === "netns" ? await freePorts(store.ports.length) : undefined;
   let cluster: StoreCluster | undefined;
   let { env } = process;
-  let runDirectory = "";
   const launcher: Launcher = async ({ name }) => {
     assert(cluster !== undefined, "the cluster exists before its first node starts");
     const commands = await cluster.host.require(loadMs, "start", cluster.names.indexOf(name));
     for (const words of commands) known.programs.note(words);
-    const [first, ...others] = (await known.programs.runnable(commands, runDirectory)).map(commandOf);
+    const runnable = await Promise.all(commands.map((words) => known.programs.runnable(words)));
+    const [first, ...others] = runnable.map(commandOf);
     assert(first !== undefined, "a node has a command");
     return { ...first, others, env, notes: [] };
   };
   const create = async (processes: MemberProcesses): Promise<StoreCluster> => {
-    runDirectory = processes.directory;
     env = known.programs.environmentIn(processes.directory);
     const nodes = await nodesOf(store, processes, shared);
     const early =

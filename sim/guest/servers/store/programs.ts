@@ -8,7 +8,12 @@ import type { BudgetTerms } from "../../../../scenarios/budget/limits.ts";
 import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import type { NativePrograms, Plan } from "../../../../scenarios/plan/plan.ts";
 import { splitCommand } from "../../../../scenarios/store/command.ts";
-import { type NodeScript, scriptCommandOf, withScript } from "../../../../scenarios/store/node-script.ts";
+import {
+  type NodeScript,
+  nativeRemedy,
+  scriptCommandOf,
+  withCompiledModule,
+} from "../../../../scenarios/store/node-script.ts";
 import { cachedPathOf, hashOf } from "../../compile/cache.ts";
 import { BuildError } from "../../compile/go/build-error.ts";
 import { describeMissing } from "../../machine/missing-call.ts";
@@ -96,7 +101,7 @@ export function startCommands(programs: Programs, commands: Commands, start: Sta
 /** @throws BuildError */
 function invocationOf(scripts: Readonly<Record<string, NodeScript>>, commands: Commands): Invocation {
   const command = scriptCommandOf(commands);
-  if ("problem" in command) throw new BuildError(command.problem);
+  if ("need" in command) throw new BuildError(`start: only in some runs, a node ${command.need}; ${nativeRemedy}`);
   const script = scripts[command.file];
   if (script !== undefined) return { ...command, script };
   throw new BuildError(
@@ -109,12 +114,8 @@ export function withCompiledFiles(
   nodes: readonly PreparedNode[],
   paths: Readonly<Record<string, string>> = {},
 ): readonly PreparedNode[] {
-  return nodes.map((node) => {
-    const command = scriptCommandOf(node.commands);
-    if ("problem" in command) return node;
-    const path = paths[command.file];
-    return path === undefined ? node : { ...node, commands: node.commands.map((it) => withScript(it, command, path)) };
-  });
+  const compiled = (commands: Commands): Commands => commands.map((command) => withCompiledModule(command, paths));
+  return nodes.map((node) => ({ ...node, initialize: compiled(node.initialize), commands: compiled(node.commands) }));
 }
 
 /** With these, Go collects garbage less often. */

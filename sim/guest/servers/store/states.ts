@@ -2,15 +2,17 @@
  * Joins the states that the nodes of a store show with the promise `raft` and the invariants of its file.
  */
 
-import { notTested } from "../../../../scenarios/drive/checks/conclusion.ts";
+import { type Conclusion, notTested } from "../../../../scenarios/drive/checks/conclusion.ts";
 import type { Server } from "../../../../scenarios/drive/server.ts";
 import { Invariants } from "../../../../scenarios/invariants/invariants.ts";
 import { Mistake } from "../../../../scenarios/invariants/mistake.ts";
 import type { WatchedRun } from "../../../../scenarios/invariants/raft/raft-watch.ts";
 import { isStateLine, StateLines } from "../../../../scenarios/invariants/raft/state-lines.ts";
+import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { contractOf, excepts } from "../../../../scenarios/store/contract.ts";
 import type { Store } from "../../../../scenarios/store/store.ts";
 import { errorOf, errorText, type StoreSource } from "../../../../scenarios/store/store-error.ts";
+import { isTrial } from "../../../../scenarios/store/trial.ts";
 import { BuildError } from "../../compile/go/build-error.ts";
 import type { Observation } from "../../script/observation.ts";
 import type { Stage } from "../../world/stage.ts";
@@ -80,6 +82,34 @@ export function printedStatesOf(store: Store, surroundings: Surroundings): NodeS
       if (!isOver(surroundings)) unlessMistaken(() => lines.read(name, line));
       return true;
     },
+  };
+}
+
+/**
+ * After a fallback to native guests, the checks of states that have seen none keep the run from holding. The user has
+ * written them for nodes in the process, and has not agreed to their loss. The baseline run only tries the store file.
+ */
+export function withRequiredStates(store: Store, plan: Plan, states: NodeStates | undefined): NodeStates | undefined {
+  const need = plan.store?.need;
+  if (need === undefined || isTrial(plan)) return states;
+  const lost: Conclusion = {
+    type: "notTested",
+    reason: `it needs nodes in the simulator's process, but ${need}; to test only the other promises, give --guest native to faultline sim, or guest: "native" to runScenario`,
+    isRequired: true,
+  };
+  const printed = states?.checks?.raft;
+  const raft = printed && {
+    conclude(): Conclusion {
+      const conclusion = "conclude" in printed ? printed.conclude() : lost;
+      return conclusion.type === "notTested" ? lost : conclusion;
+    },
+  };
+  const invariants = store.invariants && { conclude: () => lost };
+  return {
+    started: () => undefined,
+    takeLine: () => false,
+    ...states,
+    checks: { ...(raft && { raft }), ...(invariants && { invariants }) },
   };
 }
 

@@ -28,7 +28,7 @@ import type { NodeParts } from "./node.ts";
 import { clientsIp, ipOf, nodesOf, prepareNodes } from "./preparation.ts";
 import { nativePrograms, whyNotWebAssembly, withCompiledFiles } from "./programs.ts";
 import { GuestStore } from "./server.ts";
-import { observedStatesOf, printedStatesOf, requireStates } from "./states.ts";
+import { observedStatesOf, printedStatesOf, requireStates, withRequiredStates } from "./states.ts";
 import type { StoredScript, StoreScript } from "./store-script.ts";
 
 export interface SimulatedStore {
@@ -101,7 +101,7 @@ export class StoreRun {
       const surroundings = { stage, file, world: () => this.#world, fail };
       const states = stored.scripts
         ? observedStatesOf(store, surroundings, this.#sandbox.scripts.observation)
-        : printedStatesOf(store, surroundings);
+        : withRequiredStates(store, this.#plan, printedStatesOf(store, surroundings));
       return new GuestStore(stage, { ...parts, states });
     };
     const world = new GuestWorld(this.#plan, { name: "store", create }, options);

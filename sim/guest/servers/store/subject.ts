@@ -7,7 +7,7 @@ import type { Plan, PlannedStore } from "../../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../../scenarios/plan/profile.ts";
 import { fitPlan } from "../../../../scenarios/server/fit-plan.ts";
 import { withBaseline } from "../../../../scenarios/store/baseline.ts";
-import type { StoreFacts } from "../../../../scenarios/store/facts.ts";
+import { checksOfStates, type StoreFacts } from "../../../../scenarios/store/facts.ts";
 import { withoutStalls } from "../../../../scenarios/store/node-script.ts";
 import { contendedOf } from "../../../../scenarios/store/search/contention.ts";
 import { storeScenario } from "../../../../scenarios/store/search/store-scenario.ts";
@@ -31,6 +31,13 @@ function profileOf({ native, inProcess }: PlannedStore, facts: StoreFacts): Worl
   return { ...usualProfile, abilities, pace: { ...usualProfile.pace, rounds } };
 }
 
+/** `--guest native` would also accept the loss of the checks of states, and the run would get another verdict. */
+function flagsOf({ native, need }: PlannedStore, facts: StoreFacts): readonly string[] {
+  const hasOtherKind = facts.inProcess || facts.go !== undefined;
+  const hasLostChecks = need !== undefined && checksOfStates(facts).length > 0;
+  return native && hasOtherKind && !hasLostChecks ? ["--guest", "native"] : [];
+}
+
 /** @throws BuildError */
 export function storeSubject(store: PlannedStore, builds: readonly Build[]): Omit<GuestSubject, "planOf"> {
   const { stored, script } = keptScript(store);
@@ -49,6 +56,7 @@ export function storeSubject(store: PlannedStore, builds: readonly Build[]): Omi
   };
   return {
     name: stored.target,
+    flags: flagsOf(store, facts),
     profile,
     searched: scenario,
     scenarios: () => [scenario],

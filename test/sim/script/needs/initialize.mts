@@ -1,0 +1,6 @@
+import { writeFileSync } from "node:fs";
+
+enum Name {
+  marker = "initialized",
+}
+writeFileSync(`${process.argv[2]}/${Name.marker}`, "");
