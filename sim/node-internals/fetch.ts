@@ -54,6 +54,18 @@ export const fetchInternals = probed(part, () => {
   };
 });
 
+/** Whether undici is refilling the random bytes with which all its WebSockets in this thread mask their frames. */
+export function isRefillingMasks(): boolean {
+  const { stackTraceLimit, prepareStackTrace } = Error;
+  const isRefill = (frame: NodeJS.CallSite): boolean =>
+    frame.getFunctionName() === "generateMask" && frame.getFileName()?.startsWith("node:") === true;
+  const decide = (_: Error, frames: readonly NodeJS.CallSite[]): boolean => frames.some(isRefill);
+  Object.assign(Error, { stackTraceLimit: 20, prepareStackTrace: decide });
+  const answer: unknown = new Error("the caller").stack;
+  Object.assign(Error, { stackTraceLimit, prepareStackTrace });
+  return answer === true;
+}
+
 let parser: Promise<unknown> | undefined;
 
 /**

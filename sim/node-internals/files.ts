@@ -23,6 +23,8 @@ export interface NativeFiles {
   readonly FileHandle: { readonly prototype: { readonly close: Method } };
   /** `realpathSync` looks here for the result of its last `lstat`. */
   readonly statValues: Float64Array;
+  /** Newer releases have one more field. */
+  readonly statFsValues: Float64Array;
   readonly ReadFileJob?: JobClass;
   readonly WriteFileJob?: JobClass;
 }
@@ -34,6 +36,18 @@ export const nativeFiles = probed("the files", (): NativeFiles => {
   requireMembers(native.FileHandle?.prototype, { close: "function" });
   for (const type of jobClassesOf(native)) requireMembers(type.prototype, { run: "function" });
   return native;
+});
+
+/** The native half of a watcher of `fs.watch`. */
+export interface NativeWatch {
+  onchange(status: number, kind: string, name: string | Buffer): void;
+}
+
+/** The prototype of such handles. Only its method `start` reaches real files. @throws NodeReleaseError */
+export const nativeWatches = probed("the watches of files", (): object => {
+  const { prototype } = bindingOf<{ FSEvent: { prototype: object } }>("fs_event_wrap").FSEvent;
+  requireMembers(prototype, { start: "function" });
+  return prototype;
 });
 
 /** Those that this release has. */

@@ -2,7 +2,6 @@
  * Builds what one program sees of Node: its globals, its modules, and the parts of shared objects that reach the world.
  */
 
-import { Channel } from "node:diagnostics_channel";
 import dns from "node:dns";
 import fs from "node:fs";
 import { ServerResponse } from "node:http";
@@ -11,14 +10,16 @@ import { machine } from "node:os";
 import { dirname } from "node:path";
 import process from "node:process";
 import { importName, type NodeScript } from "../../../scenarios/store/node-script.ts";
+import { activeChannels } from "../../node-internals/channels.ts";
 import { fetchInternals, isPoolKey } from "../../node-internals/fetch.ts";
-import { fileAccesses } from "../../node-internals/files.ts";
+import { fileAccesses, nativeWatches } from "../../node-internals/files.ts";
 import { httpInternals } from "../../node-internals/http.ts";
 import { tcpInternals } from "../../node-internals/sockets.ts";
 import { guarded } from "../../sandbox/read-only.ts";
 import { windowed } from "../machine/windowed-random.ts";
 import { clocksOf, ScriptDate, ScriptFile, temporalGlobals } from "./clocks.ts";
-import { cryptoMethodsOf } from "./crypto.ts";
+import { cryptoMethodsOf } from "./crypto/methods.ts";
+import { channelMethodsOf, monitorsOf } from "./diagnostics.ts";
 import { FileBinding } from "./files/binding.ts";
 import { FileCalls } from "./files/file-calls.ts";
 import { ProjectFiles } from "./files/project-files.ts";
@@ -26,10 +27,12 @@ import { writeFunctions } from "./files/write-file.ts";
 import { sharedUnknowns } from "./known-members.ts";
 import type { Lifecycle, ScriptProcess } from "./loop/process.ts";
 import { requireCallback, Timers } from "./loop/timers.ts";
+import { channelsOf } from "./messages.ts";
 import { Modules } from "./modules.ts";
 import { fetchPoolOf, newGlobalAgent } from "./net/http.ts";
 import { lookupOf } from "./net/names.ts";
 import { serverMethodsOf, socketMethodsOf } from "./net/tcp.ts";
+import { webSocketOf } from "./net/web-socket.ts";
 import { globalObjectOf, type OwnProperties, type View } from "./own-properties.ts";
 import { ProcessObject } from "./process-object.ts";
 import { ScriptProgram } from "./program.ts";
@@ -53,7 +56,8 @@ const realNavigator: object | undefined = Reflect.get(globalThis, "navigator");
 
 /** Probes the private parts of Node that each process needs. Nothing may be replaced yet. @throws NodeReleaseError */
 export function probeForProcesses(): void {
-  for (const probe of [fetchInternals, fileAccesses, tcpInternals, httpInternals, sharedUnknowns]) probe();
+  for (const probe of [fetchInternals, fileAccesses, nativeWatches, tcpInternals, httpInternals]) probe();
+  for (const probe of [activeChannels, sharedUnknowns]) probe();
 }
 
 /** Fills the view of a new process. No process may be running. */
@@ -65,7 +69,8 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
   const clocks = clocksOf(owner);
   const files = new FileCalls(owner, new ProjectFiles(script.project, properties.outside));
   const binding = new FileBinding(owner, files);
-  const modules = new Modules(owner, timers, properties.outside);
+  const [channels, monitors] = [channelsOf(owner), monitorsOf(owner, timers)];
+  const modules = new Modules(owner, { timers, channels, monitors }, properties.outside);
   const words = [script.path, ...args];
   const life = new ProcessObject(owner, { words, variables, clocks, files, getBuiltinModule: modules.builtIn });
   const random = windowed(owner.launch.random.fork("Math.random"), owner.machine);
@@ -84,6 +89,9 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
   for (const { host, prefix, names } of sharedUnknowns()) define(host, standInsOf(owner, prefix, host, names));
   define(globalThis, {
     ...timers.functions,
+    ...channels,
+    ...webSocketOf(owner, timers),
+    ...picked(monitors, "PerformanceObserver"),
     Date: ScriptDate,
     File: ScriptFile,
     ...temporalGlobals,
@@ -104,15 +112,11 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
   define(wasm, compilersAtOnce);
   // `path.resolve` and `util.parseArgs` ask the real object.
   define(process, picked(life.process, "cwd argv execArgv"));
-  // Node gives most of its own warnings once in a thread, so they would make two runs differ.
-  define(process, { emitWarning: () => undefined });
-  // A subscriber would hear all processes, and outlive its own.
-  define(Channel.prototype, {
-    subscribe: refusalOf(owner, "Channel.subscribe"),
-    bindStore: refusalOf(owner, "Channel.bindStore"),
-  });
+  define(process, life.eventsOfNode);
+  define(activeChannels().prototype, channelMethodsOf(owner));
   for (const [host, methods] of cryptoMethodsOf(owner)) define(host, methods);
   for (const access of fileAccesses()) define(access.host, binding.replacementsOf(access));
+  define(nativeWatches(), binding.watchMethods);
   define(fs, writeFunctions());
   define(dns, { lookup: lookupOf(owner) });
   define(Socket.prototype, socketMethodsOf(owner, timers));

@@ -37,7 +37,7 @@ const ofModules: Readonly<Record<string, string>> = {
     resolveObjectURL File`,
   constants: "",
   crypto: `${withSync("argon2 checkPrime generateKey generateKeyPair generatePrime hkdf pbkdf2 randomFill scrypt")}
-    createCipher createCipheriv createDecipher createDecipheriv createHash createHmac createPrivateKey createPublicKey
+    createECDH ECDH createCipher createCipheriv createDecipher createDecipheriv createHash createHmac createPrivateKey createPublicKey
     createSecretKey createSign createVerify decapsulate diffieHellman getCipherInfo getCiphers getCurves getFips getHashes
     hash privateDecrypt privateEncrypt publicDecrypt randomBytes randomInt randomUUID randomUUIDv7 secureHeapUsed sign
     timingSafeEqual verify Certificate Cipher Cipheriv Decipher Decipheriv Hash Hmac KeyObject Sign Verify X509Certificate
@@ -45,9 +45,9 @@ const ofModules: Readonly<Record<string, string>> = {
   events: `${ofFunctions} addAbortListener once on getEventListeners getMaxListeners EventEmitter captureRejections
     EventEmitterAsyncResource defaultMaxListeners setMaxListeners init listenerCount`,
   fs: `${withSync(`${fileCalls} close exists fchmod fchown fdatasync fstat fsync ftruncate futimes read readv write writev`)}
-    createReadStream createWriteStream unwatchFile Dir Dirent Stats ReadStream WriteStream FileReadStream FileWriteStream
+    createReadStream createWriteStream watch Dirent Stats ReadStream WriteStream FileReadStream FileWriteStream
     Utf8Stream _toUnixTimestamp F_OK R_OK W_OK X_OK constants promises`,
-  "fs/promises": `${fileCalls} constants`,
+  "fs/promises": `${fileCalls} watch constants`,
   http: `_connectionListener METHODS STATUS_CODES Agent ClientRequest IncomingMessage OutgoingMessage Server
     ServerResponse createServer validateHeaderName validateHeaderValue isValidHeaderName isValidHeaderValue get request
     setMaxIdleHTTPParsers maxHeaderSize globalAgent CloseEvent MessageEvent websocketMask websocketUnmask`,
@@ -89,7 +89,8 @@ const globals = `Object Function Array Number parseFloat parseInt Boolean String
   encodeURI encodeURIComponent escape unescape eval isFinite isNaN console process global Buffer setTimeout clearTimeout
   setInterval clearInterval setImmediate clearImmediate queueMicrotask structuredClone atob btoa URL URLPattern
   URLSearchParams DOMException QuotaExceededError AbortController AbortSignal Event EventTarget CustomEvent CloseEvent
-  ErrorEvent MessageEvent MessagePort TextEncoder TextDecoder ${webStreams} Blob File performance Performance
+  ErrorEvent MessageEvent MessagePort MessageChannel BroadcastChannel PerformanceObserver WebSocket
+  TextEncoder TextDecoder ${webStreams} Blob File performance Performance
   PerformanceEntry PerformanceMark PerformanceMeasure PerformanceObserverEntryList PerformanceResourceTiming fetch
   FormData Headers Request Response crypto Crypto CryptoKey SubtleCrypto navigator Navigator Storage localStorage gc`;
 const ofWebCrypto = "constructor subtle getRandomValues randomUUID";

@@ -12,34 +12,46 @@ import { promisify } from "node:util";
 import { ipText } from "../machine/net/addresses.ts";
 import { missingAddon } from "./absences.ts";
 import { childProcessesOf } from "./child-processes.ts";
+import { heapFigures } from "./diagnostics.ts";
+import { copyFunctions, cp } from "./files/copies.ts";
+import { directoryFunctions, opendir } from "./files/directories.ts";
 import { userId } from "./files/functions.ts";
 import { readFile } from "./files/read-file.ts";
+import { fileWatchersOf } from "./files/watch-file.ts";
 import { unknownMembersOf } from "./known-members.ts";
 import type { ScriptProcess } from "./loop/process.ts";
 import type { Timers } from "./loop/timers.ts";
+import { receiveMessageOnPort } from "./messages.ts";
 import { dgramOf } from "./net/udp.ts";
 import { picked, refusalOf, refusing, standInsOf } from "./refusals.ts";
 
 /** Of the modules that known-members.ts does not list, only these parts are Node's own. */
 const harmless: Readonly<Record<string, string>> = {
-  diagnostics_channel: "channel tracingChannel hasSubscribers Channel",
+  diagnostics_channel: "channel tracingChannel hasSubscribers subscribe unsubscribe Channel",
   os: "EOL devNull endianness arch machine",
   perf_hooks: "createHistogram",
   v8: "serialize deserialize Serializer Deserializer DefaultSerializer DefaultDeserializer",
   worker_threads: "markAsUncloneable markAsUntransferable",
 };
 
+/** What a process also has among its globals. */
+interface Parts {
+  readonly timers: Timers;
+  readonly channels: object;
+  readonly monitors: object;
+}
+
 /** Each module is made at its first import, which must happen while its process runs. */
 export class Modules {
   readonly #owner: ScriptProcess;
-  readonly #timers: Timers;
+  readonly #parts: Parts;
   readonly #outside: <Result>(work: () => Result) => Result;
   readonly #loaded = new Map<string, unknown>();
 
   /** @param outside runs the work with the view of the simulator */
-  constructor(owner: ScriptProcess, timers: Timers, outside: <Result>(work: () => Result) => Result) {
+  constructor(owner: ScriptProcess, parts: Parts, outside: <Result>(work: () => Result) => Result) {
     this.#owner = owner;
-    this.#timers = timers;
+    this.#parts = parts;
     this.#outside = outside;
   }
 
@@ -73,7 +85,7 @@ export class Modules {
     if (typeof real === "function") return real;
     const own = {
       ...this.#outside(() => standInsOf(this.#owner, `${name}.`, real, unknown)),
-      ...(name === "fs" && { readFile, promises: this.builtIn("fs/promises") }),
+      ...this.#ownPartsOf(name),
     };
     // A package that patches this copy changes no other process.
     return Object.create(Object.prototype, {
@@ -85,7 +97,8 @@ export class Modules {
 
   #ownPartsOf(name: string): object | undefined {
     const owner = this.#owner;
-    const { functions, promises } = this.#timers;
+    const { timers, channels, monitors } = this.#parts;
+    const { functions, promises } = timers;
     const makers: Record<string, () => object> = {
       async_hooks: () => ({ AsyncResource, AsyncLocalStorage: storageClassOf(owner) }),
       child_process: () => childProcessesOf(owner),
@@ -97,6 +110,14 @@ export class Modules {
         setDefaultResultOrder: () => undefined,
       }),
       "dns/promises": () => ({ lookup: promisify(dns.lookup) }),
+      fs: () => ({
+        readFile,
+        promises: this.builtIn("fs/promises"),
+        ...copyFunctions,
+        ...directoryFunctions,
+        ...fileWatchersOf(timers),
+      }),
+      "fs/promises": () => ({ cp, opendir }),
       // Many clients create an agent for each protocol when they are loaded.
       https: () => ({
         Agent: class extends (Agent as new () => object) {
@@ -105,11 +126,19 @@ export class Modules {
       }),
       module: () => ({ builtinModules, isBuiltin, createRequire: this.requireAt }),
       os: () => systemOf(owner),
-      perf_hooks: () => ({ performance }),
+      perf_hooks: () => ({ performance, ...monitors }),
       timers: () => ({ ...functions, promises }),
       "timers/promises": () => promises,
       tty: () => ({ isatty: () => false }),
-      worker_threads: () => ({ isMainThread: true, threadId: 0, parentPort: null, workerData: null }),
+      v8: () => heapFigures,
+      worker_threads: () => ({
+        ...channels,
+        receiveMessageOnPort,
+        isMainThread: true,
+        threadId: 0,
+        parentPort: null,
+        workerData: null,
+      }),
     };
     return makers[name]?.();
   }
@@ -134,6 +163,8 @@ function systemOf({ machine: { name, ip, clock } }: ScriptProcess): object {
     platform: () => "linux",
     type: () => "Linux",
     release: () => "6.1.0",
+    version: () => "#1 SMP",
+    getPriority: () => 0,
     tmpdir: () => "/tmp",
     homedir: () => "/data",
     userInfo: () => ({ uid: userId, gid: userId, username: "node", homedir: "/data", shell: null }),

@@ -13,6 +13,7 @@ import { sdkVariablesOf } from "../../../scenarios/drive/sdk-output.ts";
 import { sdkDirectory } from "../native/files/file-system.ts";
 import { missingBinding, missingLibrary } from "./absences.ts";
 import type { clocksOf } from "./clocks.ts";
+import { memory } from "./diagnostics.ts";
 import { Failure, type FileCalls } from "./files/file-calls.ts";
 import { userId } from "./files/functions.ts";
 import { ended, type Lifecycle, phases, type ScriptProcess } from "./loop/process.ts";
@@ -31,8 +32,6 @@ export interface ProcessParts {
 }
 
 const exitCodes = { uncaught: 1, handlerFailed: 7, unsettledAwait: 13, abort: 134 } as const;
-/** The real values would differ between two runs. */
-const memory = { rss: 64e6, heapTotal: 32e6, heapUsed: 16e6, external: 1e6, arrayBuffers: 1e5 };
 /** A tick costs far less than a system call. */
 const tickEvents = 0.05;
 
@@ -107,6 +106,23 @@ export class ProcessObject implements Lifecycle {
         const before = files.umask;
         files.umask = typeof mask === "string" ? Number.parseInt(mask, 8) : mask;
         return before;
+      },
+    };
+  }
+
+  /** Replaces the members of the real `process` through which Node's own code reports. Call it outside all processes. */
+  get eventsOfNode(): object {
+    const { emit } = real;
+    const emitOwn = (event: string, value: unknown): true => {
+      this.#owner.guard(() => this.process.emit(event, value));
+      return true;
+    };
+    return {
+      emit: (event: string, ...values: unknown[]) =>
+        event === "rejectionHandled" ? emitOwn(event, values[0]) : Reflect.apply(emit, real, [event, ...values]),
+      // Node gives most other warnings once in a thread, so they would make two runs differ.
+      emitWarning(warning: unknown): void {
+        if (Object(warning).name === "MaxListenersExceededWarning") real.nextTick(emitOwn, "warning", warning);
       },
     };
   }
@@ -207,6 +223,8 @@ function factsOf(owner: ScriptProcess, { words, variables, clocks, files }: Proc
     report: refusing(owner, "process.report", real.report, {
       getReport: () => ({ header: { glibcVersionRuntime: "2.36" }, sharedObjects: [] }),
     }),
+    constrainedMemory: () => 0,
+    availableMemory: () => 2 ** 31,
     setSourceMapsEnabled: () => undefined,
   };
 }

@@ -5,6 +5,7 @@
 
 import { AsyncResource } from "node:async_hooks";
 import { clearTimeout } from "node:timers";
+import { isRefillingMasks } from "../../node-internals/fetch.ts";
 import { isKnownFileRequest } from "../../node-internals/files.ts";
 import { checksConnections } from "../../node-internals/http.ts";
 import type { ScriptProcess } from "./loop/process.ts";
@@ -76,10 +77,17 @@ const simulatedResources = new Set(
   ].flatMap((line) => line.split(" ")),
 );
 
+/** Node never frees the handle of a watch that it has not started. It must not keep the run in memory. */
+function forget(handle: object): void {
+  for (const key of Reflect.ownKeys(handle)) Reflect.deleteProperty(handle, key);
+}
+
 /** The last line of defence. Call it with each asynchronous resource that Node creates while the process runs. */
 export function checkResource(owner: ScriptProcess, type: string, resource: object): void {
   if (simulatedResources.has(type) || resource instanceof AsyncResource) return;
   if (type === "FSREQCALLBACK" && isKnownFileRequest(type, resource)) return;
+  if (type === "FSEVENTWRAP") return void owner.cleanups.add(() => forget(resource));
+  if (type === "RANDOMBYTESREQUEST" && isRefillingMasks()) return;
   if (type === "UDPWRAP" && isReplacedHandle()) return;
   if (type === "Timeout") {
     // The timer is not in Node's lists yet.

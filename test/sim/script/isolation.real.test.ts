@@ -31,7 +31,7 @@ const twice = (source: string, lines: readonly unknown[], how?: Partial<LoneTask
 });
 const sizes = 'console.log(["a", "b"].map((it) => fs.existsSync(it) ? fs.statSync(it).size : 0).join())';
 
-const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+const { privateKey } = generateKeyPairSync("ec", { namedCurve: "secp224r1" });
 const ecKey = JSON.stringify(privateKey.export({ format: "pem", type: "pkcs8" }));
 
 const cases: Record<string, Case> = {
@@ -135,8 +135,8 @@ const cases: Record<string, Case> = {
     'new (require("dgram").createSocket("udp4").constructor)("udp4")',
     "uses a real .*",
   ),
-  ECDSA: refused(`require("crypto").sign("sha256", Buffer.from("a"), ${ecKey})`, "signs .*"),
-  "ECDSA of a stream": refused(`require("crypto").createSign("sha256").sign(${ecKey})`, "signs .*"),
+  "ECDSA on a rare curve": refused(`require("crypto").sign("sha256", Buffer.from("a"), ${ecKey})`, "signs .*"),
+  "the same for a stream": refused(`require("crypto").createSign("sha256").sign(${ecKey})`, "signs .*"),
   "a random padding": refused('await crypto.subtle.encrypt({ name: "RSA-OAEP" })', "signs .*"),
   "a time zone": refused('process.env.TZ = "Antarctica/Troll"', "has a time zone .*"),
   "a late change of a prototype gives no verdict": {
@@ -164,8 +164,12 @@ const cases: Record<string, Case> = {
   "a resolver": refused('new (require("dns").promises.Resolver)()', "uses dns/promises.Resolver"),
   "a Unix socket": refused('net.createServer().listen(import.meta.dirname + "/escaped")', "listens on a Unix socket.*"),
   "another realm": refused('require("vm").runInNewContext("Date.now()")', "uses vm.runInNewContext"),
-  "a subscriber": refused('require("diagnostics_channel").channel("a").subscribe(() => {})', "uses Channel.subscribe"),
-  "a watcher": refused('fs.watch(".")', "uses fs.watch"),
+  "a subscriber, a broadcast and a watch hear only their own process": twice(
+    `const channel = require("diagnostics_channel").channel("a"), show = () => console.log(process.argv[2]);
+     channel.subscribe(show); new BroadcastChannel("a").unref().onmessage = show; fs.watch(".", show).unref();
+     channel.publish(); new BroadcastChannel("a").unref().postMessage(0); fs.mkdirSync(process.argv[2]);`,
+    ["1", "1", "1", "2", "2", "2"],
+  ),
   "a computed import": refused("await import(process.argv[2])", 'loads "1" .*'),
   "an import inside Function": refused(
     'await new Function("it", "return import(it)")("os")',
@@ -176,7 +180,10 @@ const cases: Record<string, Case> = {
     source: 'await Function(["return ", "(`os`)"].join("import"))();',
     expected: { lines: [], obstacle: expect.stringContaining("imports with eval or Function") },
   },
-  "a random key": refused('require("crypto").generateKeyPairSync("ed25519")', "generates a key .*"),
+  "a key of a rare type": refused(
+    'require("crypto").generateKeyPairSync("dsa", { modulusLength: 1024 })',
+    "generates a key .*",
+  ),
   "a write to the project": missing('fs.writeFileSync(import.meta.dirname + "/escaped", "")', "EACCES"),
   "a promised write to it": missing('await fs.promises.mkdir(import.meta.dirname + "/escaped")', "EACCES"),
   "a write to it with a callback": {

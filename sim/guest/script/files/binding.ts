@@ -5,11 +5,11 @@
 
 import { types } from "node:util";
 import type { Random } from "../../../../core/index.ts";
-import { type FileAccess, type FileJob, nativeFiles } from "../../../node-internals/files.ts";
+import { type FileAccess, type FileJob, type NativeWatch, nativeFiles } from "../../../node-internals/files.ts";
 import { nsPerUs } from "../../machine/timeline.ts";
 import { windowed } from "../../machine/windowed-random.ts";
 import { ended, phases, type ScriptProcess } from "../loop/process.ts";
-import { fileErrorOf } from "../loop/system-errors.ts";
+import { fileErrorOf, statusOf } from "../loop/system-errors.ts";
 import { standInsOf } from "../refusals.ts";
 import { Failure, type FileCalls, type Steps } from "./file-calls.ts";
 import { type FileFunction, fileFunctionsOf, LaterFailure } from "./functions.ts";
@@ -47,6 +47,23 @@ export class FileBinding {
       name.endsWith("Job") ? this.#jobClassOf(called) : (...given: unknown[]) => this.#call(called, given);
     const simulated = names.flatMap((name) => (known[name] ? [[name, replacementOf(name, known[name])]] : []));
     return { ...Object.fromEntries(simulated), ...refusals(names.filter((name) => !known[name])) };
+  }
+
+  /** Replaces the method that starts a watch. */
+  get watchMethods(): object {
+    const calls = this.#calls;
+    return {
+      start(this: NativeWatch, file: string | Buffer, isPersistent: boolean, _recursive: boolean, encoding: string) {
+        const path = String(file);
+        try {
+          calls.watches.start(this, calls.nodeAt(path), { path, isPersistent, encoding });
+          return 0;
+        } catch (thrown) {
+          if (thrown instanceof Failure) return statusOf(thrown.error);
+          throw thrown;
+        }
+      },
+    };
   }
 
   /** A job gets the arguments of its function in its constructor. Its callback gets the list that the function returns. */

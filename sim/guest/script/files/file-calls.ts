@@ -15,6 +15,7 @@ import { type Found, lookUp, refusalOfChange, refusalOfOpen } from "../../machin
 import type { ScriptProcess } from "../loop/process.ts";
 import type { ProjectFiles } from "./project-files.ts";
 import { leadsToSdkFile, SdkFile } from "./sdk-file.ts";
+import { Watches } from "./watches.ts";
 
 /** A change that fails throws its `Failure` into the generator. */
 export type Steps<Result = void> = Generator<Change, Result, void>;
@@ -40,6 +41,7 @@ const simulatedPath = /^\/(?:(?:data|tmp)(?:\/|$)|(?:dev)?$)/;
 export class FileCalls {
   directory = "/data";
   umask = 0o022;
+  readonly watches: Watches;
   readonly #owner: ScriptProcess;
   readonly #disk: Disk;
   readonly #project: ProjectFiles;
@@ -48,6 +50,7 @@ export class FileCalls {
   #sdk: SdkFile | undefined;
 
   constructor(owner: ScriptProcess, project: ProjectFiles) {
+    this.watches = new Watches(owner);
     this.#owner = owner;
     this.#disk = owner.machine.disk;
     this.#project = project;
@@ -134,6 +137,7 @@ export class FileCalls {
     if (found.node === undefined) node = yield* this.#create(found, node, mustCreate);
     else check(refusalOfOpen(node, { isReadable, changes, creates: has(O_CREAT), wantsDirectory: has(O_DIRECTORY) }));
     if (has(O_TRUNC) && node.type === "file" && node.content.size > 0) yield this.#resizeOf(node, 0);
+    if (has(O_TRUNC) && found.node !== undefined) this.watches.changed(node, "content");
     return descriptors.add({
       type: "file",
       node,
@@ -183,6 +187,7 @@ export class FileCalls {
     };
     meter?.noteWork(bytes.length / bytesPerEvent);
     yield { call: "write", path: pathOf(node), apply };
+    this.watches.changed(node, "content");
     if (open.isSynchronous) yield disk.syncOfRange(node, { range, handle });
     return range.end - range.start;
   }
@@ -191,6 +196,7 @@ export class FileCalls {
     const open = this.opened(fd);
     if (open.type === "stream" || open.node.type !== "file" || !open.isWritable) throw new Failure(errno.EINVAL);
     yield this.#resizeOf(open.node, sizeBytes);
+    this.watches.changed(open.node, "content");
   }
 
   *sync(fd: number, isDataOnly: boolean): Steps {
@@ -224,6 +230,7 @@ export class FileCalls {
     if (place === undefined) throw new Failure(errno.EINVAL);
     check(refusalOfChange(place));
     yield { call: "remove", path: pathOf({ place }), apply: () => this.#disk.tree.remove(place) };
+    this.watches.removed(place, node);
   }
 
   *rename(oldPath: string, newPath: string): Steps {
@@ -231,7 +238,13 @@ export class FileCalls {
     const to = this.find(newPath, { follows: false, changes: true, creates: true }).place;
     if (from === undefined || to === undefined) throw new Failure(errno.EBUSY);
     check(refusalOfChange(from) || refusalOfChange(to));
-    const apply = () => this.#disk.tree.rename({ from, to });
+    const apply = () => {
+      const [node, replaced] = [nodeAt(from), nodeAt(to)];
+      const error = this.#disk.tree.rename({ from, to });
+      if (error === undefined && node !== undefined && node !== replaced)
+        this.watches.moved({ from, to }, node, replaced);
+      return error;
+    };
     yield { call: "rename", path: pathOf({ place: to }), from: pathOf({ place: from }), apply };
   }
 
@@ -245,6 +258,7 @@ export class FileCalls {
       return other === undefined ? this.#disk.tree.add(place, node) : undefined;
     };
     yield { call: "create", path: pathOf({ place }), apply };
+    if (other === undefined) this.watches.created(place, node);
     return other ?? node;
   }
 

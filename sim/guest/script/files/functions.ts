@@ -6,6 +6,7 @@
 import { constants } from "node:fs";
 import { posix } from "node:path";
 import type { TreeNode } from "../../../../scenarios/disk/file-tree.ts";
+import { nativeFiles } from "../../../node-internals/files.ts";
 import { sizeOf } from "../../machine/descriptors.ts";
 import { errno } from "../../machine/errno.ts";
 import { may } from "../../machine/lookup.ts";
@@ -239,8 +240,11 @@ function attributeFunctionsOf(calls: FileCalls, { machine }: ScriptProcess): Rec
       statusOf(calls.find(path, { follows }).device ? undefined : calls.nodeAt(path, { follows }), isBig);
     return throws === false ? unlessFailing(find) : find();
   };
-  const changed = (file: string | number, follows = true): TreeNode =>
-    typeof file === "number" ? calls.nodeOf(file) : calls.nodeAt(file, { follows, changes: true });
+  const changed = (file: string | number, follows = true): TreeNode => {
+    const node = typeof file === "number" ? calls.nodeOf(file) : calls.nodeAt(file, { follows, changes: true });
+    calls.watches.changed(node, "attributes");
+    return node;
+  };
   const chmod = (file: string | number, mode: number): void =>
     machine.disk.tree.changeAttributes(changed(file), { permissions: mode & 0o7777 });
   const chown = (file: string | number, user: number, group: number): void => {
@@ -258,6 +262,10 @@ function attributeFunctionsOf(calls: FileCalls, { machine }: ScriptProcess): Rec
     fstat: row("fstat", 0, (fd: number, isBig: boolean) =>
       statusOf(calls.opened(fd).type === "stream" ? undefined : calls.nodeOf(fd), isBig),
     ),
+    statfs: row("statfs", 1, (path: string, isBig: boolean) => {
+      calls.realPathOf(path);
+      return spaceOf(machine.disk.tree.freeBytes).map((field) => (isBig ? BigInt(field) : field));
+    }),
     access: row("access", 1, (path: string, mode?: number) => {
       const permissions = calls.find(path).device ? 0o666 : calls.nodeAt(path).permissions;
       check((mode ?? 0) & ~(permissions >> 6) ? errno.EACCES : 0);
@@ -270,6 +278,13 @@ function attributeFunctionsOf(calls: FileCalls, { machine }: ScriptProcess): Rec
     futimes: row("futime", 0, utimes(true)),
     lutimes: row("lutime", 1, utimes(false)),
   };
+}
+
+/** The fields of `fs.statfs` for an ext4 of 64 GiB, as native guests get them. */
+function spaceOf(freeBytes: number): readonly number[] {
+  const free = Math.floor(Math.min(2 ** 35, freeBytes) / 4_096);
+  const blockSizes = nativeFiles().statFsValues.length > 7 ? [4_096, 4_096] : [4_096];
+  return [0xef53, ...blockSizes, 2 ** 24, free, free, 2 ** 22, 2 ** 21];
 }
 
 /** The fields in the order of the constructor of `fs.Stats`. @param node undefined for a device */

@@ -16,10 +16,16 @@ const keepAliveMs = 60_000;
 export const newGlobalAgent = (): Agent => new Agent({ keepAlive: true, scheduling: "lifo", timeout: 5_000 });
 
 /** An empty pool for `fetch`. The time limits of undici share one timer in the whole thread, so it must not use them. */
-export function fetchPoolOf(Pool: FetchPool, owner: ScriptProcess, timers: Timers): InstanceType<FetchPool> {
+export function fetchPoolOf(
+  Pool: FetchPool,
+  owner: ScriptProcess,
+  timers: Timers,
+  onSocket?: (socket: Socket) => void,
+): InstanceType<FetchPool> {
   const dial = ({ protocol, hostname, port }: URL, done: (error: Error | null, socket?: Socket) => void): void => {
     if (protocol !== "http:") owner.refuse("uses TLS");
     const socket = connect({ host: hostname, port: Number(port || 80) }).setKeepAlive(true, keepAliveMs);
+    onSocket?.(socket);
     const timer = timers.functions.setTimeout(() => socket.destroy(connectTimeout()), connectMs);
     const end = (error?: Error): void => {
       timer.close();
