@@ -14,6 +14,7 @@ import { activeChannels } from "../../node-internals/channels.ts";
 import { fetchInternals, isPoolKey } from "../../node-internals/fetch.ts";
 import { fileAccesses, nativeWatches } from "../../node-internals/files.ts";
 import { httpInternals } from "../../node-internals/http.ts";
+import { http2Internals } from "../../node-internals/http2.ts";
 import { tcpInternals } from "../../node-internals/sockets.ts";
 import { guarded } from "../../sandbox/read-only.ts";
 import { windowed } from "../machine/windowed-random.ts";
@@ -30,6 +31,7 @@ import { requireCallback, Timers } from "./loop/timers.ts";
 import { channelsOf } from "./messages.ts";
 import { Modules } from "./modules.ts";
 import { fetchPoolOf, newGlobalAgent } from "./net/http.ts";
+import { http2MethodsOf } from "./net/http2.ts";
 import { lookupOf } from "./net/names.ts";
 import { serverMethodsOf, socketMethodsOf } from "./net/tcp.ts";
 import { webSocketOf } from "./net/web-socket.ts";
@@ -57,7 +59,7 @@ const realNavigator: object | undefined = Reflect.get(globalThis, "navigator");
 /** Probes the private parts of Node that each process needs. Nothing may be replaced yet. @throws NodeReleaseError */
 export function probeForProcesses(): void {
   for (const probe of [fetchInternals, fileAccesses, nativeWatches, tcpInternals, httpInternals]) probe();
-  for (const probe of [activeChannels, sharedUnknowns]) probe();
+  for (const probe of [http2Internals, activeChannels, sharedUnknowns]) probe();
 }
 
 /** Fills the view of a new process. No process may be running. */
@@ -122,6 +124,7 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
   define(Socket.prototype, socketMethodsOf(owner, timers));
   define(Server.prototype, serverMethodsOf(owner));
   define(ServerResponse.prototype, httpInternals().responseMethods);
+  for (const [host, methods] of http2MethodsOf(owner, timers)) define(host, methods);
   define(httpInternals().agentHolder, { globalAgent: newGlobalAgent() });
 
   const main = script.isModule ? undefined : { id: ".", filename: script.path, path: dirname(script.path) };

@@ -51,6 +51,8 @@ const ofModules: Readonly<Record<string, string>> = {
   http: `_connectionListener METHODS STATUS_CODES Agent ClientRequest IncomingMessage OutgoingMessage Server
     ServerResponse createServer validateHeaderName validateHeaderValue isValidHeaderName isValidHeaderValue get request
     setMaxIdleHTTPParsers maxHeaderSize globalAgent CloseEvent MessageEvent websocketMask websocketUnmask`,
+  http2: `connect constants createServer getDefaultSettings getPackedSettings getUnpackedSettings performServerHandshake
+    Http2ServerRequest Http2ServerResponse`,
   net: `_normalizeArgs _setSimultaneousAccepts BlockList SocketAddress connect createConnection createServer isIP isIPv4
     isIPv6 Server Socket Stream getDefaultAutoSelectFamily setDefaultAutoSelectFamily
     getDefaultAutoSelectFamilyAttemptTimeout setDefaultAutoSelectFamilyAttemptTimeout`,

@@ -22,6 +22,8 @@ import { unknownMembersOf } from "./known-members.ts";
 import type { ScriptProcess } from "./loop/process.ts";
 import type { Timers } from "./loop/timers.ts";
 import { receiveMessageOnPort } from "./messages.ts";
+import { connectOf } from "./net/http2.ts";
+import { dnsOf, dnsPromisesOf } from "./net/resolver.ts";
 import { dgramOf } from "./net/udp.ts";
 import { picked, refusalOf, refusing, standInsOf } from "./refusals.ts";
 
@@ -103,13 +105,8 @@ export class Modules {
       async_hooks: () => ({ AsyncResource, AsyncLocalStorage: storageClassOf(owner) }),
       child_process: () => childProcessesOf(owner),
       dgram: () => dgramOf(owner),
-      // Each name has one address, so no order matters.
-      dns: () => ({
-        lookup: dns.lookup,
-        promises: this.builtIn("dns/promises"),
-        setDefaultResultOrder: () => undefined,
-      }),
-      "dns/promises": () => ({ lookup: promisify(dns.lookup) }),
+      dns: () => ({ ...dnsOf(owner), lookup: dns.lookup, promises: this.builtIn("dns/promises") }),
+      "dns/promises": () => ({ ...dnsPromisesOf(owner), lookup: promisify(dns.lookup) }),
       fs: () => ({
         readFile,
         promises: this.builtIn("fs/promises"),
@@ -118,6 +115,7 @@ export class Modules {
         ...fileWatchersOf(timers),
       }),
       "fs/promises": () => ({ cp, opendir }),
+      http2: () => ({ connect: connectOf(owner) }),
       // Many clients create an agent for each protocol when they are loaded.
       https: () => ({
         Agent: class extends (Agent as new () => object) {

@@ -4,6 +4,7 @@
 
 import { EventEmitter } from "node:events";
 import http from "node:http";
+import http2 from "node:http2";
 import net from "node:net";
 import stream from "node:stream";
 import { inspect } from "node:util";
@@ -44,6 +45,7 @@ const classes = [
   [ArrayBuffer, Uint8Array, Buffer, URL, URLSearchParams, EventEmitter, EventTarget, net.Socket, net.Server],
   [stream.Stream, stream.Readable, stream.Writable, stream.Duplex, stream.Transform, stream.PassThrough],
   [http.Agent, http.Server, http.ClientRequest, http.IncomingMessage, http.OutgoingMessage, http.ServerResponse],
+  [http2.Http2ServerRequest, http2.Http2ServerResponse],
 ].flat();
 
 /** Each with its name. */

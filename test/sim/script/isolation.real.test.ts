@@ -155,13 +155,35 @@ const cases: Record<string, Case> = {
     'await fetch("https://localhost:" + net.createServer().listen().address().port)',
     "uses TLS",
   ),
-  "HTTP/2": refused('process.getBuiltinModule("http2").createServer()', "uses http2.createServer"),
+  "HTTP/2 with TLS": refused('require("http2").createSecureServer()', "uses http2.createSecureServer"),
   "a loop over an object of such a module": refused(
     '[...require("tls").rootCertificates]',
     "uses tls.rootCertificates",
   ),
   "a nested member of it": refused('require("https").globalAgent.options.ca.push("")', "uses https.globalAgent"),
-  "a resolver": refused('new (require("dns").promises.Resolver)()', "uses dns/promises.Resolver"),
+  "a resolver knows only the addresses of the machines": {
+    source: `import dns from "dns"; const resolver = new dns.promises.Resolver();
+      const ask = (answer) => answer.then(JSON.stringify, (it) => it.code + ": " + it.message).then(console.log);
+      await ask(resolver.resolve4("Localhost.", { ttl: true })); await ask(dns.promises.reverse("127.0.0.1"));
+      await ask(resolver.resolveTxt("localhost")); await ask(resolver.resolve("db.invalid", "SRV"));
+      await Promise.all([ask(resolver.resolve4("localhost")), resolver.cancel()]);
+      const { resolve } = dns; resolve("localhost", (error, records) => console.log(error, records));`,
+    expected: {
+      lines: [
+        ...['[{"address":"127.0.0.1","ttl":60}]', '["localhost"]', "ENODATA: queryTxt ENODATA localhost"],
+        ...[
+          "ENOTFOUND: querySrv ENOTFOUND db.invalid",
+          "ECANCELLED: queryA ECANCELLED localhost",
+          "null [ '127.0.0.1' ]",
+        ],
+      ],
+      code: 0,
+    },
+  },
+  "a name server of the node": refused(
+    'const dns = require("dns"); dns.setServers(["127.0.0.1:8600"]); dns.resolve4("localhost", () => {})',
+    "asks a name server of its own .*",
+  ),
   "a Unix socket": refused('net.createServer().listen(import.meta.dirname + "/escaped")', "listens on a Unix socket.*"),
   "another realm": refused('require("vm").runInNewContext("Date.now()")', "uses vm.runInNewContext"),
   "a subscriber, a broadcast and a watch hear only their own process": twice(

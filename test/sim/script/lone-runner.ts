@@ -74,7 +74,10 @@ async function run({ file, starts = 1, killAtEffect, losesPower, isKept }: LoneT
 startWatchdog();
 const results: LoneResult[] = [];
 for (const task of JSON.parse(process.argv.at(-1) ?? "[]")) results.push(await run(task));
-await new Promise(setImmediate);
-globalThis.gc?.();
+// A native object releases its callbacks only when it is collected itself.
+for (let round = 0; round < 3; round++) {
+  await new Promise(setImmediate);
+  globalThis.gc?.();
+}
 for (const [result, machine] of watched) result.isFreed = machine.deref() === undefined;
 process.stdout.write(JSON.stringify(results));

@@ -29,6 +29,10 @@ export abstract class Handle<Kind extends GuestSocket> {
   protected abstract advance(socket: Kind): void;
   protected abstract create(family: number): Kind;
 
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   protected get process(): ScriptProcess {
     return this.#process;
   }

@@ -24,6 +24,10 @@ export function infoOf({ ip, port }: Address, family: number): AddressInfo {
   return { address: ip === anyIp ? "::" : ip === loopback6 ? "::1" : `::ffff:${ipText(ip)}`, family: "IPv6", port };
 }
 
+/** The address and the name of each machine that the process knows. */
+export const hostsOf = (owner: ScriptProcess): readonly (readonly string[])[] =>
+  owner.machine.network.hostsFile.split("\n").map((line) => line.split(" "));
+
 type Options = LookupOptions | number | undefined;
 type Answer = (error: Error | null, address?: string | LookupAddress[], family?: number) => void;
 
@@ -37,8 +41,7 @@ export function lookupOf(owner: ScriptProcess) {
       all ? done(null, [{ address, family }]) : done(null, address, family);
     const family = isIP(hostname);
     if (family !== 0) return void nextTick(() => owner.guard(() => answer(hostname, family)));
-    const hosts = owner.machine.network.hostsFile.split("\n").map((line) => line.split(" "));
-    const [address] = hosts.find(([, name]) => name === hostname.toLowerCase()) ?? [];
+    const [address] = hostsOf(owner).find(([, name]) => name === hostname.toLowerCase()) ?? [];
     const isFound = address !== undefined && wanted !== 6 && wanted !== "IPv6";
     owner.post(phases.poll, () => (isFound ? answer(address, 4) : done(notFound(hostname))));
   };

@@ -5,6 +5,7 @@
 
 import { bytesPerEvent } from "../../../../scenarios/budget/meter.ts";
 import { freeParserOf } from "../../../node-internals/http.ts";
+import { consumableByHttp2 } from "../../../node-internals/http2.ts";
 import { type StreamField, tcpInternals } from "../../../node-internals/sockets.ts";
 import { errno } from "../../machine/errno.ts";
 import { families, options } from "../../machine/net/guest-socket.ts";
@@ -126,17 +127,23 @@ export class TcpHandle extends Handle<StreamSocket> {
     return 0;
   }
 
-  /** @param given null in the releases of Node that expect a request as the result of a write that waits */
-  writeBuffer(given: Request | null, bytes: Uint8Array): number | Request {
+  /** Returns the status, or undefined if the write waits. The request then gets its status. */
+  write(request: Request, bytes: Uint8Array): number | undefined {
     const rest = this.process.admitsEffect("write") ? this.#send(bytes) : bytes;
-    const waits = typeof rest !== "number";
-    if (waits || rest === 0) this.bytesWritten += bytes.length;
-    report("kBytesWritten", bytes.length);
-    report("kLastWriteWasAsync", Number(waits));
-    if (!waits) return rest;
-    const request = given ?? { writeStatus: null, oncomplete: () => undefined };
+    if (typeof rest !== "number" || rest === 0) this.bytesWritten += bytes.length;
+    if (typeof rest === "number") return rest;
     this.#unsent = { bytes: rest, request };
     this.update();
+    return undefined;
+  }
+
+  /** @param given null in the releases of Node that expect a request as the result of a write that waits */
+  writeBuffer(given: Request | null, bytes: Uint8Array): number | Request {
+    const request = given ?? { writeStatus: null, oncomplete: () => undefined };
+    const status = this.write(request, bytes);
+    report("kBytesWritten", bytes.length);
+    report("kLastWriteWasAsync", Number(status === undefined));
+    if (status !== undefined) return status;
     if (given !== null) return 0;
     report("kLastWriteErr", 0);
     return request;
@@ -256,3 +263,5 @@ export class TcpHandle extends Handle<StreamSocket> {
     if (this.#isReading && connection && (connection.unread.length > 0 || connection.hasEnded)) this.wake();
   }
 }
+
+Object.assign(TcpHandle.prototype, consumableByHttp2);

@@ -19,6 +19,7 @@ import { nativeFiles } from "../../../node-internals/files.ts";
 import { clientSocketInternals } from "../../../node-internals/sockets.ts";
 import { detectEscapes } from "../../../sandbox/escapes.ts";
 import { isQueuedFileRequest, queueFileRequests } from "../../../sandbox/file-requests.ts";
+import { Http2Turns } from "../../../sandbox/http2-turns.ts";
 import { replace } from "../../../sandbox/replace.ts";
 import { ThreadPool } from "../../../sandbox/thread-pool.ts";
 import { catchUncaught } from "../../../sandbox/uncaught.ts";
@@ -26,6 +27,7 @@ import { VirtualTime } from "../../../sandbox/virtual-time.ts";
 import type { Timeline } from "../../machine/timeline.ts";
 import { probeForProcesses } from "../../script/globals.ts";
 import { ScriptHost } from "../../script/host.ts";
+import { adoptHttp2 } from "../../script/net/http2.ts";
 import { checkResource } from "../../script/refusals.ts";
 import { useNodeFetch } from "./client-fetch.ts";
 import { releasedFetch } from "./client-released-fetch.ts";
@@ -40,8 +42,6 @@ export interface SandboxObserver {
 
 /** Node's own function, also while timers are replaced. */
 const realImmediate = setImmediate;
-/** Node's HTTP/2 passes a frame through up to three immediates before it reaches the socket or the caller. */
-const quietTurnsOfHttp2 = 4;
 
 export class ClientSandbox {
   readonly scripts: ScriptHost;
@@ -50,10 +50,10 @@ export class ClientSandbox {
   readonly #threadPool = new ThreadPool((problem) =>
     this.#observer.onUnsupported(`or a node starts a job, but ${problem}`),
   );
+  readonly #http2 = new Http2Turns();
   readonly #restorers: (() => void)[];
   #sockets: ClientSockets | undefined;
   #isActive = true;
-  #quietTurnsMin = 1;
   #hasRealImmediate = false;
   #isInTicks = false;
 
@@ -71,6 +71,7 @@ export class ClientSandbox {
     this.#time = new VirtualTime(plan.seed, { clockOffsetMs: () => 0, startMs: () => 0 }, onUncaught);
     this.#restorers = [
       () => this.#time.restore(),
+      () => this.#http2.restore(),
       catchUncaught((thrown, rejected) => {
         const node = this.scripts.running;
         if (node === undefined) onUncaught(thrown);
@@ -104,8 +105,10 @@ export class ClientSandbox {
   connect(machine: Pick<ClientMachine, "network" | "ip" | "hosts">): void {
     const { onUnsupported, onUncaught } = this.#observer;
     const adopt = (type: string, resource: object): void => {
-      if (this.scripts.running !== undefined) checkResource(this.scripts.running, type, resource);
-      if (type === "HTTP2SESSION") this.#quietTurnsMin = quietTurnsOfHttp2;
+      const { running } = this.scripts;
+      this.#http2.adopt(type, resource);
+      if (running !== undefined) checkResource(running, type, resource);
+      if (running !== undefined) adoptHttp2(running, this.#http2, type, resource);
       if (type === "Immediate") this.#hasRealImmediate = true;
       this.#threadPool.adopt(type, resource);
     };
@@ -142,7 +145,7 @@ export class ClientSandbox {
     do {
       await this.#turn();
       await this.#outsidePromises(() => advance(step));
-    } while (this.#isActive && !isOver());
+    } while (this.#http2.isBusy || (this.#isActive && !isOver()));
     if (this.scripts.running !== undefined) await this.#turn();
     this.scripts.leave();
     this.scripts.checkSharedObjects();
@@ -154,7 +157,7 @@ export class ClientSandbox {
    */
   #outsidePromises(work: () => void): Promise<void> {
     return new Promise((resolve, reject) => {
-      realImmediate(() => {
+      this.#inNextTurn(() => {
         this.#hasRealImmediate = false;
         try {
           resolve(work());
@@ -168,25 +171,33 @@ export class ClientSandbox {
     });
   }
 
-  /** Returns false if the client needs a turn. */
+  #inNextTurn(work: () => void): void {
+    realImmediate(work);
+    this.#http2.beginTurn();
+  }
+
+  /** Returns false if the client or the running node needs a turn. */
   #catchUp(): boolean {
+    this.#isActive ||= this.#http2.isBusy;
     if (!this.#isActive) return true;
-    if (runTicks === undefined || this.#quietTurnsMin > 1) return false;
+    if (runTicks === undefined) {
+      this.#http2.runNextStep();
+      return false;
+    }
     this.#isInTicks = true;
-    runTicks();
+    do runTicks();
+    while (this.#http2.runNextStep());
     this.#isInTicks = false;
-    this.#isActive = this.#hasRealImmediate || this.#threadPool.isBusy;
+    this.#isActive = this.#hasRealImmediate || this.#threadPool.isBusy || this.#http2.isBusy;
     return !this.#isActive;
   }
 
   /** Returns when the client waits for a timer or for the network. */
   async #turn(): Promise<void> {
-    for (let quietTurns = 0; quietTurns < this.#quietTurnsMin || this.#threadPool.isBusy; quietTurns++) {
-      this.#isActive = false;
+    do {
       if (this.#threadPool.isBusy) await this.#threadPool.untilIdle();
-      await new Promise((resolve) => realImmediate(resolve));
-      if (this.#isActive) quietTurns = 0;
-    }
+      await new Promise<void>((resolve) => this.#inNextTurn(resolve));
+    } while (this.#threadPool.isBusy);
     this.#isActive = false;
   }
 
@@ -208,7 +219,8 @@ export class ClientSandbox {
   async close(): Promise<void> {
     this.scripts.close();
     this.#sockets?.closeAll();
-    await this.#turn();
+    do await this.#turn();
+    while (this.#http2.needsTurn);
     for (const restore of this.#restorers.reverse()) restore();
   }
 }
