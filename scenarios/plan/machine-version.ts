@@ -30,6 +30,7 @@
  *    The command of `faultline crash` has a writable view of the real files, in place of a copy of some.
  *    A dynamic loader reads 0 from the counter of the processor, and gets its random bytes when it has set up its thread.
  * 6. A plain call of `fetch` by the client of a store takes fewer promise jobs, and writes its body in the same tick.
+ *    A node with `inProcess` loads each file as a module of its own, in place of one joined script.
  */
 export type MachineVersion = 1 | 2 | 3 | 4 | 5 | 6;
 

@@ -19,16 +19,51 @@ export interface NodeScript {
   readonly project: string;
   /** False for CommonJS. */
   readonly isModule: boolean;
-  /** The body of a function that returns a promise for the end of the top level. */
-  readonly code: string;
-  /** Its sources are relative to the folder of the module. */
-  readonly sourceMap: string;
+  /** By their real paths: the module, and each file that it names in plain text. */
+  readonly modules: Readonly<Record<string, NodeModule>>;
+  /** What the project's own compiler has made of its other files, each with a source map. */
+  readonly emitted?: Readonly<Record<string, string>>;
   /** Of the module and its packages, wherever they are installed. */
   readonly hash: string;
 }
 
-/** The global that stands for `import` in a text for `eval` or `Function`. Its equal length keeps the source map right. */
+/** One compiled file. */
+export interface NodeModule {
+  /** A `joined` file contains all its imports, and returns a promise for the end of its top level. */
+  readonly format: "commonjs" | "module" | "json" | "joined";
+  /** The body of a function, or JSON. */
+  readonly code: string;
+  /** Its sources are absolute, or relative to the folder of the file. */
+  readonly sourceMap?: string;
+  /** Node would run its imports, and no build turns them into `require`. */
+  readonly isOfNode?: true;
+  /** It has an `await` at its top level. */
+  readonly awaits?: true;
+  /** Its statements that import, in their order. `names` must exist there. */
+  readonly imports?: readonly {
+    readonly specifier: string;
+    readonly names?: readonly string[];
+    readonly isReexported?: boolean;
+  }[];
+  /** Its calls of `require` and `import` with a plain name, such as "require ./file.js". */
+  readonly requests?: readonly string[];
+  /** The real paths to which such requests lead. */
+  readonly targets?: Readonly<Record<string, string>>;
+}
+
+/** Ends each message about a project that Faultline cannot compile as its build would. */
+export const builtFilesRemedy = "build the project, and let start name the built file, such as dist/main.js";
+
+/** The message for a file with decorators that the project's own compiler has not compiled. */
+export const withoutMetadata = (path: string, tsconfig: string): string =>
+  `${path} needs the metadata of its decorators, which only the project's own tsc can write; install typescript, and let ${tsconfig} include the file; or ${builtFilesRemedy}`;
+
+/** The function that stands for `import` in a call. It is also a global, for `eval` and `Function`.
+ * Its equal length keeps the source map right. */
 export const importName = "$load$";
+
+/** Packages hide an import from compilers with `new Function("name", "return import(name)")`, or with `eval`. */
+export const importInText = /(\b(?:Function|eval\)?)\(\s*(?:["'`][\w$, ]*["'`],\s*)*["'`][^"'`\n]*?)\bimport(?=\()/g;
 
 /** A command such as `env DEBUG=1 node server.ts 7001`. */
 export interface ScriptCommand {

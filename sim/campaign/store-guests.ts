@@ -137,7 +137,7 @@ async function scriptGuests(order: StoreOrder, kind: Exclude<GuestChoice, "wasm"
   }
   const ofNodes = nodes.map((node) => inputsOf({ builds: [], isNative: false, machine }, node.commands, node.files));
   const inputs = hashOf(JSON.stringify([facts, ofNodes, ownBuildFiles(), process.version]));
-  return { builds: [], untested: [withoutStalls], inputs, sources: [], scripts: await scriptsOf(nodes) };
+  return { builds: [], untested: [withoutStalls], inputs, sources: [], scripts: await scriptsOf(nodes, machine) };
 }
 
 /** The need of a real process that the file shows without a run. */
@@ -152,7 +152,7 @@ function statedNeedOf({ facts, nodes }: StoreOrder): string | undefined {
 
 /** Native guests that run the compiled forms of their modules. */
 async function compiledGuests(order: StoreOrder, fallback?: Fallback): Promise<StoreGuests> {
-  const compiledFiles = await compiledFilesOf(order.nodes);
+  const compiledFiles = await compiledFilesOf(order.nodes, order.machine);
   const guests = await nativeGuests({ ...order, nodes: withCompiledFiles(order.nodes, compiledFiles) }, fallback);
   return { ...guests, compiledFiles, untested: [withoutLateFileCalls] };
 }

@@ -29,6 +29,7 @@ const rules: { readonly [folder: string]: FolderRule } = {
       /^iced-x86$/,
       /^gecko-profiler-demangle\//,
       /^esbuild$/,
+      /^(?:es-module-lexer|get-tsconfig|resolve-pkg-maps)$/,
       /^@sinonjs\/fake-timers$/,
       /^@bufbuild\/protobuf\/wire$/,
     ],
@@ -53,7 +54,11 @@ const rules: { readonly [folder: string]: FolderRule } = {
       /^@bufbuild\/protobuf/,
     ],
   },
-  reports: { may: ["scenarios"], cliMay: ["core"], packages: [node, /^commander$/, /^esbuild$/, /^uplot$/] },
+  reports: {
+    may: ["scenarios"],
+    cliMay: ["core"],
+    packages: [node, /^commander$/, /^esbuild$/, /^get-tsconfig$/, /^uplot$/],
+  },
 };
 /** The folders and entry points that implement the command line, or write the files of its runs. */
 const cliPlaces = [

@@ -5,9 +5,10 @@
 import { createHash } from "node:crypto";
 import { isBuiltin } from "node:module";
 import type { Metafile, Plugin } from "esbuild";
+import { accelerators, isNative, nativeLoaders, packageNameOf } from "../../../scenarios/store/package-names.ts";
 import { UsageError } from "../../exit-code.ts";
 import { compileUsersFile } from "./compile.ts";
-import { asNodeResolves, findPackage, isSearch, notInstalled, packageNameOf } from "./compile-store.ts";
+import { asNodeResolves, findPackage, isSearch, notInstalled } from "./compile-store.ts";
 import { withoutPlaces } from "./module-places.ts";
 
 /** Plain data, so that it can be sent to a thread. */
@@ -23,15 +24,6 @@ export interface BundledStore {
   readonly hash: string;
 }
 
-/** Packages that find and load native code. */
-const nativeLoaders =
-  /^(?:bindings|node-gyp-build(?:-optional-packages)?|(?:@mapbox\/)?node-pre-gyp|require-addon|koffi|ffi-napi)$/;
-/** Native packages that clients use only if they are installed. The simulator hides them. */
-const accelerators = /^(?:bufferutil|utf-8-validate|pg-native|msgpackr-extract|cpu-features|hiredis|sse4_crc32)$/;
-
-/** Whether the import loads native code. */
-export const isNative = (specifier: string): boolean =>
-  specifier.endsWith(".node") || nativeLoaders.test(packageNameOf(specifier));
 const isOfPackage = (path: string): boolean => /(?:^|[\\/])node_modules[\\/]/.test(path);
 
 /**

@@ -1,64 +1,32 @@
 /*
- * Compiles the module that a store file with `inProcess` starts. The simulator gets one script with all packages. A real
- * process gets the user's own files as one ES module, because Node 20 cannot run TypeScript.
+ * Compiles the module that a store file with `inProcess` starts, for a real process. It gets the user's own files as one
+ * ES module, because Node 20 cannot run TypeScript.
  */
 
-import { createHash } from "node:crypto";
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
-import { isBuiltin } from "node:module";
+import { createRequire, isBuiltin } from "node:module";
 import { basename, dirname, join, relative, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
 import type { OnResolveResult, Plugin } from "esbuild";
-import { importName, type NodeScript, sourceMapLink } from "../../../scenarios/store/node-script.ts";
+import { type MachineVersion, newestMachine } from "../../../scenarios/plan/machine-version.ts";
+import { builtFilesRemedy, sourceMapLink, withoutMetadata } from "../../../scenarios/store/node-script.ts";
+import { packageNameOf } from "../../../scenarios/store/package-names.ts";
 import { UsageError } from "../../exit-code.ts";
-import { isNative, packagesInside, withoutFileNames } from "./bundle-store.ts";
 import { compileUsersFile } from "./compile.ts";
 import { asNodeResolves, findPackage, installedPackages, isSearch } from "./compile-store.ts";
-import { entryName, withoutPlaces, withPlace } from "./module-places.ts";
+import { entryName, withPlace } from "./module-places.ts";
+import { ProjectBuild } from "./project-build.ts";
 
-/** For `require("./calls/" + name)`, the compiler takes all files of that folder, but finds only their whole names. */
-const missingInPattern = /throw new Error\("Module not found in bundle: " \+ (\w+)\);/;
-const loadingInPattern = "return $$faultlineRequire($1);";
-/** Packages hide an import from compilers with `new Function("name", "return import(name)")`, or with `eval`. */
-const importInText = /(\b(?:Function|eval\)?)\(\s*(?:["'`][\w$, ]*["'`],\s*)*["'`][^"'`\n]*?)\bimport(?=\()/g;
-
-/** Returns the script for the simulator. @param file as `start` names it @throws UsageError */
-export async function bundleNode(file: string): Promise<NodeScript> {
-  const path = realPathOf(file);
-  // Only this format allows `await` at the top level. Without imports and exports, it is also the body of a function.
-  const compiled = await compileUsersFile(path, {
-    ...asNodeResolves,
-    format: "esm",
-    metafile: true,
-    minifyWhitespace: false,
-    keepNames: true,
-    legalComments: "none",
-    resolveExtensions: [".tsx", ".ts", ".jsx", ".js", ".json", ".node"],
-    supported: { "dynamic-import": false },
-    plugins: [mainModule(path), requiredAtRunTime, optionalPackages({ namespace: "absent" }), packagesInside],
-  });
-  const { inputs = {} } = compiled.metafile ?? {};
-  const isModule = /\.m[jt]s$/.test(path) || inputs[relative(process.cwd(), path)]?.format === "esm";
-  const body = withoutFileNames(compiled.code, inputs)
-    .replace(missingInPattern, loadingInPattern)
-    .replace(importInText, (_, before: string) => before + importName);
-  const hashed = withoutPlaces(body).replace(/^ *"use strict";\n/gm, "");
-  return {
-    path,
-    project: projectOf(dirname(path)) ?? dirname(path),
-    isModule,
-    code: `${isModule ? '"use strict";' : ""}return (async () => {${body}\n})();`,
-    sourceMap: withSources(compiled.sourceMap, (source) => relative(dirname(path), source)),
-    hash: createHash("sha256").update(hashed).digest("hex").slice(0, 16),
-  };
-}
+const typeScript = /\.[cm]?tsx?$/;
 
 /**
  * Returns the text of an ES module for a real process. It works in any folder.
  *
+ * @param machine the digest of an older plan depends on each byte of that text
  * @returns undefined if Node can run the file as it is
  * @throws UsageError
  */
-export async function compileNode(file: string): Promise<string | undefined> {
+export async function compileNode(file: string, machine: MachineVersion = newestMachine): Promise<string | undefined> {
   const path = realPathOf(file);
   const require = `process.getBuiltinModule("node:module").createRequire(${entryName})`;
   const { code, sourceMap, metafile } = await compileUsersFile(path, {
@@ -68,28 +36,91 @@ export async function compileNode(file: string): Promise<string | undefined> {
     minifyWhitespace: false,
     keepNames: true,
     banner: { js: `const ${entryName} = process.argv[1] = ${JSON.stringify(path)}, require = ${require};` },
-    plugins: [mainModule(path), ownAddons, optionalPackages({ external: true }), installedPackages],
+    plugins: [
+      ...(machine >= 6 ? [asProjectBuilds(path), builtSiblings] : []),
+      mainModule(path),
+      ownAddons,
+      optionalPackages({ external: true }),
+      installedPackages,
+    ],
   });
-  if (!Object.keys(metafile?.inputs ?? {}).some((input) => /\.[cm]?tsx?$/.test(input))) return undefined;
+  const inputs = Object.keys(metafile?.inputs ?? {});
+  if (!inputs.some((input) => typeScript.test(input))) return undefined;
   const map = Buffer.from(withSources(sourceMap, (source) => source)).toString("base64");
-  return `${code}${sourceMapLink(map)}\n`;
+  return `${machine >= 6 ? guardOf(inputs) : ""}${code}${sourceMapLink(map)}\n`;
 }
 
-function realPathOf(file: string): string {
+/** If Node itself loaded one of the joined files, the program would have two instances of it. Node 20 lacks this hook. */
+function guardOf(inputs: readonly string[]): string {
+  const urls = inputs.flatMap((it) => (existsSync(it) && !it.endsWith(".json") ? pathToFileURL(it).href : []));
+  const problem = JSON.stringify(
+    ` is loaded by a computed name, which would give it a second instance; ${builtFilesRemedy}`,
+  );
+  return [
+    'process.getBuiltinModule("node:module").registerHooks?.({ resolve(name, context, next) {',
+    `const found = next(name, context); if (!${JSON.stringify(urls)}.includes(found.url)) return found;`,
+    `const error = new Error("faultline: " + found.url + ${problem}); console.error(error.message); throw error; } });`,
+  ].join(" ");
+}
+
+/** Applies the tsconfig.json of each file. esbuild itself ignores it for a file that a plugin has found. */
+const asProjectBuilds = (entry: string): Plugin => ({
+  name: "as-project-builds",
+  async setup({ onLoad, esbuild }) {
+    const [{ getTsconfig }, build] = [await import("get-tsconfig"), new ProjectBuild()];
+    onLoad({ filter: typeScript, namespace: "file" }, async ({ path }) => {
+      const found = /[\\/]node_modules[\\/]/.test(path) ? null : getTsconfig(dirname(path));
+      if (found === null) return undefined;
+      const { compilerOptions: options = {} } = found.config;
+      const order = {
+        sourcefile: path,
+        tsconfigRaw: JSON.stringify({ compilerOptions: options }),
+        sourcemap: "inline",
+      } as const;
+      const code =
+        build.emittedOf(path, { path: found.path, options }) ??
+        (
+          await esbuild.transform(readFileSync(path), {
+            ...order,
+            loader: path.endsWith("x") ? "tsx" : "ts",
+            keepNames: true,
+          })
+        ).code;
+      if (options.emitDecoratorMetadata && /\b__decorateClass\(/.test(code))
+        throw new UsageError(withoutMetadata(path, found.path));
+      return {
+        contents: withPlace(path === entry ? asMain(code) : code, relative(dirname(entry), path)),
+        loader: "js",
+      };
+    });
+  },
+});
+
+/** Node ignores `paths`, so a built file must get the built form of a sibling package, and not its source. */
+const builtSiblings: Plugin = {
+  name: "built-siblings",
+  setup(build) {
+    build.onResolve({ filter: /^[^./#]/, namespace: "file" }, async (request) => {
+      const { path: name, importer, kind } = request;
+      if (isSearch(request) || isBuiltin(name) || typeScript.test(importer)) return undefined;
+      const folders = createRequire(importer).resolve.paths(name) ?? [];
+      const resolveDir = folders.find((it) => existsSync(join(it, packageNameOf(name))));
+      const { path = "" } = (resolveDir && (await findPackage(build, { ...request, resolveDir }))) || {};
+      if (path === "" || typeScript.test(path)) return undefined;
+      return { path: kind === "require-call" ? path : pathToFileURL(path).href, external: true };
+    });
+  },
+};
+
+/** @param file as `start` names it @throws UsageError */
+export function realPathOf(file: string): string {
   if (statSync(file, { throwIfNoEntry: false })?.isFile()) return realpathSync(file);
   const example = `\`\${import.meta.dirname}/${basename(file)}\``;
   throw new UsageError(`start: ${resolve(file)} is no file; give the path of the node's module, such as ${example}`);
 }
 
-const projectOf = (folder: string): string | undefined =>
-  existsSync(join(folder, "package.json"))
-    ? folder
-    : dirname(folder) === folder
-      ? undefined
-      : projectOf(dirname(folder));
-
 /** Adds the user's own texts for a debugger. The modules of the plugins get no name. @param nameOf gets a whole path */
-function withSources(sourceMap: string, nameOf: (source: string) => string): string {
+export function withSources(sourceMap: string, nameOf: (source: string) => string): string {
   const map: { readonly sources: readonly string[] } = JSON.parse(sourceMap);
   const paths = map.sources.map((it) => [it, decodeURI(it)].find(existsSync));
   const sources = paths.map((it) => (it === undefined ? "" : nameOf(resolve(it))));
@@ -100,7 +131,7 @@ function withSources(sourceMap: string, nameOf: (source: string) => string): str
 }
 
 /** Drops the exports of the module, and lets it see that it is the main one. */
-const mainModule = (path: string): Plugin => ({
+export const mainModule = (path: string): Plugin => ({
   name: "main-module",
   setup({ onResolve, onLoad }) {
     onResolve({ filter: /^/ }, ({ kind, namespace }) => {
@@ -110,17 +141,19 @@ const mainModule = (path: string): Plugin => ({
     onLoad({ filter: /^/, namespace: "start" }, () => ({ contents: 'import "main";' }));
     onLoad({ filter: /^/, namespace: "file" }, (loaded) => {
       const source = loaded.path === path ? readFileSync(path, "utf8") : "";
-      const main = source.replace(
-        /\brequire\.main(?= *[!=]=)|(?<=== *)require\.main\b|\bimport\.meta\.main\b/g,
-        (text) => (text.startsWith("import") ? "true" : "module").padEnd(text.length),
-      );
+      const main = asMain(source);
       return main === source ? undefined : { contents: withPlace(main, basename(path)), loader: "default" };
     });
   },
 });
 
+const asMain = (source: string): string =>
+  source.replace(/\brequire\.main(?= *[!=]=)|(?<=== *)require\.main\b|\bimport\.meta\.main\b/g, (text) =>
+    (text.startsWith("import") ? "true" : "module").padEnd(text.length),
+  );
+
 /** As under Node, `require` or `import()` of a missing package fails only when it runs. */
-const optionalPackages = (missing: OnResolveResult): Plugin => ({
+export const optionalPackages = (missing: OnResolveResult): Plugin => ({
   name: "optional-packages",
   setup(build) {
     build.onResolve({ filter: /^[^./#]/ }, async (request) => {
@@ -138,24 +171,5 @@ const ownAddons: Plugin = {
     onResolve({ filter: /^\..*\.node$/ }, ({ path, resolveDir }) =>
       existsSync(resolve(resolveDir, path)) ? { path: resolve(resolveDir, path), external: true } : undefined,
     );
-  },
-};
-
-/** Each incarnation has its own built-in modules. A native addon ends the run only if the node loads it. */
-const requiredAtRunTime: Plugin = {
-  name: "required-at-run-time",
-  setup({ onResolve, onLoad }) {
-    const requiring = (name: string) => ({ contents: `module.exports = $faultlineRequire(${JSON.stringify(name)});` });
-    onResolve({ filter: /^[^./#]|\.node$/ }, (request) => {
-      const { path, resolveDir } = request;
-      if (path === "faultline")
-        return { errors: [{ text: 'a node cannot import "faultline"; only its store file can' }] };
-      // A name such as "./util.node" may also stand for util.node.js.
-      const isScript = [".js", ".ts"].some((ending) => existsSync(resolve(resolveDir, path + ending)));
-      if (isSearch(request) || !(isBuiltin(path) || (isNative(path) && !isScript))) return undefined;
-      return { path: isBuiltin(path) ? path : `native:${path}`, namespace: "run-time" };
-    });
-    onLoad({ filter: /^/, namespace: "run-time" }, ({ path }) => requiring(path));
-    onLoad({ filter: /\.node$/, namespace: "file" }, ({ path }) => requiring(basename(path)));
   },
 };

@@ -8,6 +8,7 @@ import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { OnResolveArgs, Plugin, PluginBuild, ResolveResult } from "esbuild";
 import type { PlannedStore } from "../../../scenarios/plan/plan.ts";
+import { packageNameOf } from "../../../scenarios/store/package-names.ts";
 import { builtInStores, readStoreName, type StoreName } from "../../../scenarios/store/store-name.ts";
 import { UsageError } from "../../exit-code.ts";
 import { compileUsersFile, placeOf, scriptName } from "./compile.ts";
@@ -77,8 +78,6 @@ export async function findPackage(build: PluginBuild, request: OnResolveArgs): P
   }
   return undefined;
 }
-
-export const packageNameOf = (specifier: string): string => /^(?:@[^/]+\/)?[^/]+/.exec(specifier)?.[0] ?? specifier;
 
 export const notInstalled = (specifier: string) => ({
   errors: [

@@ -7,7 +7,6 @@ import fs from "node:fs";
 import { ServerResponse } from "node:http";
 import { Server, Socket } from "node:net";
 import { machine } from "node:os";
-import { dirname } from "node:path";
 import process from "node:process";
 import { importName, type NodeScript } from "../../../scenarios/store/node-script.ts";
 import { activeChannels } from "../../node-internals/channels.ts";
@@ -17,6 +16,7 @@ import { httpInternals } from "../../node-internals/http.ts";
 import { http2Internals } from "../../node-internals/http2.ts";
 import { tcpInternals } from "../../node-internals/sockets.ts";
 import { guarded } from "../../sandbox/read-only.ts";
+import { lookUp } from "../machine/lookup.ts";
 import { windowed } from "../machine/windowed-random.ts";
 import { clocksOf, ScriptDate, ScriptFile, temporalGlobals } from "./clocks.ts";
 import { cryptoMethodsOf } from "./crypto/methods.ts";
@@ -26,6 +26,7 @@ import { FileCalls } from "./files/file-calls.ts";
 import { ProjectFiles } from "./files/project-files.ts";
 import { writeFunctions } from "./files/write-file.ts";
 import { sharedUnknowns } from "./known-members.ts";
+import { Loader } from "./loader/loader.ts";
 import type { Lifecycle, ScriptProcess } from "./loop/process.ts";
 import { requireCallback, Timers } from "./loop/timers.ts";
 import { channelsOf } from "./messages.ts";
@@ -50,6 +51,10 @@ export interface Invocation {
 interface Surroundings {
   readonly properties: OwnProperties;
   readonly view: View;
+  /** Gets the real files that the process reads or loads. */
+  readonly read: Set<string>;
+  /** The top level of a file is about to run. */
+  beforeRun(): void;
 }
 
 const realMicrotask = queueMicrotask;
@@ -69,10 +74,12 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
   const program = ScriptProgram.of(script);
   const timers = new Timers(owner);
   const clocks = clocksOf(owner);
-  const files = new FileCalls(owner, new ProjectFiles(script.project, properties.outside));
+  const project = new ProjectFiles(script.project, properties.outside, around.read);
+  const files = new FileCalls(owner, project);
   const binding = new FileBinding(owner, files);
   const [channels, monitors] = [channelsOf(owner), monitorsOf(owner, timers)];
-  const modules = new Modules(owner, { timers, channels, monitors }, properties.outside);
+  const requireAt = (place: string | URL): unknown => loader.requireAt(place);
+  const modules = new Modules(owner, { timers, channels, monitors, requireAt }, properties.outside);
   const words = [script.path, ...args];
   const life = new ProcessObject(owner, { words, variables, clocks, files, getBuiltinModule: modules.builtIn });
   const random = windowed(owner.launch.random.fork("Math.random"), owner.machine);
@@ -85,6 +92,16 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
     const pool = pools.keys.includes(key) ? pools.formAt(key, fetchPoolOf(pools.Pool, owner, timers)) : undefined;
     if (key in globalThis) Reflect.set(globalThis, key, pool);
   };
+  const { disk } = owner.machine;
+  const loader: Loader = new Loader(owner, {
+    program,
+    project,
+    global: globalObjectOf(claim, usePool),
+    builtIn: modules.builtIn,
+    isOnDisk: (path) => Object(lookUp(disk, disk.tree.root, path, true)).node?.type === "file",
+    outside: properties.outside,
+    beforeRun: around.beforeRun,
+  });
   // That of the sandbox, which keeps each response from the garbage collector.
   const sharedFetch = fetch;
 
@@ -100,6 +117,7 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
     performance: clocks.performance,
     ...picked(life, "process console"),
     ...steadyGlobalsOf(owner),
+    [importName]: loader.importInText,
     fetch(...given: Parameters<typeof fetch>): Promise<Response> {
       if (/^https:/i.test(Object(given[0]).url ?? given[0])) owner.refuse("uses TLS");
       for (const key of pools.keys) usePool(key);
@@ -127,11 +145,7 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
   for (const [host, methods] of http2MethodsOf(owner, timers)) define(host, methods);
   define(httpInternals().agentHolder, { globalAgent: newGlobalAgent() });
 
-  const main = script.isModule ? undefined : { id: ".", filename: script.path, path: dirname(script.path) };
-  life.load(
-    () => program.evaluate(Object.assign(modules.requireAt(script.path), { main }), globalObjectOf(claim, usePool)),
-    script.isModule,
-  );
+  life.load(loader.start, script.isModule);
   return life;
 }
 
@@ -139,7 +153,6 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
 function steadyGlobalsOf(owner: ScriptProcess): object {
   return {
     ...(realNavigator && { navigator: navigatorOf(owner, realNavigator) }),
-    [importName]: (specifier: unknown) => owner.refuse(`loads "${specifier}" with eval or Function`),
     WeakRef: StrongRef,
     FinalizationRegistry: SilentRegistry,
     queueMicrotask(work: () => void): void {

@@ -9,6 +9,7 @@ import { loopRemedy } from "../../../scenarios/store/node-script.ts";
 import type { Launch } from "../machine/process.ts";
 import { isTimeLimit } from "../world/watchdog.ts";
 import { hideRealClock } from "./clocks.ts";
+import { keepReversible } from "./fixed-properties.ts";
 import { boot, type Invocation } from "./globals.ts";
 import { ScriptProcess } from "./loop/process.ts";
 import { Observation } from "./observation.ts";
@@ -27,13 +28,16 @@ type Start = Launch & { giveUp(reason: string, need?: UnmetNeed): void };
 export class ScriptHost {
   /** The process whose callback, ticks or promise jobs are running. */
   running: ScriptProcess | undefined;
+  /** The real files that the processes have read, or have loaded by a computed name. */
+  readonly read = new Set<string>();
   readonly #properties = new OwnProperties();
   readonly observation = new Observation(this.#properties);
   readonly #cleanups: ScriptProcess["cleanups"][] = [];
   readonly #wake: () => void;
-  /** The view of a process during its first callback. */
+  /** The view of a process during a callback in which it loads modules. */
   #loading: View | undefined;
   #restoreClock: (() => void) | undefined;
+  #restoreDefinitions: (() => void) | undefined;
   #giveUp: Start["giveUp"] | undefined;
 
   /** @param wake asks the sandbox to run the ticks and promise jobs before the next event */
@@ -58,6 +62,11 @@ export class ScriptHost {
       this.#wake();
     };
     const caller = (): string | undefined => ScriptProgram.of(invocation.script).caller;
+    const beforeRun = (): void => {
+      if (this.#loading !== undefined || this.running === undefined) return;
+      properties.outside(() => this.checkSharedObjects());
+      this.#loading = view;
+    };
     const refuse = (action: string): void => {
       const place = caller();
       const [node, phrase] = [start.machine.name, place === undefined ? action : `${action} at ${place}`];
@@ -66,8 +75,9 @@ export class ScriptHost {
     };
     this.#giveUp = start.giveUp;
     this.#restoreClock ??= hideRealClock();
+    this.#restoreDefinitions ??= keepReversible(() => this.running);
     const started = new ScriptProcess({ ...start, enter, refuse, caller }, (owner) =>
-      properties.outside(() => boot(owner, invocation, { properties, view })),
+      properties.outside(() => boot(owner, invocation, { properties, view, read: this.read, beforeRun })),
     );
     const faultline = this.observation.globalOf(started, view, ScriptProgram.of(invocation.script));
     properties.outside(() => properties.define(view, globalThis, { faultline }));
@@ -112,6 +122,7 @@ export class ScriptHost {
     this.checkSharedObjects();
     for (const cleanups of this.#cleanups) for (const cleanup of cleanups) cleanup();
     this.#properties.restore();
+    this.#restoreDefinitions?.();
     this.#restoreClock?.();
   }
 }

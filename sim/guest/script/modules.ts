@@ -4,13 +4,11 @@
 
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import dns from "node:dns";
-import { readFileSync } from "node:fs";
 import { Agent } from "node:http";
-import { builtinModules, createRequire, isBuiltin } from "node:module";
+import { builtinModules, isBuiltin } from "node:module";
 import process from "node:process";
 import { promisify } from "node:util";
 import { ipText } from "../machine/net/addresses.ts";
-import { missingAddon } from "./absences.ts";
 import { childProcessesOf } from "./child-processes.ts";
 import { heapFigures } from "./diagnostics.ts";
 import { copyFunctions, cp } from "./files/copies.ts";
@@ -38,6 +36,7 @@ const harmless: Readonly<Record<string, string>> = {
 
 /** What a process also has among its globals. */
 interface Parts {
+  readonly requireAt: (place: string | URL) => unknown;
   readonly timers: Timers;
   readonly channels: object;
   readonly monitors: object;
@@ -63,18 +62,6 @@ export class Modules {
     const name = specifier.replace(/^node:/, "");
     if (!this.#loaded.has(name)) this.#loaded.set(name, this.#make(name));
     return this.#loaded.get(name);
-  };
-
-  /** As `createRequire`. The script already contains each module whose name the compiler could see. */
-  readonly requireAt = (place: string | URL): ((specifier: string) => unknown) => {
-    const resolve = (specifier: string): string => this.#outside(() => createRequire(place).resolve(specifier));
-    const require = (specifier: string): unknown => {
-      if (isBuiltin(specifier)) return this.builtIn(specifier);
-      if (/^native:|\.node$/.test(specifier)) throw missingAddon(this.#owner, specifier.replace(/^native:/, ""));
-      if (specifier.endsWith(".json")) return JSON.parse(readFileSync(resolve(specifier), "utf8"));
-      return this.#owner.refuse(`loads "${specifier}" with createRequire or by a computed name`);
-    };
-    return Object.assign(require, { resolve, cache: {} });
   };
 
   #make(name: string): unknown {
@@ -122,7 +109,7 @@ export class Modules {
           createConnection = refusalOf(owner, "TLS");
         },
       }),
-      module: () => ({ builtinModules, isBuiltin, createRequire: this.requireAt }),
+      module: () => ({ builtinModules, isBuiltin, createRequire: this.#parts.requireAt }),
       os: () => systemOf(owner),
       perf_hooks: () => ({ performance, ...monitors }),
       timers: () => ({ ...functions, promises }),

@@ -1,32 +1,42 @@
 /*
- * The script of a node with all its packages. A thread compiles it once, and each incarnation evaluates it again.
+ * The files of a node. A thread compiles each of them once, and each incarnation evaluates them again.
  */
 
+import { readFileSync } from "node:fs";
 import inspector from "node:inspector";
-import { SourceMap } from "node:module";
-import { dirname } from "node:path";
-import { pathToFileURL } from "node:url";
 import { compileFunction } from "node:vm";
-import { type NodeScript, sourceMapLink } from "../../../scenarios/store/node-script.ts";
+import type { NodeScript } from "../../../scenarios/store/node-script.ts";
 import { ownPlaceOf, placesOf } from "../../sandbox/escapes.ts";
+import { type Compiler, compileModule } from "./loader/compile-module.ts";
+import { CompiledFile } from "./loader/compiled-file.ts";
+import { type RequestKind, resolveFile } from "./loader/resolve.ts";
+import { Surroundings } from "./loader/surroundings.ts";
+import { transformInChild } from "./loader/transform.ts";
 
-const scriptName = "node-script";
 const programs = new WeakMap<NodeScript, ScriptProgram>();
 
-/** One compiled script, and the places in its sources. */
+/** Runs the work with the real node:fs. */
+type Outside = <Result>(work: () => Result) => Result;
+
+/** The compiled files of one script, and the places in their sources. */
 export class ScriptProgram {
-  readonly #script: NodeScript;
-  readonly #run: ReturnType<typeof compileFunction>;
-  #places: SourceMap | undefined;
+  readonly script: NodeScript;
+  readonly #files = new Map<string, CompiledFile>();
+  /** By the asking file, and then by the request. */
+  readonly #targets = new Map<string, Map<string, string | undefined>>();
+  readonly #compiler: Compiler;
 
   private constructor(script: NodeScript) {
-    this.#script = script;
-    const link = inspector.url() === undefined ? "" : linkToSources(script);
-    const names = ["require", "$faultlineRequire", "$faultlineEntry", "globalThis", "global"];
-    this.#run = compileFunction(script.code + link, names, { filename: scriptName });
-    // A debugger knows the sources only now.
-    if (link !== "")
-      compileFunction("// The sources of the nodes are loaded. Set breakpoints, and continue.\ndebugger;")();
+    this.script = script;
+    const emittedOf = (path: string) => script.emitted?.[path];
+    this.#compiler = { around: new Surroundings(), transform: transformInChild, emittedOf };
+    for (const [path, module] of Object.entries(script.modules)) {
+      this.#files.set(path, new CompiledFile(path, module, script.path));
+      this.#targets.set(path, new Map(Object.entries(module.targets ?? {})));
+    }
+    if (inspector.url() === undefined) return;
+    for (const file of this.#files.values()) file.showToDebugger();
+    compileFunction("// The sources of the nodes are loaded. Set breakpoints, and continue.\ndebugger;")();
   }
 
   static of(script: NodeScript): ScriptProgram {
@@ -35,45 +45,53 @@ export class ScriptProgram {
     return program;
   }
 
-  /** Runs the top level. */
-  evaluate(require: (specifier: string) => unknown, global: object): Promise<void> {
-    return this.#run(require, require, this.#script.path, global, global);
+  /** As `resolveFile`. */
+  targetOf(specifier: string, from: string, kind: RequestKind, outside: Outside): string | undefined {
+    const [request, targets = new Map<string, string | undefined>()] = [
+      `${kind} ${specifier}`,
+      this.#targets.get(from),
+    ];
+    if (!targets.has(request)) {
+      const target = outside(() => resolveFile(this.#compiler.around, specifier, from, kind));
+      this.#targets.set(from, targets.set(request, target));
+    }
+    return targets.get(request);
+  }
+
+  /** @param path a real path @throws as `compileModule` */
+  fileAt(path: string, outside: Outside): CompiledFile {
+    const compile = () => compileModule(path, readFileSync(path, "utf8"), this.#compiler);
+    const file = this.#files.get(path) ?? new CompiledFile(path, outside(compile), this.script.path);
+    this.#files.set(path, file);
+    return file;
   }
 
   /** As `Error.prepareStackTrace`. The frames of Node and of the simulator would make a log depend on the computer. */
   readonly stackOf = (error: object, frames: readonly NodeJS.CallSite[]): string => {
-    const own = frames.flatMap((frame) => {
-      const place = frame.getFileName() === scriptName ? this.#sourceOf(frame) : undefined;
-      return place === undefined ? [] : `\n    at ${String(frame).replace(/node-script:\d+:\d+/, () => place)}`;
-    });
+    const own = frames.flatMap((frame) => this.#files.get(frame.getFileName() ?? "")?.lineOf(frame) ?? []);
     const code: unknown = Reflect.get(error, "code");
     const title = Error.prototype.toString.call(error);
     const isOfNode = typeof code === "string" && code.startsWith("ERR_");
-    return `${isOfNode ? title.replace(/^\w+(?=:)/, `$& [${code}]`) : title}${own.join("")}`;
+    return [isOfNode ? title.replace(/^\w+(?=:)/, `$& [${code}]`) : title, ...own].join("\n    at ");
   };
 
   /** The innermost place of the running code, and the place in the user's own files that has led there. */
   get caller(): string | undefined {
-    const { stackTraceLimit, prepareStackTrace } = Error;
-    Object.assign(Error, { stackTraceLimit: 100, prepareStackTrace: this.stackOf });
-    const places = placesOf(new Error("the caller").stack ?? "");
-    Object.assign(Error, { stackTraceLimit, prepareStackTrace });
+    const places = placesOf(stackBy(this.stackOf));
     return [...new Set([places[0], ownPlaceOf(places)])].join(", called from ") || undefined;
   }
 
-  #sourceOf(frame: NodeJS.CallSite): string | undefined {
-    this.#places ??= new SourceMap(JSON.parse(this.#script.sourceMap));
-    const line = Number(frame.getLineNumber()) - 1;
-    const entry = this.#places.findEntry(line, Number(frame.getColumnNumber()) - 1);
-    // The helpers of the compiler have no source.
-    if (!("originalSource" in entry) || entry.generatedLine !== line || !entry.originalSource) return undefined;
-    return `${entry.originalSource}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
+  /** The path of the innermost file that is running. */
+  get callingFile(): string {
+    const isOwn = (path: string | null): boolean => this.#files.has(path ?? "");
+    return stackBy((_, frames) => frames.map((it) => it.getFileName()).find(isOwn) ?? this.script.path);
   }
 }
 
-function linkToSources({ path, sourceMap }: NodeScript): string {
-  const map: { readonly sources: readonly string[] } = JSON.parse(sourceMap);
-  const sources = map.sources.map((source) => pathToFileURL(`${dirname(path)}/${source}`).href);
-  const text = Buffer.from(JSON.stringify({ ...map, sources })).toString("base64");
-  return `\n${sourceMapLink(text)}`;
+function stackBy(prepare: ScriptProgram["stackOf"]): string {
+  const { stackTraceLimit, prepareStackTrace } = Error;
+  Object.assign(Error, { stackTraceLimit: 200, prepareStackTrace: prepare });
+  const { stack = "" } = new Error("the caller");
+  Object.assign(Error, { stackTraceLimit, prepareStackTrace });
+  return stack;
 }

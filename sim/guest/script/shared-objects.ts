@@ -40,8 +40,13 @@ const defaultsAsObject = new Proxy(defaults, {
   },
 });
 
+const arrayIterator: object = Object.getPrototypeOf([].values());
+const iterator: object = Object.getPrototypeOf(arrayIterator);
+const asyncGenerator: object = Object.getPrototypeOf(async function* () {}).prototype;
+
 const classes = [
   [Object, Function, Array, String, Number, Boolean, BigInt, Symbol, Promise, RegExp, Date, Error, Map, Set, WeakMap],
+  [WeakSet, DataView, TypeError, RangeError, AggregateError, DOMException, Object.getPrototypeOf(Uint8Array)],
   [ArrayBuffer, Uint8Array, Buffer, URL, URLSearchParams, EventEmitter, EventTarget, net.Socket, net.Server],
   [stream.Stream, stream.Readable, stream.Writable, stream.Duplex, stream.Transform, stream.PassThrough],
   [http.Agent, http.Server, http.ClientRequest, http.IncomingMessage, http.OutgoingMessage, http.ServerResponse],
@@ -51,6 +56,11 @@ const classes = [
 /** Each with its name. */
 export const watched: ReadonlyMap<object, string> = new Map<object, string>([
   ...Object.entries({ globalThis, Math, JSON, Reflect, Date: ScriptDate }).map(([name, host]) => [host, name] as const),
+  [arrayIterator, "the prototype of an array's iterator"],
+  [iterator, "Iterator.prototype"],
+  // Node 20 has no such class.
+  ...(iterator.constructor === Object ? [] : [[iterator.constructor, "Iterator"] as const]),
+  [Object.getPrototypeOf(asyncGenerator), "AsyncIterator.prototype"],
   [defaultsAsObject, "Node's defaults"],
   [inspect.defaultOptions, "inspect.defaultOptions"],
   [http.STATUS_CODES, "http.STATUS_CODES"],

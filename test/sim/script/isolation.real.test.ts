@@ -192,12 +192,12 @@ const cases: Record<string, Case> = {
      channel.publish(); new BroadcastChannel("a").unref().postMessage(0); fs.mkdirSync(process.argv[2]);`,
     ["1", "1", "1", "2", "2", "2"],
   ),
-  "a computed import": refused("await import(process.argv[2])", 'loads "1" .*'),
-  "an import inside Function": refused(
-    'await new Function("it", "return import(it)")("os")',
-    'loads "os" with eval .*',
-  ),
-  "an import inside eval": refused(`await (0, eval)('import("os")')`, 'loads "os" with eval .*'),
+  "an import inside Function or eval gets the simulated module": {
+    source: `const modules = [await new Function("it", "return import(it)")("os"), await (0, eval)('import("os")')];
+      console.log(modules.map((it) => it.hostname()).join());`,
+    expected: { lines: ["lone,lone"], code: 0 },
+  },
+  "code on the simulated disk": refused('fs.writeFileSync("a.js", ""); require("/data/a.js")', "loads code from .*"),
   "an import in a computed text is no crash": {
     source: 'await Function(["return ", "(`os`)"].join("import"))();',
     expected: { lines: [], obstacle: expect.stringContaining("imports with eval or Function") },

@@ -3,8 +3,8 @@
  * because the sandbox needs a whole thread, and so that each release of Node can run it.
  */
 
-import { bundleNode } from "../../../reports/files/scenario-file/compile-node.ts";
 import { newestMachine } from "../../../scenarios/plan/machine-version.ts";
+import { nodeScriptOf } from "../../../sim/campaign/node-modules.ts";
 import type { GuestProcess } from "../../../sim/guest/machine/process.ts";
 import { machineWithData } from "../../../sim/guest/native/alone.ts";
 import { ClientSandbox } from "../../../sim/guest/servers/store/client-sandbox.ts";
@@ -37,7 +37,7 @@ const kept: object[] = [];
 const watched = new Map<LoneResult, WeakRef<object>>();
 
 async function run({ file, starts = 1, killAtEffect, losesPower, isKept }: LoneTask): Promise<LoneResult> {
-  const script = await bundleNode(file);
+  const script = await nodeScriptOf(file);
   const machine = machineWithData();
   machine.disk.tree.syncAll();
   const result: LoneResult = { lines: [] };

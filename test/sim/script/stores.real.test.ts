@@ -108,7 +108,7 @@ test("a debugger gets the sources and stops in a node, and the run stays the sam
   let scriptId: unknown;
   for await (const [message] of on(socket, "message")) {
     const { method, params, result } = JSON.parse(message);
-    if (params?.url === "node-script") {
+    if (params?.url === new URL("relay-server.mjs", import.meta.url).href) {
       scriptId = params.scriptId;
       seen.push(...JSON.parse(atob(params.sourceMapURL.split(",")[1])).sources);
     } else if (result?.scriptSource) {

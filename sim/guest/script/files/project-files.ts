@@ -12,11 +12,13 @@ export class ProjectFiles {
   readonly #root: string;
   readonly #outside: <Result>(work: () => Result) => Result;
   readonly #tree: FileTree;
+  readonly #read: Set<string>;
 
-  /** @param outside runs the work with the real node:fs */
-  constructor(root: string, outside: <Result>(work: () => Result) => Result) {
+  /** @param outside runs the work with the real node:fs @param read gets the path of each file that is read */
+  constructor(root: string, outside: <Result>(work: () => Result) => Result, read: Set<string>) {
     let inodes = 2 ** 31;
     this.#root = root;
+    this.#read = read;
     this.#outside = outside;
     this.#tree = new FileTree({ kind: "ext4", nowMs: () => firstWallUs / 1_000, nextInode: () => ++inodes });
   }
@@ -31,11 +33,19 @@ export class ProjectFiles {
     return this.#root.startsWith(`${path}${sep}`);
   }
 
+  /** A replay names such a file if it has changed. */
+  noteRead(path: string): void {
+    this.#read.add(path);
+  }
+
   /** Undefined if no such file exists. The files in a directory are empty. */
   nodeAt(path: string): TreeNode | undefined {
     return this.#outside(() => {
       const node = this.#emptyNodeAt(path);
-      if (node?.type === "file") this.#tree.write(node, 0, readFileSync(path));
+      if (node?.type === "file") {
+        this.noteRead(path);
+        this.#tree.write(node, 0, readFileSync(path));
+      }
       if (node?.type !== "directory" || !this.covers(path)) return node;
       for (const name of readdirSync(path)) {
         const child = this.#emptyNodeAt(join(path, name));

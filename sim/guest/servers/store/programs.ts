@@ -32,7 +32,12 @@ export interface Programs extends Pick<NativeCommand, "project" | "ownPaths"> {
   readonly builds: readonly Pick<NonNullable<Plan["builds"]>[number], "command" | "hash">[];
   readonly isNative: boolean;
   /** Set if the nodes run in this thread. */
-  readonly inProcess?: { readonly host: ScriptHost; readonly scripts: Readonly<Record<string, NodeScript>> };
+  readonly inProcess?: {
+    readonly host: ScriptHost;
+    readonly scripts: Readonly<Record<string, NodeScript>>;
+    /** It names the files that they have read. */
+    readonly project: Project | undefined;
+  };
   readonly machine: MachineVersion;
   /** For the commands that run outside a world. Absent: the defaults. */
   readonly budgetTerms?: BudgetTerms;

@@ -20,6 +20,7 @@ import type { StoreSource } from "../../../../scenarios/store/store-error.ts";
 import { editableFileOf } from "../../../../scenarios/store/store-name.ts";
 import { answerMs, StoreServer } from "../../../../scenarios/store/store-server.ts";
 import { isTrial } from "../../../../scenarios/store/trial.ts";
+import { usedAs } from "../../native/files/host-files.ts";
 import type { Project } from "../../native/files/project.ts";
 import { bytesText } from "../../world/repetition.ts";
 import type { GuestServer } from "../../world/server.ts";
@@ -52,6 +53,7 @@ export class GuestStore extends StoreServer implements GuestServer {
   readonly #stage: Stage;
   readonly #untested: StoreParts["untested"];
   readonly #project: Project | undefined;
+  readonly #readByScripts: ReadonlySet<string>;
   readonly #slowCallsMs: number[];
   readonly #roles: Roles | undefined;
 
@@ -90,7 +92,9 @@ export class GuestStore extends StoreServer implements GuestServer {
     this.absences = absences;
     this.hasThreadPools = plan.store?.inProcess === true;
     this.budgetTerms = termsOfStore(facts.limits, editableFileOf(file.name));
-    this.#project = parts.nodes[0]?.programs.project;
+    const programs = parts.nodes[0]?.programs;
+    this.#project = programs?.project ?? programs?.inProcess?.project;
+    this.#readByScripts = programs?.inProcess?.host.read ?? new Set();
     this.#slowCallsMs = slowCallsMs;
     this.nodes = nodes;
     this.snapshots = watchSnapshots(nodes, stage.nowMs);
@@ -151,7 +155,7 @@ export class GuestStore extends StoreServer implements GuestServer {
   }
 
   filesRead(): Pick<RunResult, "projectFiles" | "sources"> {
-    const sources = this.nodes.flatMap((node) => node.sources);
+    const sources = [...this.nodes.flatMap((node) => node.sources), ...usedAs("read", [...this.#readByScripts])];
     const projectFiles = this.#project === undefined ? [] : projectFilesOf(this.#project, sources);
     return {
       ...(projectFiles.length > 0 && { projectFiles }),

@@ -3,6 +3,7 @@
  * the file ends the command, because each check would blame it on the store.
  */
 
+import { dirname } from "node:path";
 import { shellWord } from "../../../../core/text.ts";
 import { ClientDropper, detoursOf } from "../../../../reports/socket-trace.ts";
 import { termsOfStore } from "../../../../scenarios/budget/limits.ts";
@@ -18,6 +19,7 @@ import { errorOf, errorText, isStrayFailure, strayErrorOf } from "../../../../sc
 import { stuckCallText } from "../../../../scenarios/store/stuck-calls.ts";
 import { EscapeError } from "../../../sandbox/escapes.ts";
 import { BuildError } from "../../compile/go/build-error.ts";
+import { Project } from "../../native/files/project.ts";
 import { callbackMsMax } from "../../script/host.ts";
 import type { ServerKind } from "../../world/server.ts";
 import { advance, isTimeLimit, startWatchdog } from "../../world/watchdog.ts";
@@ -152,7 +154,11 @@ export class StoreRun {
     if ("error" in own) throw new BuildError(errorText(own.error, script));
     const written = stored.keptFiles === undefined ? own : firstOf(stored.keptFiles, this.#plan.settings, own);
     const prepared = withCompiledFiles(written, stored.compiledFiles);
-    const inProcess = stored.scripts && { host: this.#sandbox.scripts, scripts: stored.scripts };
+    const inProcess = stored.scripts && {
+      host: this.#sandbox.scripts,
+      scripts: stored.scripts,
+      project: Project.around(dirname(stored.path)),
+    };
     const [{ builds = [], store: planned }, machine] = [this.#plan, machineVersionOf(this.#plan)];
     const programs = planned?.native
       ? nativePrograms(builds, machine, stored.path)

@@ -1,0 +1,116 @@
+/*
+ * Compiles the module of a node with `inProcess`, and each file that it names in plain text. All threads get these, so an
+ * edit during a campaign does not change them. A file with a computed name is compiled when a node first loads it.
+ */
+
+import { readFileSync } from "node:fs";
+import { isBuiltin } from "node:module";
+import { basename, relative } from "node:path";
+import { UsageError } from "../../reports/exit-code.ts";
+import { realPathOf } from "../../reports/files/scenario-file/compile-node.ts";
+import { ProjectBuild } from "../../reports/files/scenario-file/project-build.ts";
+import { readTextFile } from "../../reports/files/text-file.ts";
+import type { NodeModule, NodeScript } from "../../scenarios/store/node-script.ts";
+import { isNative, packageNameOf } from "../../scenarios/store/package-names.ts";
+import { hashOf } from "../guest/compile/cache.ts";
+import { type Compiler, compileModule } from "../guest/script/loader/compile-module.ts";
+import { isHidden, resolveFile } from "../guest/script/loader/resolve.ts";
+import { isOfPackage, Surroundings } from "../guest/script/loader/surroundings.ts";
+import { transformOnThread } from "../guest/script/loader/transform.ts";
+
+const sourceBytesMax = 16 * 2 ** 20;
+
+/** @param file as `start` names it @throws UsageError */
+export async function nodeScriptOf(file: string): Promise<NodeScript> {
+  const [path, around, build] = [realPathOf(file), new Surroundings(), new ProjectBuild()];
+  const graph = new ModuleGraph({ around, transform: await transformOnThread(), emittedOf: build.emittedOf });
+  try {
+    graph.addAll(path);
+    const modules = Object.fromEntries(graph.modules);
+    const hashed = [...graph.modules.values()].map(({ code, imports }) => [code, imports?.map((it) => it.specifier)]);
+    return {
+      path,
+      project: around.projectOf(path),
+      isModule: modules[path]?.format === "module",
+      modules,
+      emitted: Object.fromEntries(Object.entries(build.emitted).filter(([source]) => !graph.modules.has(source))),
+      hash: hashOf(JSON.stringify(hashed)),
+    };
+  } catch (cause) {
+    if (cause instanceof UsageError || cause instanceof TypeError || !(cause instanceof Error)) throw cause;
+    const lines = cause.message.replaceAll(`${process.cwd()}/`, "").split("\n");
+    throw new UsageError([`${path} does not compile:`, ...lines].join("\n  "), { cause });
+  }
+}
+
+class ModuleGraph {
+  readonly modules = new Map<string, NodeModule>();
+  readonly #compiler: Compiler;
+
+  constructor(compiler: Compiler) {
+    this.#compiler = compiler;
+  }
+
+  /** Node needs all statements of `import` before it runs any code. Other requests may never happen, or be caught. */
+  addAll(entry: string): void {
+    // Each loop also visits the files that it adds.
+    const needed = new Set([entry]);
+    for (const path of needed) {
+      const { imports = [], targets } = this.#add(path);
+      for (const { specifier } of imports) {
+        const target = targets?.[`import ${specifier}`];
+        if (target === undefined) this.#requireNoFile(specifier, path);
+        else if (isSource(target)) needed.add(target);
+      }
+    }
+    const possible = new Set(needed);
+    for (const path of possible) {
+      const module =
+        this.modules.get(path) ?? (isOfPackage(path) ? unlessBroken(() => this.#add(path)) : this.#add(path));
+      for (const target of Object.values(module?.targets ?? {})) if (isSource(target)) possible.add(target);
+    }
+  }
+
+  #add(path: string): NodeModule {
+    const source = isOfPackage(path) ? readFileSync(path, "utf8") : readTextFile(path, sourceBytesMax);
+    const { requests = [], ...module } = compileModule(path, source, this.#compiler);
+    const targets: Record<string, string> = {};
+    for (const request of [...(module.imports ?? []).map((it) => `import ${it.specifier}`), ...requests]) {
+      const [kind, specifier] = [
+        request.startsWith("import") ? "import" : "require",
+        request.replace(/^\w+ /, ""),
+      ] as const;
+      if (isBuiltin(specifier) || isHidden(specifier, path, kind)) continue;
+      const target = unlessBroken(() => resolveFile(this.#compiler.around, specifier, path, kind));
+      if (target !== undefined) targets[request] = target;
+    }
+    this.modules.set(path, { ...module, targets });
+    return { ...module, targets };
+  }
+
+  /** Throws unless the import needs no file. */
+  #requireNoFile(specifier: string, from: string): void {
+    if (isBuiltin(specifier) || isNative(specifier)) return;
+    const [{ around }, name, place] = [this.#compiler, packageNameOf(specifier), relative(process.cwd(), from)];
+    if (name === "faultline") throw new Error(`${place}: a node cannot import "faultline"; only its store file can`);
+    resolveFile(around, specifier, from, "import");
+    if (/^[./#]|^\w+:/.test(specifier)) throw new Error(`${place}: Could not resolve "${specifier}"`);
+    if (around.packageFor(name, from) !== undefined)
+      throw new Error(`${place}: the package ${name} lacks the file for "${specifier}"; build that package first`);
+    throw new UsageError(
+      `${basename(from)}: the package ${name} is not installed; run: npm install --save-dev ${name}`,
+    );
+  }
+}
+
+const isSource = (target: string): boolean => !isBuiltin(target) && !target.endsWith(".node");
+
+/** The node gets the same error if it ever makes that request. */
+function unlessBroken<Result>(work: () => Result): Result | undefined {
+  try {
+    return work();
+  } catch (thrown) {
+    if (thrown instanceof SyntaxError || Object(thrown).code !== undefined) return undefined;
+    throw thrown;
+  }
+}

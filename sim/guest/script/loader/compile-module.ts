@@ -1,0 +1,169 @@
+/*
+ * Turns one source file into the body of a function, which each start of a node calls again. Node itself evaluates an ES
+ * module only once in a thread. CommonJS stays as it is, except for `import()`.
+ */
+
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, extname, resolve } from "node:path";
+import { compileFunction } from "node:vm";
+import type { ImportSpecifier } from "es-module-lexer";
+import {
+  importInText,
+  importName,
+  type NodeModule,
+  sourceMapLink,
+  withoutMetadata,
+} from "../../../../scenarios/store/node-script.ts";
+import { parse } from "./libraries.ts";
+import { isOfPackage, isTypeScript, type Surroundings, type Tsconfig } from "./surroundings.ts";
+import type { Transform, TransformOrder } from "./transform.ts";
+
+/** What `compileModule` needs beside the file. */
+export interface Compiler {
+  readonly around: Surroundings;
+  readonly transform: Transform;
+  /** What the project's own compiler has made of that file, with a source map; undefined if esbuild may compile it. */
+  emittedOf(path: string, tsconfig: Tsconfig): string | undefined;
+}
+
+/** The names that the body of an ES module uses. Its n-th import is the variable `namespace` + n. */
+export const bodyNames = { namespace: "$faultline", getters: "$faultlineExports", meta: "$faultlineMeta" } as const;
+
+const mapLink = /\/\/# source[M]appingURL=(\S+)\s*$/;
+
+/** @throws a SyntaxError with the place, or an Error if the project's build would compile the file differently */
+export function compileModule(path: string, text: string, compiler: Compiler): NodeModule {
+  const source = text.replace(/^\uFEFF/, "").replace(/^#!/, "//");
+  if (path.endsWith(".json")) return { format: "json", code: source };
+  const { around } = compiler;
+  const tsconfig = /\.(?:[cm]?ts|[jt]sx)$/.test(path) ? around.tsconfigOf(path) : undefined;
+  const emitted = tsconfig && compiler.emittedOf(path, tsconfig)?.replace(/^#!/, "//");
+  const isPlain = !isTypeScript(path) && !path.endsWith(".jsx");
+  const code = emitted ?? (isPlain ? withOwnMap(path, source) : withoutTypes(path, source, tsconfig, compiler));
+  // esbuild renames nested names only once, and each repair of a name costs time when the code runs.
+  const order = { sourcefile: path, loader: "js", keepNames: isPlain || emitted !== undefined } as const;
+  const isTypeModule = around.manifestOf(path)?.type === "module";
+  const isDeclaredModule = /\.m[jt]s$/.test(path) || (isTypeModule && !/\.c[jt]s$/.test(path));
+  if (isDeclaredModule) return { ...esModuleOf(code, order, compiler), isOfNode: true };
+  // An `await` at the top level also makes a module. So does a mistake, which esbuild then describes.
+  if (!hasModuleSyntax(code) && (isOfPackage(path) || isBody(code))) return { ...commonJsOf(code), isOfNode: true };
+  const module = esModuleOf(code, order, compiler);
+  const isBuiltAsCommonJs = path.endsWith(".cts") || /^(?:commonjs|node\w+)$/i.test(tsconfig?.options.module ?? "");
+  if (!isBuiltAsCommonJs || module.awaits || module.code.includes(bodyNames.meta)) return module;
+  const converted = compiler.transform(code, { ...order, format: "cjs" });
+  // The first line belongs to the helpers of esbuild, so no place moves.
+  return commonJsOf(`"use strict";${converted}`);
+}
+
+/** The result ends with a source map. */
+function withoutTypes(path: string, source: string, tsconfig: Tsconfig | undefined, compiler: Compiler): string {
+  const loader = extname(path) === ".jsx" ? "jsx" : extname(path) === ".tsx" ? "tsx" : "ts";
+  const tsconfigRaw = JSON.stringify({ compilerOptions: tsconfig?.options ?? {} });
+  const code = compiler.transform(source, { sourcefile: path, loader, tsconfigRaw, keepNames: true });
+  if (tsconfig?.options.emitDecoratorMetadata && /\b__decorateClass\(/.test(code))
+    throw new Error(withoutMetadata(path, tsconfig.path));
+  return code;
+}
+
+/** Puts the map of a built file into its text. As under Node, a missing map is no error, and packages get none. */
+function withOwnMap(path: string, source: string): string {
+  const at = source.lastIndexOf("//# source");
+  const [, link] = (at >= 0 && mapLink.exec(source.slice(at))) || [];
+  if (link === undefined || (link.startsWith("data:") && !isOfPackage(path))) return source;
+  const file = resolve(dirname(path), link);
+  if (isOfPackage(path) || dirname(file) !== dirname(path) || !existsSync(file)) return source.slice(0, at);
+  return source.slice(0, at) + sourceMapLink(readFileSync(file).toString("base64"));
+}
+
+function split(text: string): Pick<NodeModule, "code" | "sourceMap"> {
+  const at = text.lastIndexOf("//# source");
+  const [, link] = (at >= 0 && mapLink.exec(text.slice(at))) || [];
+  if (!link?.includes(";base64,")) return { code: text };
+  return { code: text.slice(0, at), sourceMap: Buffer.from(link.slice(link.indexOf(",") + 1), "base64").toString() };
+}
+
+/** False also for a text that is no JavaScript. Its compilation then gives the error. */
+function hasModuleSyntax(code: string): boolean {
+  return lexed(code)?.[3] === true;
+}
+
+const lexed = (code: string): ReturnType<typeof parse> | undefined => {
+  if (!/\b(?:import|export)\b/.test(code)) return undefined;
+  try {
+    return parse(code);
+  } catch (thrown) {
+    if (Object(thrown).idx === undefined) throw thrown;
+    return undefined;
+  }
+};
+
+function isBody(code: string): boolean {
+  try {
+    compileFunction(code);
+    return true;
+  } catch (thrown) {
+    if (Object(thrown).name !== "SyntaxError") throw thrown;
+    return false;
+  }
+}
+
+function commonJsOf(text: string): NodeModule {
+  const { code, ...map } = split(text);
+  const requests = lexed(code)?.[0] ?? [];
+  return { format: "commonjs", code: withoutImports(code, requests), ...map, ...laterRequestsOf(code, requests) };
+}
+
+/**
+ * esbuild first gives each import a plain statement, and collects the exports in one. Without those statements, each
+ * imported name is a free variable, which esbuild then replaces by a property of its namespace. So bindings stay live.
+ */
+function esModuleOf(source: string, order: TransformOrder, { transform }: Compiler): NodeModule {
+  const path = order.sourcefile;
+  const plain = transform(`${source}\nexport {};`, { ...order, format: "esm" });
+  const [requests, exported] = parse(plain);
+  const statements = requests.filter(({ d }) => d === -1);
+  const define: Record<string, string> = { "import.meta": bodyNames.meta };
+  const imports = statements.map(({ n: specifier = "", ss, s }, at) => {
+    const clause = plain.slice(ss, s - 1).replace(/^import |from $/g, "");
+    if (clause.startsWith("export")) return { specifier, isReexported: true };
+    const [before = "", list = ""] = clause.split(/[{}]/);
+    const pairs = [
+      ...before.split(",").map((it) => (/\*|^\s*$/.test(it) ? it : `default as ${it}`)),
+      ...list.split(","),
+    ];
+    const names = pairs.flatMap((pair) => {
+      const [name = "", local = name] = pair.trim().split(/ +as +/);
+      if (name !== "") define[local] = `${bodyNames.namespace}${at}${name === "*" ? "" : `.${name}`}`;
+      return name === "" || name === "*" ? [] : name;
+    });
+    // A build drops the export of a type, but the compiler of one file cannot tell it from a value.
+    return { specifier, names: isTypeScript(path) ? [] : names };
+  });
+  const getters = exported.map(({ n, ln }) => `[${JSON.stringify(n)}]: () => ${ln}`);
+  const start = exported.length > 0 ? plain.lastIndexOf("export {", exported[0]?.s) : plain.lastIndexOf("//# source");
+  const table = `function ${bodyNames.getters}() { return {${getters.join()}}; }\n`;
+  const body = withoutImports(plain.slice(0, start), requests) + table + plain.slice(plain.lastIndexOf("//# source"));
+  const { code, ...map } = split(transform(body, { ...order, keepNames: false, define }));
+  // `await` is a reserved word in a static block, but not in the functions there.
+  const awaits = /\bawait\b/.test(code) && !isBody(`class A { static {${code}\n} }`);
+  return { format: "module", code, ...map, imports, ...(awaits && { awaits }), ...laterRequestsOf(plain, requests) };
+}
+
+/** Blanks the statements that import, and lets `import()` call the loader. All other text keeps its place. */
+function withoutImports(code: string, requests: readonly ImportSpecifier[]): string {
+  let [text, end] = ["", 0];
+  for (const { d, ss, se } of requests.toSorted((a, b) => a.ss - b.ss)) {
+    if (d < -1) continue;
+    const replacement = d === -1 ? code.slice(ss, se).replace(/[^\n]/g, " ") : importName;
+    text += code.slice(end, ss) + replacement;
+    end = ss + replacement.length;
+  }
+  return (text + code.slice(end)).replace(importInText, (_, before: string) => before + importName);
+}
+
+/** A name too many or too few is harmless, because these files are only compiled in advance. */
+function laterRequestsOf(code: string, requests: readonly ImportSpecifier[]): Pick<NodeModule, "requests"> {
+  const required = Array.from(code.matchAll(/\brequire\(\s*["'`]([^"'`\n$]+)["'`]\s*\)/g), ([, it]) => `require ${it}`);
+  const imported = requests.flatMap(({ d, n }) => (d >= 0 && n !== undefined ? `import ${n}` : []));
+  return { requests: [...new Set([...required, ...imported])] };
+}

@@ -1,0 +1,111 @@
+/*
+ * One file of a node as a function of V8, and the places in its source.
+ */
+
+import inspector from "node:inspector";
+import { SourceMap } from "node:module";
+import { dirname, relative, resolve } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { compileFunction } from "node:vm";
+import { importName, type NodeModule, sourceMapLink } from "../../../../scenarios/store/node-script.ts";
+import { bodyNames } from "./compile-module.ts";
+
+/** The variables around a file. It may declare its own of the same names. */
+export interface Scope {
+  readonly global: object;
+  readonly load?: (specifier: unknown) => Promise<unknown>;
+  readonly meta?: object;
+  /** Sources in TypeScript often use these beside `import`, because their build makes CommonJS. */
+  readonly require?: unknown;
+  readonly module?: object;
+  readonly filename?: string;
+}
+
+type Body = (...given: unknown[]) => unknown;
+
+const scopeNames = ["globalThis", "global", importName, bodyNames.meta, "require", "module", "__filename", "__dirname"];
+
+export class CompiledFile {
+  readonly path: string;
+  readonly folder: string;
+  readonly module: NodeModule;
+  #url: string | undefined;
+  /** Stacks name each file from this folder, so that they are equal in all checkouts. */
+  readonly #base: string;
+  #enclose: ReturnType<typeof compileFunction> | undefined;
+  #places: SourceMap | undefined;
+
+  constructor(path: string, module: NodeModule, entry: string) {
+    this.path = path;
+    this.folder = dirname(path);
+    this.module = module;
+    this.#base = dirname(entry);
+  }
+
+  get url(): string {
+    this.#url ??= pathToFileURL(this.path).href;
+    return this.#url;
+  }
+
+  /** Returns the function that runs the file. `headOf` has its parameters. @throws SyntaxError */
+  bodyIn({ global, load, meta, require, module, filename }: Scope): Body {
+    return this.#compiled()(global, global, load, meta, require, module, filename, filename && this.folder);
+  }
+
+  /** A debugger knows a source only when it is compiled. A node that never loads a broken file must not notice it. */
+  showToDebugger(): void {
+    try {
+      if (this.module.format !== "json") this.#compiled();
+    } catch (thrown) {
+      if (Object(thrown).name !== "SyntaxError") throw thrown;
+    }
+  }
+
+  /** Returns the text of a frame in this file; undefined for a helper of the compiler. */
+  lineOf(frame: NodeJS.CallSite): string | undefined {
+    const [line, column] = [Number(frame.getLineNumber()), Number(frame.getColumnNumber())];
+    const place = this.#placeAt(line, column);
+    return place && String(frame).replace(`${this.path}:${line}:${column}`, () => place);
+  }
+
+  #placeAt(line: number, column: number): string | undefined {
+    const { sourceMap } = this.module;
+    if (sourceMap === undefined) return `${relative(this.#base, this.path)}:${line}:${column}`;
+    this.#places ??= new SourceMap(JSON.parse(sourceMap));
+    const entry = this.#places.findEntry(line - 1, column - 1);
+    if (!("originalSource" in entry) || entry.generatedLine !== line - 1 || !entry.originalSource) return undefined;
+    const source = relative(this.#base, this.#pathOf(entry.originalSource));
+    return `${source}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
+  }
+
+  #pathOf(source: string): string {
+    return source.startsWith("file:") ? fileURLToPath(source) : resolve(this.folder, source);
+  }
+
+  #compiled(): ReturnType<typeof compileFunction> {
+    if (this.#enclose !== undefined) return this.#enclose;
+    const head = `return ${headOf(this.module)}`;
+    const text = `${head}${this.module.code}\n}${inspector.url() === undefined ? "" : this.#link()}`;
+    this.#enclose = compileFunction(text, scopeNames, { filename: this.path, columnOffset: -head.length });
+    return this.#enclose;
+  }
+
+  #link(): string {
+    if (this.module.sourceMap === undefined) return "";
+    const map: { readonly sources: readonly string[] } = JSON.parse(this.module.sourceMap);
+    const sources = map.sources.map((source) => pathToFileURL(this.#pathOf(source)).href);
+    return `\n${sourceMapLink(Buffer.from(JSON.stringify({ ...map, sources })).toString("base64"))}`;
+  }
+}
+
+/**
+ * An ES module first hands over its exports, and then waits until its imports have run. So a module in a cycle can call
+ * its functions. A generator that may `await` would cost further promise jobs, so such a module does not wait.
+ */
+function headOf({ format, imports = [], awaits }: NodeModule): string {
+  if (format === "joined") return "function (require, $faultlineRequire, $faultlineEntry) {";
+  if (format !== "module") return "function (exports, require, module, __filename, __dirname) {";
+  const names = ["$faultlineOffer", ...imports.map((_, at) => bodyNames.namespace + at)].join();
+  const start = `(${names}) {"use strict";$faultlineOffer(${bodyNames.getters}());`;
+  return awaits ? `async function ${start}` : `function* ${start}yield;`;
+}
