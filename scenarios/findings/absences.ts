@@ -157,7 +157,7 @@ function entryOf(met: Met, isWarning: boolean): Untested {
 function withoutViolations<Run extends Judged>(run: Run, cause: Met, isShown: boolean): Run {
   const { node, kind, subject } = cause;
   const phrase = phraseOf(cause);
-  const remedy = kind === "package" ? "Install it" : "Give --guest native";
+  const remedy = kind === "package" ? "Install it" : 'Give --guest native (guest: "native" in runScenario)';
   const reason = [
     `${node} ${phrase}, ${lackOf(cause)}, and ${isShown ? "fails with that error" : "that may be why the run fails"}.`,
     `${remedy}, or add absent: [${JSON.stringify(subject)}] to the store file if your real machines lack it too`,
@@ -171,6 +171,7 @@ function withoutViolations<Run extends Judged>(run: Run, cause: Met, isShown: bo
     unknownResult(runCompleteCheck, 0, earlier === undefined ? reason : `${reason}\n${earlier.detail}`),
     ...run.checks.filter((check) => check !== earlier).map(doubted),
   ];
+  const need: UnmetNeed = { node, kind, phrase, ...(!isShown && { isUnproven: true }) };
   const untested = run.untested?.filter(({ name }) => name !== runCompleteCheck);
-  return { ...run, ...verdictOfRun({ ...run, checks, untested }), unmetNeed: run.unmetNeed ?? { node, kind, phrase } };
+  return { ...run, ...verdictOfRun({ ...run, checks, untested }), unmetNeed: run.unmetNeed ?? need };
 }

@@ -12,4 +12,6 @@ export interface UnmetNeed {
   readonly kind: "part" | "addon" | "program" | "file" | "package";
   /** Follows the name of the node, for example "loads a native addon (x.node) at server.ts:3:9". */
   readonly phrase: string;
+  /** The run has failed, but not with the error of this absence. So an ordinary bug may be the cause. */
+  readonly isUnproven?: true;
 }

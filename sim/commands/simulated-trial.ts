@@ -5,7 +5,7 @@
  */
 
 import { assert } from "../../core/index.ts";
-import { runTrial, type TriedRun, type WarnedTrial } from "../../reports/campaign/trial.ts";
+import { reportLineOf, runTrial, type TriedRun, type WarnedTrial } from "../../reports/campaign/trial.ts";
 import { ownBuildFiles } from "../../reports/cli/bundles.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { amountText, durationText } from "../../reports/html.ts";
@@ -64,8 +64,11 @@ export async function tryTarget(given: GuestTarget, means: TrialMeans): Promise<
   const { guest, warned, run } = await tryWithLimits(given, means);
   if (run === undefined) return { guest };
   const need = needOf(run);
-  if (need !== undefined && means.fallBack !== undefined)
-    return tryTarget({ ...given, ...(await means.fallBack(target, need)) }, means);
+  if (need !== undefined && means.fallBack !== undefined) {
+    const tried = await tryTarget({ ...given, ...(await means.fallBack(target, need)) }, means);
+    if (run.unmetNeed?.isUnproven && tried.warned?.run.operations === 0) await refuseNative(target, tried.warned);
+    return tried;
+  }
   const cost = costLine(guest, run);
   tell(cost);
   const compared = known ?? (await compareWithSecond(run, means.pool));
@@ -76,9 +79,24 @@ export async function tryTarget(given: GuestTarget, means: TrialMeans): Promise<
   return { guest: withOutcome(given, value), warned };
 }
 
-/** A package that is not installed would be missing in a real process too. */
-const needOf = ({ unmetNeed }: RunResult): string | undefined =>
-  unmetNeed === undefined || unmetNeed.kind === "package" ? undefined : `${unmetNeed.node} ${unmetNeed.phrase}`;
+/**
+ * Returns why native guests may succeed where this run has failed. They would miss a package that is not installed too.
+ * Loaders of addons replace the error by their own, so nodes that never serve need no proof: their native start gives it.
+ * After nodes have served, a native run could pass by chance, and hide an ordinary bug.
+ */
+function needOf({ unmetNeed, operations }: RunResult): string | undefined {
+  if (unmetNeed === undefined || unmetNeed.kind === "package") return undefined;
+  const need = `${unmetNeed.node} ${unmetNeed.phrase}`;
+  if (!unmetNeed.isUnproven) return need;
+  return operations === 0 ? `the nodes do not start, and ${need}` : undefined;
+}
+
+/** @throws UsageError */
+async function refuseNative(target: string, crashed: WarnedTrial): Promise<never> {
+  const problem = `${target} does not start as a native guest either, so it has an ordinary bug; repair that first`;
+  const details = crashed.run.checks.flatMap(({ verdict, detail }) => (verdict === "violated" ? `  ${detail}` : []));
+  throw new UsageError([problem, ...details, await reportLineOf(crashed)].join("\n"));
+}
 
 function withOutcome(guest: GuestTarget, { baseline, difference }: Outcome): GuestTarget {
   if (difference === undefined) return afterTrial(guest, baseline);

@@ -5,7 +5,7 @@
 import process from "node:process";
 import { assert } from "../../../core/index.ts";
 import type { UnmetNeed } from "../../../scenarios/findings/unmet-need.ts";
-import { loopRemedy } from "../../../scenarios/store/node-script.ts";
+import { loopRemedy, nativeRemedy } from "../../../scenarios/store/node-script.ts";
 import type { Launch } from "../machine/process.ts";
 import { isTimeLimit } from "../world/watchdog.ts";
 import { hideRealClock } from "./clocks.ts";
@@ -15,9 +15,6 @@ import { ScriptProcess } from "./loop/process.ts";
 import { Observation } from "./observation.ts";
 import { OwnProperties, type View } from "./own-properties.ts";
 import { ScriptProgram } from "./program.ts";
-
-/** Ends each message about a limit of these guests. */
-const nativeAdvice = "without inProcess, or with --guest native, the file runs its nodes as native programs";
 
 /** The CPU time that one callback may take, with its ticks and promise jobs. */
 export const callbackMsMax = 10_000;
@@ -70,7 +67,7 @@ export class ScriptHost {
     const refuse = (action: string): void => {
       const place = caller();
       const [node, phrase] = [start.machine.name, place === undefined ? action : `${action} at ${place}`];
-      const reason = `${node} ${phrase}, which inProcess does not simulate; ${nativeAdvice}`;
+      const reason = `${node} ${phrase}, which inProcess does not simulate; ${nativeRemedy}`;
       start.giveUp(reason, { node, kind: "part", phrase });
     };
     this.#giveUp = start.giveUp;
@@ -113,7 +110,7 @@ export class ScriptHost {
       ? `a node has defined ${name} so that no restart can remove it; make it configurable`
       : `a node or the client has changed ${name}, which all of them share; change it while the modules load`;
     const need = { node: "a node", kind: "part", phrase: `changes ${name}, which all nodes share` } as const;
-    this.#giveUp?.(`${problem}; ${nativeAdvice}`, need);
+    this.#giveUp?.(`${problem}; ${nativeRemedy}`, need);
   }
 
   /** Undoes all changes to the thread. */

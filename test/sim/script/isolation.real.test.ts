@@ -17,7 +17,7 @@ interface Case extends Omit<LoneTask, "file"> {
 
 const refused = (source: string, action: string): Case => ({
   source: `try { ${source} } catch {} console.log("goes on");`,
-  expected: { lines: [], obstacle: expect.stringMatching(`^lone ${action} at case-\\d+.mts:2:.*without inProcess`) },
+  expected: { lines: [], obstacle: expect.stringMatching(`^lone ${action} at case-\\d+.mts:2:.*--guest native`) },
 });
 const missing = (source: string, code: string): Case => ({
   source: `try { ${source} } catch (error) { console.log(error.code ?? error.message); }`,

@@ -10,6 +10,7 @@ import { describe, expect, test } from "vitest";
 import { faultPlan } from "../../../check.ts";
 import { scenario } from "../../../index.ts";
 import { runScenario } from "../../../sim.ts";
+import { withCertificates } from "../../kit/build.ts";
 import { Authority } from "../../kit/certificates.ts";
 import { whyNoRedis } from "../../kit/redis.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
@@ -35,8 +36,9 @@ describe.skipIf(whyNotNative())("the command continues with native guests", () =
   test("for the addon of level", () => {
     const folder = temporaryFolder({ "package.json": "{}", "node.mts": levelNode });
     copyFileSync(join(import.meta.dirname, "needs/serve.mts"), join(folder, "serve.mts"));
-    execFileSync("npm", ["install", "--ignore-scripts", "--no-audit", "level@10.0.0"], { cwd: folder, stdio: "pipe" });
-    expectToHold(`node=${join(folder, "node.mts")}`, "n1 ");
+    const options = { cwd: folder, env: withCertificates(), stdio: "pipe" } as const;
+    execFileSync("npm", ["install", "--ignore-scripts", "--no-audit", "level@10.0.0"], options);
+    expectToHold(`node=${join(folder, "node.mts")}`, "n1 loads a native addon");
   });
 
   test("for a TLS server", async () => {
@@ -55,6 +57,21 @@ describe.skipIf(whyNotNative())("the command continues with native guests", () =
     const [cwd, line] = [temporaryFolder(), `faultline sim steady --target ${needing("node=child,file=raft")}`];
     expectExit(cwd, line, 1, /without the check raft, .*raft was not tested.*--guest native/s);
     expect(expectExit(cwd, `${line} --guest native`, 0, /^holds/m)).not.toMatch(fallback);
+  });
+
+  test("and an invariant without its check does not hold in runScenario", async () => {
+    const load = scenario({ name: "short", durationMs: 300 });
+    const options = { target: needing("node=child,file=invariants"), out: temporaryFolder() };
+    expect(await runScenario(load, options)).toMatchObject([
+      // The text comes from a replay of the plan, in another process.
+      { verdict: "unknown", failure: expect.stringMatching(/own-invariants was not tested.*guest: "native"/s) },
+    ]);
+  });
+
+  test("only if a start that has missed a file succeeds there", () => {
+    expectToHold("mode=probe-insist", "the nodes do not start, and n1 .*/bin/sh");
+    const line = `faultline sim --target ${needing("mode=probe-bug")}`;
+    expectExit(temporaryFolder(), line, 2, /does not start as a native guest either.*TypeError: an ordinary bug/s);
   });
 
   test("and repeat, replay, shrink, known failures and merge follow that choice", () => {

@@ -40,7 +40,7 @@ test.each([
   ["file=option", "n1 gives node the option --expose-gc"],
   ["file=initialize", "the store file has initialize"],
   ["file=logs", "the store file has logs"],
-  ["node=child", "n1 uses child_process.execFileSync at child.mts:4"],
+  ["node=child", "n1 .*true.* at child.mts:4"],
 ])("a user who insists on the process gets an error for %s", async (settings, need) => {
   const running = runScenario(load, { target: needing(settings), guest: "process", out: temporaryFolder() });
   await expect(running).rejects.toThrow(new RegExp(`${need}.*--guest native`));
@@ -59,26 +59,29 @@ test("a node with an ordinary bug stays in the process", async () => {
   expect(JSON.parse(readFileSync(join(run?.report ?? "", "../plan.json"), "utf8")).store.inProcess).toBe(true);
 });
 
-test("without native guests, the error has the need and the obstacle", () => {
-  const line = `node --no-addons ${commandFile} sim --target ${needing("node=child")}`;
-  expectExit(temporaryFolder(), line, 2, /real process \(n1 uses child_process.*must run as a native guest, but /);
+test.each([
+  ["probe-forget", /\/bin\/sh.*may be why the run fails.*--guest native/],
+  ["package", /absent-package/],
+])("the mode %s is no reason for native guests", async (mode, problem) => {
+  const printed = catchOutput();
+  const running = runScenario(load, { target: needing(`mode=${mode}`), out: temporaryFolder() });
+  await expect(running).rejects.toThrow(problem);
+  expect(printed.stderr).not.toContain("needs a real process");
 });
 
-test.skipIf(whyNotNative())(
-  "a fallback says why and what it loses, and an unchecked invariant does not hold",
-  async () => {
-    const printed = catchOutput();
-    const target = needing("node=child,file=invariants");
-    const [run] = await runScenario(load, { target, out: temporaryFolder() });
-    expect(printed.stderr).toMatch(
-      /needs a real process \(n1 uses child_process.*without the check own-invariants, the fault lateFileCalls and .*--debug\n/,
-    );
-    expect(run).toMatchObject({
-      verdict: "unknown",
-      // The text comes from a replay of the plan, in another process.
-      failure: expect.stringMatching(/own-invariants was not tested.*guest: "native"/s),
-      checks: expect.arrayContaining([expect.objectContaining({ name: "linearizable", verdict: "holds" })]),
-      untested: expect.arrayContaining([expect.objectContaining({ name: "lateFileCalls" })]),
-    });
-  },
-);
+test("without native guests, the error has the need and the obstacle", () => {
+  const line = `node --no-addons ${commandFile} sim --target ${needing("node=child")}`;
+  expectExit(temporaryFolder(), line, 2, /real process \(n1 .*child.mts:4.*must run as a native guest, but /);
+});
+
+test.skipIf(whyNotNative())("runScenario continues with native guests, and says why and what it loses", async () => {
+  const printed = catchOutput();
+  const [run] = await runScenario(load, { target: needing("node=child"), out: temporaryFolder() });
+  expect(printed.stderr).toMatch(
+    /needs a real process \(n1 .*child.mts:4.*without the fault lateFileCalls and .*--debug\n/,
+  );
+  expect(run).toMatchObject({
+    verdict: "holds",
+    untested: expect.arrayContaining([expect.objectContaining({ name: "lateFileCalls" })]),
+  });
+});

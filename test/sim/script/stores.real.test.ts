@@ -79,7 +79,7 @@ test("faults that were generated for another number of nodes get an error", asyn
 
 test.each([
   ["unsynced", "violated", /lost-write/],
-  ["child", "unknown", /n1 uses child_process.fork at relay-server.mjs:9:.*without inProcess/],
+  ["child", "unknown", /n1 uses child_process.fork at relay-server.mjs:9:.*--guest native/],
   ["storm", "violated", /n1 exceeds the budget .* it keeps sending messages/],
 ])("the mode %s is %s", expectVerdict);
 
