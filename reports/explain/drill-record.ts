@@ -2,7 +2,7 @@
  * The facts with which the result of a drill on an operator's nodes begins, for a reader who did not run it. The terminal,
  * report.md and the pages show the same ones. All come from verdict.json.
  */
-import { hasEvidence } from "../../scenarios/check/verdict.ts";
+import { type CheckResult, hasEvidence } from "../../scenarios/check/verdict.ts";
 import { likelyBugsOf } from "../../scenarios/findings/etcd-bugs.ts";
 import { memberTitle, ranOnNodes, releasesOf, testedOf, testedText } from "../../scenarios/history/tested.ts";
 import type { RunResult } from "../../scenarios/run.ts";
@@ -87,7 +87,9 @@ function doubtAboutWrites({ checks }: RecordedDrill): string | undefined {
   const failed = checks.find(({ name, verdict }) => verdict !== "holds" && checksOfData.includes(name));
   if (failed !== undefined) return `the check ${failed.name} is ${failed.verdict}`;
   const ofLosses = checks.some(({ name }) => name === "convergence") ? "convergence" : "durable";
-  const untested = [ofLosses, "final-reads"].find((name) => !checks.some((it) => it.name === name && hasEvidence(it)));
+  // Without a known crash, `durable` has still found each write in the final reads.
+  const hasRead = (check: CheckResult): boolean => hasEvidence(check) || check.wasNotTried === true;
+  const untested = [ofLosses, "final-reads"].find((name) => !checks.some((it) => it.name === name && hasRead(it)));
   return untested && `the check ${untested} was not tested`;
 }
 

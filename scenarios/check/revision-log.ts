@@ -46,6 +46,12 @@ export interface RevisionLog {
   readonly past: ReplayStore | undefined;
 }
 
+/**
+ * The checks walk through the log, but a restore can raise the revision by a billion. The log leaves out such answers.
+ * `linearizable` reports each revision that the writes cannot reach.
+ */
+const unexplainedMax = 1_000_000;
+
 /** @param order the verified order, if there is one */
 export function buildLog(history: CompactHistory, order: Order | undefined): RevisionLog {
   return order === undefined ? fromAnswers(history) : fromOrder(history, order);
@@ -94,8 +100,10 @@ export function changesOf(
 function fromAnswers(history: CompactHistory): RevisionLog {
   const entries: (LogEntry | undefined)[] = [];
   let maxRevision = history.startRevision;
+  const limit = history.startRevision + history.writesMax + unexplainedMax;
   for (const op of history.ops) {
     if (op.role !== "ordered" || op.outcome !== "ok" || op.answer === undefined || op.revision < 1) continue;
+    if (op.revision > limit) continue;
     maxRevision = Math.max(maxRevision, op.revision);
     const changes: LogChange[] = [];
     const complete = describe(op.step, op.answer, op.revision, changes);

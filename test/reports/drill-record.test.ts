@@ -100,6 +100,7 @@ const losing = violated("durable", { losses: { total: 3, isFirst: true, count: 1
 
 test.each<[string, (readonly CheckResult[])[]]>([
   ["at least 6 acknowledged writes", [[losing], run.checks, [losing]]],
+  ["none of the acknowledged writes", [[{ ...untestedResult("durable", ""), wasNotTried: true }, held("final-reads")]]],
   ["unknown: the check durable was not tested", [[untestedResult("durable", ""), held("final-reads")]]],
   ["unknown: the check final-reads was not tested", [[held("durable")]]],
   ["unknown: the check linearizable is violated", [[...run.checks, violated("linearizable")]]],

@@ -5,6 +5,7 @@
 
 import { assert } from "../../../core/index.ts";
 import { counted } from "../../../core/text.ts";
+import { groupMap } from "../../grouping.ts";
 import type { HistoryKeyValue, OperationAnswer } from "../../history/history.ts";
 import { kvText, opText } from "../../history/operation-text.ts";
 import {
@@ -21,11 +22,7 @@ import { quoteBytes, quoteKey } from "../../workload/texts.ts";
 import type { CheckContext } from "../context.ts";
 import type { CheckResult, Violation } from "../verdict.ts";
 import { resultOfLostWrites } from "./lost-writes.ts";
-
-/**
- * No correct history reaches this revision. The limit prevents a wrong revision from creating an array of that size.
- */
-const revisionsMax = 100_000_000;
+import { acknowledgedWritesOf, rolledBackWrites } from "./rollbacks.ts";
 
 interface LastWrite {
   readonly op: Op;
@@ -55,6 +52,7 @@ export function checkDurable(context: CheckContext): CheckResult {
     const [lost] = reads.flatMap((read) => lostWrite(history, key, write, read) ?? []);
     if (lost !== undefined) violations.push(lost);
   }
+  if (history.meta !== undefined && ranOnNodes(history.meta)) violations.push(...rolledBackWrites(history));
   const byId = new Map(violations.length === 0 ? [] : history.ops.map((op) => [op.id, op]));
   // The first call of each violation is its write.
   const found = violations.flatMap((violation) => {
@@ -107,25 +105,21 @@ interface Sighting {
 
 /** Finds acknowledged writes whose revision belongs to another change. Of the writers of one revision, one can be right. */
 function replacedWrites(history: CompactHistory): Violation[] {
-  const writers: (Op[] | undefined)[] = [];
-  for (const op of history.ops) {
-    if (op.role !== "ordered" || op.answer === undefined || answerWrote(op.answer) !== true) continue;
-    if (op.revision <= 0 || op.revision > revisionsMax) continue;
-    const earlier = writers[op.revision];
-    if (earlier === undefined) writers[op.revision] = [op];
-    else earlier.push(op);
-  }
+  const writers = groupMap(acknowledgedWritesOf(history), ({ revision }) => revision);
   const contradicted: Violation[] = [];
   const lastSightings = new Map<readonly Op[], Sighting>();
   forEachSighting(history, (sighting) => {
-    const all = writers[sighting.kv.modRevision];
+    const all = writers.get(sighting.kv.modRevision);
     const last = all?.at(-1);
     // An earlier answer says nothing about the fate of that write.
     if (all === undefined || last === undefined || sighting.at < last.call) return;
     if (!all.some((op) => mayHaveWritten(op, sighting.kv))) contradicted.push(contradictionOf(last, sighting));
     else if (all.length > 1 && sighting.at > (lastSightings.get(all)?.at ?? -1)) lastSightings.set(all, sighting);
   });
-  const shared = writers.flatMap((all = []) => (all.length > 1 ? losersAmong(all, lastSightings.get(all)) : []));
+  const shared = [...writers.values()]
+    .filter((all) => all.length > 1)
+    .sort(([a], [b]) => a.revision - b.revision)
+    .flatMap((all) => losersAmong(all, lastSightings.get(all)));
   return [...shared, ...contradicted];
 }
 

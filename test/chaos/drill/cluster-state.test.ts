@@ -114,6 +114,39 @@ test("a write that one part of a split cluster lacks is lost, although the last 
   ).toBe(1);
 });
 
+/** Three puts of one key, each with its read, and a put of another key before the third. */
+function counting(): Recorder {
+  const recorder = new Recorder();
+  for (const [at, revision] of [2, 3, 5].entries()) {
+    if (at === 2) recorder.put(9, "j", "v", 4);
+    const shown = kv("k", `v${at}`, revision, { createRevision: 2, version: at + 1 });
+    recorder.put(10 + at, "k", `v${at}`, revision).get(20 + at, "k", revision, shown);
+  }
+  return recorder;
+}
+const afterBump = (revision: number, version: number): HistoryEvent[] =>
+  onNodes(
+    counting()
+      .put(30, "k", "new", revision)
+      .get(31, "k", revision, kv("k", "new", revision, { createRevision: 2, version }), true)
+      .call(32, { op: "leaseGrant", lease: "7", ttlSeconds: 5 })
+      .ok(32, revision, { op: "leaseGrant", lease: "7", ttlSeconds: 5 })
+      .phase("final")
+      .get(33, "k", revision, kv("k", "new", revision, { createRevision: 2, version })),
+  );
+
+test.each([1_000, 1_000_000_000])("a restore loses writes although it raises the revision to %i", (revision) => {
+  expect(lostIn(afterBump(revision, 2))).toBe(1);
+  expect(lostIn(afterBump(revision, 1))).toBe(3);
+  expect(lostIn(afterBump(revision, 4))).toBeUndefined();
+});
+
+test("a stale read with an older version is no rollback", () => {
+  const stale = counting().get(30, "k", 2, kv("k", "v0", 2));
+  const last = kv("k", "v2", 5, { createRevision: 2, version: 3 });
+  expect(lostIn(onNodes(stale.phase("final").get(31, "k", 5, last)))).toBeUndefined();
+});
+
 test("the loss of the data is the first cause of a run, and the wrong answers follow from it", () => {
   const history = onNodes(written().get(3, "k", 0));
   const checks = [...checkHistory(history).checks, resultOf("procedure", [violationBy("data-lost", "")], 1, "")];
