@@ -47,7 +47,7 @@ export type GuestKind = (typeof guestKinds)[number];
 /** `need`: native guests, because the baseline run in the process has shown that need. Undefined: the first possible kind. */
 export type GuestChoice = GuestKind | { readonly need: string } | undefined;
 
-interface StoreOrder {
+interface StoreOrder extends Pick<StoredScript, "compiledFiles"> {
   /** The text of `--target`, and the name of its file. */
   readonly target: string;
   readonly name: string;
@@ -153,12 +153,13 @@ function statedNeedOf({ facts, nodes }: StoreOrder): string | undefined {
 /** Native guests that run the compiled forms of their modules. */
 async function compiledGuests(order: StoreOrder, fallback?: Fallback): Promise<StoreGuests> {
   const compiledFiles = await compiledFilesOf(order.nodes, order.machine);
-  const guests = await nativeGuests({ ...order, nodes: withCompiledFiles(order.nodes, compiledFiles) }, fallback);
+  const nodes = withCompiledFiles(order.nodes, compiledFiles);
+  const guests = await nativeGuests({ ...order, nodes, compiledFiles }, fallback);
   return { ...guests, compiledFiles, untested: [withoutLateFileCalls] };
 }
 
 async function nativeGuests(order: StoreOrder, fallback?: Fallback): Promise<StoreGuests> {
-  const { target, name, path, facts, nodes, machine } = order;
+  const { target, name, facts, nodes, machine } = order;
   const { go = {}, install } = facts;
   const lack = whyNoNativeGuests();
   const subject = fallback === undefined ? name : `${fallback.why}, so it`;
@@ -173,7 +174,7 @@ async function nativeGuests(order: StoreOrder, fallback?: Fallback): Promise<Sto
     throw new UsageError(`${name}: the program ${missing} is not installed; ${remedy}`);
   }
   const builds = facts.go === undefined ? [] : (await nativeBuildsOf(target, go)).map(buildOf);
-  const guests = { ...nativePrograms(builds, machine, path), budgetTerms: termsOfStore(facts.limits, name) };
+  const guests = { ...nativePrograms(builds, machine, order), budgetTerms: termsOfStore(facts.limits, name) };
   const inputs = hashOfInputs(order, guests);
   const { value, sources } = new Remembered<LoadedPrograms>("programs", inputs).recallOr(() => {
     const { value: version, sources: ofVersion } = versionOf(name, facts, guests);

@@ -79,7 +79,7 @@ describe.skipIf(whyNotNative())("the command continues with native guests", () =
     const sim = `faultline sim --target ${needing("node=child,mode=unsynced")} --no-shrink --known known`;
     const output = expectExit(cwd, `${sim} --seeds 1..2 --jobs 2 --shard 1/1 --out out`, 1, /write was lost/);
     expect(output.split(fallback)).toHaveLength(2);
-    const [, repeat = "", report = ""] = /^\s*repeat +(.*)$[\s\S]*?^\s*report +(.*)$/m.exec(output) ?? [];
+    const [, repeat = "", report = ""] = /^\s*repeat +(.*)$[\s\S]*?^\s*page +(.*)$/m.exec(output) ?? [];
     const { digest } = JSON.parse(readFileSync(join(cwd, report, "../verdict.json"), "utf8"));
     const directory = join(report, "..");
     expect(repeat).toMatch(/^faultline sim .* --guest native$/);
@@ -93,18 +93,20 @@ describe.skipIf(whyNotNative())("the command continues with native guests", () =
   });
 
   test("and fast-check shrinks a plan whose line repeat runs as it is printed", async () => {
-    const [cwd, durationMs] = [temporaryFolder(), 500];
+    const out = temporaryFolder();
+    const durationMs = 500;
     const load = scenario({ name: "generated", durationMs });
     const plans = faultPlan({ kinds: ["powerLoss"], members: 1, clients: false, durationMs, faultsMax: 2 });
     let failure = "";
     const property = fc.asyncProperty(plans, async (faults) => {
-      const [run] = await runScenario(load, { target: needing("node=child,mode=unsynced"), faults, out: cwd });
+      const [run] = await runScenario(load, { target: needing("node=child,mode=unsynced"), faults, out });
       failure = run?.failure ?? failure;
       return run?.failure === undefined;
     });
     const { counterexample } = await fc.check(property, { seed: 1, numRuns: 10 });
     expect(counterexample?.[0]).toHaveLength(1);
-    expect(expectExit(cwd, /^\s*repeat +(.*)$/m.exec(failure)?.[1] ?? "", 1, /^violated/m)).not.toMatch(fallback);
+    const repeat = /^\s*repeat +(.*)$/m.exec(failure)?.[1];
+    expect(expectExit(process.cwd(), `${repeat} --out ${out}`, 1, /^violated/m)).not.toMatch(fallback);
   });
 });
 

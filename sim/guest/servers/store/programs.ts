@@ -3,7 +3,7 @@
  */
 
 import { readFileSync } from "node:fs";
-import { dirname } from "node:path";
+import { dirname, resolve } from "node:path";
 import type { BudgetTerms } from "../../../../scenarios/budget/limits.ts";
 import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import type { NativePrograms, Plan } from "../../../../scenarios/plan/plan.ts";
@@ -26,9 +26,10 @@ import type { ScriptHost } from "../../script/host.ts";
 import { optimizeLate, Program } from "../../wasm/program.ts";
 import { withArchive } from "./class-archives.ts";
 import { type Commands, dataDirectory, type PreparedNode } from "./preparation.ts";
+import type { StoredScript } from "./store-script.ts";
 
 /** The compiled programs of a run, and the kind of its guests. */
-export interface Programs extends Pick<NativeCommand, "project" | "ownPaths"> {
+export interface Programs extends Pick<NativeCommand, "project" | "ownPaths" | "named"> {
   readonly builds: readonly Pick<NonNullable<Plan["builds"]>[number], "command" | "hash">[];
   readonly isNative: boolean;
   /** Set if the nodes run in this thread. */
@@ -44,9 +45,18 @@ export interface Programs extends Pick<NativeCommand, "project" | "ownPaths"> {
   readonly classArchives?: NativePrograms["classArchives"] | undefined;
 }
 
-/** The programs of native guests. @param storePath the real path of the store file */
-export function nativePrograms(builds: Programs["builds"], machine: MachineVersion, storePath: string): Programs {
-  return { builds, isNative: true, machine, project: machine >= 3 ? Project.around(dirname(storePath)) : undefined };
+/**
+ * The programs of native guests. A command names only the compiled form of a module, but needs the packages beside its source.
+ *
+ * @param store `path` is the real path of the store file
+ */
+export function nativePrograms(
+  builds: Programs["builds"],
+  machine: MachineVersion,
+  { path, compiledFiles = {} }: Pick<StoredScript, "path" | "compiledFiles">,
+): Programs {
+  const project = machine >= 3 ? Project.around(dirname(path)) : undefined;
+  return { builds, isNative: true, machine, project, named: Object.keys(compiledFiles).map((file) => resolve(file)) };
 }
 
 /** What decides the behaviour of these commands and files, beside the files that they read. It is plain data. */
@@ -72,11 +82,11 @@ export function whyNotWebAssembly(
 
 /** @throws BuildError if a build was removed */
 export function nativeCommandsOf(
-  { builds, project, ownPaths }: Programs,
+  { builds, project, ownPaths, named = [] }: Programs,
   commands: Commands,
 ): readonly NativeCommand[] {
   const paths = new Map(builds.map(({ command = "", hash }) => [command, cachedPathOf(hash)]));
-  return commands.map((command) => ({ ...splitCommand(command), builds: paths, project, ownPaths }));
+  return commands.map((command) => ({ ...splitCommand(command), builds: paths, project, ownPaths, named }));
 }
 
 /** For WebAssembly, `whyNotWebAssembly` must have accepted the commands. @throws BuildError if a build was removed */

@@ -161,7 +161,7 @@ export class StoreRun {
     };
     const [{ builds = [], store: planned }, machine] = [this.#plan, machineVersionOf(this.#plan)];
     const programs = planned?.native
-      ? nativePrograms(builds, machine, stored.path)
+      ? nativePrograms(builds, machine, stored)
       : { builds, isNative: false, machine, ...(inProcess && { inProcess }) };
     const problem =
       programs.isNative || inProcess
