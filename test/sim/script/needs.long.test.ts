@@ -85,7 +85,7 @@ describe.skipIf(whyNotNative())("the command continues with native guests", () =
     expect(repeat).toMatch(/^faultline sim .* --guest native$/);
     for (const line of [repeat, `faultline replay ${directory}`])
       expect(expectExit(cwd, `${line} --json`, 1, new RegExp(`"digest":"${digest}"`))).not.toMatch(fallback);
-    expect(expectExit(cwd, `faultline shrink ${directory} --shrink-runs 3`, 1, /write was lost/)).not.toMatch(fallback);
+    expect(expectExit(cwd, `faultline shrink ${directory} --shrink-runs 3`, 0, /write was lost/)).not.toMatch(fallback);
     expect(readdirSync(join(cwd, "known"))).not.toEqual([]);
     expectExit(cwd, `${sim} steady`, 1, /write was lost/);
     expect(readFileSync(join(cwd, "out/shard-1-of-1.json"), "utf8")).toContain("--guest native");
