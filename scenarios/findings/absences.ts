@@ -9,6 +9,7 @@
 import { type CheckResult, runCompleteCheck, unknownResult } from "../check/verdict.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import type { RunResult } from "../run.ts";
+import { nativeRemedy } from "../store/node-script.ts";
 import { isTrial } from "../store/trial.ts";
 import { verdictOfRun } from "./run-verdict.ts";
 import type { UnmetNeed } from "./unmet-need.ts";
@@ -36,6 +37,8 @@ interface Met extends Absence {
   isLater: boolean;
   /** A node has ended with its error. */
   isFatal: boolean;
+  /** A node has given up in the callback in which it has met it. */
+  precedesExit: boolean;
 }
 
 type Judged = Pick<
@@ -48,6 +51,8 @@ const containerMarks = /^\/(?:\.dockerenv|\.dockerinit|run\/\.containerenv)$/;
 const systemFacts = /^\/(?:(?:proc|sys)(?:\/|$)|(?:etc|usr\/lib)\/[\w-]+-release$)/;
 /** A place costs a stack, so a call that repeats gets one only this often. */
 const placesMax = 30;
+/** A message proposes at most so many names for the field `absent`. */
+const declaredMax = 5;
 
 /** The absences of one run. */
 export class Absences {
@@ -74,7 +79,7 @@ export class Absences {
     const key = `${absence.action}\n${repeats.place}`;
     const met = this.#met.get(key) ?? {
       ...{ ...absence, ...(isBeyond && { hasEffect: true }), place: repeats.place },
-      ...{ node, isOfFirstStart: false, isLater: false, isFatal: false },
+      ...{ node, isOfFirstStart: false, isLater: false, isFatal: false, precedesExit: false },
     };
     met.node = node;
     met[this.hasStarted ? "isLater" : "isOfFirstStart"] = true;
@@ -82,9 +87,17 @@ export class Absences {
     this.#met.set(key, met);
   }
 
-  /** A process has ended by itself. @param text its uncaught error, or what it has printed just before */
-  noteLastWords(text: string): void {
-    for (const met of this.#met.values()) met.isFatal ||= mentions(text, met.mark);
+  /**
+   * A process has ended by itself.
+   *
+   * @param text its uncaught error, or what it has printed just before
+   * @param actions what it has missed just before it has called `process.exit` with a failure
+   */
+  noteExit(text: string, actions: ReadonlySet<string> | undefined): void {
+    for (const met of this.#met.values()) {
+      met.isFatal ||= mentions(text, met.mark);
+      met.precedesExit ||= actions?.has(met.action) === true;
+    }
   }
 
   /** Lists the absences as not tested, and makes a failure unknown that one of them may have caused. */
@@ -94,7 +107,8 @@ export class Absences {
     const errors = errorsIn(run.history);
     const shown = all.filter(({ isFatal, mark }) => isFatal || errors.some((text) => mentions(text, mark)));
     const tolerated = run.plan.store?.baseline?.doesWithout ?? [];
-    const suspects = all.filter((it) => !this.#isProbe(it) && (it.hasEffect || !tolerated.includes(it.action)));
+    const isTolerated = (it: Met): boolean => tolerated.includes(it.action) && !it.hasEffect && !it.precedesExit;
+    const suspects = all.filter((it) => !this.#isProbe(it) && !isTolerated(it));
     const cause = likeliestOf(shown) ?? likeliestOf(suspects);
     const isViolated = run.verdict === "violated";
     const hasNotStarted = !this.hasStarted && obstacle !== undefined && run.unmetNeed === undefined;
@@ -102,7 +116,7 @@ export class Absences {
     const isExcused = hasFailed && cause !== undefined;
     const listed = all.map((it) => entryOf(it, isViolated && !isExcused && !isOrdinary(it)));
     const untested = [...(run.untested ?? []), ...listed];
-    if (isExcused) return withoutViolations({ ...run, untested }, cause, shown.length > 0);
+    if (isExcused) return withoutViolations({ ...run, untested }, cause, shown, suspects);
     const doesWithout = isTrial(run) && !hasFailed && obstacle === undefined ? toleratedAmong(suspects) : [];
     return { ...run, untested, ...(doesWithout.length > 0 && { baseline: { ...run.baseline, doesWithout } }) };
   }
@@ -141,8 +155,10 @@ const mentions = (text: string, mark: string): boolean =>
 
 const phraseOf = ({ action, place }: Met): string => (place === undefined ? action : `${action} at ${place}`);
 
-const lackOf = ({ kind }: Met): string =>
-  kind === "package" ? "which is not installed" : "which the simulated machine lacks";
+const lackOf = ({ kind, hasEffect }: Met): string =>
+  kind === "package"
+    ? "which is not installed"
+    : `which the simulated machine ${kind === "file" && hasEffect ? "does not allow" : "lacks"}`;
 
 function entryOf(met: Met, isWarning: boolean): Untested {
   return {
@@ -154,24 +170,34 @@ function entryOf(met: Met, isWarning: boolean): Untested {
   };
 }
 
-function withoutViolations<Run extends Judged>(run: Run, cause: Met, isShown: boolean): Run {
+/** @param shown the absences whose errors are part of the failure. They or the suspects include the cause */
+function withoutViolations<Run extends Judged>(
+  run: Run,
+  cause: Met,
+  shown: readonly Met[],
+  suspects: readonly Met[],
+): Run {
   const { node, kind, subject } = cause;
   const phrase = phraseOf(cause);
-  const remedy = kind === "package" ? "Install it" : 'Give --guest native (guest: "native" in runScenario)';
+  const subjects = [...new Set([cause, ...shown, ...suspects].map((it) => JSON.stringify(it.subject)))];
+  const declaration = `absent: [${subjects.slice(0, declaredMax).join(", ")}]`;
   const reason = [
-    `${node} ${phrase}, ${lackOf(cause)}, and ${isShown ? "fails with that error" : "that may be why the run fails"}.`,
-    `${remedy}, or add absent: [${JSON.stringify(subject)}] to the store file if your real machines lack it too`,
-  ].join(" ");
+    `${node} ${phrase}, ${lackOf(cause)}, and ${shown.length > 0 ? "fails with that error" : "that may be why the run fails"}`,
+    `if your real machines lack ${subjects.length > 1 ? "these" : "it"} too, add ${declaration} to the store file`,
+    kind === "package" ? "otherwise install it" : nativeRemedy,
+  ].join("; ");
   const earlier = run.checks.find(({ name }) => name === runCompleteCheck);
+  // A failed trial shows only this check. In a search, equal texts keep the list of gaps short.
+  const told = run.checks.filter((it) => it === earlier || (isTrial(run) && it.verdict === "violated"));
   const doubted = (check: CheckResult): CheckResult =>
     check.verdict === "violated"
-      ? unknownResult(check.name, check.judged, `without ${subject}, ${check.detail}`)
+      ? unknownResult(check.name, check.judged, `it fails, but the lack of ${subject} may be the cause`)
       : check;
   const checks = [
-    unknownResult(runCompleteCheck, 0, earlier === undefined ? reason : `${reason}\n${earlier.detail}`),
+    unknownResult(runCompleteCheck, 0, [reason, ...told.map(({ detail }) => detail)].join("\n")),
     ...run.checks.filter((check) => check !== earlier).map(doubted),
   ];
-  const need: UnmetNeed = { node, kind, phrase, ...(!isShown && { isUnproven: true }) };
+  const need: UnmetNeed = { node, kind, phrase, ...(shown.length === 0 && { isUnproven: true }) };
   const untested = run.untested?.filter(({ name }) => name !== runCompleteCheck);
   return { ...run, ...verdictOfRun({ ...run, checks, untested }), unmetNeed: run.unmetNeed ?? need };
 }

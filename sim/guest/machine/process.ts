@@ -25,7 +25,7 @@ export interface Launch {
   /** Gets the name of each call on files that the simulator refuses, although Linux may offer it. */
   readonly onRefusedFileCall?: (name: string) => void;
   /** Gets what the machine of a script lacks. */
-  readonly absences?: Pick<Absences, "note" | "noteLastWords">;
+  readonly absences?: Pick<Absences, "note" | "noteExit">;
   readonly machine: Machine;
   readonly random: Random;
   /** Whether the lines in the file with this absolute path belong to the log. */

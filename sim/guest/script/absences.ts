@@ -23,7 +23,7 @@ export function missingLibrary(owner: ScriptProcess, path: string): Error {
 export function missingModule(
   owner: ScriptProcess,
   specifier: string,
-  { isImport }: { readonly from?: string; readonly isImport: boolean },
+  { isImport }: { readonly isImport: boolean },
 ): Error {
   const isPath = /^[./]|^file:/.test(specifier);
   const name = isImport && !isPath ? `package '${packageOf(specifier)}'` : `module '${specifier}'`;

@@ -30,7 +30,7 @@ const harmless: Readonly<Record<string, string>> = {
   diagnostics_channel: "channel tracingChannel hasSubscribers subscribe unsubscribe Channel",
   os: "EOL devNull endianness arch machine",
   perf_hooks: "createHistogram",
-  v8: "serialize deserialize Serializer Deserializer DefaultSerializer DefaultDeserializer",
+  v8: "startupSnapshot serialize deserialize Serializer Deserializer DefaultSerializer DefaultDeserializer",
   worker_threads: "markAsUncloneable markAsUntransferable",
 };
 

@@ -10,7 +10,12 @@ import { load, powerLoss } from "./relay-runs.ts";
 
 async function runOf(settings: string) {
   const target = `${join(import.meta.dirname, "needy.mjs")}:mode=${settings}`;
-  const [run] = await runScenario(load, { target, faults: [powerLoss(1_900)], out: temporaryFolder() });
+  const [run] = await runScenario(load, {
+    target,
+    guest: "process",
+    faults: [powerLoss(1_900)],
+    out: temporaryFolder(),
+  });
   return { ...run, missing: run?.untested.filter(({ kind }) => kind === "missing") };
 }
 
@@ -21,7 +26,7 @@ test("each probe is listed once, with its place", async () => {
   expect(missing?.[0]?.reason).toMatch(/^a node reads \/.dockerenv at needy-server.mjs:\d+:\d+, which/);
 });
 
-test.each(["probe-unsynced", "probe-crash", "probe-early", "optional-unsynced", "optional-crash"])(
+test.each(["probe-unsynced", "probe-crash", "probe-early", "optional-unsynced", "optional-crash", "library-early"])(
   "the bug of the mode %s is a violation",
   async (mode) => {
     const { verdict, missing } = await runOf(mode);
@@ -35,12 +40,25 @@ test.each([
     mode,
     /n1 reads \/etc\/app.conf at needy-server.mjs:\d+.* fails with that error/,
   ]),
-  ...["exit", "test", "forget"].map((mode) => [mode, /n1 reads \/etc\/app.conf .* may be why .*"\/etc\/app.conf"/]),
+  ...["exit", "silent", "test", "forget"].map((mode) => [
+    mode,
+    /n1 reads \/etc\/app.conf .* may be why .*"\/etc\/app.conf"/,
+  ]),
+  ["import", /n1 loads "no-such-package" at needy-server.mjs:\d+.* not installed, and fails with that error/],
   ["backup-unsynced", /n1 changes \/var\/lib\/app .* may be why/],
   ["helper-unsynced", /n1 starts the program helper .* may be why/],
   ["many-unsynced", /n1 reads \/etc\/app.d\/100 .* may be why/],
 ] as [string, RegExp][])("the failure of the mode %s is unknown", async (mode, message) => {
   expect(await runOf(mode)).toMatchObject({ verdict: "unknown", failure: expect.stringMatching(message) });
+});
+
+test.each([
+  ["addon", /n1 loads a native addon \(.\/fast.node\) at .* fails with that error.*\nn1 does not start/],
+  ["deaf", /n1 reads \/etc\/app.conf at .* may be why.*\nn1 is not ready/],
+  ["empty", /n1 reads \/etc\/app.conf at .* may be why.*\n.*acknowledged/],
+  ["optional-early", /absent: \["git", "\/etc\/app.conf", ".\/fast.node"\].*\n.*TypeError/],
+])("the baseline run of the mode %s names its need", async (mode, message) => {
+  await expect(runOf(mode)).rejects.toThrow(message);
 });
 
 test.each(["uncaught,absent=/etc/app.conf", "backup-unsynced,absent=/var/"])(

@@ -1,13 +1,16 @@
 // The node of needy.mjs. Its mode is "NEED-BUG": what it asks of its machine, and a mistake of its own.
 import { execFileSync, spawn } from "node:child_process";
 import fs from "node:fs";
+import { createRequire } from "node:module";
 import { createServer } from "node:net";
 
+const require = createRequire(import.meta.url);
 const [mode, directory, host, port] = process.argv.slice(2);
 const [need, bug] = mode.split("-");
 const hasRestarted = fs.existsSync(`${directory}/started`);
 fs.writeFileSync(`${directory}/started`, "", { flush: true });
 
+const [addon, library] = ["./fast.node", "no-such-package"];
 const read = () => fs.readFileSync("/etc/app.conf");
 function attempt(work, onError = () => {}) {
   try {
@@ -23,9 +26,9 @@ const ofRestart = (work) => () => hasRestarted && work();
 const known = (onError) => () => attempt(read, (error) => hasRestarted && onError(error));
 const needs = {
   probe: () => [fs.existsSync("/.dockerenv"), attempt(() => process.binding("util")), attempt(() => fs.readFileSync("/proc/self/cgroup"))],
-  optional: () => [attempt(read, console.error), attempt(() => require("./fast.node")), attempt(() => execFileSync("git"))],
+  optional: () => [attempt(read, console.error), attempt(() => require(addon)), attempt(() => execFileSync("git"))],
   many: () => Array.from({ length: 300 }, (_, at) => fs.existsSync(`/etc/app.d/${at}`)),
-  addon: () => require("./fast.node"),
+  addon: () => require(addon),
   helper: () => spawn("helper").on("error", () => {}),
   deaf: () => attempt(read, () => { answers = "none"; setInterval(() => {}, 1_000); }),
   empty: () => attempt(read, () => (answers = "null")),
@@ -33,10 +36,13 @@ const needs = {
   exit: ofRestart(() => attempt(read, () => process.exit(1))),
   test: ofRestart(() => fs.existsSync("/etc/app.conf") || fail(new Error("no settings"))),
   forget: ofRestart(() => attempt(read, () => (answers = "null"))),
+  import: ofRestart(() => import(library)),
+  library: () => attempt(() => require(library)),
   uncaught: known(fail),
   cause: known((cause) => fail(new Error("cannot recover", { cause }))),
   copied: known(({ message }) => fail(new TypeError(`cannot recover: ${message}`))),
   rejected: known((error) => Promise.reject(error)),
+  silent: known(() => process.exit(1)),
   logged: known((error) => process.exit(1, console.error(error))),
   handled: known((error) => fail(error, process.on("uncaughtException", () => setTimeout(() => process.exit(1), 50)))),
   answered: known(({ message }) => (answers = message)),

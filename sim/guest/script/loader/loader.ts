@@ -251,7 +251,7 @@ export class Loader {
     const target = this.#targetOf(specifier, from, kind);
     if (target !== undefined) return target;
     if (specifier.startsWith("data:")) this.#owner.refuse("imports a data: URL");
-    throw missingModule(this.#owner, specifier, { from, isImport: kind === "import" });
+    throw missingModule(this.#owner, specifier, { isImport: kind === "import" });
   }
 
   #targetOf(specifier: string, from: string, kind: RequestKind): string | undefined {

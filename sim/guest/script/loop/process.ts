@@ -98,6 +98,8 @@ export class ScriptProcess implements GuestProcess {
   #lastOutput: { readonly lines: readonly string[]; readonly atNs: number } | undefined;
   /** A handler of `uncaughtException` may end the process later. */
   #lastUncaught: unknown;
+  /** The absences of the last callback that had any. */
+  #lacked: { readonly callback: number; readonly actions: Set<string> } | undefined;
 
   /** @param boot sets up the program's view of Node, and queues its top level */
   constructor(launch: ScriptLaunch, boot: (process: ScriptProcess) => Lifecycle) {
@@ -201,7 +203,10 @@ export class ScriptProcess implements GuestProcess {
 
   /** The program has asked for something that its machine lacks, and gets Node's ordinary error. */
   lack(absence: Absence): void {
-    if (!this.hasEnded && !readOnly.isOn) this.launch.absences?.note(this.machine.name, absence, this.launch.caller);
+    if (this.hasEnded || readOnly.isOn) return;
+    if (this.#lacked?.callback !== this.callbacks) this.#lacked = { callback: this.callbacks, actions: new Set() };
+    this.#lacked.actions.add(absence.action);
+    this.launch.absences?.note(this.machine.name, absence, this.launch.caller);
   }
 
   /** Writes to the standard output or error. */
@@ -222,7 +227,9 @@ export class ScriptProcess implements GuestProcess {
     if (this.hasEnded) return;
     this.kill(false);
     const words = lastLines.length > 0 ? lastLines : [...this.#lastWords, ...rest];
-    if (status.type !== "signal") this.launch.absences?.noteLastWords(words.join("\n"));
+    const givesUp = code !== 0 && lastLines.length === 0 && this.#lacked?.callback === this.callbacks;
+    if (status.type !== "signal")
+      this.launch.absences?.noteExit(words.join("\n"), givesUp ? this.#lacked?.actions : undefined);
     this.launch.onExit({ code, status });
   }
 
