@@ -5,11 +5,15 @@
 import { basename } from "node:path";
 import type { ScriptProcess } from "./loop/process.ts";
 
-/** Returns the error of `require` on a machine without that addon. */
-export function missingAddon(owner: ScriptProcess, file: string): Error {
+/**
+ * Returns the error of `require` on a machine without that addon.
+ *
+ * @param importer relative, as in a stack. A whole path would make a log depend on the computer
+ */
+export function missingAddon(owner: ScriptProcess, file: string, importer: string): Error {
   const mark = `Cannot find module '${file}'`;
-  owner.lack({ kind: "addon", subject: file, action: `loads a native addon (${file})`, mark });
-  return requireErrorOf(owner, mark);
+  owner.lack({ kind: "addon", subject: file, action: `loads a native addon (${file})`, mark }, importer);
+  return requireErrorOf(mark, importer);
 }
 
 /** Returns the error of `process.dlopen`. */
@@ -23,14 +27,14 @@ export function missingLibrary(owner: ScriptProcess, path: string): Error {
 export function missingModule(
   owner: ScriptProcess,
   specifier: string,
-  { isImport }: { readonly isImport: boolean },
+  { importer, isImport }: { readonly importer: string; readonly isImport: boolean },
 ): Error {
   const isPath = /^[./]|^file:/.test(specifier);
   const name = isImport && !isPath ? `package '${packageOf(specifier)}'` : `module '${specifier}'`;
   const mark = `Cannot find ${name}`;
-  owner.lack({ kind: "package", subject: specifier, action: `loads "${specifier}"`, mark });
-  if (!isImport) return requireErrorOf(owner, mark);
-  return Object.assign(new Error(`${mark} imported from ${importerOf(owner)}`), { code: "ERR_MODULE_NOT_FOUND" });
+  owner.lack({ kind: "package", subject: specifier, action: `loads "${specifier}"`, mark }, importer);
+  if (!isImport) return requireErrorOf(mark, importer);
+  return Object.assign(new Error(`${mark} imported from ${importer}`), { code: "ERR_MODULE_NOT_FOUND" });
 }
 
 /** Returns the error of `process.binding` in a release of Node without that module. */
@@ -42,11 +46,7 @@ export function missingBinding(owner: ScriptProcess, name: unknown): Error {
 
 const packageOf = (specifier: string): string => /^(?:@[^/]*\/)?[^/]*/.exec(specifier)?.[0] ?? specifier;
 
-/** As in a stack, the path is relative. A whole one would make a log depend on the computer. */
-const importerOf = (owner: ScriptProcess): string => owner.launch.caller()?.replace(/:\d+:\d+.*/, "") ?? "node";
-
-function requireErrorOf(owner: ScriptProcess, problem: string): Error {
-  const importer = importerOf(owner);
+function requireErrorOf(problem: string, importer: string): Error {
   const error = new Error(`${problem}\nRequire stack:\n- ${importer}`);
   return Object.assign(error, { code: "MODULE_NOT_FOUND", requireStack: [importer] });
 }

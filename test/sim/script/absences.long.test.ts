@@ -44,7 +44,7 @@ test.each([
     mode,
     /n1 reads \/etc\/app.conf .* may be why .*"\/etc\/app.conf"/,
   ]),
-  ["import", /n1 loads "no-such-package" at needy-server.mjs:\d+.* not installed, and fails with that error/],
+  ["import", /n1 loads "no-such-package" at needy-server.mjs, which is not installed, and fails with that error/],
   ["backup-unsynced", /n1 changes \/var\/lib\/app .* may be why/],
   ["helper-unsynced", /n1 starts the program helper .* may be why/],
   ["many-unsynced", /n1 reads \/etc\/app.d\/100 .* may be why/],

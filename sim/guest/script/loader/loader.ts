@@ -5,7 +5,7 @@
 
 import fs from "node:fs";
 import { isBuiltin } from "node:module";
-import { dirname, extname, isAbsolute, join } from "node:path";
+import { dirname, extname, isAbsolute, join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { isNative } from "../../../../scenarios/store/package-names.ts";
 import { missingAddon, missingModule } from "../absences.ts";
@@ -232,10 +232,11 @@ export class Loader {
     // A name such as "./util.node" may also stand for util.node.js.
     const isAddon =
       isNative(specifier) && !(/^[./]/.test(specifier) && this.#targetOf(specifier, from, kind)?.match(/\.[jt]s$/));
-    if (isAddon || specifier.startsWith("native:")) throw missingAddon(this.#owner, specifier.replace(/^native:/, ""));
+    if (isAddon || specifier.startsWith("native:"))
+      throw missingAddon(this.#owner, specifier.replace(/^native:/, ""), this.#nameOf(from));
     const path = this.#resolved(specifier, from, kind);
     if (isBuiltin(path)) return path;
-    if (path.endsWith(".node")) throw missingAddon(this.#owner, specifier);
+    if (path.endsWith(".node")) throw missingAddon(this.#owner, specifier, this.#nameOf(from));
     const { program, project } = this.#parts;
     const { modules, path: entry } = program.script;
     // A joined script may already have an instance of that file.
@@ -251,7 +252,12 @@ export class Loader {
     const target = this.#targetOf(specifier, from, kind);
     if (target !== undefined) return target;
     if (specifier.startsWith("data:")) this.#owner.refuse("imports a data: URL");
-    throw missingModule(this.#owner, specifier, { isImport: kind === "import" });
+    throw missingModule(this.#owner, specifier, { importer: this.#nameOf(from), isImport: kind === "import" });
+  }
+
+  /** As in a stack. */
+  #nameOf(path: string): string {
+    return relative(dirname(this.#parts.program.script.path), path);
   }
 
   #targetOf(specifier: string, from: string, kind: RequestKind): string | undefined {

@@ -201,12 +201,16 @@ export class ScriptProcess implements GuestProcess {
     throw ended;
   }
 
-  /** The program has asked for something that its machine lacks, and gets Node's ordinary error. */
-  lack(absence: Absence): void {
+  /**
+   * The program has asked for something that its machine lacks, and gets Node's ordinary error.
+   *
+   * @param file the place if the stack has none, as in an import
+   */
+  lack(absence: Absence, file?: string): void {
     if (this.hasEnded || readOnly.isOn) return;
     if (this.#lacked?.callback !== this.callbacks) this.#lacked = { callback: this.callbacks, actions: new Set() };
     this.#lacked.actions.add(absence.action);
-    this.launch.absences?.note(this.machine.name, absence, this.launch.caller);
+    this.launch.absences?.note(this.machine.name, absence, () => this.launch.caller() ?? file);
   }
 
   /** Writes to the standard output or error. */
