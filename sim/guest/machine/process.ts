@@ -6,7 +6,7 @@ import type { Random } from "../../../core/index.ts";
 import type { Assertion } from "../../../scenarios/drive/assertions.ts";
 import type { Calls } from "../../../scenarios/drive/excuses/evidence.ts";
 import type { Exit } from "../../../scenarios/drive/exit.ts";
-import type { Absences } from "../../../scenarios/findings/absences.ts";
+import type { Absences } from "../../../scenarios/store/absences.ts";
 import type { Descriptor } from "./descriptors.ts";
 import type { Machine } from "./machine.ts";
 

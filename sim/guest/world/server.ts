@@ -8,12 +8,12 @@ import type { Operations, Operator } from "../../../scenarios/drive/machines.ts"
 import type { Origin } from "../../../scenarios/drive/run.ts";
 import type { Server } from "../../../scenarios/drive/server.ts";
 import type { Work } from "../../../scenarios/drive/work.ts";
-import type { Absences } from "../../../scenarios/findings/absences.ts";
 import type { Survey } from "../../../scenarios/folder/search/points.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
 import type { RunResult, StoryStep } from "../../../scenarios/run.ts";
 import type { LostDisks } from "../../../scenarios/server/etcd/lost-disks.ts";
+import type { Absences } from "../../../scenarios/store/absences.ts";
 import type { StoreFacts } from "../../../scenarios/store/facts.ts";
 import type { GuestNode } from "./node.ts";
 import type { Stage } from "./stage.ts";

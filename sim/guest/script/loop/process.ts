@@ -9,7 +9,7 @@ import { StringDecoder } from "node:string_decoder";
 import { inspect } from "node:util";
 import { type ExitStatus, statusOfCommand } from "../../../../scenarios/drive/exit.ts";
 import { LineStreams } from "../../../../scenarios/drive/line-streams.ts";
-import type { Absence } from "../../../../scenarios/findings/absences.ts";
+import type { Absence } from "../../../../scenarios/store/absences.ts";
 import { testedReleases } from "../../../node-internals/probe.ts";
 import { noteClockRead, readOnly, refuseChange } from "../../../sandbox/read-only.ts";
 import { Descriptors } from "../../machine/descriptors.ts";

@@ -5,9 +5,9 @@
 import { posix } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { matcherOf } from "../../../../scenarios/drive/log-files.ts";
-import type { Absences } from "../../../../scenarios/findings/absences.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import type { Source } from "../../../../scenarios/run.ts";
+import type { Absences } from "../../../../scenarios/store/absences.ts";
 import type { GuestProcess, Launch } from "../../machine/process.ts";
 import type { HostFiles } from "../../native/files/host-files.ts";
 import { NativeGuest } from "../../native/guest.ts";

@@ -5,11 +5,11 @@
 import { assert } from "../../../../core/index.ts";
 import { type BudgetTerms, termsOfStore } from "../../../../scenarios/budget/limits.ts";
 import { launch, type Work } from "../../../../scenarios/drive/work.ts";
-import { Absences } from "../../../../scenarios/findings/absences.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { RunResult, Snapshot } from "../../../../scenarios/run.ts";
 import { callMsOf } from "../../../../scenarios/session/final.ts";
+import { Absences } from "../../../../scenarios/store/absences.ts";
 import { repetitionGap } from "../../../../scenarios/store/baseline.ts";
 import { asksForSilence, excepts, withoutSilence } from "../../../../scenarios/store/contract.ts";
 import { retryMs } from "../../../../scenarios/store/readiness.ts";

@@ -3,11 +3,11 @@
  */
 
 import { expect, test } from "vitest";
-import { resultOf } from "../../scenarios/check/verdict.ts";
-import { type Absence, Absences } from "../../scenarios/findings/absences.ts";
-import { missingMax, sumUntested } from "../../scenarios/findings/untested.ts";
-import type { Plan } from "../../scenarios/plan/plan.ts";
-import type { RunResult } from "../../scenarios/run.ts";
+import { resultOf } from "../../../scenarios/check/verdict.ts";
+import { missingMax, sumUntested } from "../../../scenarios/findings/untested.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
+import { type Absence, Absences } from "../../../scenarios/store/absences.ts";
 
 const read = (path: string): Absence => ({ kind: "file", subject: path, action: `reads ${path}`, mark: path });
 const pg: Absence = { kind: "package", subject: "pg", action: 'loads "pg"', mark: "Cannot find module 'pg'" };

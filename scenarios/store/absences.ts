@@ -7,13 +7,13 @@
  */
 
 import { type CheckResult, runCompleteCheck, unknownResult } from "../check/verdict.ts";
+import { verdictOfRun } from "../findings/run-verdict.ts";
+import type { UnmetNeed } from "../findings/unmet-need.ts";
+import { missingMax, type Untested } from "../findings/untested.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import type { RunResult } from "../run.ts";
-import { nativeRemedy } from "../store/node-script.ts";
-import { isTrial } from "../store/trial.ts";
-import { verdictOfRun } from "./run-verdict.ts";
-import type { UnmetNeed } from "./unmet-need.ts";
-import { missingMax, type Untested } from "./untested.ts";
+import { nativeRemedy } from "./node-script.ts";
+import { isTrial } from "./trial.ts";
 
 /** One use of something that the machine of a node lacks. */
 export interface Absence {
