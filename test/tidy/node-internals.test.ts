@@ -4,9 +4,9 @@
 import { expect, test } from "vitest";
 import { sourceFiles } from "./sources.ts";
 
-/** The documented methods of a stream also begin with an underscore. */
+/** The documented methods of a stream also begin with an underscore. A message may name `process.binding`. */
 const privateUse =
-  /process(?:\.|, ")binding\b|getOwnPropertySymbols|globalDispatcher|[.{"] ?_(?!(?:read|writev?|final|destroy|encoding|request)\b)[a-z]\w+["(:.;]/;
+  /(?<!"|uses )process(?:\.|, ")binding\b|getOwnPropertySymbols|globalDispatcher|[.{"] ?_(?!(?:read|writev?|final|destroy|encoding|request)\b)[a-z]\w+["(:.;]/;
 
 const usersIn = (folders: readonly string[]): readonly string[] =>
   sourceFiles(folders)
