@@ -18,6 +18,8 @@ export class Http2Turns {
   readonly #restorers = new Map<object, () => void>();
   readonly #steps: (() => void)[] = [];
   #needsTurn = false;
+  /** The steps that follow the outermost native call. Undefined outside such a call. */
+  #afterCall: (() => void)[] | undefined;
 
   get needsTurn(): boolean {
     return this.#needsTurn;
@@ -44,6 +46,11 @@ export class Http2Turns {
     this.#steps.push(step);
   }
 
+  /** Runs the step as soon as nghttp2 has returned. */
+  outsideNativeCode(step: () => void): void {
+    (this.#afterCall ?? this.#steps).push(step);
+  }
+
   /** Returns false if there was no step. */
   runNextStep(): boolean {
     const step = this.#steps.shift();
@@ -55,6 +62,19 @@ export class Http2Turns {
     for (const restore of this.#restorers.values()) restore();
   }
 
+  #call(method: (...given: never[]) => unknown, holder: object, given: unknown[]): unknown {
+    this.#needsTurn = true;
+    if (this.#afterCall !== undefined) return Reflect.apply(method, holder, given);
+    const steps: (() => void)[] = [];
+    this.#afterCall = steps;
+    try {
+      return Reflect.apply(method, holder, given);
+    } finally {
+      this.#afterCall = undefined;
+      for (const step of steps) step();
+    }
+  }
+
   #watch(prototype: object, isOfSessions: boolean): void {
     if (this.#restorers.has(prototype)) return;
     const turns = this;
@@ -63,8 +83,7 @@ export class Http2Turns {
       ([name, method]) => [
         name,
         function (this: object, ...given: unknown[]): unknown {
-          turns.#needsTurn = true;
-          return Reflect.apply(method, this, given);
+          return turns.#call(method, this, given);
         },
       ],
     );

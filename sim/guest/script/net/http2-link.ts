@@ -63,7 +63,8 @@ export function linkOf(tcp: TcpHandle, session: LinkedSession, turns: Http2Turns
       const finish = (status: number): void => stream.finishWrite(request, status);
       outgoing.cut(bytes);
       const status = tcp.write({ oncomplete: finish }, bytes);
-      if (status !== undefined) turns.afterTicks(() => finish(status));
+      // A real socket ends such a write at once. A later end would make a session drop the GOAWAY that follows a reset.
+      if (status !== undefined) turns.outsideNativeCode(() => finish(status));
       return 0;
     },
   });
