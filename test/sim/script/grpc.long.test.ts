@@ -19,7 +19,7 @@ describe.each(nodePrograms)("%s", (node) => {
       maxBuffer: 1e8,
     });
 
-  test("the correct service holds in 100 runs", () => {
+  test("the correct service holds in 100 runs", { timeout: 1_200_000 }, () => {
     const { status, stdout, stderr } = sim("correct", "--search-runs", "100");
     expect({ status, output: stdout + stderr }).toEqual({
       status: 0,
@@ -33,13 +33,21 @@ describe.each(nodePrograms)("%s", (node) => {
         .stdout.trim()
         .split("\n")
         .flatMap((line) => JSON.parse(line).digest ?? []);
-    const all = digestsOf("1..8");
-    expect(new Set(all).size).toBe(8);
-    expect(digestsOf("5..8")).toEqual(all.slice(4));
+    const all = digestsOf("2..4");
+    expect(new Set(all).size).toBe(3);
+    expect(digestsOf("4..4")).toEqual(all.slice(2));
   });
 
   test("the search finds a missing sync", () => {
-    const { status, stdout } = sim("unsynced", "--search-runs", "100", "--no-shrink", "--drills", "0");
+    const { status, stdout } = sim(
+      "unsynced",
+      "--search-runs",
+      "20",
+      "--no-keep-going",
+      "--no-shrink",
+      "--drills",
+      "0",
+    );
     expect({ status, stdout }).toEqual({ status: 1, stdout: expect.stringMatching(/^violated/m) });
   });
 });

@@ -11,6 +11,13 @@ const mistakes = {
   late: () => Object.assign(Map.prototype, { shared: 1 }),
   loop: async () => { for (;;) await null; },
   handler: () => process.getBuiltinModule("http").createServer(() => { for (;;); }).listen(80, host, () => fetch(`http://${host}`)),
+  frames() {
+    const http2 = process.getBuiltinModule("http2");
+    http2.createServer().listen(80, host);
+    const stream = http2.connect(`http://${host}`).request({ ":method": "POST" });
+    const write = () => stream.write("", write);
+    write();
+  },
   ticks: () => process.nextTick(mistakes.ticks),
   output: () => { for (;;) console.log("again"); },
   storm() {

@@ -23,6 +23,7 @@ test.each([
   ["crash", "violated", /relay-server.mjs:10:.*TypeError/],
   ["late", "unknown", /has changed Map.prototype.shared/],
   ["ticks", "violated", /n1 exceeds the budget .*nextTick/],
+  ["frames", "violated", /n1 exceeds the budget/],
   ["output", "violated", /n1 exceeds the budget .*"again"/],
   ["loop", "unknown", /n1 computes for 10 s.*debug +(npx )?faultline replay \S+\/plan.json --debug/s],
   ["handler", "unknown", /n1 computes for 10 s/],

@@ -33,7 +33,9 @@ const guarded = <Values extends unknown[]>(owner: ScriptProcess, work: (...value
 /** Call it with each asynchronous resource that Node creates while the process runs. */
 export function adoptHttp2(owner: ScriptProcess, turns: Http2Turns, type: string, resource: object): void {
   if (type === "HTTP2SESSION") adoptSession(owner, turns, Object(resource));
-  else if (type === "WRITEWRAP") wrapCompletion(resource, (done) => guarded(owner, done));
+  // Empty writes, or those to a stream in memory, can follow each other for ever without a call of a socket.
+  else if (type === "WRITEWRAP")
+    wrapCompletion(resource, (done) => guarded(owner, (status: number) => owner.admits("write") && done(status)));
 }
 
 /** Native objects keep callbacks of the process. So the process must not lead back to the handle of a finished session. */

@@ -4,7 +4,6 @@ import http2 from "node:http2";
 import net from "node:net";
 import { PassThrough, Duplex } from "node:stream";
 import { text } from "node:stream/consumers";
-import { setTimeout as sleep } from "node:timers/promises";
 
 const routes = {
   "/echo": (stream) => { stream.respond(); stream.pipe(stream); },
@@ -51,7 +50,9 @@ console.log(await new Promise((done) => session.settings({ initialWindowSize: 1 
 session.setLocalWindowSize(1 << 24);
 console.log((await text(ask("/echo", "x".repeat(3e6)))).length);
 const silence = once(server, "silence");
-await trace(session.request({ ":path": "/silent" }, { signal: AbortSignal.timeout(30) }));
+const caller = new AbortController();
+server.once("stream", () => setImmediate(() => caller.abort()));
+await trace(session.request({ ":path": "/silent" }, { signal: caller.signal }));
 console.log(await silence);
 await new Promise((done) => session.setTimeout(20, done));
 
@@ -79,18 +80,19 @@ const compatible = http2.createServer(async (request, response) => {
   response.writeHead(202, { method: request.method }).addTrailers({ last: request.httpVersion });
   response.end(await text(request).catch(() => ""));
 });
-compatible.setTimeout(200);
 await once(compatible.listen(0, "127.0.0.1"), "listening");
 const socket = net.connect(compatible.address().port, "127.0.0.1");
 await once(socket, "connect");
 session = http2.connect(url, { createConnection: () => socket });
 await trace(ask("/", "compatible"));
-await closed(session);
+session.close();
+compatible.setTimeout(20);
+await closed(http2.connect(`http://127.0.0.1:${compatible.address().port}`).on("error", () => {}));
 
 // A connection that breaks cancels its streams, and one without a reference lets the process end.
-compatible.setTimeout(0).once("connection", (it) => sleep(30).then(() => it.destroy()));
+const accepted = once(compatible.setTimeout(0), "connection");
 session = http2.connect(`http://127.0.0.1:${compatible.address().port}`).on("error", () => {});
-await trace(session.request({ ":method": "POST" }));
+await trace(session.request({ ":method": "POST" }).on("response", async () => (await accepted)[0].destroy()));
 compatible.on("session", (it) => it.unref()).unref();
 session = http2.connect(`http://127.0.0.1:${compatible.address().port}`);
 console.log(await text(ask("/", "last")));
