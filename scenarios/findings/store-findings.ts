@@ -6,6 +6,7 @@
 
 import type { CheckResult, Violation } from "../check/verdict.ts";
 import { groupMap } from "../grouping.ts";
+import type { HistoryEvent } from "../history/history.ts";
 import { returnText } from "../history/operation-text.ts";
 import { unreported } from "../history/operations.ts";
 import { lossChecks } from "../plan/checks.ts";
@@ -13,7 +14,7 @@ import { conditions } from "../workload/conditions/conditions.ts";
 import { storeWorkloads } from "../workload/index.ts";
 import { type FailedRun, StoreOnset, type WatchCircumstance } from "./circumstances.ts";
 import { disagreementEvidenceOf, isOfDeviatingNode } from "./disagreements.ts";
-import { type Circumstances, circumstancesIn, FaultEvidence } from "./fault-evidence.ts";
+import { type Circumstances, circumstancesIn, FaultEvidence, type LossEvidence } from "./fault-evidence.ts";
 import { refusedWriteOf, refusedWriteTraits } from "./refused-writes.ts";
 import type { Traits } from "./traits.ts";
 
@@ -105,7 +106,7 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
       own(
         check,
         violation,
-        ask((faults) => faults.ofLosses(violation)?.faults ?? []),
+        ask((faults) => faultsOfLoss(run, violation, faults.ofLosses(violation))),
       ),
     ),
   );
@@ -153,6 +154,17 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
       .map((violation) => own("replicas", violation, { circumstance: "" })),
     ...storeWorkloads.flatMap(({ name }) => findingsOfWorkload(run, name, ask)).map((it) => afterReads(run, it, reads)),
   ];
+}
+
+/**
+ * Without a crash, a write gives way to a value that it had seen because of a wrong clock. That clock stays wrong, so the faults
+ * at the time of the write say nothing.
+ */
+function faultsOfLoss({ history }: CheckedRun, { argument, calls }: Violation, loss: LossEvidence | undefined) {
+  const writeAt = history.findIndex((it) => it.type === "return" && it.id === calls[0]);
+  const isJump = (it: HistoryEvent): boolean => it.type === "fault" && it.fault === "clockJump" && it.result === "done";
+  const isOfClock = argument !== undefined && loss?.crashes.length === 0 && history.slice(0, writeAt).some(isJump);
+  return isOfClock ? ["after a clock jump"] : (loss?.faults ?? []);
 }
 
 /** The reads come long after the harm, so only a restart separates the bugs of recovery from those of replication. */

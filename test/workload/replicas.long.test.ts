@@ -32,7 +32,7 @@ test.each(["map", "siblings", "text"])("the correct %s holds in a search", (type
 test.each([
   ["type=map,flaw=no-resync", /convergence: replicas-differ/],
   ["type=map,flaw=no-sync", /convergence: lost-write/],
-  ["type=map,flaw=wall-clock", /convergence: lost-write.*clock/s],
+  ["type=map,flaw=wall-clock", /convergence: lost-write after a clock jump/],
   ["type=text,flaw=no-resync", /conditions: nodes-disagree/],
 ])("a search finds %s", async (settings, pattern) => {
   expect(await failureOf("store-faults", settings, 30)).toMatch(pattern);

@@ -19,7 +19,7 @@ type FaultAt = (moment: Moment) => PlannedFault;
 /** A few calls end within this time. */
 const stepMs = 200;
 /** The largest jump of a random round. It also changes a timestamp in whole seconds. */
-const jumpMs = 3_000;
+export const jumpMs = 3_000;
 
 /** Leaves out the rounds whose faults the store or the world cannot have. */
 export function eachFault(stage: Stage): Choice[] {

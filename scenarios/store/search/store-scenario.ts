@@ -17,8 +17,8 @@ import { largestValueBytesOf } from "../data-limits.ts";
 import type { StoreFacts } from "../facts.ts";
 import { contention } from "./contention.ts";
 import { eachFault } from "./each-fault.ts";
-import { handovers } from "./handovers.ts";
 import { longOutages } from "./long-outages.ts";
+import { handovers, hasReplicas, wrongClock } from "./merging.ts";
 import type { Choice } from "./parts.ts";
 import { eachPattern } from "./patterns.ts";
 import { possibilitiesOfStore, type Repertoire, repertoireOf } from "./repertoire.ts";
@@ -100,15 +100,17 @@ export function storeScenario(store: StoreFacts, Refusal: new (problem: string) 
 /**
  * Storms need peers, faults that wait for a step, and a world in which a node restarts at once. Nodes in the simulator's
  * process are cheap to restart, and can show a broken invariant before a client does, so they get more and earlier storms.
- * A search of other nodes may have only a few runs, which it spends on rounds with checkpoints.
+ * A search of other nodes may have only a few runs, which it spends on rounds with checkpoints. Replicas that merge have no
+ * elections, and need the calls of the rounds.
  */
 function usualKindOf(random: Random, store: StoreFacts, { pace }: WorldProfile) {
   if (store.nodes === 1 || excepts(store, "interrupt") || pace.awaitsRestarts) return kinds.mixed;
   const isQuick = store.inProcess === true;
   if (withProbability(random, 8))
     return isQuick ? kinds.eachPattern : { ...kinds.eachPattern, fromRun: 13, dueAtRun: 13 };
-  if (!withProbability(random, isQuick ? 70 : 12)) return kinds.mixed;
-  return isQuick ? kinds.storms : { ...kinds.storms, share: 12, fromRun: 14 };
+  const isStormy = isQuick && !hasReplicas(store);
+  if (!withProbability(random, isStormy ? 70 : 12)) return kinds.mixed;
+  return isStormy ? kinds.storms : { ...kinds.storms, share: 12, fromRun: 14 };
 }
 
 function outlineOf(variant: Random, seed: number, store: StoreFacts, profile: WorldProfile) {
@@ -163,7 +165,7 @@ function variantOf(
   return {
     ...(settings.length > 0 && { settings: Object.fromEntries(settings) }),
     link: stage.link,
-    faults,
+    faults: [...faults, ...(hasReplicas(store) ? wrongClock(stage, faults) : [])],
     workload: workloadOf(volleys, shape, store, turn.name !== "storms"),
     features: [`rounds/${turn.name}`, ...new Set(choices.flatMap(featuresOf))],
     audits: auditsOf(random.fork("audits"), profile, store, turn.name).filter((name) => !excepts(store, name)),

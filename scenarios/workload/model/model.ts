@@ -211,7 +211,7 @@ export const model = {
   writes: (item) => item.op === "invoke" && item.writes,
   requestText: (request) =>
     request.op === "invoke"
-      ? `${request.name}(${request.input === null ? "" : shownJson(request.input)})${request.key && ` on ${quoteText(request.key)}`}`
+      ? `${request.name}(${request.input === null ? "" : shownJson(request.input)})${request.key && !request.unchecked ? ` on ${quoteText(request.key)}` : ""}`
       : `check the ${counted(request.calls.length, "call")} of ${quoteText(request.key)}`,
   answerText: (answer) => (answer.op === "invoke" ? shownJson(answer.output) : answer.verdict),
   texts: {

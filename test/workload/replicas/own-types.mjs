@@ -45,7 +45,7 @@ function multiValue() {
 /** Each letter has a position between those of its neighbours. */
 function text() {
   const [letters, erased] = [[], new Set()];
-  const byPosition = (a, b) => a.at - b.at || (flaw === "no-tie-break" ? 0 : a.id < b.id ? -1 : 1);
+  const byPosition = (a, b) => a.at - b.at || (a.id < b.id ? -1 : 1);
   const shown = () => letters.filter(({ id }) => !erased.has(id)).sort(byPosition);
   return {
     apply: (edit) => flaw !== "no-effect" && (edit.letter ? letters.push(edit) : erased.add(edit.erases)),

@@ -7,7 +7,7 @@ import { setting, store } from "faultline";
 
 const type = setting("type", ["map", "siblings", "text"]);
 const server = setting("server", `${import.meta.dirname}/own-types.mjs`);
-const flaw = setting("flaw", ["none", "no-resync", "no-sync", "wall-clock", "no-tie-break", "no-effect"]);
+const flaw = setting("flaw", ["none", "no-resync", "no-sync", "wall-clock", "no-effect"]);
 const promise = setting("promise", ["causal-convergence", "durable"]);
 
 async function call({ host, ports }, name, ...args) {

@@ -1,24 +1,45 @@
 /*
- * The calls that a store with "causal-convergence" gets in each run. That promise orders two writes only if a read shows
- * that the node of the second had the first, and a later write of the key hides a wrong winner. So each key here gets only
- * a few turns, in which a node reads it and then writes it. The turns lie before, during and after one fault.
+ * What a search adds for replicas that merge: wrong clocks, and the calls that show which write had seen which.
  */
 import { type OperationSource, uniqueValue } from "../../generate/workload/source.ts";
-import { isRepair } from "../../plan/faults.ts";
+import { anyMember } from "../../generate/swarm.ts";
+import { isRepair, type PlannedFault } from "../../plan/faults.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
 import { oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
-import { several } from "./scene.ts";
+import { merges, type Offer } from "../../workload/workload.ts";
+import { jumpMs } from "./each-fault.ts";
+import { type Stage, several } from "./scene.ts";
 import type { Volley } from "./volleys.ts";
+
+/** Whether each node takes writes by itself, and merges them later. */
+export const hasReplicas = (store: Offer): boolean => merges(store) || store.hasEdits === true;
+
+/**
+ * Such replicas often order their writes by the wall clock. So in half of the runs one clock is wrong from some fault on.
+ */
+export function wrongClock(stage: Stage, faults: readonly PlannedFault[]): PlannedFault[] {
+  const random = stage.random.fork("wrongClock");
+  const byMs = oneOf(random, [-jumpMs, jumpMs]);
+  return someOf(random, faults.filter(({ fault }) => !isRepair(fault)), random.below(2))
+    .map(({ atMs }) => at(atMs).clockJump(anyMember({ ...stage, random }), byMs))
+    .filter(({ fault }) => stage.allows(fault));
+}
 
 /** So many faults of a run get keys, and each gets so many. */
 const counts = { faults: 6, keys: 3 };
 
-/** @param unitMs the `failoverMs` of the store */
+/**
+ * "causal-convergence" orders two writes only if a read shows that the node of the second had the first, and a later write of
+ * the key hides a wrong winner. So each of these keys gets only a few turns, in which a node reads it and then writes it. The
+ * turns lie before, during and after one fault.
+ *
+ * @param unitMs the `failoverMs` of the store
+ */
 export function handovers(context: GenerationContext, unitMs: number): Volley[] {
   const { members, safetyMs, faults = [] } = context;
   const random = context.random.fork("handovers");
   const harms = faults.filter(({ fault }) => !isRepair(fault));
-  // A wrong clock is the usual reason why a write loses to an older one.
   const jumps = harms.filter(({ fault }) => fault.fault === "clockJump");
   const moments = [...someOf(random, jumps, 2), ...someOf(random, harms, counts.faults)].slice(0, counts.faults);
   const stepMs = (): number => upTo(random, unitMs, Math.max(1, unitMs >> 4));
