@@ -131,12 +131,11 @@ export const model = {
       unknown: objectOf({ op, verdict: name }),
     }),
   },
-  plannerOf(store: ModelOffer, random) {
-    const { modelCalls = [], hasSingleModel, hasEdits } = store;
+  plannerOf({ modelCalls = [], hasSingleModel, hasEdits }: ModelOffer, random) {
     const callOf = hasEdits
       ? editPlanner(modelCalls, random)
       : callPlanner(modelCalls, hasSingleModel === true, random);
-    return (slot) => promised({ op: "invoke", ...callOf(slot) }, store);
+    return (slot) => ({ op: "invoke", ...callOf(slot), ...(hasEdits && { unchecked: true }) });
   },
   promised,
   misfitOf: (request, { modelCalls = [] }: ModelOffer) =>
