@@ -52,6 +52,10 @@ export class Channel {
     });
   }
 
+  get isConnected(): boolean {
+    return this.#current.client.getChannel().getConnectivityState(false) === connectivityState.READY;
+  }
+
   /** Whether it is connected, or connects within the time. */
   isReachable(timeoutMs: number): Promise<boolean> {
     return new Promise((resolve) =>

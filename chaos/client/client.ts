@@ -98,6 +98,11 @@ export class EtcdClient {
     );
   }
 
+  /** Call it only before `close`. */
+  get isConnected(): boolean {
+    return this.#channel.isConnected;
+  }
+
   /** Sends one unary call. The result never rejects. */
   call(request: Request, settings: CallSettings = {}): Pending<CallResult> {
     const wire = unaryCalls[request.type];

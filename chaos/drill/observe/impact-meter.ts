@@ -6,7 +6,7 @@ import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import type { Run } from "../../../scenarios/drive/run.ts";
 import type { Server } from "../../../scenarios/drive/server.ts";
 import { start, type Work } from "../../../scenarios/drive/work.ts";
-import { type Attempt, lengthMsOf } from "../../../scenarios/impact/attempts.ts";
+import { type Attempt, attemptsIn, lengthMsOf } from "../../../scenarios/impact/attempts.ts";
 import { checkFailoverLimit } from "../../../scenarios/impact/failover-limit.ts";
 import { measureFaults, type ObservedFault, type ObservedOutage } from "../../../scenarios/impact/impacts.ts";
 import { Probes, type ProbeWorld } from "../../../scenarios/impact/probes.ts";
@@ -56,6 +56,14 @@ export class ImpactMeter {
 
   aroundFault(fault: Fault, making: Work): Work {
     return this.#probes?.aroundFault(fault, making) ?? making;
+  }
+
+  /** Those of the load and of the probes, on the clock of `performance.now()`. */
+  writes(): Attempt[] {
+    const { zeroMs } = this.#drill;
+    return [...attemptsIn(this.#run.recorder.history), ...(this.#probes?.attempts ?? [])]
+      .filter(({ kind }) => kind === "write")
+      .map((it) => ({ ...it, beganMs: it.beganMs + zeroMs, endedMs: it.endedMs + zeroMs }));
   }
 
   result(): {

@@ -9,6 +9,7 @@ import type { End } from "../../../scenarios/drive/process-ends.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import type { GuidedScenario } from "../../../scenarios/generate/recipe.ts";
 import type { Tested, Variables } from "../../../scenarios/history/tested.ts";
+import type { Attempt } from "../../../scenarios/impact/attempts.ts";
 import type { Plan, PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { Facility, WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
@@ -119,6 +120,8 @@ export interface ForeignNodes {
   restored?(): readonly string[];
   /** For a target that probes its nodes itself. */
   readonly observed?: () => NodeObservations;
+  /** Gets a function that returns the writes of the run so far, on the clock of those observations. */
+  readonly followWrites?: (writes: () => readonly Attempt[]) => void;
 }
 
 /** What a target has found out that the history does not show. */

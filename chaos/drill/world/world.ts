@@ -200,6 +200,7 @@ class DrillWorld {
         observed: target.foreign?.observed,
         zeroMs: this.#zeroMs,
       });
+    target.foreign?.followWrites?.(() => this.#impact?.writes() ?? []);
   }
 
   readonly #nowMs = (): number => Math.round((performance.now() - this.#zeroMs) * 1_000) / 1_000;

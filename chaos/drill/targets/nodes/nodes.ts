@@ -111,13 +111,10 @@ async function open(file: DrilledFile, options: ClusterOptions): Promise<OpenTar
     const limits = new ReleaseLimits(await versionsOf(unscoped));
     const scope = new KeyScope(id, Math.min(...start.map(({ answer }) => answer.revision)));
     const control = new NodeControl(file, options.directory);
-    const cluster = new Cluster(
-      { names: file.nodes.map(({ name }) => name) },
-      { clients: connections.map((it) => new ScopedClient(it, scope, user, limits.whyNotCall)) },
-      options,
-    );
+    const clients = connections.map((it) => new ScopedClient(it, scope, user, limits.whyNotCall));
+    const cluster = new Cluster({ names: file.nodes.map(({ name }) => name) }, { clients }, options);
     releases.push(() => cluster.close());
-    const service = { ...serviceOf(file, cluster, admin), tests: new ClusterTests(tested, start) };
+    const service = { ...serviceOf(file, cluster, clients, admin), tests: new ClusterTests(tested, start) };
     const nodes = await openNodes({ file, control, service }, options);
     cluster.stateOf = nodes.stateOf;
     const writers = new OtherWriters(unscoped, scope);
@@ -148,7 +145,12 @@ async function open(file: DrilledFile, options: ClusterOptions): Promise<OpenTar
   }
 }
 
-function serviceOf({ nodes, electionTimeoutMs }: NodesFile, cluster: Cluster, admin: AdminClient): NodeService {
+function serviceOf(
+  { nodes, electionTimeoutMs }: NodesFile,
+  cluster: Cluster,
+  clients: readonly LoggedInClient[],
+  admin: AdminClient,
+): NodeService {
   const moveLeadership = async (among: readonly Node[], signal: AbortSignal): Promise<string> => {
     const statusOf = async ({ name, endpoint }: Node) => {
       const { header, leaderId } = await admin.call({ type: "status" }, { endpoints: [endpoint], signal });
@@ -169,6 +171,8 @@ function serviceOf({ nodes, electionTimeoutMs }: NodesFile, cluster: Cluster, ad
       const result = await client?.callBytes(unaryCalls.status.path, new Uint8Array(), { timeoutMs }).result;
       return result?.type === "bytes" || (result?.type === "status" && /^(?:etcdserver|auth): /.test(result.text));
     },
+    isConnected: (node) => clients[nodes.indexOf(node)]?.isConnected === true,
+    denialAt: (node) => clients[nodes.indexOf(node)]?.denial,
     serves: (node, timeoutMs) => cluster.serves(nodes.indexOf(node), timeoutMs),
     moveLeadership: (among) => within({ timeoutMs: healthyWithinMs }, (signal) => moveLeadership(among, signal)),
   };

@@ -4,11 +4,12 @@
 import { expect, test } from "vitest";
 import { Track } from "../../../../chaos/drill/targets/nodes/observe/track.ts";
 import { quorumLossesOf, type Voters } from "../../../../chaos/drill/targets/nodes/procedure/quorum-losses.ts";
+import type { Attempt } from "../../../../scenarios/impact/attempts.ts";
 
 type Period = readonly [fromMs: number, toMs: number];
 
 const names = ["n1", "n2", "n3"];
-const all: Voters = { atMs: 0, count: 3, nodes: names };
+const all: Voters = { atMs: 0, count: 3, nodes: names, unstarted: [] };
 
 function trackOf(period: Period | undefined, isRefusal: boolean): Track {
   const track = new Track();
@@ -19,15 +20,39 @@ function trackOf(period: Period | undefined, isRefusal: boolean): Track {
   return track;
 }
 
-/** @param down by node: when it does not answer @param halt when no node serves */
-function lossesOf(down: readonly Period[], halt?: Period, { voters = [all], isRefusal = true } = {}) {
-  const nodes = names.map((name, at) => {
-    const both = [down[at], halt].filter((it) => it !== undefined);
-    const unserved: Period = [Math.min(...both.map(([ms]) => ms)), Math.max(...both.map(([, ms]) => ms))];
-    return { name, runs: trackOf(down[at], isRefusal), serves: trackOf(both.length > 0 ? unserved : undefined, false) };
-  });
-  return quorumLossesOf({ nodes, voters, period: { fromMs: 0, toMs: 60_000 }, electionsMs: 15_000 });
+interface Setting {
+  readonly voters?: readonly Voters[];
+  /** By node: when its port refuses connections. Default: whenever it does not answer. */
+  readonly closed?: readonly Period[];
+  readonly deniedMs?: readonly number[];
 }
+
+const period = { fromMs: 0, toMs: 60_000 };
+const timesIn = ([fromMs, toMs]: Period): number[] =>
+  Array.from({ length: (toMs - fromMs) / 200 }, (_, at) => fromMs + at * 200);
+const isIn = (atMs: number, [fromMs, toMs]: Period = [0, 0]): boolean => atMs >= fromMs && atMs < toMs;
+
+function nodeOf(name: string, down: Period | undefined, closed: Period | undefined, halt?: Period) {
+  const both = [down, halt].filter((it) => it !== undefined);
+  const unserved: Period = [Math.min(...both.map(([ms]) => ms)), Math.max(...both.map(([, ms]) => ms))];
+  const tracks = { runs: trackOf(down, true), serves: trackOf(both.length > 0 ? unserved : undefined, false) };
+  return { name, closed: closed ? [{ fromMs: closed[0], toMs: closed[1] }] : [], ...tracks };
+}
+
+/** @param down by node: when it does not answer @param halt when no node serves */
+function findIn(
+  down: readonly Period[],
+  halt?: Period,
+  { voters = [all], closed = down, deniedMs = [] }: Setting = {},
+) {
+  const nodes = names.map((name, at) => nodeOf(name, down[at], closed[at], halt));
+  const reads = timesIn([0, 60_000]).map(
+    (atMs): Attempt => ({ kind: "read", node: "n3", beganMs: atMs, endedMs: atMs, isOk: !isIn(atMs, halt) }),
+  );
+  return quorumLossesOf({ nodes, voters, period, calls: { type: "reads", reads, deniedMs, electionsMs: 15_000 } });
+}
+
+const lossesOf = (...observed: Parameters<typeof findIn>) => findIn(...observed).losses;
 
 const second: Period = [1_000, 2_000];
 
@@ -36,7 +61,7 @@ test("a restart of all members at once is a loss, even if it is short", () => {
 });
 
 test("one slow answer of each member is no loss", () => {
-  expect(lossesOf([second, second, second], second, { isRefusal: false })).toEqual([]);
+  expect(lossesOf([second, second, second], second, { closed: [] })).toEqual([]);
 });
 
 test("several rounds of an election are no loss, but a longer halt is one", () => {
@@ -52,6 +77,12 @@ test("a client that connects late to the previous member of a rolling restart sh
         [3_000, 6_000],
       ],
       [3_000, 5_000],
+      {
+        closed: [
+          [1_000, 2_500],
+          [3_000, 5_500],
+        ],
+      },
     ),
   ).toEqual([]);
 });
@@ -70,7 +101,60 @@ test("a replaced node does not count, even if the drill hears of that only after
     [1_000, 60_000],
     [9_000, 13_000],
   ];
-  const replaced = { atMs: 12_000, count: 3, nodes: ["n2", "n3"] };
+  const replaced = { ...all, atMs: 12_000, nodes: ["n2", "n3"] };
   expect(lossesOf(down, [9_000, 11_000], { voters: [all, replaced] })).toEqual([]);
   expect(lossesOf(down, [9_000, 11_000])).toHaveLength(1);
+});
+
+test("closed ports show a kill of the majority with an immediate restart, also between two reads", () => {
+  const down: Period = [1_200, 3_600];
+  const closed: Period[] = [
+    [1_020, 1_150],
+    [1_030, 1_160],
+  ];
+  expect(lossesOf([down, down], [1_200, 2_200], { closed })).toEqual([
+    { fromMs: 1_030, toMs: 2_200, silent: ["n1", "n2"] },
+  ]);
+  expect(lossesOf([], undefined, { closed })).toEqual([{ fromMs: 1_030, toMs: 1_200, silent: ["n1", "n2"] }]);
+});
+
+test("a voter that has never started is silent, also if the drill hears of it only during the halt", () => {
+  const four = { ...all, count: 4, unstarted: ["m4"] };
+  const voters = [all, { ...four, atMs: 2_500 }, { ...four, atMs: 5_500 }, { ...four, atMs: 6_000, unstarted: [] }];
+  expect(lossesOf([[2_000, 60_000]], [2_000, 7_000], { voters })).toEqual([
+    { fromMs: 2_000, toMs: 7_000, silent: ["n1", "m4"] },
+  ]);
+  expect(lossesOf([], [2_000, 7_000], { voters })).toEqual([]);
+  expect(lossesOf([[5_800, 60_000]], [5_800, 8_000], { voters })).toEqual([]);
+});
+
+test("a refused user hides the quorum, unless the majority is silent or the halt is long without it", () => {
+  const halt: Period = [1_000, 45_000];
+  const deniedMs = timesIn(halt);
+  expect(findIn([], halt, { deniedMs })).toEqual({ losses: [], unseen: [{ fromMs: 1_000, toMs: 45_000 }] });
+  expect(lossesOf([second, second], halt, { deniedMs })).toHaveLength(1);
+  expect(lossesOf([], halt, { deniedMs: [2_000] })).toEqual([{ fromMs: 2_000, toMs: 45_000, silent: [] }]);
+});
+
+/** The replica n2 refuses each write. @param held the primary n1 answers the writes of that time only at its end */
+function lossesOfStore(down: readonly (Period | undefined)[], held?: Period) {
+  const two = ["n1", "n2"];
+  const writes = timesIn([0, 60_000]).flatMap((beganMs) =>
+    two.map((node): Attempt => {
+      const endedMs = held && node === "n1" && isIn(beganMs, held) ? held[1] : beganMs + 1;
+      return { kind: "write", node, beganMs, endedMs, isOk: node === "n1" && !isIn(beganMs, down[0]) };
+    }),
+  );
+  const nodes = two.map((name, at) => nodeOf(name, down[at], down[at]));
+  const voters = [{ ...all, count: 2, nodes: two }];
+  return quorumLossesOf({ nodes, voters, period, calls: { type: "writes", writes } }).losses;
+}
+
+test("a store loses its quorum only if its writes stop", () => {
+  const restart: Period = [3_000, 8_000];
+  expect(lossesOfStore([undefined, restart])).toEqual([]);
+  expect(lossesOfStore([undefined, restart], [4_000, 5_200])).toEqual([]);
+  expect(lossesOfStore([undefined, restart], restart)).toMatchObject([{ toMs: 8_000, silent: ["n2"] }]);
+  expect(lossesOfStore([second])).toMatchObject([{ silent: ["n1"] }]);
+  expect(lossesOfStore([], restart)).toEqual([]);
 });

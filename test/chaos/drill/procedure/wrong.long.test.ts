@@ -54,7 +54,19 @@ describe.concurrent("a procedure", () => {
   });
 
   test.for([
-    ["a restart of all members at once", "quorum-lost", `${killAll}; sleep 1; ${startAll}`],
+    ["a restart of all members at once", "quorum-lost", `${killAll}; ${startAll}`],
+    [
+      "a kill of the majority with an immediate restart",
+      "quorum-lost",
+      `${kill("n1", "n2")}; node start n1; node start n2`,
+    ],
+    [
+      "a replacement that stops the old member before the new one starts",
+      "quorum-lost",
+      `ctl member add n4 --peer-urls $peer_n4; ${kill("n3")}; sleep 4
+        MEMBERS=$members,n4=$peer_n4 node start n4 --initial-cluster-state existing; node wait n4
+        ctl member remove $(id $peer_n3)`,
+    ],
     [
       "a rolling restart that does not wait for slow starts",
       "quorum-lost",
@@ -81,6 +93,14 @@ describe.concurrent("a procedure", () => {
     expect(code, stderr).toBe(0);
     const seconds = /no quorum for about ([\d.]+) s/.exec(run.cluster?.notes.join() ?? "")?.[1];
     expect(Math.abs(Number(seconds) * 1_000 - (run.unavailableMs ?? 0)), stderr).toBeLessThan(2_000);
+  });
+
+  test("a command that locks the drill out is unknown, with that cause", async ({ onTestFinished }) => {
+    const script = "ctl user add root:secret; ctl user grant-role root root; ctl auth enable";
+    const limited = { ...settings, "failover-limit": 10_000 };
+    const { stderr, run } = await (await drill(script, limited, { onFinished: onTestFinished })).ended;
+    expect(run.verdict, stderr).toBe("unknown");
+    expect(stderr).toContain("because the cluster refused its user (etcdserver: user name is empty)");
   });
 
   test("a new voter that the drill cannot reach is unknown", async ({ onTestFinished }) => {

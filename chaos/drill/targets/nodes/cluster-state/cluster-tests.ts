@@ -99,11 +99,9 @@ export class ClusterTests {
     this.#members = start[0]?.answer.members ?? [];
   }
 
-  /** Returns the members as that node lists them now, or undefined if it does not answer. */
+  /** Returns the members as that node lists them now, also without a quorum. Undefined if it does not answer. */
   async membersAt(endpoint: string): Promise<readonly MemberRecord[] | undefined> {
-    const list = await this.#once(endpoint, (it) =>
-      this.#cluster.admin.call({ ...listMembers, linearizable: true }, it),
-    );
+    const list = await this.#once(endpoint, (it) => this.#cluster.admin.call(listMembers, it));
     if (isFailure(list)) return undefined;
     this.#members = list.members;
     return list.members;

@@ -2,7 +2,7 @@
  * A client that logs in with a password, and again whenever its token is no longer valid, for example after a restart of
  * the member. A member refuses such a call before it has any effect, so repeating it leaves one call in the history.
  */
-import type { LeaseId, Request } from "../../../../../core/index.ts";
+import { type LeaseId, type Request, refusals } from "../../../../../core/index.ts";
 import {
   type CallResult,
   type CallSettings,
@@ -18,12 +18,18 @@ import { needsToken } from "../../../../cluster/admin-client.ts";
 import type { Credentials } from "../../../../cluster/credentials.ts";
 
 const loginMs = 10_000;
+const wrongPassword = refusals.authFailed.text;
+/** Unlike an old token, these last until an operator changes the users. */
+const lastingDenial = /user name is empty|permission denied|user name not found/;
 const tokenTest = { ...plainRange, key: Buffer.from("/faultline-drill/"), countOnly: true, serializable: true };
 
 export class LoggedInClient extends EtcdClient {
+  /** Why the member has refused the user in the last finished call. Undefined if that call has ended otherwise. */
+  denial: string | undefined;
   readonly #user: Credentials["user"];
   #token: string | undefined;
   #login: Promise<boolean> | undefined;
+  #isPasswordWrong = false;
   #isClosed = false;
 
   /** @param user undefined: the client never logs in */
@@ -33,7 +39,8 @@ export class LoggedInClient extends EtcdClient {
   }
 
   override call(request: Request, settings: CallSettings = {}): Pending<CallResult> {
-    return this.#withToken(settings, (all) => super.call(request, all));
+    const { result, cancel } = this.#withToken(settings, (all) => super.call(request, all));
+    return { result: result.then((it) => this.#noted(it)), cancel };
   }
 
   override keepAlive(leaseId: LeaseId, settings: CallSettings = {}): Pending<KeepAliveResult> {
@@ -73,10 +80,17 @@ export class LoggedInClient extends EtcdClient {
     super.close();
   }
 
+  #noted(result: CallResult): CallResult {
+    if (result.type === "status") this.denial = lastingDenial.test(result.text) ? result.text : undefined;
+    else
+      this.denial = result.type === "connectionRefused" && result.reason === wrongPassword ? wrongPassword : undefined;
+    return result;
+  }
+
   #withToken<Result extends CallResult | KeepAliveResult>(
     settings: CallSettings,
     send: (settings: CallSettings) => Pending<Result>,
-  ): Pending<Result | { readonly type: "connectionRefused" }> {
+  ): Pending<Result | { readonly type: "connectionRefused"; readonly reason?: string }> {
     if (this.#user === undefined) return send(settings);
     const used = this.#token;
     let pending = send(this.#settingsWithToken(settings));
@@ -85,7 +99,8 @@ export class LoggedInClient extends EtcdClient {
       if (first.type !== "status" || !needsToken.test(first.text) || this.#isClosed) return first;
       const hasToken = used !== this.#token || (await this.#logIn());
       // A login needs a quorum. Without one, the call has certainly not been carried out.
-      if (!hasToken || isCancelled || this.#isClosed) return { type: "connectionRefused" as const };
+      if (!hasToken || isCancelled || this.#isClosed)
+        return { type: "connectionRefused" as const, ...(this.#isPasswordWrong && { reason: wrongPassword }) };
       pending = send(this.#settingsWithToken(settings));
       return pending.result;
     });
@@ -105,6 +120,7 @@ export class LoggedInClient extends EtcdClient {
     const { name = "", password = "" } = this.#user ?? {};
     this.#login ??= super.call({ type: "authenticate", name, password }, { timeoutMs: loginMs }).result.then((it) => {
       this.#login = undefined;
+      this.#isPasswordWrong = it.type === "status" && it.text === wrongPassword;
       if (it.type !== "reply" || it.reply.answer.type !== "authenticate") return false;
       this.#token = it.reply.answer.token;
       return true;

@@ -45,6 +45,8 @@ export class NodeObserver {
   readonly slowness: number;
   /** The finished probes of `serves`. */
   readonly reads: Attempt[] = [];
+  /** Those of them that have failed because the node refuses the drill's user. */
+  readonly denials: { readonly atMs: number; readonly reason: string }[] = [];
   /** These tracks get a probe at each tick, because a supervisor can replace a killed process very quickly. */
   readonly hurried = new Set<Track>();
   /** Each is called after each tick. */
@@ -102,7 +104,10 @@ export class NodeObserver {
   async #read(node: Node, service: NodeService): Promise<boolean> {
     const beganMs = performance.now();
     const isOk = await service.serves(node, probeMs);
-    if (!this.#isClosed) this.reads.push({ kind: "read", node: node.name, beganMs, endedMs: performance.now(), isOk });
+    if (this.#isClosed) return isOk;
+    const [endedMs, reason] = [performance.now(), isOk ? undefined : service.denialAt?.(node)];
+    this.reads.push({ kind: "read", node: node.name, beganMs, endedMs, isOk });
+    if (reason !== undefined) this.denials.push({ atMs: endedMs, reason });
     return isOk;
   }
 

@@ -6,6 +6,11 @@
  */
 import { assert } from "../../../../../core/index.ts";
 
+export interface Period {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
 /** A probe that has failed, or whose answer is overdue. */
 export interface Miss {
   readonly askedMs: number;

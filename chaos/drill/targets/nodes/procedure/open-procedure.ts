@@ -7,19 +7,21 @@ import { assert } from "../../../../../core/index.ts";
 import { type CheckResult, resultOf, unknownResult, violationBy } from "../../../../../scenarios/check/verdict.ts";
 import { foreignMachines } from "../../../../../scenarios/drive/foreign-machines.ts";
 import { commandLog, procedureEvent } from "../../../../../scenarios/history/procedure.ts";
+import type { Attempt } from "../../../../../scenarios/impact/attempts.ts";
 import type { ClusterState } from "../../../../../scenarios/run.ts";
 import type { ClusterOptions, Words } from "../../../members/cluster-options.ts";
 import { withoutMissedLimits } from "../../../observe/busy-machine.ts";
 import { type ClusterTests, healthyWithinMs } from "../cluster-state/cluster-tests.ts";
 import { type Comparison, compareWithStart, wellText } from "../cluster-state/comparison.ts";
 import { type End, isFailure } from "../cluster-state/survey.ts";
-import type { NodesFile } from "../file/nodes-file.ts";
+import { addressOf, type Node, type NodesFile } from "../file/nodes-file.ts";
 import { serviceLimitMsOf } from "../observe/health.ts";
 import { NodeObserver } from "../observe/node-observer.ts";
 import type { Nodes, OpenNodes } from "../observe/node-service.ts";
 import { secondsText } from "../observe/track.ts";
 import { type CommandEnd, lineOf, runCommand } from "./command.ts";
 import { outagesOf } from "./outages.ts";
+import { PortLog } from "./port-log.ts";
 import { endText, ProcedureCycle } from "./procedure-cycle.ts";
 import { noLimitText } from "./procedure-target.ts";
 import { lossText, quorumLossesOf } from "./quorum-losses.ts";
@@ -40,38 +42,57 @@ export async function openProcedure(
   };
   const cycle = new ProcedureCycle(file, { observer, tests, signal, runCommand: announceAndRun });
   const voters = new VoterLog(file.nodes, observer, tests);
+  const ports = file.nodes.map((node) => {
+    const isSuspect = (): boolean => !(service.isConnected?.(node) ?? observer.of(node).answers.outage === undefined);
+    return { node, log: new PortLog(addressOf(node), isSuspect) };
+  });
+  let writes = (): readonly Attempt[] => [];
   const names = file.nodes.map(({ name }) => name);
   return {
     stateOf: () => "running",
     foreign: {
       machines: { ...foreignMachines(names, "the drill only observes during a command"), cycle },
+      followWrites(ofRun) {
+        writes = ofRun;
+      },
       observed: () => ({
         reads: observer.reads,
         faults: [],
-        hitMs: voters.leftMs,
+        hitMs: Math.min(voters.leftMs, observer.denials[0]?.atMs ?? Infinity),
         outages: file.nodes.flatMap((node) => outagesOf(node.name, observer.of(node), observer.reads)),
       }),
     },
     async close() {
-      await cycle.close().finally(() => observer.close());
+      await cycle.close().finally(() => Promise.all([observer.close(), ...ports.map(({ log }) => log.close())]));
       const period = { fromMs: cycle.beganMs, toMs: performance.now() };
+      const denied = file.nodes.filter((node) => service.denialAt?.(node) !== undefined);
       const [leader] = await Promise.all([service.cluster.leader(), voters.close()]);
       const last = tests && (await endOf(tests, cycle));
       if (last !== undefined) voters.add(last.members);
       const comparison = tests && last ? compareWithStart(tests.start, last) : comparisonOfStore(file, cycle);
-      const losses = quorumLossesOf({
-        nodes: file.nodes.map((node) => ({ name: node.name, ...observer.of(node) })),
+      const { reads, denials } = observer;
+      const found = quorumLossesOf({
+        nodes: ports.map(({ node, log }) => ({ name: node.name, closed: log.closed, ...observer.of(node) })),
         ...{ voters: voters.samples, period },
-        electionsMs: service.readsNeedMajority ? serviceLimitMsOf(service) : undefined,
-      }).map(lossText);
+        calls: service.readsNeedMajority
+          ? { type: "reads", reads, deniedMs: denials.map(({ atMs }) => atMs), electionsMs: serviceLimitMsOf(service) }
+          : { type: "writes", writes: writes() },
+      });
+      const losses = found.losses.map(lossText);
+      const unseen = found.unseen.map(
+        ({ fromMs, toMs }) =>
+          `the drill could not see the quorum for ${secondsText(toMs - fromMs)}, because the cluster refused its user (${denials.find(({ atMs }) => atMs > fromMs)?.reason}); give it a user that the command does not change`,
+      );
       const { end, problem } = cycle;
-      const nodeOf = (name: string, endpoint: string, serves: boolean) => {
-        const state = serves ? `serves${name === leader ? " as the leader" : ""}` : "does not serve";
+      const nodeOf = (node: Node) => {
+        const [{ name, endpoint }, serves] = [node, !cycle.isAway(node.name)];
+        const absence = denied.includes(node) ? "refuses the drill's user" : "does not serve";
+        const state = serves ? `serves${name === leader ? " as the leader" : ""}` : absence;
         return { name, endpoint, serves, state };
       };
       const cluster: ClusterState = {
         nodes: [
-          ...file.nodes.map(({ name, endpoint }) => nodeOf(name, endpoint, !cycle.isAway(name))),
+          ...file.nodes.map(nodeOf),
           ...[...(last?.others.values() ?? [])].flatMap(({ name, endpoint, answer }) =>
             isFailure(answer) ? [] : { name, endpoint, serves: true, state: "serves" },
           ),
@@ -92,7 +113,7 @@ export async function openProcedure(
           : [];
       const check = checkProcedure(cycle, {
         ...comparison,
-        doubts: [...comparison.doubts, ...unreached],
+        doubts: [...(file.keepsQuorum ? unseen : []), ...comparison.doubts, ...unreached],
         losses: file.keepsQuorum ? losses : [],
         well: tests ? wellText : "each node served afterwards",
       });

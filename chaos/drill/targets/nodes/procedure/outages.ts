@@ -5,15 +5,10 @@
 import type { Attempt } from "../../../../../scenarios/impact/attempts.ts";
 import type { ObservedOutage } from "../../../../../scenarios/impact/impacts.ts";
 import type { NodeTracks } from "../observe/node-observer.ts";
-import { lengthMsOf, type Outage } from "../observe/track.ts";
+import { lengthMsOf, type Outage, type Period } from "../observe/track.ts";
 
 /** After an election, the nodes begin to serve at slightly different times. */
 const aloneMsMin = 1_000;
-
-interface Period {
-  readonly fromMs: number;
-  readonly toMs: number;
-}
 
 /** @param reads those of all nodes */
 export function outagesOf(

@@ -1,32 +1,47 @@
 /*
  * Finds the times in which a procedure has taken the quorum. Neither of the two signs suffices alone: during an election no
  * node serves, and a member that stops in order closes its client port seconds before it leaves its peers. So a loss is a
- * time in which no node serves, and which has a moment without a majority, or lasts longer than any election.
+ * halt of the service that has a moment without a majority, or lasts longer than any election.
  */
+import { type Attempt, writeGapsOf } from "../../../../../scenarios/impact/attempts.ts";
 import type { NodeTracks } from "../observe/node-observer.ts";
-import { secondsText } from "../observe/track.ts";
+import { type Period, secondsText } from "../observe/track.ts";
 
-/** The voters at one time. Those that the file lacks count as running. */
+/** The voters at one time. The started ones that the file lacks count as running. */
 export interface Voters {
   readonly atMs: number;
   readonly count: number;
   /** The nodes of the file among them. */
   readonly nodes: readonly string[];
+  /** Those that have never started. They count as silent. */
+  readonly unstarted: readonly string[];
 }
 
+interface ObservedNode extends Pick<NodeTracks, "runs" | "serves"> {
+  readonly name: string;
+  /** When its port was certainly closed. */
+  readonly closed: readonly Period[];
+}
+
+/** The calls that need a majority. A store may serve reads without one. */
+type Calls =
+  | {
+      readonly type: "reads";
+      readonly reads: readonly Attempt[];
+      /** When a node has refused the drill's user. Such a read shows nothing about the quorum. */
+      readonly deniedMs: readonly number[];
+      /** The longest halt that elections explain. */
+      readonly electionsMs: number;
+    }
+  | { readonly type: "writes"; readonly writes: readonly Attempt[] };
+
 export interface ObservedProcedure {
-  readonly nodes: readonly ({ readonly name: string } & Pick<NodeTracks, "runs" | "serves">)[];
+  readonly nodes: readonly ObservedNode[];
   /** In the order of time, and never empty. */
   readonly voters: readonly Voters[];
   /** From the start of the command to the end of the observation. */
   readonly period: Period;
-  /** The longest time without service that elections explain. Undefined: a node may serve reads without a majority. */
-  readonly electionsMs: number | undefined;
-}
-
-interface Period {
-  readonly fromMs: number;
-  readonly toMs: number;
+  readonly calls: Calls;
 }
 
 export interface QuorumLoss extends Period {
@@ -36,46 +51,112 @@ export interface QuorumLoss extends Period {
 
 /** A probe still fails while its client waits to connect again, although the server is back. */
 const reconnectMsMax = 1_000;
-/** If all voters refuse their probes, more than one client would have to be late. */
-const reconnectOfAllMs = 400;
+/** A shorter gap in which no write fails may be one slow answer. */
+const slowWriteMsMax = 2_000;
 
-export function quorumLossesOf({ nodes, voters, period, electionsMs }: ObservedProcedure): QuorumLoss[] {
-  const tracks = nodes.map(({ name, runs, serves }) => ({
-    name,
-    silences: runs.outages.map(({ misses }) => ({
-      fromMs: misses[0]?.atMs ?? 0,
-      toMs: (misses.at(-1)?.askedMs ?? 0) - reconnectMsMax,
-    })),
-    stops: runs.outages.flatMap(({ misses }) => {
-      const refusal = misses.find(({ isRefusal }) => isRefusal);
-      return refusal ? { fromMs: refusal.atMs, toMs: (misses.at(-1)?.atMs ?? 0) - reconnectOfAllMs } : [];
-    }),
-    outages: serves.outages.map(({ fromMs, toMs = period.toMs }) => ({ fromMs, toMs })),
+/** `unseen` has the halts that are too long only because the cluster has refused the drill's user. */
+export function quorumLossesOf(observed: ObservedProcedure): { losses: QuorumLoss[]; unseen: Period[] } {
+  const { calls, period } = observed;
+  const minorities = periodsOf(observed, (node) => [...node.closed, ...silencesOf(node)], lacksMajority);
+  const halts = calls.type === "reads" ? haltsOfReads(observed, calls.reads) : haltsOfWrites(calls.writes);
+  const [losses, unseen]: [QuorumLoss[], Period[]] = [[], []];
+  for (const halt of joined(halts)) {
+    const [fromMs, toMs] = [Math.max(halt.fromMs, period.fromMs), Math.min(halt.toMs, period.toMs)];
+    const [silent = []] = minorities
+      .flatMap((it) => (it.fromMs < toMs && fromMs < it.toMs ? [it.silent] : []))
+      .sort((a, b) => b.length - a.length);
+    if (silent.length > 0) losses.push({ fromMs, toMs, silent });
+    else if (calls.type === "reads" && toMs - fromMs > calls.electionsMs) {
+      const timesMs = [fromMs, ...calls.deniedMs.filter((ms) => ms > fromMs && ms < toMs), toMs];
+      const seen = stepsOf(timesMs).filter((it) => it.toMs - it.fromMs > calls.electionsMs);
+      losses.push(...seen.map((it) => ({ ...it, silent })));
+      if (seen.length === 0) unseen.push({ fromMs, toMs });
+    }
+  }
+  return { losses, unseen };
+}
+
+/** A paused server, a lost host and a server behind a proxy refuse no connection. */
+const silencesOf = ({ runs }: ObservedNode): Period[] =>
+  runs.outages.map(({ misses }) => ({
+    fromMs: misses[0]?.atMs ?? 0,
+    toMs: (misses.at(-1)?.askedMs ?? 0) - reconnectMsMax,
   }));
-  const edges = [period, ...tracks.flatMap(({ silences, stops, outages }) => [...silences, ...stops, ...outages])]
-    .flatMap(({ fromMs, toMs }) => [fromMs, toMs])
-    .filter((atMs) => atMs >= period.fromMs && atMs <= period.toMs);
-  const timesMs = [...new Set(edges)].sort((a, b) => a - b);
-  const found: { fromMs: number; toMs: number; silent: readonly string[] }[] = [];
-  for (const [at, fromMs] of timesMs.slice(0, -1).entries()) {
-    const toMs = timesMs[at + 1] ?? fromMs;
-    const namesIn = (kind: "silences" | "stops" | "outages"): string[] =>
-      tracks.flatMap((it) => (it[kind].some((each) => each.fromMs <= fromMs && toMs <= each.toMs) ? it.name : []));
-    // The voters may have changed at any time between two samples, so both must show the loss.
+
+const silentOf = (away: readonly string[], { nodes, unstarted }: Voters): string[] => [
+  ...nodes.filter((it) => away.includes(it)),
+  ...unstarted,
+];
+
+const lacksMajority = (away: readonly string[], voters: Voters): boolean =>
+  silentOf(away, voters).length >= voters.count / 2;
+
+/** A quick restart of the majority can fall between two reads, or only delay one. Its closed ports still show it. */
+function haltsOfReads(observed: ObservedProcedure, reads: readonly Attempt[]): Period[] {
+  const { nodes, period } = observed;
+  const unserved = periodsOf(
+    observed,
+    ({ serves }) => serves.outages.map(({ fromMs, toMs = period.toMs }) => ({ fromMs, toMs })),
+    (away, voters) => away.length === nodes.length && voters.nodes.length > 0,
+  );
+  const restarts = joined(periodsOf(observed, ({ closed }) => closed, lacksMajority)).flatMap(({ fromMs, toMs }) => {
+    const servedMs = reads.reduce(
+      (ms, { isOk, beganMs, endedMs }) => (isOk && beganMs >= fromMs ? Math.min(ms, endedMs) : ms),
+      period.toMs,
+    );
+    return servedMs < toMs ? [] : { fromMs, toMs: servedMs };
+  });
+  return [...unserved, ...restarts];
+}
+
+/** A replica may refuse each write while its primary takes them, so a short gap needs a failure at each node. */
+function haltsOfWrites(writes: readonly Attempt[]): Period[] {
+  const writers = [...new Set(writes.map(({ node }) => node))];
+  const failed = writes.filter(({ isOk }) => !isOk);
+  const failsIn = ({ fromMs, toMs }: Period, node: string): boolean =>
+    failed.some((it) => it.node === node && it.beganMs >= fromMs && it.endedMs <= toMs);
+  return writeGapsOf(writes).filter(
+    (gap) => gap.provenMs > slowWriteMsMax || writers.every((node) => failsIn(gap, node)),
+  );
+}
+
+/** Cuts the time at each change, and returns the pieces in which the absent nodes meet the condition. */
+function periodsOf(
+  { nodes, voters: samples, period }: ObservedProcedure,
+  absencesOf: (node: ObservedNode) => readonly Period[],
+  isMet: (away: readonly string[], voters: Voters) => boolean,
+): QuorumLoss[] {
+  const keys = samples.map((it) => JSON.stringify({ ...it, atMs: 0 }));
+  const voters = samples.filter((_, at) => keys[at] !== keys[at - 1] || keys[at] !== keys[at + 1]);
+  const tracks = nodes.map((node) => ({ name: node.name, absences: absencesOf(node) }));
+  const edges = [period, ...tracks.flatMap(({ absences }) => absences)].flatMap(({ fromMs, toMs }) => [fromMs, toMs]);
+  const timesMs = [...new Set([...edges, ...voters.map(({ atMs }) => atMs)])]
+    .filter((atMs) => atMs >= period.fromMs && atMs <= period.toMs)
+    .sort((a, b) => a - b);
+  return stepsOf(timesMs).flatMap(({ fromMs, toMs }) => {
+    const away = tracks.flatMap(({ name, absences }) =>
+      absences.some((it) => it.fromMs <= fromMs && toMs <= it.toMs) ? name : [],
+    );
+    // The voters may have changed at any time between two samples, so both must meet it.
     const around = [voters.findLast(({ atMs }) => atMs <= fromMs), voters.find(({ atMs }) => atMs >= toMs)].filter(
       (it) => it !== undefined,
     );
-    const areAway = (names: readonly string[], share: number): boolean =>
-      around.every(({ count, nodes: own }) => own.filter((it) => names.includes(it)).length >= share * count);
-    const [silences, stops] = [namesIn("silences"), namesIn("stops")];
-    const silent = areAway(stops, 1) ? stops : areAway(silences, 1 / 2) ? silences : [];
-    const isHalted = namesIn("outages").length === nodes.length && around.every((it) => it.nodes.length > 0);
-    if (electionsMs === undefined ? silent.length === 0 : !isHalted) continue;
-    const last = found.at(-1);
-    if (last?.toMs !== fromMs) found.push({ fromMs, toMs, silent });
-    else Object.assign(last, { toMs, silent: silent.length > last.silent.length ? silent : last.silent });
+    const [first] = around;
+    return first && around.every((it) => isMet(away, it)) ? { fromMs, toMs, silent: silentOf(away, first) } : [];
+  });
+}
+
+const stepsOf = (timesMs: readonly number[]): Period[] =>
+  timesMs.slice(1).map((toMs, at) => ({ fromMs: timesMs[at] ?? toMs, toMs }));
+
+function joined(periods: readonly Period[]): Period[] {
+  const all: { fromMs: number; toMs: number }[] = [];
+  for (const { fromMs, toMs } of periods.toSorted((a, b) => a.fromMs - b.fromMs)) {
+    const last = all.at(-1);
+    if (last === undefined || last.toMs < fromMs) all.push({ fromMs, toMs });
+    else last.toMs = Math.max(last.toMs, toMs);
   }
-  return found.filter(({ fromMs, toMs, silent }) => silent.length > 0 || toMs - fromMs > (electionsMs ?? Infinity));
+  return all;
 }
 
 export function lossText({ fromMs, toMs, silent }: QuorumLoss): string {

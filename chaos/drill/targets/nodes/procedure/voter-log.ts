@@ -1,5 +1,6 @@
 /*
- * Records who the voters are during a procedure. A silent node of the file says nothing about the quorum after its removal.
+ * Records who the voters are during a procedure. A silent node of the file says nothing about the quorum after its removal,
+ * and a new voter belongs to the quorum before it starts.
  */
 import type { MemberRecord } from "../../../../../core/index.ts";
 import { hasWaited } from "../../../load/timers.ts";
@@ -16,14 +17,17 @@ export class VoterLog {
   /** In the order of time. */
   readonly samples: Voters[];
   readonly #tests: ClusterTests | undefined;
-  readonly #serving: () => Node[];
+  readonly #nodes: readonly Node[];
+  readonly #observer: NodeObserver;
   readonly #closing = new AbortController();
   readonly #asking: Promise<void> | undefined;
 
   constructor(nodes: readonly Node[], observer: NodeObserver, tests: ClusterTests | undefined) {
-    this.samples = [{ atMs: performance.now(), count: nodes.length, nodes: nodes.map(({ name }) => name) }];
+    const names = nodes.map(({ name }) => name);
+    this.samples = [{ atMs: performance.now(), count: nodes.length, nodes: names, unstarted: [] }];
     this.#tests = tests;
-    this.#serving = () => nodes.filter((it) => observer.of(it).serves.outage === undefined);
+    this.#nodes = nodes;
+    this.#observer = observer;
     this.#asking = tests && this.#ask(tests, observer.slowness * askEveryMs);
   }
 
@@ -33,12 +37,16 @@ export class VoterLog {
     return last === undefined || last === this.samples.at(-1) ? Infinity : last.atMs;
   }
 
-  add(members: readonly MemberRecord[]): void {
+  /** @param atMs the list is no older than this */
+  add(members: readonly MemberRecord[], atMs = performance.now()): void {
     const voters = votersOf(members);
     const nodes = voters.flatMap((voter) => nodeOf(this.#tests?.start ?? [], voter)?.name ?? []);
     // A node that serves is a voter, even if it advertises another address than at the start.
-    const serving = this.#serving().map(({ name }) => name);
-    this.samples.push({ atMs: performance.now(), count: voters.length, nodes: [...new Set([...nodes, ...serving])] });
+    const serving = this.#nodes.flatMap((it) => (this.#servedMsOf(it) === Infinity ? it.name : []));
+    const unstarted = voters.flatMap(({ name, memberId }) =>
+      name === "" ? `the unstarted voter ${memberId.toString(16)}` : [],
+    );
+    this.samples.push({ atMs, count: voters.length, nodes: [...new Set([...nodes, ...serving])], unstarted });
   }
 
   async close(): Promise<void> {
@@ -48,9 +56,21 @@ export class VoterLog {
 
   async #ask(tests: ClusterTests, everyMs: number): Promise<void> {
     while (await hasWaited(everyMs, this.#closing.signal)) {
-      const [node] = this.#serving();
+      const [node, askedMs] = [this.#bestInformed(), performance.now()];
       const members = node && (await tests.membersAt(node.endpoint));
-      if (members !== undefined) this.add(members);
+      if (members !== undefined) this.add(members, askedMs);
     }
+  }
+
+  /** The running node that has served last. A node that is cut off from the others keeps an old list. */
+  #bestInformed(): Node | undefined {
+    const running = this.#nodes.filter((it) => this.#observer.of(it).runs.outage === undefined);
+    const lastMs = Math.max(...running.map((it) => this.#servedMsOf(it)));
+    return running.find((it) => this.#servedMsOf(it) === lastMs);
+  }
+
+  /** Infinite while the node serves. */
+  #servedMsOf(node: Node): number {
+    return this.#observer.of(node).serves.outage?.fromMs ?? Infinity;
   }
 }

@@ -1,0 +1,66 @@
+/*
+ * Records when the port of a node was certainly closed. A failed call does not show that, because its client may only wait
+ * to connect again. A refused TCP connection does: the port was closed at some moment between the attempt and its refusal.
+ */
+import { connect } from "node:net";
+import { hasWaited } from "../../../load/timers.ts";
+import { probeMs } from "../observe/probes.ts";
+import type { Period } from "../observe/track.ts";
+
+type Address = { readonly host: string; readonly port: number };
+
+/** A killed member can listen again after 100 ms. */
+const pauseMsMin = 10;
+const refusedPauseMsMax = 250;
+/** A server may log each empty connection, and one that still starts only queues them. */
+const acceptedPauseMsMax = 1_000;
+
+/** Begins when it is created. It connects only while the node is suspect, and ever more seldom. */
+export class PortLog {
+  /** Each lasts from the first refusal of a series to the attempt of its last one. */
+  readonly closed: Period[] = [];
+  readonly #closing = new AbortController();
+  readonly #asking: Promise<void>;
+
+  constructor(address: Address, isSuspect: () => boolean) {
+    this.#asking = this.#ask(address, isSuspect);
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await this.#asking;
+  }
+
+  async #ask(address: Address, isSuspect: () => boolean): Promise<void> {
+    const { signal } = this.#closing;
+    let [calmMs, dueMs] = [performance.now(), 0];
+    let series: { readonly fromMs: number; toMs: number } | undefined;
+    while (await hasWaited(pauseMsMin, signal)) {
+      const askedMs = performance.now();
+      if (!isSuspect()) [calmMs, dueMs, series] = [askedMs, 0, undefined];
+      else if (askedMs >= dueMs) {
+        const isRefused = await refuses(address, signal);
+        const atMs = performance.now();
+        if (!isRefused) series = undefined;
+        else if (series !== undefined) series.toMs = askedMs;
+        else {
+          series = { fromMs: atMs, toMs: atMs };
+          this.closed.push(series);
+        }
+        const sinceMs = askedMs - calmMs;
+        dueMs = atMs + (isRefused ? Math.min(sinceMs / 20, refusedPauseMsMax) : Math.min(sinceMs, acceptedPauseMsMax));
+      }
+    }
+  }
+}
+
+function refuses(address: Address, signal: AbortSignal): Promise<boolean> {
+  const socket = connect({ ...address, timeout: probeMs });
+  const end = (): void => void socket.destroy();
+  signal.addEventListener("abort", end);
+  return new Promise<boolean>((resolve) => {
+    socket.on("error", (error) => resolve("code" in error && error.code === "ECONNREFUSED"));
+    socket.on("connect", end).on("timeout", end);
+    socket.on("close", () => resolve(false));
+  }).finally(() => signal.removeEventListener("abort", end));
+}
