@@ -20,6 +20,8 @@ export interface Route {
   readonly login: string;
   readonly sshOptions: readonly string[];
   readonly usesSudo: boolean;
+  /** It goes through the operator's running master, because a login of its own is refused. */
+  readonly usesMaster?: boolean;
 }
 
 /** How a script has ended. After a failed login, the code and the errors are those of ssh. */
@@ -50,15 +52,14 @@ const errorLengthMax = 2_000;
 
 /**
  * ssh uses the first value of an option, so `ssh-options` override these, and these override the operator's configuration.
- * Behind a shared master, `ServerAliveInterval` has no effect, and each new login would use the same dead connection.
  */
-const standardOptions = [
-  "BatchMode=yes",
-  "ConnectTimeout=10",
-  "ServerAliveInterval=5",
-  "EscapeChar=none",
-  "ControlPath=none",
-];
+const standardOptions = ["BatchMode=yes", "ConnectTimeout=10", "ServerAliveInterval=5", "EscapeChar=none"];
+/** Behind a shared master, `ServerAliveInterval` has no effect, and each new login would use the same dead connection. */
+const withoutMaster = "ControlPath=none";
+/** The drill never becomes the master of the operator's later logins. */
+const withMaster = "ControlMaster=no";
+const failedAuthentication = /Permission denied \(|Too many authentication failures|Authentication failed/;
+const masterCheckMs = 10_000;
 
 const keepInput = ["-o", "StdinNull=no"];
 let knowsStdinNull: boolean | undefined;
@@ -72,14 +73,19 @@ export function optionsWithInput(sshOptions: readonly string[]): string[] {
 }
 
 /** The program and the arguments that start this shell on the node. */
-export const sshWordsOf = ({ login, sshOptions, usesSudo }: Route, shell: string): string[] => [
+export const sshWordsOf = ({ login, sshOptions, usesSudo, usesMaster }: Route, shell: string): string[] => [
   "ssh",
   ...optionsWithInput(sshOptions),
-  ...standardOptions.flatMap((it) => ["-o", it]),
+  ...[...standardOptions, usesMaster ? withMaster : withoutMaster].flatMap((it) => ["-o", it]),
   "--",
   login,
   usesSudo ? `sudo -n ${shell}` : shell,
 ];
+
+/** It asks only the master's socket, so the node sees no second failed login. */
+const hasMaster = ({ login, sshOptions }: Route): boolean =>
+  spawnSync("ssh", [...sshOptions, "-O", "check", "--", login], { stdio: "ignore", timeout: masterCheckMs }).status ===
+  0;
 
 /** Returns how long the next login must wait after those at the given times, which ascend. */
 export function loginWaitMs(earlierMs: readonly number[], nowMs: number): number {
@@ -106,7 +112,7 @@ export function closeConnections(): void {
 
 /** Without a script in progress, it does not keep this process alive. Ctrl-C at the terminal does not reach it. */
 export class Connection {
-  readonly #route: Route;
+  #route: Route;
   /** While the state is not "open", none of them has been sent. */
   readonly #jobs = new Map<number, Job>();
   #state: "closed" | "opening" | "open" = "closed";
@@ -119,6 +125,11 @@ export class Connection {
 
   constructor(route: Route) {
     this.#route = route;
+  }
+
+  /** The route of its last login. */
+  get route(): Route {
+    return this.#route;
   }
 
   /** Runs a script with `sh`. The signal ends only the wait, unless the script has not been sent yet. */
@@ -193,10 +204,21 @@ export class Connection {
       // Whatever the code of ssh is, the outcome of a script that has been sent is unknown.
       const exitCode = this.#state === "open" ? sshFailed : (child.exitCode ?? sshFailed);
       if (exitCode === 0) this.#noteError("\nthe login has ended without running sh; give a login with a shell");
-      this.#end(exitCode || 1);
+      const isRefused = this.#state === "opening" && exitCode === sshFailed && failedAuthentication.test(this.#errors);
+      if (isRefused && !this.#route.usesMaster && hasMaster(this.#route)) this.#logInThroughMaster();
+      else this.#end(exitCode || 1);
     };
     child.on("error", ({ message }) => this.#noteError(message)).on("close", end);
     child.on("exit", () => setTimeout(() => setImmediate(end), lastOutputMs).unref());
+  }
+
+  #logInThroughMaster(): void {
+    process.stderr.write(
+      `note     ${this.#route.login} refuses a new login, so Faultline uses your ControlMaster; keep it open, because no repair can log in without it\n`,
+    );
+    for (const pipe of this.#child?.stdio ?? []) pipe?.destroy();
+    this.#route = { ...this.#route, usesMaster: true };
+    this.#logIn();
   }
 
   #noteError(text: string): void {

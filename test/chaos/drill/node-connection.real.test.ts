@@ -4,7 +4,7 @@
 import { execFileSync } from "node:child_process";
 import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { afterEach, expect, test, vi } from "vitest";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { programNamed } from "../../../chaos/cluster/programs.ts";
 import { closeConnections, loginWaitMs, sshWordsOf } from "../../../chaos/cluster/ssh/connection.ts";
 import {
@@ -13,6 +13,7 @@ import {
   routeTo,
   runCommand,
 } from "../../../chaos/drill/targets/nodes/control/node-commands.ts";
+import { withHost } from "../../../chaos/drill/targets/nodes/discover/host.ts";
 import { readNodesFile } from "../../../chaos/drill/targets/nodes/file/nodes-file.ts";
 import { checkNodes } from "../../../chaos/drill/targets/nodes/preflight.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
@@ -89,22 +90,56 @@ test("an answer does not damage the followed line that it interrupts, and the fo
   await expect(run("kill -0 $(cat pid)")).rejects.toThrow("No such process");
 });
 
+/** This `ssh` refuses each login of its own, as for lack of a second factor. */
+function nodeBehindMaster(isRunning: boolean) {
+  const standIn = nodeWith();
+  const path = join(standIn.folder, "ssh");
+  const refusal = `case "$*" in
+    *"-O check"*) exit ${isRunning ? 0 : 255} ;;
+    *ControlPath=none*) echo "a.invalid: Permission denied (keyboard-interactive)." >&2; exit 255 ;;
+  esac`;
+  writeFileSync(path, readFileSync(path, "utf8").replace("\n", `\n${refusal}\n`));
+  const printed = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  onTestFinished(() => printed.mockRestore());
+  return { ...standIn, printed: () => printed.mock.calls.join() };
+}
+
+test("a refused login goes through the operator's master, also for the due repairs and for init", async () => {
+  const { run, file, node, printed } = nodeBehindMaster(true);
+  expect(await run("echo in")).toBe("in\n");
+  expect(printed()).toContain("uses your ControlMaster");
+  expect(commandOn(file, node, { script: ":" }).route).toMatchObject({ usesMaster: true });
+  expect(await withHost("a.invalid", async ({ login }) => login)).toBe("a.invalid");
+});
+
+test("without a master, a refused login keeps its error", async () => {
+  const { run, printed } = nodeBehindMaster(false);
+  await expect(run("true")).rejects.toThrow("Permission denied");
+  expect(printed()).toBe("");
+});
+
 const ssh = programNamed("ssh");
 
-test.skipIf(ssh === undefined)("the real ssh, if installed, uses a master only if ssh-options name it", () => {
-  const config = join(temporaryFolder({ config: "ControlMaster auto\nControlPath /configured\n" }), "config");
-  // With -G, ssh prints its settings, and does not connect.
-  const pathWith = (...options: string[]) => {
-    const route = { login: "a.invalid", sshOptions: ["-G", "-F", config, ...options], usesSudo: false };
-    const settings = execFileSync(ssh ?? "", sshWordsOf(route, "sh").slice(1), { encoding: "utf8", stdio: "pipe" });
-    return /^controlpath (.*)/m.exec(settings)?.[1];
-  };
-  expect([pathWith(), pathWith("-S", "/named"), pathWith("-o", "ControlPath=/named")]).toEqual([
-    undefined,
-    "/named",
-    "/named",
-  ]);
-});
+test.skipIf(ssh === undefined)(
+  "the real ssh, if installed, uses a master only if ssh-options or the route name it",
+  () => {
+    const config = join(temporaryFolder({ config: "ControlMaster auto\nControlPath /configured\n" }), "config");
+    // With -G, ssh prints its settings, and does not connect.
+    let usesMaster = false;
+    const pathWith = (...options: string[]) => {
+      const route = { login: "a.invalid", sshOptions: ["-G", "-F", config, ...options], usesSudo: false, usesMaster };
+      const settings = execFileSync(ssh ?? "", sshWordsOf(route, "sh").slice(1), { encoding: "utf8", stdio: "pipe" });
+      return /^controlpath (.*)/m.exec(settings)?.[1];
+    };
+    expect([pathWith(), pathWith("-S", "/named"), pathWith("-o", "ControlPath=/named")]).toEqual([
+      undefined,
+      "/named",
+      "/named",
+    ]);
+    usesMaster = true;
+    expect(pathWith()).toBe("/configured");
+  },
+);
 
 test("repeated logins stay below the six in 30 s that ufw refuses", () => {
   const timesMs = [0];

@@ -141,9 +141,11 @@ code=$?
 [ $code = 0 ] || tail -n 1 <&4 >&2
 exit $code`;
 
-/** Returns undefined for a node without a login. */
-export const routeTo = ({ sshOptions }: NodesFile, { ssh, usesSudo }: Node): Route | undefined =>
-  ssh === undefined ? undefined : { login: ssh, sshOptions, usesSudo };
+/** Returns undefined for a node without a login. The script of the due repairs needs the route that has worked. */
+export function routeTo({ sshOptions }: NodesFile, node: Node): Route | undefined {
+  const { ssh: login, usesSudo } = node;
+  return login === undefined ? undefined : (connections.get(node)?.route ?? { login, sshOptions, usesSudo });
+}
 
 /** The command that runs a script for that node. */
 export function commandOn(file: NodesFile, node: Node, step: Step): NodeCommand {
