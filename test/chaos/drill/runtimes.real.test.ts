@@ -213,6 +213,10 @@ describe.skipIf(process.platform !== "linux")("the runtimes, whose scripts need 
     await expect(nodeWith(kind, changes).check("kill", "reboot")).resolves.toBe("\n");
   });
 
+  test("a plan that ends no process needs no key systemd for a container in a unit", async () => {
+    await expect(nodeWith("docker", clientOfProxy).check("pause")).resolves.toBe("\n");
+  });
+
   /** Follows the node's log. `ends` has the reason and the last lines of each exit. */
   async function follow({ file, path }: ReturnType<typeof nodeWith>) {
     const processes = new NodeProcesses(file, { logFileOf: path });

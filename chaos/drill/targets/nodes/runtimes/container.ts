@@ -120,8 +120,9 @@ function containerChecks(container: Container, node: Node, isReplaced: boolean):
 function engineChecks(container: Container, node: Node, needed: readonly Damage[]): string[] {
   const { name } = container;
   const ends = needed.some((it) => it === "kill" || it === "stop" || it === "reboot");
+  const hasNoUnit = `[ -z "$unit" ] || { echo "the unit $unit runs the container ${name}; add systemd: $unit to the nodes file" >&2; exit 1; }`;
   return [
-    `[ -z "$unit" ] || { echo "the unit $unit runs the container ${name}; add systemd: $unit to the nodes file" >&2; exit 1; }`,
+    ...(ends ? [hasNoUnit] : []),
     ...ownerChecks(container, { ends }),
     ...(presetMakes(node, needed, ["reboot"]) ? [checkStartAtBoot(container)] : []),
   ];
