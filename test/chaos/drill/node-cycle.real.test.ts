@@ -208,14 +208,12 @@ test("only a leader hands over before its copy, and the copy counts as a pause",
   expect((await close()).cluster.notes).toContain("the drill moved the leadership from n1 to n3 before the copy");
 });
 
-test("a leader that cannot hand over is not copied", async () => {
-  const { make, path, sent } = await nodesWith({ copy: ":", restore: ":" });
+test("a leader that cannot hand over is copied, with a note", async () => {
+  const { make, path, sent, close } = await nodesWith({ copy: ":", restore: ":" });
   writeFileSync(path("stuck"), "");
-  expect(await make(now.copyDisk("n1", "a"))).toMatchObject({
-    skipped: true,
-    detail: expect.stringContaining("stuck"),
-  });
-  expect(sent()).toEqual([]);
+  expect(await make(now.copyDisk("n1", "a"))).toMatchObject({ isPause: true });
+  expect(sent()).toEqual(["copy n1"]);
+  expect((await close()).cluster.notes.join()).toContain("the leadership could not be moved: it is stuck");
 });
 
 test("the outage during a copy is measured, and a later one does not replace it", async () => {

@@ -285,7 +285,9 @@ export class NodeCycle implements Omit<FaultCycle, "carryOut"> {
       this.recovery.notes.push(`the drill moved the leadership from ${node.name} to ${leader} before the copy`);
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
-      return `the copy would pause the leader, and the leadership could not be moved: ${error.message}`;
+      this.recovery.notes.push(
+        `the copy may have paused the leader ${node.name}, because the leadership could not be moved: ${error.message}`,
+      );
     }
     await this.#untilHealthy();
     return this.#ending.signal.aborted ? halted : undefined;
