@@ -5,6 +5,7 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { type Request, refusals } from "../../core/index.ts";
+import { messageOf } from "../../core/text.ts";
 import { type Answered, answerTo, type CallResult, type ClientOptions, EtcdClient } from "../client/client.ts";
 import { Transport, TransportError } from "../client/transport.ts";
 import { ClusterError, OptionError } from "./cluster-error.ts";
@@ -68,6 +69,13 @@ export class AdminClient {
       await pause(result.type === "status" ? 4 * retryMs : retryMs);
     }
     throw failure;
+  }
+
+  /** Returns the body of one HTTP GET. @throws CallError */
+  get(endpoint: string, path: string, timeoutMs: number): Promise<string> {
+    return this.#transport.get(endpoint, path, timeoutMs).catch((error: unknown) => {
+      throw new CallError(endpoint, messageOf(error));
+    });
   }
 
   /** For a client of its own with the same certificates. @throws OptionError when the text is not an endpoint */

@@ -2,7 +2,8 @@
  * The comparison of an operator's cluster with its start, and the account of a cluster that has lost its data.
  */
 import { expect, test } from "vitest";
-import { compareWithStart } from "../../../chaos/drill/targets/nodes/cluster-state/comparison.ts";
+import { awaitedIn, compareWithStart } from "../../../chaos/drill/targets/nodes/cluster-state/comparison.ts";
+import { works } from "../../../chaos/drill/targets/nodes/cluster-state/peer-evidence.ts";
 import type { End, Failure, Place, Serving } from "../../../chaos/drill/targets/nodes/cluster-state/survey.ts";
 import { KeyScope } from "../../../chaos/drill/targets/nodes/keys/key-scope.ts";
 import { clusterIdOf, type MemberRecord, memberIdOf, revisionOf, termOf } from "../../../core/index.ts";
@@ -84,6 +85,32 @@ test.each<readonly [string, End]>([
     absences: [],
     doubts: [expect.stringContaining(text)],
   });
+});
+
+test("an unreachable voter is only untested if it takes part, or if the cluster does not need it", () => {
+  const others = new Map([[m4.memberId, failing("n4")]]);
+  const fourth = endWith([...three, m4], { others });
+  expect(compareWithStart(start, fourth).doubts).toEqual([expect.stringContaining("advertise a client URL")]);
+  const six = [...three, m4, memberOf(5), memberOf(6)];
+  const reached = six.slice(4).map((it) => [it.memberId, servingOf(it, six)] as const);
+  const spare = endWith(six, { others: new Map([...others, ...reached]) });
+  for (const end of [{ ...fourth, working: [m4.memberId] }, spare]) {
+    expect(compareWithStart(start, end)).toMatchObject({
+      absences: [],
+      doubts: [],
+      untested: [{ name: "of the voter n4" }],
+    });
+    expect(awaitedIn(start, end)).toEqual([]);
+  }
+});
+
+test("a voter takes part if it leads, or sends to the leader alone", () => {
+  const metricsOf = (bytes: number) => `etcd_network_peer_received_bytes_total{From="4"} ${bytes.toExponential()}\n`;
+  const trafficOf = (...bytes: number[]) =>
+    three.map(({ memberId }, at) => ({ memberId, before: metricsOf(900), after: metricsOf(900 + (bytes[at] ?? 0)) }));
+  const seen = [trafficOf(200), trafficOf(), trafficOf(50, 50, 50), trafficOf(0, 200), []];
+  expect(seen.map((it) => works(m4.memberId, m1.memberId, it))).toEqual([true, false, false, false, false]);
+  expect(works(m4.memberId, m4.memberId, [])).toBe(true);
 });
 
 test("a revision from before the run is 0", () => {

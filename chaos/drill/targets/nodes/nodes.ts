@@ -15,7 +15,14 @@ import { Cluster } from "../../members/cluster.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
 import { dropFlags, versionsOf } from "../running.ts";
 import type { Aftermath, OpenTarget, Problem, Target } from "../target.ts";
-import { ClusterTests, healthyWithinMs, isAboutUser, storeMark, testStart } from "./cluster-state/cluster-tests.ts";
+import {
+  ClusterTests,
+  healthyWithinMs,
+  isAboutUser,
+  storeMark,
+  testRole,
+  testStart,
+} from "./cluster-state/cluster-tests.ts";
 import { NodeControl } from "./control/node-control.ts";
 import { lockEtcd, refuseLocked } from "./drill-lock.ts";
 import { commandLinesOf } from "./dry-run.ts";
@@ -52,6 +59,7 @@ export const nodesTarget = (file: NodesFile): Target => ({
     await atStart(file, signal, async (retrying) => {
       await refuseLocked(admin, retrying);
       await testStart({ file, admin, mark: keysOfDrills }, retrying.signal);
+      await testRole(admin, retrying);
       await tellSkippedFaults(file, admin, plans);
     }).finally(() => admin.close());
     return [...checked, "each voter serves"].join(", ");
@@ -103,6 +111,7 @@ async function open(file: DrilledFile, options: ClusterOptions): Promise<OpenTar
     const tested = { file, admin, mark: prefixOf(id), versionOf };
     const start = await atStart(file, options.signal, async (retrying) => {
       await testStart(tested, retrying.signal);
+      await testRole(admin, retrying);
       releases.push(await lockEtcd(admin, retrying, unscoped));
       await storeMark(tested, retrying);
       mark = tested.mark;

@@ -66,7 +66,7 @@ export async function openNodes(nodes: Nodes, options: ClusterOptions): Promise<
         ...cycle.faultsWithoutEffect.slice(0, 1).map((detail) => unknownResult("faults-take-effect", 0, detail)),
         ...ofHealth,
       ];
-      return { cluster, untested, revise };
+      return { cluster, untested: [...untested, ...(comparison?.untested ?? [])], revise };
     },
   };
 }

@@ -118,6 +118,14 @@ test("closed ports show a kill of the majority with an immediate restart, also b
   expect(lossesOf([], undefined, { closed })).toEqual([{ fromMs: 1_030, toMs: 1_200, silent: ["n1", "n2"] }]);
 });
 
+test("failed probes without a refused connection prove no loss, but are reported", () => {
+  expect(findIn([second, second], second, { closed: [] })).toMatchObject({
+    losses: [],
+    unproven: [{ fromMs: 1_000, toMs: 2_000 }],
+  });
+  expect(findIn([second, second], second)).toMatchObject({ losses: [{ silent: ["n1", "n2"] }], unproven: [] });
+});
+
 test("a voter that has never started is silent, also if the drill hears of it only during the halt", () => {
   const four = { ...all, count: 4, unstarted: ["m4"] };
   const voters = [all, { ...four, atMs: 2_500 }, { ...four, atMs: 5_500 }, { ...four, atMs: 6_000, unstarted: [] }];
@@ -131,7 +139,7 @@ test("a voter that has never started is silent, also if the drill hears of it on
 test("a refused user hides the quorum, unless the majority is silent or the halt is long without it", () => {
   const halt: Period = [1_000, 45_000];
   const deniedMs = timesIn(halt);
-  expect(findIn([], halt, { deniedMs })).toEqual({ losses: [], unseen: [{ fromMs: 1_000, toMs: 45_000 }] });
+  expect(findIn([], halt, { deniedMs })).toMatchObject({ losses: [], unseen: [{ fromMs: 1_000, toMs: 45_000 }] });
   expect(lossesOf([second, second], halt, { deniedMs })).toHaveLength(1);
   expect(lossesOf([], halt, { deniedMs: [2_000] })).toEqual([{ fromMs: 2_000, toMs: 45_000, silent: [] }]);
 });

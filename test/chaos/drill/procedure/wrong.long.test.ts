@@ -95,6 +95,13 @@ describe.concurrent("a procedure", () => {
     expect(Math.abs(Number(seconds) * 1_000 - (run.unavailableMs ?? 0)), stderr).toBeLessThan(2_000);
   });
 
+  test("a new voter that only its peers reach holds, and is untested", async ({ onTestFinished }) => {
+    const script = replacement("--advertise-client-urls $peer_n3");
+    const { code, stderr } = await (await drill(script, settings, { onFinished: onTestFinished })).ended;
+    expect(code, stderr).toBe(0);
+    expect(stderr).toMatch(/^untested .*the voter n4.*the other members show that it takes part/m);
+  });
+
   test("a command that locks the drill out is unknown, with that cause", async ({ onTestFinished }) => {
     const script = "ctl user add root:secret; ctl user grant-role root root; ctl auth enable";
     const limited = { ...settings, "failover-limit": 10_000 };
@@ -103,9 +110,9 @@ describe.concurrent("a procedure", () => {
     expect(stderr).toContain("because the cluster refused its user (etcdserver: user name is empty)");
   });
 
-  test("a new voter that the drill cannot reach is unknown", async ({ onTestFinished }) => {
+  test("a new voter that neither the drill nor its peers reach is unknown", async ({ onTestFinished }) => {
     // Nothing listens on the old peer port of n3.
-    const script = replacement("--advertise-client-urls $peer_n3");
+    const script = `${replacement("--advertise-client-urls $peer_n3")}; ${kill("n4")}`;
     const { stderr, run, failed } = await (await drill(script, settings, { onFinished: onTestFinished })).ended;
     expect(failed, stderr).toEqual(["procedure unknown"]);
     expect(run.checks).toContainEqual(

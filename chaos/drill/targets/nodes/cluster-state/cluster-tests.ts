@@ -11,6 +11,7 @@ import { ClusterError, OptionError } from "../../../../cluster/cluster-error.ts"
 import { emptyRead } from "../../../members/cluster.ts";
 import type { NodesFile } from "../file/nodes-file.ts";
 import { awaitedIn } from "./comparison.ts";
+import { workingAmong } from "./peer-evidence.ts";
 import {
   type End,
   type Failure,
@@ -67,6 +68,13 @@ export async function testStart(cluster: TestedCluster, signal: AbortSignal): Pr
   if (alarm === undefined) return start;
   const name = start.find(({ answer }) => answer.memberId === alarm.memberId)?.name ?? "a member";
   throw new ClusterError(`${name} has the alarm ${alarm.alarm}; remove its cause, and run etcdctl alarm disarm`);
+}
+
+/** Only root may read the hashes of the final reads. A member may refuse the old revision, but tests the role first. @throws CallError */
+export async function testRole(admin: AdminClient, retrying: Retrying): Promise<void> {
+  await admin.call({ type: "hashKv", revision: 1 }, retrying).catch((error: unknown) => {
+    if (!(error instanceof CallError) || isAboutUser(error.reason)) throw error;
+  });
 }
 
 /** An attempt that takes effect after its repetition must not add a revision to the run. @throws CallError */
@@ -154,8 +162,12 @@ export class ClusterTests {
     const others = new Map(
       await Promise.all(further.map(async (it) => [it.memberId, await this.#askVoter(it)] as const)),
     );
-    this.#noteMembers(servingIn({ nodes, others }));
-    return { nodes, others, members: this.#members };
+    const serving = servingIn({ nodes, others });
+    this.#noteMembers(serving);
+    const { admin, file } = this.#cluster;
+    const unreached = [...others].flatMap(([id, { answer }]) => (isFailure(answer) ? id : []));
+    const working = await workingAmong(unreached, serving, { admin, electionTimeoutMs: file.electionTimeoutMs });
+    return { nodes, others, working, members: this.#members };
   }
 
   #noteMembers(serving: readonly Place<Serving>[]): void {

@@ -5,6 +5,7 @@
 import type { MemberRecord } from "../../../../../core/index.ts";
 import { counted } from "../../../../../core/text.ts";
 import { type Violation, violationBy } from "../../../../../scenarios/check/verdict.ts";
+import type { Untested } from "../../../../../scenarios/findings/untested.ts";
 import { groupMap } from "../../../../../scenarios/grouping.ts";
 import {
   type End,
@@ -26,6 +27,8 @@ export interface Comparison {
   readonly absences: readonly Violation[];
   /** What the drill could not test. */
   readonly doubts: readonly string[];
+  /** The voters that the drill cannot call, and need not. */
+  readonly untested: readonly Untested[];
   /** The changes that fail no run. */
   readonly notes: readonly string[];
 }
@@ -34,8 +37,8 @@ export interface Comparison {
 interface Absent {
   readonly name: string;
   readonly text: string;
-  /** "unseen": it may serve others. */
-  readonly kind: "down" | "unstarted" | "unseen";
+  /** "unseen": it may serve others. "excused": it is unseen, but it works, or the cluster does not need it. */
+  readonly kind: "down" | "unstarted" | "unseen" | "excused";
 }
 
 export const wellText = "the cluster passes the tests of its start";
@@ -73,13 +76,18 @@ export function compareWithStart(start: Start, end: End): Comparison {
       ...(isServing && isFailure(alarms) ? [`the drill cannot read the alarms (${alarms.reason})`] : []),
       ...(isServing && put?.isOfUser ? [`the drill's user may not put (${put.reason})`] : []),
     ],
+    untested: absent.flatMap(({ kind, name, text }) =>
+      kind === "excused" ? { kind: "check", name: `of the voter ${name}`, reason: text, isLasting: true } : [],
+    ),
     notes: split === undefined ? notesOf(start, end) : [],
   };
 }
 
 /** The names of the voters that may still come to serve. */
 export const awaitedIn = (start: Start, survey: Survey): string[] =>
-  splitOf(survey) === undefined ? absentIn(start, survey).map(({ name }) => name) : [];
+  splitOf(survey) === undefined
+    ? absentIn(start, survey).flatMap(({ name, kind }) => (kind === "excused" ? [] : name))
+    : [];
 
 /** A forced new cluster keeps its id, so the lists of voters count too. */
 function splitOf(survey: Survey): Violation | undefined {
@@ -115,33 +123,42 @@ function absentIn(start: Start, survey: Survey): Absent[] {
   const serving = new Set(servingIn(survey).map(({ answer }) => answer.memberId));
   const failureAt = (place: Place | undefined): Failure =>
     place !== undefined && isFailure(place.answer) ? place.answer : { reason: "it gives no answer", isOfUser: false };
-  return votersOf(survey.members)
-    .filter(({ memberId }) => !serving.has(memberId))
-    .map((voter): Absent => {
-      const node = nodeOf(start, voter);
-      const name = node?.name ?? (voter.name || voter.memberId.toString(16));
-      if (voter.name === "") return { name, kind: "unstarted", text: `${memberText(voter)} has never started` };
-      const { reason, isOfUser } = failureAt(
-        node === undefined ? survey.others.get(voter.memberId) : survey.nodes[start.indexOf(node)],
-      );
-      if (node !== undefined && !isOfUser) return { name, kind: "down", text: `${name} does not serve (${reason})` };
-      const who = node?.name ?? memberText(voter);
-      return { name, kind: "unseen", text: `the drill cannot tell from its machine whether ${who} serves (${reason})` };
-    });
+  const [voters, { working = [] }] = [votersOf(survey.members), survey];
+  const absent = voters.filter(({ memberId }) => !serving.has(memberId));
+  const unproven = absent.filter(({ memberId }) => !working.includes(memberId));
+  const hasSpare = serving.size > 0 && tolerated(voters.length, unproven.length) >= tolerated(start.length, 0);
+  return absent.map((voter): Absent => {
+    const node = nodeOf(start, voter);
+    const name = node?.name ?? (voter.name || voter.memberId.toString(16));
+    if (voter.name === "") return { name, kind: "unstarted", text: `${memberText(voter)} has never started` };
+    const { reason, isOfUser } = failureAt(
+      node === undefined ? survey.others.get(voter.memberId) : survey.nodes[start.indexOf(node)],
+    );
+    if (node !== undefined && !isOfUser) return { name, kind: "down", text: `${name} does not serve (${reason})` };
+    const text = `the drill cannot tell from its machine whether ${node?.name ?? memberText(voter)} serves (${reason})`;
+    if (node !== undefined) return { name, kind: "unseen", text };
+    if (working.includes(voter.memberId))
+      return { name, kind: "excused", text: `${text}, but the other members show that it takes part` };
+    if (hasSpare)
+      return { name, kind: "excused", text: `${text}, but the cluster tolerates as many failures without it` };
+    const remedy = "read its log; if it runs, let it advertise a client URL that the drill can reach";
+    return { name, kind: "unseen", text: `${text}, and the other members do not show that it takes part; ${remedy}` };
+  });
 }
+
+const tolerated = (all: number, away: number): number => Math.max(0, Math.ceil(all / 2) - 1 - away);
 
 /** A node that is down lowers the tolerance too, but its own violation says more. */
 function absencesOf(start: Start, { members }: Survey, absent: readonly Absent[]): Violation[] {
   const voters = votersOf(members).length;
   const unstarted = absent.filter(({ kind }) => kind === "unstarted");
-  const tolerated = (all: number, away: number): number => Math.max(0, Math.ceil(all / 2) - 1 - away);
   const [before, now] = [tolerated(start.length, 0), tolerated(voters, unstarted.length)];
   const away = ({ name, text, kind }: Absent): Violation => {
     const remedy =
       kind === "down" ? "read its log, or raise command-timeout" : "start it, or run etcdctl member remove";
     return { ...violationBy("node-stays-away", `${text}; ${remedy}`), member: name };
   };
-  if (now >= before) return absent.filter(({ kind }) => kind !== "unseen").map(away);
+  if (now >= before) return absent.filter(({ kind }) => kind === "down" || kind === "unstarted").map(away);
   const causes = [`it has ${counted(voters, "voter")}`, ...unstarted.map(({ text }) => text)].join(", and ");
   return [
     ...absent.filter(({ kind }) => kind === "down").map(away),

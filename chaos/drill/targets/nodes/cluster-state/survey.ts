@@ -34,6 +34,8 @@ export interface Survey {
   readonly nodes: readonly Place[];
   /** The started voters at other addresses. */
   readonly others: ReadonlyMap<MemberId, Place>;
+  /** Those of them that do not serve the drill, but take part in the cluster. */
+  readonly working?: readonly MemberId[];
   /** The members that any serving one lists. If none serves, those of the last known list. */
   readonly members: readonly MemberRecord[];
 }

@@ -11,6 +11,8 @@ export interface Period {
   readonly toMs: number;
 }
 
+export const overlap = (a: Period, b: Period): boolean => a.fromMs <= b.toMs && b.fromMs <= a.toMs;
+
 /** A probe that has failed, or whose answer is overdue. */
 export interface Miss {
   readonly askedMs: number;

@@ -102,6 +102,10 @@ export async function openProcedure(
           ...(end ? [`the command ${endText(end)} after ${secondsText(end.ms)}; its output is in ${logFile}`] : []),
           ...comparison.notes,
           ...(file.keepsQuorum ? [] : losses.map((text) => `${text}; with keep-quorum: true, that fails the run`)),
+          ...found.unproven.map(
+            ({ fromMs, toMs }) =>
+              `half of the voters or more failed their probes for ${secondsText(toMs - fromMs)}, but the drill has no proof that the quorum was lost`,
+          ),
           ...(file.failoverLimitMs === undefined ? [noLimitText(file.path)] : []),
         ],
         ...(end && { procedure: { command: lineOf(words), exitCode: end.exitCode, signal: end.signal } }),
@@ -121,7 +125,7 @@ export async function openProcedure(
         ...(cycle.away.length > 0 ? checks.map(withoutMissedLimits) : checks),
         check,
       ];
-      return { cluster, untested: [], revise };
+      return { cluster, untested: comparison.untested, revise };
     },
   };
 }
@@ -136,7 +140,7 @@ async function endOf(tests: ClusterTests, { overdue, isComplete }: ProcedureCycl
 function comparisonOfStore({ commandSeconds }: NodesFile, { away }: ProcedureCycle): Comparison {
   const text = `does not serve ${commandSeconds} s after the end of the command; read its log, or raise command-timeout`;
   const absences = away.map(({ name }) => ({ ...violationBy("node-stays-away", `${name} ${text}`), member: name }));
-  return { damages: [], absences, doubts: [], notes: [] };
+  return { damages: [], absences, doubts: [], untested: [], notes: [] };
 }
 
 interface Findings extends Comparison {

@@ -5,7 +5,7 @@
 import type { Attempt } from "../../../../../scenarios/impact/attempts.ts";
 import type { ObservedOutage } from "../../../../../scenarios/impact/impacts.ts";
 import type { NodeTracks } from "../observe/node-observer.ts";
-import { lengthMsOf, type Outage, type Period } from "../observe/track.ts";
+import { lengthMsOf, type Outage, overlap, type Period } from "../observe/track.ts";
 
 /** After an election, the nodes begin to serve at slightly different times. */
 const aloneMsMin = 1_000;
@@ -41,5 +41,3 @@ export function outagesOf(
 }
 
 const periodOf = ({ fromMs, misses, toMs = fromMs + lengthMsOf(misses) }: Outage): Period => ({ fromMs, toMs });
-
-const overlap = (a: Period, b: Period): boolean => a.fromMs <= b.toMs && b.fromMs <= a.toMs;

@@ -12,12 +12,14 @@ type Address = { readonly host: string; readonly port: number };
 /** A killed member can listen again after 100 ms. */
 const pauseMsMin = 10;
 const refusedPauseMsMax = 250;
+/** A server needs longer than this from opening its port until it counts for the quorum. So one refusal is evidence too. */
+const joinMsMin = 10;
 /** A server may log each empty connection, and one that still starts only queues them. */
 const acceptedPauseMsMax = 1_000;
 
 /** Begins when it is created. It connects only while the node is suspect, and ever more seldom. */
 export class PortLog {
-  /** Each lasts from the first refusal of a series to the attempt of its last one. */
+  /** Each lasts from the first refusal of a series until just after the attempt of its last one. It may be empty. */
   readonly closed: Period[] = [];
   readonly #closing = new AbortController();
   readonly #asking: Promise<void>;
@@ -42,9 +44,9 @@ export class PortLog {
         const isRefused = await refuses(address, signal);
         const atMs = performance.now();
         if (!isRefused) series = undefined;
-        else if (series !== undefined) series.toMs = askedMs;
+        else if (series !== undefined) series.toMs = askedMs + joinMsMin;
         else {
-          series = { fromMs: atMs, toMs: atMs };
+          series = { fromMs: atMs, toMs: askedMs + joinMsMin };
           this.closed.push(series);
         }
         const sinceMs = askedMs - calmMs;

@@ -5,7 +5,7 @@
  */
 import { type Attempt, writeGapsOf } from "../../../../../scenarios/impact/attempts.ts";
 import type { NodeTracks } from "../observe/node-observer.ts";
-import { type Period, secondsText } from "../observe/track.ts";
+import { overlap, type Period, secondsText } from "../observe/track.ts";
 
 /** The voters at one time. The started ones that the file lacks count as running. */
 export interface Voters {
@@ -54,8 +54,15 @@ const reconnectMsMax = 1_000;
 /** A shorter gap in which no write fails may be one slow answer. */
 const slowWriteMsMax = 2_000;
 
-/** `unseen` has the halts that are too long only because the cluster has refused the drill's user. */
-export function quorumLossesOf(observed: ObservedProcedure): { losses: QuorumLoss[]; unseen: Period[] } {
+interface QuorumFindings {
+  readonly losses: readonly QuorumLoss[];
+  /** The halts that are too long only because the cluster has refused the drill's user. */
+  readonly unseen: readonly Period[];
+  /** Half of the voters have failed their probes at the same time, but that may be the delay of the drill's clients. */
+  readonly unproven: readonly Period[];
+}
+
+export function quorumLossesOf(observed: ObservedProcedure): QuorumFindings {
   const { calls, period } = observed;
   const minorities = periodsOf(observed, (node) => [...node.closed, ...silencesOf(node)], lacksMajority);
   const halts = calls.type === "reads" ? haltsOfReads(observed, calls.reads) : haltsOfWrites(calls.writes);
@@ -73,8 +80,15 @@ export function quorumLossesOf(observed: ObservedProcedure): { losses: QuorumLos
       if (seen.length === 0) unseen.push({ fromMs, toMs });
     }
   }
-  return { losses, unseen };
+  const suspects = calls.type === "reads" ? periodsOf(observed, failuresOf, lacksMajority) : [];
+  return { losses, unseen, unproven: joined(suspects).filter((it) => !losses.some((loss) => overlap(it, loss))) };
 }
+
+const failuresOf = ({ runs }: ObservedNode): Period[] =>
+  runs.outages.flatMap(({ misses, toMs }) => {
+    const refusal = misses.find(({ isRefusal }) => isRefusal);
+    return refusal ? { fromMs: refusal.askedMs, toMs: toMs ?? Infinity } : [];
+  });
 
 /** A paused server, a lost host and a server behind a proxy refuse no connection. */
 const silencesOf = ({ runs }: ObservedNode): Period[] =>
