@@ -18,22 +18,22 @@ const programs = new WeakMap<NodeScript, ScriptProgram>();
 /** Runs the work with the real node:fs. */
 type Outside = <Result>(work: () => Result) => Result;
 
+type Targets = Map<string, string | undefined>;
+
 /** The compiled files of one script, and the places in their sources. */
 export class ScriptProgram {
   readonly script: NodeScript;
   readonly #files = new Map<string, CompiledFile>();
-  /** By the asking file, and then by the request. */
-  readonly #targets = new Map<string, Map<string, string | undefined>>();
+  /** By the asking file, and then by the name. */
+  readonly #targets: Record<RequestKind, Map<string, Targets>> = { import: new Map(), require: new Map() };
   readonly #compiler: Compiler;
 
   private constructor(script: NodeScript) {
     this.script = script;
     const emittedOf = (path: string) => script.emitted?.[path];
     this.#compiler = { around: new Surroundings(), transform: transformInChild, emittedOf };
-    for (const [path, module] of Object.entries(script.modules)) {
+    for (const [path, module] of Object.entries(script.modules))
       this.#files.set(path, new CompiledFile(path, module, script.path));
-      this.#targets.set(path, new Map(Object.entries(module.targets ?? {})));
-    }
     if (inspector.url() === undefined) return;
     for (const file of this.#files.values()) file.showToDebugger();
     compileFunction("// The sources of the nodes are loaded. Set breakpoints, and continue.\ndebugger;")();
@@ -47,15 +47,13 @@ export class ScriptProgram {
 
   /** As `resolveFile`. */
   targetOf(specifier: string, from: string, kind: RequestKind, outside: Outside): string | undefined {
-    const [request, targets = new Map<string, string | undefined>()] = [
-      `${kind} ${specifier}`,
-      this.#targets.get(from),
-    ];
-    if (!targets.has(request)) {
-      const target = outside(() => resolveFile(this.#compiler.around, specifier, from, kind));
-      this.#targets.set(from, targets.set(request, target));
+    const targets: Targets = this.#targets[kind].get(from) ?? new Map();
+    if (!targets.has(specifier)) {
+      const known = this.script.modules[from]?.targets?.[`${kind} ${specifier}`];
+      targets.set(specifier, known ?? outside(() => resolveFile(this.#compiler.around, specifier, from, kind)));
+      this.#targets[kind].set(from, targets);
     }
-    return targets.get(request);
+    return targets.get(specifier);
   }
 
   /** @param path a real path @throws as `compileModule` */

@@ -44,6 +44,22 @@ test("a search shrinks a result of a wrong type, and its plan replays", () => {
   expectExit(cwd, [commandFile, "replay", shrunk], 1, /violated result-types.*it returned 7/);
 });
 
+test("a replay names a changed file that a node has loaded by a computed name", () => {
+  const cwd = temporaryFolder({
+    "package.json": "{}",
+    "store.mjs": readFileSync(file, "utf8"),
+    "relay-server.mjs": `await import(["./plugin", "mjs"].join(".")); await import(${JSON.stringify(file.replace("relay.", "relay-server."))});`,
+    "plugin.mjs": "console.log(1);",
+    "short.ts": `import { at, scenario } from "faultline";
+      export default scenario({ name: "short", durationMs: 300, faults: [at(290).powerLoss("n1")] });`,
+  });
+  const run = ["sim", "--from", "./short.ts", "--target", "./store.mjs:mode=unsynced", "--no-shrink", "--drills", "0"];
+  expectExit(cwd, [commandFile, ...run, "--seeds", "1", "--out", "out"], 1, /violated/);
+  const plan = readdirSync(cwd, { recursive: true, encoding: "utf8" }).find((it) => it.endsWith("plan.json")) ?? "";
+  writeFileSync(join(cwd, "plugin.mjs"), "console.log(22);");
+  expectExit(cwd, [commandFile, "replay", plan], 1, /plugin.mjs has changed since/);
+});
+
 test("the correct Raft holds and repeats, in a Node without addons", () => {
   const words = ["--no-addons", commandFile, "sim", "--target", raft, "--search-runs", "12", "--verify"];
   expectExit(temporaryFolder(), words, 0, /^holds +12 runs/m);

@@ -33,6 +33,7 @@ export class CompiledFile {
   /** Stacks name each file from this folder, so that they are equal in all checkouts. */
   readonly #base: string;
   #enclose: ReturnType<typeof compileFunction> | undefined;
+  #literal: ReturnType<typeof compileFunction> | undefined;
   #places: SourceMap | undefined;
 
   constructor(path: string, module: NodeModule, entry: string) {
@@ -50,6 +51,16 @@ export class CompiledFile {
   /** Returns the function that runs the file. `headOf` has its parameters. @throws SyntaxError */
   bodyIn({ global, load, meta, require, module, filename }: Scope): Body {
     return this.#compiled()(global, global, load, meta, require, module, filename, filename && this.folder);
+  }
+
+  /** Returns a fresh value of a file in JSON. V8 copies a literal much faster than it parses. @throws SyntaxError */
+  value(): unknown {
+    if (this.#literal !== undefined) return this.#literal();
+    const { code } = this.module;
+    const value: unknown = JSON.parse(code);
+    // In a literal, the key `__proto__` would set the prototype.
+    if (!/__proto__|\\u00[5-7]/.test(code)) this.#literal = compileFunction(`return (${code});`);
+    return value;
   }
 
   /** A debugger knows a source only when it is compiled. A node that never loads a broken file must not notice it. */

@@ -119,8 +119,8 @@ export class Loader {
 
   /** Runs the file as that module. */
   run(file: CompiledFile, module: CommonModule): void {
-    const { format, code } = file.module;
-    if (format === "json") module.exports = JSON.parse(code);
+    const { format } = file.module;
+    if (format === "json") module.exports = file.value();
     else if (format === "module") module.exports = this.#required(file);
     else {
       const body = file.bodyIn({ global: this.#parts.global, load: (it) => this.#import(it, file) });
