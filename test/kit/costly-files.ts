@@ -78,6 +78,7 @@ export const costlyFiles: readonly string[] = [
   "test/sim/program/watch-recording.test.ts",
   "test/sim/raft/scope.test.ts",
   "test/sim/scenario-file.test.ts",
+  "test/sim/script/needs.real.test.ts",
   "test/sim/search/command.test.ts",
   "test/sim/world.test.ts",
   "test/wire/generated.test.ts",
