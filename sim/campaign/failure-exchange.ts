@@ -24,7 +24,7 @@ import type { RunResult } from "../../scenarios/run.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
-import { withPresentBuilds } from "./guest-targets.ts";
+import { withoutNeed, withPresentBuilds } from "./guest-targets.ts";
 import { adviceOnArchitecture } from "./other-system.ts";
 import type { Pool } from "./pool.ts";
 import { readPlan } from "./read-plan.ts";
@@ -162,13 +162,6 @@ export class FailureExchange {
     const { repeat: _repeat, varied: _varied, ...ofFile } = result;
     return ofFile;
   }
-}
-
-/** A user who asks for native guests accepts the loss of checks, also for the plans of an earlier fallback. */
-function withoutNeed(plan: AnyPlan): AnyPlan {
-  if (!isGuestPlan(plan) || plan.store === undefined) return plan;
-  const { need: _accepted, ...store } = plan.store;
-  return { ...plan, store };
 }
 
 function signatureOf(result: RunResult<unknown>): string | undefined {

@@ -119,6 +119,13 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string, used?: P
   return dated;
 }
 
+/** A user who asks for native guests accepts the loss of checks, also for the plans of an earlier fallback. */
+export function withoutNeed(plan: AnyPlan): AnyPlan {
+  if (!isGuestPlan(plan) || plan.store === undefined) return plan;
+  const { need: _accepted, ...store } = plan.store;
+  return { ...plan, store };
+}
+
 async function withPresentPrograms(plan: AnyPlan, target: string | undefined): Promise<AnyPlan> {
   const advice = adviceOnArchitecture(plan);
   if (advice !== undefined) process.stderr.write(`${advice}\n`);
