@@ -5,7 +5,7 @@
 
 import { Duplex } from "node:stream";
 import { runInThisContext } from "node:vm";
-import { NodeReleaseError, probed, requireMembers } from "./probe.ts";
+import { bindingOf, NodeReleaseError, probed, requireMembers } from "./probe.ts";
 
 export type Dispatcher = NonNullable<RequestInit["dispatcher"]>;
 
@@ -52,6 +52,12 @@ export const fetchInternals = probed(part, () => {
       };
     },
   };
+});
+
+/** Newer releases of undici have saved the real `randomInt` for the boundaries of forms, so no seed reaches these. */
+export const formInternals = probed(part, () => {
+  const source = bindingOf<Record<string, string>>("natives")["internal/deps/undici/undici"];
+  return { isSeeded: !/\.randomInt\b(?!\()/.test(source ?? "") };
 });
 
 /** Whether undici is refilling the random bytes with which all its WebSockets in this thread mask their frames. */

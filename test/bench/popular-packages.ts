@@ -4,12 +4,13 @@
  *     npm run build && node --import tsx test/bench/popular-packages.ts [--folder FOLDER] [--real] [PACKAGE...]
  *
  * --folder keeps the installed packages for the next call (default: a temporary folder)
+ * --program is the faultline.js of another build
  * --real runs each use on Node itself, without Faultline, to show that the use is correct
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { printFigure } from "./cost/figure.ts";
 import { companions, uses } from "./popular-packages/uses.ts";
@@ -24,7 +25,7 @@ const folder = resolve(values.folder ?? mkdtempSync(join(tmpdir(), "faultline-pa
 const compilerOptions = { module: "nodenext", experimentalDecorators: true, emitDecoratorMetadata: true };
 const files = {
   "package.json": JSON.stringify({ type: "module" }),
-  "tsconfig.json": JSON.stringify({ compilerOptions: { ...compilerOptions, target: "es2022" } }),
+  "decorators/tsconfig.json": JSON.stringify({ compilerOptions: { ...compilerOptions, target: "es2022" } }),
   "schema.prisma": `generator client {\n provider = "prisma-client"\n output = "generated"\n}
     datasource db {\n provider = "postgresql"\n}\nmodel User {\n id Int @id\n}`,
   "short.ts": 'import { scenario } from "faultline";\nexport default scenario({ name: "short", durationMs: 50 });',
@@ -32,7 +33,7 @@ const files = {
 
 const serverOf = (use: string): string => `import assert from "node:assert/strict"; import fs from "node:fs";
   import { once } from "node:events"; import { promisify } from "node:util";
-  import { host, listen, reachesServer, serve, serveOk, serveRegisters, until } from "./peers.mjs";
+  import { host, listen, reachesServer, serve, serveOk, serveRegisters, until } from "../peers.mjs";
   process.chdir(process.argv[2]);
   ${use}
   if (process.argv[3]) serveRegisters(process.argv[3]); else process.exit(0);`;
@@ -49,7 +50,7 @@ const storeOf = (
   });`;
 
 function install(): void {
-  mkdirSync(folder, { recursive: true });
+  mkdirSync(join(folder, "decorators"), { recursive: true });
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   cpSync(join(import.meta.dirname, "popular-packages/peers.mjs"), join(folder, "peers.mjs"));
   // Prisma would otherwise download a program that its generator does not need, and ask for updates.
@@ -65,12 +66,25 @@ const ways = { inProcess: "in the process", native: "as native guests", real: "o
 
 /** Returns one of the ways, or else the message of the failure. */
 function outcomeOf(name: string, use: string): string {
-  const base = join(folder, name.replace(/\W+/g, "-"));
+  const base = join(folder, name.startsWith("@nestjs/") ? "decorators" : name.replace(/\W+/g, "-"), "server");
+  mkdirSync(dirname(base), { recursive: true });
   writeFileSync(`${base}.ts`, serverOf(use));
-  writeFileSync(`${base}-store.ts`, storeOf(`${base}.ts`));
+  writeFileSync(`${base}-store.mjs`, storeOf(`${base}.ts`));
   const words = values.real
     ? realWordsOf(base)
-    : [faultline, "sim", "--target", `${base}-store.ts`, "--from", "short.ts", "--jobs", "1", "--verify"];
+    : [
+        faultline,
+        "sim",
+        "--target",
+        `${base}-store.mjs`,
+        "--from",
+        "short.ts",
+        "--jobs",
+        "1",
+        "--no-shrink",
+        "--drills",
+        "0",
+      ];
   const { status, stdout, stderr } = spawnSync(process.execPath, words, {
     cwd: folder,
     encoding: "utf8",
@@ -79,7 +93,7 @@ function outcomeOf(name: string, use: string): string {
   const text = stdout + stderr;
   if (status === 0 && values.real) return ways.real;
   if (status !== 0 || !/^holds /m.test(text)) return text.trim();
-  return /native guests/.test(text) ? ways.native : ways.inProcess;
+  return /^tested .*\(native,/m.test(text) ? ways.native : ways.inProcess;
 }
 
 function realWordsOf(base: string): string[] {

@@ -5,6 +5,7 @@
 import { replace } from "../../sandbox/replace.ts";
 import { wallClockOf } from "../../sandbox/wall-clock.ts";
 import { nsPerMs } from "../machine/timeline.ts";
+import { utilizationOf } from "./diagnostics.ts";
 import { ended, type ScriptProcess } from "./loop/process.ts";
 import { picked, refusing } from "./refusals.ts";
 
@@ -35,6 +36,7 @@ export function clocksOf(owner: ScriptProcess) {
     ...marksOf(sinceStartMs),
     now: sinceStartMs,
     timeOrigin: clock.wallUs / 1_000,
+    eventLoopUtilization: utilizationOf(owner, sinceStartMs),
     markResourceTiming: () => undefined,
   };
   return {

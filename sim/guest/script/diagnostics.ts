@@ -7,7 +7,7 @@ import type { Channel } from "node:diagnostics_channel";
 import { createHistogram } from "node:perf_hooks";
 import v8 from "node:v8";
 import { activeChannels } from "../../node-internals/channels.ts";
-import type { ScriptProcess } from "./loop/process.ts";
+import { callbackNs, type ScriptProcess } from "./loop/process.ts";
 import type { Timers } from "./loop/timers.ts";
 
 type Subscriber = (message: unknown, name: string | symbol) => void;
@@ -78,10 +78,28 @@ export function monitorsOf(owner: ScriptProcess, timers: Timers): object {
   };
 }
 
+/** In milliseconds. */
+export interface Utilization {
+  readonly idle: number;
+  readonly active: number;
+}
+
+/** As `performance.eventLoopUtilization`. Each callback counts for its simulated duration. */
+export function utilizationOf(owner: ScriptProcess, sinceStartMs: () => number) {
+  return (newer?: Utilization, older?: Utilization): object => {
+    const activeMs = (owner.callbacks * callbackNs) / 1e6;
+    const now = { active: activeMs, idle: Math.max(0, sinceStartMs() - activeMs) };
+    const [to, from] = newer && older ? [newer, older] : [now, newer ?? { idle: 0, active: 0 }];
+    const [idle, active] = [to.idle - from.idle, to.active - from.active];
+    return { idle, active, utilization: active / (idle + active) };
+  };
+}
+
 const zerosOf = (real: object): object => Object.fromEntries(Object.keys(real).map((name) => [name, 0]));
 
-/** They agree with `process.memoryUsage`. */
-export const heapFigures = {
+/** Parts of node:v8. The figures agree with `process.memoryUsage`. */
+export const heapParts = {
+  startupSnapshot: { isBuildingSnapshot: () => false },
   getHeapStatistics: (): object => ({
     ...zerosOf(v8.getHeapStatistics()),
     total_heap_size: memory.heapTotal,

@@ -10,7 +10,7 @@ import process from "node:process";
 import { promisify } from "node:util";
 import { ipText } from "../machine/net/addresses.ts";
 import { childProcessesOf } from "./child-processes.ts";
-import { heapFigures } from "./diagnostics.ts";
+import { heapParts } from "./diagnostics.ts";
 import { copyFunctions, cp } from "./files/copies.ts";
 import { directoryFunctions, opendir } from "./files/directories.ts";
 import { userId } from "./files/functions.ts";
@@ -88,6 +88,7 @@ export class Modules {
     const owner = this.#owner;
     const { timers, channels, monitors } = this.#parts;
     const { functions, promises } = timers;
+    const shared = new Map<unknown, unknown>();
     const makers: Record<string, () => object> = {
       async_hooks: () => ({ AsyncResource, AsyncLocalStorage: storageClassOf(owner) }),
       child_process: () => childProcessesOf(owner),
@@ -110,15 +111,18 @@ export class Modules {
         },
       }),
       module: () => ({ builtinModules, isBuiltin, createRequire: this.#parts.requireAt }),
+      inspector: () => ({ url: () => undefined }),
       os: () => systemOf(owner),
-      perf_hooks: () => ({ performance, ...monitors }),
+      perf_hooks: () => ({ performance, ...picked(performance, "eventLoopUtilization"), ...monitors }),
       timers: () => ({ ...functions, promises }),
       "timers/promises": () => promises,
       tty: () => ({ isatty: () => false }),
-      v8: () => heapFigures,
+      v8: () => heapParts,
       worker_threads: () => ({
         ...channels,
         receiveMessageOnPort,
+        getEnvironmentData: (key: unknown) => shared.get(key),
+        setEnvironmentData: (key: unknown, value: unknown) => void shared.set(key, value),
         isMainThread: true,
         threadId: 0,
         parentPort: null,

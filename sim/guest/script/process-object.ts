@@ -5,10 +5,11 @@
 
 import { Console } from "node:console";
 import { EventEmitter } from "node:events";
+import fs from "node:fs";
 import { constants } from "node:os";
 import real from "node:process";
 import { Readable, Writable } from "node:stream";
-import { inspect } from "node:util";
+import { inspect, parseEnv } from "node:util";
 import { sdkVariablesOf } from "../../../scenarios/drive/sdk-output.ts";
 import { sdkDirectory } from "../native/files/file-system.ts";
 import { missingBinding, missingLibrary } from "./absences.ts";
@@ -223,6 +224,14 @@ function factsOf(owner: ScriptProcess, { words, variables, clocks, files }: Proc
     report: refusing(owner, "process.report", real.report, {
       getReport: () => ({ header: { glibcVersionRuntime: "2.36" }, sharedObjects: [] }),
     }),
+    getActiveResourcesInfo: () => [],
+    _getActiveHandles: () => [],
+    _getActiveRequests: () => [],
+    getgroups: () => [userId],
+    hasUncaughtExceptionCaptureCallback: () => false,
+    loadEnvFile(path: string | URL = ".env"): void {
+      Object.assign(environment, { ...parseEnv(fs.readFileSync(path, "utf8")), ...environment });
+    },
     constrainedMemory: () => 0,
     availableMemory: () => 2 ** 31,
     setSourceMapsEnabled: () => undefined,

@@ -36,7 +36,9 @@ export async function until(isDone) {
 export function serveRegisters(port) {
   const values = new Map();
   net.createServer({ allowHalfOpen: true }, (peer) => {
-    peer.on("error", () => {}).once("data", (request) => {
+    let request = "";
+    peer.setEncoding("utf8").on("error", () => {}).on("data", (part) => { request += part; }).on("end", () => {
+      if (!request.endsWith("]")) return void peer.destroy();
       const [key, value] = JSON.parse(request);
       if (value !== undefined) values.set(key, value);
       peer.end(JSON.stringify(values.get(key) ?? null));

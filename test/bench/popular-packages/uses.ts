@@ -15,7 +15,7 @@ export const uses: Readonly<Record<string, string>> = {
   // Servers
   "express@5.3.0": `import express from "express"; const url = await serve(express()${sendOk}); ${answersOk}`,
   "fastify@5.12.8": `import Fastify from "fastify";
-    const url = await Fastify({ logger: true }).get("/", async () => "ok").listen({ host }); ${answersOk}`,
+    const url = await Fastify({ logger: true }).get("/", async () => "ok").listen({ host, port: 0 }); ${answersOk}`,
   "koa@3.3.0": `import Koa from "koa";
     const url = await serve(new Koa().use((context) => { context.body = "ok"; }).callback()); ${answersOk}`,
   "hono@4.13.23": `import { Hono } from "hono"; import { getRequestListener } from "@hono/node-server";
@@ -86,7 +86,7 @@ export const uses: Readonly<Record<string, string>> = {
     await reachesServer((port) => createClient({ socket: { host, port, reconnectStrategy: false } }).on("error", () => {}).connect());`,
   "better-sqlite3@13.2.0": `import Database from "better-sqlite3";
     assert.equal(new Database("a.db").exec("create table a (b); insert into a values ('ok')").prepare("select b from a").get().b, "ok");`,
-  "@prisma/client@7.10.1": `import { PrismaPg } from "@prisma/adapter-pg"; import { PrismaClient } from "./generated/client.ts";
+  "@prisma/client@7.10.1": `import { PrismaPg } from "@prisma/adapter-pg"; import { PrismaClient } from "../generated/client.ts";
     await reachesServer((port) => new PrismaClient({ adapter: new PrismaPg({ host, port, user: "a" }) }).user.findMany());`,
   "typeorm@1.1.4": `import { DataSource, EntitySchema } from "typeorm";
     const entities = [new EntitySchema({ name: "User", columns: { id: { type: Number, primary: true } } })];

@@ -44,7 +44,7 @@ export const ended = Object.freeze({ name: "Error", message: "the process has en
 
 /** With fewer, a stack may lack the program's frames. */
 const usualFrames = 10;
-const callbackNs = 20_000;
+export const callbackNs = 20_000;
 /** About the time that Node needs to start. */
 const startNs = 30_000_000;
 /** Output that is at most this old can be the reason of an exit. */

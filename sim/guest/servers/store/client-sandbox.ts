@@ -158,7 +158,9 @@ export class ClientSandbox {
   #outsidePromises(work: () => void): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#inNextTurn(() => {
-        this.#hasRealImmediate = false;
+        // A node must not be left while Node's own code has an immediate for it, as in the stream of a blob.
+        this.#hasRealImmediate &&= this.scripts.running !== undefined;
+        this.#isActive ||= this.#hasRealImmediate;
         try {
           resolve(work());
         } catch (error) {
@@ -168,6 +170,8 @@ export class ClientSandbox {
           throw error;
         }
       });
+      // The earlier immediates run before that one.
+      this.#hasRealImmediate = false;
     });
   }
 
