@@ -87,21 +87,22 @@ test.each<readonly [string, End]>([
   });
 });
 
-test("an unreachable voter is only untested if it takes part, or if the cluster does not need it", () => {
+test("an unreachable voter is only untested if it takes part, even if the cluster could do without it", () => {
   const others = new Map([[m4.memberId, failing("n4")]]);
   const fourth = endWith([...three, m4], { others });
   expect(compareWithStart(start, fourth).doubts).toEqual([expect.stringContaining("advertise a client URL")]);
   const six = [...three, m4, memberOf(5), memberOf(6)];
   const reached = six.slice(4).map((it) => [it.memberId, servingOf(it, six)] as const);
   const spare = endWith(six, { others: new Map([...others, ...reached]) });
-  for (const end of [{ ...fourth, working: [m4.memberId] }, spare]) {
-    expect(compareWithStart(start, end)).toMatchObject({
-      absences: [],
-      doubts: [],
-      untested: [{ name: "of the voter n4" }],
-    });
-    expect(awaitedIn(start, end)).toEqual([]);
-  }
+  expect(compareWithStart(start, spare).doubts).toEqual([expect.stringContaining("the voter n4")]);
+  expect(awaitedIn(start, spare)).toEqual(["n4"]);
+  const end = { ...fourth, working: [m4.memberId] };
+  expect(compareWithStart(start, end)).toMatchObject({
+    absences: [],
+    doubts: [],
+    untested: [{ name: "of the voter n4" }],
+  });
+  expect(awaitedIn(start, end)).toEqual([]);
 });
 
 test("a voter takes part if it leads, or sends to the leader alone", () => {

@@ -27,7 +27,7 @@ export interface Comparison {
   readonly absences: readonly Violation[];
   /** What the drill could not test. */
   readonly doubts: readonly string[];
-  /** The voters that the drill cannot call, and need not. */
+  /** The voters that the drill cannot call, but that take part. */
   readonly untested: readonly Untested[];
   /** The changes that fail no run. */
   readonly notes: readonly string[];
@@ -37,7 +37,7 @@ export interface Comparison {
 interface Absent {
   readonly name: string;
   readonly text: string;
-  /** "unseen": it may serve others. "excused": it is unseen, but it works, or the cluster does not need it. */
+  /** "unseen": it may serve others. "excused": it is unseen, but the others show that it works. */
   readonly kind: "down" | "unstarted" | "unseen" | "excused";
 }
 
@@ -123,10 +123,8 @@ function absentIn(start: Start, survey: Survey): Absent[] {
   const serving = new Set(servingIn(survey).map(({ answer }) => answer.memberId));
   const failureAt = (place: Place | undefined): Failure =>
     place !== undefined && isFailure(place.answer) ? place.answer : { reason: "it gives no answer", isOfUser: false };
-  const [voters, { working = [] }] = [votersOf(survey.members), survey];
-  const absent = voters.filter(({ memberId }) => !serving.has(memberId));
-  const unproven = absent.filter(({ memberId }) => !working.includes(memberId));
-  const hasSpare = serving.size > 0 && tolerated(voters.length, unproven.length) >= tolerated(start.length, 0);
+  const { working = [] } = survey;
+  const absent = votersOf(survey.members).filter(({ memberId }) => !serving.has(memberId));
   return absent.map((voter): Absent => {
     const node = nodeOf(start, voter);
     const name = node?.name ?? (voter.name || voter.memberId.toString(16));
@@ -139,8 +137,6 @@ function absentIn(start: Start, survey: Survey): Absent[] {
     if (node !== undefined) return { name, kind: "unseen", text };
     if (working.includes(voter.memberId))
       return { name, kind: "excused", text: `${text}, but the other members show that it takes part` };
-    if (hasSpare)
-      return { name, kind: "excused", text: `${text}, but the cluster tolerates as many failures without it` };
     const remedy = "read its log; if it runs, let it advertise a client URL that the drill can reach";
     return { name, kind: "unseen", text: `${text}, and the other members do not show that it takes part; ${remedy}` };
   });
