@@ -5,7 +5,7 @@
 
 import { Duplex } from "node:stream";
 import { runInThisContext } from "node:vm";
-import { bindingOf, NodeReleaseError, probed, requireMembers } from "./probe.ts";
+import { NodeReleaseError, probed, requireMembers } from "./probe.ts";
 
 export type Dispatcher = NonNullable<RequestInit["dispatcher"]>;
 
@@ -53,24 +53,6 @@ export const fetchInternals = probed(part, () => {
     },
   };
 });
-
-/** Newer releases of undici have saved the real `randomInt` for the boundaries of forms, so no seed reaches these. */
-export const formInternals = probed(part, () => {
-  const source = bindingOf<Record<string, string>>("natives")["internal/deps/undici/undici"];
-  return { isSeeded: !/\.randomInt\b(?!\()/.test(source ?? "") };
-});
-
-/** Whether undici is refilling the random bytes with which all its WebSockets in this thread mask their frames. */
-export function isRefillingMasks(): boolean {
-  const { stackTraceLimit, prepareStackTrace } = Error;
-  const isRefill = (frame: NodeJS.CallSite): boolean =>
-    frame.getFunctionName() === "generateMask" && frame.getFileName()?.startsWith("node:") === true;
-  const decide = (_: Error, frames: readonly NodeJS.CallSite[]): boolean => frames.some(isRefill);
-  Object.assign(Error, { stackTraceLimit: 20, prepareStackTrace: decide });
-  const answer: unknown = new Error("the caller").stack;
-  Object.assign(Error, { stackTraceLimit, prepareStackTrace });
-  return answer === true;
-}
 
 let parser: Promise<unknown> | undefined;
 

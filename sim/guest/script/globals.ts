@@ -10,7 +10,7 @@ import { machine } from "node:os";
 import process from "node:process";
 import { importName, type NodeScript } from "../../../scenarios/store/node-script.ts";
 import { activeChannels } from "../../node-internals/channels.ts";
-import { fetchInternals, formInternals, isPoolKey } from "../../node-internals/fetch.ts";
+import { fetchInternals, isPoolKey } from "../../node-internals/fetch.ts";
 import { fileAccesses, nativeWatches } from "../../node-internals/files.ts";
 import { httpInternals } from "../../node-internals/http.ts";
 import { http2Internals } from "../../node-internals/http2.ts";
@@ -29,9 +29,8 @@ import { sharedUnknowns } from "./known-members.ts";
 import { Loader } from "./loader/loader.ts";
 import type { Lifecycle, ScriptProcess } from "./loop/process.ts";
 import { requireCallback, Timers } from "./loop/timers.ts";
-import { channelsOf } from "./messages.ts";
+import { channelsOf, cloneWithPorts } from "./messages.ts";
 import { Modules } from "./modules.ts";
-import { withSeededForm } from "./net/forms.ts";
 import { fetchPoolOf, newGlobalAgent } from "./net/http.ts";
 import { http2MethodsOf } from "./net/http2.ts";
 import { lookupOf } from "./net/names.ts";
@@ -65,7 +64,7 @@ const realNavigator: object | undefined = Reflect.get(globalThis, "navigator");
 /** Probes the private parts of Node that each process needs. Nothing may be replaced yet. @throws NodeReleaseError */
 export function probeForProcesses(): void {
   for (const probe of [fetchInternals, fileAccesses, nativeWatches, tcpInternals, httpInternals]) probe();
-  for (const probe of [http2Internals, formInternals, activeChannels, sharedUnknowns]) probe();
+  for (const probe of [http2Internals, activeChannels, sharedUnknowns]) probe();
 }
 
 /** Fills the view of a new process. No process may be running. */
@@ -110,6 +109,7 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
   define(globalThis, {
     ...timers.functions,
     ...channels,
+    structuredClone: cloneWithPorts,
     ...webSocketOf(owner, timers),
     ...picked(monitors, "PerformanceObserver"),
     Date: ScriptDate,
@@ -122,7 +122,7 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
     fetch(...given: Parameters<typeof fetch>): Promise<Response> {
       if (/^https:/i.test(Object(given[0]).url ?? given[0])) owner.refuse("uses TLS");
       for (const key of pools.keys) usePool(key);
-      return given[1] === undefined ? sharedFetch(...given) : sharedFetch(given[0], withSeededForm(given[1]));
+      return sharedFetch(...given);
     },
   });
   define(Math, { random: guarded(() => (random.nextUint32() * 2 ** 21 + (random.nextUint32() >>> 11)) / 2 ** 53) });

@@ -10,7 +10,7 @@ type Listener = Parameters<EventTarget["addEventListener"]>[1];
 type Options = Parameters<EventTarget["addEventListener"]>[2];
 type Handler = ((event: Event) => void) | null;
 type Callback = (value: unknown) => void;
-type Transfers = Iterable<object> | { readonly transfer?: Iterable<object> };
+type Transfers = Iterable<object> | { readonly transfer?: Iterable<object> } | null;
 
 interface Message {
   readonly data: unknown;
@@ -19,6 +19,9 @@ interface Message {
 
 /** Follows the last message of a closed port. */
 const closing: Message = { data: undefined, ports: [] };
+const realClone = structuredClone;
+/** While a value is copied: the ports that may be in it. */
+let transferred: readonly object[] | undefined;
 const cloneError = (text: string): Error => new DOMException(text, "DataCloneError");
 
 /** The queue of one port or of one `BroadcastChannel`. */
@@ -78,9 +81,23 @@ const inboxes = new WeakMap<object, Inbox>();
 
 /** What both kinds of receiver have. */
 class Receiver extends EventTarget {
-  onmessageerror: Handler = null;
   #handler: Handler = null;
   readonly #callHandler = (event: Event): void => this.#handler?.call(this, event);
+
+  constructor() {
+    super();
+    let handler: Handler = null;
+    // `structuredClone` reads this property, and so shows each receiver in a value.
+    const get = (): Handler => {
+      if (transferred?.includes(this) === false)
+        throw cloneError("Object that needs transfer was found in message but not listed in transferList");
+      return transferred === undefined ? handler : null;
+    };
+    const set = (given: Handler): void => {
+      handler = given;
+    };
+    Object.defineProperty(this, "onmessageerror", { get, set, enumerable: true, configurable: true });
+  }
 
   get onmessage(): Handler {
     return this.#handler;
@@ -107,10 +124,10 @@ class Receiver extends EventTarget {
 class MessagePort extends Receiver {
   readonly #listeners = new Map<string, Map<Callback, (event: Event) => void>>();
 
-  postMessage(value: unknown, transfers: Transfers = []): void {
+  postMessage(value: unknown, transfers?: Transfers): void {
     const inbox = inboxes.get(this);
     if (inbox === undefined || !inbox.owner.admits("postMessage")) return;
-    const moved = [...(Symbol.iterator in transfers ? transfers : (transfers.transfer ?? []))];
+    const moved = listOf(transfers);
     if (moved.includes(this)) throw cloneError("Transfer list contains source port");
     const message = copyOf(value, moved);
     if (!inbox.isClosed) inbox.peer?.push(message);
@@ -188,6 +205,10 @@ class MessagePort extends Receiver {
   }
 }
 
+const listOf = (given?: Transfers): object[] => [
+  ...(given && Symbol.iterator in given ? given : (given?.transfer ?? [])),
+];
+
 function portOf(inbox: Inbox): MessagePort {
   const port = new MessagePort();
   inboxes.set(port, inbox);
@@ -199,7 +220,14 @@ function portOf(inbox: Inbox): MessagePort {
 function copyOf(value: unknown, moved: readonly object[]): Message {
   const oldPorts = moved.filter((it) => it instanceof MessagePort);
   const transfer: never[] = Object(moved.filter((it) => !(it instanceof MessagePort)));
-  const [data, ...marks] = structuredClone([value, ...oldPorts], { transfer });
+  let copies: unknown[];
+  try {
+    transferred = oldPorts;
+    copies = realClone([value, ...oldPorts], { transfer });
+  } finally {
+    transferred = undefined;
+  }
+  const [data, ...marks] = copies;
   const ports = oldPorts.map((old) => {
     const inbox = inboxes.get(old);
     if (inbox === undefined) throw cloneError("MessagePort in transfer list is already detached");
@@ -265,6 +293,14 @@ export function channelsOf(owner: ScriptProcess): object {
   }
 
   return { MessageChannel, MessagePort, BroadcastChannel };
+}
+
+/** The global `structuredClone`. Node's own function does not know these ports. */
+export function cloneWithPorts(...given: Parameters<typeof structuredClone>): unknown {
+  const moved = given[1]?.transfer;
+  return Array.isArray(moved) && moved.some((it) => inboxes.has(it))
+    ? copyOf(given[0], moved).data
+    : realClone(...given);
 }
 
 /** As that of node:worker_threads. */

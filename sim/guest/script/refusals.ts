@@ -5,9 +5,9 @@
 
 import { AsyncResource } from "node:async_hooks";
 import { clearTimeout } from "node:timers";
-import { isRefillingMasks } from "../../node-internals/fetch.ts";
 import { isKnownFileRequest } from "../../node-internals/files.ts";
 import { checksConnections } from "../../node-internals/http.ts";
+import { isDrawingForUndici } from "../../node-internals/undici-random.ts";
 import type { ScriptProcess } from "./loop/process.ts";
 import { isReplacedHandle } from "./net/udp.ts";
 
@@ -87,7 +87,7 @@ export function checkResource(owner: ScriptProcess, type: string, resource: obje
   if (simulatedResources.has(type) || resource instanceof AsyncResource) return;
   if (type === "FSREQCALLBACK" && isKnownFileRequest(type, resource)) return;
   if (type === "FSEVENTWRAP") return void owner.cleanups.add(() => forget(resource));
-  if (type === "RANDOMBYTESREQUEST" && isRefillingMasks()) return;
+  if (type === "RANDOMBYTESREQUEST" && isDrawingForUndici()) return;
   if (type === "UDPWRAP" && isReplacedHandle()) return;
   if (type === "Timeout") {
     // The timer is not in Node's lists yet.

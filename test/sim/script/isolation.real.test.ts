@@ -206,6 +206,10 @@ const cases: Record<string, Case> = {
     'require("crypto").generateKeyPairSync("dsa", { modulusLength: 1024 })',
     "generates a key .*",
   ),
+  "a key that is exported with a passphrase": refused(
+    'require("crypto").generateKeyPairSync("ed25519").privateKey.export({ type: "pkcs8", format: "pem", cipher: "aes-128-cbc", passphrase: "a" })',
+    "signs or encrypts with real random numbers",
+  ),
   "a write to the project": missing('fs.writeFileSync(import.meta.dirname + "/escaped", "")', "EACCES"),
   "a promised write to it": missing('await fs.promises.mkdir(import.meta.dirname + "/escaped")', "EACCES"),
   "a write to it with a callback": {

@@ -74,8 +74,7 @@ function newRsaKey(bits: number, e: bigint): KeyObject {
 /** In all other cases, Node's own function throws its error for a wrong argument, or ends the run with its job. */
 function newPair(type: string, options: PairOptions = {}): object {
   const { publicKeyEncoding, privateKeyEncoding } = options;
-  // A cipher would take a real random salt.
-  const privateKey = privateKeyEncoding?.cipher ? undefined : newPrivateKey(type, options);
+  const privateKey = newPrivateKey(type, options);
   if (privateKey === undefined) return Reflect.apply(generateKeyPairSync, crypto, [type, options]);
   const encoded = (key: KeyObject, encoding?: Encoding) => (encoding ? key.export(encoding) : key);
   return {

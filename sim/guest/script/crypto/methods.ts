@@ -5,7 +5,7 @@
 
 import crypto, { type BinaryLike, type Hash, KeyObject, type webcrypto } from "node:crypto";
 import { types } from "node:util";
-import { isRefillingMasks } from "../../../node-internals/fetch.ts";
+import { isDrawingForUndici } from "../../../node-internals/undici-random.ts";
 import { phases, type ScriptProcess } from "../loop/process.ts";
 import { curveNamed, seedKey, signatureOf } from "./curves.ts";
 import { keyFunctionsOf } from "./keys.ts";
@@ -15,6 +15,7 @@ type Replaced = readonly [host: object, methods: object];
 
 const { sign, createSign, subtle } = crypto;
 const { sign: signStream, update } = crypto.Sign.prototype;
+const privateKeys: object = Object.getPrototypeOf(crypto.generateKeyPairSync("ed25519").privateKey);
 const signInWeb = subtle.sign;
 const steadyAlgorithm = /^(?:AES-|ChaCha|HMAC|Ed25519|Ed448|RSASSA-PKCS1)/i;
 const maskBytesMin = 8_192;
@@ -37,7 +38,7 @@ export function cryptoMethodsOf(owner: ScriptProcess): readonly Replaced[] {
   const fill = crypto.randomFillSync;
   // A refill depends on the earlier runs of the thread, so it must not take seeded bytes. The masks are not sent.
   const randomFillSync = (...given: Parameters<typeof fill>): unknown =>
-    Number(given[2]) >= maskBytesMin && isRefillingMasks() ? given[0] : fill(...given);
+    Number(given[2]) >= maskBytesMin && isDrawingForUndici() ? given[0] : fill(...given);
   return [
     [crypto, { randomFillSync }],
     ...signersOf(owner),
@@ -46,6 +47,8 @@ export function cryptoMethodsOf(owner: ScriptProcess): readonly Replaced[] {
       encrypt: (it) => requireSteady(owner, it[0]),
       wrapKey: (it) => requireSteady(owner, it[3]),
     }),
+    // A cipher would take a real random salt.
+    preceded(privateKeys, { export: ([options]) => Object(options).cipher && refuse(owner) }),
     [crypto, ofModule],
     [subtle, ofSubtle],
     [crypto.ECDH.prototype, { generateKeys }],
@@ -72,9 +75,14 @@ function signersOf(owner: ScriptProcess): readonly Replaced[] {
     sign(algorithm: string | null, data: Uint8Array, key: KeyObject, done?: Method): unknown {
       const signDigest = signerOf(key);
       if (signDigest === undefined) requireRepeatable(algorithm, key);
-      const seeded = (real: unknown): unknown => signDigest?.(digestOf(algorithm ?? "sha256", data)) ?? real;
-      if (typeof done !== "function") return seeded(Reflect.apply(sign, crypto, [algorithm, data, key, done]));
-      return sign(algorithm, data, key, (error, real) => (error ? done(error) : done(error, seeded(real))));
+      const answer =
+        typeof done === "function"
+          ? (error: unknown, real: unknown) => (error ? done(error) : done(error, seeded ?? real))
+          : done;
+      const result: unknown = Reflect.apply(sign, crypto, [algorithm, data, key, answer]);
+      // The caller may change its data before the answer.
+      const seeded = signDigest?.(digestOf(algorithm ?? "sha256", data));
+      return result && (seeded ?? result);
     },
     createSign(...given: Parameters<typeof createSign>): crypto.Sign {
       const stream = createSign(...given);

@@ -17,6 +17,7 @@ import { runTicks } from "../../../node-internals/event-loop.ts";
 import { fetchInternals, untilParserIsCompiled } from "../../../node-internals/fetch.ts";
 import { nativeFiles } from "../../../node-internals/files.ts";
 import { clientSocketInternals } from "../../../node-internals/sockets.ts";
+import { randomIntCache, seededBoundaries } from "../../../node-internals/undici-random.ts";
 import { detectEscapes } from "../../../sandbox/escapes.ts";
 import { isQueuedFileRequest, queueFileRequests } from "../../../sandbox/file-requests.ts";
 import { Http2Turns } from "../../../sandbox/http2-turns.ts";
@@ -59,7 +60,7 @@ export class ClientSandbox {
 
   /** @throws NodeReleaseError */
   constructor(plan: Pick<Plan, "seed" | "store" | "machine">, observer: SandboxObserver) {
-    for (const probe of [fetchInternals, nativeFiles, clientSocketInternals]) probe();
+    for (const probe of [fetchInternals, randomIntCache, nativeFiles, clientSocketInternals]) probe();
     if (plan.store?.inProcess) probeForProcesses();
     // This module keeps the timers that it finds when it is loaded.
     process.getBuiltinModule("node:http2");
@@ -80,6 +81,7 @@ export class ClientSandbox {
         realImmediate(() => undefined);
       }),
       machine === 1 ? replace(globalThis, { fetch: releasedFetch(observer.onUnsupported) }) : useNodeFetch(machine),
+      replace(randomIntCache(), seededBoundaries),
       replace(console, { ...consoleOf(observer.onLine) }),
       replace(childProcess, {
         execSync: this.#beforeRun(execSync),

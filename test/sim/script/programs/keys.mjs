@@ -17,7 +17,10 @@ for (const [type, options] of [["ed25519"], ["ed448"], ["rsa", { modulusLength: 
   const plain = { key: privateKey, dsaEncoding: "ieee-p1363" };
   const signature = keep(crypto.createSign("RSA-SHA256").update("da").update("7461", "hex").sign(plain, "hex"));
   console.log(signature.length, crypto.verify("sha256", data, plain, Buffer.from(signature, "hex")));
-  console.log(crypto.verify(null, data, publicKey, keep(await promisify(crypto.sign)(null, data, privateKey))));
+  const reused = Buffer.from(data);
+  const later = promisify(crypto.sign)(null, reused, privateKey);
+  reused.fill(0);
+  console.log(crypto.verify(null, data, publicKey, keep(await later)));
 }
 for (const type of ["x25519", "x448"]) {
   const [a, b] = [crypto.generateKeyPairSync(type), crypto.generateKeyPairSync(type)];
