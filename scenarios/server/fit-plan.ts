@@ -77,7 +77,7 @@ function lostCallsOf(plan: Plan, fitted: Plan): string[] {
   const kept = new Set(callsOf(fitted).map(({ id, atMs }) => `${id} ${atMs}`));
   return [
     ...new Set(callsOf(plan).flatMap(({ id, atMs, operation }) => (kept.has(`${id} ${atMs}`) ? [] : operation.op))),
-  ];
+  ].sort();
 }
 
 function lostParts(plan: Plan, fitted: Plan, { name: server, functions }: Fitting): LeftOut[] {
@@ -90,11 +90,13 @@ function lostParts(plan: Plan, fitted: Plan, { name: server, functions }: Fittin
   const checks = lost("check", (of) => (of === plan ? asked : of.checks), "lacks its calls, or does not promise it");
   if (isGenerated(plan)) return checks;
   const lostCalls = lostCallsOf(plan, fitted);
+  // A store loses other kinds with each seed, and a list has one entry for each text.
+  const callsText = functions
+    ? "the calls for which it has no function"
+    : `calls of these kinds: ${lostCalls.join(", ")}`;
   const hasOwnConfig = fitted.members.some(({ config }, at) => firstDifference(config, plan.members[at]?.config));
   const settings = [
-    ...(lostCalls.length > 0
-      ? [["workload", `gets a load that leaves out or replaces calls of these kinds: ${lostCalls.join(", ")}`]]
-      : []),
+    ...(lostCalls.length > 0 ? [["workload", `gets a load that leaves out or replaces ${callsText}`]] : []),
     ...(hasOwnConfig ? (plan.ownSettings ?? []) : []).map((name) => [name, "takes no settings from a scenario"]),
     // Three is the default of a scenario.
     ...([3, fitted.members.length].includes(plan.members.length)

@@ -43,9 +43,12 @@ describe("the balance of a run", () => {
     await expect(running).rejects.toThrow(`the fault ${dropped} at`);
   });
 
-  test("names the kinds of the calls that a store does not get", () => {
-    const { leftOut } = fitted({ workload: workload({ operations: { put: 1, get: 1, compact: 1 } }) });
-    expect(leftOut?.find(({ name }) => name === "workload")?.reason).toMatch(/calls of these kinds: .*compact/);
+  test("has one text for all calls that a store does not get", () => {
+    const [first, second] = [{ put: 1, get: 1, compact: 1 }, { lease: 1 }].map((operations) =>
+      fitted({ workload: workload({ operations }) }).leftOut?.find(({ name }) => name === "workload"),
+    );
+    expect(first?.reason).toMatch(/replaces the calls for which it has no function/);
+    expect(second).toEqual(first);
   });
 
   test("lists a fault after the fault phase, and parts that the world lacks", async () => {
@@ -93,7 +96,7 @@ describe("a plan that is fitted to a store", () => {
     ["kill", { faults: [at(9).kill("leader")] }, { nodes: 3 }, /in place of "leader"; add isLeader/],
     ["kill", { faults: [at(9).kill("n1"), at(9).kill("n3")] }, {}, /target "n1" in place of "n3"/],
     ["slowFile", { faults: [at(9).slowFile("n1", { byMs: 5, file: "log" })] }, {}, /file "any" in place of "log"/],
-    ["workload", { workload: workload({ operations: { lease: 1 } }) }, {}, /calls of these kinds: .*(?:lease|grant)/i],
+    ["workload", { workload: workload({ operations: { lease: 1 } }) }, {}, /has no function/],
     ["cluster.voters", { cluster: { voters: 5 } }, {}, /its own number of nodes/],
     ["--debug", { cluster: { voters: 1, flags: ["--debug"] } }, {}, /takes no flags/],
     ["snapshotInstalled", { meets: ["snapshotInstalled"] }, {}, /does not show/],
