@@ -211,8 +211,9 @@ export class StoreServer implements Server {
     const hasDelete = history.some(
       (it) => it.type === "call" && it.operation.op === "deleteRange" && violation.calls.includes(it.id),
     );
+    // A deleted key that returns is a typical bug of replicas that merge, so no advice hides it.
     const [name, legalIf] =
-      hasDelete && check !== "progress" && check !== "final-writes"
+      hasDelete && !["progress", "final-writes", "convergence"].includes(check)
         ? ["deletes", "remove promises less than a write"]
         : violation.hasGivenUp
           ? [exitsPart, "the node exits on purpose and expects a supervisor"]
