@@ -19,6 +19,8 @@ export interface NodeScript {
   readonly project: string;
   /** False for CommonJS. */
   readonly isModule: boolean;
+  /** Its tsconfig.json asks for CommonJS, but its files can only run as ES modules. */
+  readonly keepsModules?: boolean;
   /** By their real paths: the module, and each file that it names in plain text. */
   readonly modules: Readonly<Record<string, NodeModule>>;
   /** What the project's own compiler has made of its other files, each with a source map. */

@@ -13,7 +13,7 @@ import { readTextFile } from "../../reports/files/text-file.ts";
 import type { NodeModule, NodeScript } from "../../scenarios/store/node-script.ts";
 import { isNative, packageNameOf } from "../../scenarios/store/package-names.ts";
 import { hashOf } from "../guest/compile/cache.ts";
-import { type Compiler, compileModule } from "../guest/script/loader/compile-module.ts";
+import { type Compiler, compileModule, unlessBroken } from "../guest/script/loader/compile-module.ts";
 import { isHidden, resolveFile } from "../guest/script/loader/resolve.ts";
 import { isOfPackage, Surroundings } from "../guest/script/loader/surroundings.ts";
 import { transformOnThread } from "../guest/script/loader/transform.ts";
@@ -23,15 +23,18 @@ const sourceBytesMax = 16 * 2 ** 20;
 /** @param file as `start` names it @throws UsageError */
 export async function nodeScriptOf(file: string): Promise<NodeScript> {
   const [path, around, build] = [realPathOf(file), new Surroundings(), new ProjectBuild()];
-  const graph = new ModuleGraph({ around, transform: await transformOnThread(), emittedOf: build.emittedOf });
+  const compiler = { around, transform: await transformOnThread(), emittedOf: build.emittedOf };
   try {
-    graph.addAll(path);
+    const built = new ModuleGraph(compiler, path);
+    const keepsModules = built.needsModules;
+    const graph = keepsModules ? new ModuleGraph({ ...compiler, keepsModules }, path) : built;
     const modules = Object.fromEntries(graph.modules);
     const hashed = [...graph.modules.values()].map(({ code, imports }) => [code, imports?.map((it) => it.specifier)]);
     return {
       path,
       project: around.projectOf(path),
       isModule: modules[path]?.format === "module",
+      keepsModules,
       modules,
       emitted: Object.fromEntries(Object.entries(build.emitted).filter(([source]) => !graph.modules.has(source))),
       hash: hashOf(JSON.stringify(hashed)),
@@ -45,14 +48,17 @@ export async function nodeScriptOf(file: string): Promise<NodeScript> {
 
 class ModuleGraph {
   readonly modules = new Map<string, NodeModule>();
+  /** An import that has become a `require` cannot load its file: that one awaits, or its package is only for `import`. */
+  needsModules = false;
   readonly #compiler: Compiler;
 
-  constructor(compiler: Compiler) {
+  constructor(compiler: Compiler, entry: string) {
     this.#compiler = compiler;
+    this.#addAll(entry);
   }
 
   /** Node needs all statements of `import` before it runs any code. Other requests may never happen, or be caught. */
-  addAll(entry: string): void {
+  #addAll(entry: string): void {
     // Each loop also visits the files that it adds.
     const needed = new Set([entry]);
     for (const path of needed) {
@@ -69,6 +75,20 @@ class ModuleGraph {
         this.modules.get(path) ?? (isOfPackage(path) ? unlessBroken(() => this.#add(path)) : this.#add(path));
       for (const target of Object.values(module?.targets ?? {})) if (isSource(target)) possible.add(target);
     }
+    for (const module of [...this.modules.values()].filter(isConverted))
+      for (const [request, target] of Object.entries(module.targets ?? {}))
+        this.needsModules ||= request.startsWith("require") && this.#awaits(target);
+  }
+
+  /** Whether one of the project's own files has an `await` at its top level: that file, or one that it imports. */
+  #awaits(path: string): boolean {
+    const reached = new Set([path]);
+    for (const file of reached) {
+      const { awaits, imports = [], targets } = (isOfPackage(file) ? undefined : this.modules.get(file)) ?? {};
+      if (awaits) return true;
+      for (const { specifier } of imports) reached.add(targets?.[`import ${specifier}`] ?? file);
+    }
+    return false;
   }
 
   #add(path: string): NodeModule {
@@ -81,8 +101,10 @@ class ModuleGraph {
         request.replace(/^\w+ /, ""),
       ] as const;
       if (isBuiltin(specifier) || isHidden(specifier, path, kind)) continue;
-      const target = unlessBroken(() => resolveFile(this.#compiler.around, specifier, path, kind));
+      const find = (as: typeof kind) => unlessBroken(() => resolveFile(this.#compiler.around, specifier, path, as));
+      const target = find(kind);
       if (target !== undefined) targets[request] = target;
+      else this.needsModules ||= isConverted(module) && find("import") !== undefined;
     }
     this.modules.set(path, { ...module, targets });
     return { ...module, targets };
@@ -103,14 +125,6 @@ class ModuleGraph {
   }
 }
 
-const isSource = (target: string): boolean => !isBuiltin(target) && !target.endsWith(".node");
+const isConverted = ({ format, isOfNode }: NodeModule): boolean => format === "commonjs" && !isOfNode;
 
-/** The node gets the same error if it ever makes that request. */
-function unlessBroken<Result>(work: () => Result): Result | undefined {
-  try {
-    return work();
-  } catch (thrown) {
-    if (thrown instanceof SyntaxError || Object(thrown).code !== undefined) return undefined;
-    throw thrown;
-  }
-}
+const isSource = (target: string): boolean => !isBuiltin(target) && !target.endsWith(".node");

@@ -29,7 +29,7 @@ const rules: { readonly [folder: string]: FolderRule } = {
       /^iced-x86$/,
       /^gecko-profiler-demangle\//,
       /^esbuild$/,
-      /^(?:es-module-lexer|get-tsconfig|resolve-pkg-maps)$/,
+      /^(?:(?:es|cjs)-module-lexer|resolve-pkg-maps)$/,
       /^@sinonjs\/fake-timers$/,
       /^@bufbuild\/protobuf\/wire$/,
     ],
@@ -57,7 +57,7 @@ const rules: { readonly [folder: string]: FolderRule } = {
   reports: {
     may: ["scenarios"],
     cliMay: ["core"],
-    packages: [node, /^commander$/, /^esbuild$/, /^get-tsconfig$/, /^uplot$/],
+    packages: [node, /^commander$/, /^esbuild$/, /^(?:es-module-lexer|get-tsconfig)$/, /^uplot$/],
   },
 };
 /** The folders and entry points that implement the command line, or write the files of its runs. */
@@ -87,6 +87,7 @@ function violations(file: SourceFile): string[] {
     if (
       target === "core/text.ts" ||
       (["sim", "chaos"].includes(folder) && /^reports\/(socket-trace|paths)\.ts$/.test(target)) ||
+      (folder === "sim" && target === "reports/tsconfig.ts") ||
       (folder === "chaos" && /^reports\/(heap-size|native-library|cli\/bundles)\.ts$/.test(target))
     )
       return [];

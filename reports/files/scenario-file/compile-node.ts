@@ -5,19 +5,18 @@
 
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
-import { basename, dirname, join, relative, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { OnResolveResult, Plugin } from "esbuild";
 import { type MachineVersion, newestMachine } from "../../../scenarios/plan/machine-version.ts";
-import { builtFilesRemedy, sourceMapLink, withoutMetadata } from "../../../scenarios/store/node-script.ts";
+import { builtFilesRemedy, sourceMapLink } from "../../../scenarios/store/node-script.ts";
 import { packageNameOf } from "../../../scenarios/store/package-names.ts";
 import { UsageError } from "../../exit-code.ts";
 import { compileUsersFile } from "./compile.ts";
 import { asNodeResolves, findPackage, installedPackages, isSearch } from "./compile-store.ts";
 import { entryName, withPlace } from "./module-places.ts";
 import { ProjectBuild } from "./project-build.ts";
-
-const typeScript = /\.[cm]?tsx?$/;
+import { asMain, asProjectBuilds, typeScript } from "./project-files.ts";
 
 /**
  * Returns the text of an ES module for a real process. It works in any folder.
@@ -29,25 +28,38 @@ const typeScript = /\.[cm]?tsx?$/;
 export async function compileNode(file: string, machine: MachineVersion = newestMachine): Promise<string | undefined> {
   const path = realPathOf(file);
   const require = `process.getBuiltinModule("node:module").createRequire(${entryName})`;
-  const { code, sourceMap, metafile } = await compileUsersFile(path, {
-    ...asNodeResolves,
-    format: "esm",
-    metafile: true,
-    minifyWhitespace: false,
-    keepNames: true,
-    banner: { js: `const ${entryName} = process.argv[1] = ${JSON.stringify(path)}, require = ${require};` },
-    plugins: [
-      ...(machine >= 6 ? [asProjectBuilds(path), builtSiblings] : []),
-      mainModule(path),
-      ownAddons,
-      optionalPackages({ external: true }),
-      installedPackages,
-    ],
+  const build = new ProjectBuild();
+  const compile = (keepsModules: boolean) =>
+    compileUsersFile(path, {
+      ...asNodeResolves,
+      format: "esm",
+      metafile: true,
+      minifyWhitespace: false,
+      keepNames: true,
+      banner: { js: `const ${entryName} = process.argv[1] = ${JSON.stringify(path)}, require = ${require};` },
+      plugins: [
+        ...(machine >= 6 ? [asProjectBuilds(path, build, keepsModules), builtSiblings] : []),
+        mainModule(path),
+        ownAddons,
+        optionalPackages({ external: true }),
+        installedPackages,
+      ],
+    });
+  // Files that need each other as ES modules cannot be CommonJS, whatever their tsconfig.json says.
+  const asBuilt = await compile(false).catch((thrown) => {
+    if (!(thrown instanceof UsageError)) throw thrown;
   });
+  const { code, sourceMap, metafile } = asBuilt && !requiresAwaiting(asBuilt.code) ? asBuilt : await compile(true);
   const inputs = Object.keys(metafile?.inputs ?? {});
   if (!inputs.some((input) => typeScript.test(input))) return undefined;
   const map = Buffer.from(withSources(sourceMap, (source) => source)).toString("base64");
   return `${machine >= 6 ? guardOf(inputs) : ""}${code}${sourceMapLink(map)}\n`;
+}
+
+/** esbuild lets `require` start a file that awaits at its top level, and then returns its unfinished exports. */
+function requiresAwaiting(code: string): boolean {
+  const awaiting = code.matchAll(/^var (init_[\w$]+) = __esm\(\{\n +async /gm);
+  return Array.from(awaiting).some(([, start]) => code.includes(`(${start}(), __toCommonJS(`));
 }
 
 /** If Node itself loaded one of the joined files, the program would have two instances of it. Node 20 lacks this hook. */
@@ -62,39 +74,6 @@ function guardOf(inputs: readonly string[]): string {
     `const error = new Error("faultline: " + found.url + ${problem}); console.error(error.message); throw error; } });`,
   ].join(" ");
 }
-
-/** Applies the tsconfig.json of each file. esbuild itself ignores it for a file that a plugin has found. */
-const asProjectBuilds = (entry: string): Plugin => ({
-  name: "as-project-builds",
-  async setup({ onLoad, esbuild }) {
-    const [{ getTsconfig }, build] = [await import("get-tsconfig"), new ProjectBuild()];
-    onLoad({ filter: typeScript, namespace: "file" }, async ({ path }) => {
-      const found = /[\\/]node_modules[\\/]/.test(path) ? null : getTsconfig(dirname(path));
-      if (found === null) return undefined;
-      const { compilerOptions: options = {} } = found.config;
-      const order = {
-        sourcefile: path,
-        tsconfigRaw: JSON.stringify({ compilerOptions: options }),
-        sourcemap: "inline",
-      } as const;
-      const code =
-        build.emittedOf(path, { path: found.path, options }) ??
-        (
-          await esbuild.transform(readFileSync(path), {
-            ...order,
-            loader: path.endsWith("x") ? "tsx" : "ts",
-            keepNames: true,
-          })
-        ).code;
-      if (options.emitDecoratorMetadata && /\b__decorateClass\(/.test(code))
-        throw new UsageError(withoutMetadata(path, found.path));
-      return {
-        contents: withPlace(path === entry ? asMain(code) : code, relative(dirname(entry), path)),
-        loader: "js",
-      };
-    });
-  },
-});
 
 /** Node ignores `paths`, so a built file must get the built form of a sibling package, and not its source. */
 const builtSiblings: Plugin = {
@@ -146,11 +125,6 @@ export const mainModule = (path: string): Plugin => ({
     });
   },
 });
-
-const asMain = (source: string): string =>
-  source.replace(/\brequire\.main(?= *[!=]=)|(?<=== *)require\.main\b|\bimport\.meta\.main\b/g, (text) =>
-    (text.startsWith("import") ? "true" : "module").padEnd(text.length),
-  );
 
 /** As under Node, `require` or `import()` of a missing package fails only when it runs. */
 export const optionalPackages = (missing: OnResolveResult): Plugin => ({

@@ -6,7 +6,7 @@
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { isBuiltin } from "node:module";
-import { basename, dirname, join, relative, resolve } from "node:path";
+import { basename, dirname, relative, resolve } from "node:path";
 import type { Plugin } from "esbuild";
 import { importInText, importName, type NodeScript } from "../../../scenarios/store/node-script.ts";
 import { isNative } from "../../../scenarios/store/package-names.ts";
@@ -15,6 +15,7 @@ import { compileUsersFile } from "./compile.ts";
 import { mainModule, optionalPackages, realPathOf, withSources } from "./compile-node.ts";
 import { asNodeResolves, isSearch } from "./compile-store.ts";
 import { withoutPlaces } from "./module-places.ts";
+import { projectOf } from "./project-files.ts";
 
 /** For `require("./calls/" + name)`, the compiler takes all files of that folder, but finds only their whole names. */
 const missingInPattern = /throw new Error\("Module not found in bundle: " \+ (\w+)\);/;
@@ -74,10 +75,3 @@ const requiredAtRunTime: Plugin = {
     onLoad({ filter: /\.node$/, namespace: "file" }, ({ path }) => requiring(basename(path)));
   },
 };
-
-const projectOf = (folder: string): string | undefined =>
-  existsSync(join(folder, "package.json"))
-    ? folder
-    : dirname(folder) === folder
-      ? undefined
-      : projectOf(dirname(folder));

@@ -6,17 +6,11 @@
 
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { dirname, join, parse } from "node:path";
-import type { TsConfigJson } from "get-tsconfig";
 import { builtFilesRemedy, sourceMapLink } from "../../../scenarios/store/node-script.ts";
 import { UsageError } from "../../exit-code.ts";
-
-interface Tsconfig {
-  readonly path: string;
-  readonly options: TsConfigJson.CompilerOptions;
-}
+import { compilerOf, type Tsconfig } from "../../tsconfig.ts";
 
 /** With these, tsc writes only JavaScript and its maps, and only below `outDir`. */
 const onlyJavaScript = [
@@ -60,17 +54,14 @@ function refuseTransformers({ path, options }: Tsconfig): void {
 
 /** Returns nothing if the project has no TypeScript. Errors of types do not matter. @throws UsageError */
 function emit(tsconfig: string): Record<string, string> {
-  const folder = createRequire(tsconfig)
-    .resolve.paths("typescript")
-    ?.map((modules) => join(modules, "typescript"))
-    .find((it) => existsSync(join(it, "package.json")));
-  if (folder === undefined) return {};
-  const { version, bin } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
+  const compiler = compilerOf(tsconfig);
+  if (compiler === undefined) return {};
+  const { version, tsc } = compiler;
   const isAtLeast = (other: string): boolean => version.localeCompare(other, "en", { numeric: true }) >= 0;
   const flags = isAtLeast("5.6") ? `${onlyJavaScript} --noCheck` : onlyJavaScript.replace(/ --isolatedD\w+ false/, "");
   const [{ root }, out] = [parse(tsconfig), mkdtempSync(join(tmpdir(), "faultline-tsc-"))];
   try {
-    const words = [join(folder, bin?.tsc ?? "bin/tsc"), "-p", tsconfig, "--rootDir", root, "--outDir", out];
+    const words = [tsc, "-p", tsconfig, "--rootDir", root, "--outDir", out];
     const { error, stdout, stderr } = spawnSync(process.execPath, [...words, ...flags.split(" ")], {
       maxBuffer: 2 ** 30,
     });

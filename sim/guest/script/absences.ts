@@ -23,16 +23,16 @@ export function missingLibrary(owner: ScriptProcess, path: string): Error {
   return Object.assign(new Error(`${mark}: No such file or directory`), { code: "ERR_DLOPEN_FAILED" });
 }
 
-/** Returns the error for a module that is not installed. */
+/** Returns the error for a module that does not exist. @param isOwn a file of the project, which each machine lacks */
 export function missingModule(
   owner: ScriptProcess,
   specifier: string,
-  { importer, isImport }: { readonly importer: string; readonly isImport: boolean },
+  { importer, isImport, isOwn }: { readonly importer: string; readonly isImport: boolean; readonly isOwn: boolean },
 ): Error {
   const isPath = /^[./]|^file:/.test(specifier);
   const name = isImport && !isPath ? `package '${packageOf(specifier)}'` : `module '${specifier}'`;
   const mark = `Cannot find ${name}`;
-  owner.lack({ kind: "package", subject: specifier, action: `loads "${specifier}"`, mark }, importer);
+  if (!isOwn) owner.lack({ kind: "package", subject: specifier, action: `loads "${specifier}"`, mark }, importer);
   if (!isImport) return requireErrorOf(mark, importer);
   return Object.assign(new Error(`${mark} imported from ${importer}`), { code: "ERR_MODULE_NOT_FOUND" });
 }

@@ -23,7 +23,7 @@ import { cryptoMethodsOf } from "./crypto/methods.ts";
 import { channelMethodsOf, monitorsOf } from "./diagnostics.ts";
 import { FileBinding } from "./files/binding.ts";
 import { FileCalls } from "./files/file-calls.ts";
-import { ProjectFiles } from "./files/project-files.ts";
+import { ProjectFiles, type UsedFiles } from "./files/project-files.ts";
 import { writeFunctions } from "./files/write-file.ts";
 import { sharedUnknowns } from "./known-members.ts";
 import { Loader } from "./loader/loader.ts";
@@ -52,7 +52,7 @@ interface Surroundings {
   readonly properties: OwnProperties;
   readonly view: View;
   /** Gets the real files that the process reads or loads. */
-  readonly read: Set<string>;
+  readonly read: UsedFiles;
   /** The top level of a file is about to run. */
   beforeRun(): void;
 }

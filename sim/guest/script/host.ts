@@ -9,6 +9,7 @@ import { loopRemedy, nativeRemedy } from "../../../scenarios/store/node-script.t
 import type { Launch } from "../machine/process.ts";
 import { isTimeLimit } from "../world/watchdog.ts";
 import { hideRealClock } from "./clocks.ts";
+import type { UsedFiles } from "./files/project-files.ts";
 import { keepReversible } from "./fixed-properties.ts";
 import { boot, type Invocation } from "./globals.ts";
 import { ScriptProcess } from "./loop/process.ts";
@@ -25,8 +26,8 @@ type Start = Launch & { giveUp(reason: string, need?: UnmetNeed): void };
 export class ScriptHost {
   /** The process whose callback, ticks or promise jobs are running. */
   running: ScriptProcess | undefined;
-  /** The real files that the processes have read, or have loaded by a computed name. */
-  readonly read = new Set<string>();
+  /** The real files that the processes have read, listed or looked for, or have loaded by a computed name. */
+  readonly read: UsedFiles = new Map();
   readonly #properties = new OwnProperties();
   readonly observation = new Observation(this.#properties);
   readonly #cleanups: ScriptProcess["cleanups"][] = [];

@@ -4,13 +4,15 @@
 
 import { readFileSync } from "node:fs";
 import inspector from "node:inspector";
+import { isBuiltin } from "node:module";
 import { compileFunction } from "node:vm";
 import type { NodeScript } from "../../../scenarios/store/node-script.ts";
 import { ownPlaceOf, placesOf } from "../../sandbox/escapes.ts";
-import { type Compiler, compileModule } from "./loader/compile-module.ts";
+import { type Compiler, compileModule, unlessBroken } from "./loader/compile-module.ts";
 import { CompiledFile } from "./loader/compiled-file.ts";
+import { lexCommonJs } from "./loader/libraries.ts";
 import { type RequestKind, resolveFile } from "./loader/resolve.ts";
-import { Surroundings } from "./loader/surroundings.ts";
+import { isTypeScript, Surroundings } from "./loader/surroundings.ts";
 import { transformInChild } from "./loader/transform.ts";
 
 const programs = new WeakMap<NodeScript, ScriptProgram>();
@@ -27,11 +29,19 @@ export class ScriptProgram {
   /** By the asking file, and then by the name. */
   readonly #targets: Record<RequestKind, Map<string, Targets>> = { import: new Map(), require: new Map() };
   readonly #compiler: Compiler;
+  readonly #names = new WeakMap<CompiledFile, readonly string[]>();
+  readonly #joined: ReadonlySet<string>;
 
   private constructor(script: NodeScript) {
     this.script = script;
+    this.#joined = joinedFilesOf(script);
     const emittedOf = (path: string) => script.emitted?.[path];
-    this.#compiler = { around: new Surroundings(), transform: transformInChild, emittedOf };
+    this.#compiler = {
+      around: new Surroundings(),
+      transform: transformInChild,
+      emittedOf,
+      keepsModules: script.keepsModules,
+    };
     for (const [path, module] of Object.entries(script.modules))
       this.#files.set(path, new CompiledFile(path, module, script.path));
     if (inspector.url() === undefined) return;
@@ -64,6 +74,25 @@ export class ScriptProgram {
     return file;
   }
 
+  /** Whether a drill compiles the file. Node itself loads all others, so only its rules apply to them. */
+  isJoined(path: string): boolean {
+    return this.#joined.has(path) || isTypeScript(path);
+  }
+
+  /** The names that Node finds in the text of CommonJS, and in the files whose exports it passes on. */
+  namesOf(file: CompiledFile, outside: Outside): readonly string[] {
+    const known = this.#names.get(file);
+    if (known !== undefined || file.module.format !== "commonjs") return known ?? [];
+    const { exports, reexports } = outside(() => lexCommonJs(file.module.code));
+    this.#names.set(file, exports);
+    for (const specifier of reexports.filter((it) => !isBuiltin(it))) {
+      const target = unlessBroken(() => this.targetOf(specifier, file.path, "require", outside));
+      const other = target?.match(/\.[cm]?[jt]s$/) ? unlessBroken(() => this.fileAt(target, outside)) : undefined;
+      if (other !== undefined) exports.push(...this.namesOf(other, outside));
+    }
+    return exports;
+  }
+
   /** As `Error.prepareStackTrace`. The frames of Node and of the simulator would make a log depend on the computer. */
   readonly stackOf = (error: object, frames: readonly NodeJS.CallSite[]): string => {
     const own = frames.flatMap((frame) => this.#files.get(frame.getFileName() ?? "")?.lineOf(frame) ?? []);
@@ -84,6 +113,15 @@ export class ScriptProgram {
     const isOwn = (path: string | null): boolean => this.#files.has(path ?? "");
     return stackBy((_, frames) => frames.map((it) => it.getFileName()).find(isOwn) ?? this.script.path);
   }
+}
+
+/** As `compileNode`: the files that paths lead to, if one of them is TypeScript. */
+function joinedFilesOf({ path, modules }: NodeScript): ReadonlySet<string> {
+  const joined = new Set([path]);
+  for (const file of joined)
+    for (const [request, target] of Object.entries(modules[file]?.targets ?? {}))
+      if (/^\w+ [./]/.test(request) || isTypeScript(target)) joined.add(target);
+  return modules[path]?.format === "joined" || [...joined].some(isTypeScript) ? joined : new Set();
 }
 
 function stackBy(prepare: ScriptProgram["stackOf"]): string {

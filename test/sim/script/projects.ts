@@ -40,6 +40,26 @@ export const plainProjects: Readonly<Record<string, Files>> = {
     "sibling.mjs": 'import { self } from "./self.mjs"; console.log("sibling", self(), "import(1)", { self });',
     "self.mjs": "export function self() { return typeof this; }",
   },
+  "a cycle may await, and others wait for all of it": {
+    "main.mjs": 'import "./a.mjs"; import "./c.mjs";',
+    "a.mjs":
+      'import "./b.mjs"; function early() { return "hoisted"; } export { early as "a, b" }; await 0; console.log("a");',
+    "b.mjs": 'import { "a, b" as early } from "./a.mjs"; console.log("b", early());',
+    "c.mjs": 'import "./b.mjs"; console.log("c");',
+  },
+  "an ES module gets only the names and the variables that Node gives it": {
+    "main.mjs": `import { count, raise, passed } from "./old.cjs"; import fs, { statSync } from "node:fs";
+      raise(); fs.statSync = undefined;
+      console.log(count, passed, typeof statSync, typeof require, typeof __dirname, typeof module);
+      for (const name of ["a", "b", "c", "a"]) await import(\`./\${name}.mjs\`).catch((error) => console.log(error.name));`,
+    "old.cjs": `exports.count = 0; exports.raise = () => exports.count++; exports["hid" + "den"] = 1;
+      const __exportStar = (from) => Object.assign(exports, from); __exportStar(require("./other.cjs"));`,
+    "other.cjs": "exports.passed = 2;",
+    "star.mjs": 'export * from "node:fs"; console.log("never runs");',
+    "a.mjs": 'import { hidden } from "./old.cjs";',
+    "b.mjs": 'import { fsyncSink } from "node:fs";',
+    "c.mjs": 'import { fsyncSink } from "./star.mjs";',
+  },
   "a package keeps its sloppy mode, its conditions and its errors": {
     "main.mjs": `import old from "old"; import dual from "dual"; import marked from "marked";
       console.log(old.value, dual, old.load("dual"), marked);
@@ -99,12 +119,52 @@ const workspace: Files = {
   "libs/built/dist/index.js": 'exports.form = "built";',
 };
 
+const commonJs: Files = { "package.json": "{}", "tsconfig.json": '{ "compilerOptions": { "module": "commonjs" } }' };
+
 /** With the lines of one start. They need a compiler, also in a real process. */
 export const compiledProjects: Readonly<Record<string, readonly [Files, ...string[]]>> = {
   "the started file gets its tsconfig.json": [withDecorators(""), "0,class true"],
   "the project's tsc writes the metadata": [
     { ...withoutCompiler, "node_modules/typescript": `-> ${import.meta.dirname}/../../../node_modules/typescript` },
     "Store,String,0,class true",
+  ],
+  "in CommonJS, an import runs in its place": [
+    {
+      ...commonJs,
+      "main.ts": `process.env.MODE = "set"; import { mode } from "./all"; import * as call from "old"; import { hidden } from "old";
+        console.log(mode, call(), hidden, require.main === module);`,
+      "all.ts": 'export * from "./mode";',
+      "mode.ts": "export const mode = process.env.MODE;",
+      "node_modules/old/index.js": 'module.exports = Object.assign(() => "called", { hidden: 1 });',
+    },
+    "set called 1 true",
+  ],
+  "a project stays in ES modules if one of them awaits": [
+    { ...commonJs, "main.ts": 'import { a } from "./a"; console.log(a);', "a.ts": "export const a = await 1;" },
+    "1",
+  ],
+  "a project stays in ES modules if a package is only for import": [
+    {
+      ...commonJs,
+      "main.ts": 'import { a } from "new"; console.log(a);',
+      "node_modules/new/package.json": '{ "exports": { "import": "./a.mjs" } }',
+      "node_modules/new/a.mjs": "export const a = 1;",
+    },
+    "1",
+  ],
+  "files that are joined with TypeScript have the variables of CommonJS": [
+    { "main.mts": 'import "./a.mjs"; console.log(typeof require);', "a.mjs": "console.log(typeof __dirname);" },
+    "string",
+    "function",
+  ],
+  "a reference leads to the tsconfig.json, and its TypeScript has the defaults": [
+    {
+      "tsconfig.json": '{ "files": [], "references": [{ "path": "./app.json" }] }',
+      "app.json": '{ "include": ["src"] }',
+      "node_modules/typescript/package.json": '{ "version": "5.9.0" }',
+      "src/main.ts": "class A { y = 2; } class B extends A { y!: number; } console.log(new B().y);",
+    },
+    "2",
   ],
   "a workspace reaches to its root": [
     {

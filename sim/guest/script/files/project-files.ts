@@ -5,20 +5,24 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join, sep } from "node:path";
 import { FileTree, type TreeNode } from "../../../../scenarios/disk/file-tree.ts";
+import type { Source } from "../../../../scenarios/run.ts";
 import { firstWallUs } from "../../machine/clock.ts";
+
+/** The real paths on which a run depends. */
+export type UsedFiles = Map<string, Source["use"]>;
 
 /** Copies each file into a tree of its own, so that the calls for simulated files also serve these. */
 export class ProjectFiles {
   readonly #root: string;
   readonly #outside: <Result>(work: () => Result) => Result;
   readonly #tree: FileTree;
-  readonly #read: Set<string>;
+  readonly #used: UsedFiles;
 
-  /** @param outside runs the work with the real node:fs @param read gets the path of each file that is read */
-  constructor(root: string, outside: <Result>(work: () => Result) => Result, read: Set<string>) {
+  /** @param outside runs the work with the real node:fs @param used gets each path that is asked for */
+  constructor(root: string, outside: <Result>(work: () => Result) => Result, used: UsedFiles) {
     let inodes = 2 ** 31;
     this.#root = root;
-    this.#read = read;
+    this.#used = used;
     this.#outside = outside;
     this.#tree = new FileTree({ kind: "ext4", nowMs: () => firstWallUs / 1_000, nextInode: () => ++inodes });
   }
@@ -35,13 +39,14 @@ export class ProjectFiles {
 
   /** A replay names such a file if it has changed. */
   noteRead(path: string): void {
-    this.#read.add(path);
+    this.#used.set(path, "read");
   }
 
   /** Undefined if no such file exists. The files in a directory are empty. */
   nodeAt(path: string): TreeNode | undefined {
     return this.#outside(() => {
       const node = this.#emptyNodeAt(path);
+      if (this.covers(path)) this.#used.set(path, node === undefined ? "lookedUp" : "listed");
       if (node?.type === "file") {
         this.noteRead(path);
         this.#tree.write(node, 0, readFileSync(path));

@@ -7,6 +7,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { dirname, extname, resolve } from "node:path";
 import { compileFunction } from "node:vm";
 import type { ImportSpecifier } from "es-module-lexer";
+import type { Tsconfig } from "../../../../reports/tsconfig.ts";
+import { isBuiltAsCommonJs, withImportsInPlace, withMarkedImports } from "../../../../scenarios/store/common-js.ts";
 import {
   importInText,
   importName,
@@ -15,13 +17,15 @@ import {
   withoutMetadata,
 } from "../../../../scenarios/store/node-script.ts";
 import { parse } from "./libraries.ts";
-import { isOfPackage, isTypeScript, type Surroundings, type Tsconfig } from "./surroundings.ts";
+import { isOfPackage, isTypeScript, type Surroundings } from "./surroundings.ts";
 import type { Transform, TransformOrder } from "./transform.ts";
 
 /** What `compileModule` needs beside the file. */
 export interface Compiler {
   readonly around: Surroundings;
   readonly transform: Transform;
+  /** See `NodeScript`. */
+  readonly keepsModules?: boolean | undefined;
   /** What the project's own compiler has made of that file, with a source map; undefined if esbuild may compile it. */
   emittedOf(path: string, tsconfig: Tsconfig): string | undefined;
 }
@@ -42,17 +46,17 @@ export function compileModule(path: string, text: string, compiler: Compiler): N
   const code = emitted ?? (isPlain ? withOwnMap(path, source) : withoutTypes(path, source, tsconfig, compiler));
   // esbuild renames nested names only once, and each repair of a name costs time when the code runs.
   const order = { sourcefile: path, loader: "js", keepNames: isPlain || emitted !== undefined } as const;
-  const isTypeModule = around.manifestOf(path)?.type === "module";
-  const isDeclaredModule = /\.m[jt]s$/.test(path) || (isTypeModule && !/\.c[jt]s$/.test(path));
+  const type = around.manifestOf(path)?.type;
+  const isDeclaredModule = /\.m[jt]s$/.test(path) || (type === "module" && !/\.c[jt]s$/.test(path));
   if (isDeclaredModule) return { ...esModuleOf(code, order, compiler), isOfNode: true };
   // An `await` at the top level also makes a module. So does a mistake, which esbuild then describes.
   if (!hasModuleSyntax(code) && (isOfPackage(path) || isBody(code))) return { ...commonJsOf(code), isOfNode: true };
   const module = esModuleOf(code, order, compiler);
-  const isBuiltAsCommonJs = path.endsWith(".cts") || /^(?:commonjs|node\w+)$/i.test(tsconfig?.options.module ?? "");
-  if (!isBuiltAsCommonJs || module.awaits || module.code.includes(bodyNames.meta)) return module;
-  const converted = compiler.transform(code, { ...order, format: "cjs" });
-  // The first line belongs to the helpers of esbuild, so no place moves.
-  return commonJsOf(`"use strict";${converted}`);
+  const options = tsconfig?.options ?? {};
+  if (compiler.keepsModules || module.awaits || module.code.includes(bodyNames.meta)) return module;
+  if (!isBuiltAsCommonJs(path, type, options)) return module;
+  const marked = withMarkedImports(code, parse(code)[0], options);
+  return commonJsOf(withImportsInPlace(compiler.transform(marked, { ...order, format: "cjs" })));
 }
 
 /** The result ends with a source map. */
@@ -123,8 +127,14 @@ function esModuleOf(source: string, order: TransformOrder, { transform }: Compil
   const [requests, exported] = parse(plain);
   const statements = requests.filter(({ d }) => d === -1);
   const define: Record<string, string> = { "import.meta": bodyNames.meta };
+  const quoted: string[] = [];
   const imports = statements.map(({ n: specifier = "", ss, s }, at) => {
-    const clause = plain.slice(ss, s - 1).replace(/^import |from $/g, "");
+    // A name in quotes gets a stand-in, because esbuild can only write a property after a dot.
+    const standIn = (name: string): string => `$quoted${quoted.push(name) - 1}$`;
+    const clause = plain
+      .slice(ss, s - 1)
+      .replace(/^import |from $/g, "")
+      .replace(/"(?:[^"\\]|\\.)*"/g, standIn);
     if (clause.startsWith("export")) return { specifier, isReexported: true };
     const [before = "", list = ""] = clause.split(/[{}]/);
     const pairs = [
@@ -134,16 +144,19 @@ function esModuleOf(source: string, order: TransformOrder, { transform }: Compil
     const names = pairs.flatMap((pair) => {
       const [name = "", local = name] = pair.trim().split(/ +as +/);
       if (name !== "") define[local] = `${bodyNames.namespace}${at}${name === "*" ? "" : `.${name}`}`;
-      return name === "" || name === "*" ? [] : name;
+      // A build drops the export of a type, but the compiler of one file cannot tell it from a value.
+      const mayBeType = isTypeScript(path) && exported.some(({ ln }) => ln === local);
+      return name === "" || name === "*" || mayBeType || name.startsWith("$quoted") ? [] : name;
     });
-    // A build drops the export of a type, but the compiler of one file cannot tell it from a value.
-    return { specifier, names: isTypeScript(path) ? [] : names };
+    return { specifier, names };
   });
   const getters = exported.map(({ n, ln }) => `[${JSON.stringify(n)}]: () => ${ln}`);
   const start = exported.length > 0 ? plain.lastIndexOf("export {", exported[0]?.s) : plain.lastIndexOf("//# source");
   const table = `function ${bodyNames.getters}() { return {${getters.join()}}; }\n`;
   const body = withoutImports(plain.slice(0, start), requests) + table + plain.slice(plain.lastIndexOf("//# source"));
-  const { code, ...map } = split(transform(body, { ...order, keepNames: false, define }));
+  const { code, ...map } = split(
+    transform(body, { ...order, keepNames: false, define }).replace(/\.\$quoted(\d+)\$/g, (_, at) => `[${quoted[at]}]`),
+  );
   // `await` is a reserved word in a static block, but not in the functions there.
   const awaits = /\bawait\b/.test(code) && !isBody(`class A { static {${code}\n} }`);
   return { format: "module", code, ...map, imports, ...(awaits && { awaits }), ...laterRequestsOf(plain, requests) };
@@ -166,4 +179,14 @@ function laterRequestsOf(code: string, requests: readonly ImportSpecifier[]): Pi
   const required = Array.from(code.matchAll(/\brequire\(\s*["'`]([^"'`\n$]+)["'`]\s*\)/g), ([, it]) => `require ${it}`);
   const imported = requests.flatMap(({ d, n }) => (d >= 0 && n !== undefined ? `import ${n}` : []));
   return { requests: [...new Set([...required, ...imported])] };
+}
+
+/** For a request that is made in advance. The node gets the same error if it ever makes that request. */
+export function unlessBroken<Result>(work: () => Result): Result | undefined {
+  try {
+    return work();
+  } catch (thrown) {
+    if (thrown instanceof SyntaxError || Object(thrown).code !== undefined) return undefined;
+    throw thrown;
+  }
 }

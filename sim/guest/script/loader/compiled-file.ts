@@ -15,7 +15,7 @@ export interface Scope {
   readonly global: object;
   readonly load?: (specifier: unknown) => Promise<unknown>;
   readonly meta?: object;
-  /** Sources in TypeScript often use these beside `import`, because their build makes CommonJS. */
+  /** Only a file that a drill joins with TypeScript has these beside `import`. */
   readonly require?: unknown;
   readonly module?: object;
   readonly filename?: string;
@@ -111,12 +111,11 @@ export class CompiledFile {
 
 /**
  * An ES module first hands over its exports, and then waits until its imports have run. So a module in a cycle can call
- * its functions. A generator that may `await` would cost further promise jobs, so such a module does not wait.
+ * its functions.
  */
 function headOf({ format, imports = [], awaits }: NodeModule): string {
   if (format === "joined") return "function (require, $faultlineRequire, $faultlineEntry) {";
   if (format !== "module") return "function (exports, require, module, __filename, __dirname) {";
   const names = ["$faultlineOffer", ...imports.map((_, at) => bodyNames.namespace + at)].join();
-  const start = `(${names}) {"use strict";$faultlineOffer(${bodyNames.getters}());`;
-  return awaits ? `async function ${start}` : `function* ${start}yield;`;
+  return `${awaits ? "async " : ""}function* (${names}) {"use strict";$faultlineOffer(${bodyNames.getters}());yield;`;
 }

@@ -1,66 +1,13 @@
 /*
- * The namespaces of one process, and the order in which its ES modules run.
+ * The ES modules of one process, and the order in which they run.
  * Source: "Cyclic Module Records" in the specification of ECMAScript.
  */
 
 import type { CompiledFile, Scope } from "./compiled-file.ts";
+import { addExport, type ForeignModule, newNamespace } from "./foreign-module.ts";
 
-/** Anything that `import` can name. */
-export interface Imported {
-  /** It exists before the module has run, and gets its properties later. */
-  readonly namespace: object;
-  /** Finds all modules that it imports, and runs none. */
-  link(): void;
-  /** Runs it once. Returns a promise while it waits at its top level. */
-  evaluate(): Promise<void> | undefined;
-}
-
-const { defineProperty, hasOwn } = Object;
-
-const newNamespace = (): object => defineProperty(Object.create(null), Symbol.toStringTag, { value: "Module" });
-
-function addExport(namespace: object, name: string, get: () => unknown): void {
-  if (!hasOwn(namespace, name)) defineProperty(namespace, name, { get, enumerable: true, configurable: true });
-}
-
-/** A namespace lists its names in alphabetical order. */
-function sortNames(namespace: object): void {
-  for (const name of Object.keys(namespace).sort()) {
-    const descriptor = { ...Object.getOwnPropertyDescriptor(namespace, name) };
-    Reflect.deleteProperty(namespace, name);
-    defineProperty(namespace, name, descriptor);
-  }
-}
-
-/** CommonJS, JSON or a built-in module, as `import` sees it. */
-export class ForeignModule implements Imported {
-  readonly namespace = newNamespace();
-  readonly #load: () => unknown;
-  readonly #honoursMark: boolean;
-  #isLoaded = false;
-
-  /** @param honoursMark with `__esModule`, the default export is the property `default`. Only builds do that, not Node */
-  constructor(load: () => unknown, honoursMark: boolean) {
-    this.#load = load;
-    this.#honoursMark = honoursMark;
-  }
-
-  link(): void {}
-
-  evaluate(): undefined {
-    if (this.#isLoaded) return;
-    const [{ namespace }, value] = [this, this.#load()];
-    const members: Record<string, unknown> = Object(value);
-    this.#isLoaded = true;
-    if (!this.#honoursMark || !members["__esModule"]) addExport(namespace, "default", () => value);
-    if (members !== value) return;
-    Object.setPrototypeOf(namespace, Object.getPrototypeOf(value));
-    for (const name of Object.getOwnPropertyNames(value)) {
-      const enumerable = Object.getOwnPropertyDescriptor(value, name)?.enumerable === true;
-      if (!hasOwn(namespace, name)) defineProperty(namespace, name, { get: () => members[name], enumerable });
-    }
-  }
-}
+/** Anything that `import` can name. Its namespace exists before it has run, and gets its properties later. */
+export type Imported = EsModule | ForeignModule;
 
 /** What an ES module needs of its loader. */
 export interface ModuleHost {
@@ -69,14 +16,22 @@ export interface ModuleHost {
   beforeRun(): void;
 }
 
-export class EsModule implements Imported {
+export class EsModule {
   readonly namespace = newNamespace();
   readonly #file: CompiledFile;
   readonly #host: ModuleHost;
   #imports: readonly Imported[] = [];
-  #run: (() => unknown) | undefined;
-  #state: "new" | "linked" | "begun" | { readonly thrown: unknown } = "new";
-  #pending: Promise<void> | undefined;
+  /** The imports of `export *`. */
+  #stars: readonly Imported[] = [];
+  /** Its body, which waits for its imports. Undefined until the module is linked. */
+  #steps: { next(): unknown } | undefined;
+  /** While it or its cycle is being evaluated: all such modules, and the first of them that it can reach. */
+  #visit: { readonly stack: EsModule[]; lowest: number } | undefined;
+  /** The module of its cycle that runs last. A module outside the cycle waits for that one. */
+  #root: EsModule | undefined;
+  #pending: Promise<unknown> | undefined;
+  /** As under Node, each later import gets the same error. */
+  #failure: { readonly thrown: unknown } | undefined;
 
   constructor(file: CompiledFile, host: ModuleHost) {
     this.#file = file;
@@ -90,92 +45,101 @@ export class EsModule implements Imported {
     return this.#file.module.awaits === true || this.#imports.some((it) => it instanceof EsModule && it.awaits(seen));
   }
 
+  /** Finds all modules that it imports, and runs none. @throws SyntaxError if one lacks a name that another imports */
   link(): void {
-    if (typeof this.#state === "object") throw this.#state.thrown;
-    if (this.#state !== "new") return;
-    this.#state = "linked";
-    this.#keepingError(() => {
-      const { imports = [], awaits } = this.#file.module;
-      this.#imports = imports.map(({ specifier }) => this.#host.importOf(specifier));
-      const [body, namespaces] = [this.#file.bodyIn(this.#host.scope), this.#imports.map((it) => it.namespace)];
-      const begin = () => body(this.#offer, ...namespaces);
-      if (awaits) this.#run = begin;
-      else {
-        const steps: Iterator<undefined> = Object(begin());
-        steps.next();
-        this.#run = () => void steps.next();
-      }
-      for (const [at, imported] of this.#imports.entries()) {
-        imported.link();
-        this.#reexport(at);
-      }
-    });
+    const fresh: EsModule[] = [];
+    try {
+      this.#instantiate(fresh);
+      for (const module of fresh) module.#reexport();
+      for (const module of fresh) module.#requireNames();
+    } catch (thrown) {
+      for (const module of fresh) module.#steps = undefined;
+      throw thrown;
+    }
   }
 
-  evaluate(): Promise<void> | undefined {
-    if (typeof this.#state === "object") throw this.#state.thrown;
-    if (this.#state === "begun") return this.#pending;
-    this.#state = "begun";
-    this.#keepingError(() => {
-      const waits = this.#imports.flatMap((imported, at) => {
-        const pending = imported.evaluate();
-        this.#reexport(at);
+  /** Runs it once. Returns a promise while it waits. If it `awaits`, one promise job must have passed since `link`. */
+  evaluate(stack: EsModule[] = []): Promise<unknown> | undefined {
+    if (this.#failure !== undefined) throw this.#failure.thrown;
+    if (this.#root !== undefined) return this.#root.#pending;
+    if (this.#visit !== undefined) return this.#pending;
+    const position = stack.push(this) - 1;
+    const visit = { stack, lowest: position };
+    this.#visit = visit;
+    try {
+      const waits = this.#imports.flatMap((imported) => {
+        const pending = imported.evaluate(stack);
+        const other = imported instanceof EsModule ? imported.#visit : undefined;
+        if (other?.stack === stack) visit.lowest = Math.min(visit.lowest, other.lowest);
         return pending ?? [];
       });
-      this.#pending = waits.length === 0 ? this.#finish() : Promise.all(waits).then(() => this.#finishLate());
-    });
+      this.#pending = waits.length === 0 ? this.#run() : Promise.all(waits).then(() => this.#run());
+    } catch (thrown) {
+      for (const module of stack.splice(0)) module.#failure = { thrown };
+      throw thrown;
+    }
+    if (visit.lowest === position)
+      for (const module of stack.splice(position)) [module.#visit, module.#root] = [undefined, this];
     return this.#pending;
   }
 
+  #instantiate(fresh: EsModule[]): void {
+    if (this.#steps !== undefined) return;
+    fresh.push(this);
+    const { imports = [] } = this.#file.module;
+    this.#imports = imports.map(({ specifier }) => this.#host.importOf(specifier));
+    this.#stars = this.#imports.filter((_, at) => imports[at]?.isReexported);
+    const body = this.#file.bodyIn(this.#host.scope);
+    this.#steps = Object(body(this.#offer, ...this.#imports.map((it) => it.namespace)));
+    this.#steps?.next();
+    for (const imported of this.#imports) if (imported instanceof EsModule) imported.#instantiate(fresh);
+  }
+
   readonly #offer = (getters: Record<string, () => unknown>): void => {
-    for (const [name, get] of Object.entries(getters)) {
-      // Its own export hides one of `export *`.
-      defineProperty(this.namespace, name, { get, enumerable: true, configurable: true });
-    }
+    for (const [name, get] of Object.entries(getters))
+      Object.defineProperty(this.namespace, name, { get, enumerable: true, configurable: true });
   };
 
-  /** CommonJS has its names only after it has run, so this happens more than once. */
-  #reexport(at: number): void {
-    if (!this.#file.module.imports?.[at]?.isReexported) return;
-    const from: Record<string, unknown> = Object(this.#imports[at]?.namespace);
-    for (const name of Object.keys(from)) if (name !== "default") addExport(this.namespace, name, () => from[name]);
+  /** The modules that `export *` reaches, also through others. */
+  get #reexported(): ReadonlySet<Imported> {
+    const all = new Set(this.#stars);
+    for (const module of all) if (module instanceof EsModule) for (const star of module.#stars) all.add(star);
+    return all;
   }
 
-  #finishLate(): Promise<void> | undefined {
-    for (const at of this.#imports.keys()) this.#reexport(at);
-    return this.#finish();
+  #reexport(): void {
+    if (this.#stars.length === 0) return;
+    const { namespace } = this;
+    for (const module of this.#reexported) {
+      const from: Record<string, unknown> = Object(module.namespace);
+      for (const name of Object.keys(from)) if (name !== "default") addExport(namespace, name, () => from[name]);
+    }
+    // A namespace lists its names in alphabetical order.
+    for (const name of Object.keys(namespace).sort()) {
+      const descriptor = { ...Object.getOwnPropertyDescriptor(namespace, name) };
+      Reflect.deleteProperty(namespace, name);
+      Object.defineProperty(namespace, name, descriptor);
+    }
   }
 
-  #finish(): Promise<void> | undefined {
-    this.#requireNames();
-    if (this.#reexports) sortNames(this.namespace);
-    this.#host.beforeRun();
-    const result = this.#run?.();
-    return result === undefined ? undefined : Object(result);
+  /** Whether it gets further names only when it runs. */
+  get isOpen(): boolean {
+    return this.#stars.length > 0 && [...this.#reexported].some((it) => !(it instanceof EsModule) && it.isOpen);
   }
 
-  /** A module in a cycle may still lack names that it will get. */
   #requireNames(): void {
     for (const [at, { specifier, names = [] }] of (this.#file.module.imports ?? []).entries()) {
       const imported = this.#imports[at];
-      if (!(imported instanceof EsModule) || imported.#reexports || imported.#file.module.awaits) continue;
-      const name = names.find((it) => !(it in imported.namespace));
-      if (name !== undefined)
+      const name = names.find((it) => imported !== undefined && !(it in imported.namespace));
+      if (name !== undefined && !imported?.isOpen)
         throw new SyntaxError(`The requested module '${specifier}' does not provide an export named '${name}'`);
     }
   }
 
-  get #reexports(): boolean {
-    return this.#file.module.imports?.some((it) => it.isReexported) === true;
-  }
-
-  /** As under Node, each later import of a module that has failed gets the same error. */
-  #keepingError(work: () => void): void {
-    try {
-      work();
-    } catch (thrown) {
-      this.#state = { thrown };
-      throw thrown;
-    }
+  #run(): Promise<unknown> | undefined {
+    if (this.isOpen) this.#reexport();
+    this.#host.beforeRun();
+    const result = this.#steps?.next();
+    return this.#file.module.awaits ? Object(result) : undefined;
   }
 }

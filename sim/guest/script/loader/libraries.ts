@@ -3,8 +3,8 @@
  */
 
 import { createRequire } from "node:module";
+import type * as CommonLexer from "cjs-module-lexer";
 import type * as Lexer from "es-module-lexer";
-import type * as Tsconfigs from "get-tsconfig";
 import type * as PackageMaps from "resolve-pkg-maps";
 
 let lexer: typeof Lexer | undefined;
@@ -17,8 +17,15 @@ export function parse(code: string): ReturnType<typeof Lexer.parse> {
   return loaded.parse(code);
 }
 
-/** Reads a tsconfig.json. */
-export const tsconfigs = (): typeof Tsconfigs => createRequire(import.meta.url)("get-tsconfig");
+/** Finds the exports of CommonJS with Node's own rules. As there, a text that it cannot read has none. */
+export function lexCommonJs(code: string): ReturnType<typeof CommonLexer.parse> {
+  const loaded: typeof CommonLexer = createRequire(import.meta.url)("cjs-module-lexer");
+  try {
+    return loaded.parse(code);
+  } catch {
+    return { exports: [], reexports: [] };
+  }
+}
 
 /** Applies the fields `exports` and `imports` of a package.json. */
 export const packageMaps = (): typeof PackageMaps => createRequire(import.meta.url)("resolve-pkg-maps");

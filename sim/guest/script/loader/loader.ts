@@ -5,7 +5,7 @@
 
 import fs from "node:fs";
 import { isBuiltin } from "node:module";
-import { dirname, extname, isAbsolute, join, relative } from "node:path";
+import { dirname, extname, isAbsolute, join, relative, resolve as resolvePath } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { isNative } from "../../../../scenarios/store/package-names.ts";
 import { missingAddon, missingModule } from "../absences.ts";
@@ -13,7 +13,8 @@ import type { ProjectFiles } from "../files/project-files.ts";
 import type { ScriptProcess } from "../loop/process.ts";
 import type { ScriptProgram } from "../program.ts";
 import { CompiledFile, type Scope } from "./compiled-file.ts";
-import { EsModule, ForeignModule, type Imported } from "./es-module.ts";
+import { EsModule, type Imported } from "./es-module.ts";
+import { builtInModule, type ForeignModule, moduleOfBuild, moduleOfNode } from "./foreign-module.ts";
 import { isHidden, type RequestKind } from "./resolve.ts";
 import { isOfPackage, upwardsFrom } from "./surroundings.ts";
 
@@ -183,20 +184,27 @@ export class Loader {
     });
   }
 
-  #evaluated(module: Imported): Promise<void> | undefined {
+  #evaluated(module: Imported): Promise<unknown> | undefined {
+    if (!(module instanceof EsModule)) return module.evaluate();
     module.link();
-    return module.evaluate();
+    return module.awaits() ? Promise.resolve().then(() => module.evaluate()) : module.evaluate();
   }
 
   #importOf(given: string, from: CompiledFile): Imported {
     const [, specifier = given, query = ""] = /^((?:\.|\/|file:)[^?]*)(\?.*)$/.exec(given) ?? [];
     const path = this.#find(specifier, from.path, "import");
-    const file = isBuiltin(path) || this.#isOnDisk(path) ? undefined : this.#fileAt(path);
-    if (file?.module.format === "module") return this.#esModuleOf(file, query);
-    const honoursMark = file !== undefined && !from.module.isOfNode;
-    const key = `${honoursMark} ${path.replace(/^node:/, "")}`;
-    const load = () => (isBuiltin(path) ? this.#parts.builtIn(path) : this.#exportsAt(path, undefined));
-    const module = this.#imported.get(key) ?? new ForeignModule(load, honoursMark);
+    const { program, builtIn, outside } = this.#parts;
+    if (isBuiltin(path)) return this.#foreign(path.replace(/^node:/, ""), () => builtInModule(Object(builtIn(path))));
+    const file = this.#fileAt(path);
+    if (file.module.format === "module") return this.#esModuleOf(file, query);
+    const [load, honoursMark] = [() => this.#exportsAt(path, undefined), !from.module.isOfNode];
+    if (program.isJoined(from.path) && (honoursMark || program.isJoined(path)))
+      return this.#foreign(`${honoursMark} ${path}`, () => moduleOfBuild(load, honoursMark));
+    return this.#foreign(`node ${path}`, () => moduleOfNode(load, program.namesOf(file, outside)));
+  }
+
+  #foreign(key: string, make: () => ForeignModule): Imported {
+    const module = this.#imported.get(key) ?? make();
     this.#imported.set(key, module);
     return module;
   }
@@ -221,7 +229,7 @@ export class Loader {
     const main = path === this.#parts.program.script.path;
     const meta = { url: url + query, filename: path, dirname: folder, main, resolve };
     const scope = { global: this.#parts.global, load: (it: unknown) => this.#import(it, file), meta };
-    if (isOfPackage(path)) return scope;
+    if (!this.#parts.program.isJoined(path)) return scope;
     const module = new CommonModule(path, null, this);
     if (main && !file.module.isOfNode) this.#main = module;
     return { ...scope, require: this.#requireOf(module), filename: path, ...(!file.module.isOfNode && { module }) };
@@ -252,7 +260,9 @@ export class Loader {
     const target = this.#targetOf(specifier, from, kind);
     if (target !== undefined) return target;
     if (specifier.startsWith("data:")) this.#owner.refuse("imports a data: URL");
-    throw missingModule(this.#owner, specifier, { importer: this.#nameOf(from), isImport: kind === "import" });
+    const path = specifier.startsWith("file:") ? fileURLToPath(specifier) : resolvePath(dirname(from), specifier);
+    const isOwn = /^[./]|^file:/.test(specifier) && !isOfPackage(path) && this.#parts.project.covers(path);
+    throw missingModule(this.#owner, specifier, { importer: this.#nameOf(from), isImport: kind === "import", isOwn });
   }
 
   /** As in a stack. */

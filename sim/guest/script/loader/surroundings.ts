@@ -4,9 +4,8 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import type { TsConfigJson } from "get-tsconfig";
 import type { PathConditions, PathConditionsMap } from "resolve-pkg-maps";
-import { tsconfigs } from "./libraries.ts";
+import { type Tsconfig, Tsconfigs } from "../../../../reports/tsconfig.ts";
 
 /** The fields of a package.json that decide how its files are found and loaded. */
 export interface Manifest {
@@ -17,14 +16,6 @@ export interface Manifest {
   readonly exports?: PathConditions | null;
   readonly imports?: PathConditionsMap;
   readonly workspaces?: unknown;
-}
-
-/** A tsconfig.json with those that it extends. */
-export interface Tsconfig {
-  readonly path: string;
-  readonly options: TsConfigJson.CompilerOptions;
-  /** The places that `paths` and `baseUrl` give to a name. */
-  aliasesOf(specifier: string): readonly string[];
 }
 
 /** Files that mark the root of a workspace, beside the field `workspaces`. */
@@ -46,7 +37,7 @@ export const packageFoldersOf = (file: string): string[] =>
 /** Each method throws an error that names a file of settings which is not valid. */
 export class Surroundings {
   readonly #manifests = new Map<string, Manifest | undefined>();
-  readonly #tsconfigs = new Map<string, Tsconfig | undefined>();
+  readonly #tsconfigs = new Tsconfigs();
 
   manifestIn(folder: string): Manifest | undefined {
     if (!this.#manifests.has(folder)) this.#manifests.set(folder, readManifest(folder));
@@ -68,11 +59,8 @@ export class Surroundings {
     return folder === undefined ? undefined : this.manifestIn(join(folder, name));
   }
 
-  /** The nearest one. Installed packages have none. */
   tsconfigOf(file: string): Tsconfig | undefined {
-    const folder = dirname(file);
-    if (!this.#tsconfigs.has(folder)) this.#tsconfigs.set(folder, isOfPackage(file) ? undefined : readTsconfig(folder));
-    return this.#tsconfigs.get(folder);
+    return this.#tsconfigs.of(file);
   }
 
   /** The root of the workspace, or else the folder of the nearest package.json, or else that of the file. */
@@ -91,16 +79,5 @@ function readManifest(folder: string): Manifest | undefined {
     return { ...JSON.parse(readFileSync(path, "utf8").replace(/^\uFEFF/, "")), folder };
   } catch (cause) {
     throw new Error(`${path}: ${Object(cause).message}`, { cause });
-  }
-}
-
-function readTsconfig(folder: string): Tsconfig | undefined {
-  try {
-    const found = tsconfigs().getTsconfig(folder);
-    if (found === null) return undefined;
-    const aliasesOf = tsconfigs().createPathsMatcher(found) ?? (() => []);
-    return { path: found.path, options: found.config.compilerOptions ?? {}, aliasesOf };
-  } catch (cause) {
-    throw new Error(`the tsconfig.json for ${folder}: ${Object(cause).message}`, { cause });
   }
 }

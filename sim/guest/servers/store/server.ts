@@ -7,7 +7,7 @@ import { type BudgetTerms, termsOfStore } from "../../../../scenarios/budget/lim
 import { launch, type Work } from "../../../../scenarios/drive/work.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
-import type { RunResult, Snapshot } from "../../../../scenarios/run.ts";
+import type { RunResult, Snapshot, Source } from "../../../../scenarios/run.ts";
 import { callMsOf } from "../../../../scenarios/session/final.ts";
 import { Absences } from "../../../../scenarios/store/absences.ts";
 import { repetitionGap } from "../../../../scenarios/store/baseline.ts";
@@ -20,7 +20,6 @@ import type { StoreSource } from "../../../../scenarios/store/store-error.ts";
 import { editableFileOf } from "../../../../scenarios/store/store-name.ts";
 import { answerMs, StoreServer } from "../../../../scenarios/store/store-server.ts";
 import { isTrial } from "../../../../scenarios/store/trial.ts";
-import { usedAs } from "../../native/files/host-files.ts";
 import type { Project } from "../../native/files/project.ts";
 import { bytesText } from "../../world/repetition.ts";
 import type { GuestServer } from "../../world/server.ts";
@@ -53,7 +52,7 @@ export class GuestStore extends StoreServer implements GuestServer {
   readonly #stage: Stage;
   readonly #untested: StoreParts["untested"];
   readonly #project: Project | undefined;
-  readonly #readByScripts: ReadonlySet<string>;
+  readonly #readByScripts: ReadonlyMap<string, Source["use"]>;
   readonly #slowCallsMs: number[];
   readonly #roles: Roles | undefined;
 
@@ -94,7 +93,7 @@ export class GuestStore extends StoreServer implements GuestServer {
     this.budgetTerms = termsOfStore(facts.limits, editableFileOf(file.name));
     const programs = parts.nodes[0]?.programs;
     this.#project = programs?.project ?? programs?.inProcess?.project;
-    this.#readByScripts = programs?.inProcess?.host.read ?? new Set();
+    this.#readByScripts = programs?.inProcess?.host.read ?? new Map();
     this.#slowCallsMs = slowCallsMs;
     this.nodes = nodes;
     this.snapshots = watchSnapshots(nodes, stage.nowMs);
@@ -155,7 +154,8 @@ export class GuestStore extends StoreServer implements GuestServer {
   }
 
   filesRead(): Pick<RunResult, "projectFiles" | "sources"> {
-    const sources = [...this.nodes.flatMap((node) => node.sources), ...usedAs("read", [...this.#readByScripts])];
+    const ofScripts = Array.from(this.#readByScripts, ([path, use]) => ({ path, use }));
+    const sources = [...this.nodes.flatMap((node) => node.sources), ...ofScripts];
     const projectFiles = this.#project === undefined ? [] : projectFilesOf(this.#project, sources);
     return {
       ...(projectFiles.length > 0 && { projectFiles }),

@@ -1,0 +1,87 @@
+/*
+ * Gives each file in TypeScript the form that the project's own build gives it, before a drill joins them.
+ */
+
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import type { Plugin, PluginBuild } from "esbuild";
+import { isBuiltAsCommonJs, withImportsInPlace, withMarkedImports } from "../../../scenarios/store/common-js.ts";
+import { withoutMetadata } from "../../../scenarios/store/node-script.ts";
+import { UsageError } from "../../exit-code.ts";
+import { type Tsconfig, Tsconfigs } from "../../tsconfig.ts";
+import { findPackage, isSearch } from "./compile-store.ts";
+import { withPlace } from "./module-places.ts";
+import type { ProjectBuild } from "./project-build.ts";
+
+export const typeScript = /\.[cm]?tsx?$/;
+
+/**
+ * Applies the tsconfig.json of each file. esbuild itself ignores it for a file that a plugin has found.
+ *
+ * @param keepsModules no ES module becomes CommonJS
+ */
+export const asProjectBuilds = (entry: string, project: ProjectBuild, keepsModules: boolean): Plugin => ({
+  name: "as-project-builds",
+  setup(build) {
+    const [tsconfigs, converted] = [new Tsconfigs(), new Set<string>()];
+    build.onLoad({ filter: typeScript, namespace: "file" }, async ({ path }) => {
+      const found = tsconfigs.of(path);
+      if (found === undefined) return undefined;
+      const { options } = found;
+      const order = {
+        sourcefile: path,
+        loader: path.endsWith("x") ? "tsx" : "ts",
+        tsconfigRaw: JSON.stringify({ compilerOptions: options }),
+        sourcemap: "inline",
+        keepNames: true,
+      } as const;
+      const plain = project.emittedOf(path, found) ?? (await build.esbuild.transform(readFileSync(path), order)).code;
+      if (options.emitDecoratorMetadata && /\b__decorateClass\(/.test(plain))
+        throw new UsageError(withoutMetadata(path, found.path));
+      const isCommonJs = !keepsModules && isBuiltAsCommonJs(path, typeAt(path), options);
+      const code = (isCommonJs ? await commonJsOf(plain, path, options, build) : undefined) ?? plain;
+      if (code !== plain) converted.add(path);
+      const contents = withPlace(path === entry ? asMain(code) : code, relative(dirname(entry), path));
+      return { contents, loader: "js" };
+    });
+    build.onResolve({ filter: /^[^./]/, namespace: "file" }, async (request) => {
+      if (isSearch(request) || !converted.has(request.importer) || (await findPackage(build, request))) return;
+      const isForImport = await findPackage(build, { ...request, kind: "import-statement" });
+      return isForImport && { errors: [{ text: `only an ES module can load ${request.path}` }] };
+    });
+  },
+});
+
+/** Returns undefined if it is no ES module, or if it must stay one: it has `import.meta`, or awaits at its top level. */
+async function commonJsOf(code: string, path: string, options: Tsconfig["options"], { esbuild }: PluginBuild) {
+  const { init, parse } = await import("es-module-lexer");
+  await init;
+  const [requests, , , isModule] = parse(code);
+  if (!isModule || requests.some(({ d }) => d === -2)) return undefined;
+  const order = { sourcefile: path, format: "cjs", sourcemap: "inline" } as const;
+  try {
+    return withImportsInPlace((await esbuild.transform(withMarkedImports(code, requests, options), order)).code);
+  } catch (thrown) {
+    if (!/Top-level await/.test(Object(thrown).message)) throw thrown;
+    return undefined;
+  }
+}
+
+function typeAt(path: string): string | undefined {
+  const folder = projectOf(dirname(path));
+  return folder && JSON.parse(readFileSync(join(folder, "package.json"), "utf8").replace(/^\uFEFF/, "")).type;
+}
+
+/** The nearest folder with a package.json. */
+export const projectOf = (folder: string): string | undefined =>
+  existsSync(join(folder, "package.json"))
+    ? folder
+    : dirname(folder) === folder
+      ? undefined
+      : projectOf(dirname(folder));
+
+/** Lets the text see that it is the main module. */
+export const asMain = (source: string): string =>
+  source.replace(/\brequire\.main(?= *[!=]=)|(?<=== *)require\.main\b|\bimport\.meta\.main\b/g, (text) =>
+    (text.startsWith("import") ? "true" : "module").padEnd(text.length),
+  );
