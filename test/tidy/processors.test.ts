@@ -25,8 +25,9 @@ const questions = [
 const asks = (code: string): boolean => questions.some((question) => question.test(code));
 
 test("no other file of the simulator asks which processor is in use", () => {
-  // The check of the host must name a processor that has no implementation.
-  const files = sourceFiles(["scenarios", "sim"]).filter(({ path }) => path !== "sim/guest/native/support.ts");
+  // The check of the host must name a processor that has no implementation. The package of esbuild's program names one too.
+  const exempt = ["sim/guest/native/support.ts", "sim/guest/script/loader/transform.ts"];
+  const files = sourceFiles(["scenarios", "sim"]).filter(({ path }) => !exempt.includes(path));
   expect(files.filter(({ code }) => asks(code)).map(({ path }) => path)).toEqual([chooser]);
 });
 
