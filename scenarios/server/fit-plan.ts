@@ -77,7 +77,7 @@ function lostCallsOf(plan: Plan, fitted: Plan): string[] {
   const kept = new Set(callsOf(fitted).map(({ id, atMs }) => `${id} ${atMs}`));
   return [
     ...new Set(callsOf(plan).flatMap(({ id, atMs, operation }) => (kept.has(`${id} ${atMs}`) ? [] : operation.op))),
-  ].sort();
+  ].sort((a, b) => (a < b ? -1 : 1));
 }
 
 function lostParts(plan: Plan, fitted: Plan, { name: server, functions }: Fitting): LeftOut[] {
