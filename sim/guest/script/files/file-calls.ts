@@ -77,7 +77,7 @@ export class FileCalls {
       this.#lack(plain, true);
       throw new Failure(this.#existsOutside(creates ? posix.dirname(plain) : plain) ? errno.EACCES : errno.ENOENT);
     }
-    if (!changes && !isReal && !isSimulated) this.#lack(plain, false);
+    if (!changes && (isSimulated ? this.#project.hasVariables(plain) : !isReal)) this.#lack(plain, false);
     const node = isReal && !changes ? this.#project.nodeAt(plain) : undefined;
     if (node !== undefined) {
       this.#ofProject.add(node);

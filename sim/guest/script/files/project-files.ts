@@ -2,8 +2,8 @@
  * The real files around a program, such as its package.json. A node may read them, and no fault touches them.
  */
 
-import { readdirSync, readFileSync, statSync } from "node:fs";
-import { join, sep } from "node:path";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { basename, join, sep } from "node:path";
 import { FileTree, type TreeNode } from "../../../../scenarios/disk/file-tree.ts";
 import type { Source } from "../../../../scenarios/run.ts";
 import { firstWallUs } from "../../machine/clock.ts";
@@ -35,6 +35,11 @@ export class ProjectFiles {
   /** Whether the project lies below the absolute path. */
   liesBelow(path: string): boolean {
     return this.#root.startsWith(`${path}${sep}`);
+  }
+
+  /** Whether the path names a file such as /data/.env, which the node would find if it started in its project. */
+  hasVariables(path: string): boolean {
+    return /^\/data\/\.env[^/]*$/.test(path) && this.#outside(() => existsSync(join(this.#root, basename(path))));
   }
 
   /** A replay names such a file if it has changed. */
