@@ -18,6 +18,11 @@ export const httpInternals = probed("the module node:http", () => {
   return {
     /** The object in which Node's own code looks for `globalAgent`. */
     agentHolder,
+    /** The methods of `http.Server.prototype` that close connections in the same order in each run. */
+    serverMethods: {
+      closeAllConnections: inFixedOrder(http.Server.prototype.closeAllConnections),
+      closeIdleConnections: inFixedOrder(http.Server.prototype.closeIdleConnections),
+    },
     /** The methods of `ServerResponse.prototype` that take the header Date from the global `Date`, not from the real clock. */
     responseMethods: {
       _storeHeader(this: ServerResponse & { _header: string }, ...given: unknown[]): void {
@@ -31,6 +36,22 @@ export const httpInternals = probed("the module node:http", () => {
     },
   };
 });
+
+type Parsers = readonly { getAsyncId(): number }[];
+
+/** Node 20 sorts a server's idle connections by their addresses in memory. This takes the oldest first. */
+function inFixedOrder(close: () => void): (this: object) => void {
+  return function () {
+    const key = Object.getOwnPropertySymbols(this).find(({ description }) => description === "http.server.connections");
+    const list: { all(): Parsers; idle(): Parsers } | undefined = key && Reflect.get(this, key);
+    if (key === undefined || list === undefined) return close.call(this);
+    const idle = [...list.idle()].sort((a, b) => a.getAsyncId() - b.getAsyncId());
+    const [isIdle, waiting] = [new Set(idle), idle.values()];
+    // The other connections keep their places.
+    const all = list.all().map((parser) => (isIdle.has(parser) ? waiting.next().value : parser));
+    close.call({ [key]: { idle: () => idle, all: () => all } });
+  };
+}
 
 /**
  * Frees and empties the HTTP parser of the handle's socket, if it has one. Node uses a parser for many sockets, and

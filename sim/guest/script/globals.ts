@@ -4,7 +4,7 @@
 
 import dns from "node:dns";
 import fs from "node:fs";
-import { ServerResponse } from "node:http";
+import { Server as HttpServer, ServerResponse } from "node:http";
 import { Server, Socket } from "node:net";
 import { machine } from "node:os";
 import process from "node:process";
@@ -143,6 +143,7 @@ export function boot(owner: ScriptProcess, { script, args, variables }: Invocati
   define(Socket.prototype, socketMethodsOf(owner, timers));
   define(Server.prototype, serverMethodsOf(owner));
   define(ServerResponse.prototype, httpInternals().responseMethods);
+  define(HttpServer.prototype, httpInternals().serverMethods);
   for (const [host, methods] of http2MethodsOf(owner, timers)) define(host, methods);
   define(httpInternals().agentHolder, { globalAgent: newGlobalAgent() });
 

@@ -226,6 +226,23 @@ const cases: Record<string, Case> = {
     source: 'console.log(["/etc", "/etc/passwd", "/proc/self/status", "/sys", "/bin/sh"].some(fs.existsSync));',
     expected: { lines: ["false"], code: 0 },
   },
+  "an HTTP server closes its idle connections in a fixed order, not in that of their memory": twice(
+    `const { createServer } = await import("node:http"); const { once } = await import("node:events");
+      const server = createServer((_, response) => response.end()).listen(8000, "127.0.0.1"), closed = [];
+      const accepted = [];
+      server.on("connection", (socket) => accepted.push(socket));
+      for (let at = 0; at < 80; at++) {
+        // Node uses the parsers of closed connections again, so these mix the addresses of the later ones.
+        if (at === 40) for (let old = 0; old < 40; old++) await once(accepted[(old * 7) % 40].destroy(), "close");
+        const socket = net.connect(8000, "127.0.0.1").on("error", () => {});
+        socket.write("GET / HTTP/1.1\\r\\nhost: a\\r\\n\\r\\n");
+        await once(socket, "data");
+      }
+      accepted.slice(40).forEach((socket, at) => socket.on("close", () => closed.push(at)));
+      server.close();
+      process.on("exit", () => console.log(closed.length, closed.filter((at, place) => at !== place && at !== 39 - place).length));`,
+    ["40 0", "40 0"],
+  ),
 };
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-script-"));
