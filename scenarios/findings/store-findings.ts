@@ -106,9 +106,7 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
       own(
         check,
         violation,
-        ask((faults) =>
-          losesOnlyDeletes(run, check) ? ["of a delete"] : faultsOfLoss(run, violation, faults.ofLosses(violation)),
-        ),
+        ask((faults) => faultsOfLoss(run, violation, faults.ofLosses(violation))),
       ),
     ),
   );
@@ -156,13 +154,6 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
       .map((violation) => own("replicas", violation, { circumstance: "" })),
     ...storeWorkloads.flatMap(({ name }) => findingsOfWorkload(run, name, ask)).map((it) => afterReads(run, it, reads)),
   ];
-}
-
-/** Replicas that merge can forget a delete at any later moment, so the faults near it say nothing. */
-function losesOnlyDeletes(run: CheckedRun, check: string): boolean {
-  if (check !== "convergence") return false;
-  const lost = violationsOf(run, check).flatMap(({ rule, calls }) => (rule === "lost-write" ? calls.slice(0, 1) : []));
-  return run.history.every((it) => it.type !== "call" || !lost.includes(it.id) || it.operation.op === "deleteRange");
 }
 
 /**

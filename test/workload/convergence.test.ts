@@ -12,7 +12,6 @@ import {
   foundAnswer,
 } from "../../scenarios/check/formats/foreign.ts";
 import { withMergeRemedy } from "../../scenarios/check/guarantees/convergence.ts";
-import { storeFindingsOf } from "../../scenarios/findings/store-findings.ts";
 import { compileHistory } from "../../scenarios/history/compile-history.ts";
 import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
@@ -113,15 +112,6 @@ test("a lost write names the calls that prove it, and needs no plan", () => {
   expect(checks[0]?.violations).toMatchObject([
     { calls: [3, 1, 2, 4], argument: [expect.stringMatching(/^n2 answered call 2.*call 1.*then took call 3/)] },
   ]);
-});
-
-test.each([
-  ["1=a 2?a 2=- 2!", true],
-  ["1=a 2?a 2=b 2!", false],
-])("the cause of %s names a delete: %s", (steps, isNamed) => {
-  const history = historyOf(steps, "a");
-  const findings = storeFindingsOf({ history, checks: [resultOf(history)] });
-  expect(findings.map(({ circumstance }) => circumstance === "of a delete")).toEqual([isNamed]);
 });
 
 test("the result lists what its history could not show", () => {
