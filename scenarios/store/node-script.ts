@@ -49,6 +49,8 @@ export interface NodeModule {
   }[];
   /** Its calls of `require` and `import` with a plain name, such as "require ./file.js". */
   readonly requests?: readonly string[];
+  /** Its tsconfig.json asks for CommonJS, but it has `import.meta`, or awaits at its top level. */
+  readonly isInconvertible?: true;
   /** The real paths to which such requests lead. */
   readonly targets?: Readonly<Record<string, string>>;
 }

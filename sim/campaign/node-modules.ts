@@ -48,7 +48,10 @@ export async function nodeScriptOf(file: string): Promise<NodeScript> {
 
 class ModuleGraph {
   readonly modules = new Map<string, NodeModule>();
-  /** An import that has become a `require` cannot load its file: that one awaits, or its package is only for `import`. */
+  /**
+   * An import that has become a `require` cannot load its file: that one awaits, or its package is only for `import`. Or
+   * one file must stay an ES module, and would get another instance of a package than the converted files.
+   */
   needsModules = false;
   readonly #compiler: Compiler;
 
@@ -80,11 +83,11 @@ class ModuleGraph {
         this.needsModules ||= request.startsWith("require") && this.#awaits(target);
   }
 
-  /** Whether one of the project's own files has an `await` at its top level: that file, or one that it imports. */
+  /** Whether that file, or one that it imports, has an `await` at its top level. */
   #awaits(path: string): boolean {
     const reached = new Set([path]);
     for (const file of reached) {
-      const { awaits, imports = [], targets } = (isOfPackage(file) ? undefined : this.modules.get(file)) ?? {};
+      const { awaits, imports = [], targets } = this.modules.get(file) ?? {};
       if (awaits) return true;
       for (const { specifier } of imports) reached.add(targets?.[`import ${specifier}`] ?? file);
     }
@@ -94,6 +97,7 @@ class ModuleGraph {
   #add(path: string): NodeModule {
     const source = isOfPackage(path) ? readFileSync(path, "utf8") : readTextFile(path, sourceBytesMax);
     const { requests = [], ...module } = compileModule(path, source, this.#compiler);
+    this.needsModules ||= module.isInconvertible === true;
     const targets: Record<string, string> = {};
     for (const request of [...(module.imports ?? []).map((it) => `import ${it.specifier}`), ...requests]) {
       const [kind, specifier] = [

@@ -39,7 +39,9 @@ export const asProjectBuilds = (entry: string, project: ProjectBuild, keepsModul
       if (options.emitDecoratorMetadata && /\b__decorateClass\(/.test(plain))
         throw new UsageError(withoutMetadata(path, found.path));
       const isCommonJs = !keepsModules && isBuiltAsCommonJs(path, typeAt(path), options);
-      const code = (isCommonJs ? await commonJsOf(plain, path, options, build) : undefined) ?? plain;
+      const code = isCommonJs ? await commonJsOf(plain, path, options, build) : plain;
+      // Beside converted files, it would get a second instance of each package that has both forms.
+      if (code === undefined) return { errors: [{ text: "this file must stay an ES module" }] };
       if (code !== plain) converted.add(path);
       const contents = withPlace(path === entry ? asMain(code) : code, relative(dirname(entry), path));
       return { contents, loader: "js" };
@@ -52,12 +54,13 @@ export const asProjectBuilds = (entry: string, project: ProjectBuild, keepsModul
   },
 });
 
-/** Returns undefined if it is no ES module, or if it must stay one: it has `import.meta`, or awaits at its top level. */
+/** Returns undefined if it must stay an ES module: it has `import.meta`, or awaits at its top level. */
 async function commonJsOf(code: string, path: string, options: Tsconfig["options"], { esbuild }: PluginBuild) {
   const { init, parse } = await import("es-module-lexer");
   await init;
   const [requests, , , isModule] = parse(code);
-  if (!isModule || requests.some(({ d }) => d === -2)) return undefined;
+  if (!isModule) return code;
+  if (requests.some(({ d }) => d === -2)) return undefined;
   const order = { sourcefile: path, format: "cjs", sourcemap: "inline" } as const;
   try {
     return withImportsInPlace((await esbuild.transform(withMarkedImports(code, requests, options), order)).code);

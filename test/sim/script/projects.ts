@@ -143,6 +143,22 @@ export const compiledProjects: Readonly<Record<string, readonly [Files, ...strin
     { ...commonJs, "main.ts": 'import { a } from "./a"; console.log(a);', "a.ts": "export const a = await 1;" },
     "1",
   ],
+  ...Object.fromEntries(
+    ["await 1", "import.meta.url"].map((use): [string, [Files, string]] => [
+      `a package has one instance although only one file has ${use}`,
+      [
+        {
+          ...commonJs,
+          "main.ts": `import { form } from "dual"; import { seen } from "./a"; void (${use}); console.log(form, seen);`,
+          "a.ts": 'import { form } from "dual"; export const seen = form;',
+          "node_modules/dual/package.json": '{ "exports": { "import": "./a.mjs", "require": "./a.cjs" } }',
+          "node_modules/dual/a.mjs": 'export const form = "module";',
+          "node_modules/dual/a.cjs": 'exports.form = "common";',
+        },
+        "module module",
+      ],
+    ]),
+  ),
   "a project stays in ES modules if a package is only for import": [
     {
       ...commonJs,

@@ -53,8 +53,8 @@ export function compileModule(path: string, text: string, compiler: Compiler): N
   if (!hasModuleSyntax(code) && (isOfPackage(path) || isBody(code))) return { ...commonJsOf(code), isOfNode: true };
   const module = esModuleOf(code, order, compiler);
   const options = tsconfig?.options ?? {};
-  if (compiler.keepsModules || module.awaits || module.code.includes(bodyNames.meta)) return module;
-  if (!isBuiltAsCommonJs(path, type, options)) return module;
+  if (compiler.keepsModules || !isBuiltAsCommonJs(path, type, options)) return module;
+  if (module.awaits || module.code.includes(bodyNames.meta)) return { ...module, isInconvertible: true };
   const marked = withMarkedImports(code, parse(code)[0], options);
   return commonJsOf(withImportsInPlace(compiler.transform(marked, { ...order, format: "cjs" })));
 }
