@@ -1,8 +1,9 @@
 /*
  * What a search adds for replicas that merge: wrong clocks, and the calls that show which write had seen which.
  */
-import { type OperationSource, uniqueValue } from "../../generate/workload/source.ts";
+
 import { anyMember } from "../../generate/swarm.ts";
+import { type OperationSource, uniqueValue } from "../../generate/workload/source.ts";
 import { isRepair, type PlannedFault } from "../../plan/faults.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
@@ -21,7 +22,11 @@ export const hasReplicas = (store: Offer): boolean => merges(store) || store.has
 export function wrongClock(stage: Stage, faults: readonly PlannedFault[]): PlannedFault[] {
   const random = stage.random.fork("wrongClock");
   const byMs = oneOf(random, [-jumpMs, jumpMs]);
-  return someOf(random, faults.filter(({ fault }) => !isRepair(fault)), random.below(2))
+  return someOf(
+    random,
+    faults.filter(({ fault }) => !isRepair(fault)),
+    random.below(2),
+  )
     .map(({ atMs }) => at(atMs).clockJump(anyMember({ ...stage, random }), byMs))
     .filter(({ fault }) => stage.allows(fault));
 }

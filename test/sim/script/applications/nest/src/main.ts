@@ -4,7 +4,10 @@ import { NestFactory } from "@nestjs/core";
 import { KeysController } from "./keys.controller.js";
 import { KeysService } from "./keys.service.js";
 
-@Module({ controllers: [KeysController], providers: [KeysService, { provide: "DIRECTORY", useValue: process.env.DIRECTORY }] })
+@Module({
+  controllers: [KeysController],
+  providers: [KeysService, { provide: "DIRECTORY", useValue: process.env.DIRECTORY }],
+})
 class AppModule {}
 
 const app = await NestFactory.create(AppModule);
