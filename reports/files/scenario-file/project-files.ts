@@ -47,9 +47,12 @@ export const asProjectBuilds = (entry: string, project: ProjectBuild, keepsModul
       return { contents, loader: "js" };
     });
     build.onResolve({ filter: /^[^./]/, namespace: "file" }, async (request) => {
-      if (isSearch(request) || !converted.has(request.importer) || (await findPackage(build, request))) return;
-      const isForImport = await findPackage(build, { ...request, kind: "import-statement" });
-      return isForImport && { errors: [{ text: `only an ES module can load ${request.path}` }] };
+      if (isSearch(request) || !converted.has(request.importer)) return undefined;
+      const found = await findPackage(build, request);
+      const isForImport = found
+        ? await awaitsAtTop(found.path, build)
+        : await findPackage(build, { ...request, kind: "import-statement" });
+      return isForImport ? { errors: [{ text: `only an ES module can load ${request.path}` }] } : undefined;
     });
   },
 });
@@ -68,6 +71,17 @@ async function commonJsOf(code: string, path: string, options: Tsconfig["options
     if (!/Top-level await/.test(Object(thrown).message)) throw thrown;
     return undefined;
   }
+}
+
+/** Whether that file of a package, or one that it imports, awaits at its top level. Node reports its other faults. */
+async function awaitsAtTop(path: string, { esbuild }: PluginBuild): Promise<boolean> {
+  if (!existsSync(path) || !(path.endsWith(".mjs") || (path.endsWith(".js") && typeAt(path) === "module")))
+    return false;
+  const order = { bundle: true, write: false, platform: "node", format: "cjs", logLevel: "silent" } as const;
+  return esbuild.build({ ...order, entryPoints: [path] }).then(
+    () => false,
+    (thrown) => /Top-level await/.test(Object(thrown).message),
+  );
 }
 
 function typeAt(path: string): string | undefined {

@@ -159,6 +159,15 @@ export const compiledProjects: Readonly<Record<string, readonly [Files, ...strin
       ],
     ]),
   ),
+  "a project stays in ES modules if a package awaits": [
+    {
+      ...commonJs,
+      "main.ts": 'import { a } from "late"; console.log(a);',
+      "node_modules/late/package.json": '{ "type": "module", "main": "a.js" }',
+      "node_modules/late/a.js": "export const a = await 1;",
+    },
+    "1",
+  ],
   "a project stays in ES modules if a package is only for import": [
     {
       ...commonJs,
