@@ -51,6 +51,8 @@ export function withoutComments(text: string): string {
 }
 
 function filesBelow(folder: string): string[] {
+  // Commands write their results there, and some of those have copies of sources.
+  if (folder === join(root, "reports", "out")) return [];
   return readdirSync(folder, { withFileTypes: true })
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .flatMap((entry) => {
