@@ -48,7 +48,7 @@ export class Disk<State, Entry> {
   private lines = 0;
   private log: { generation: number; file: FileHandle } | undefined;
   private compaction: Promise<void> | undefined;
-  /** After a failed append nobody knows what the log holds, until a snapshot replaces it. */
+  /** After a failed append, the content of the log is unknown until a snapshot replaces it. */
   private suspect = false;
 
   constructor(directory: string) {
