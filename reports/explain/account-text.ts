@@ -8,6 +8,7 @@ import { type TalliedRun, tallyOfRun } from "../../scenarios/findings/run-tally.
 import { type Counts, type OutcomesByKind, sumCounts, sumTallies, totalOf } from "../../scenarios/findings/tally.ts";
 import { interruptions, lateExcuses } from "../../scenarios/folder/suite/excuses.ts";
 import { kindsTextOf, shownNameOf } from "../../scenarios/plan/fault-names.ts";
+import type { CountedKind } from "../../scenarios/plan/fault-traits.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import { amountText, countText, durationText } from "../html.ts";
 import { linesOfExcusedFailures } from "./excused-text.ts";
@@ -150,7 +151,7 @@ function linesOfFaults(account: Account): Line[] {
 }
 
 /** A value of 0 ends these faults. */
-const resettable = ["clockDrift", "slowDisk", "slowLinks"];
+const resettable: readonly string[] = ["clockDrift", "slowDisk", "slowLinks"] satisfies CountedKind[];
 
 /** For the account of a history without its plan, which can count more faults than its run did. */
 export function linesOfResets(account: Account): Line[] {

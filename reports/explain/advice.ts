@@ -5,7 +5,7 @@ import { remediesOf } from "../../scenarios/check/remedies.ts";
 import type { Violation } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
-import { faultTable, isFaultName } from "../../scenarios/plan/faults.ts";
+import { harmOfFault } from "../../scenarios/plan/faults.ts";
 import { programRules } from "../../scenarios/program/rules/concern.ts";
 import { secondsText } from "../html.ts";
 
@@ -24,7 +24,7 @@ function restartAdviceOf({ rule, member, logged = [] }: Violation, history: read
   const failedMs = new Map<string, number>();
   for (const event of history) {
     if (event.type === "life") failedMs.delete(event.member);
-    if (event.type !== "fault" || event.result !== "done" || !failsCalls(event.fault)) continue;
+    if (event.type !== "fault" || event.result !== "done" || harmOfFault(event.fault)?.disk !== "errors") continue;
     for (const name of event.members) failedMs.set(name, failedMs.get(name) ?? event.atMs);
   }
   const suspects = member === undefined ? [...logged.map((it) => it.member), ...failedMs.keys()] : [member];
@@ -33,6 +33,3 @@ function restartAdviceOf({ rule, member, logged = [] }: Violation, history: read
   const since = `${name} has not been restarted since its disk failed at ${secondsText(failedMs.get(name) ?? 0)}`;
   return `${since}. If your server needs a restart after such an error, name "disk-recovery" in except of its store file.`;
 }
-
-const failsCalls = (fault: string): boolean =>
-  isFaultName(fault) && faultTable[fault].repair === "mendDisk" && fault !== "slowDisk" && fault !== "slowFile";

@@ -7,7 +7,7 @@ import { type CheckResult, lackingResult, unknownResult } from "../check/verdict
 import { allSkippedText, countsAsFault } from "../findings/fault-tally.ts";
 import type { FaultEvent } from "../history/history.ts";
 import { breaksNothing } from "../plan/counted-faults.ts";
-import type { Fault } from "../plan/faults.ts";
+import { type Fault, faultTable } from "../plan/faults.ts";
 import { faultsWithoutEffect, losesPower, type MadeFault, type ObservedRun } from "./observed-effect.ts";
 import type { End } from "./process-ends.ts";
 
@@ -106,7 +106,7 @@ type Tried = Pick<Outcome, "fault" | "result">;
 export function checkEffect(outcomes: readonly Tried[]): readonly CheckResult[] {
   const ignored = outcomes.filter(({ result }) => result.wasIgnored === true);
   // A correct member ignores SIGSTOP as long as its first thread waits for a slow disk.
-  const hasSlowDisk = outcomes.some(({ fault }) => fault.fault === "slowDisk" || fault.fault === "slowFile");
+  const hasSlowDisk = outcomes.some(({ fault }) => faultTable[fault.fault].harm.disk === "slow");
   const proof = ignored.find(({ fault }) => fault.fault !== "pause" || !hasSlowDisk);
   const shown = proof ?? ignored[0];
   if (shown !== undefined) {

@@ -46,6 +46,7 @@ export interface Lack {
 
 const cuts = faultsWith(({ effect }) => effect === "cut" || effect === "lag");
 const heals: readonly FaultName[] = ["healAll", "healCore"];
+const repairsWithSigns: readonly FaultName[] = [...heals, "mendDisk", "healNetwork"];
 const stops = faultsWith(({ effect }) => effect === "stop");
 const starts = faultsWith((traits) => traits.starts);
 
@@ -54,7 +55,7 @@ export const losesPower = (fault: Fault): boolean => "powerLoss" in fault && fau
 /** Whether a world takes its signs before it makes this fault, afterwards, or not at all. */
 export function signsAreTaken(fault: Fault): "before" | "after" | undefined {
   if (cuts.includes(fault.fault) || faultTable[fault.fault].repair === "mendDisk") return "before";
-  return losesPower(fault) || [...heals, "mendDisk", "healNetwork"].includes(fault.fault) ? "after" : undefined;
+  return losesPower(fault) || repairsWithSigns.includes(fault.fault) ? "after" : undefined;
 }
 
 /** @param made in the order in which they were finished */

@@ -1,8 +1,10 @@
 /*
  * The crashes of a history, and the words with which a cause names them.
  */
+
 import type { FaultEvent, HistoryEvent, IncarnationEvent } from "../history/history.ts";
 import { simulatesOwnCore } from "../history/tested.ts";
+import { traitsOfFault } from "../plan/faults.ts";
 
 export interface Crash {
   readonly position: number;
@@ -55,7 +57,7 @@ export function crashesIn(history: readonly HistoryEvent[]): Crash[] {
     if (event.type === "life" && event.byItself) crashes.push({ position, event, extent: extentOf(false) });
     if (event.type !== "fault") continue;
     // Old histories record an interrupted defragmentation as skipped, so it counts whatever its result.
-    if (event.result === "done" && (event.fault === "kill" || event.fault === "killAll")) {
+    if (event.result === "done" && traitsOfFault(event.fault)?.kind === "kill") {
       const followsDefragment = previous?.fault === "defragment" && event.atMs - previous.atMs < afterDefragmentMs;
       const { powerLoss, fault, members = [] } = event;
       const extent = extentOf(fault === "killAll" || members.length === size);

@@ -6,7 +6,7 @@
 import type { FaultEvent, HistoryEvent } from "../history/history.ts";
 import { madeFaults } from "../history/made-faults.ts";
 import { outageFault } from "../history/procedure.ts";
-import { faultTable, isFaultName } from "../plan/faults.ts";
+import { type FaultName, faultsThatHarm, faultTable, isFaultName } from "../plan/faults.ts";
 
 interface NamedFault {
   readonly name: string;
@@ -19,10 +19,12 @@ export interface FaultPeriod extends NamedFault {
 }
 
 /** The repairs that have a target. */
-export const repairsOfNodes: readonly string[] = ["restart", "resume", "mendDisk"];
+export const repairsOfNodes: readonly string[] = ["restart", "resume", "mendDisk"] satisfies FaultName[];
 
 /** The faults that take the data of a node away. */
-export const diskReplacements: readonly string[] = ["restoreDisk", "rollBackDisk", "wipeDisk"];
+export const diskReplacements: readonly string[] = faultsThatHarm(
+  ({ disk }) => disk === "oldCopy" || disk === "emptied",
+);
 
 /** Nothing undoes the replacement of a disk or the damage of a log, but its node is down until a restart, as after a kill. */
 export const asOutage = (event: FaultEvent): FaultEvent =>

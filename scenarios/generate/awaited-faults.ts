@@ -17,8 +17,10 @@ const usualMs: { readonly [Name in FaultName]?: number } = {
 /** The load lasts this much longer for each fault or repair, because any of them can be slow on a busy machine. */
 const reserveMs = 600;
 
+const otherFaultsOfPeers: readonly FaultName[] = ["healNetwork", "silenceConnections", "transferLeader"];
+
 const needsPeer = ({ fault }: Fault): boolean =>
-  faultTable[fault].repair === "healNetwork" || ["healNetwork", "silenceConnections", "transferLeader"].includes(fault);
+  faultTable[fault].repair === "healNetwork" || otherFaultsOfPeers.includes(fault);
 
 /**
  * Leaves out the faults that have no effect on a sole member, and the last ones if their turn would come too late.

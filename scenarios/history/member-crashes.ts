@@ -1,6 +1,7 @@
 /*
  * The moments of a history at which members lost their memory.
  */
+import { harmOfFault } from "../plan/faults.ts";
 import type { CompactHistory } from "./operations.ts";
 
 export interface MemberCrash {
@@ -8,8 +9,6 @@ export interface MemberCrash {
   readonly at: number;
   readonly members: readonly string[];
 }
-
-const endingFaults: readonly string[] = ["kill", "killAll", "terminate", "shutDown"];
 
 /** Each end and each start of a member. Either of the two can be missing or late in a drill, so both count. */
 export const restartsIn = (history: CompactHistory): { readonly at: number; readonly member: string }[] =>
@@ -24,6 +23,6 @@ export const restartsIn = (history: CompactHistory): { readonly at: number; read
 export const crashesIn = ({ clusterEvents }: CompactHistory): MemberCrash[] =>
   clusterEvents.flatMap(({ at, event }) => {
     if (event.type === "life") return event.event === "ended" ? { at, members: [event.member] } : [];
-    const isCrash = event.type === "fault" && event.result === "done" && endingFaults.includes(event.fault);
+    const isCrash = event.type === "fault" && event.result === "done" && harmOfFault(event.fault)?.node === "down";
     return isCrash ? { at, members: event.members ?? [] } : [];
   });

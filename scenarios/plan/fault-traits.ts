@@ -81,3 +81,28 @@ export interface FaultTraits {
   /** It may start or resume a process. A paused node is resumed for its shutdown. */
   readonly starts: boolean;
 }
+
+/** The traits that decide verdicts, because the checks excuse what a fault explains. All of them are required too. */
+export interface FaultHarm {
+  /**
+   * What the fault does to a node, if it does nothing else.
+   * - "down": its process exits, and so loses its memory.
+   * - "paused", "stalled": none of its threads runs, or one does not. Meanwhile it need not report an error.
+   * - "unreachable": it runs, but requests do not arrive. A driver may give up on it, as on one that is down or paused.
+   */
+  readonly node: "none" | "down" | "paused" | "stalled" | "unreachable";
+  /**
+   * - "slow": calls block their thread for longer, so the node can seem to ignore a pause.
+   * - "errors": calls fail, which excuses an error or an exit of the node.
+   * - "oldCopy", "emptied": the node loses stored data. etcd does not promise to survive an old copy.
+   * - "damaged": stored bytes change.
+   */
+  readonly disk: "none" | "slow" | "errors" | "oldCopy" | "emptied" | "damaged";
+  /** A node's clock is wrong afterwards, so a period that it measures proves nothing. */
+  readonly clock: boolean;
+  /**
+   * A leader may keep its role without working, so a lease may end late. False only if the leader then either works or
+   * is replaced, as long as at most one member is down.
+   */
+  readonly mayStallLeader: boolean;
+}

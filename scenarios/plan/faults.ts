@@ -31,7 +31,7 @@ import {
   site,
   version,
 } from "./fault-fields.ts";
-import { type CountedKind, type FaultTraits, peerPartitionText } from "./fault-traits.ts";
+import { type CountedKind, type FaultHarm, type FaultTraits, peerPartitionText } from "./fault-traits.ts";
 import { abilitiesAt, momentNames } from "./moments.ts";
 
 export type { FaultTarget, LinkParameters } from "./fault-fields.ts";
@@ -69,6 +69,7 @@ interface FaultRow<Own extends FaultFields = FaultFields, Optional = FaultFields
   /** It may end a process. Faults that make a member lose state do not count. */
   readonly mayStop?: true;
   readonly traits: FaultTraits;
+  readonly harm: FaultHarm;
   /** With some values of its fields, the fault tests something else, and counts as this kind. */
   readonly variant?: { readonly kind: CountedKind; when(fault: Partial<ValuesOf<Own>>): boolean };
 }
@@ -104,6 +105,7 @@ const rows = {
     repair: "restart",
     mayStop: true,
     traits: { kind: "kill", stores: true, effect: "stop", blame: "period", isDelay: false, starts: false },
+    harm: { node: "down", disk: "none", clock: false, mayStallLeader: false },
     variant: { kind: "powerLoss", when: ({ powerLoss }) => powerLoss === true },
   }),
   killAll: row({
@@ -115,6 +117,7 @@ const rows = {
     repair: "restart",
     mayStop: true,
     traits: { kind: "kill", stores: true, effect: "stop", blame: "period", isDelay: false, starts: false },
+    harm: { node: "down", disk: "none", clock: false, mayStallLeader: true },
     variant: { kind: "powerLoss", when: ({ powerLoss }) => powerLoss === true },
   }),
   restart: row({
@@ -124,6 +127,7 @@ const rows = {
     needs: "processes",
     isRepair: true,
     traits: { kind: "none", stores: true, effect: "made", blame: "none", isDelay: false, starts: true },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: false },
   }),
   pause: row({
     meaning: "A node stops running until it is resumed (SIGSTOP).",
@@ -132,6 +136,7 @@ const rows = {
     needs: "processes",
     repair: "resume",
     traits: { kind: "pause", stores: true, effect: "stop", blame: "period", isDelay: false, starts: false },
+    harm: { node: "paused", disk: "none", clock: false, mayStallLeader: true },
   }),
   resume: row({
     meaning: "A paused node continues (SIGCONT).",
@@ -140,6 +145,7 @@ const rows = {
     needs: "processes",
     isRepair: true,
     traits: { kind: "none", stores: true, effect: "made", blame: "none", isDelay: false, starts: true },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** Clients still reach the member. */
   isolate: row({
@@ -149,6 +155,7 @@ const rows = {
     needs: "cut",
     repair: "healNetwork",
     traits: { kind: "partition", stores: true, effect: "cut", blame: "cut", isDelay: false, starts: false },
+    harm: { node: "unreachable", disk: "none", clock: false, mayStallLeader: true },
   }),
   cutOneWay: row({
     meaning: "Messages from one node to another are lost. The opposite direction still works.",
@@ -157,6 +164,7 @@ const rows = {
     needs: "cut",
     repair: "healNetwork",
     traits: { kind: "cutOneWay", stores: true, effect: "cut", blame: "cut", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   partition: row({
     meaning: "The nodes are split into groups that cannot reach each other.",
@@ -168,6 +176,7 @@ const rows = {
     needs: "cut",
     repair: "healNetwork",
     traits: { kind: "partition", stores: true, effect: "cut", blame: "cut", isDelay: false, starts: false },
+    harm: { node: "unreachable", disk: "none", clock: false, mayStallLeader: true },
   }),
   healNetwork: row({
     meaning: "All links work again.",
@@ -176,6 +185,7 @@ const rows = {
     needs: "processes",
     isRepair: true,
     traits: { kind: "none", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   linkLaw: row({
     meaning: "Links delay, lose, repeat and reorder messages.",
@@ -188,6 +198,7 @@ const rows = {
     alsoNeeds: ({ law }) => (law.lossPpm > 0 ? ["loss"] : law.maxDelayMs > 0 ? ["delay"] : []),
     repair: "healNetwork",
     traits: { kind: "slowLinks", stores: true, effect: "made", blame: "period", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   copyDisk: row({
     meaning: "A member's disk is copied, so that a later fault can restore it.",
@@ -195,6 +206,7 @@ const rows = {
     phrase: ({ members }) => `the disk of ${members} is copied`,
     needs: "oldDisk",
     traits: { kind: "none", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** Kills the member and restores the labelled copy of its own disk. The member stays down. */
   restoreDisk: row({
@@ -203,6 +215,7 @@ const rows = {
     phrase: ({ members }) => `${members} is killed and gets the old copy of its disk`,
     needs: "oldDisk",
     traits: { kind: "lostDisk", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "oldCopy", clock: false, mayStallLeader: true },
   }),
   /** As `restoreDisk`, but the files keep their identities, as after the rollback of a virtual machine. */
   rollBackDisk: row({
@@ -211,6 +224,7 @@ const rows = {
     phrase: ({ members }) => `${members} is killed and its whole disk is rolled back`,
     needs: "oldDisk",
     traits: { kind: "lostDisk", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "oldCopy", clock: false, mayStallLeader: true },
   }),
   /** Kills the member and empties its disk. The member stays down. */
   wipeDisk: row({
@@ -219,6 +233,7 @@ const rows = {
     phrase: ({ members }) => `${members} is killed and its disk is emptied`,
     needs: "oldDisk",
     traits: { kind: "lostDisk", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "emptied", clock: false, mayStallLeader: true },
   }),
   clockJump: row({
     meaning: "A node's clock jumps ahead or back.",
@@ -227,6 +242,7 @@ const rows = {
       `the clock of ${members} jumps${byMs ? ` ${byMs < 0 ? "back" : "ahead"} by ${Math.abs(byMs)} ms` : ""}`,
     needs: "clockJump",
     traits: { kind: "clockAhead", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: true, mayStallLeader: true },
     variant: { kind: "clockBack", when: ({ byMs = 0 }) => byMs < 0 },
   }),
   /** From now on the member's clock runs at (1 + ppm/10^6) times its normal speed. */
@@ -237,6 +253,7 @@ const rows = {
       `the clock of ${members} ${ppm ? `runs ${percent(Math.abs(ppm))} ${ppm < 0 ? "slower" : "faster"}` : ppm === 0 ? "runs at its normal speed" : "changes its speed"}`,
     needs: "clockDrift",
     traits: { kind: "clockDrift", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: true, mayStallLeader: true },
   }),
   /** Each sync takes that much longer. */
   slowDisk: row({
@@ -249,6 +266,7 @@ const rows = {
     needs: "slowSync",
     repair: "mendDisk",
     traits: { kind: "slowDisk", stores: true, effect: "slowCall", blame: "none", isDelay: true, starts: false },
+    harm: { node: "none", disk: "slow", clock: false, mayStallLeader: true },
   }),
   /** Only the space reserved for the log is left, so the backend cannot commit. */
   fillDisk: row({
@@ -259,6 +277,7 @@ const rows = {
     repair: "mendDisk",
     mayStop: true,
     traits: { kind: "fullDisk", stores: true, effect: "write", blame: "period", isDelay: false, starts: false },
+    harm: { node: "none", disk: "errors", clock: false, mayStallLeader: true },
   }),
   /** The file shrinks to its contents. */
   defragment: row({
@@ -270,6 +289,7 @@ const rows = {
         : `${members} is defragmented`,
     needs: "processes",
     traits: { kind: "defragment", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** Disarms all NOSPACE alarms, and those raised within the next seconds. Members with an alarm get free space. */
   disarmAlarms: row({
@@ -279,6 +299,7 @@ const rows = {
     needs: "processes",
     isRepair: true,
     traits: { kind: "none", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** The next sync fails. With persistent, every sync does until the disk is repaired. */
   failSync: row({
@@ -292,6 +313,7 @@ const rows = {
     repair: "mendDisk",
     mayStop: true,
     traits: { kind: "failedSync", stores: true, effect: "failedCall", blame: "period", isDelay: false, starts: false },
+    harm: { node: "none", disk: "errors", clock: false, mayStallLeader: true },
   }),
   /** Kills the member and flips one bit anywhere in its log. The member stays down. */
   damageLog: row({
@@ -300,6 +322,7 @@ const rows = {
     phrase: ({ members }) => `${members} is killed and a bit of its log flips`,
     needs: "logDamage",
     traits: { kind: "damageDisk", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "damaged", clock: false, mayStallLeader: true },
   }),
   /** The member keeps running. */
   flipValue: row({
@@ -308,6 +331,7 @@ const rows = {
     phrase: ({ members }) => `a bit of a stored value of ${members} flips`,
     needs: "valueFlip",
     traits: { kind: "damageDisk", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "damaged", clock: false, mayStallLeader: true },
   }),
   /** There is free space again, and syncs succeed at full speed. The process is not restarted. */
   mendDisk: row({
@@ -317,6 +341,7 @@ const rows = {
     needs: "processes",
     isRepair: true,
     traits: { kind: "none", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** Links from and to the member hold all messages, up to a bound, until they are healed. */
   clogLinks: row({
@@ -326,6 +351,7 @@ const rows = {
     needs: "clog",
     repair: "healNetwork",
     traits: { kind: "clogLinks", stores: true, effect: "made", blame: "period", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** The member's process starts once it is added. */
   addMember: row({
@@ -334,6 +360,7 @@ const rows = {
     phrase: ({ members, learner }) => `an operator adds ${members}${learner ? " as a learner" : ""}`,
     needs: "processes",
     traits: { kind: "membership", stores: false, effect: "made", blame: "none", isDelay: false, starts: true },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** The member's process ends by itself. */
   removeMember: row({
@@ -343,6 +370,7 @@ const rows = {
     needs: "processes",
     mayStop: true,
     traits: { kind: "membership", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** The operator waits until the learner has caught up. */
   promoteMember: row({
@@ -351,6 +379,7 @@ const rows = {
     phrase: ({ members }) => `an operator promotes ${members}`,
     needs: "processes",
     traits: { kind: "membership", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   changeMembers: row({
     meaning: "An operator adds, removes, promotes and demotes several members in one step.",
@@ -365,6 +394,7 @@ const rows = {
     needs: "manyChanges",
     mayStop: true,
     traits: { kind: "membership", stores: false, effect: "made", blame: "none", isDelay: false, starts: true },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   transferLeader: row({
     meaning: "An operator asks the leader to transfer leadership to another member.",
@@ -372,6 +402,7 @@ const rows = {
     phrase: ({ members }) => `an operator transfers leadership to ${members}`,
     needs: "processes",
     traits: { kind: "transferLeader", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: false },
   }),
   /** It waits at all members and repairs itself. `healAll` and `healCore` cancel it. */
   interrupt: row({
@@ -397,6 +428,7 @@ const rows = {
     needs: "processes",
     alsoNeeds: ({ after }) => abilitiesAt(after),
     traits: { kind: "none", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /**
    * Restarts a running member with another release, such as 3.6.0. A lower release is skipped unless the member's log
@@ -410,6 +442,7 @@ const rows = {
     needs: "otherRelease",
     mayStop: true,
     traits: { kind: "changeRelease", stores: false, effect: "made", blame: "none", isDelay: false, starts: true },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** The operator asks the leader once. */
   enableDowngrade: row({
@@ -418,6 +451,7 @@ const rows = {
     phrase: ({ version }) => `an operator enables a downgrade${version === undefined ? "" : ` to ${version}`}`,
     needs: "otherRelease",
     traits: { kind: "changeRelease", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** A drill kills a member that takes longer than two seconds. The simulator kills it at once. */
   terminate: row({
@@ -429,6 +463,7 @@ const rows = {
     repair: "restart",
     mayStop: true,
     traits: { kind: "shutDown", stores: true, effect: "stop", blame: "period", isDelay: false, starts: true },
+    harm: { node: "down", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** A drill fails if the member reports an error, or is late; etcd gets more time. The simulator kills it at once. */
   shutDown: row({
@@ -439,6 +474,7 @@ const rows = {
     repair: "restart",
     mayStop: true,
     traits: { kind: "shutDown", stores: true, effect: "stop", blame: "period", isDelay: false, starts: true },
+    harm: { node: "down", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** A delayed call has no effect before its delay ends. The simulator delays syncs instead. */
   slowFile: row({
@@ -451,6 +487,7 @@ const rows = {
     needs: "fileCalls",
     repair: "mendDisk",
     traits: { kind: "slowDisk", stores: true, effect: "slowCall", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "slow", clock: false, mayStallLeader: true },
   }),
   /** Each call is late with the probability `percent`, by a random time up to `byMs`. Synchronous calls never are. */
   lateFileCalls: row({
@@ -461,6 +498,7 @@ const rows = {
     needs: "threadPool",
     repair: "mendDisk",
     traits: { kind: "slowDisk", stores: true, effect: "slowCall", blame: "none", isDelay: true, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** The next such call fails, or with persistent each one. The simulator makes a sync fail instead. */
   failFile: row({
@@ -474,6 +512,7 @@ const rows = {
     repair: "mendDisk",
     mayStop: true,
     traits: { kind: "failedWrite", stores: true, effect: "failedCall", blame: "period", isDelay: false, starts: false },
+    harm: { node: "none", disk: "errors", clock: false, mayStallLeader: true },
     variant: { kind: "failedSync", when: ({ call }) => call === "sync" },
   }),
   failRead: row({
@@ -484,6 +523,7 @@ const rows = {
     repair: "mendDisk",
     mayStop: true,
     traits: { kind: "failedRead", stores: false, effect: "failedCall", blame: "period", isDelay: false, starts: false },
+    harm: { node: "none", disk: "errors", clock: false, mayStallLeader: true },
   }),
   /** The delay and the limit apply to each link from and to the member. The simulator skips it. */
   slowLinks: row({
@@ -493,6 +533,7 @@ const rows = {
     needs: "slowLinks",
     repair: "healNetwork",
     traits: { kind: "slowLinks", stores: true, effect: "made", blame: "none", isDelay: true, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** A firewall that loses its state does this. No repair ends it, so the members must reconnect. */
   silenceConnections: row({
@@ -507,6 +548,7 @@ const rows = {
         : `the open connections of ${members} fall silent`,
     needs: "silence",
     traits: { kind: "silenceConnections", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** Only simulated etcd members have it. */
   delayLink: row({
@@ -517,6 +559,7 @@ const rows = {
     needs: "oneWayDelay",
     repair: "healNetwork",
     traits: { kind: "slowLinks", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** Only simulated stores and stock etcd have it. Each direction of a connection lags with the probability `percent`. */
   lagConnections: row({
@@ -528,6 +571,7 @@ const rows = {
     needs: "oneWayDelay",
     repair: "healNetwork",
     traits: { kind: "lagConnections", stores: true, effect: "lag", blame: "period", isDelay: true, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** Only the points of a folder have this fault and the next, because they know the port. */
   dropReply: row({
@@ -537,6 +581,7 @@ const rows = {
     needs: "connections",
     repair: "healNetwork",
     traits: { kind: "lostReply", stores: false, effect: "cut", blame: "cut", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   delayRequest: row({
     meaning: "One connection holds its requests back until the network heals, so a retry can overtake them.",
@@ -545,6 +590,7 @@ const rows = {
     needs: "connections",
     repair: "healNetwork",
     traits: { kind: "lateRequest", stores: false, effect: "lag", blame: "period", isDelay: true, starts: false },
+    harm: { node: "unreachable", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** Only simulated stores and stock etcd have it. A history has one event for each site at which a goroutine has stalled. */
   stall: row({
@@ -575,6 +621,7 @@ const rows = {
       `a ${isOfThread ? "thread" : "goroutine"} of ${members} stalls for ${detail}`,
     needs: "goroutines",
     traits: { kind: "stall", stores: true, effect: "made", blame: "none", isDelay: true, starts: false },
+    harm: { node: "stalled", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** It acts once, and a member that panics restarts after `forMs`. The simulator skips it. */
   failpoint: row({
@@ -585,6 +632,7 @@ const rows = {
     needs: "failpoints",
     mayStop: true,
     traits: { kind: "failpoint", stores: false, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /**
    * Kills the member, which stays down. It is skipped if the damaged members of the run would be no minority. `seed`
@@ -596,6 +644,7 @@ const rows = {
     phrase: ({ members, detail }) => `${members} is killed, and ${detail || "its files are damaged"}`,
     needs: "diskDamage",
     traits: { kind: "damageDisk", stores: true, effect: "made", blame: "damage", isDelay: false, starts: false },
+    harm: { node: "none", disk: "damaged", clock: false, mayStallLeader: true },
   }),
   /** It waits up to `forMs` for the send with the number `count` to the target. The next fault waits meanwhile. */
   dropClient: row({
@@ -604,6 +653,7 @@ const rows = {
     phrase: ({ members }) => `a client of ${members} leaves during its call`,
     needs: "clients",
     traits: { kind: "dropClient", stores: true, effect: "made", blame: "none", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /** Operations wait for each other. Other faults do not wait for them. */
   operation: row({
@@ -612,6 +662,7 @@ const rows = {
     phrase: ({ members, name }) => `an operator runs ${name ?? "an operation"} at ${members}`,
     needs: "operations",
     traits: { kind: "operation", stores: true, effect: "made", blame: "operation", isDelay: false, starts: false },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: true },
   }),
   /**
    * The named members run and work again, and so do the links among them. All other members stay down, paused, isolated
@@ -625,6 +676,7 @@ const rows = {
     needs: "processes",
     isRepair: true,
     traits: { kind: "none", stores: false, effect: "made", blame: "none", isDelay: false, starts: true },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: false },
   }),
   healAll: row({
     meaning: "All nodes, links and disks are repaired.",
@@ -634,6 +686,7 @@ const rows = {
     needs: "processes",
     isRepair: true,
     traits: { kind: "none", stores: true, effect: "made", blame: "none", isDelay: false, starts: true },
+    harm: { node: "none", disk: "none", clock: false, mayStallLeader: false },
   }),
 };
 
@@ -668,9 +721,16 @@ export const isFaultName = (text: string): text is FaultName => Object.hasOwn(ro
 export const traitsOfFault = (name: string): FaultTraits | undefined =>
   isFaultName(name) ? rows[name].traits : undefined;
 
+/** Returns undefined for the name of a fault that has no row. */
+export const harmOfFault = (name: string): FaultHarm | undefined => (isFaultName(name) ? rows[name].harm : undefined);
+
 /** The names of the faults whose traits pass the test. */
 export const faultsWith = (test: (traits: FaultTraits) => boolean): readonly FaultName[] =>
   faultNames.filter((fault) => test(rows[fault].traits));
+
+/** The names of the faults whose harm passes the test. */
+export const faultsThatHarm = (test: (harm: FaultHarm) => boolean): readonly FaultName[] =>
+  faultNames.filter((fault) => test(rows[fault].harm));
 
 /** By the name of the fault. */
 export const faultShapes: Fields = Object.fromEntries(

@@ -14,6 +14,7 @@ import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts
 import { unreported } from "../../scenarios/history/operations.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import { upgradedEvent } from "../../scenarios/history/upgrade.ts";
+import { faultNames } from "../../scenarios/plan/faults.ts";
 
 const members = ["n1", "n2", "n3"];
 const meta: HistoryEvent = {
@@ -155,6 +156,14 @@ test("a node that stays behind after a full disk has that fault, its error, a re
   expect(texts.slice(0, 2)).toEqual(["the disk of n2 is full", "n2 logs: FATAL apply: no space left on device"]);
   expect(texts.filter((text) => / get |n3/.test(text))).toEqual(['call 210 at n2: get "k" → "k" = "old"']);
   expect(advice).toMatch(/^n2 has not been restarted since its disk failed at 0.010 s.*disk-recovery/);
+});
+
+test("only a fault that makes calls to a disk fail gets the advice about a restart", () => {
+  const isAdvised = (name: string): boolean => {
+    const { advice } = explain([fault(10, name, "n2")], { rule: "final-reads", member: "n2" });
+    return advice?.includes("disk-recovery") === true;
+  };
+  expect(faultNames.filter(isAdvised)).toEqual(["fillDisk", "failSync", "failFile", "failRead"]);
 });
 
 test("a broken assertion is the title and a step", () => {

@@ -2,8 +2,10 @@
  * Faults that only Faultline's member promises to survive. Raft assumes that a disk keeps what it has synced, so other
  * programs may panic or lose writes after an old copy of a disk. Such a result is no violation.
  */
+
 import type { CheckResult, Violation } from "../../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import { harmOfFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 
 const reason = "etcd does not promise to survive an old copy of a disk";
@@ -11,7 +13,7 @@ const reason = "etcd does not promise to survive an old copy of a disk";
 /** The calls of these violations are their whole evidence. A lost write, for example, names only the write. */
 const rulesOfAnswers = ["wrong-answer", "no-order", "real-time", "revision-claimed-twice"];
 
-const isOldDisk = (fault: string): boolean => fault === "restoreDisk" || fault === "rollBackDisk";
+const isOldDisk = (fault: string): boolean => harmOfFault(fault)?.disk === "oldCopy";
 
 /** Whether etcd promises to survive all faults of the plan. */
 export const isPromised = ({ faults }: Plan): boolean => !faults.some(({ fault }) => isOldDisk(fault.fault));

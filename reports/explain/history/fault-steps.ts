@@ -11,6 +11,8 @@ import type { FaultEvent, HistoryEvent } from "../../../scenarios/history/histor
 import { faultText } from "../../../scenarios/plan/fault-text.ts";
 import {
   type Fault,
+  type FaultName,
+  faultsWith,
   faultTable,
   isFaultName,
   isRepairName,
@@ -131,11 +133,13 @@ function lastOfEachHarm(events: readonly FaultEvent[], history: readonly History
   const last = crashes.filter(({ event }) => lastMs.some((ms) => Math.abs(ms - event.atMs) <= jointCrashMs));
   return [
     ...events.filter((event) => last.some((crash) => crash.event === event)),
-    ...["operation", "damageDisk"].flatMap(
+    ...faultsWith(({ blame }) => blame === "operation" || blame === "damage").flatMap(
       (name) => events.findLast(({ fault, result }) => fault === name && result === "done") ?? [],
     ),
   ];
 }
+
+const startingRepairs: readonly string[] = ["restart", "healCore", "healAll"] satisfies FaultName[];
 
 /**
  * The events that start the nodes of a fault again. Empty if the fault ends no node.
@@ -147,7 +151,7 @@ export function restartsAfter(outage: FaultEvent, events: readonly FaultEvent[])
   if (result !== "done" || !isFaultName(fault) || faultTable[fault].repair !== "restart") return [];
   const starts = events
     .slice(events.indexOf(outage) + 1)
-    .filter((it) => it.result === "done" && ["restart", "healCore", "healAll"].includes(it.fault));
+    .filter((it) => it.result === "done" && startingRepairs.includes(it.fault));
   return members.flatMap((member) => starts.find((it) => it.fault === "healAll" || hits(it, member)) ?? []);
 }
 

@@ -7,7 +7,7 @@ import type { OperationAnswer } from "../../history/history.ts";
 import { answerWrote, compareText, type Op, type Step } from "../../history/operations.ts";
 import { isOwnTarget } from "../../history/tested.ts";
 import type { LeaseEvent } from "../../model/lease.ts";
-import type { FaultName } from "../../plan/faults.ts";
+import { harmOfFault } from "../../plan/faults.ts";
 import type { CheckContext } from "../context.ts";
 import type { RevisionLog } from "../revision-log.ts";
 
@@ -132,15 +132,6 @@ export function ttlMsOf(op: Op): number {
 
 export type Restart = Extract<LeaseEvent, { type: "restarted" }>;
 
-/** After each of these faults the leader either works or is replaced, as long as at most one member is down. */
-const cleanFaults: readonly string[] = [
-  "kill",
-  "restart",
-  "transferLeader",
-  "healCore",
-  "healAll",
-] satisfies FaultName[];
-
 /**
  * Returns leader changes, faults, starts and stops. `outageMs` of a leader change is the time since the first
  * disturbance after the previous one, during which there may have been no leader. The start of a member does not stop a
@@ -164,7 +155,9 @@ export function restartsOf(context: CheckContext): Restart[] {
         else down.delete(event.member);
       }
       const mayStall =
-        event.type === "life" ? down.size > 1 : event.result === "done" && !cleanFaults.includes(event.fault);
+        event.type === "life"
+          ? down.size > 1
+          : event.result === "done" && (harmOfFault(event.fault)?.mayStallLeader ?? true);
       restarts.push({ type: "restarted", atMs: event.atMs, mayStall });
       const isStart = event.type === "fault" ? event.fault === "restart" : event.event === "started";
       if (!isStart) disturbedMs ??= event.atMs;

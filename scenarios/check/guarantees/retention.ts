@@ -3,9 +3,11 @@
  * must stay readable. The history contains each automatic compaction with its setting. The order of writes tells which
  * revision was current at which time, so the check requires a verified order.
  */
+
 import { counted } from "../../../core/text.ts";
 import type { AutoCompactionEvent } from "../../history/history.ts";
 import type { Op } from "../../history/operations.ts";
+import { harmOfFault } from "../../plan/faults.ts";
 import type { CheckContext } from "../context.ts";
 import { type CheckResult, resultOf, unorderedResult, type Violation, violationBy } from "../verdict.ts";
 
@@ -14,7 +16,7 @@ export function checkRetention(context: CheckContext): CheckResult {
   let judged = 0;
   let clockFault = false;
   for (const { at, event } of context.history.clusterEvents) {
-    if (event.type === "fault" && (event.fault === "clockJump" || event.fault === "clockDrift")) clockFault = true;
+    if (event.type === "fault" && harmOfFault(event.fault)?.clock) clockFault = true;
     if (event.type !== "autoCompaction") continue;
     if (event.retention.mode === "periodic" && clockFault) continue;
     judged += 1;

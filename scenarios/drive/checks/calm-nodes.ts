@@ -4,8 +4,7 @@
  */
 
 import { isRole } from "../../plan/fault-fields.ts";
-import { type Fault, isRepair, repairOf } from "../../plan/faults.ts";
-import { diskErrors } from "../excuses/evidence.ts";
+import { type Fault, faultTable, isRepair, repairOf } from "../../plan/faults.ts";
 import type { Outcome } from "../fault-effect.ts";
 import type { AuditedServer } from "./audited.ts";
 import type { AuditWorld } from "./row.ts";
@@ -31,7 +30,7 @@ export function calmNodesOf(outcomes: readonly Outcome[], world: AuditWorld): re
     // Some servers need a restart after a disk error. The repair of the disk does not restart a paused node.
     const lacksRestart = (earlier: Outcome): boolean =>
       machines.restartsAfterDiskError === true &&
-      diskErrors.includes(earlier.fault.fault) &&
+      faultTable[earlier.fault.fault].harm.disk === "errors" &&
       earlier.result.members.some((name) => paused.includes(name));
     active = active.filter((earlier) => !ends(outcome, earlier) || lacksRestart(earlier));
     if (lasts(fault, server)) active = [...active, outcome];
@@ -43,11 +42,11 @@ export function calmNodesOf(outcomes: readonly Outcome[], world: AuditWorld): re
   return running.sort((a, b) => b.length - a.length)[0] ?? [];
 }
 
-const endsOfPause: readonly Fault["fault"][] = ["resume", "healAll", "kill", "killAll"];
-
 function pausedAfter({ fault: { fault }, result: { members } }: Outcome, paused: readonly string[]): readonly string[] {
-  if (fault === "pause") return [...paused, ...members];
-  return endsOfPause.includes(fault) ? paused.filter((name) => !members.includes(name)) : paused;
+  const { harm, traits } = faultTable[fault];
+  if (harm.node === "paused") return [...paused, ...members];
+  const endsPause = fault === "resume" || fault === "healAll" || traits.kind === "kill";
+  return endsPause ? paused.filter((name) => !members.includes(name)) : paused;
 }
 
 /** Whether the fault goes on disturbing in a way that neither the groups nor the states of the nodes show. */
@@ -77,7 +76,9 @@ function lasts(fault: Fault, { failoverMs, hasLastingOperations }: AuditedServer
     default:
       // Every other fault lasts, unless it only stops a process.
       return (
-        !isRepair(fault) && !["restart", "resume"].includes(repairOf(fault)?.fault ?? "") && fault.fault !== "killAll"
+        !isRepair(fault) &&
+        faultTable[fault.fault].harm.node !== "down" &&
+        faultTable[fault.fault].harm.node !== "paused"
       );
   }
 }

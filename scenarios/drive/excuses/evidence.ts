@@ -3,7 +3,7 @@
  * supplies the periods of the faults. An age is the time before the error, and is infinite for what has never happened.
  */
 import { ActiveFaults, type FaultPeriod } from "../../findings/fault-periods.ts";
-import { type Fault, isRepair } from "../../plan/faults.ts";
+import { type Fault, harmOfFault, isRepair } from "../../plan/faults.ts";
 
 /** A request that has got no answer. */
 export interface WaitAges {
@@ -69,9 +69,6 @@ export interface Evidence extends Pick<Circumstances, "calls"> {
   readonly diskAgeMs: number;
 }
 
-/** The faults that make calls to a disk fail. */
-export const diskErrors: readonly string[] = ["failSync", "failFile", "failRead", "fillDisk"];
-
 /** @param circumstances without `node`, the disks of all nodes count */
 export function evidenceOf(circumstances: Circumstances & { node?: string }, outcomes: readonly MadeFault[]): Evidence {
   const { node, atMs, hasDiskFailed, diskErrorAgeMs = Infinity, calls } = circumstances;
@@ -80,11 +77,11 @@ export function evidenceOf(circumstances: Circumstances & { node?: string }, out
     periods.reduce((ageMs, period) => Math.min(ageMs, Math.max(0, fromMs - period.toMs)), Infinity);
   const begun = periodsOf(outcomes).filter((period) => period.fromMs <= toMs);
   const own = begun.filter(({ members }) => node === undefined || members.includes(node));
-  const ofDisk = own.filter(({ name }) => diskErrors.includes(name));
+  const ofDisk = own.filter(({ name }) => harmOfFault(name)?.disk === "errors");
   const diskAgeMs = hasDiskFailed ? Math.min(diskErrorAgeMs, ageOf(ofDisk)) : Infinity;
   // A paused thread cannot report its error, so that time does not count.
   const pausedMs = own
-    .filter(({ name }) => name === "pause" || name === "stall")
+    .filter(({ name }) => harmOfFault(name)?.node === "paused" || harmOfFault(name)?.node === "stalled")
     .reduce((sum, it) => sum + Math.max(0, Math.min(it.toMs, fromMs) - Math.max(it.fromMs, fromMs - diskAgeMs)), 0);
   return { calls, faultAgeMs: ageOf(begun), diskAgeMs: Math.max(0, diskAgeMs - pausedMs) };
 }

@@ -4,7 +4,7 @@
  */
 
 import { isRole } from "../../plan/fault-fields.ts";
-import { type Fault, isRepair, type PlannedFault } from "../../plan/faults.ts";
+import { type Fault, type FaultName, isRepair, type PlannedFault } from "../../plan/faults.ts";
 import { faultsOfInterrupt } from "../../plan/interrupt-faults.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { at } from "../../plan/timeline.ts";
@@ -58,8 +58,9 @@ export function withTimedInterrupts(plan: Plan, { events }: Pick<Failure, "event
 /** Returns the faults that take the place of this one. */
 export type Replacement = (planned: PlannedFault, all: readonly PlannedFault[]) => readonly PlannedFault[];
 
-/** Most servers end at such an error. */
-const diskErrors = ["failSync", "failFile", "fillDisk"];
+/** Most servers exit if they cannot write. */
+const failedWrites: readonly FaultName[] = ["failSync", "failFile", "fillDisk"];
+const absences: readonly FaultName[] = ["kill", "terminate", "pause", "clogLinks", ...failedWrites];
 
 /** Many bugs need only the absence of a node. With the mildest outage, more failures of such a bug end with the same cause. */
 export const asPartition: Replacement = (planned, all) => {
@@ -72,7 +73,7 @@ export const asPartition: Replacement = (planned, all) => {
   if (!("target" in fault) || fault.target === "all") return [planned];
   const partition = at(atMs).isolate(fault.target);
   if (fault.fault === "stall" && fault.where === "waiting") return [partition, at(atMs + fault.byMs).healNetwork()];
-  return ["kill", "terminate", "pause", "clogLinks", ...diskErrors].includes(fault.fault) ? [partition] : [planned];
+  return absences.includes(fault.fault) ? [partition] : [planned];
 };
 
 /** As `asPartition`, for a bug that needs a restart. */

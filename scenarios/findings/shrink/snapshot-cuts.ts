@@ -3,7 +3,7 @@
  * The removal of any write then moves the snapshot, and loses the failure. So an operation takes the snapshot instead.
  */
 import { snapshotNames } from "../../disk/call-faults.ts";
-import type { PlannedFault } from "../../plan/faults.ts";
+import type { FaultName, PlannedFault } from "../../plan/faults.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
@@ -20,7 +20,14 @@ const backlogs = { min: 5, max: 12 };
 const snapshotMs = 300;
 /** A follower applies a write only when the next heartbeat has told it of the commit. */
 const appliedMs = 500;
-const outages = ["isolate", "partition", "clogLinks", "pause", "kill", "terminate"];
+const outages: readonly string[] = [
+  "isolate",
+  "partition",
+  "clogLinks",
+  "pause",
+  "kill",
+  "terminate",
+] satisfies FaultName[];
 
 /** Returns one operation that may take a snapshot, or none. A name such as saveConfig only makes it more likely. */
 export function snapshotOperationOf({ operations, allows, random }: FailedStore): string[] {

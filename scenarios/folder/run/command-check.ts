@@ -20,7 +20,7 @@ import { type ExitStatus, isCrashSignal, statusText } from "../../drive/exit.ts"
 import { endingEntryIn } from "../../drive/logs/crash-log.ts";
 import { doubtOf, type Untested } from "../../findings/untested.ts";
 import { printable } from "../../log/identity.ts";
-import { type Fault, isRepair } from "../../plan/faults.ts";
+import { type Fault, faultTable, isRepair } from "../../plan/faults.ts";
 import type { Destruction, PointFault } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { titleOf } from "../copy/copy.ts";
@@ -308,8 +308,10 @@ export class CommandCheck {
     const requests = conduct?.requests.log ?? [];
     const output = failure && !this.hasFaults && phase === "drivers" ? ended.lines.join("\n") : "";
     const host = placesOf(this.#folder).get(ended.name)?.service;
-    const ofHost = faults.flatMap(({ fault }) => ("target" in fault && fault.target === host ? fault.fault : []));
-    const wasPaused = ofHost.includes("stall") || (ofHost.includes("pause") && !this.#sparesSuite);
+    const ofHost = faults.flatMap(({ fault }) =>
+      "target" in fault && fault.target === host ? faultTable[fault.fault].harm.node : [],
+    );
+    const wasPaused = ofHost.includes("stalled") || (ofHost.includes("paused") && !this.#sparesSuite);
     const faultMs = faults.find(({ fault }) => !isRepair(fault))?.beganMs;
     this.passes.push({
       phase,
@@ -321,7 +323,7 @@ export class CommandCheck {
       logSources: failure || this.hasFaults ? [] : goMessagesIn(ended.lines).map(({ source }) => source),
       failedTests,
       failure,
-      hasLostHost: this.#sparesSuite && ofHost.some((it) => it === "pause" || it === "kill" || it === "terminate"),
+      hasLostHost: this.#sparesSuite && (ofHost.includes("paused") || ofHost.includes("down")),
       isStopped: ending.type === "killed" || (wasPaused && failure !== undefined),
     });
     this.noteEvidence();

@@ -3,7 +3,7 @@
  */
 
 import { type MadeFault, periodsOf } from "../../drive/excuses/evidence.ts";
-import type { Fault } from "../../plan/faults.ts";
+import { faultsThatHarm } from "../../plan/faults.ts";
 import type { FolderSettings } from "../settings.ts";
 import { shortOutageMs } from "./outages.ts";
 
@@ -28,14 +28,7 @@ export interface Course extends Pick<FolderSettings, "isStrict" | "allowError"> 
   readonly givenUp?: { readonly name: string; readonly atMs: number } | undefined;
 }
 
-const outageNames: readonly string[] = [
-  "kill",
-  "terminate",
-  "pause",
-  "isolate",
-  "partition",
-  "delayRequest",
-] satisfies Fault["fault"][];
+const outageNames: readonly string[] = faultsThatHarm(({ node }) => node !== "none" && node !== "stalled");
 
 /** Returns those that have an effect at that time, the oldest first. */
 export function longOutagesAt(nowMs: number, faults: readonly MadeFault[]): LongOutage[] {

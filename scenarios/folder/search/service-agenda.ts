@@ -12,6 +12,7 @@ import { groupMap } from "../../grouping.ts";
 import type { PointFault, PointFaultKind } from "../../plan/folder-plan.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { TestFolder } from "../folder.ts";
+import { isCrash } from "../point-fault-table.ts";
 import { delayMsOf, isLong, shortOutageMs } from "../run/outages.ts";
 import type { Point } from "../run/port.ts";
 import { aimOf, isShortKill, plainGrade } from "./aims.ts";
@@ -195,7 +196,7 @@ export class ServiceAgenda {
     const outage = longOutageOf(fault);
     const rate = (effort - reference.effort) / delayMsOf(fault);
     if (outage !== undefined) this.#rates.set(outage, Math.max(this.#rates.get(outage) ?? 0, rate));
-    if (earlier.length > 0 || ["kill", "powerLoss", "shutDown"].includes(fault.by)) return;
+    if (earlier.length > 0 || isCrash(fault) || fault.by === "shutDown") return;
     // A driver that has given up hides that cost.
     if (effort < reference.effort) return;
     this.#waiting.effort += effort - reference.effort;

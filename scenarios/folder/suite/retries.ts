@@ -8,6 +8,7 @@
  *   an error adds requests too.
  */
 
+import { faultTable } from "../../plan/faults.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { isCrash } from "../point-fault-table.ts";
 import { hasAnswer, type LoggedRequest } from "../requests/requests.ts";
@@ -36,7 +37,7 @@ const keyOf = (request: LoggedRequest | undefined): string | undefined => reques
 /** Whether a service loses its memory, which can explain a failure after a retry too. */
 export const hasRestart = (plan: Plan): boolean =>
   commandsIn(plan).pointFaults.some((it) => isCrash(it) || it.by === "shutDown") ||
-  plan.faults.some(({ fault }) => fault.fault === "kill" || fault.fault === "terminate");
+  plan.faults.some(({ fault }) => faultTable[fault.fault].harm.node === "down");
 
 /**
  * Replaces all attempts of each such request with the successful one, which then begins with the first. A timeout stays,

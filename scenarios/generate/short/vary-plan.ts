@@ -4,7 +4,14 @@
  */
 
 import { assert, type Random } from "../../../core/index.ts";
-import { type Fault, type FaultName, isRepair, mayStopMember, type PlannedFault } from "../../plan/faults.ts";
+import {
+  type Fault,
+  type FaultName,
+  faultTable,
+  isRepair,
+  mayStopMember,
+  type PlannedFault,
+} from "../../plan/faults.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { profiles } from "../../plan/profile.ts";
 import type { GenerationContext, Scenario } from "../../plan/scenario.ts";
@@ -71,7 +78,7 @@ function keptFaults(faults: readonly PlannedFault[], atMs: number): readonly Pla
 function fitsAfter(kept: readonly PlannedFault[], plan: Plan, { config }: GenerationContext) {
   const has = (isMatch: (fault: Fault) => boolean): boolean => kept.some(({ fault }) => isMatch(fault));
   // See one-state-loss.ts.
-  const mayStop = !has(({ fault }) => fault === "wipeDisk" || fault === "restoreDisk" || fault === "rollBackDisk");
+  const mayStop = !has(({ fault }) => faultTable[fault].traits.kind === "lostDisk");
   // See visible-pauses.ts.
   const mayPause = !config.leaseReads || !has((fault) => fault.fault === "clockJump" && fault.byMs < 0);
   const hasOperator = needsOperator(plan);

@@ -96,7 +96,7 @@ export function possibilitiesOfStore(store: StoreFacts, profile: WorldProfile): 
     if (kind === "damageDisk") return survivesDamage.length > 0;
     return kind !== "operation" || operations.length > 0;
   });
-  const canBeAway = faults.some((kind) => ["kill", "pause", "partition"].includes(kind));
+  const canBeAway = faults.some((kind) => kind === "kill" || kind === "pause" || kind === "partition");
   return {
     faults: [...faults, ...(canBeAway && !excepts(store, "longOutage") ? ["longOutage"] : [])],
     calls: faults.includes("operation") ? operations.map(operationKind) : [],
