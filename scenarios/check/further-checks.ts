@@ -100,8 +100,8 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
     addedBy: ["drill"],
   },
   "election-service": { meaning: "etcd's Election service lets one candidate lead at a time.", addedBy: ["drill"] },
-  steps: { meaning: "Each step of the procedure gives the expected answer.", addedBy: ["runbook"] },
-  "no-failed-request": { meaning: "No request of a client fails during the procedure.", addedBy: ["runbook"] },
+  steps: { meaning: "Each step of the runbook gives the expected answer.", addedBy: ["runbook"] },
+  "no-failed-request": { meaning: "No request of a client fails during the runbook.", addedBy: ["runbook"] },
   program: { meaning: "The program under test does not fail.", addedBy: ["program"] },
   set: {
     meaning:

@@ -71,7 +71,7 @@ const checks: Tables = {
     Object.entries(furtherChecks).map(([name, { meaning, addedBy }]) => [name, meaning, checkersText(addedBy)]),
   ),
   exercises: table(["exercise", "what it tests"], meaningsOf(exercises)),
-  procedures: table(["procedure", "an operator …"], Object.entries(procedures)),
+  procedures: table(["closing step", "an operator …"], Object.entries(procedures)),
 };
 
 const clientRules: Tables = {
