@@ -60,6 +60,11 @@ test("a restart of all members at once is a loss, even if it is short", () => {
   expect(lossesOf([second, second, second], second)).toEqual([{ fromMs: 1_000, toMs: 2_000, silent: names }]);
 });
 
+test("a loss names its nodes in the order of the file, however the cluster lists them", () => {
+  const voters = [{ ...all, nodes: names.toReversed() }];
+  expect(lossesOf([second, second], second, { voters }).map(({ silent }) => silent)).toEqual([["n1", "n2"]]);
+});
+
 test("one slow answer of each member is no loss", () => {
   expect(lossesOf([second, second, second], second, { closed: [] })).toEqual([]);
 });

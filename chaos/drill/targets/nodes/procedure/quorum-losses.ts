@@ -97,8 +97,9 @@ const silencesOf = ({ runs }: ObservedNode): Period[] =>
     toMs: (misses.at(-1)?.askedMs ?? 0) - reconnectMsMax,
   }));
 
+/** In the order of the file. The cluster lists its voters by their ids, which differ between clusters. */
 const silentOf = (away: readonly string[], { nodes, unstarted }: Voters): string[] => [
-  ...nodes.filter((it) => away.includes(it)),
+  ...away.filter((it) => nodes.includes(it)),
   ...unstarted,
 ];
 
