@@ -168,7 +168,12 @@ const own = (feature: Feature): Feature => ({ ...feature, needs: [...(feature.ne
 
 const settings: Features = {
   shortLog: setting((random) => ({ snapshotEntries: upTo(random, 512, 4), snapshotCatchUpEntries: upTo(random, 64) })),
-  smallSegments: own(setting((random) => ({ segmentBytesMax: upTo(random, 262_144, 4_096) }))),
+  smallSegments: own(
+    setting((random) => ({
+      segmentBytesMax: upTo(random, 262_144, 4_096),
+      catchUpBytesMax: upTo(random.fork("catchUpBytesMax"), 4_194_304, 32_768),
+    })),
+  ),
   commitInterval: flags((random) => [`--backend-batch-interval=${oneOf(random, [2, 20, 1_000, 10_000, 10_000])}ms`]),
   commitLimit: flags((random) => [`--backend-batch-limit=${upTo(random, 256, 2)}`]),
   compactionSteps: setting((random) => ({

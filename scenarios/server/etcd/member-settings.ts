@@ -36,6 +36,7 @@ const spellings: { readonly [field: string]: Spell | undefined } = {
   preVote: flag("pre-vote"),
   snapshotEntries: flag("snapshot-count"),
   snapshotCatchUpEntries: flag("snapshot-catchup-entries"),
+  catchUpBytesMax: flag("snapshot-catchup-bytes"),
   segmentBytesMax: flag("wal-segment-bytes"),
   requestBytesMax: flag("max-request-bytes"),
   txnOperationsMax: flag("max-txn-ops"),

@@ -145,7 +145,10 @@ const readOption =
 const offeredOptions = sourceFiles(["chaos/member"])
   .filter(({ path }) => /member\/(http\/|web\/|v2\/|calls\/health)/.test(path))
   .flatMap(({ code }) => code.match(readOption) ?? []);
-const otherOptions: Reasons = [[/^x-server-/, "a stock etcd sends them to the peer port"]];
+const otherOptions: Reasons = [
+  [/^x-server-/, "a stock etcd sends them to the peer port"],
+  [/^(content-length|transfer-encoding)$/, "the HTTP client adds one of them to each request with a body"],
+];
 
 const withNotedOptions = (link: MemberLink): MemberLink => ({
   ...link,
