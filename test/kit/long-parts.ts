@@ -11,7 +11,8 @@ const patterns = {
   replay: "real-bugs/digests|sim/native/(digest|released-digests|released-folders|member)",
   example: "real-bugs/raft-kv",
   "real-bugs": "real-bugs/(costly-plans|simulated)",
-  simulator: "(auth|check|exhaustive|planted|reports|sim/program|sim/script|sim/search)/.*|sim/manifests",
+  simulator: "(auth|check|exhaustive|planted|reports|sim/program|sim/search)/.*|sim/manifests",
+  "in-process": "sim/script/.*",
   go: "sim/guest/(go-packages|like-linux|limits|markers|probing-store|releases|test-kinds)",
   etcd: "sim/guest/(checkout|engines|etcd|exercises)",
   native:

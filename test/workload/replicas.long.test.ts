@@ -4,6 +4,7 @@
 import { execFileSync } from "node:child_process";
 import { cpSync } from "node:fs";
 import { expect, test } from "vitest";
+import { withCertificates } from "../kit/build.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { offline, replicas, runsOf } from "./replica-runs.ts";
 
@@ -21,7 +22,7 @@ const failureOf = async (...args: Parameters<typeof runsOf>) => (await runsOf(..
 function installed(file: string, dependency: string): string {
   const cwd = temporaryFolder({ "package.json": "{}" });
   cpSync(replicas, cwd, { recursive: true });
-  execFileSync("npm", ["install", "--ignore-scripts", "--no-audit", dependency], { cwd });
+  execFileSync("npm", ["install", "--ignore-scripts", "--no-audit", dependency], { cwd, env: withCertificates() });
   return `server=${cwd}/${file}`;
 }
 

@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { commandFile } from "../../../reports/cli/bundles.ts";
+import { withCertificates } from "../../kit/build.ts";
 import { nodePrograms } from "./lone.ts";
 
 const targets = {
@@ -23,7 +24,8 @@ let cwd: string;
 beforeAll(() => {
   cwd = mkdtempSync(join(tmpdir(), "faultline-test-"));
   cpSync(join(import.meta.dirname, "applications"), cwd, { recursive: true });
-  execFileSync("npm", ["install", "--ignore-scripts", "--no-audit", "--prefer-offline", "--omit=optional"], { cwd });
+  const flags = ["--ignore-scripts", "--no-audit", "--prefer-offline", "--omit=optional"];
+  execFileSync("npm", ["install", ...flags], { cwd, env: withCertificates() });
 });
 afterAll(() => rmSync(cwd, { recursive: true, force: true }));
 
