@@ -20,6 +20,7 @@ jobs:
           - example
           - real-bugs
           - simulator
+          - in-process
           - go
           - etcd
           - native

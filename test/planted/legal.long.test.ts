@@ -8,7 +8,7 @@ import { bugsFolder, readBugs } from "./command/planted-bugs.ts";
 import { PlantedCopy } from "./command/planted-copy.ts";
 
 test.each(readBugs(join(bugsFolder, "legal")))("a search does not report $name", async (change) => {
-  const args = ["--search-s", "20", "--jobs", "1", "--out", temporaryFolder()];
+  const args = ["--search-runs", "3500", "--jobs", "1", "--out", temporaryFolder()];
   const { code, errors } = await PlantedCopy.using(change, "sim/commands/sim-command.ts", (copy) =>
     copy.run(args, 280_000, () => {}),
   );

@@ -29,6 +29,8 @@ interface Follower {
   heardAtTick: number | undefined;
   incarnation: number;
   wasSentSnapshot: boolean;
+  /** It needed a snapshot before this step already, so no compaction of this step is the cause. */
+  awaitedSnapshot: boolean;
   /** Its message or a change of its link is among the inputs of that step, so its state at a compaction is unknown. */
   changedInStep: number;
   /** The newest transfer, until the follower rejects an append or restarts. */
@@ -92,6 +94,7 @@ export class KeptLog {
     this.#sumApplied();
     if (isSteady && raft.firstIndex > this.#firstIndex && !this.#wasShortOfSpace) this.#checkDropped(raft);
     if (isSteady && syncedIndex !== undefined) this.#checkKept(raft, syncedIndex);
+    for (const [id, follower] of this.#followers) follower.awaitedSnapshot = raft.progressOf(id)?.state === "snapshot";
     this.#firstIndex = raft.firstIndex;
     this.#ledTerm = ledTerm;
     this.#configuration = raft.configuration;
@@ -104,6 +107,7 @@ export class KeptLog {
       heardAtTick: undefined,
       incarnation: 0,
       wasSentSnapshot: false,
+      awaitedSnapshot: false,
       changedInStep: 0,
       transfer: undefined,
     };
@@ -152,11 +156,12 @@ export class KeptLog {
   #checkDropped(raft: Raft): void {
     const { config, fail } = this.#watched;
     const limitBytes = Math.min(config.catchUpBytesMax, config.thresholdMax, limitBytesMin);
-    for (const [id, { heardAtTick, changedInStep, transfer }] of this.#followers) {
+    for (const [id, { heardAtTick, changedInStep, transfer, awaitedSnapshot }] of this.#followers) {
       const progress = raft.progressOf(id);
       if (progress === undefined || heardAtTick === undefined || changedInStep === this.#steps) continue;
       const snapshotIndex = transfer === undefined || transfer.beganInStep === this.#steps ? 0 : transfer.index;
       const isReceiving = progress.state === "snapshot" && snapshotIndex > progress.matchIndex;
+      if (awaitedSnapshot && !isReceiving) continue;
       const isHeard = this.#ticks - heardAtTick < respondingTimeouts * config.electionTicks && !this.#lost.has(id);
       const after = isReceiving ? snapshotIndex : progress.matchIndex;
       if (!(isReceiving || isHeard) || after < this.#firstIndex - 1 || after >= raft.firstIndex - 1) continue;

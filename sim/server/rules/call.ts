@@ -77,7 +77,7 @@ export class Call {
       const text = `${serverOperationText(sent)}: wrong reply\n  expected ${expected}\n  got      ${show(actual)}`;
       fail(exchange.host.name, "wrong-reply", text);
     }
-    if (reply.ok) checkMember(sent, reply, step);
+    if (reply.ok) checkMember(this, reply, step);
     else if (this.#proposals !== undefined && match?.[1] === undefined && isFinal(reply.refusal)) {
       this.#proposals.calls -= 1;
       checkProposals(exchange.host.name, this.#proposals);
@@ -245,7 +245,8 @@ function isLinearizable(read: Sent): boolean {
 }
 
 /** Checks what an answer says about the member itself. */
-function checkMember(sent: Sent, { header, answer }: Reply & { ok: true }, { host, member, sole }: MemberStep): void {
+function checkMember({ sent, exchange }: Call, { header, answer }: Reply & { ok: true }, step: MemberStep): void {
+  const { host, member, sole } = step;
   const { raft, identity } = member;
   const early = (text: string): never => fail(host.name, "answered-too-early", `${serverOperationText(sent)}: ${text}`);
   if (sent.op === "compact" && sent.physical === true && member.compactedPhysically < sent.revision)
@@ -253,7 +254,8 @@ function checkMember(sent: Sent, { header, answer }: Reply & { ok: true }, { hos
   // If the step did more than handle one input, the state at the reply is unknown.
   if (sole === undefined) return;
   if (sent.op === "moveLeader" && raft.leaderId !== BigInt(sent.id)) early("it does not know the target as its leader");
-  if (sole.type !== "clientRequest") return;
+  // A member may apply entries after its reply, and a change of the voters may then begin a term.
+  if (sole.type !== "clientRequest" || exchange.hasJustApplied) return;
   const own = { clusterId: identity.clusterId, memberId: identity.memberId, raftTerm: raft.term };
   const status = {
     leaderId: raft.leaderId,

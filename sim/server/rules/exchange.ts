@@ -54,6 +54,7 @@ export class Exchange {
   #wasVoter = false;
   #wasFollower = false;
   #hasMetSlices = false;
+  #hasJustApplied = false;
   #mayLackToken = false;
 
   constructor(
@@ -88,6 +89,7 @@ export class Exchange {
   note({ member }: MemberStep, nowMs: number): void {
     const appliedBefore = this.#appliedIndex;
     this.#appliedIndex = member.appliedIndex;
+    this.#hasJustApplied = member.appliedIndex > appliedBefore;
     this.#toIndex = Math.min(this.#log.lastIndex, member.appliedIndex + (member.isApplying ? 1 : 0));
     this.#noteMember();
     const { login } = this.presented;
@@ -97,6 +99,11 @@ export class Exchange {
     const isLate = appliedBefore < login.index && nowMs - this.sentMs >= this.host.config.requestTimeoutMs - 1;
     this.#mayLackToken ||=
       login.processes[this.host.slot] !== this.process || snapshotsReceived.size > 0 || isInstalling || isLate;
+  }
+
+  /** Whether the member's last step has applied entries. */
+  get hasJustApplied(): boolean {
+    return this.#hasJustApplied;
   }
 
   #noteMember(): void {
