@@ -149,9 +149,10 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`a drill on a stock etcd ${whyNoSt
     const plan = patientPlanOf({ config: { electionTicks: 50 } });
     const script = async (stage: Stage): Promise<void> => {
       const follower = await stage.follower();
-      await stage.make(now.copyDisk(follower, "early"));
-      await stage.written();
-      await stage.until(() => stage.cluster.serves(stage.cluster.names.indexOf(follower), waitMsMax), "a read at it");
+      const { member: leader } = await stage.leader();
+      const other = stage.cluster.names.find((name) => name !== leader && name !== follower) ?? expect.unreachable();
+      // A follower can apply an entry before it acknowledges it. Without the other one, a write needs that acknowledgement.
+      await stage.make(now.copyDisk(follower, "early"), now.kill(other));
       await stage.written();
       await stage.make(now.restoreDisk("early"), now.restart("all"));
       await stage.until(() => stage.history.some((event) => event.type === "life" && event.byItself), "the panic");
