@@ -9,7 +9,7 @@ import { isBuiltAsCommonJs, withImportsInPlace, withMarkedImports } from "../../
 import { withoutMetadata } from "../../../scenarios/store/node-script.ts";
 import { UsageError } from "../../exit-code.ts";
 import { type Tsconfig, Tsconfigs } from "../../tsconfig.ts";
-import { findPackage, isSearch } from "./compile-store.ts";
+import { asNodeResolves, findPackage, isSearch } from "./compile-store.ts";
 import { withPlace } from "./module-places.ts";
 import type { ProjectBuild } from "./project-build.ts";
 
@@ -24,6 +24,7 @@ export const asProjectBuilds = (entry: string, project: ProjectBuild, keepsModul
   name: "as-project-builds",
   setup(build) {
     const [tsconfigs, converted] = [new Tsconfigs(), new Set<string>()];
+    const awaiting = new Map<string, Promise<boolean>>();
     build.onLoad({ filter: typeScript, namespace: "file" }, async ({ path }) => {
       const found = tsconfigs.of(path);
       if (found === undefined) return undefined;
@@ -47,11 +48,12 @@ export const asProjectBuilds = (entry: string, project: ProjectBuild, keepsModul
       return { contents, loader: "js" };
     });
     build.onResolve({ filter: /^[^./]/, namespace: "file" }, async (request) => {
-      if (isSearch(request) || !converted.has(request.importer)) return undefined;
-      const found = await findPackage(build, request);
-      const isForImport = found
-        ? await awaitsAtTop(found.path, build)
-        : await findPackage(build, { ...request, kind: "import-statement" });
+      if (isSearch(request) || request.kind !== "require-call" || !converted.has(request.importer)) return undefined;
+      const { path } = (await findPackage(build, request)) || {};
+      if (path !== undefined && !awaiting.has(path)) awaiting.set(path, awaitsAtTop(path, build));
+      const isForImport = await (path === undefined
+        ? findPackage(build, { ...request, kind: "import-statement" })
+        : awaiting.get(path));
       return isForImport ? { errors: [{ text: `only an ES module can load ${request.path}` }] } : undefined;
     });
   },
@@ -75,14 +77,21 @@ async function commonJsOf(code: string, path: string, options: Tsconfig["options
 
 /** Whether that file of a package, or one that it imports, awaits at its top level. Node reports its other faults. */
 async function awaitsAtTop(path: string, { esbuild }: PluginBuild): Promise<boolean> {
-  if (!existsSync(path) || !(path.endsWith(".mjs") || (path.endsWith(".js") && typeAt(path) === "module")))
-    return false;
+  if (!existsSync(path) || !/\.m?js$/.test(path)) return false;
   const order = { bundle: true, write: false, platform: "node", format: "cjs", logLevel: "silent" } as const;
-  return esbuild.build({ ...order, entryPoints: [path] }).then(
+  return esbuild.build({ ...asNodeResolves, ...order, entryPoints: [path], plugins: [onlyStaticImports] }).then(
     () => false,
     (thrown) => /Top-level await/.test(Object(thrown).message),
   );
 }
+
+const onlyStaticImports: Plugin = {
+  name: "only-static-imports",
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /^/ }, ({ kind }) =>
+      kind === "import-statement" || kind === "entry-point" ? undefined : { external: true },
+    ),
+};
 
 function typeAt(path: string): string | undefined {
   const folder = projectOf(dirname(path));

@@ -168,6 +168,35 @@ export const compiledProjects: Readonly<Record<string, readonly [Files, ...strin
     },
     "1",
   ],
+  "a project stays in ES modules if a package without a type awaits": [
+    {
+      ...commonJs,
+      "main.ts": 'import { a } from "late"; console.log(a);',
+      "node_modules/late/package.json": '{ "main": "a.js" }',
+      "node_modules/late/a.js": "export const a = await 1;",
+    },
+    "1",
+  ],
+  ...Object.fromEntries(
+    Object.entries({
+      "imports a package that awaits": 'import("late/b.js").then(({ b }) => console.log(port, b));',
+      "uses a package that imports a file that awaits":
+        'import { load } from "late"; load().then(({ b }) => console.log(port, b));',
+    }).map(([name, use]) => [
+      `a project stays CommonJS if it lazily ${name}`,
+      [
+        {
+          ...commonJs,
+          "main.ts": `process.env.PORT_X = "80"; import { port } from "./settings"; ${use}`,
+          "settings.ts": "export const port = process.env.PORT_X;",
+          "node_modules/late/package.json": '{ "type": "module", "main": "a.js" }',
+          "node_modules/late/a.js": 'export const load = () => import("./b.js");',
+          "node_modules/late/b.js": "export const b = await 1;",
+        },
+        "80 1",
+      ],
+    ]),
+  ),
   "a project stays in ES modules if a package is only for import": [
     {
       ...commonJs,
