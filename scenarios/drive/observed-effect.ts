@@ -203,7 +203,7 @@ function outagesOf(made: readonly MadeFault[], history: readonly HistoryEvent[])
  * one write, in that time, because it cannot connect afterwards. After SIGTERM, a server can outlive its start script.
  */
 function stoppedMsOf(member: string, { fault, beganMs, atMs }: MadeFault, history: readonly HistoryEvent[]): number {
-  if (fault.fault !== "kill" && fault.fault !== "killAll") return atMs;
+  if (faultTable[fault.fault].traits.kind !== "kill") return atMs;
   const ends = history.flatMap((it) => (it.type === "life" && it.event === "ended" && it.member === member ? it : []));
   return ends.findLast((end) => end.atMs >= beganMs && end.atMs <= atMs)?.atMs ?? atMs;
 }

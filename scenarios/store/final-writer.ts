@@ -2,11 +2,12 @@
  * Chooses the writes of the check `final-writes` from a history, and makes them with the functions of a store file. A run
  * can have hundreds of keys. So each kind of write gets a few: first those whose calls have failed, then the oldest.
  */
+
 import type { FinalWrite, FinalWriter, WriteError } from "../drive/checks/audited.ts";
 import type { Work } from "../drive/work.ts";
 import type { CallEvent, HistoryEvent } from "../history/history.ts";
 import { answerWrote } from "../history/operations.ts";
-import { isRepairName } from "../plan/faults.ts";
+import { faultsWith, isRepairName } from "../plan/faults.ts";
 import { callMsOf } from "../session/final.ts";
 import { isOfStore, type WorkloadMethod, workloadOf } from "../workload/index.ts";
 import { sizeOfValue } from "../workload/large-values.ts";
@@ -103,7 +104,10 @@ export class StoreWriter implements FinalWriter {
 
   /** The nodes that must each accept a write. A node that was damaged or removed need not. */
   #writersAfter(history: readonly HistoryEvent[]): readonly string[] {
-    const lasting = ["damageDisk", ...(this.#store.has.includes("restore") ? ["operation"] : [])];
+    const mayRemove = this.#store.has.includes("restore");
+    const lasting: readonly string[] = faultsWith(
+      ({ blame }) => blame === "damage" || (mayRemove && blame === "operation"),
+    );
     if (!this.#store.writesAtEachNode || history.some((it) => it.type === "fault" && lasting.includes(it.fault)))
       return [];
     return this.#world.names.filter((_, node) => takesCalls(this.#store, node));

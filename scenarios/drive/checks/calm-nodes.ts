@@ -86,7 +86,8 @@ function lasts(fault: Fault, { failoverMs, hasLastingOperations }: AuditedServer
 /** A healing leaves damage, and in some worlds the parameters of the links. */
 function ends({ fault, result }: Outcome, earlier: Outcome): boolean {
   const repair = repairOf(earlier.fault)?.fault;
-  if (fault.fault === "healAll") return earlier.fault.fault !== "linkLaw" && earlier.fault.fault !== "damageDisk";
+  if (fault.fault === "healAll")
+    return earlier.fault.fault !== "linkLaw" && faultTable[earlier.fault.fault].traits.blame !== "damage";
   if (fault.fault === "linkLaw") return earlier.fault.fault === "linkLaw";
   const isSameNode = earlier.result.members.every((name) => result.members.includes(name));
   if (fault.fault === "slowDisk") return earlier.fault.fault === "slowDisk" && isSameNode;

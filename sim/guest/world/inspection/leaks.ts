@@ -15,7 +15,7 @@ import { crashReasonIn } from "../../../../scenarios/drive/logs/crash-log.ts";
 import { sleep, type Work } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import { type Goroutine, stableNameOf } from "../../../../scenarios/log/go-stacks.ts";
-import { type Fault, mayStopMember } from "../../../../scenarios/plan/faults.ts";
+import { type Fault, faultsWith, faultTable, mayStopMember } from "../../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { isLoopback } from "../../machine/net/addresses.ts";
 import type { GuestProcess } from "../../machine/process.ts";
@@ -56,7 +56,7 @@ const smallPoolMax = 128;
 /** For the nodes to notice that their clients are gone. */
 const disconnectMs = 30;
 const hourMs = 3_600_000;
-const endedByRestart = "a procedure restarted the members while one held more than before the plan";
+const endedByRestart = "a closing step restarted the members while one held more than before the plan";
 
 /** So many times, all clocks skip `skipMs`, and the nodes then run for `runMs`. */
 interface Wait {
@@ -396,7 +396,9 @@ const byWeight = (a: Suspect, b: Suspect): number =>
   kinds.indexOf(a.holding.kind) - kinds.indexOf(b.holding.kind) || surplusOf(b) - surplusOf(a);
 
 /** These change the cluster or its data for good. */
-const unrepeatable: readonly Fault["fault"][] = ["addMember", "promoteMember", "damageDisk", "operation"];
+const unrepeatable: readonly Fault["fault"][] = faultsWith(
+  ({ kind, blame }) => kind === "membership" || blame === "damage" || blame === "operation",
+);
 
 /**
  * Returns undefined for a fault that cannot be repeated.
@@ -405,7 +407,7 @@ const unrepeatable: readonly Fault["fault"][] = ["addMember", "promoteMember", "
  */
 function repeatedFault(fault: Fault, other: string | undefined): Fault | undefined {
   if (fault.fault === "restart") return { ...fault, target: "all" };
-  if (fault.fault === "kill" || fault.fault === "terminate" || fault.fault === "shutDown") {
+  if (faultTable[fault.fault].harm.node === "down" && "target" in fault) {
     return other === undefined ? undefined : { ...fault, target: other };
   }
   return mayStopMember(fault) || unrepeatable.includes(fault.fault) ? undefined : fault;

@@ -105,7 +105,8 @@ export function differencesOf(file: DrilledFile, node: Node, readings: Readings)
   const { tried } = readings;
   const preset = presetOf(file, node);
   const policy = changeOf(readings, "policy");
-  const hasSignalled = tried.some((it) => ["kill", "stop", "pause", "reboot", "copy"].includes(it));
+  const signalling: readonly Damage[] = ["kill", "stop", "pause", "reboot", "copy"];
+  const hasSignalled = tried.some((it) => signalling.includes(it));
   return [
     ...(hasSignalled ? changeOf(readings, "process").added.map((text) => ({ text, isHarm: true })) : []),
     ...listed(`its restart policy had ${policy.removed.join(", ")}, and now has`, policy.added, true),
