@@ -142,7 +142,7 @@ const commands: readonly Command[] = [
   {
     name: "runbook",
     group: "Run Faultline's etcd-compatible store",
-    purpose: "try an operator's procedure on local members, or print it as a page",
+    purpose: "try an operator's task on local members, or print it as a page",
     run: async (argv) => (await real()).runbook(argv),
   },
 ];

@@ -49,7 +49,7 @@ export function run(argv: readonly string[], compileEtcd: CompileEtcd): Promise<
   const ofRun = ["etcdctl", "seed", "stepTimeout", "keep", "out", "json"];
   const ofStart = [...ofRun, "target", "tls", "print"];
   const program = newCommand("faultline runbook")
-    .description("run an operator's procedure on local members under load, or print it as a page")
+    .description("run an operator's task on local members under load, or print it as a page")
     .argument("[runbook]", "without a name, list all runbooks")
     .addOption(targetFlag(localTargets, "(default: faultline)"))
     .addOption(flag("--tls"))

@@ -81,7 +81,7 @@ export const backgroundJobs: NamedTopic = {
 
 export const everyCall: NamedTopic = {
   name: "every-call",
-  why: "Each call must work for each kind of caller, and each part of the state must survive each procedure.",
+  why: "Each call must work for each kind of caller, and each part of the state must survive each closing step.",
   needs: ["exercises"],
   isOnlyCombined: true,
   isMostlyExercises: true,

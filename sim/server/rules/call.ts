@@ -254,9 +254,10 @@ function checkMember({ sent, exchange }: Call, { header, answer }: Reply & { ok:
   // If the step did more than handle one input, the state at the reply is unknown.
   if (sole === undefined) return;
   if (sent.op === "moveLeader" && raft.leaderId !== BigInt(sent.id)) early("it does not know the target as its leader");
+  if (sole.type !== "clientRequest") return;
   // A member may apply entries after its reply, and a change of the voters may then begin a term.
-  if (sole.type !== "clientRequest" || exchange.hasJustApplied) return;
-  const own = { clusterId: identity.clusterId, memberId: identity.memberId, raftTerm: raft.term };
+  const isSettled = !exchange.hasJustApplied;
+  const own = { clusterId: identity.clusterId, memberId: identity.memberId, ...(isSettled && { raftTerm: raft.term }) };
   const status = {
     leaderId: raft.leaderId,
     raftTerm: raft.term,
@@ -264,6 +265,6 @@ function checkMember({ sent, exchange }: Call, { header, answer }: Reply & { ok:
     committedIndex: raft.commitIndex,
     isLearner: raft.configuration.learners.includes(raft.id),
   };
-  if (fits(own, { ...header }) && (answer.type !== "status" || fits(status, answer))) return;
+  if (fits(own, { ...header }) && (!isSettled || answer.type !== "status" || fits(status, answer))) return;
   fail(host.name, "wrong-reply", `it describes itself as ${show([header, answer])}, but has ${show([own, status])}`);
 }

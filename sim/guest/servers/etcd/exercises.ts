@@ -47,7 +47,7 @@ export function untestedExercises(plan: Plan): readonly Untested[] {
       ? [entry("v2", "this exercise needs Faultline's member")]
       : []),
     ...(procedures.includes("restore") && !canRestore(plan)
-      ? [entry("restore", "this procedure needs a new plan of Faultline's member")]
+      ? [entry("restore", "this closing step needs a new plan of Faultline's member")]
       : []),
   ];
 }
