@@ -96,7 +96,7 @@ export function storyOfHistory(
     member === undefined ? evidence.map(({ call, returned }) => returned?.answeredBy ?? call.member) : [member];
   // With revisions, the cause can name any crash before the evidence, because damaged data shows only when it is read.
   const harms = hasRevisions(history) ? { fromMs: 0, toMs: Math.max(endMs, span.toMs) } : span;
-  const namedMs = loss ? faultTimesOf(loss) : [];
+  const namedMs = loss ? [...faultTimesOf(loss), ...laterLossTimesOf(loss, members[0], history, endMs)] : [];
   const faults = faultSteps(history, { planned, isShrunk, member, namedMs, harms, ...span });
   // The states of the nodes show an election more exactly than a poll does.
   const elections = violation.changes ? [] : electionSteps(history, { toMs: span.toMs, members, trace });
@@ -149,6 +149,25 @@ const faultTimesOf = ({ during, before, jumps = [], replacements = [], crashes, 
     next?.fromMs,
     widestOf(crashes)?.event.atMs,
   ].filter((ms) => ms !== undefined);
+
+/**
+ * The first power loss from a lost write on that has changed the files of its node, and the restart after it. A loss is
+ * ascribed to the first crash, but after a kill the write may have stayed in the cache until the power was lost.
+ */
+function laterLossTimesOf(
+  { firstMs, crashes }: LossEvidence,
+  member: string | undefined,
+  history: readonly HistoryEvent[],
+  endMs: number,
+): number[] {
+  if (crashes.length === 0 || member === undefined) return [];
+  const faults = history.filter((event) => event.type === "fault");
+  const found = faults.find(
+    ({ atMs, members, losses = [] }) =>
+      firstMs <= atMs && atMs <= endMs && members.includes(member) && losses.length > 0,
+  );
+  return found === undefined ? [] : [found, ...restartsAfter(found, faults)].map(({ atMs }) => atMs);
+}
 
 const keysOf = ({ call }: OperationPair): string[] =>
   operationsIn(call.operation).flatMap((it) => ("key" in it ? it.key : "list" in it ? it.list : []));

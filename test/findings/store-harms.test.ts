@@ -58,6 +58,9 @@ class Store {
   killOne = (): this => this.#fault("kill", ["n1"], { powerLoss: true }).#fault("restart", ["n1"]);
   killAll = (): this => this.#fault("killAll", members, { powerLoss: true }).#fault("restart", members);
 
+  undoesRename = (): this =>
+    this.#fault("kill", ["n1"], { powerLoss: true, losses: ["the rename of a is undone"] }).#fault("restart", ["n1"]);
+
   crashAll = (): this => this.#fault("killAll", members).#fault("restart", members);
   failFile = (): this => this.#fault("failFile", ["n1"]);
   slowDisk = (): this => this.#fault("slowDisk", ["n1"]);
@@ -316,6 +319,16 @@ test("causes that shrink to the same one are one entry, which has the words of t
   expect(causesOf(runs, undefined, { isSeparate: true }).map(({ key }) => key)).toEqual(
     runs.map(({ summary }) => summary.shrinking?.cause?.before),
   );
+});
+
+test("after a kill, the report of a lost write also shows the power loss that has changed the files of its node", () => {
+  const { told } = store().loses().crashAll().keeps().keeps().undoesRename().keeps().cut().heal().end();
+  expect(told?.steps.filter(({ kind }) => kind === "fault").map(({ text }) => text)).toEqual([
+    "all members are killed",
+    "n1, n2 and n3 are started again",
+    expect.stringMatching(/^n1 loses power/),
+    "n1 is started again",
+  ]);
 });
 
 test("the report of lost writes counts them, names the first, and shows only the cut into which they fall", () => {
