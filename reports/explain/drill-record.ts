@@ -102,10 +102,10 @@ function gapText(runs: readonly RecordedDrill[]): string {
   return `${isOpen ? "at least " : ""}${durationText(Math.max(...lengths))} without an acknowledged write`;
 }
 
-/** The known bugs of the nodes' release of etcd whose symptoms the run shows. They change no verdict. */
+/** The known bugs of the tested release of etcd whose symptoms the run shows. They change no verdict. */
 export function likelyCausesOf(run: RecordedDrill): { readonly text: string; readonly url: string }[] {
   const { tested, causes = [], impacts = [] } = run;
-  if (tested?.server !== "etcd") return [];
+  if (tested === undefined || (tested.server ?? tested.program) !== "etcd") return [];
   const signs = { causes: causes.map(({ cause }) => cause), hasPause: impacts.some(({ fault }) => fault === "pause") };
   return likelyBugsOf(releasesOf(tested), signs).map(({ issue, what, fixedIn }) => ({
     text: `etcd's known bug ${issue} (${what})${fixedIn.length > 0 ? `, fixed in ${fixedIn.join(", ")}` : ""}`,

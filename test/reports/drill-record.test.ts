@@ -121,6 +121,13 @@ test.each([
   expect(likelyCausesOf({ ...run, tested: { ...tested, server, version } })).toHaveLength(count);
 });
 
+test.each([
+  ["etcd", 1],
+  ["./kv.ts", 0],
+])("that symptom of the local target %s has %i likely causes", (program, count) => {
+  expect(likelyCausesOf({ ...run, tested: { program, version: "3.4.23", flags: [] } })).toHaveLength(count);
+});
+
 test("the bug of a paused leader explains an early end of a lease only after a pause", () => {
   const early = { ...run, causes: [{ cause: "leases: lease-early", check: "leases", position: 0 }] };
   expect(likelyCausesOf(early)).toEqual([]);
