@@ -47,13 +47,17 @@ export type TrialFinding =
   | { readonly undecided: string }
   | { readonly warning: string };
 
-/** @param isLight the runs get few calls, because each is costly */
+/**
+ * @param store.target the file with its settings, which may decide whether the server has a bug
+ * @param isLight the runs get few calls, because each is costly
+ */
 export function trialOf(
-  store: StoreFacts & { readonly file: { readonly name: string } },
+  store: StoreFacts & { readonly file: { readonly name: string }; readonly target?: string },
   randomOf: RandomOf,
   isLight = false,
 ): Trial {
   const { name } = store.file;
+  const { target = name } = store;
   return {
     // The second leaves time for reads that lag, and for a slow machine.
     plans: [
@@ -72,7 +76,7 @@ export function trialOf(
     judge({ checks, history, plan, baseline }) {
       const wrongResult = checks.find((it) => it.name === resultTypesCheck)?.violations[0];
       if (wrongResult !== undefined) return { problem: `${name}: ${wrongResult.message}` };
-      if (hasCrashed({ checks })) return { warning: `a node of ${name} crashes even without faults` };
+      if (hasCrashed({ checks })) return { warning: `a node of ${target} crashes even without faults` };
       const excess = checks.find((it) => it.name === budgetsCheck && it.verdict === "unknown");
       if (excess !== undefined) return { problem: `${name} is undecided without any fault: ${excess.detail}` };
       const tooShort = measuredLimits.find((it) => baseline?.[it] && store.limits?.[it]);
@@ -94,7 +98,7 @@ export function trialOf(
           ({ verdict }) => verdict === "holds",
         );
       if (broken !== undefined && !isOfReads) {
-        const problem = `${name} breaks the check ${broken.name} without any fault; if its calls and its promises are right, this is a bug of the server`;
+        const problem = `${target} breaks the check ${broken.name} without any fault; if its calls and its promises are right, this is a bug of the server`;
         const details = [broken.detail, ...others.map((other) => `also ${other.name}: ${other.detail}`)];
         return { problem: [problem, ...details].join("\n  ") };
       }
@@ -118,8 +122,8 @@ export function trialOf(
       const isBuiltIn = builtInStores.includes(name.replace(/[:@].*/s, ""));
       const remedy = isBuiltIn ? "" : '; correct its read, or remove "linearizable-reads" from its promises';
       const ofChecks = isOfReads
-        ? `${name} has stale reads even without faults${remedy}`
-        : ofServer && `${name} breaks the check ${ofServer.name} even without faults`;
+        ? `${target} has stale reads even without faults${remedy}`
+        : ofServer && `${target} breaks the check ${ofServer.name} even without faults`;
       // The search keeps its sizes, because smaller values would hide a server that hangs on a large one.
       const ofSize =
         baseline?.refusedValue &&

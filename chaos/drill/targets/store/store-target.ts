@@ -66,7 +66,7 @@ export function storeTarget(name: string, store: LoadedStore, { buildGo, ...setu
     ...(setup.fileSystem ? ["--file-system", setup.fileSystem] : []),
     ...(store.go !== undefined && buildGo === undefined ? ["--installed"] : []),
   ];
-  const trial = trialOf(store, seededRandom);
+  const trial = trialOf({ ...store, target: name }, seededRandom);
   const warning = `${store.file.name}: no node has a file in its directory after a write, so power losses and disk faults test nothing; in start, make it the server's data directory`;
   let tested: Promise<Tested> | undefined;
   const testedOnce = (): Promise<Tested> => (tested ??= programs.tested(name));

@@ -61,7 +61,11 @@ export function storeSubject(store: PlannedStore, builds: readonly Build[]): Omi
     searched: scenario,
     scenarios: () => [scenario],
     trial() {
-      const { plans, ...trial } = trialOf({ ...facts, file: { name } }, randomOf, store.native?.isCostly);
+      const { plans, ...trial } = trialOf(
+        { ...facts, file: { name }, target: stored.target },
+        randomOf,
+        store.native?.isCostly,
+      );
       return { ...trial, plans: [withTarget(plans[0]), withTarget(plans[1])] };
     },
     complete: adopt,
