@@ -208,16 +208,15 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     });
   });
 
-  test.skipIf(process.platform !== "linux")("a limit on addresses is explained, and is no violation", () => {
+  test.skipIf(process.platform !== "linux")("a limit on addresses does no harm or is explained", () => {
+    const limited = (command: readonly string[]) =>
+      spawnSync("sh", ["-c", 'ulimit -v 8000000; exec "$@"', "sh", ...command], { encoding: "utf8" });
+    // Node 26 reserves fewer addresses under a limit.
+    const fits = limited([process.execPath, "-e", "new WebAssembly.Memory({ initial: 1 })"]).status === 0;
     const folder = moduleOf({ "main/main.go": program });
     const command = [process.execPath, builtProgram, "run", ...optionsIn(folder), "--", join(folder, "main"), "none"];
-    const { status, stderr } = spawnSync("sh", ["-c", 'ulimit -v 8000000; exec "$@"', "sh", ...command], {
-      encoding: "utf8",
-    });
-    expect({ status, stderr }).toEqual({
-      status: 3,
-      stderr: expect.stringContaining('remove the limit of "ulimit -v"'),
-    });
+    const { status, stderr } = limited(command);
+    expect([status, stderr.includes('remove the limit of "ulimit -v"')], stderr).toEqual(fits ? [0, false] : [3, true]);
   });
 
   test("a stock etcd ends a stream that the program has half closed", async () => {
