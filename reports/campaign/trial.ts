@@ -7,9 +7,11 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { Trial, TrialFinding } from "../../scenarios/store/trial.ts";
 import { Progress } from "../cli/command.ts";
+import { faultlineLine } from "../command-line.ts";
 import { UsageError } from "../exit-code.ts";
 import { shortened } from "../explain/explanation.ts";
 import { linesOfDebug } from "../explain/failure-text.ts";
+import { row } from "../explain/screen.ts";
 import { amountText, durationText } from "../html.ts";
 import type { FinishedRun, Stage, World } from "./world.ts";
 
@@ -81,10 +83,16 @@ export async function runTrial({ plans: [short, long] }: Trial, world: TrialWorl
     : new world.Undecided(`${found.undecided}\n${report}`);
 }
 
-/** Writes the directory of the run, and returns the line that names its page. A node in a loop adds one for `--debug`. */
+/** Writes the directory of the run, and returns the line that names its page. The commands that repeat the run come first. */
 export async function reportLineOf(tried: TriedRun): Promise<string> {
-  const { directory = "" } = await tried.keep(tried.run);
-  return [...linesOfDebug(tried.run, directory), `report   ${join(directory, "report.html")}`].join("\n");
+  const { run } = tried;
+  const { directory = "" } = await tried.keep(run);
+  const repeats = run.world === "sim" && run.verdict === "violated";
+  return [
+    ...row("repeat", repeats && faultlineLine(["replay", join(directory, "plan.json")])),
+    ...linesOfDebug(run, directory),
+    ...row("report", join(directory, "report.html")),
+  ].join("\n");
 }
 
 /** Prints the warning of a trial, and returns the stage that adds its run to a campaign if it is violated. */
