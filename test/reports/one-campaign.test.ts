@@ -259,6 +259,9 @@ test("each entry of one run has its own steps, with the faults", async () => {
   const entries = stdout.split(/^failure /m).slice(1);
   expect(entries.length).toBe(stdout.match(/^ {2}page /gm)?.length);
   expect(entries.find((it) => /violated assertions \(/.test(it))).toMatch(/fault +n1 /);
+  expect(entries.filter((it) => it.includes("a run is shrunk only for its first failure"))).toEqual([
+    expect.stringMatching(/violated assertions \(/),
+  ]);
 });
 
 test("a run is shrunk for its entry, and not for the side effect that it has shown first", async () => {
