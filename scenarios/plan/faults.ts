@@ -91,8 +91,11 @@ const member = naming("member");
 const joiner = naming("joiner");
 
 const percent = (ppm: number): string => `${Number((ppm / 10_000).toPrecision(3))} %`;
-const fileCallText = (member: string, call = "any", file = "any"): string =>
-  `${call === "any" ? "change" : call} of the ${file === "any" ? "files" : file} of ${member}`;
+function fileCallText(member: string, call = "any", file = "any"): string {
+  // A server may have no snapshot at all.
+  const files = file === "snapshot" ? "any snapshot file" : `the ${file === "any" ? "files" : file}`;
+  return `${call === "any" ? "change" : call} of ${files} of ${member}`;
+}
 
 const rows = {
   /** SIGKILL. With powerLoss, unsynced data may be lost, torn or replaced by zeros. */
