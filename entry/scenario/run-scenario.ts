@@ -7,6 +7,7 @@ import { setImmediate } from "node:timers/promises";
 import { faultlineLine } from "../../reports/command-line.ts";
 import { readRun } from "../../reports/files/read-run.ts";
 import { runNameOf, shortHashOf } from "../../reports/files/run-path.ts";
+import { amountText } from "../../reports/html.ts";
 import { defaultOut } from "../../reports/paths.ts";
 import { passes } from "../../scenarios/check/expected-violation.ts";
 import { findingsOf } from "../../scenarios/findings/causes.ts";
@@ -72,21 +73,22 @@ async function simulated(
   const run = store === undefined ? runPlan(plan) : await store.run(plan);
   if (!hasFailed(run)) return resultOf(run, undefined);
   if (plan.scenario === store?.searched.name && run.verdict === "violated") {
-    announce(run, "is now being shrunk");
+    announce(run, "fails, and is now being shrunk");
     const words = ["replay", "--out", out, "--shrink-runs", `${shrinkRuns}`];
     return resultOf(run, await runPlanCommand(words, plan, signal));
   }
   // The attempts of a property test share their seed, and fast-check may print any of them.
   const folder = isGenerated(faults) ? join(out, `attempt-${shortHashOf(JSON.stringify(plan))}`) : out;
   const repeat = faultlineLine(["replay", join(folder, `${runNameOf(run)}-replay`, "plan.json")]);
-  announce(run, "its report is now being written", repeat);
+  const size = amountText(plan.faults.filter(({ fault }) => !isRepair(fault)).length, "fault");
+  announce(run, `fails with ${size}, and its report is now being written`, repeat);
   return resultOf(run, await runPlanCommand(["replay", "--out", folder, "--repeat-as", repeat], plan, signal));
 }
 
 /** A test runner may end the test before the failure is shrunk, here or by fast-check. */
-function announce(run: Run, next: string, repeat?: string): void {
+function announce(run: Run, event: string, repeat?: string): void {
   const text = findingsOf(run)[0]?.violation.text ?? run.checks.find(({ verdict }) => verdict === "unknown")?.detail;
-  const lines = [`faultline: seed ${run.seed} fails, and ${next}: ${text}`, ...(repeat ? [`repeat  ${repeat}`] : [])];
+  const lines = [`faultline: seed ${run.seed} ${event}: ${text}`, ...(repeat ? [`repeat  ${repeat}`] : [])];
   process.stderr.write(`${lines.join("\n")}\n`);
 }
 

@@ -65,7 +65,9 @@ test("each failed attempt of a property test is printed at once, and keeps its o
   for (const atMs of [1_900, 1_800]) {
     const [run] = await runScenario(load, { ...options, faults: markGenerated([powerLoss(atMs)], 2) });
     const plan = join(run?.report ?? "", "../plan.json");
-    expect(written).toHaveBeenLastCalledWith(expect.stringMatching(/^faultline: seed 1 fails, .*TypeError/));
+    expect(written).toHaveBeenLastCalledWith(
+      expect.stringMatching(/^faultline: seed 1 fails with 1 fault, .*TypeError/),
+    );
     expect(written).toHaveBeenLastCalledWith(expect.stringContaining(`replay ${plan}\n`));
     plans.set(atMs, plan);
   }
