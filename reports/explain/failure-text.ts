@@ -19,7 +19,6 @@ import {
   firstViolationOf,
   linesOfSteps,
   shortened,
-  storedExplanationOf,
 } from "./explanation.ts";
 import { groupBy } from "./groups.ts";
 import { repeatLine, slipText } from "./repeat-line.ts";
@@ -143,11 +142,7 @@ function linesOfCommands(
   directory: string | undefined,
 ): Line[] {
   const original = repeatLine(run);
-  if (run.shrinking === undefined || explanation === undefined) {
-    const isFurther = run.explanation === undefined && storedExplanationOf(run) !== undefined;
-    const reason = "no: a run is shrunk only for its first failure; repair that one, and test again";
-    return [...row("shrunk", isFurther && reason), ...row("repeat", original)];
-  }
+  if (run.shrinking === undefined || explanation === undefined) return row("repeat", original);
   const { parts, partsBefore, cause } = run.shrinking;
   const change =
     parts === partsBefore ? "no part was removed" : `from ${countText(partsBefore)} to ${amountText(parts, "part")}`;

@@ -259,9 +259,21 @@ test("each entry of one run has its own steps, with the faults", async () => {
   const entries = stdout.split(/^failure /m).slice(1);
   expect(entries.length).toBe(stdout.match(/^ {2}page /gm)?.length);
   expect(entries.find((it) => /violated assertions \(/.test(it))).toMatch(/fault +n1 /);
-  expect(entries.filter((it) => it.includes("a run is shrunk only for its first failure"))).toEqual([
-    expect.stringMatching(/violated assertions \(/),
-  ]);
+});
+
+test.each([true, false])("an entry names the failure for which its run was shrunk, if that is %s", async (shrinks) => {
+  const broken = { rule: "always", identity: "terms grow", text: "terms grow", calls: [], watches: [] };
+  const run = { ...afterKill, checks: [...afterKill.checks, resultOf("assertions", [broken], 1, "")] };
+  const { stdout } = await search([run], (stage) => {
+    stage.world.shrink = async ({ listed }) => {
+      const shrinking = { parts: 1, partsBefore: 2, runs: 1 };
+      return shrinks ? { ...listed, summary: { ...listed.summary, shrinking } } : listed;
+    };
+    return {};
+  });
+  const [, first] = /^failure +(.*)/m.exec(stdout) ?? [];
+  const line = `no: its run was shrunk for the failure "${first}", which may be the same bug`;
+  expect([...new Set(stdout.match(/(?<=shrunk +)no: .*/g))]).toEqual(shrinks ? [line] : []);
 });
 
 test("a run is shrunk for its entry, and not for the side effect that it has shown first", async () => {

@@ -9,12 +9,20 @@ import { areAtPoints, type Cause, isOfCore, runsText, seedsText } from "./causes
 
 /** One bug of the core often breaks a rule in each scope, so only the first of these entries shows its steps. */
 export const linesOfFailingCause = (entry: Cause, all: readonly Cause[]): Line[] =>
-  linesOfEntry(entry, { hidesSteps: isOfCore(entry) && entry !== all.find(isOfCore) });
+  linesOfEntry(entry, { hidesSteps: isOfCore(entry) && entry !== all.find(isOfCore) }, notShrunkText(entry, all));
+
+/** A run with two failures is shrunk for only one of them. */
+function notShrunkText({ example }: Cause, all: readonly Cause[]): string | undefined {
+  if (example.directory === undefined || example.summary.shrinking !== undefined) return undefined;
+  const other = all.find((it) => it.example.directory === example.directory && it.example.summary.shrinking);
+  const name = other?.example.summary.explanation?.name;
+  return name && `no: its run was shrunk for the failure "${name}", which may be the same bug`;
+}
 
 /** An excused entry has one line. */
 export const linesOfCause = (entry: Cause): Line[] => linesOfEntry(entry, { hidesSteps: false });
 
-function linesOfEntry(entry: Cause, how: { readonly hidesSteps: boolean }): Line[] {
+function linesOfEntry(entry: Cause, how: { readonly hidesSteps: boolean }, notShrunk?: string): Line[] {
   const { example, runs, excuse, harms, sideEffects } = entry;
   if (excuse !== undefined)
     return row("excused", `${excuse}: ${areAtPoints(runs) ? amountText(runs.length, "run") : seedsText(runs)}`);
@@ -31,6 +39,7 @@ function linesOfEntry(entry: Cause, how: { readonly hidesSteps: boolean }): Line
       ...linesOfHarms(others.filter((harm) => !isTwin(harm))),
       ...details(others.filter(isTwin).flatMap((harm) => row("with", harm))),
       ...row("seen", `in ${runsText(entry)}${seeds}${triggers && `; also ${triggers}`}`),
+      ...row("shrunk", notShrunk),
     ],
     how,
   );
