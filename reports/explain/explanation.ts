@@ -136,21 +136,22 @@ export function violationOf(given: CheckedHistory): Omit<Explanation, "repeat"> 
       : "";
   const loss =
     losses && divergence === undefined ? new FaultEvidence(run.history ?? []).ofLosses(violation) : undefined;
-  const ofData = divergence ? divergenceText(divergence) : losses && loss && lossesText(losses, loss);
   // Node's assertions give their values below the first line.
   const words = violation.rule === "AssertionError" && /^.*:\n/.test(text) ? text.replace(/\s+/g, " ").trim() : text;
   const story =
     run.story ?? storyOf(run, violation, { divergence, loss, trace: run.trace, isShrunk: run.shrinking !== undefined });
   const steps = lastSteps(isOfCommand ? withCommandNames(withEvidenceOfFiles(story, violation.files ?? [])) : story);
   const { history = [], plan } = run;
-  const origin = [
-    ofData,
-    loss && run.shrinking === undefined && otherFaultsText(violation, history, steps),
+  const noFault =
     run.story === undefined &&
-      history.length > 0 &&
-      plan !== undefined &&
-      "builds" in plan &&
-      noFaultText(violation, history, { ...plan, faults: dueFaultsOf(plan, history) }),
+    history.length > 0 &&
+    plan !== undefined &&
+    "builds" in plan &&
+    noFaultText(violation, history, { ...plan, faults: dueFaultsOf(plan, history) });
+  const origin = [
+    divergence ? divergenceText(divergence) : losses && loss && lossesText(losses, loss, { hasFaults: !noFault }),
+    loss && run.shrinking === undefined && otherFaultsText(violation, history, steps),
+    noFault,
     answeringText(violation, history),
     steps.some(({ isExtra }) => isExtra) && extraLegend,
   ]

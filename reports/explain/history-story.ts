@@ -13,7 +13,7 @@ import { listText, operationText, quoteBytes, returnText, watchText } from "../.
 import { unreported } from "../../scenarios/history/operations.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import { placeText } from "../../scenarios/log/places.ts";
-import type { PlannedFault } from "../../scenarios/plan/faults.ts";
+import { harmOfFault, type PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { StoryStep } from "../../scenarios/run.ts";
 import { putsValue } from "../../scenarios/workload/registers/refusals.ts";
 import { durationText, secondsText } from "../html.ts";
@@ -96,7 +96,11 @@ export function storyOfHistory(
     member === undefined ? evidence.map(({ call, returned }) => returned?.answeredBy ?? call.member) : [member];
   // With revisions, the cause can name any crash before the evidence, because damaged data shows only when it is read.
   const harms = hasRevisions(history) ? { fromMs: 0, toMs: Math.max(endMs, span.toMs) } : span;
-  const namedMs = loss ? [...faultTimesOf(loss), ...laterLossTimesOf(loss, members[0], history, endMs)] : [];
+  const earlierEnds = earlierEndSteps(history, violation, harms);
+  const namedMs = [
+    ...(loss ? [...faultTimesOf(loss), ...laterLossTimesOf(loss, members[0], history, endMs)] : []),
+    ...earlierEnds.flatMap((end) => diskErrorTimeOf(end, history) ?? []),
+  ];
   const faults = faultSteps(history, { planned, isShrunk, member, namedMs, harms, ...span });
   // The states of the nodes show an election more exactly than a poll does.
   const elections = violation.changes ? [] : electionSteps(history, { toMs: span.toMs, members, trace });
@@ -107,7 +111,7 @@ export function storyOfHistory(
       : logSteps(violation, { trace, members, titleOf, fromMs: faults[0]?.atMs ?? 0, toMs: Math.min(endMs, lastMs) });
   const steps: TimedStep[] = [
     ...faults,
-    ...earlierEndSteps(history, violation, harms),
+    ...earlierEnds,
     ...elections,
     ...logs.filter((log) => !elections.some(({ atMs, actor }) => atMs === log.atMs && actor === log.actor)),
     ...[...new Set([...context, ...writers])].map(stepOf),
@@ -151,8 +155,8 @@ const faultTimesOf = ({ during, before, jumps = [], replacements = [], crashes, 
   ].filter((ms) => ms !== undefined);
 
 /**
- * The first power loss from a lost write on that has changed the files of its node, and the restart after it. A loss is
- * ascribed to the first crash, but after a kill the write may have stayed in the cache until the power was lost.
+ * The power losses from a lost write on that have changed the files of its node, and the restarts after them. A loss is
+ * ascribed to the first crash, but the write may have stayed in the cache, or have been copied to a file without a sync.
  */
 function laterLossTimesOf(
   { firstMs, crashes }: LossEvidence,
@@ -162,11 +166,11 @@ function laterLossTimesOf(
 ): number[] {
   if (crashes.length === 0 || member === undefined) return [];
   const faults = history.filter((event) => event.type === "fault");
-  const found = faults.find(
+  const found = faults.filter(
     ({ atMs, members, losses = [] }) =>
       firstMs <= atMs && atMs <= endMs && members.includes(member) && losses.length > 0,
   );
-  return found === undefined ? [] : [found, ...restartsAfter(found, faults)].map(({ atMs }) => atMs);
+  return found.flatMap((it) => [it, ...restartsAfter(it, faults)]).map(({ atMs }) => atMs);
 }
 
 const keysOf = ({ call }: OperationPair): string[] =>
@@ -235,6 +239,13 @@ function earlierEndSteps(history: readonly HistoryEvent[], violation: Violation,
       text: `${titlesIn(history)(member)} ends by itself`,
     }));
 }
+
+/** The last fault before the end of a node that made calls to its disk fail. */
+const diskErrorTimeOf = ({ actor, atMs }: TimedStep, history: readonly HistoryEvent[]): number | undefined =>
+  history
+    .filter((event) => event.type === "fault")
+    .filter(({ fault, result }) => result === "done" && harmOfFault(fault)?.disk === "errors")
+    .findLast((fault) => fault.atMs <= atMs && fault.members.some((member) => member === actor))?.atMs;
 
 const stateSteps = ({ changes = [] }: Violation, titleOf: TitleOf): TimedStep[] =>
   changes.map(({ node, atMs, text }) => ({ atMs, kind: "state", actor: node, text: `${titleOf(node)} ${text}` }));

@@ -12,6 +12,7 @@ import { durationText, secondsText } from "../html.ts";
 export function lossesText(
   { count, total }: Losses,
   { firstMs, lastMs, during, before, jumps = [], crashes, next, replacements = [] }: LossEvidence,
+  { hasFaults }: { readonly hasFaults: boolean },
 ): string {
   const subject = count === 1 ? "It was" : `${count === total ? `All ${count}` : `${count} of them`} were`;
   const when = count === 1 ? `at ${secondsText(firstMs)}` : `from ${secondsText(firstMs)} to ${secondsText(lastMs)}`;
@@ -34,7 +35,7 @@ export function lossesText(
   const link = (crash?.event.atMs ?? next?.fromMs ?? lastMs) < lastMs ? "Before the answer," : "Then";
   const end =
     then === undefined
-      ? since + within + earlier === ""
+      ? hasFaults && since + within + earlier === ""
         ? " No single fault explains that."
         : ""
       : ` ${link} ${then}.`;

@@ -152,7 +152,11 @@ class Store {
     return this;
   }
 
-  #fault(fault: string, hit: readonly string[], how: { readonly powerLoss?: true } = {}): this {
+  #fault(
+    fault: string,
+    hit: readonly string[],
+    how: { readonly powerLoss?: true; readonly losses?: string[] } = {},
+  ): this {
     this.#events.push({
       type: "fault",
       atMs: 2_000 * ++this.#step,
@@ -273,6 +277,14 @@ test.each([
   expect(violationOf({ ...history.end(), plan })?.origin).toBe(origin);
 });
 
+test("a write that is lost without any fault is not said to have several", () => {
+  const quiet = quietPlan([]);
+  const plan = { ...quiet, builds: [], link: { ...quiet.link, lossPpm: 0 } };
+  expect(violationOf({ ...store().loses().end(), plan })?.origin).toBe(
+    "It was acknowledged at 2.010 s. No fault is needed: none was injected before the violation.",
+  );
+});
+
 test.each([
   ["an operation that has not ended", store(), { faults: [at(1_000).operation("n1", "snapshot")] }],
   ["the pauses of a checkpoint", store().healAll(), { audits: ["majority"] }],
@@ -329,6 +341,11 @@ test("after a kill, the report of a lost write also shows the power loss that ha
     expect.stringMatching(/^n1 loses power/),
     "n1 is started again",
   ]);
+});
+
+test("the report of a lost write shows each later power loss that may have undone it", () => {
+  const { told } = store().loses().crashAll().keeps().undoesRename().keeps().undoesRename().keeps().end();
+  expect(told?.steps.filter(({ text }) => text.startsWith("n1 loses power"))).toHaveLength(2);
 });
 
 test("the report of lost writes counts them, names the first, and shows only the cut into which they fall", () => {

@@ -311,6 +311,14 @@ test("the end of a node without a kill is a step, because a cause calls it a cra
   expect(explain([ended, ...get(10, "n1", "k", "old")], { calls: [10] }).texts[0]).toBe("n2 ends by itself");
 });
 
+test("the end of a node follows the error of its own disk, however many faults come later", () => {
+  const errors = [fault(2, "failSync", "n1"), fault(3, "failSync", "n2")];
+  const ended: HistoryEvent = { type: "life", atMs: 5, member: "n1", event: "ended", byItself: true, detail: "" };
+  const later = [...Array(12).keys()].map((n) => fault(10 + n, "slowDisk", "n3"));
+  const { steps } = explain([...errors, ended, ...later, ...get(90, "n2", "k", "old")], { calls: [90], member: "n2" });
+  expect(steps.slice(0, 3).map(({ atMs }) => atMs)).toEqual([2, 3, 5]);
+});
+
 test("a cycle without faults has only its own calls as steps", () => {
   const events = [...put(10, "other"), ...get(20, "n1", "k", "old")];
   const { steps } = explain(events, { calls: [20], cycle: [] }, [log(12, "n1", "ERROR: could not serialize access")]);
