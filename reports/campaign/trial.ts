@@ -83,11 +83,11 @@ export async function runTrial({ plans: [short, long] }: Trial, world: TrialWorl
     : new world.Undecided(`${found.undecided}\n${report}`);
 }
 
-/** Writes the directory of the run, and returns the line that names its page. The commands that repeat the run come first. */
+/** Writes the directory of the run, and returns the lines that repeat it and name its page. */
 export async function reportLineOf(tried: TriedRun): Promise<string> {
   const { run } = tried;
   const { directory = "" } = await tried.keep(run);
-  const repeats = run.world === "sim" && run.verdict === "violated";
+  const repeats = run.world === "sim" && run.verdict !== "holds";
   return [
     ...row("repeat", repeats && faultlineLine(["replay", join(directory, "plan.json")])),
     ...linesOfDebug(run, directory),
