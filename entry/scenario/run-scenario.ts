@@ -7,13 +7,13 @@ import { setImmediate } from "node:timers/promises";
 import { faultlineLine } from "../../reports/command-line.ts";
 import { readRun } from "../../reports/files/read-run.ts";
 import { runNameOf, shortHashOf } from "../../reports/files/run-path.ts";
-import { amountText } from "../../reports/html.ts";
+import { amountText, secondsText } from "../../reports/html.ts";
 import { defaultOut } from "../../reports/paths.ts";
 import { passes } from "../../scenarios/check/expected-violation.ts";
 import { findingsOf } from "../../scenarios/findings/causes.ts";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { faultsCheck, verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
-import { isRepair } from "../../scenarios/plan/faults.ts";
+import { isRepair, type PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { isMemberFault } from "../../scenarios/program/faults.ts";
@@ -80,9 +80,16 @@ async function simulated(
   // The attempts of a property test share their seed, and fast-check may print any of them.
   const folder = isGenerated(faults) ? join(out, `attempt-${shortHashOf(JSON.stringify(plan))}`) : out;
   const repeat = faultlineLine(["replay", join(folder, `${runNameOf(run)}-replay`, "plan.json")]);
-  const size = amountText(plan.faults.filter(({ fault }) => !isRepair(fault)).length, "fault");
-  announce(run, `fails with ${size}, and its report is now being written`, repeat);
+  announce(run, `fails with ${faultsText(plan.faults)}, and its report is now being written`, repeat);
   return resultOf(run, await runPlanCommand(["replay", "--out", folder, "--repeat-as", repeat], plan, signal));
+}
+
+/** Tells the attempts of fast-check apart, which mostly moves and shortens faults. */
+function faultsText(faults: readonly PlannedFault[]): string {
+  const count = amountText(faults.filter(({ fault }) => !isRepair(fault)).length, "fault");
+  if (faults.length === 0) return count;
+  const times = faults.map(({ atMs }) => atMs);
+  return `${count} from ${secondsText(Math.min(...times))} to ${secondsText(Math.max(...times))}`;
 }
 
 /** A test runner may end the test before the failure is shrunk, here or by fast-check. */

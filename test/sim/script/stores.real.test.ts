@@ -66,7 +66,7 @@ test("each failed attempt of a property test is printed at once, and keeps its o
     const [run] = await runScenario(load, { ...options, faults: markGenerated([powerLoss(atMs)], 2) });
     const plan = join(run?.report ?? "", "../plan.json");
     expect(written).toHaveBeenLastCalledWith(
-      expect.stringMatching(/^faultline: seed 1 fails with 1 fault, .*TypeError/),
+      expect.stringMatching(`^faultline: seed 1 fails with 1 fault from ${atMs / 1_000}00 s .*TypeError`),
     );
     expect(written).toHaveBeenLastCalledWith(expect.stringContaining(`replay ${plan}\n`));
     plans.set(atMs, plan);
