@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { afterEach, expect, test, vi } from "vitest";
-import { type Reply, revisionOf } from "../../../core/index.ts";
+import { memberIdOf, type Reply, revisionOf } from "../../../core/index.ts";
 import { AutoCompaction } from "../../../core/server/leader/auto-compaction.ts";
 import { CorruptionCheck } from "../../../core/server/leader/corruption.ts";
 import { LeadershipTransfers } from "../../../core/server/leadership-transfers.ts";
@@ -69,6 +69,14 @@ test("a write that is acknowledged with another revision than that of its entry 
     header: { ...reply.header, revision: revisionOf(reply.header.revision + 1) },
   }));
   expect(ruleOf([put])).toBe("wrong-reply");
+});
+
+test("a write that is acknowledged in the name of another member is reported", () => {
+  replaceReplies((reply) => ({
+    ...reply,
+    header: { ...reply.header, memberId: memberIdOf(reply.header.memberId + 1n) },
+  }));
+  expect(ruleOf([put], { members: 1 })).toBe("wrong-reply");
 });
 
 test("a write that is refused for good although it has an entry is reported", () => {
