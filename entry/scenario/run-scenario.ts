@@ -87,9 +87,8 @@ async function simulated(
 /** Tells the attempts of fast-check apart, which mostly moves and shortens faults. */
 function faultsText(faults: readonly PlannedFault[]): string {
   const count = amountText(faults.filter(({ fault }) => !isRepair(fault)).length, "fault");
-  if (faults.length === 0) return count;
-  const times = faults.map(({ atMs }) => atMs);
-  return `${count} from ${secondsText(Math.min(...times))} to ${secondsText(Math.max(...times))}`;
+  const times = faults.map(({ atMs }) => secondsText(atMs));
+  return times.length === 0 ? count : `${count} (made or repaired at ${times.join(", ")})`;
 }
 
 /** A test runner may end the test before the failure is shrunk, here or by fast-check. */

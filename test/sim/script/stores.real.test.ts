@@ -62,11 +62,15 @@ test("each failed attempt of a property test is printed at once, and keeps its o
   onTestFinished(() => written.mockRestore());
   const options = { target: `${file}:mode=crash`, out: temporaryFolder() };
   const plans = new Map<number, string>();
-  for (const atMs of [1_900, 1_800]) {
+  // The healing at the end of the run replaces the first repair.
+  for (const [atMs, times] of [
+    [1_900, "1.900 s"],
+    [1_800, "1.800 s, 1.900 s"],
+  ] as const) {
     const [run] = await runScenario(load, { ...options, faults: markGenerated([powerLoss(atMs)], 2) });
     const plan = join(run?.report ?? "", "../plan.json");
     expect(written).toHaveBeenLastCalledWith(
-      expect.stringMatching(`^faultline: seed 1 fails with 1 fault from ${atMs / 1_000}00 s .*TypeError`),
+      expect.stringMatching(`^faultline: seed 1 fails with 1 fault \\(made or repaired at ${times}\\), .*TypeError`),
     );
     expect(written).toHaveBeenLastCalledWith(expect.stringContaining(`replay ${plan}\n`));
     plans.set(atMs, plan);
