@@ -20,8 +20,10 @@ function nodeWithout(hidden: readonly string[], args: readonly string[]) {
   const mounts = hidden.map((folder) => `mount -t tmpfs none ${shellWord(folder)}`);
   const script = ["set -e", 'PATH="$PATH:/usr/sbin:/sbin"', "ip link set lo up", ...mounts, 'exec "$@"'].join("; ");
   const [command = "", ...rest] = [...unshared(), "sh", "-c", script, "sh", process.execPath, ...args];
+  // conda-forge's Node finds its libraries by its own path, which the loader reads from /proc.
+  const env = { ...process.env, LD_LIBRARY_PATH: join(process.execPath, "../../lib") };
   return new Promise((resolve) =>
-    execFile(command, rest, { cwd: root }, (error, stdout, stderr) =>
+    execFile(command, rest, { cwd: root, env }, (error, stdout, stderr) =>
       resolve({ code: error?.code ?? 0, stdout, stderr }),
     ),
   );
