@@ -4,7 +4,6 @@
  */
 
 import type { HistoryEvent } from "../history/history.ts";
-import { callsOf } from "../history/workload-calls.ts";
 import { type CheckName, checkNames, isCheckName } from "../plan/checks.ts";
 import { byStoreCheck } from "../workload/index.ts";
 import { CheckContext, type CheckOptions, defaultCheckOptions } from "./context.ts";
@@ -24,6 +23,7 @@ import { checkSerializable } from "./guarantees/serializable.ts";
 import { checkWatches } from "./guarantees/watch.ts";
 import type { Check, CheckBudget, CheckResult } from "./verdict.ts";
 import { resultOfJudgement } from "./verdict.ts";
+import { callsOf } from "./workload-calls.ts";
 
 export type { CheckOptions } from "./context.ts";
 

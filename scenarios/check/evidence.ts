@@ -11,10 +11,10 @@
 import { counted } from "../../core/text.ts";
 import { isUnimplemented } from "../history/call-errors.ts";
 import type { HistoryEvent } from "../history/history.ts";
-import { crashesIn } from "../history/member-crashes.ts";
 import { answerWrote, type CompactHistory, type Op, unreported } from "../history/operations.ts";
 import { type CheckName, lossChecks } from "../plan/checks.ts";
 import { type AnyStoreWorkload, byStoreCheck, isStoreWrite, storeWorkloads, workloadOf } from "../workload/index.ts";
+import { crashesIn } from "./member-crashes.ts";
 import { type CheckResult, hasEvidence, lackingResult, noAnswerText, untestedResult } from "./verdict.ts";
 
 interface Evidence {

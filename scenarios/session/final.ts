@@ -11,11 +11,11 @@
 
 import { refusals } from "../../core/index.ts";
 import type { Violation } from "../check/verdict.ts";
+import { callsOf } from "../check/workload-calls.ts";
 import { connectionLost, connectionRefused, isUnimplemented } from "../history/call-errors.ts";
 import { compileHistory } from "../history/compile-history.ts";
 import type { Operation, OperationAnswer, RangeOperation } from "../history/history.ts";
 import { operationText } from "../history/operation-text.ts";
-import { callsOf } from "../history/workload-calls.ts";
 import { workloadsOf } from "../workload/index.ts";
 import type { FinalRead, Offer } from "../workload/workload.ts";
 import {

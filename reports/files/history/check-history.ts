@@ -20,6 +20,7 @@ import {
   unknownResult,
   type VerdictWord,
 } from "../../../scenarios/check/verdict.ts";
+import { callsOf } from "../../../scenarios/check/workload-calls.ts";
 import { type Account, accountOfRun } from "../../../scenarios/findings/account.ts";
 import { tallyOfHistory } from "../../../scenarios/findings/run-tally.ts";
 import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
@@ -27,7 +28,6 @@ import { emptyTally, OutcomeCounter, type Tally } from "../../../scenarios/findi
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { isTested, simulatesOwnCore, type Tested, testedOf } from "../../../scenarios/history/tested.ts";
-import { callsOf } from "../../../scenarios/history/workload-calls.ts";
 import { checkNames } from "../../../scenarios/plan/checks.ts";
 import { isRecord, oneOfTexts, requireShape, wholeNumber } from "../../../scenarios/shape.ts";
 import { storeWorkloads, workloadOf } from "../../../scenarios/workload/index.ts";

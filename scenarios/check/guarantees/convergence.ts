@@ -2,16 +2,17 @@
  * The check of the promise "causal-convergence". workload/registers/ has its rule for keys. No item replaces another, so
  * lists keep the rule of `durable`.
  */
-import { crashesIn } from "../../history/member-crashes.ts";
+
 import { answerWrote, type CompactHistory } from "../../history/operations.ts";
-import { callsOf } from "../../history/workload-calls.ts";
 import { storeWorkloads } from "../../workload/index.ts";
 import { CausalOrder } from "../../workload/registers/causal-order.ts";
 import { mergedValuesOf } from "../../workload/registers/convergence.ts";
 import { registers } from "../../workload/registers/registers.ts";
 import { lastReadsOf } from "../../workload/registers/writes.ts";
+import { crashesIn } from "../member-crashes.ts";
 import { withRemedies } from "../remedies.ts";
 import { type CheckResult, untestedResult } from "../verdict.ts";
+import { callsOf } from "../workload-calls.ts";
 import { resultOfLostWrites } from "./lost-writes.ts";
 
 const name = "convergence";

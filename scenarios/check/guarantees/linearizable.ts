@@ -5,10 +5,10 @@
  */
 
 import { compileHistory } from "../../history/compile-history.ts";
-import { crashesIn } from "../../history/member-crashes.ts";
 import { type CompactHistory, mayWrite, type Op, type Step } from "../../history/operations.ts";
 import { isRepairName } from "../../plan/faults.ts";
 import type { CheckContext } from "../context.ts";
+import { crashesIn } from "../member-crashes.ts";
 import { type Decision, decideLinearizable } from "../order/linearizable.ts";
 import { type DecideKey, violationOfReplacedRead } from "../read-blame.ts";
 import { type ReplacedRead, valueReadsOf } from "../replaced-reads.ts";

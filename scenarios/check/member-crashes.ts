@@ -1,8 +1,9 @@
 /*
  * The moments of a history at which members lost their memory.
  */
+
+import type { CompactHistory } from "../history/operations.ts";
 import { harmOfFault } from "../plan/faults.ts";
-import type { CompactHistory } from "./operations.ts";
 
 export interface MemberCrash {
   /** The position of its event. */

@@ -1,11 +1,12 @@
 /*
  * The part of a history that a workload sees.
  */
+
+import { opText } from "../history/operation-text.ts";
+import { type CompactHistory, finalPositionOf, type Op } from "../history/operations.ts";
 import { isOfWorkload } from "../workload/index.ts";
 import type { Call, Calls, Tagged, Workload } from "../workload/workload.ts";
 import { restartsIn } from "./member-crashes.ts";
-import { opText } from "./operation-text.ts";
-import { type CompactHistory, finalPositionOf, type Op } from "./operations.ts";
 
 const callOf = (op: Op): Call => ({ ...op, request: op.step.source, text: () => opText(op) });
 
