@@ -22,7 +22,10 @@ const eachOutage = names.map((name) => `outage ${name}`);
 test("a rolling restart holds, with a row for each outage and the command's output", async () => {
   const { cwd, ended } = await drill(`${rollingRestart}; echo done >/dev/stderr`);
   const { code, stderr, run, failed, outages } = await ended;
-  expect(run.cluster?.notes).toHaveLength(1);
+  // The script stops the next member at once, so the drill may not yet have connected to the previous one again.
+  expect(run.cluster?.notes.filter((note) => !note.includes("may only have connected late"))).toEqual([
+    expect.stringMatching(/^the command exited with code 0 /),
+  ]);
   expect({ code, failed }, stderr).toEqual({ code: 0, failed: [] });
   expect(outages).toEqual(expect.arrayContaining(eachOutage));
   expect(run.checks.map(({ name }) => name)).toEqual(
