@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { promisify, stripVTControlCharacters } from "node:util";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { containerCommand } from "../../../sim/guest/native/host.ts";
-import { builtProgram } from "../../kit/build.ts";
+import { builtProgram, withCertificates } from "../../kit/build.ts";
 import { manualPage } from "../../kit/readme-commands.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
@@ -31,7 +31,7 @@ describe.skipIf(whyNot)(whyNot ?? "Docker on an emulated host", { timeout: labMs
   useLab(1);
   beforeAll(async () => {
     await lab("set-up", "docker");
-    const env = { ...process.env, FAULTLINE_LAB: labFolder };
+    const env = { ...withCertificates(), FAULTLINE_LAB: labFolder };
     await run(join(import.meta.dirname, "stand-ins.sh"), { env });
   }, labMsMax);
 
