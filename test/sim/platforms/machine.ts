@@ -7,6 +7,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
 import { programNamed } from "../../../chaos/cluster/programs.ts";
+import { withCertificates } from "../../kit/build.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
 /** It only ends a machine that hangs. */
@@ -42,7 +43,8 @@ export async function expectPassing(machine: string, files: readonly string[], s
 }
 
 async function runScript(...words: readonly string[]): Promise<unknown> {
-  const child = spawn(join(import.meta.dirname, "machine.sh"), words, { stdio: ["ignore", "inherit", "inherit"] });
+  const script = join(import.meta.dirname, "machine.sh");
+  const child = spawn(script, words, { env: withCertificates(), stdio: ["ignore", "inherit", "inherit"] });
   onTestFinished(() => void child.kill());
   const [code] = await once(child, "exit");
   return code;
