@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Gives machine 1 of lab.sh what a user gets from registries, which that machine cannot reach. Its Docker must run.
-#   debian:bookworm-slim             a minimal Debian 12 from debootstrap, without documentation
+#   debian:bookworm-slim             a minimal Debian 12 from debootstrap, without documentation, and with the libraries
+#                                    of a Node from conda-forge
 #   node:24-bookworm-slim, node:24   the same with this computer's Node and npm, whatever their versions are. That npm is
 #                                    offline, and has a cache with the packages that Faultline needs
 #   /root/project                    a project with the packed file and its lock file. Of the installed packages, it
@@ -36,12 +37,15 @@ cd "$work/node"
 cp -r "$(dirname "$(realpath "$(command -v npm)")")/.." usr/local/lib/node_modules/npm
 for name in npm npx; do ln -s "../lib/node_modules/npm/bin/$name-cli.js" "usr/local/bin/$name"; done
 printf 'offline=true\nregistry=%s\n' "$(npm config get registry)" >root/.npmrc
-cp "$debian.tar" "$work/node.tar"
-tar -rf "$work/node.tar" usr/local/{bin,lib}/* root/.npm*
+# The Dockerfile copies only the program, which suffices for Node's own builds. So any libraries go into the base.
+cp "$debian.tar" "$work/base.tar"
+tar -rf "$work/base.tar" --exclude node_modules usr/local/lib
+cp "$work/base.tar" "$work/node.tar"
+tar -rf "$work/node.tar" usr/local/{bin/*,lib/node_modules} root/.npm*
 
 on() { "$here/lab.sh" ssh 1 "$@"; }
 import="docker import --change 'ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin' -"
-on "$import debian:bookworm-slim" <"$debian.tar"
+on "$import debian:bookworm-slim" <"$work/base.tar"
 on "$import node:24-bookworm-slim && docker tag node:24-bookworm-slim node:24" <"$work/node.tar"
 cd "$work"
 tar -c project/{*.json,*.tgz,node_modules/faultline} | on 'rm -rf /root/project && tar -xC /root'
