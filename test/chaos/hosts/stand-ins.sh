@@ -39,7 +39,7 @@ for name in npm npx; do ln -s "../lib/node_modules/npm/bin/$name-cli.js" "usr/lo
 printf 'offline=true\nregistry=%s\n' "$(npm config get registry)" >root/.npmrc
 # The Dockerfile copies only the program, which suffices for Node's own builds. So any libraries go into the base.
 cp "$debian.tar" "$work/base.tar"
-tar -rf "$work/base.tar" --exclude node_modules usr/local/lib
+find usr/local/lib -maxdepth 1 -type f | tar -rf "$work/base.tar" -T -
 cp "$work/base.tar" "$work/node.tar"
 tar -rf "$work/node.tar" usr/local/{bin/*,lib/node_modules} root/.npm*
 
