@@ -37,7 +37,7 @@ cd "$work/node"
 cp -r "$(dirname "$(realpath "$(command -v npm)")")/.." usr/local/lib/node_modules/npm
 for name in npm npx; do ln -s "../lib/node_modules/npm/bin/$name-cli.js" "usr/local/bin/$name"; done
 printf 'offline=true\nregistry=%s\n' "$(npm config get registry)" >root/.npmrc
-# The Dockerfile copies only the program, which suffices for Node's own builds. So any libraries go into the base.
+# The Dockerfile copies only bin/node into its last stage, so the Debian image must have that Node's libraries.
 cp "$debian.tar" "$work/base.tar"
 find usr/local/lib -maxdepth 1 -type f | tar -rf "$work/base.tar" -T -
 cp "$work/base.tar" "$work/node.tar"
