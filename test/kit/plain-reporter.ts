@@ -1,10 +1,13 @@
 /*
- * Prints each skipped test, the slowest files, and a last line for CI with the numbers of passed, failed and skipped tests.
+ * Prints each skipped test, the slowest files, each failure, and a last line for CI with the numbers of passed, failed and
+ * skipped tests. The failures come late, because a service for CI may show only the end of a log.
  * With `-t` it does not print the skipped tests, because those are all tests with other names.
  */
-import type { Reporter, TestCase, TestModule, Vitest } from "vitest/node";
+import { stripVTControlCharacters } from "node:util";
+import type { Reporter, SerializedError, TestCase, TestModule, Vitest } from "vitest/node";
 
 const slowestCount = 10;
+const messageLengthMax = 400;
 
 export default class PlainReporter implements Reporter {
   #vitest: Vitest | undefined;
@@ -13,17 +16,22 @@ export default class PlainReporter implements Reporter {
     this.#vitest = vitest;
   }
 
-  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
+  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly SerializedError[]): void {
     const isFiltered = this.#vitest?.getGlobalTestNamePattern() !== undefined;
     const tests = modules.flatMap((module) => [...module.children.allTests()]);
     const passed = tests.filter((test) => test.result().state === "passed");
     const failed = tests.filter((test) => test.result().state === "failed");
     const skipped = tests.filter((test) => ["skipped", "pending"].includes(test.result().state));
-    const failures = failed.length + modules.filter(hasFailedOutsideTests).length + unhandledErrors.length;
+    const failures = [
+      ...failed.map((test) => failedLine(placeOf(test), test.result().errors?.[0])),
+      ...modules.filter(hasFailedOutsideTests).map((module) => failedLine(module.relativeModuleId, errorOf(module))),
+      ...unhandledErrors.map((error) => failedLine("outside the tests", error)),
+    ];
     const lines = [
       ...(isFiltered ? [] : skipped.map(skippedLine)),
       ...(modules.length > 1 ? slowestLines(modules) : []),
-      `${passed.length} passed, ${failures} failed, ${skipped.length} skipped`,
+      ...failures,
+      `${passed.length} passed, ${failures.length} failed, ${skipped.length} skipped`,
     ];
     process.stdout.write(`${lines.join("\n")}\n`);
   }
@@ -33,8 +41,19 @@ export default class PlainReporter implements Reporter {
 function skippedLine(test: TestCase): string {
   const result = test.result();
   const reason = result.state === "skipped" && result.note ? ` (${result.note})` : "";
-  return `skipped: ${test.module.relativeModuleId} > ${test.fullName}${reason}`;
+  return `skipped: ${placeOf(test)}${reason}`;
 }
+
+const placeOf = (test: TestCase): string => `${test.module.relativeModuleId} > ${test.fullName}`;
+
+/** One line, which `.ci/run-parts` repeats at the end of all parts. */
+function failedLine(place: string, error: SerializedError | undefined): string {
+  const message = stripVTControlCharacters(error?.message ?? "no message").slice(0, messageLengthMax);
+  return `failed: ${place}: ${message}`.replaceAll(/\s+/g, " ");
+}
+
+const errorOf = (module: TestModule): SerializedError | undefined =>
+  [module, ...module.children.allSuites()].flatMap((suite) => suite.errors())[0];
 
 /** A file that does not load, or whose `beforeAll` or `afterAll` throws, has no failed test. */
 const hasFailedOutsideTests = (module: TestModule): boolean =>

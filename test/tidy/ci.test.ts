@@ -26,6 +26,19 @@ test.each([
   expect([stdout.trimEnd().split("\n").at(-1), status]).toEqual([line, code]);
 });
 
+test("the end of CI's output names each failure and its part", () => {
+  const failing = "printf '%s\\n' 'failed: a.test.ts > adds: 3' noise '5 passed, 1 failed, 0 skipped'; exit 1";
+  const { stdout } = spawnSync("bash", [join(root, ".ci/run-parts"), failing, "exit 2", passing], { encoding: "utf8" });
+  expect(stdout.trimEnd().split("\n").slice(-6)).toEqual([
+    "",
+    `in: ${failing}`,
+    "failed: a.test.ts > adds: 3",
+    "in: exit 2",
+    "failed: exit code 2",
+    "12 passed, 2 failed, 1 skipped",
+  ]);
+});
+
 test("CI takes a release of Node from anywhere in PATH, and names one that is missing", () => {
   const versions = ["20.20.2", "20.19.6", "26.1.0"];
   const files = versions.flatMap((it) =>
