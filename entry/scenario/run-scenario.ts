@@ -80,15 +80,16 @@ async function simulated(
   // The attempts of a property test share their seed, and fast-check may print any of them.
   const folder = isGenerated(faults) ? join(out, `attempt-${shortHashOf(JSON.stringify(plan))}`) : out;
   const repeat = faultlineLine(["replay", join(folder, `${runNameOf(run)}-replay`, "plan.json")]);
-  announce(run, `fails with ${faultsText(plan.faults)}, and its report is now being written`, repeat);
+  const count = amountText(plan.faults.filter(({ fault }) => !isRepair(fault)).length, "fault");
+  const times = isGenerated(faults) ? timesText(plan.faults) : "";
+  announce(run, `fails with ${count}${times}, and its report is now being written`, repeat);
   return resultOf(run, await runPlanCommand(["replay", "--out", folder, "--repeat-as", repeat], plan, signal));
 }
 
 /** Tells the attempts of fast-check apart, which mostly moves and shortens faults. */
-function faultsText(faults: readonly PlannedFault[]): string {
-  const count = amountText(faults.filter(({ fault }) => !isRepair(fault)).length, "fault");
+function timesText(faults: readonly PlannedFault[]): string {
   const times = faults.map(({ atMs }) => secondsText(atMs));
-  return times.length === 0 ? count : `${count} (made or repaired at ${times.join(", ")})`;
+  return times.length === 0 ? "" : ` (made or repaired at ${times.join(", ")})`;
 }
 
 /** A test runner may end the test before the failure is shrunk, here or by fast-check. */

@@ -23,7 +23,7 @@ test("a rolling restart holds, with a row for each outage and the command's outp
   const { cwd, ended } = await drill(`${rollingRestart}; echo done >/dev/stderr`);
   const { code, stderr, run, failed, outages } = await ended;
   // The script stops the next member at once, so the drill may not yet have connected to the previous one again.
-  expect(run.cluster?.notes.filter((note) => !note.includes("may only have connected late"))).toEqual([
+  expect(run.cluster?.notes.filter((note) => !note.includes("A late connection to a restarted node"))).toEqual([
     expect.stringMatching(/^the command exited with code 0 /),
   ]);
   expect({ code, failed }, stderr).toEqual({ code: 0, failed: [] });

@@ -104,7 +104,7 @@ export async function openProcedure(
           ...(file.keepsQuorum ? [] : losses.map((text) => `${text}; with keep-quorum: true, that fails the run`)),
           ...found.unproven.map(
             ({ fromMs, toMs }) =>
-              `half of the voters or more failed their probes for ${secondsText(toMs - fromMs)}, but the drill has no proof that the quorum was lost; the drill may only have connected late to a restarted node`,
+              `half of the voters or more failed their probes for ${secondsText(toMs - fromMs)}, but the drill has no proof that the quorum was lost. A late connection to a restarted node can also cause this`,
           ),
           ...(file.failoverLimitMs === undefined ? [noLimitText(file.path)] : []),
         ],
