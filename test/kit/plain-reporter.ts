@@ -48,8 +48,12 @@ const placeOf = (test: TestCase): string => `${test.module.relativeModuleId} > $
 
 /** One line, which `.ci/run-parts` repeats at the end of all parts. */
 function failedLine(place: string, error: SerializedError | undefined): string {
-  const message = stripVTControlCharacters(error?.message ?? "no message").slice(0, messageLengthMax);
-  return `failed: ${place}: ${message}`.replaceAll(/\s+/g, " ");
+  return `failed: ${place}: ${error === undefined ? "no message" : messageOf(error)}`.replaceAll(/\s+/g, " ");
+}
+
+function messageOf({ message, cause }: SerializedError): string {
+  const own = stripVTControlCharacters(String(message)).slice(0, messageLengthMax);
+  return cause ? `${own}; caused by: ${messageOf(cause)}` : own;
 }
 
 const errorOf = (module: TestModule): SerializedError | undefined =>

@@ -42,7 +42,8 @@ channel("topic").runStores(1, () => console.log(storage.getStore()));
 console.log(unsubscribe("topic", hear), unsubscribe("topic", hear));
 const delays = monitorEventLoopDelay({ resolution: 2 });
 console.log(delays.enable(), delays.enable(), getHeapStatistics().heap_size_limit > process.memoryUsage().heapUsed);
-while (delays.count === 0) await setTimeout(5);
+// A single interval can be short, if the tick before it came late.
+while (delays.count < 3) await setTimeout(5);
 console.log(delays.disable(), delays.max > 1e6);
 
 new EventEmitter().setMaxListeners(1).on("a", hear).on("a", hear);
