@@ -24,7 +24,7 @@ const engine = `case $* in
   *compose*) cat container/project ;;
   *policy*) echo policy always ;;
   "container inspect"*) cat container/$(echo "$4" | tr -d '{}' | sed 's/^[^.]*[.]//') ;;
-  kill* | stop*) echo exited >container/State.Status ;;
+  kill* | stop*) echo exited >container/State.Status; [ -e lingers ] || echo 0 >unit/MainPID ;;
   start*) echo running >container/State.Status ;;
   port*) cat container/ports ;;
   events*) exec tail -f container/events ;;
@@ -138,6 +138,22 @@ describe.skipIf(process.platform !== "linux")("the runtimes, whose scripts need 
     const { make, read } = nodeWith("unit");
     await make("arm", "kill");
     expect(["unit/RestartPreventExitStatus", "container/State.Status"].map(read)).toEqual(["SIGKILL 137", "exited"]);
+  });
+
+  test("a kill waits for a main process that outlives its container, because systemd would ignore a start", async () => {
+    // The main process ends during the third question about it after the kill.
+    const quirk = `case $call in "systemctl show --value -p MainPID"*)
+      if grep -q exited container/State.Status; then echo >>lingers; fi
+      if [ $(wc -l <lingers) = 3 ]; then echo failed >unit/SubState; echo 0 >unit/MainPID; fi ;; esac`;
+    const { make, read } = nodeWith("unit", { lingers: "", quirk });
+    await make("arm", "kill");
+    expect(read("unit/SubState")).toBe("failed");
+  });
+
+  test("a kill ends although the unit's wrapper does not", async () => {
+    const { make, read } = nodeWith("unit", { lingers: "" });
+    await make("arm", "kill");
+    expect(["container/State.Status", "unit/SubState"].map(read)).toEqual(["exited", "running"]);
   });
 
   test("the shim of a killed pod is paused until the repair", async () => {

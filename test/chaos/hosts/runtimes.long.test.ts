@@ -145,6 +145,12 @@ describe.skipIf(whyNot)(whyNot ?? "runtimes on an emulated host", { timeout: lab
         await expectRestartAfterCrash();
       });
 
+      test("a server returns if its restart follows the kill at once", async () => {
+        const { file } = await discover();
+        const output = await drill(file, [at(500).kill("n1"), at(501).restart("n1")]).ended;
+        expect([runsIn(output).length, output.code], output.stderr).toEqual([1, 0]);
+      });
+
       test("a killed server stays down, and heals after the drill and its guard are killed", async () => {
         const { file } = await discover();
         const running = drill(file, [at(500).isolate("n1"), at(600).kill("n1"), at(labMsMax).healAll()]);

@@ -9,7 +9,7 @@ import { checkVolume, listensOnHost, readContainerLog, signalProcesses } from ".
 import { isUnderComposeUp, projectTemplate, unitOfContainer } from "./container-unit.ts";
 import { type Ask, containerIdOf, type Recognition, type ScannedProcess, unsupported } from "./recognition.ts";
 import { fail, type LogSource, needsProgram, pausedFacts, portsOf, presetMakes, type Runtime } from "./runtime.ts";
-import { unitRuntime } from "./unit.ts";
+import { killAndAwaitUnit, unitRuntime } from "./unit.ts";
 
 interface Container {
   readonly engine: Engine;
@@ -44,14 +44,16 @@ const findProcesses = ({ engine, name }: Container): string =>
   `id=$(${engine} ps -q --no-trunc --filter 'name=^/?${name.replaceAll(".", "[.]")}$') || exit
 processes=$(grep -lsE "(docker|libpod|libpod-payload)[-/]\${id:-none}" /proc/[0-9]*/cgroup | sed 's,/cgroup$,,')`;
 
+const killOf = ({ engine, name }: Container): string => `${engine} kill ${name} >/dev/null`;
+
 /**
  * Any signal through the engine turns off the restart policy until the next start. That keeps a killed server down. No start
  * follows a pause, so a pause signals the processes directly.
  */
-const signalsOf = (container: Container) => ({
+const signalsOf = (container: Container, kill = killOf(container)) => ({
   isForwarded: true,
   findProcesses: findProcesses(container),
-  kill: `${container.engine} kill ${container.name} >/dev/null || {\n${findProcesses(container)}\n[ -z "$processes" ]\n}`,
+  kill: `${kill} || {\n${findProcesses(container)}\n[ -z "$processes" ]\n}`,
   pause: `${findProcesses(container)}\n${signalProcesses("STOP")}`,
   resume: `${findProcesses(container)}\n${signalProcesses("CONT")}`,
 });
@@ -90,7 +92,7 @@ export function containerInUnit(container: Container, unit: string): Runtime {
   const { engine, name } = container;
   return {
     ...ofUnit,
-    ...signalsOf(container),
+    ...signalsOf(container, killAndAwaitUnit(killOf(container), unit)),
     title: `the container ${name} in the unit ${unit}`,
     keys: `systemd and ${engine}`,
     facts: `${ofUnit.facts}\n${findProcesses(container)}\n${pausedFacts(name)}`,

@@ -43,6 +43,15 @@ export const unitRuntime = (unit: string, { runsContainer = false } = {}): Runti
   checks: (node, needed) => unitChecks(node, unit, needed, runsContainer),
 });
 
+/**
+ * Returns a command that kills the unit's container, and then waits for the end of the main process. That process outlives
+ * the server, and until its end systemd ignores a start. A wrapper may never end, so the wait has a limit of about 20 s.
+ */
+export const killAndAwaitUnit = (kill: string, unit: string): string => `{
+main=${show(unit, "MainPID")} tries=0
+${kill} && while [ "${show(unit, "MainPID")}" = "$main" ] && [ $((tries += 1)) -le 100 ]; do sleep 0.2; done
+}`;
+
 export const recognizeUnit = ({ unit }: ScannedProcess): Recognition =>
   /^\w[\w.:@-]*$/.test(unit)
     ? { supervisor: { type: "unit", name: unit } }
