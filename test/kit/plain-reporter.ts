@@ -1,6 +1,6 @@
 /*
  * Prints each skipped test, the slowest files, each failure, and a last line for CI with the numbers of passed, failed and
- * skipped tests. The failures come late, because a service for CI may show only the end of a log.
+ * skipped tests. The failures stand near the end, because CI may show only the last lines of a log.
  * With `-t` it does not print the skipped tests, because those are all tests with other names.
  */
 import { stripVTControlCharacters } from "node:util";

@@ -141,7 +141,7 @@ describe.skipIf(process.platform !== "linux")("the runtimes, whose scripts need 
   });
 
   test("a kill waits for a main process that outlives its container, because systemd would ignore a start", async () => {
-    // The main process ends during the third question about it after the kill.
+    // After the kill, the main process ends when the script reads MainPID for the third time.
     const quirk = `case $call in "systemctl show --value -p MainPID"*)
       if grep -q exited container/State.Status; then echo >>lingers; fi
       if [ $(wc -l <lingers) = 3 ]; then echo failed >unit/SubState; echo 0 >unit/MainPID; fi ;; esac`;
