@@ -38,6 +38,8 @@ jobs:
           - drill-targets
           - procedures
           - hosts
+          - hosts-servers
+          - hosts-containers
           - runtimes
           - docker
           - member
@@ -70,7 +72,7 @@ jobs:
         run: apt-get install -q -y python3-requests python3-redis postgresql
       - if: startsWith(matrix.part, 'arm64')
         run: apt-get install -q -y --no-install-recommends qemu-system-arm e2fsprogs kmod cpio xz-utils default-jdk-headless
-      - if: matrix.part == 'hosts' || matrix.part == 'runtimes' || matrix.part == 'docker'
+      - if: startsWith(matrix.part, 'hosts') || matrix.part == 'runtimes' || matrix.part == 'docker'
         run: apt-get install -q -y --no-install-recommends qemu-system-x86 qemu-utils debootstrap e2fsprogs openssh-client socat
       - run: npm run test:long -- ${{ matrix.part }}
 

@@ -31,6 +31,8 @@ const patterns = {
   "drill-targets": "chaos/drill/(folder|nodes|local-nodes|offers|server|store)|chaos/run/.*",
   procedures: "chaos/drill/procedure/.*",
   hosts: "chaos/hosts/hosts",
+  "hosts-servers": "chaos/hosts/servers",
+  "hosts-containers": "chaos/hosts/containers",
   runtimes: "chaos/hosts/runtimes",
   docker: "chaos/hosts/docker",
   member: "chaos/(ctl|member|v2)/.*",

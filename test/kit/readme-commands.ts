@@ -41,7 +41,7 @@ export function commandsOf(block: string): readonly Command[] {
 
 export const readme = readFileSync(join(root, "README.md"), "utf8");
 
-/** These commands need an operator's cluster. test/chaos/hosts/hosts.long.test.ts runs them on emulated machines. */
+/** These commands need an operator's cluster. test/chaos/hosts/servers.long.test.ts runs them on emulated machines. */
 const needsNodes = ({ text }: Command): boolean => text.includes("staging.yaml");
 
 /** The blocks of the README. The commands of each share a shell. */

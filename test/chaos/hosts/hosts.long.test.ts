@@ -1,31 +1,14 @@
 /*
- * Drills of an operator's cluster on three emulated machines, with real systemd, ssh, sudo, nft, tc and Docker.
+ * Drills of Debian's etcd on three emulated machines, with real systemd, ssh, sudo, nft and tc.
  */
-import { copyFileSync, readFileSync } from "node:fs";
-import { join } from "node:path";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { parse } from "yaml";
 import { at } from "../../../scenarios/plan/timeline.ts";
-import { manualPage } from "../../kit/readme-commands.ts";
-import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
-import { begin, hostStates, lab, labFolder, labMsMax, machines, on, useLab, whyNoLab } from "./lab.ts";
-import {
-  buildLatestEtcd,
-  drill,
-  endpoints,
-  etcdctl,
-  faultline,
-  keysOf,
-  type PrintedRun,
-  runsIn,
-  target,
-  untilHealthy,
-} from "./operator.ts";
+import { begin, lab, labMsMax, machines, on, useLab, whyNoLab } from "./lab.ts";
+import { drill, endpoints, etcdctl, runsIn, untilHealthy } from "./operator.ts";
+import { failedChecksOf, faultsOf, nodes, remember, restore, timing } from "./staging.ts";
 
 const data = "/var/lib/etcd/default";
-const nodes = machines.map((machine) => ({ endpoint: `10.0.0.${machine}:2379`, ssh: `root@10.0.0.${machine}` }));
-const timing = { "election-timeout": 3_000 };
 const staging = {
   nodes,
   ...timing,
@@ -38,24 +21,6 @@ const staging = {
 const hourMs = 3_600_000;
 /** A repair at this time comes after the end of its test. */
 const never = at(labMsMax).healAll();
-const restore = [at(500).copyDisk("n3", "old"), at(4_000).restoreDisk("old")];
-
-const faultsOf = (run: PrintedRun | undefined) => run?.impacts?.map(({ fault }) => fault);
-
-/** Debian's etcd has the known bug `watch-progress-early`, which needs no fault. */
-function failedChecksOf(run: PrintedRun | undefined, isStock = true) {
-  const isKnown = isStock && run?.causes?.some(({ cause }) => cause === "watch: watch-progress-early");
-  return run?.checks.filter(({ name, verdict }) => verdict !== "holds" && !(isKnown && name === "watch"));
-}
-
-/** Writes a key of the operator. Returns a function that expects all such keys, and the hosts, to be as they are now. */
-async function remember(prefix: string, flags: readonly string[] = []): Promise<() => Promise<void>> {
-  await etcdctl(endpoints.join(), ...flags, "put", "operator/key", "value");
-  const read = () => Promise.all([hostStates(), keysOf(prefix, flags)]);
-  const before = await read();
-  expect(before[0][0]).toMatch(/table inet operator.*clsact/s);
-  return async () => expect(await read()).toEqual(before);
-}
 
 async function expectRightClock(machine: number): Promise<void> {
   const askedMs = Date.now();
@@ -71,20 +36,9 @@ async function change(machine: number, script: string, undo: string): Promise<vo
   onTestFinished(async () => void (await on(machine, undo)));
 }
 
-/** Returns the nodes file in the manual that has this text. */
-function recipeWith(text: string): { readonly nodes: readonly object[] } {
-  const page = ["nodes-files.md", "runtimes.md"].map(manualPage).join("");
-  const block = page.match(/(?<=```yaml\n)[^`]*/g)?.find((it) => it.includes(text)) ?? expect.fail(`no ${text}`);
-  return parse(block.replaceAll("127.0.0.1", "10.0.0.1"));
-}
-
 const whyNot = whyNoLab();
 
 describe.skipIf(whyNot)(whyNot ?? "emulated hosts", { timeout: labMsMax }, () => {
-  let latestEtcd = "";
-  beforeAll(async () => {
-    latestEtcd = await buildLatestEtcd();
-  }, labMsMax);
   useLab();
 
   describe("Debian's etcd", () => {
@@ -271,110 +225,5 @@ describe.skipIf(whyNot)(whyNot ?? "emulated hosts", { timeout: labMsMax }, () =>
           return running;
         }));
     });
-  });
-
-  test.each([
-    { setUp: "hardened", login: "admin", files: { cacert: "ca.pem", cert: "client.pem", key: "client-key.pem" } },
-    { setUp: "member", login: "root", files: {} },
-  ])("the three lines run on the set-up $setUp as $login", async ({ setUp, login, files }) => {
-    if (setUp === "hardened") await lab("install", latestEtcd, "/usr/local/bin/etcd");
-    await lab("set-up", setUp);
-    const expectUnchanged = await remember(
-      "",
-      Object.entries(files).map(([flag, name]) => `--${flag}=${join(labFolder, name)}`),
-    );
-    const folder = temporaryFolder();
-    const init = await faultline(folder, "init", "--nodes", `${login}@10.0.0.1`, "staging.yaml").ended;
-    expect(init).toMatchObject({ code: 0, stderr: "", stdout: expect.stringContaining("needs no user") });
-    expect(init.stdout).not.toContain("initial-cluster");
-    for (const name of Object.values(files)) {
-      expect(init.stdout).toContain(`needs    ${name}`);
-      copyFileSync(join(labFolder, name), join(folder, name));
-    }
-
-    const dryRun = await faultline(folder, "drill", "leader-killed", target, "--dry-run").ended;
-    expect(dryRun).toMatchObject({ code: 0, stdout: expect.stringContaining(`kill, on n1 (${login}@10.0.0.1`) });
-    await expectUnchanged();
-
-    const scenarios = ["leader-killed", "leader-cut-off", "stale-snapshot-restored"];
-    const output = await faultline(folder, "drill", ...scenarios, target, "--seed=1", "--json").ended;
-    const runs = runsIn(output);
-    expect(runs.map(faultsOf)).toEqual(
-      ["kill", "isolate", "restoreDisk"].map((name) => expect.arrayContaining([name])),
-    );
-    await expectUnchanged();
-    expect(runs.map((run) => failedChecksOf(run, false))).toEqual([[], [], []]);
-    expect(output.code, output.stderr).toBe(0);
-    if (setUp !== "hardened") return;
-
-    // The restored node may have become the leader since its copy, and then does not panic.
-    const paths = Object.fromEntries(Object.entries(files).map(([key, name]) => [key, join(folder, name)]));
-    const file = { ...parse(readFileSync(join(folder, "staging.yaml"), "utf8")), ...paths };
-    const ofFollower = [at(500).copyDisk("follower", "old"), ...restore.slice(1), at(5_000).restart("all")];
-    const restored = await drill(file, ofFollower).ended;
-    expect(restored).toMatchObject({ code: 0, stdout: expect.stringContaining("that crash is the known panic") });
-  });
-
-  test.each(["published", "podman"])("the guide's lines run on containers of the set-up %s", async (setUp) => {
-    await lab("install", latestEtcd, "/usr/local/bin/etcd");
-    await lab("set-up", setUp);
-    await untilHealthy();
-    const folder = temporaryFolder();
-    const init = await faultline(folder, "init", "--nodes", "admin@10.0.0.1", "staging.yaml").ended;
-    expect(init).toMatchObject({ code: 0, stderr: "" });
-    const scenarios = ["leader-killed", "leader-cut-off", "stale-snapshot-restored"];
-    const output = await faultline(folder, "drill", ...scenarios, target, "--seed=1", "--json").ended;
-    expect(runsIn(output).map((run) => failedChecksOf(run, false))).toEqual([[], [], []]);
-    expect(output.code, output.stderr).toBe(0);
-    expect((await hostStates()).join()).not.toContain("faultline");
-  });
-
-  test("with a start of 30 s, leader-killed keeps the quorum, and reports the gap that another writer sees", async () => {
-    await lab("set-up", "slow");
-    const folder = temporaryFolder({ "staging.yaml": JSON.stringify({ nodes, ...timing, systemd: "etcd" }) });
-    const writer = begin(["run", process.execPath, join(import.meta.dirname, "writer.mjs")]);
-    const output = await faultline(folder, "drill", "leader-killed", target, "--seed=1", "--json").ended;
-    writer.child.kill();
-    const [run] = runsIn(output);
-    const timesMs = (await writer.ended).stdout.trim().split("\n").map(Number);
-    const gapMs = Math.max(...timesMs.map((ms, position) => ms - (timesMs[position - 1] ?? ms)));
-    const waitsOf = (column: "served" | "writeGap") =>
-      (run?.impacts ?? []).map(({ [column]: wait }) => (typeof wait === "string" ? Number.NaN : wait.ms));
-    expect(waitsOf("served").length).toBeGreaterThan(1);
-    expect(Math.min(...waitsOf("served"))).toBeGreaterThan(30_000);
-    // A second kill during a start would stop the writes for most of that start.
-    expect(gapMs).toBeLessThan(15_000);
-    expect(Math.abs(Math.max(...waitsOf("writeGap")) - gapMs), `the writer saw ${gapMs} ms`).toBeLessThan(1_000);
-    expect(failedChecksOf(run)).toEqual([]);
-  });
-
-  const killAndPause = [
-    at(1_000).kill("leader"),
-    at(3_000).restart("leader"),
-    at(5_000).pause("follower"),
-    at(7_000).resume("all"),
-  ];
-
-  test("the manual's recipe for containers works on Docker, and keeps their restart policy", async () => {
-    await lab("set-up", "containers");
-    const recipe = recipeWith("docker kill");
-    const file = { ...recipe, ...timing, nodes: recipe.nodes.map((node) => ({ ...node, ssh: "root@10.0.0.1" })) };
-    const [run] = runsIn(await drill(file, killAndPause).ended);
-    expect([faultsOf(run), failedChecksOf(run)]).toEqual([["kill", "pause"], []]);
-    await on(1, "kill -KILL $(docker inspect --format '{{.State.Pid}}' etcd1 etcd2 etcd3)");
-    const restarts = () => on(1, "docker inspect --format '{{.RestartCount}}' etcd1 etcd2 etcd3");
-    await waitUntil(async () => (await restarts()) === "1\n1\n1\n", "a restart of each container");
-  });
-
-  test("Debian's ZooKeeper is refused without the commands of the manual's recipe, and repaired with them", async () => {
-    await lab("set-up", "zookeeper");
-    const recipe = recipeWith("store: zookeeper");
-    const before = await hostStates();
-    const refused = await drill({ ...recipe, commands: {} }, killAndPause).ended;
-    expect(refused).toMatchObject({ code: 3, stderr: expect.stringContaining("zookeeper has no main process") });
-    const [run] = runsIn(await drill(recipe, killAndPause).ended);
-    expect([faultsOf(run), failedChecksOf(run)]).toEqual([["kill", "pause"], []]);
-    expect(run?.checks.filter(({ name }) => name === "members-stay-up" || name === "member-logs")).toEqual([]);
-    expect(await hostStates()).toEqual(before);
   });
 });
