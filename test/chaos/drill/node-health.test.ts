@@ -30,6 +30,7 @@ interface Case {
   readonly serves?: Behaviour;
   readonly failoverMs?: number;
   readonly hasFault?: boolean;
+  readonly faulted?: string;
   /** With it, the fault is a partition. They are the terms of the nodes while n3 knows no leader. */
   readonly terms?: readonly number[];
   readonly repairMs?: number;
@@ -40,6 +41,7 @@ async function observe({
   serves = answers,
   failoverMs = 1_000,
   hasFault = true,
+  faulted = "n2",
   terms,
   repairMs = 20_000,
 }: Case) {
@@ -82,7 +84,8 @@ async function observe({
     problems.push(it),
   );
   const make = () => new Promise<void>((resolve) => timers.later(3_000, resolve));
-  if (hasFault) void health.during(terms ? "cut" : "pause", file.nodes.slice(1, 2), make);
+  const away = file.nodes.filter(({ name }) => name === faulted);
+  if (hasFault) void health.during(terms ? "cut" : "pause", away, make);
   timers.later(
     repairMs,
     () => void health.untilCutIsJudged(new AbortController().signal).then(() => health.noteRepair()),
@@ -112,6 +115,17 @@ test.each<[string, Case]>([
   const remedy = `check whether the command ${given.terms ? "cut" : "pause"} for n2 also reaches n3, and read its log`;
   const problem = `n3 ${what}, although the plan leaves it alone; ${remedy}`;
   expect(await observe(given)).toEqual({ problems: [problem], notes: [], hit: ["n3"] });
+});
+
+test("a node that stalls after its return from a fault is not called untouched", async () => {
+  const answers: Behaviour = (nowMs) => (nowMs < 6_000 ? stalls(3_000)(nowMs) : Infinity);
+  const remedy = "read its log, and check the load of its machine";
+  const problem = `n3 has not answered for 2 s, although it had served again after the command pause for n3; ${remedy}`;
+  expect(await observe({ answers, faulted: "n3", repairMs: 4_000 })).toEqual({
+    problems: [problem],
+    notes: [],
+    hit: ["n3"],
+  });
 });
 
 test.each<[string, Case]>([

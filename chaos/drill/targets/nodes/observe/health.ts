@@ -40,6 +40,7 @@ export const disturbs = ({ damage, peer }: NodeFault): boolean =>
 interface Action {
   /** For example "the command pause for n2". */
   readonly text: string;
+  readonly away: readonly Node[];
   readonly isCut: boolean;
   /** When the drill had seen its effect. Infinite until then. */
   seenMs: number;
@@ -82,7 +83,7 @@ export class Health {
   async during<Result>(damage: Damage, away: readonly Node[], make: () => Promise<Result>): Promise<Result> {
     const names = [...new Set(away)].map(({ name }) => name).join(", ");
     const text = `the command ${damage}${names && ` for ${names}`}`;
-    const action = { text, isCut: damage === "cut", seenMs: Infinity, isRepaired: false };
+    const action = { text, away, isCut: damage === "cut", seenMs: Infinity, isRepaired: false };
     this.#action = action;
     for (const node of away) for (const set of [this.recovering, this.changing]) set.add(node);
     try {
@@ -143,9 +144,17 @@ export class Health {
   /** Reports an outage that the plan does not have. @param what for example "has stopped answering" */
   noteHit(node: Node, what: string, fromMs = this.#observer.of(node).runs.outage?.fromMs ?? performance.now()): void {
     if (!this.hitMs.has(node)) this.hitMs.set(node, fromMs);
-    const suspect = this.#action?.isRepaired ? `${this.#action.text} or a repair` : this.#action?.text;
-    const remedy = suspect && `; check whether ${suspect} also reaches ${node.name}, and read its log`;
-    this.#fail(node, `${node.name} ${what}, although the plan leaves it alone${remedy ?? ""}`);
+    this.#fail(node, `${node.name} ${what}, although ${this.#whyUnplanned(node)}`);
+  }
+
+  /** Ends with the remedy. */
+  #whyUnplanned(node: Node): string {
+    const action = this.#action;
+    if (action === undefined) return "the plan leaves it alone";
+    if (action.away.includes(node) && !this.recovering.has(node))
+      return `it had served again after ${action.text}; read its log, and check the load of its machine`;
+    const suspect = action.isRepaired ? `${action.text} or a repair` : action.text;
+    return `the plan leaves it alone; check whether ${suspect} also reaches ${node.name}, and read its log`;
   }
 
   #fail(node: Node, problem: string): void {
