@@ -2,7 +2,7 @@
 # Up to three emulated Debian 13 machines, 10.0.0.1 to 10.0.0.3, in a network namespace without an outside link.
 # FAULTLINE_LAB names their folder.
 #   lab.sh make               installs Debian, and writes the disk
-#   lab.sh up [COUNT]         boots three or COUNT new machines from that disk, with the present build of Faultline
+#   lab.sh up [COUNT [CPUS]]  boots three or COUNT new machines with one or CPUS processors, and the present build of Faultline
 #   lab.sh set-up NAME        replaces their servers by a new cluster; set-up.sh has the names
 #   lab.sh run COMMAND...     runs a command in the namespace, where ssh works for root, admin (sudo) and guest
 #   lab.sh ssh N COMMAND...   runs a command on machine N
@@ -84,6 +84,7 @@ make_product_disk() (
 
 lab_up() {
   [[ ${1-3} = [123] ]] || { echo "lab.sh up $1: give 1, 2 or 3 machines." >&2; exit 2; }
+  [[ ${2-1} = [1-8] ]] || { echo "lab.sh up $1 $2: give 1 to 8 processors." >&2; exit 2; }
   ip netns add "$net"
   make_product_disk
   ip -n "$net" link set lo up
@@ -94,8 +95,8 @@ lab_up() {
     ip -n "$net" link set "tap$n" master bridge up
     qemu-img create -q -f qcow2 -F raw -b "$LAB/disk" "$LAB/n$n.qcow2"
     # Without norandmaps, QEMU translates the libraries again for each process. Native guests need xsave.
-    "$0" run qemu-system-x86_64 -accel tcg -M q35 -cpu Nehalem,+rdrand,+xsave,+xsaveopt,level=13 -m 1G -nodefaults -display none \
-      -kernel "$root/vmlinuz" -initrd "$root/initrd.img" \
+    "$0" run qemu-system-x86_64 -accel tcg -M q35 -cpu Nehalem,+rdrand,+xsave,+xsaveopt,level=13 -smp "${2-1}" -m 1G \
+      -nodefaults -display none -kernel "$root/vmlinuz" -initrd "$root/initrd.img" \
       -append "root=/dev/vda rw console=ttyS0 quiet norandmaps mitigations=off cryptomgr.notests net.ifnames=0 systemd.hostname=n$n" \
       -drive "file=$LAB/n$n.qcow2,if=virtio,cache=unsafe" -drive "file=$LAB/product.disk,if=virtio,format=raw,readonly=on" \
       -netdev "tap,id=net,ifname=tap$n,script=no,downscript=no" -device "virtio-net-pci,netdev=net,romfile=,mac=52:54:00:00:00:0$n" \

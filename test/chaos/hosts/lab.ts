@@ -8,7 +8,7 @@ import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
-import { afterAll, beforeAll, expect } from "vitest";
+import { afterAll, beforeAll, beforeEach, expect } from "vitest";
 import { programNamed } from "../../../chaos/cluster/programs.ts";
 
 export interface Output {
@@ -37,7 +37,7 @@ export function whyNoLab(): string | undefined {
 }
 
 /** Makes and boots the machines for the present suite. It reuses a disk and running machines, and then leaves them. */
-export function useLab(count = machines.length): void {
+export function useLab(count = machines.length, processors = 1): void {
   let wasUp = true;
   beforeAll(lockFolder, 2 * labMsMax);
   beforeAll(async () => {
@@ -46,12 +46,21 @@ export function useLab(count = machines.length): void {
     if (upCount > 0) throw new Error(`${labFolder} has only ${upCount} of ${count} machines up: run lab.sh down`);
     if (!existsSync(join(labFolder, "disk"))) await lab("make");
     wasUp = false;
-    await lab("up", String(count));
+    await lab("up", String(count), String(processors));
   }, labMsMax);
+  beforeEach(({ onTestFailed }) => onTestFailed(() => printCpuPressure(count), labMsMax));
   afterAll(async () => {
     if (!wasUp) await lab("down");
     if (keptFolder === undefined) rmSync(labFolder, { recursive: true });
   });
+}
+
+/** A server on a starved machine misses the drill's probes, which makes a run unknown. */
+async function printCpuPressure(count: number): Promise<void> {
+  for (const machine of machines.slice(0, count)) {
+    const { stdout, stderr } = await begin(["ssh", String(machine), "head -n 1 /proc/pressure/cpu"]).ended;
+    process.stderr.write(`n${machine}, percent of the time in which a task waited for a processor: ${stdout}${stderr}`);
+  }
 }
 
 /** Test files that share FAULTLINE_LAB take turns. Returns a function that frees the folder. */

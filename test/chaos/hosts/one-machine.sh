@@ -9,8 +9,8 @@ set -euo pipefail
 LAB=$(realpath -m "${FAULTLINE_LAB:?Set FAULTLINE_LAB to the folder of the machines.}")
 lab=$(dirname "$(realpath "$0")")/lab.sh
 folder=$LAB/local net=lab-$(cksum <<<"$LAB" | cut -d' ' -f1)
-[ -e "/run/netns/$net" ] || { echo "The namespace of $LAB does not exist. Run lab.sh up 1." >&2; exit 2; }
-[ ! -e "$LAB/n2.pid" ] || { echo "Machine 2 has the address of n2. Run lab.sh down, then lab.sh up 1." >&2; exit 2; }
+[ -e "/run/netns/$net" ] || { echo "The namespace of $LAB does not exist. Run lab.sh up 1 2." >&2; exit 2; }
+[ ! -e "$LAB/n2.pid" ] || { echo "Machine 2 has the address of n2. Run lab.sh down, then lab.sh up 1 2." >&2; exit 2; }
 
 cluster_of() { echo "n1=$1://10.0.0.1:2380,n2=$1://10.0.0.2:2380,n3=$1://10.0.0.3:2380"; }
 

@@ -74,7 +74,8 @@ describe.skipIf(whyNot)(whyNot ?? "runtimes on an emulated host", { timeout: lab
   beforeAll(async () => {
     latestEtcd = await buildLatestEtcd();
   }, labMsMax);
-  useLab(1);
+  // On one processor, the kubelet and the commands of a drill leave etcd less than half of the time.
+  useLab(1, 2);
   afterAll(() => oneMachine("down"));
 
   for (const { setUp, keys } of [

@@ -77,7 +77,9 @@ describe.skipIf(whyNot)(whyNot ?? "servers on emulated hosts", { timeout: labMsM
     expect(Math.min(...waitsOf("served"))).toBeGreaterThan(30_000);
     // A second kill during a start would stop the writes for most of that start.
     expect(gapMs).toBeLessThan(15_000);
-    expect(Math.abs(Math.max(...waitsOf("writeGap")) - gapMs), `the writer saw ${gapMs} ms`).toBeLessThan(1_000);
+    const reportedMs = Math.max(...waitsOf("writeGap"));
+    const both = `the drill saw ${reportedMs} ms, and the writer ${gapMs} ms`;
+    expect(Math.abs(reportedMs - gapMs), both).toBeLessThan(1_000);
     expect(failedChecksOf(run)).toEqual([]);
   });
 
