@@ -140,20 +140,36 @@ describe.skipIf(process.platform !== "linux")("the runtimes, whose scripts need 
     expect(["unit/RestartPreventExitStatus", "container/State.Status"].map(read)).toEqual(["SIGKILL 137", "exited"]);
   });
 
-  test("a kill waits for a main process that outlives its container, because systemd would ignore a start", async () => {
-    // After the kill, the main process ends when the script reads MainPID for the third time.
-    const quirk = `case $call in "systemctl show --value -p MainPID"*)
+  test.each([
+    ["its container", ""],
+    [
+      "a container that has just died",
+      'case $call in "podman kill"*) echo exited >container/State.Status; exit 1 ;; esac',
+    ],
+  ])("a kill waits for a main process that outlives %s, because systemd would ignore a start", async (_, death) => {
+    // The main process ends during the third question about it after the kill.
+    const quirk = `${death}
+      case $call in "systemctl show --value -p MainPID"*)
       if grep -q exited container/State.Status; then echo >>lingers; fi
       if [ $(wc -l <lingers) = 3 ]; then echo failed >unit/SubState; echo 0 >unit/MainPID; fi ;; esac`;
     const { make, read } = nodeWith("unit", { lingers: "", quirk });
     await make("arm", "kill");
     expect(read("unit/SubState")).toBe("failed");
+    expect(read("calls")).not.toContain("systemctl kill");
   });
 
-  test("a kill ends although the unit's wrapper does not", async () => {
-    const { make, read } = nodeWith("unit", { lingers: "" });
+  test("a main process that stays is killed after 10 s, so that the repair starts the unit", async () => {
+    const quirk = `case $call in sleep*) echo "$(($(cut -d . -f 1 proc/uptime) + 1)).25 0" >proc/uptime ;; esac`;
+    const { make, read, fireTimer } = nodeWith("unit", { lingers: "", quirk });
     await make("arm", "kill");
-    expect(["container/State.Status", "unit/SubState"].map(read)).toEqual(["exited", "running"]);
+    expect(["unit/SubState", "proc/uptime"].map(read)).toEqual(["dead", "110.25 0"]);
+    await fireTimer();
+    expect(["unit/SubState", "unit/ExecMainPID"].map(read)).toEqual(["running", "17"]);
+  });
+
+  test("a kill fails if the container survives it", async () => {
+    const { make } = nodeWith("unit", { quirk: 'case $call in "podman kill"*) echo refused >&2; exit 1 ;; esac' });
+    await expect(make("arm", "kill")).rejects.toThrow("refused");
   });
 
   test("the shim of a killed pod is paused until the repair", async () => {

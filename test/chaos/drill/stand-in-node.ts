@@ -25,7 +25,7 @@ case $* in
   "show -p "*) IFS=,; for name in $3; do echo $name=$(cat unit/$name); done ;;
   "kill --signal=STOP etcd") echo 'State: T' >proc/7/status ;;
   "kill --signal=CONT etcd") echo 'State: S' >proc/7/status ;;
-  "kill --signal=KILL etcd" | "stop "*" etcd") state dead 0 ;;
+  "kill --signal=KILL etcd" | "kill --kill-who=main --signal=KILL etcd" | "stop "*" etcd") state dead 0 ;;
   "start --no-block etcd") grep -q running unit/SubState || { state running 7; echo 1$(cat unit/ExecMainPID) >unit/ExecMainPID; } ;;
   "is-active --quiet etcd") grep -q running unit/SubState ;;
   list-dependencies*default.target) cat wanted ;;

@@ -44,16 +44,17 @@ const findProcesses = ({ engine, name }: Container): string =>
   `id=$(${engine} ps -q --no-trunc --filter 'name=^/?${name.replaceAll(".", "[.]")}$') || exit
 processes=$(grep -lsE "(docker|libpod|libpod-payload)[-/]\${id:-none}" /proc/[0-9]*/cgroup | sed 's,/cgroup$,,')`;
 
-const killOf = ({ engine, name }: Container): string => `${engine} kill ${name} >/dev/null`;
+const killOf = (container: Container): string =>
+  `${container.engine} kill ${container.name} >/dev/null || {\n${findProcesses(container)}\n[ -z "$processes" ]\n}`;
 
 /**
  * Any signal through the engine turns off the restart policy until the next start. That keeps a killed server down. No start
  * follows a pause, so a pause signals the processes directly.
  */
-const signalsOf = (container: Container, kill = killOf(container)) => ({
+const signalsOf = (container: Container) => ({
   isForwarded: true,
   findProcesses: findProcesses(container),
-  kill: `${kill} || {\n${findProcesses(container)}\n[ -z "$processes" ]\n}`,
+  kill: killOf(container),
   pause: `${findProcesses(container)}\n${signalProcesses("STOP")}`,
   resume: `${findProcesses(container)}\n${signalProcesses("CONT")}`,
 });
@@ -92,7 +93,8 @@ export function containerInUnit(container: Container, unit: string): Runtime {
   const { engine, name } = container;
   return {
     ...ofUnit,
-    ...signalsOf(container, killAndAwaitUnit(killOf(container), unit)),
+    ...signalsOf(container),
+    kill: killAndAwaitUnit(killOf(container), unit),
     title: `the container ${name} in the unit ${unit}`,
     keys: `systemd and ${engine}`,
     facts: `${ofUnit.facts}\n${findProcesses(container)}\n${pausedFacts(name)}`,

@@ -43,14 +43,25 @@ export const unitRuntime = (unit: string, { runsContainer = false } = {}): Runti
   checks: (node, needed) => unitChecks(node, unit, needed, runsContainer),
 });
 
+/** A unit's main process may take so long to notice the end of its container. */
+const lingerSeconds = 10;
+
 /**
- * Returns a command that kills the unit's container, and then waits for the end of the main process. That process outlives
- * the server, and until its end systemd ignores a start. A wrapper may never end, so the wait has a limit of about 20 s.
+ * Returns a script that kills the unit's container, and then waits for the unit's main process. Until that exits, systemd
+ * ignores `systemctl start`. So a main process that stays is killed too.
  */
-export const killAndAwaitUnit = (kill: string, unit: string): string => `{
-main=${show(unit, "MainPID")} tries=0
-${kill} && while [ "${show(unit, "MainPID")}" = "$main" ] && [ $((tries += 1)) -le 100 ]; do sleep 0.2; done
-}`;
+export const killAndAwaitUnit = (kill: string, unit: string): string => `main=${show(unit, "MainPID")}
+${kill} || exit
+read -r began rest </proc/uptime
+is_left() { [ "$main" != 0 ] && [ "${show(unit, "MainPID")}" = "$main" ]; }
+while is_left; do
+  read -r now rest </proc/uptime
+  if [ $((\${now%.*} - \${began%.*})) -ge ${lingerSeconds} ]; then
+    systemctl kill --kill-who=main --signal=KILL ${unit} || ! is_left || exit
+    break
+  fi
+  sleep 0.2
+done`;
 
 export const recognizeUnit = ({ unit }: ScannedProcess): Recognition =>
   /^\w[\w.:@-]*$/.test(unit)
