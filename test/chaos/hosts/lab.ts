@@ -39,7 +39,7 @@ export function whyNoLab(): string | undefined {
 /** Makes and boots the machines for the present suite. It reuses a disk and running machines, and then leaves them. */
 export function useLab(count = machines.length, processors = 1): void {
   let wasUp = true;
-  beforeAll(lockFolder, 2 * labMsMax);
+  beforeAll(takeTurn, 5 * labMsMax);
   beforeAll(async () => {
     const upCount = machines.filter((machine) => existsSync(join(labFolder, `n${machine}.pid`))).length;
     if (upCount >= count) return;
@@ -63,10 +63,11 @@ async function printCpuPressure(count: number): Promise<void> {
   }
 }
 
-/** Test files that share FAULTLINE_LAB take turns. Returns a function that frees the folder. */
-async function lockFolder(): Promise<() => void> {
+/** Test files take turns, because they may share FAULTLINE_LAB, and machines starve each other. Returns a function that ends the turn. */
+async function takeTurn(): Promise<() => void> {
   mkdirSync(labFolder, { recursive: true });
-  const holder = spawn("flock", [labFolder, "sh", "-c", "echo locked && cat"], { stdio: ["pipe", "pipe", "inherit"] });
+  const words = [import.meta.dirname, "flock", labFolder, "sh", "-c", "echo locked && cat"];
+  const holder = spawn("flock", words, { stdio: ["pipe", "pipe", "inherit"] });
   await once(holder.stdout, "data");
   return () => void holder.stdin.end();
 }
