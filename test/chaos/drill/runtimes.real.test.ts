@@ -158,13 +158,37 @@ describe.skipIf(process.platform !== "linux")("the runtimes, whose scripts need 
     expect(read("calls")).not.toContain("systemctl kill");
   });
 
-  test("a main process that stays is killed after 10 s, so that the repair starts the unit", async () => {
-    const quirk = `case $call in sleep*) echo "$(($(cut -d . -f 1 proc/uptime) + 1)).25 0" >proc/uptime ;; esac`;
+  /** Each pause takes a second of the node's time. */
+  const tick = 'case $call in sleep*) echo "$(($(cut -d . -f 1 proc/uptime) + 1)).25 0" >proc/uptime ;; esac';
+
+  test("a wrapper that starts its container again is killed after 10 s, so that the repair starts the unit", async () => {
+    const quirk = `${tick}\ncase $call in sleep*) echo running >container/State.Status ;; esac`;
     const { make, read, fireTimer } = nodeWith("unit", { lingers: "", quirk });
     await make("arm", "kill");
-    expect(["unit/SubState", "proc/uptime"].map(read)).toEqual(["dead", "110.25 0"]);
+    expect(["unit/SubState", "container/State.Status", "proc/uptime"].map(read)).toEqual([
+      "dead",
+      "exited",
+      "110.25 0",
+    ]);
     await fireTimer();
     expect(["unit/SubState", "unit/ExecMainPID"].map(read)).toEqual(["running", "17"]);
+  });
+
+  test("a kill fails if the main process survives SIGKILL", async () => {
+    const { make } = nodeWith("unit", { lingers: "", quirk: `${tick}\ncase $call in "systemctl kill"*) exit ;; esac` });
+    await expect(make("arm", "kill")).rejects.toThrow("the main process of etcd has survived SIGKILL for 10 s");
+  });
+
+  test.each([
+    ["9", "running"],
+    ["137", "running"],
+    ["1", "failed"],
+  ])("the timer leaves a unit whose main process has ended with the status %s %s", async (status, state) => {
+    const { make, write, fireTimer, read } = nodeWith("unit", { "unit/ExecMainStatus": status });
+    await make("arm");
+    write("unit/SubState", "failed");
+    await fireTimer();
+    expect(read("unit/SubState")).toBe(state);
   });
 
   test("a kill fails if the container survives it", async () => {

@@ -28,6 +28,7 @@ case $* in
   "kill --signal=KILL etcd" | "kill --kill-who=main --signal=KILL etcd" | "stop "*" etcd") state dead 0 ;;
   "start --no-block etcd") grep -q running unit/SubState || { state running 7; echo 1$(cat unit/ExecMainPID) >unit/ExecMainPID; } ;;
   "is-active --quiet etcd") grep -q running unit/SubState ;;
+  "is-failed --quiet etcd") grep -q failed unit/SubState ;;
   list-dependencies*default.target) cat wanted ;;
   "is-enabled --quiet "*) grep -qxF $3 enabled ;;
   "is-active --quiet "*) [ -e $3 ] ;;

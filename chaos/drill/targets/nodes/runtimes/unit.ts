@@ -48,20 +48,24 @@ const lingerSeconds = 10;
 
 /**
  * Returns a script that kills the unit's container, and then waits for the unit's main process. Until that exits, systemd
- * ignores `systemctl start`. So a main process that stays is killed too.
+ * ignores `systemctl start`. So a main process that stays is killed too, and so is a container that it has started again.
  */
 export const killAndAwaitUnit = (kill: string, unit: string): string => `main=${show(unit, "MainPID")}
 ${kill} || exit
-read -r began rest </proc/uptime
 is_left() { [ "$main" != 0 ] && [ "${show(unit, "MainPID")}" = "$main" ]; }
-while is_left; do
-  read -r now rest </proc/uptime
-  if [ $((\${now%.*} - \${began%.*})) -ge ${lingerSeconds} ]; then
-    systemctl kill --kill-who=main --signal=KILL ${unit} || ! is_left || exit
-    break
-  fi
-  sleep 0.2
-done`;
+await_main() {
+  read -r began rest </proc/uptime
+  while is_left; do
+    read -r now rest </proc/uptime
+    [ $((\${now%.*} - \${began%.*})) -lt ${lingerSeconds} ] || return 1
+    sleep 0.2
+  done
+}
+await_main || {
+  systemctl kill --kill-who=main --signal=KILL ${unit} || ! is_left || exit
+  await_main || ${fail(`the main process of ${unit} has survived SIGKILL for ${lingerSeconds} s; check the node's disk`)}
+  ${kill}
+}`;
 
 export const recognizeUnit = ({ unit }: ScannedProcess): Recognition =>
   /^\w[\w.:@-]*$/.test(unit)
@@ -82,7 +86,7 @@ systemctl daemon-reload`,
     undo: `rm -f ${file}
 rmdir ${folder} 2>/dev/null
 systemctl daemon-reload || code=1
-if systemctl is-failed --quiet ${unit} && [ "${show(unit, "ExecMainStatus")}" = ${runsContainer ? 137 : 9} ]; then
+if systemctl is-failed --quiet ${unit} && systemctl show --value -p ExecMainStatus ${unit} | grep -Eqx '${runsContainer ? "9|137" : "9"}'; then
   systemctl start --no-block ${unit} || code=1
 fi`,
     leftover: { name: file, test: `[ -e ${file} ]`, repair: `rm ${file} && systemctl daemon-reload` },
