@@ -120,7 +120,7 @@ test.each<[string, Case]>([
 test("a node that stalls after its return from a fault is not called untouched", async () => {
   const answers: Behaviour = (nowMs) => (nowMs < 6_000 ? stalls(3_000)(nowMs) : Infinity);
   const remedy = "read its log, and check the load of its machine and the later repairs";
-  const problem = `n3 has not answered for 2 s, although it has served since the command pause for n3; ${remedy}`;
+  const problem = `n3 has not answered for 2 s, although the command pause for n3 does not explain that; ${remedy}`;
   expect(await observe({ answers, faulted: "n3", repairMs: 4_000 })).toEqual({
     problems: [problem],
     notes: [],

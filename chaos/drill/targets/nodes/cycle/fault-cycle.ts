@@ -183,16 +183,14 @@ export class NodeCycle implements Omit<FaultCycle, "carryOut"> {
   /** A node that an operator has stopped stays down. A crashed one gets one start. */
   readonly #noteEnd = (node: Node, { status, wasAsked }: End): void => {
     if (this.recovery.restoring?.node === node) return;
-    const getsStart = !wasAsked && !this.#restarted.has(node);
-    if (getsStart) {
+    if (!wasAsked && !this.#restarted.has(node)) {
       this.#restarted.add(node);
       this.#nodes.control.owe({ node, damage: "kill" });
+      this.health.recovering.add(node);
     }
     const what = wasAsked ? "was stopped" : `has exited (${statusText(status)})`;
     if (wasAsked || isSignal(status, "SIGKILL")) this.health.noteHit(node, what);
     else this.#fail(`${node.name} ${what}, but not by the drill`);
-    // The problem's text depends on whether the node has served since its fault.
-    if (getsStart) this.health.recovering.add(node);
   };
 
   /** Returns why a repair was given up. */

@@ -151,8 +151,8 @@ export class Health {
   #whyUnplanned(node: Node): string {
     const action = this.#action;
     if (action === undefined) return "the plan leaves it alone";
-    if (action.away.includes(node) && !this.recovering.has(node))
-      return `it has served since ${action.text}; read its log, and check the load of its machine and the later repairs`;
+    if (action.away.includes(node))
+      return `${action.text} does not explain that; read its log, and check the load of its machine and the later repairs`;
     const suspect = action.isRepaired ? `${action.text} or a repair` : action.text;
     return `the plan leaves it alone; check whether ${suspect} also reaches ${node.name}, and read its log`;
   }
