@@ -85,6 +85,7 @@ describe.skipIf(whyNot)(whyNot ?? "servers on emulated hosts", { timeout: labMsM
 
   test("Debian's ZooKeeper is refused without the commands of the manual's recipe, and repaired with them", async () => {
     await lab("set-up", "zookeeper");
+    await lab("run", process.execPath, join(import.meta.dirname, "warm-zookeeper.mjs"));
     const recipe = recipeWith("store: zookeeper");
     const before = await hostStates();
     const refused = await drill({ ...recipe, commands: {} }, killAndPause).ended;
