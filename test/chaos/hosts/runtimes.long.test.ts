@@ -5,7 +5,7 @@ import { execFile } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
 import { parse } from "yaml";
 import { programNamed } from "../../../chaos/cluster/programs.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
@@ -92,6 +92,8 @@ describe.skipIf(whyNot)(whyNot ?? "runtimes on an emulated host", { timeout: lab
         await untilHealthy();
       }, labMsMax);
       afterAll(() => void vi.unstubAllEnvs());
+      // The kubelet's pause before a restart would grow to five minutes with the kills of the earlier tests.
+      if (isPod) afterEach(() => on(1, "systemctl restart kubelet"), labMsMax);
 
       /** Runs init, and the command that it prints for the TLS files. */
       async function discover(): Promise<{ folder: string; file: object }> {
