@@ -90,7 +90,8 @@ describe.skipIf(whyNot)(whyNot ?? "servers on emulated hosts", { timeout: labMsM
     const before = await hostStates();
     const refused = await drill({ ...recipe, commands: {} }, killAndPause).ended;
     expect(refused).toMatchObject({ code: 3, stderr: expect.stringContaining("zookeeper has no main process") });
-    const [run] = runsIn(await drill(recipe, killAndPause).ended);
+    const store = join(import.meta.dirname, "slow-zookeeper.ts");
+    const [run] = runsIn(await drill({ ...recipe, store }, killAndPause).ended);
     expect([faultsOf(run), failedChecksOf(run)]).toEqual([["kill", "pause"], []]);
     expect(run?.checks.filter(({ name }) => name === "members-stay-up" || name === "member-logs")).toEqual([]);
     expect(await hostStates()).toEqual(before);
