@@ -120,7 +120,7 @@ set_up_zookeeper() {
   echo "$n" >/tmp/zookeeper/myid
   printf '%s\n' tickTime=3000 initLimit=20 syncLimit=5 dataDir=/tmp/zookeeper clientPort=2181 admin.enableServer=false \
     server.1=10.0.0.1:2888:3888 server.2=10.0.0.2:2888:3888 server.3=10.0.0.3:2888:3888 >/etc/zookeeper/conf/zoo.cfg
-  # A follower tries a new leader's port five times. If that opens later, the leader waits in vain until its initLimit.
+  # A follower tries a new leader's port five times. If it opens after the fifth try, the leader waits in vain until its initLimit.
   echo 'JAVA_OPTS="-XX:TieredStopAtLevel=1 -Dzookeeper.leaderConnectDelayDuringRetryMs=2000" JMXDISABLE=true' >/etc/default/zookeeper
   generated=$(mktemp -d)
   /usr/lib/systemd/system-generators/systemd-sysv-generator "$generated"

@@ -4,5 +4,5 @@
 import { store } from "faultline";
 import zookeeper from "../../../chaos/drill/targets/store/examples/zookeeper.ts";
 
-/** `failoverMs` is `syncLimit` times `tickTime`. */
+/** `failoverMs` is `syncLimit` times `tickTime`. An untouched node may then be silent for 30 s, and not serve for 150 s. */
 export default store({ ...zookeeper, failoverMs: 15_000 });
