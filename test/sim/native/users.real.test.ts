@@ -92,7 +92,8 @@ test("Linux has the same rules", ({ skip }) => {
   const capabilities =
     "chown dac_override fowner fsetid kill setgid setuid setpcap net_bind_service net_raw sys_chroot mknod audit_write setfcap";
   const bound = `--bounding-set=-all,+${capabilities.replaceAll(" ", ",+")}`;
-  const flags = ["--pid", "--ipc", "--kill-child", "--mount-proc", "setpriv", "--inh-caps=-all", bound];
+  // The program reads only the first sockets in /proc/net/unix, so it must not see those of other tests.
+  const flags = ["--pid", "--ipc", "--net", "--kill-child", "--mount-proc", "setpriv", "--inh-caps=-all", bound];
   const outputOf = (...words: string[]) =>
     spawnSync("unshare", [...flags, ...words], { cwd: folder, encoding: "utf8" }).stdout;
   const facts = outputOf(...sh("cat /proc/self/uid_map /proc/self/status; findmnt -T ."));
