@@ -1,5 +1,5 @@
 /*
- * Gives each ZooKeeper server sessions and requests, as an operator's servers have had. On an emulated processor, a new JVM
+ * Warms up each ZooKeeper server with sessions and requests. On an emulated processor, a new JVM
  * loads and compiles its classes for so long that the first clients of a drill time out.
  */
 import { once } from "node:events";
@@ -28,8 +28,4 @@ async function useSession(machine) {
   client.close();
 }
 
-for (let round = 1; round <= rounds; round++) {
-  const beganMs = Date.now();
-  await Promise.all([1, 2, 3].map(useSession));
-  process.stdout.write(`round ${round}: ${Date.now() - beganMs} ms\n`);
-}
+for (let round = 1; round <= rounds; round++) await Promise.all([1, 2, 3].map(useSession));

@@ -147,7 +147,7 @@ export class Health {
     this.#fail(node, `${node.name} ${what}, although ${this.#whyUnplanned(node)}`);
   }
 
-  /** Ends with the remedy. */
+  /** Returns the part of the problem that follows "although", with the remedy. */
   #whyUnplanned(node: Node): string {
     const action = this.#action;
     if (action === undefined) return "the plan leaves it alone";

@@ -43,12 +43,12 @@ export const unitRuntime = (unit: string, { runsContainer = false } = {}): Runti
   checks: (node, needed) => unitChecks(node, unit, needed, runsContainer),
 });
 
-/** A unit's main process may take so long to notice the end of its container. */
+/** How long a unit's main process may outlive its killed container. */
 const lingerSeconds = 10;
 
 /**
  * Returns a script that kills the unit's container, and then waits for the unit's main process. Until that exits, systemd
- * ignores `systemctl start`. So a main process that stays is killed too, and so is a container that it has started again.
+ * ignores `systemctl start`. If it does not exit in time, the script kills it, and then any container that it has restarted.
  */
 export const killAndAwaitUnit = (kill: string, unit: string): string => `main=${show(unit, "MainPID")}
 ${kill} || exit
