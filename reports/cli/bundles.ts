@@ -25,6 +25,7 @@ export const bundledPrograms = {
   "proxy-worker": "chaos/cluster/link/proxy-worker",
   "check-worker": "chaos/drill/observe/check-worker",
   "page-worker": "chaos/drill/record/page-worker",
+  "watch-worker": "chaos/drill/targets/nodes/procedure/watch-worker",
   "store-host": "chaos/drill/targets/store/host/host",
   "go-worker": "entry/commands/go-worker",
   "disk-server": "chaos/drill/disk/fuse/server",

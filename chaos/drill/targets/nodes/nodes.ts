@@ -6,7 +6,6 @@
 import { randomBytes } from "node:crypto";
 import { refusals } from "../../../../core/index.ts";
 import { shellWord } from "../../../../core/text.ts";
-import { unaryCalls } from "../../../../core/wire/calls.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { ClusterState } from "../../../../scenarios/run.ts";
 import { AdminClient, CallError, type Retrying, within } from "../../../cluster/admin-client.ts";
@@ -36,6 +35,7 @@ import { LoggedInClient } from "./keys/logged-in-client.ts";
 import { OtherWriters, withoutOtherWriters } from "./keys/other-writers.ts";
 import { ScopedClient } from "./keys/scoped-client.ts";
 import type { NodeService } from "./observe/node-service.ts";
+import { askStatus } from "./observe/status-probe.ts";
 import { openNodes } from "./open-nodes.ts";
 import { checkNodes } from "./preflight.ts";
 import { tryRepairs } from "./repair-trial.ts";
@@ -175,12 +175,9 @@ function serviceOf(
     ...{ cluster, readsNeedMajority: true, needsOnlyMajority: true, failoverMs: electionTimeoutMs },
     answersAlone: true,
     async isAlive(node, timeoutMs) {
-      // A login needs a quorum, so the request has no token, and a refusal by etcd counts as an answer.
       const client = cluster.clients[nodes.indexOf(node)];
-      const result = await client?.callBytes(unaryCalls.status.path, new Uint8Array(), { timeoutMs }).result;
-      return result?.type === "bytes" || (result?.type === "status" && /^(?:etcdserver|auth): /.test(result.text));
+      return client !== undefined && askStatus(client, { timeoutMs }).result;
     },
-    isConnected: (node) => clients[nodes.indexOf(node)]?.isConnected === true,
     denialAt: (node) => clients[nodes.indexOf(node)]?.denial,
     serves: (node, timeoutMs) => cluster.serves(nodes.indexOf(node), timeoutMs),
     moveLeadership: (among) => within({ timeoutMs: healthyWithinMs }, (signal) => moveLeadership(among, signal)),

@@ -22,10 +22,7 @@ const eachOutage = names.map((name) => `outage ${name}`);
 test("a rolling restart holds, with a row for each outage and the command's output", async () => {
   const { cwd, ended } = await drill(`${rollingRestart}; echo done >/dev/stderr`);
   const { code, stderr, run, failed, outages } = await ended;
-  // The script stops the next member at once, so the drill may not yet have connected to the previous one again.
-  expect(run.cluster?.notes.filter((note) => !note.includes("A late connection to a restarted node"))).toEqual([
-    expect.stringMatching(/^the command exited with code 0 /),
-  ]);
+  expect(run.cluster?.notes).toEqual([expect.stringMatching(/^the command exited with code 0 /)]);
   expect({ code, failed }, stderr).toEqual({ code: 0, failed: [] });
   expect(outages).toEqual(expect.arrayContaining(eachOutage));
   expect(run.checks.map(({ name }) => name)).toEqual(
@@ -81,6 +78,14 @@ test("a script that stops two of three members violates only failover-limit, and
   expect(run.cluster?.notes).toContainEqual(
     expect.stringMatching(/^the cluster had no quorum for about .*: n1, n2 did not/),
   );
+});
+
+test("restarts during a stall of the drill are unknown under keep-quorum, with that cause", async () => {
+  const script = `trap 'kill -CONT $PPID' EXIT; kill -STOP $PPID; ${rollingRestart}`;
+  const { stderr, run, failed } = await (await drill(script, { "keep-quorum": true, "failover-limit": undefined }))
+    .ended;
+  expect({ verdict: run.verdict, failed }, stderr).toEqual({ verdict: "unknown", failed: ["procedure unknown"] });
+  expect(stderr).toContain("the drill was too slow to see whether n1, n2, n3 were away at the same time");
 });
 
 test("--force-new-cluster on one member loses the writes that the others have acknowledged without it", async () => {

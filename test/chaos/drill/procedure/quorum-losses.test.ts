@@ -11,19 +11,20 @@ type Period = readonly [fromMs: number, toMs: number];
 const names = ["n1", "n2", "n3"];
 const all: Voters = { atMs: 0, count: 3, nodes: names, unstarted: [] };
 
-function trackOf(period: Period | undefined, isRefusal: boolean): Track {
+function trackOf(period: Period | undefined): Track {
   const track = new Track();
   if (period === undefined) return track;
   const [fromMs, toMs] = period;
-  for (let atMs = fromMs; atMs < toMs; atMs += 100) track.missed({ askedMs: atMs, atMs, isRefusal });
+  for (let atMs = fromMs; atMs < toMs; atMs += 100) track.missed({ askedMs: atMs, atMs, isRefusal: false });
   track.answered({ askedMs: toMs, atMs: toMs });
   return track;
 }
 
 interface Setting {
   readonly voters?: readonly Voters[];
-  /** By node: when its port refuses connections. Default: whenever it does not answer. */
-  readonly closed?: readonly Period[];
+  /** By node: when it is certainly away. Default: whenever the drill's client gets no answer. */
+  readonly proven?: readonly Period[];
+  readonly possible?: readonly Period[];
   readonly deniedMs?: readonly number[];
 }
 
@@ -32,20 +33,22 @@ const timesIn = ([fromMs, toMs]: Period): number[] =>
   Array.from({ length: (toMs - fromMs) / 200 }, (_, at) => fromMs + at * 200);
 const isIn = (atMs: number, [fromMs, toMs]: Period = [0, 0]): boolean => atMs >= fromMs && atMs < toMs;
 
-function nodeOf(name: string, down: Period | undefined, closed: Period | undefined, halt?: Period) {
+const listOf = (it: Period | undefined) => (it ? [{ fromMs: it[0], toMs: it[1] }] : []);
+
+function nodeOf(name: string, down: Period | undefined, proven: Period | undefined, halt?: Period, possible?: Period) {
   const both = [down, halt].filter((it) => it !== undefined);
   const unserved: Period = [Math.min(...both.map(([ms]) => ms)), Math.max(...both.map(([, ms]) => ms))];
-  const tracks = { runs: trackOf(down, true), serves: trackOf(both.length > 0 ? unserved : undefined, false) };
-  return { name, closed: closed ? [{ fromMs: closed[0], toMs: closed[1] }] : [], ...tracks };
+  const serves = trackOf(both.length > 0 ? unserved : undefined);
+  return { name, serves, proven: listOf(proven), possible: listOf(possible) };
 }
 
 /** @param down by node: when it does not answer @param halt when no node serves */
 function findIn(
   down: readonly Period[],
   halt?: Period,
-  { voters = [all], closed = down, deniedMs = [] }: Setting = {},
+  { voters = [all], proven = down, possible = [], deniedMs = [] }: Setting = {},
 ) {
-  const nodes = names.map((name, at) => nodeOf(name, down[at], closed[at], halt));
+  const nodes = names.map((name, at) => nodeOf(name, down[at], proven[at], halt, possible[at]));
   const reads = timesIn([0, 60_000]).map(
     (atMs): Attempt => ({ kind: "read", node: "n3", beganMs: atMs, endedMs: atMs, isOk: !isIn(atMs, halt) }),
   );
@@ -66,7 +69,7 @@ test("a loss names its nodes in the order of the file, however the cluster lists
 });
 
 test("one slow answer of each member is no loss", () => {
-  expect(lossesOf([second, second, second], second, { closed: [] })).toEqual([]);
+  expect(lossesOf([second, second, second], second, { proven: [] })).toEqual([]);
 });
 
 test("several rounds of an election are no loss, but a longer halt is one", () => {
@@ -83,7 +86,7 @@ test("a client that connects late to the previous member of a rolling restart sh
       ],
       [3_000, 5_000],
       {
-        closed: [
+        proven: [
           [1_000, 2_500],
           [3_000, 5_500],
         ],
@@ -113,22 +116,28 @@ test("a replaced node does not count, even if the drill hears of that only after
 
 test("closed ports show a kill of the majority with an immediate restart, also between two reads", () => {
   const down: Period = [1_200, 3_600];
-  const closed: Period[] = [
+  const proven: Period[] = [
     [1_020, 1_150],
     [1_030, 1_160],
   ];
-  expect(lossesOf([down, down], [1_200, 2_200], { closed })).toEqual([
+  expect(lossesOf([down, down], [1_200, 2_200], { proven })).toEqual([
     { fromMs: 1_030, toMs: 2_200, silent: ["n1", "n2"] },
   ]);
-  expect(lossesOf([], undefined, { closed })).toEqual([{ fromMs: 1_030, toMs: 1_200, silent: ["n1", "n2"] }]);
+  expect(lossesOf([], undefined, { proven })).toEqual([{ fromMs: 1_030, toMs: 1_200, silent: ["n1", "n2"] }]);
 });
 
-test("failed probes without a refused connection prove no loss, but are reported", () => {
-  expect(findIn([second, second], second, { closed: [] })).toMatchObject({
+test("possible absences prove no loss, but are reported", () => {
+  const possible = [second, second];
+  expect(findIn([second, second], second, { proven: [], possible })).toMatchObject({
     losses: [],
-    unproven: [{ fromMs: 1_000, toMs: 2_000 }],
+    unproven: [{ fromMs: 1_000, toMs: 2_000, silent: ["n1", "n2"] }],
   });
-  expect(findIn([second, second], second)).toMatchObject({ losses: [{ silent: ["n1", "n2"] }], unproven: [] });
+  expect(findIn([second, second], second, { proven: [second], possible: [[0, 0], second] }).unproven).toHaveLength(1);
+  expect(findIn([second, second], second, { possible })).toMatchObject({ losses: [{}], unproven: [] });
+});
+
+test("a read that is served during possible absences ends the doubt", () => {
+  expect(findIn([], undefined, { possible: [second, second] })).toMatchObject({ losses: [], unproven: [] });
 });
 
 test("a voter that has never started is silent, also if the drill hears of it only during the halt", () => {

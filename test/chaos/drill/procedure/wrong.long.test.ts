@@ -61,6 +61,16 @@ describe.concurrent("a procedure", () => {
       `${kill("n1", "n2")}; node start n1; node start n2`,
     ],
     [
+      "rolling kills that do not wait",
+      "quorum-lost",
+      `${kill("n1")}; node start n1; ${kill("n2")}; node start n2; ${kill("n3")}; node start n3`,
+    ],
+    [
+      "a pause of the majority",
+      "quorum-lost",
+      "kill -STOP $(cat n1.pid n2.pid); sleep 5; kill -CONT $(cat n1.pid n2.pid)",
+    ],
+    [
       "a replacement that stops the old member before the new one starts",
       "quorum-lost",
       `ctl member add n4 --peer-urls $peer_n4; ${kill("n3")}; sleep 4

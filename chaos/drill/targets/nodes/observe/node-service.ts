@@ -21,8 +21,6 @@ export interface NodeService {
   readonly isAlive: Probe;
   /** The process answers that request also without its peers. */
   readonly answersAlone: boolean;
-  /** Whether the drill has a connection to it. That shows the end of a process sooner than any probe. */
-  isConnected?(node: Node): boolean;
   /** Why the node has refused the drill's user in its last call. Undefined if that call has ended otherwise. */
   denialAt?(node: Node): string | undefined;
   /** A read of a client. */

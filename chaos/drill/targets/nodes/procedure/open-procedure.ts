@@ -14,17 +14,17 @@ import { withoutMissedLimits } from "../../../observe/busy-machine.ts";
 import { type ClusterTests, healthyWithinMs } from "../cluster-state/cluster-tests.ts";
 import { type Comparison, compareWithStart, wellText } from "../cluster-state/comparison.ts";
 import { type End, isFailure } from "../cluster-state/survey.ts";
-import { addressOf, type Node, type NodesFile } from "../file/nodes-file.ts";
+import type { Node, NodesFile } from "../file/nodes-file.ts";
 import { serviceLimitMsOf } from "../observe/health.ts";
 import { NodeObserver } from "../observe/node-observer.ts";
 import type { Nodes, OpenNodes } from "../observe/node-service.ts";
 import { secondsText } from "../observe/track.ts";
+import { watchMembers, watchPorts } from "./absence-log.ts";
 import { type CommandEnd, lineOf, runCommand } from "./command.ts";
 import { outagesOf } from "./outages.ts";
-import { PortLog } from "./port-log.ts";
 import { endText, ProcedureCycle } from "./procedure-cycle.ts";
 import { noLimitText } from "./procedure-target.ts";
-import { lossText, quorumLossesOf } from "./quorum-losses.ts";
+import { type Absences, lossText, quorumLossesOf, unprovenText } from "./quorum-losses.ts";
 import { VoterLog } from "./voter-log.ts";
 
 export async function openProcedure(
@@ -35,6 +35,7 @@ export async function openProcedure(
   assert(directory !== undefined, "a procedure has a run directory");
   const logFile = join(directory, commandLog);
   const { tests } = service;
+  const members = tests && (await watchMembers(file));
   const observer = new NodeObserver(file.nodes, service);
   const announceAndRun = (): Promise<CommandEnd> => {
     process.stderr.write(`command  ${lineOf(words)}\n`);
@@ -42,10 +43,7 @@ export async function openProcedure(
   };
   const cycle = new ProcedureCycle(file, { observer, tests, signal, runCommand: announceAndRun });
   const voters = new VoterLog(file.nodes, observer, tests);
-  const ports = file.nodes.map((node) => {
-    const isSuspect = (): boolean => !(service.isConnected?.(node) ?? observer.of(node).answers.outage === undefined);
-    return { node, log: new PortLog(addressOf(node), isSuspect) };
-  });
+  const absences = members ?? watchPorts(file, observer);
   let writes = (): readonly Attempt[] => [];
   const names = file.nodes.map(({ name }) => name);
   return {
@@ -63,7 +61,11 @@ export async function openProcedure(
       }),
     },
     async close() {
-      await cycle.close().finally(() => Promise.all([observer.close(), ...ports.map(({ log }) => log.close())]));
+      let away: readonly Absences[] = [];
+      await cycle.close().finally(async () => {
+        observer.close();
+        away = await absences.close();
+      });
       const period = { fromMs: cycle.beganMs, toMs: performance.now() };
       const denied = file.nodes.filter((node) => service.denialAt?.(node) !== undefined);
       const [leader] = await Promise.all([service.cluster.leader(), voters.close()]);
@@ -72,13 +74,18 @@ export async function openProcedure(
       const comparison = tests && last ? compareWithStart(tests.start, last) : comparisonOfStore(file, cycle);
       const { reads, denials } = observer;
       const found = quorumLossesOf({
-        nodes: ports.map(({ node, log }) => ({ name: node.name, closed: log.closed, ...observer.of(node) })),
+        nodes: file.nodes.map((node, at) => {
+          const own = away[at];
+          assert(own !== undefined, "each node has its absences");
+          return { name: node.name, serves: observer.of(node).serves, ...own };
+        }),
         ...{ voters: voters.samples, period },
         calls: service.readsNeedMajority
           ? { type: "reads", reads, deniedMs: denials.map(({ atMs }) => atMs), electionsMs: serviceLimitMsOf(service) }
           : { type: "writes", writes: writes() },
       });
       const losses = found.losses.map(lossText);
+      const unproven = found.unproven.map(unprovenText);
       const unseen = found.unseen.map(
         ({ fromMs, toMs }) =>
           `the drill could not see the quorum for ${secondsText(toMs - fromMs)}, because the cluster refused its user (${denials.find(({ atMs }) => atMs > fromMs)?.reason}); give it a user that the command does not change`,
@@ -102,10 +109,7 @@ export async function openProcedure(
           ...(end ? [`the command ${endText(end)} after ${secondsText(end.ms)}; its output is in ${logFile}`] : []),
           ...comparison.notes,
           ...(file.keepsQuorum ? [] : losses.map((text) => `${text}; with keep-quorum: true, that fails the run`)),
-          ...found.unproven.map(
-            ({ fromMs, toMs }) =>
-              `half of the voters or more failed their probes for ${secondsText(toMs - fromMs)}, but the drill has no proof that the quorum was lost. A late connection to a restarted node can also cause this`,
-          ),
+          ...(file.keepsQuorum ? [] : unproven),
           ...(file.failoverLimitMs === undefined ? [noLimitText(file.path)] : []),
         ],
         ...(end && { procedure: { command: lineOf(words), exitCode: end.exitCode, signal: end.signal } }),
@@ -117,7 +121,7 @@ export async function openProcedure(
           : [];
       const check = checkProcedure(cycle, {
         ...comparison,
-        doubts: [...(file.keepsQuorum ? unseen : []), ...comparison.doubts, ...unreached],
+        doubts: [...(file.keepsQuorum ? [...unproven, ...unseen] : []), ...comparison.doubts, ...unreached],
         losses: file.keepsQuorum ? losses : [],
         well: tests ? wellText : "each node served afterwards",
       });

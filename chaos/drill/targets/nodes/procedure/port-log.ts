@@ -6,14 +6,13 @@ import { connect } from "node:net";
 import { hasWaited } from "../../../load/timers.ts";
 import { probeMs } from "../observe/probes.ts";
 import type { Period } from "../observe/track.ts";
+import { joinMsMin } from "./member-watch.ts";
 
 type Address = { readonly host: string; readonly port: number };
 
 /** A killed member can listen again after 100 ms. */
 const pauseMsMin = 10;
 const refusedPauseMsMax = 250;
-/** A server needs longer than this from opening its port until it counts for the quorum. So one refusal is evidence too. */
-const joinMsMin = 10;
 /** A server may log each empty connection, and one that still starts only queues them. */
 const acceptedPauseMsMax = 1_000;
 

@@ -17,10 +17,15 @@ export interface Voters {
   readonly unstarted: readonly string[];
 }
 
-interface ObservedNode extends Pick<NodeTracks, "runs" | "serves"> {
+/** When one node did not answer. */
+export interface Absences {
+  readonly proven: readonly Period[];
+  /** It may also have been away in these periods: it had left, and the drill heard of its return only late. */
+  readonly possible: readonly Period[];
+}
+
+interface ObservedNode extends Absences, Pick<NodeTracks, "serves"> {
   readonly name: string;
-  /** When its port was certainly closed. */
-  readonly closed: readonly Period[];
 }
 
 /** The calls that need a majority. A store may serve reads without one. */
@@ -49,8 +54,6 @@ export interface QuorumLoss extends Period {
   readonly silent: readonly string[];
 }
 
-/** A probe still fails while its client waits to connect again, although the server is back. */
-const reconnectMsMax = 1_000;
 /** A shorter gap in which no write fails may be one slow answer. */
 const slowWriteMsMax = 2_000;
 
@@ -58,14 +61,22 @@ interface QuorumFindings {
   readonly losses: readonly QuorumLoss[];
   /** The halts that are too long only because the cluster has refused the drill's user. */
   readonly unseen: readonly Period[];
-  /** Half of the voters have failed their probes at the same time, but that may be the delay of the drill's clients. */
-  readonly unproven: readonly Period[];
+  /** The further losses if each possible absence was a real one. */
+  readonly unproven: readonly QuorumLoss[];
 }
 
+type AbsencesOf = (node: ObservedNode) => readonly Period[];
+
 export function quorumLossesOf(observed: ObservedProcedure): QuorumFindings {
+  const { losses, unseen } = lossesBy(observed, ({ proven }) => proven);
+  const suspects = lossesBy(observed, ({ proven, possible }) => [...proven, ...possible]).losses;
+  return { losses, unseen, unproven: suspects.filter((it) => !losses.some((loss) => overlap(it, loss))) };
+}
+
+function lossesBy(observed: ObservedProcedure, absencesOf: AbsencesOf): Omit<QuorumFindings, "unproven"> {
   const { calls, period } = observed;
-  const minorities = periodsOf(observed, (node) => [...node.closed, ...silencesOf(node)], lacksMajority);
-  const halts = calls.type === "reads" ? haltsOfReads(observed, calls.reads) : haltsOfWrites(calls.writes);
+  const minorities = periodsOf(observed, absencesOf, lacksMajority);
+  const halts = calls.type === "reads" ? haltsOfReads(observed, calls.reads, minorities) : haltsOfWrites(calls.writes);
   const [losses, unseen]: [QuorumLoss[], Period[]] = [[], []];
   for (const halt of joined(halts)) {
     const [fromMs, toMs] = [Math.max(halt.fromMs, period.fromMs), Math.min(halt.toMs, period.toMs)];
@@ -80,22 +91,8 @@ export function quorumLossesOf(observed: ObservedProcedure): QuorumFindings {
       if (seen.length === 0) unseen.push({ fromMs, toMs });
     }
   }
-  const suspects = calls.type === "reads" ? periodsOf(observed, failuresOf, lacksMajority) : [];
-  return { losses, unseen, unproven: joined(suspects).filter((it) => !losses.some((loss) => overlap(it, loss))) };
+  return { losses, unseen };
 }
-
-const failuresOf = ({ runs }: ObservedNode): Period[] =>
-  runs.outages.flatMap(({ misses, toMs }) => {
-    const refusal = misses.find(({ isRefusal }) => isRefusal);
-    return refusal ? { fromMs: refusal.askedMs, toMs: toMs ?? Infinity } : [];
-  });
-
-/** A paused server, a lost host and a server behind a proxy refuse no connection. */
-const silencesOf = ({ runs }: ObservedNode): Period[] =>
-  runs.outages.map(({ misses }) => ({
-    fromMs: misses[0]?.atMs ?? 0,
-    toMs: (misses.at(-1)?.askedMs ?? 0) - reconnectMsMax,
-  }));
 
 /** In the order of the file. The cluster lists its voters by their ids, which differ between clusters. */
 const silentOf = (away: readonly string[], { nodes, unstarted }: Voters): string[] => [
@@ -106,15 +103,15 @@ const silentOf = (away: readonly string[], { nodes, unstarted }: Voters): string
 const lacksMajority = (away: readonly string[], voters: Voters): boolean =>
   silentOf(away, voters).length >= voters.count / 2;
 
-/** A quick restart of the majority can fall between two reads, or only delay one. Its closed ports still show it. */
-function haltsOfReads(observed: ObservedProcedure, reads: readonly Attempt[]): Period[] {
+/** A quick restart of the majority can fall between two reads, or only delay one. Its absences still show it. */
+function haltsOfReads(observed: ObservedProcedure, reads: readonly Attempt[], minorities: readonly Period[]): Period[] {
   const { nodes, period } = observed;
   const unserved = periodsOf(
     observed,
     ({ serves }) => serves.outages.map(({ fromMs, toMs = period.toMs }) => ({ fromMs, toMs })),
     (away, voters) => away.length === nodes.length && voters.nodes.length > 0,
   );
-  const restarts = joined(periodsOf(observed, ({ closed }) => closed, lacksMajority)).flatMap(({ fromMs, toMs }) => {
+  const restarts = joined(minorities).flatMap(({ fromMs, toMs }) => {
     const servedMs = reads.reduce(
       (ms, { isOk, beganMs, endedMs }) => (isOk && beganMs >= fromMs ? Math.min(ms, endedMs) : ms),
       period.toMs,
@@ -138,7 +135,7 @@ function haltsOfWrites(writes: readonly Attempt[]): Period[] {
 /** Cuts the time at each change, and returns the pieces in which the absent nodes meet the condition. */
 function periodsOf(
   { nodes, voters: samples, period }: ObservedProcedure,
-  absencesOf: (node: ObservedNode) => readonly Period[],
+  absencesOf: AbsencesOf,
   isMet: (away: readonly string[], voters: Voters) => boolean,
 ): QuorumLoss[] {
   const keys = samples.map((it) => JSON.stringify({ ...it, atMs: 0 }));
@@ -181,3 +178,6 @@ export function lossText({ fromMs, toMs, silent }: QuorumLoss): string {
       : "no node served meanwhile";
   return `the cluster had no quorum for about ${secondsText(toMs - fromMs)}: ${cause}`;
 }
+
+export const unprovenText = ({ fromMs, toMs, silent }: QuorumLoss): string =>
+  `the cluster may have had no quorum for about ${secondsText(toMs - fromMs)}, but the drill was too slow to see whether ${silent.join(", ")} were away at the same time; run it on a machine with less load`;

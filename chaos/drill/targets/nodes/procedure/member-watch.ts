@@ -1,0 +1,155 @@
+/*
+ * Finds the times in which one member of etcd does not answer. It keeps one connection, and after its loss tries new ones,
+ * because a client that waits to connect again proves nothing about the server.
+ *
+ * It has no clock, and counts each wait in ticks. So a stall of the watcher itself never counts as a silence of the member.
+ */
+import type { Period } from "../observe/track.ts";
+import type { Absences } from "./quorum-losses.ts";
+
+/** It connects at its first question. */
+export interface Connection {
+  readonly isConnected: boolean;
+  /** Whether the member answers. It has no time limit, and never rejects. */
+  ask(): Promise<boolean>;
+  close(): void;
+}
+
+interface Question {
+  readonly connection: Connection;
+  readonly askedMs: number;
+  ticks: number;
+  isAnswered?: boolean;
+}
+
+interface Absence {
+  /** The member may have left at any time after this one. */
+  readonly earliestMs: number;
+  readonly fromMs: number;
+  provenMs: number;
+  /** Otherwise the member has only been silent. */
+  hasFailed: boolean;
+}
+
+/** A killed member can listen again after 40 ms. */
+export const tickMs = 10;
+/** A member that runs answers a new connection within these ticks, plus twice those of the first connection. */
+const answerTicksMin = 25;
+/** An unanswered question is then given up, unless the member is so distant that it needs longer. */
+const questionTicksMin = 300;
+/** The end of a connection shows within these ticks. */
+const noticeTicks = 5;
+const pauseMsMax = 250;
+/** A member that still starts only queues its connections, and may log each later. */
+const silentPauseMsMin = 100;
+/** A server needs longer than this from opening its port until it counts for the quorum. So one refusal is evidence too. */
+export const joinMsMin = 10;
+/** A shorter silence without a lost connection is one slow answer. */
+const silenceMsMin = 1_500;
+
+/** Call `tick` every `tickMs`, with a chance for the network's events in between. */
+export class MemberWatch {
+  readonly #connect: () => Connection;
+  readonly #proven: Period[] = [];
+  readonly #possible: Period[] = [];
+  #questions: Question[] = [];
+  /** The connection of the last answer, until it is lost. */
+  #kept: Connection | undefined;
+  #absence: Absence | undefined;
+  /** Undefined until the first answer. */
+  #firstTicks: number | undefined;
+  #askedMs = -Infinity;
+  /** The times of the last ticks. */
+  #ticksMs: readonly number[] = [];
+
+  constructor(connect: () => Connection) {
+    this.#connect = connect;
+  }
+
+  get hasAnswered(): boolean {
+    return this.#firstTicks !== undefined;
+  }
+
+  tick(nowMs: number): void {
+    const answered = this.#questions.find(({ isAnswered }) => isAnswered);
+    if (answered !== undefined) this.#noteAnswer(answered, nowMs);
+    if (this.#kept?.isConnected === false) this.#noteFailure(this.#kept, nowMs);
+    for (const question of this.#questions) this.#follow(question, nowMs);
+    if (nowMs - this.#askedMs >= this.#pauseMsAt(nowMs)) this.#ask(nowMs);
+    this.#ticksMs = [...this.#ticksMs, nowMs].slice(-noticeTicks);
+  }
+
+  close(nowMs: number): Absences {
+    this.#endAbsence(nowMs);
+    this.#keepOnly(undefined);
+    return { proven: this.#proven, possible: this.#possible };
+  }
+
+  get #answerTicks(): number {
+    return answerTicksMin + 2 * (this.#firstTicks ?? 0);
+  }
+
+  #noteAnswer({ connection, ticks }: Question, nowMs: number): void {
+    this.#firstTicks ??= ticks;
+    this.#endAbsence(nowMs);
+    this.#keepOnly(connection);
+  }
+
+  #noteFailure(connection: Connection, nowMs: number): Absence {
+    this.#absence ??= { earliestMs: this.#ticksMs[0] ?? nowMs, fromMs: nowMs, provenMs: nowMs, hasFailed: true };
+    this.#absence.hasFailed = true;
+    if (connection === this.#kept) this.#askedMs = -Infinity;
+    this.#drop(connection);
+    return this.#absence;
+  }
+
+  /** A question shows the state of the member only at its start: a lost packet can delay its answer for seconds. */
+  #follow(question: Question, nowMs: number): void {
+    const { connection, askedMs, isAnswered } = question;
+    question.ticks += 1;
+    if (isAnswered === false) {
+      const absence = this.#noteFailure(connection, nowMs);
+      absence.provenMs = Math.max(absence.provenMs, askedMs + joinMsMin);
+    } else if (question.ticks === this.#answerTicks) {
+      this.#absence ??= { earliestMs: askedMs, fromMs: askedMs, provenMs: askedMs, hasFailed: false };
+      this.#absence.provenMs = Math.max(this.#absence.provenMs, askedMs);
+    } else if (question.ticks > Math.max(questionTicksMin, this.#answerTicks)) this.#drop(connection);
+  }
+
+  #pauseMsAt(nowMs: number): number {
+    const isWaiting = this.#questions.length > 0;
+    if (this.#absence === undefined) return isWaiting ? Infinity : pauseMsMax;
+    return Math.min(pauseMsMax, Math.max(isWaiting ? silentPauseMsMin : 0, (nowMs - this.#absence.fromMs) / 10));
+  }
+
+  #ask(askedMs: number): void {
+    const connection = (this.#absence === undefined && this.#kept) || this.#connect();
+    const question: Question = { connection, askedMs, ticks: 0 };
+    this.#askedMs = askedMs;
+    this.#questions.push(question);
+    void connection.ask().then((isAnswered) => Object.assign(question, { isAnswered }));
+  }
+
+  #endAbsence(nowMs: number): void {
+    if (this.#absence === undefined) return;
+    const { earliestMs, fromMs, provenMs, hasFailed } = this.#absence;
+    this.#absence = undefined;
+    if (!hasFailed && provenMs - fromMs < silenceMsMin) return;
+    if (provenMs > fromMs) this.#proven.push({ fromMs, toMs: provenMs });
+    // Even a punctual watcher hears of a return this much later. Each quick rolling restart would otherwise be in doubt.
+    const toMs = nowMs - pauseMsMax - this.#answerTicks * tickMs;
+    if (toMs > earliestMs) this.#possible.push({ fromMs: earliestMs, toMs });
+  }
+
+  #keepOnly(kept: Connection | undefined): void {
+    for (const connection of new Set([this.#kept, ...this.#questions.map((it) => it.connection)]))
+      if (connection !== kept) connection?.close();
+    [this.#kept, this.#questions] = [kept, []];
+  }
+
+  #drop(connection: Connection): void {
+    connection.close();
+    if (connection === this.#kept) this.#kept = undefined;
+    this.#questions = this.#questions.filter((it) => it.connection !== connection);
+  }
+}
