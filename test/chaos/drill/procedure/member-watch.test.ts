@@ -17,12 +17,14 @@ interface Script {
   readonly stall?: Period;
   /** The time that each new connection needs. */
   readonly handshakeMs?: number;
+  /** No question is answered before this time. */
+  readonly firstMs?: number;
 }
 
 const isIn = (atMs: number, [fromMs, toMs]: Period = [0, 0]): boolean => atMs >= fromMs && atMs < toMs;
 
 /** As in an event loop, the first tick after a stall comes before the events of that time. */
-async function watch({ down, silent, lost, stall, handshakeMs = 0 }: Script) {
+async function watch({ down, silent, lost, stall, handshakeMs = 0, firstMs = 0 }: Script) {
   let [nowMs, polledMs, count] = [0, 0, 0];
   const open = new Map<Connection, () => void>();
   const connect = (): Connection => {
@@ -37,7 +39,8 @@ async function watch({ down, silent, lost, stall, handshakeMs = 0 }: Script) {
           const isLost = isIn(nowMs, lost);
           open.set(connection, () => {
             if (isBroken()) resolve(false);
-            else if (!isLost && !isIn(nowMs, silent) && nowMs >= openedMs + handshakeMs) resolve(true);
+            else if (!isLost && !isIn(nowMs, silent) && nowMs >= Math.max(firstMs, openedMs + handshakeMs))
+              resolve(true);
           });
         }),
       close: () => void open.delete(connection),
@@ -67,8 +70,8 @@ function expectWithin(found: readonly { fromMs: number; toMs: number }[], [fromM
   }
 }
 
-test("a member that runs needs one connection, and has no absence", async () => {
-  expect(await watch({})).toEqual({ proven: [], possible: [], count: 1 });
+test("a member that runs has no absence, and gets new connections only at the start", async () => {
+  expect(await watch({})).toEqual({ proven: [], possible: [], count: 8 });
 });
 
 test("a port that is closed for 40 ms is an absence", async () => {
@@ -109,6 +112,16 @@ test("a stall of the watch proves nothing, and a restart during it is possible f
   expectWithin(possible, [1_900, 6_000], 600);
 });
 
+test("a quick restart in a short stall is possible, but not a lost connection without a stall", async () => {
+  expect((await watch({ down: [3_010, 3_050], stall: [3_000, 3_100] })).possible).toHaveLength(1);
+  expect(await watch({ down: [3_010, 3_011] })).toMatchObject({ proven: [], possible: [] });
+});
+
+test("a slow first answer does not hide a later restart", async () => {
+  const { proven } = await watch({ firstMs: 1_000, down: [5_000, 5_010], silent: [5_010, 5_800] });
+  expectWithin(proven, [5_000, 5_800], 400);
+});
+
 test("a punctual watch leaves no doubt after the return", async () => {
   for (const script of [{ down: [2_000, 9_000] }, { lost: [2_000, 9_000] }] as const)
     expect((await watch(script)).possible.filter(({ toMs }) => toMs > 9_000)).toEqual([]);
@@ -117,5 +130,5 @@ test("a punctual watch leaves no doubt after the return", async () => {
 test("a member that stays away gets at most a few connections a second", async () => {
   const { proven, count } = await watch({ down: [2_000, Infinity] });
   expectWithin(proven, [2_000, 20_000], 250);
-  expect(count).toBeLessThan(130);
+  expect(count).toBeLessThan(140);
 });

@@ -81,7 +81,8 @@ export async function drill(
   for (let left = writes; left > 0; left -= 50) await Promise.all(Array.from({ length: Math.min(left, 50) }, put));
   const words = ["drill", "--target", "nodes:nodes.json", "--json", "--", "sh", "procedure.sh"];
   const { command, args } = faultlineCommand(...words);
-  const child = spawn(command, args, { cwd });
+  // Linux shares the processors among sessions, and each member has one. All concurrent drills would get one member's share.
+  const child = spawn(command, args, { cwd, detached: true });
   onFinished(() => void child.kill("SIGKILL"));
   const ended = Promise.all([text(child.stdout), text(child.stderr), once(child, "exit")]).then(
     ([stdout, stderr, [code]]) => {

@@ -104,6 +104,12 @@ test("members that have closed only their client ports still count, so a loss is
   expect(lossesOf(down, [8_000, 18_000])).toEqual([{ fromMs: 8_000, toMs: 18_000, silent: ["n1", "n2"] }]);
 });
 
+test("one slow read while two members shut down in order is no halt", () => {
+  const down: Period = [1_000, 9_000];
+  expect(lossesOf([down, down], [3_000, 3_100])).toEqual([]);
+  expect(lossesOf([down, down], [3_000, 3_200])).toHaveLength(1);
+});
+
 test("a replaced node does not count, even if the drill hears of that only after the next election", () => {
   const down: Period[] = [
     [1_000, 60_000],

@@ -33,6 +33,10 @@ export interface Outage {
 /** The time that these consecutive misses cover. */
 export const lengthMsOf = (misses: readonly Miss[]): number => (misses.at(-1)?.atMs ?? 0) - (misses[0]?.askedMs ?? 0);
 
+/** False if one slow answer explains it, as on a busy machine. */
+export const isMoreThanSlow = ({ misses }: Outage): boolean =>
+  misses.length > 1 || misses.some(({ isRefusal }) => isRefusal);
+
 /** A length with the precision of the probes. */
 export const secondsText = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
 

@@ -18,6 +18,7 @@ export interface Connection {
 interface Question {
   readonly connection: Connection;
   readonly askedMs: number;
+  readonly isNew: boolean;
   ticks: number;
   isAnswered?: boolean;
 }
@@ -27,18 +28,25 @@ interface Absence {
   readonly earliestMs: number;
   readonly fromMs: number;
   provenMs: number;
+  /** Those since `earliestMs`. */
+  ticks: number;
   /** Otherwise the member has only been silent. */
   hasFailed: boolean;
 }
 
-/** A killed member can listen again after 40 ms. */
 export const tickMs = 10;
-/** A member that runs answers a new connection within these ticks, plus twice those of the first connection. */
+/** A killed member can listen again so soon. */
+const restartMsMin = 40;
+/** A member that runs answers a new connection within these ticks, plus twice those of its quickest one. */
 const answerTicksMin = 25;
+/** The first questions have new connections, to measure them. */
+const measuredCount = 8;
+/** Even a punctual watcher can hear of a return this much later. */
+const returnMsMax = 500;
 /** An unanswered question is then given up, unless the member is so distant that it needs longer. */
 const questionTicksMin = 300;
 /** The end of a connection shows within these ticks. */
-const noticeTicks = 5;
+const noticeTicks = 3;
 const pauseMsMax = 250;
 /** A member that still starts only queues its connections, and may log each later. */
 const silentPauseMsMin = 100;
@@ -56,8 +64,9 @@ export class MemberWatch {
   /** The connection of the last answer, until it is lost. */
   #kept: Connection | undefined;
   #absence: Absence | undefined;
-  /** Undefined until the first answer. */
-  #firstTicks: number | undefined;
+  /** The wait for the quickest new connection. Undefined until the first answer. */
+  #connectTicks: number | undefined;
+  #answerCount = 0;
   #askedMs = -Infinity;
   /** The times of the last ticks. */
   #ticksMs: readonly number[] = [];
@@ -67,10 +76,11 @@ export class MemberWatch {
   }
 
   get hasAnswered(): boolean {
-    return this.#firstTicks !== undefined;
+    return this.#answerCount > 0;
   }
 
   tick(nowMs: number): void {
+    if (this.#absence !== undefined) this.#absence.ticks += 1;
     const answered = this.#questions.find(({ isAnswered }) => isAnswered);
     if (answered !== undefined) this.#noteAnswer(answered, nowMs);
     if (this.#kept?.isConnected === false) this.#noteFailure(this.#kept, nowMs);
@@ -86,17 +96,19 @@ export class MemberWatch {
   }
 
   get #answerTicks(): number {
-    return answerTicksMin + 2 * (this.#firstTicks ?? 0);
+    return answerTicksMin + 2 * (this.#connectTicks ?? 0);
   }
 
-  #noteAnswer({ connection, ticks }: Question, nowMs: number): void {
-    this.#firstTicks ??= ticks;
+  #noteAnswer({ connection, isNew, ticks }: Question, nowMs: number): void {
+    this.#answerCount += 1;
+    if (isNew) this.#connectTicks = Math.min(this.#connectTicks ?? ticks, ticks);
     this.#endAbsence(nowMs);
     this.#keepOnly(connection);
   }
 
   #noteFailure(connection: Connection, nowMs: number): Absence {
-    this.#absence ??= { earliestMs: this.#ticksMs[0] ?? nowMs, fromMs: nowMs, provenMs: nowMs, hasFailed: true };
+    const [earliestMs = nowMs] = this.#ticksMs;
+    this.#absence ??= { earliestMs, fromMs: nowMs, provenMs: nowMs, ticks: this.#ticksMs.length, hasFailed: true };
     this.#absence.hasFailed = true;
     if (connection === this.#kept) this.#askedMs = -Infinity;
     this.#drop(connection);
@@ -111,7 +123,13 @@ export class MemberWatch {
       const absence = this.#noteFailure(connection, nowMs);
       absence.provenMs = Math.max(absence.provenMs, askedMs + joinMsMin);
     } else if (question.ticks === this.#answerTicks) {
-      this.#absence ??= { earliestMs: askedMs, fromMs: askedMs, provenMs: askedMs, hasFailed: false };
+      this.#absence ??= {
+        earliestMs: askedMs,
+        fromMs: askedMs,
+        provenMs: askedMs,
+        ticks: question.ticks,
+        hasFailed: false,
+      };
       this.#absence.provenMs = Math.max(this.#absence.provenMs, askedMs);
     } else if (question.ticks > Math.max(questionTicksMin, this.#answerTicks)) this.#drop(connection);
   }
@@ -123,8 +141,9 @@ export class MemberWatch {
   }
 
   #ask(askedMs: number): void {
-    const connection = (this.#absence === undefined && this.#kept) || this.#connect();
-    const question: Question = { connection, askedMs, ticks: 0 };
+    const kept = this.#absence === undefined && this.#answerCount >= measuredCount ? this.#kept : undefined;
+    const connection = kept ?? this.#connect();
+    const question: Question = { connection, askedMs, isNew: kept === undefined, ticks: 0 };
     this.#askedMs = askedMs;
     this.#questions.push(question);
     void connection.ask().then((isAnswered) => Object.assign(question, { isAnswered }));
@@ -132,12 +151,13 @@ export class MemberWatch {
 
   #endAbsence(nowMs: number): void {
     if (this.#absence === undefined) return;
-    const { earliestMs, fromMs, provenMs, hasFailed } = this.#absence;
+    const { earliestMs, fromMs, provenMs, ticks, hasFailed } = this.#absence;
     this.#absence = undefined;
     if (!hasFailed && provenMs - fromMs < silenceMsMin) return;
     if (provenMs > fromMs) this.#proven.push({ fromMs, toMs: provenMs });
-    // Even a punctual watcher hears of a return this much later. Each quick rolling restart would otherwise be in doubt.
-    const toMs = nowMs - pauseMsMax - this.#answerTicks * tickMs;
+    // A whole restart can hide in the time that the watcher has lost.
+    const lostMs = nowMs - earliestMs - ticks * tickMs;
+    const toMs = Math.max(nowMs - returnMsMax, lostMs >= restartMsMin ? earliestMs + lostMs : -Infinity);
     if (toMs > earliestMs) this.#possible.push({ fromMs: earliestMs, toMs });
   }
 

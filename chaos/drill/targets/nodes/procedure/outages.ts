@@ -5,7 +5,7 @@
 import type { Attempt } from "../../../../../scenarios/impact/attempts.ts";
 import type { ObservedOutage } from "../../../../../scenarios/impact/impacts.ts";
 import type { NodeTracks } from "../observe/node-observer.ts";
-import { lengthMsOf, type Outage, overlap, type Period } from "../observe/track.ts";
+import { isMoreThanSlow, lengthMsOf, type Outage, overlap, type Period } from "../observe/track.ts";
 
 /** After an election, the nodes begin to serve at slightly different times. */
 const aloneMsMin = 1_000;
@@ -19,9 +19,8 @@ export function outagesOf(
   // The port of a store is probed only seldom, so the run can end before a probe shows its return.
   const servedMsAfter = (stop: Outage): number | undefined =>
     reads.find((it) => it.isOk && it.node === node && it.endedMs >= periodOf(stop).toMs)?.endedMs;
-  // A busy machine can answer one probe late.
   const stops = runs.outages
-    .filter(({ misses }) => misses.length > 1 || misses.some(({ isRefusal }) => isRefusal))
+    .filter(isMoreThanSlow)
     .map((stop) => ({ ...stop, toMs: stop.toMs ?? servedMsAfter(stop) }));
   const isAlone = ({ fromMs, toMs }: Period): boolean =>
     reads.some((it) => it.isOk && it.node !== node && it.beganMs >= fromMs && it.endedMs <= toMs - aloneMsMin);

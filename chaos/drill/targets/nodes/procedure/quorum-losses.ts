@@ -5,7 +5,7 @@
  */
 import { type Attempt, writeGapsOf } from "../../../../../scenarios/impact/attempts.ts";
 import type { NodeTracks } from "../observe/node-observer.ts";
-import { overlap, type Period, secondsText } from "../observe/track.ts";
+import { isMoreThanSlow, overlap, type Period, secondsText } from "../observe/track.ts";
 
 /** The voters at one time. The started ones that the file lacks count as running. */
 export interface Voters {
@@ -108,7 +108,7 @@ function haltsOfReads(observed: ObservedProcedure, reads: readonly Attempt[], mi
   const { nodes, period } = observed;
   const unserved = periodsOf(
     observed,
-    ({ serves }) => serves.outages.map(({ fromMs, toMs = period.toMs }) => ({ fromMs, toMs })),
+    ({ serves }) => serves.outages.filter(isMoreThanSlow).map(({ fromMs, toMs = period.toMs }) => ({ fromMs, toMs })),
     (away, voters) => away.length === nodes.length && voters.nodes.length > 0,
   );
   const restarts = joined(minorities).flatMap(({ fromMs, toMs }) => {
