@@ -1,5 +1,6 @@
 /*
  * Twenty correct procedures raise no false alarm, ten of them beside a busy loop. FAULTLINE_ETCD selects the release.
+ * They take turns, because each drill with its three members needs about one processor.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
@@ -38,10 +39,8 @@ describe.for(["alone", "beside a busy loop"])("%s", (load) => {
   });
   afterAll(() => void loop?.kill("SIGKILL"));
 
-  test.concurrent.for(procedures)("%s holds", async ([, script], { onTestFinished }) => {
-    const { code, stderr, failed } = await (
-      await drill(script, { "keep-quorum": true }, { onFinished: onTestFinished })
-    ).ended;
+  test.for(procedures)("%s holds", async ([, script]) => {
+    const { code, stderr, failed } = await (await drill(script, { "keep-quorum": true })).ended;
     expect({ code, failed }, stderr).toEqual({ code: 0, failed: [] });
   });
 });

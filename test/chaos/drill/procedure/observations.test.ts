@@ -49,6 +49,11 @@ test("a read ends the outage of a node whose port has not been probed again", ()
   ]);
 });
 
+test("an outage before the command is left out", () => {
+  const tracks = { runs: trackOf([1_000, 2_000], [5_000, 6_000]), serves: trackOf() };
+  expect(outagesOf("n1", tracks, [], 3_000)).toMatchObject([{ fromMs: 5_000 }]);
+});
+
 test("one late answer is no outage", () => {
   const runs = new Track();
   runs.missed({ askedMs: 0, atMs: 500, isRefusal: false });

@@ -38,20 +38,14 @@ export const replacement = (flags = ""): string => `node stop n3; ctl member rem
 interface Setup {
   /** The puts before the drill. */
   readonly writes?: number;
-  /** A concurrent test passes that of its context. */
-  readonly onFinished?: typeof onTestFinished;
 }
 
 /** Starts a cluster, and a drill with this script. The file has a preset and logins, but any use of ssh fails. */
-export async function drill(
-  script: string,
-  settings: object = {},
-  { writes = 0, onFinished = onTestFinished }: Setup = {},
-) {
+export async function drill(script: string, settings: object = {}, { writes = 0 }: Setup = {}) {
   const urls = (await freePorts(8)).map((port) => `http://127.0.0.1:${port}`);
   const nodes = names.map((name, at) => ({ endpoint: urls[at], ssh: `${name}@127.0.0.1` }));
   const cwd = mkdtempSync(join(tmpdir(), "faultline-procedure-"));
-  onFinished(() => {
+  onTestFinished(() => {
     spawnSync("sh", ["-c", "kill -KILL $(cat *.pid)"], { cwd });
     rmSync(cwd, { recursive: true, force: true, maxRetries: 5 });
   });
@@ -81,9 +75,8 @@ export async function drill(
   for (let left = writes; left > 0; left -= 50) await Promise.all(Array.from({ length: Math.min(left, 50) }, put));
   const words = ["drill", "--target", "nodes:nodes.json", "--json", "--", "sh", "procedure.sh"];
   const { command, args } = faultlineCommand(...words);
-  // Linux shares the processors among sessions, and each member has one. All concurrent drills would get one member's share.
-  const child = spawn(command, args, { cwd, detached: true });
-  onFinished(() => void child.kill("SIGKILL"));
+  const child = spawn(command, args, { cwd });
+  onTestFinished(() => void child.kill("SIGKILL"));
   const ended = Promise.all([text(child.stdout), text(child.stderr), once(child, "exit")]).then(
     ([stdout, stderr, [code]]) => {
       expect(existsSync(join(cwd, "logged-in"))).toBe(false);

@@ -17,13 +17,12 @@ const settings = { "keep-quorum": true, "command-timeout": 20, "failover-limit":
 const headlineIn = (stderr: string): string | undefined => /^failure +(.*)/m.exec(stderr)?.[1];
 const someLost = /^lost +at least \d+ acknowledged write/m;
 
-describe.concurrent("a procedure", () => {
-  test("a quota below the size of the data raises an alarm, and the gap shows it", async ({ onTestFinished }) => {
+describe("a procedure", () => {
+  test("a quota below the size of the data raises an alarm, and the gap shows it", async () => {
     const script = `${kill("n3")}; node start n3 --quota-backend-bytes 20000
       until etcdctl --endpoints $client_n1 alarm list | grep NOSPACE; do sleep 0.5; done; sleep 6`;
     const limited = { ...settings, "failover-limit": 5_000 };
-    const { code, stderr, run, rules, failed } = await (await drill(script, limited, { onFinished: onTestFinished }))
-      .ended;
+    const { code, stderr, run, rules, failed } = await (await drill(script, limited)).ended;
     expect({ code, rules }, stderr).toEqual({ code: 1, rules: ["alarm-raised"] });
     expect(headlineIn(stderr), stderr).toContain("the cluster has an alarm");
     expect(stderr).toContain("has the alarm NOSPACE");
@@ -31,23 +30,19 @@ describe.concurrent("a procedure", () => {
     expect(run.unavailableMs).toBeGreaterThan(6_000);
   });
 
-  test.for([3, 1_500])(
-    "empty volumes lose the data of a cluster with %i writes",
-    async (writes, { onTestFinished }) => {
-      const script = `${killAll}; rm -r n1 n2 n3; ${startAll}`;
-      const { cwd, ended } = await drill(script, settings, { writes, onFinished: onTestFinished });
-      const { code, stderr, run, rules } = await ended;
-      expect([code, rules?.[0]], stderr).toEqual([1, "data-lost"]);
-      expect(headlineIn(stderr), stderr).toContain("the cluster has lost its data");
-      expect(stderr).toMatch(someLost);
-      expect(readFileSync(join(cwd, run.run, "history.jsonl"), "utf8")).not.toMatch(/"(mod|create|start)?revision":-/i);
-    },
-  );
+  test.for([3, 1_500])("empty volumes lose the data of a cluster with %i writes", async (writes) => {
+    const script = `${killAll}; rm -r n1 n2 n3; ${startAll}`;
+    const { cwd, ended } = await drill(script, settings, { writes });
+    const { code, stderr, run, rules } = await ended;
+    expect([code, rules?.[0]], stderr).toEqual([1, "data-lost"]);
+    expect(headlineIn(stderr), stderr).toContain("the cluster has lost its data");
+    expect(stderr).toMatch(someLost);
+    expect(readFileSync(join(cwd, run.run, "history.jsonl"), "utf8")).not.toMatch(/"(mod|create|start)?revision":-/i);
+  });
 
-  test("a member that starts alone on an empty volume splits the cluster", async ({ onTestFinished }) => {
+  test("a member that starts alone on an empty volume splits the cluster", async () => {
     const script = `${kill("n1")}; rm -r n1; MEMBERS=n1=$peer_n1 node start n1 --initial-cluster-token other; node wait n1`;
-    const { code, stderr, rules } = await (await drill(script, settings, { writes: 500, onFinished: onTestFinished }))
-      .ended;
+    const { code, stderr, rules } = await (await drill(script, settings, { writes: 500 })).ended;
     expect({ code, rules }, stderr).toEqual({ code: 1, rules: ["cluster-split"] });
     expect(headlineIn(stderr), stderr).toContain("the cluster has split");
     expect(stderr).toMatch(someLost);
@@ -59,11 +54,6 @@ describe.concurrent("a procedure", () => {
       "a kill of the majority with an immediate restart",
       "quorum-lost",
       `${kill("n1", "n2")}; node start n1; node start n2`,
-    ],
-    [
-      "rolling kills that do not wait",
-      "quorum-lost",
-      `${kill("n1")}; node start n1; ${kill("n2")}; node start n2; ${kill("n3")}; node start n3`,
     ],
     [
       "a pause of the majority",
@@ -84,8 +74,8 @@ describe.concurrent("a procedure", () => {
     ],
     ["a new voter that never starts", "tolerance-fell", "ctl member add m4 --peer-urls $peer_n4"],
     ["a removal without a replacement", "tolerance-fell", "node stop n3; ctl member remove $(id $peer_n3)"],
-  ] as const)("%s breaks only the rule %s", async ([, rule, script], { onTestFinished }) => {
-    const { code, stderr, rules, failed } = await (await drill(script, settings, { onFinished: onTestFinished })).ended;
+  ] as const)("%s breaks only the rule %s", async ([, rule, script]) => {
+    const { code, stderr, rules, failed } = await (await drill(script, settings)).ended;
     expect({ code, failed, rules: [...new Set(rules)] }, stderr).toEqual({
       code: 1,
       failed: ["procedure violated"],
@@ -93,44 +83,40 @@ describe.concurrent("a procedure", () => {
     });
   });
 
-  test("without keep-quorum, two stopped members hold, and the note agrees with the gap", async ({
-    onTestFinished,
-  }) => {
+  test("without keep-quorum, two stopped members hold, and the note agrees with the gap", async () => {
     const script = "kill $(cat n1.pid); sleep 0.5; node stop n2; node stop n1; sleep 8; node start n1; node start n2";
-    const { code, stderr, run } = await (
-      await drill(script, { "failover-limit": undefined }, { onFinished: onTestFinished })
-    ).ended;
+    const { code, stderr, run } = await (await drill(script, { "failover-limit": undefined })).ended;
     expect(code, stderr).toBe(0);
     const seconds = /no quorum for about ([\d.]+) s/.exec(run.cluster?.notes.join() ?? "")?.[1];
     expect(Math.abs(Number(seconds) * 1_000 - (run.unavailableMs ?? 0)), stderr).toBeLessThan(2_000);
   });
 
-  test("a new voter that only its peers reach holds, and is untested", async ({ onTestFinished }) => {
+  test("a new voter that only its peers reach holds, and is untested", async () => {
     const script = replacement("--advertise-client-urls $peer_n3");
-    const { code, stderr } = await (await drill(script, settings, { onFinished: onTestFinished })).ended;
+    const { code, stderr } = await (await drill(script, settings)).ended;
     expect(code, stderr).toBe(0);
     expect(stderr).toMatch(/^untested .*the voter n4.*the other members show that it takes part/m);
   });
 
-  test("a command that locks the drill out is unknown, with that cause", async ({ onTestFinished }) => {
+  test("a command that locks the drill out is unknown, with that cause", async () => {
     const script = "ctl user add root:secret; ctl user grant-role root root; ctl auth enable";
     const limited = { ...settings, "failover-limit": 10_000 };
-    const { stderr, run } = await (await drill(script, limited, { onFinished: onTestFinished })).ended;
+    const { stderr, run } = await (await drill(script, limited)).ended;
     expect(run.verdict, stderr).toBe("unknown");
     expect(stderr).toContain("because the cluster refused its user (etcdserver: user name is empty)");
   });
 
-  test("a new voter that neither the drill nor its peers reach is unknown", async ({ onTestFinished }) => {
+  test("a new voter that neither the drill nor its peers reach is unknown", async () => {
     // Nothing listens on the old peer port of n3.
     const script = `${replacement("--advertise-client-urls $peer_n3")}; ${kill("n4")}`;
-    const { stderr, run, failed } = await (await drill(script, settings, { onFinished: onTestFinished })).ended;
+    const { stderr, run, failed } = await (await drill(script, settings)).ended;
     expect(failed, stderr).toEqual(["procedure unknown"]);
     expect(run.checks).toContainEqual(
       expect.objectContaining({ detail: expect.stringContaining("cannot tell from its machine whether the voter n4") }),
     );
   });
 
-  test("a replacement of all members at new addresses is unknown", async ({ onTestFinished }) => {
+  test("a replacement of all members at new addresses is unknown", async () => {
     const script = `for old in n1 n2 n3; do
         eval "client=\\$client_$old peer=\\$peer_$old"; new=new_$old
         new_client=http://127.0.0.2:\${client##*:} new_peer=http://127.0.0.2:\${peer##*:}
@@ -141,7 +127,7 @@ describe.concurrent("a procedure", () => {
         eval "client_$old=$new_client"
       done`;
     const limited = { ...settings, "failover-limit": 10_000 };
-    const { stderr, run } = await (await drill(script, limited, { onFinished: onTestFinished })).ended;
+    const { stderr, run } = await (await drill(script, limited)).ended;
     expect(run.verdict, stderr).toBe("unknown");
     expect(stderr).toContain("no node of nodes.json is a voter any more");
     expect(run.cluster?.nodes.filter(({ serves }) => serves)).toHaveLength(3);

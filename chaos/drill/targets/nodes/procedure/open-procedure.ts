@@ -57,7 +57,7 @@ export async function openProcedure(
         reads: observer.reads,
         faults: [],
         hitMs: Math.min(voters.leftMs, observer.denials[0]?.atMs ?? Infinity),
-        outages: file.nodes.flatMap((node) => outagesOf(node.name, observer.of(node), observer.reads)),
+        outages: file.nodes.flatMap((node) => outagesOf(node.name, observer.of(node), observer.reads, cycle.beganMs)),
       }),
     },
     async close() {

@@ -10,11 +10,15 @@ import { isMoreThanSlow, lengthMsOf, type Outage, overlap, type Period } from ".
 /** After an election, the nodes begin to serve at slightly different times. */
 const aloneMsMin = 1_000;
 
-/** @param reads those of all nodes */
+/**
+ * @param reads those of all nodes
+ * @param beganMs when the command started. An outage that has ended by then is none of its own.
+ */
 export function outagesOf(
   node: string,
   { runs, serves }: Pick<NodeTracks, "runs" | "serves">,
   reads: readonly Attempt[],
+  beganMs = Infinity,
 ): ObservedOutage[] {
   // The port of a store is probed only seldom, so the run can end before a probe shows its return.
   const servedMsAfter = (stop: Outage): number | undefined =>
@@ -36,7 +40,7 @@ export function outagesOf(
       joined[joined.length - 1] = { ...last, toMs, hasEnded: last.hasEnded && next.hasEnded };
     }
   }
-  return joined;
+  return beganMs === Infinity ? joined : joined.filter(({ hasEnded, toMs }) => !hasEnded || toMs > beganMs);
 }
 
 const periodOf = ({ fromMs, misses, toMs = fromMs + lengthMsOf(misses) }: Outage): Period => ({ fromMs, toMs });
