@@ -109,12 +109,22 @@ test("a stall of the watch proves nothing, and a restart during it is possible f
   expect(await watch({ stall, handshakeMs: 30 })).toMatchObject({ proven: [], possible: [] });
   const { proven, possible } = await watch({ stall, down: [3_000, 3_040], handshakeMs: 30 });
   expect(proven).toEqual([]);
-  expectWithin(possible, [1_900, 6_000], 600);
+  expectWithin(possible, [1_900, 6_100], 100);
 });
 
 test("a quick restart in a short stall is possible, but not a lost connection without a stall", async () => {
-  expect((await watch({ down: [3_010, 3_050], stall: [3_000, 3_100] })).possible).toHaveLength(1);
+  expect((await watch({ down: [3_010, 3_050], stall: [3_000, 3_120] })).possible).toHaveLength(1);
   expect(await watch({ down: [3_010, 3_011] })).toMatchObject({ proven: [], possible: [] });
+});
+
+test("a member may have been away until the end of a stall in which it has returned", async () => {
+  const { possible } = await watch({ down: [2_000, 6_400], stall: [6_000, 6_450] });
+  expectWithin(possible, [2_000, 6_500], 50);
+});
+
+test("a member may have been away for a moment after a kill, even if its closed port was missed", async () => {
+  const { possible } = await watch({ down: [3_010, 3_011], silent: [3_011, 3_200] });
+  expectWithin(possible, [3_010, 3_200], 100);
 });
 
 test("a slow first answer does not hide a later restart", async () => {

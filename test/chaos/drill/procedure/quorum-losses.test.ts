@@ -142,8 +142,13 @@ test("possible absences prove no loss, but are reported", () => {
   expect(findIn([second, second], second, { possible })).toMatchObject({ losses: [{}], unproven: [] });
 });
 
-test("a read that is served during possible absences ends the doubt", () => {
-  expect(findIn([], undefined, { possible: [second, second] })).toMatchObject({ losses: [], unproven: [] });
+test("served reads end no doubt, because a restart can fall between two", () => {
+  const unproven = { fromMs: 1_000, toMs: 2_000, silent: ["n1", "n2"] };
+  expect(findIn([], undefined, { possible: [second, second] })).toMatchObject({
+    losses: [],
+    unproven: [{ ...unproven, isSeen: false }],
+  });
+  expect(findIn([second, second])).toMatchObject({ losses: [], unproven: [{ ...unproven, isSeen: true }] });
 });
 
 test("a voter that has never started is silent, also if the drill hears of it only during the halt", () => {

@@ -83,6 +83,14 @@ describe("a procedure", () => {
     });
   });
 
+  test("an orderly restart of two members at once does not hold", async () => {
+    // Whether a read meets the short time without both processes is chance.
+    const script = "kill $(cat n1.pid n2.pid); node stop n1; node stop n2; node start n1; node start n2";
+    const { code, stderr } = await (await drill(script, settings)).ended;
+    expect(code, stderr).toBe(1);
+    expect(stderr).toMatch(/(?:violated|unknown) +procedure.*n1, n2 did not answer at the same time/);
+  });
+
   test("without keep-quorum, two stopped members hold, and the note agrees with the gap", async () => {
     const script = "kill $(cat n1.pid); sleep 0.5; node stop n2; node stop n1; sleep 8; node start n1; node start n2";
     const { code, stderr, run } = await (await drill(script, { "failover-limit": undefined })).ended;

@@ -28,16 +28,20 @@ interface Absence {
   readonly earliestMs: number;
   readonly fromMs: number;
   provenMs: number;
-  /** Those since `earliestMs`. */
-  ticks: number;
-  /** Otherwise the member has only been silent. */
+  /** The last time at which the watcher was late. A return shortly before it may have gone unseen. */
+  lateMs: number;
+  /** A connection has ended or was refused. If not, the member has only been silent. */
   hasFailed: boolean;
 }
 
 export const tickMs = 10;
-/** A killed member can listen again so soon. */
+/** The quickest restart that was measured, on etcd 3.7.5. A shorter absence is only a lost connection. */
 const restartMsMin = 40;
-/** A member that runs answers a new connection within these ticks, plus twice those of its quickest one. */
+/** No procedure can restart a member, wait for it and stop the next one in much less than this. */
+const turnMsMin = 100;
+/** The watcher is late if it has lost this much time in its last ticks. */
+const stallMsMin = 100;
+/** A new connection counts as silent after these ticks, plus twice those of the quickest one. */
 const answerTicksMin = 25;
 /** The first questions have new connections, to measure them. */
 const measuredCount = 8;
@@ -80,7 +84,7 @@ export class MemberWatch {
   }
 
   tick(nowMs: number): void {
-    if (this.#absence !== undefined) this.#absence.ticks += 1;
+    if (this.#absence !== undefined && this.#isLate(nowMs)) this.#absence.lateMs = nowMs;
     const answered = this.#questions.find(({ isAnswered }) => isAnswered);
     if (answered !== undefined) this.#noteAnswer(answered, nowMs);
     if (this.#kept?.isConnected === false) this.#noteFailure(this.#kept, nowMs);
@@ -99,6 +103,10 @@ export class MemberWatch {
     return answerTicksMin + 2 * (this.#connectTicks ?? 0);
   }
 
+  #isLate(nowMs: number): boolean {
+    return nowMs - (this.#ticksMs[0] ?? nowMs) >= noticeTicks * tickMs + stallMsMin;
+  }
+
   #noteAnswer({ connection, isNew, ticks }: Question, nowMs: number): void {
     this.#answerCount += 1;
     if (isNew) this.#connectTicks = Math.min(this.#connectTicks ?? ticks, ticks);
@@ -107,8 +115,8 @@ export class MemberWatch {
   }
 
   #noteFailure(connection: Connection, nowMs: number): Absence {
-    const [earliestMs = nowMs] = this.#ticksMs;
-    this.#absence ??= { earliestMs, fromMs: nowMs, provenMs: nowMs, ticks: this.#ticksMs.length, hasFailed: true };
+    const [earliestMs = nowMs, lateMs] = this.#isLate(nowMs) ? [this.#ticksMs[0], nowMs] : [nowMs, -Infinity];
+    this.#absence ??= { earliestMs, fromMs: nowMs, provenMs: nowMs, lateMs, hasFailed: true };
     this.#absence.hasFailed = true;
     if (connection === this.#kept) this.#askedMs = -Infinity;
     this.#drop(connection);
@@ -127,7 +135,7 @@ export class MemberWatch {
         earliestMs: askedMs,
         fromMs: askedMs,
         provenMs: askedMs,
-        ticks: question.ticks,
+        lateMs: -Infinity,
         hasFailed: false,
       };
       this.#absence.provenMs = Math.max(this.#absence.provenMs, askedMs);
@@ -151,13 +159,12 @@ export class MemberWatch {
 
   #endAbsence(nowMs: number): void {
     if (this.#absence === undefined) return;
-    const { earliestMs, fromMs, provenMs, ticks, hasFailed } = this.#absence;
+    const { earliestMs, fromMs, provenMs, lateMs, hasFailed } = this.#absence;
     this.#absence = undefined;
     if (!hasFailed && provenMs - fromMs < silenceMsMin) return;
     if (provenMs > fromMs) this.#proven.push({ fromMs, toMs: provenMs });
-    // A whole restart can hide in the time that the watcher has lost.
-    const lostMs = nowMs - earliestMs - ticks * tickMs;
-    const toMs = Math.max(nowMs - returnMsMax, lostMs >= restartMsMin ? earliestMs + lostMs : -Infinity);
+    const restartMs = nowMs - fromMs >= restartMsMin ? Math.min(nowMs, fromMs + turnMsMin) : -Infinity;
+    const toMs = Math.max(nowMs - returnMsMax, lateMs, restartMs);
     if (toMs > earliestMs) this.#possible.push({ fromMs: earliestMs, toMs });
   }
 

@@ -64,11 +64,11 @@ export async function openProcedure(
       let away: readonly Absences[] = [];
       await cycle.close().finally(async () => {
         observer.close();
-        away = await absences.close();
+        [away] = await Promise.all([absences.close(), voters.close()]);
       });
       const period = { fromMs: cycle.beganMs, toMs: performance.now() };
       const denied = file.nodes.filter((node) => service.denialAt?.(node) !== undefined);
-      const [leader] = await Promise.all([service.cluster.leader(), voters.close()]);
+      const leader = await service.cluster.leader();
       const last = tests && (await endOf(tests, cycle));
       if (last !== undefined) voters.add(last.members);
       const comparison = tests && last ? compareWithStart(tests.start, last) : comparisonOfStore(file, cycle);

@@ -12,7 +12,7 @@ const aloneMsMin = 1_000;
 
 /**
  * @param reads those of all nodes
- * @param beganMs when the command started. An outage that has ended by then is none of its own.
+ * @param beganMs when the command started. Earlier outages are left out, unless it has never started.
  */
 export function outagesOf(
   node: string,

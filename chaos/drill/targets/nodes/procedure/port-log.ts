@@ -10,7 +10,7 @@ import { joinMsMin } from "./member-watch.ts";
 
 type Address = { readonly host: string; readonly port: number };
 
-/** A killed member can listen again after 100 ms. */
+/** A killed server can listen again very soon. */
 const pauseMsMin = 10;
 const refusedPauseMsMax = 250;
 /** A server may log each empty connection, and one that still starts only queues them. */

@@ -61,28 +61,40 @@ interface QuorumFindings {
   readonly losses: readonly QuorumLoss[];
   /** The halts that are too long only because the cluster has refused the drill's user. */
   readonly unseen: readonly Period[];
-  /** The further losses if each possible absence was a real one. */
-  readonly unproven: readonly QuorumLoss[];
+  /** The other times in which a majority may have been away. Reads are too seldom to rule out a loss in them. */
+  readonly unproven: readonly Doubt[];
+}
+
+interface Doubt extends QuorumLoss {
+  /** These voters certainly did not answer at the same time, but another one has served. */
+  readonly isSeen: boolean;
 }
 
 type AbsencesOf = (node: ObservedNode) => readonly Period[];
 
 export function quorumLossesOf(observed: ObservedProcedure): QuorumFindings {
-  const { losses, unseen } = lossesBy(observed, ({ proven }) => proven);
-  const suspects = lossesBy(observed, ({ proven, possible }) => [...proven, ...possible]).losses;
-  return { losses, unseen, unproven: suspects.filter((it) => !losses.some((loss) => overlap(it, loss))) };
+  const minorities = periodsOf(observed, ({ proven }) => proven, lacksMajority);
+  const { losses, unseen } = lossesIn(observed, minorities);
+  if (observed.calls.type === "writes") return { losses, unseen, unproven: [] };
+  const suspects = periodsOf(observed, ({ proven, possible }) => [...proven, ...possible], lacksMajority);
+  const unproven = joined(suspects)
+    .filter((it) => !losses.some((loss) => overlap(it, loss)))
+    .map((it) => ({ ...it, silent: mostSilentIn(it, suspects), isSeen: mostSilentIn(it, minorities).length > 0 }));
+  return { losses, unseen, unproven };
 }
 
-function lossesBy(observed: ObservedProcedure, absencesOf: AbsencesOf): Omit<QuorumFindings, "unproven"> {
+const mostSilentIn = ({ fromMs, toMs }: Period, minorities: readonly QuorumLoss[]): readonly string[] =>
+  minorities
+    .flatMap((it) => (it.fromMs < toMs && fromMs < it.toMs ? [it.silent] : []))
+    .sort((a, b) => b.length - a.length)[0] ?? [];
+
+function lossesIn(observed: ObservedProcedure, minorities: readonly QuorumLoss[]): Omit<QuorumFindings, "unproven"> {
   const { calls, period } = observed;
-  const minorities = periodsOf(observed, absencesOf, lacksMajority);
   const halts = calls.type === "reads" ? haltsOfReads(observed, calls.reads, minorities) : haltsOfWrites(calls.writes);
   const [losses, unseen]: [QuorumLoss[], Period[]] = [[], []];
   for (const halt of joined(halts)) {
     const [fromMs, toMs] = [Math.max(halt.fromMs, period.fromMs), Math.min(halt.toMs, period.toMs)];
-    const [silent = []] = minorities
-      .flatMap((it) => (it.fromMs < toMs && fromMs < it.toMs ? [it.silent] : []))
-      .sort((a, b) => b.length - a.length);
+    const silent = mostSilentIn({ fromMs, toMs }, minorities);
     if (silent.length > 0) losses.push({ fromMs, toMs, silent });
     else if (calls.type === "reads" && toMs - fromMs > calls.electionsMs) {
       const timesMs = [fromMs, ...calls.deniedMs.filter((ms) => ms > fromMs && ms < toMs), toMs];
@@ -179,5 +191,9 @@ export function lossText({ fromMs, toMs, silent }: QuorumLoss): string {
   return `the cluster had no quorum for about ${secondsText(toMs - fromMs)}: ${cause}`;
 }
 
-export const unprovenText = ({ fromMs, toMs, silent }: QuorumLoss): string =>
-  `the cluster may have had no quorum for about ${secondsText(toMs - fromMs)}, but the drill was too slow to see whether ${silent.join(", ")} were away at the same time; run it on a machine with less load`;
+export function unprovenText({ fromMs, toMs, silent, isSeen }: Doubt): string {
+  const [names, length] = [silent.join(", "), secondsText(Math.max(100, toMs - fromMs))];
+  return isSeen
+    ? `${names} did not answer at the same time, for up to ${length}, so the cluster may have had no quorum between two reads; let the command wait until a member serves before it stops the next`
+    : `the drill could not see whether ${names} were away at the same time, for up to ${length}; run it on a machine with less load, or let the command wait a second between two members`;
+}
